@@ -93,7 +93,18 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
 
 /** The subfolders of a folder, from top to bottom. Each imports only those that follow it. */
 const subfolders: Readonly<Record<string, readonly string[]>> = {
-  daemon: ['run', 'start', 'learner', 'attendance', 'membership', 'recovery', 'status', 'state', 'swarm'],
+  daemon: [
+    'run',
+    'waiting',
+    'start',
+    'learner',
+    'attendance',
+    'membership',
+    'recovery',
+    'status',
+    'state',
+    'swarm',
+  ],
   peer: ['messages', 'services', 'datagrams', 'membership', 'pull', 'host', 'network', 'base'],
   protocols: ['local-steps', 'published'],
   model: [

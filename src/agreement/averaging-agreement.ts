@@ -14,7 +14,7 @@
  * Proofs: docs/reference/PROOFS.md 2 to 4, 10, 11.
  */
 
-import { streamedF32 } from '../mesh/codec.ts'
+import { type Codec, streamedF32 } from '../mesh/codec.ts'
 import { type ExchangeResult, exchange, type WaitPolicy } from '../mesh/exchange.ts'
 import type { Mesh, PeerId, Step, Tag } from '../mesh/mesh.ts'
 import type { Vector } from '../util/stored-data.ts'
@@ -40,6 +40,14 @@ export type AgreementWait =
   | Exclude<WaitPolicy, { readonly policy: 'everyone' }>
   | { readonly policy: 'reliable' }
 
+/** Publishes `own`, and returns the vectors that the rule gets. */
+export type ExchangeVectors = (
+  mesh: Mesh,
+  tag: Tag,
+  own: Float32Array,
+  codec: Codec<Vector>,
+) => Promise<ExchangeResult<Vector>>
+
 export interface AgreementOptions {
   readonly step: Step
   /** The name of the phase, such as `gradient`. The vectors have the tags `step/phase/value/round`. */
@@ -51,6 +59,8 @@ export interface AgreementOptions {
   readonly laterRule?: AgreementRule | undefined
   readonly f: number
   readonly wait: AgreementWait
+  /** For a protocol with its own way of waiting. @default an exchange under `wait` */
+  readonly exchange?: ExchangeVectors | undefined
   /** Members that get the result, but whose vectors the rule never sees. Not for the wait policy `reliable`. */
   readonly evaluators?: ReadonlySet<PeerId> | undefined
   /** Whether a member is known to be absent. It counts towards f, so the report does not count it as late. @default false */
@@ -150,9 +160,10 @@ function exchangeVectors(
   mesh: Mesh,
   tag: Tag,
   own: Float32Array,
-  { f, wait, evaluators, onProgress, signal, helpSignal = signal }: AgreementOptions,
+  { f, wait, exchange: ownExchange, evaluators, onProgress, signal, helpSignal = signal }: AgreementOptions,
 ): Promise<ExchangeResult<Vector>> {
   const common = { codec: streamedF32(own.length), ...waitingCallback(onProgress, tag), signal }
+  if (ownExchange) return ownExchange(mesh, tag, own, common.codec)
   if (wait.policy === 'reliable') return witnessedExchange(mesh, tag, own, { ...common, f, helpSignal })
   const quorum = minVectors({ n: mesh.members.length, f })
   const exchanged = exchange(mesh, tag, own, { ...common, wait, quorum })

@@ -58,6 +58,8 @@ export interface Attack {
   readonly isOwn?: boolean
   /** Whether the attack works without changing an update, as poisoned data and delays do. */
   readonly keepsUpdates?: boolean
+  /** Whether the attacker poses in `step` as a member whose training has failed, so that nobody waits for it. */
+  readonly isSilentIn?: (step: Step) => boolean
   /** Returns the mesh on which the attacker's protocol code runs. */
   wrapMesh(mesh: Mesh, context: AttackContext): AttackingMesh
 }
@@ -92,6 +94,8 @@ export function attackOfRow(name: string, row: AttackRow, parameters: string): A
   const { values, schedule, claim, rushMs, written } = parseAttackParameters(name, row, parameters)
   const attack = row.make(values)
   const { forge, forgeAtLearner = forge, noEffectReason, samples } = attack
+  const { from = 0, until = lastStep, every = 1 } = schedule ?? {}
+  const isPlainSilence = name === 'silent' && claim === undefined && every === 1
   return {
     name,
     text: written.length === 0 ? name : `${name}:${written.join(',')}`,
@@ -103,9 +107,9 @@ export function attackOfRow(name: string, row: AttackRow, parameters: string): A
     ...(forgeAtLearner === undefined ? {} : { forgeAtLearner: forgeAtLearner as () => VectorAttack }),
     ...(samples && { samples, readsModel: true }),
     ...(noEffectReason === undefined ? {} : { noEffectReason }),
+    ...(isPlainSilence && { isSilentIn: (step: Step) => step >= from && step <= until }),
     wrapMesh(mesh, context) {
       const { updates, colluders } = context
-      const { from = 0, until = lastStep, every = 1 } = schedule ?? {}
       const attacksAt = (step: Step) =>
         step >= from && step <= until && (step + rankOf(mesh.self, colluders)) % every === 0
       if (claim !== undefined)

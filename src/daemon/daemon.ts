@@ -156,7 +156,8 @@ async function run(options: CompleteOptions, cleanup: Cleanup): Promise<DaemonRe
   votes = {
     request: (one) => rosters.request(one),
     withdraw: (id) => rosters.withdraw(id),
-    votePatience: pace.vote,
+    votePatience: (voteMs) => pace.vote({ voteMs }),
+    voteRoundLimit: (limitVoteMs) => pace.vote({ limitVoteMs }),
     voteEnd,
   }
   const runs = { run: gathered.membership.signed.roster.run, continued: swarm.settings.continues?.run }

@@ -27,6 +27,7 @@ export type DaemonProblem =
   | { readonly code: 'SWARM_BAD_ROLES'; readonly reason: string }
   | { readonly code: 'DAEMON_CANNOT_CONTINUE'; readonly data: string; readonly reason: string }
   | { readonly code: 'DAEMON_CANNOT_END'; readonly reason: string }
+  | { readonly code: 'DAEMON_NO_ROUND_LIMIT' }
   | { readonly code: 'DAEMON_BAD_METRIC'; readonly metric: string; readonly reason: string }
   | { readonly code: 'DAEMON_NOTHING_TO_RUN'; readonly data: string }
   | {
@@ -235,6 +236,8 @@ export const daemonSentences: Sentences<DaemonProblem> = {
     `Cannot continue the run in ${data}: ${printable(reason, 4096)}`,
   DAEMON_CANNOT_END: ({ reason }) =>
     `The vote on the end of the run has no effect: ${printable(reason, 4096)}.`,
+  DAEMON_NO_ROUND_LIMIT: () =>
+    `This swarm has no commitments, so its rounds have no limit. To give slow members more time, run: ${medoidCommand('members', 'patience', 'TIME')}`,
   DAEMON_BAD_METRIC: ({ metric, reason }) => `Cannot compare rounds by "${printable(metric)}": ${reason}.`,
   DAEMON_DATA_IN_USE: ({ data, pid, host }) =>
     `${pid === undefined ? 'Another process' : `Process ${pid} on ${host}`} runs a peer in ${data}. Stop it, or choose another directory with --data.`,

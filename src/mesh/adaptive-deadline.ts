@@ -57,18 +57,12 @@ class TypicalDuration {
 class Pace {
   readonly computing = new TypicalDuration()
   readonly waiting = new TypicalDuration()
-  /** The wait for the quorum of a second stage. */
-  readonly transfer = new TypicalDuration()
   readonly reserves = new Map<PeerId, Milliseconds>()
   isPaced = false
 
-  get waitingMs(): Milliseconds {
-    return this.waiting.ms + this.transfer.ms
-  }
-
   get allowanceMs(): Milliseconds {
     // Attackers can lengthen the wait by delaying other members. With a factor of 1 or more it would grow without end.
-    return minAllowanceMs + 2 * this.computing.ms + this.waitingMs / 2
+    return minAllowanceMs + 2 * this.computing.ms + this.waiting.ms / 2
   }
 
   /** How late `peer` may be in the current exchange. */
@@ -83,11 +77,6 @@ export class AdaptiveDeadline {
   readonly #paces = new Map<string, Pace>()
   readonly #arrivals = new Map<PeerId, Milliseconds>()
   readonly #excusedAt = new Map<PeerId, Milliseconds>()
-  /** The time that each member had left at the end of the exchange, or of its first stage. */
-  readonly #unusedMs = new Map<PeerId, Milliseconds>()
-  #isSecondStage = false
-  /** The allowance when the first stage ended, before this exchange's transfer was measured. */
-  #firstAllowanceMs: Milliseconds = 0
   #answeredBefore: ReadonlySet<PeerId> = new Set()
   #pace = new Pace()
   #computesSince: Milliseconds = 0
@@ -102,7 +91,7 @@ export class AdaptiveDeadline {
 
   /** How long the current exchange may go without a quorum before it counts as stalled. */
   get stallMs(): Milliseconds {
-    return delayBudgetMs + 2 * (this.#pace.computing.ms + this.#pace.waitingMs)
+    return delayBudgetMs + 2 * (this.#pace.computing.ms + this.#pace.waiting.ms)
   }
 
   /**
@@ -135,18 +124,6 @@ export class AdaptiveDeadline {
     this.#answeredBefore = new Set(
       this.#arrivals.keys().filter((peer) => Number.isFinite(this.#arrivals.get(peer))),
     )
-    this.#unusedMs.clear()
-    this.#beginStage(now, false)
-  }
-
-  /** Continues the exchange that has just ended. Each member keeps the time that it has not used. */
-  beginSecondStage(now: Milliseconds): void {
-    this.#firstAllowanceMs = this.#pace.allowanceMs
-    this.#beginStage(now, true)
-  }
-
-  #beginStage(now: Milliseconds, isSecond: boolean): void {
-    this.#isSecondStage = isSecond
     this.#beganAt = now
     this.#quorumAt = undefined
     this.#lateSince = undefined
@@ -174,8 +151,7 @@ export class AdaptiveDeadline {
    * answered, and again whenever `awaited` changes.
    */
   endsAt(awaited: readonly PeerId[], now: Milliseconds): Milliseconds {
-    const waiting = this.#isSecondStage ? this.#pace.transfer : this.#pace.waiting
-    if (this.#quorumAt === undefined) waiting.add(now - this.#beganAt)
+    if (this.#quorumAt === undefined) this.#pace.waiting.add(now - this.#beganAt)
     this.#quorumAt ??= now
     // A quorum may be smaller than n - f. The exchange must then end even if more than f members skip it.
     const latest = this.#quorumAt + this.#pace.allowanceMs + this.graceMs() + delayBudgetMs
@@ -195,16 +171,12 @@ export class AdaptiveDeadline {
       const waitedUntil = Math.min(arrivedAt, this.#excusedAt.get(peer) ?? now)
       const lateMs = Math.max(0, waitedUntil - (this.#lateSince ?? now))
       const unusedMs = this.#creditMs(peer) - lateMs
-      this.#unusedMs.set(peer, unusedMs)
       this.#pace.reserves.set(peer, Math.max(0, Math.min(delayBudgetMs, unusedMs)))
     }
     this.resume(now)
   }
 
   #creditMs(peer: PeerId): Milliseconds {
-    const unusedMs = this.#isSecondStage ? this.#unusedMs.get(peer) : undefined
-    if (unusedMs !== undefined)
-      return Math.max(0, unusedMs + this.#pace.allowanceMs - this.#firstAllowanceMs) + minAllowanceMs
     return this.#pace.creditMs(peer) + (this.hasAnsweredBefore(peer) ? this.graceMs() : 0)
   }
 

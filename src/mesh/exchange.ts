@@ -8,7 +8,9 @@
  * - `everyone` waits for all members until a deadline. Peers use it to start training together.
  * - `synchronous` waits until a deadline too, but not for members that are disconnected or often late (attendance.ts).
  *   The deadline is fixed, or adapts to the pace of the swarm (adaptive-deadline.ts). Members that still work on more
- *   data, or at their usual speed, get longer (patience.ts). One deadline can cover two stages (stages.ts).
+ *   data, or at their usual speed, get longer (patience.ts).
+ *
+ * Rounds with commitments do not use this file. They wait by waiting/round-wait.ts.
  *
  * Assumes: at most f of the n members attack or stay silent for good.
  *
@@ -25,9 +27,9 @@ import { Attendance } from './attendance.ts'
 import { type Codec, type Decoder, decodeDelivery } from './codec.ts'
 import type { Delivery, Mesh, Milliseconds, PeerId, Tag } from './mesh.ts'
 import { Pacemaker } from './pacemaker.ts'
-import type { BusyMembers, Patience } from './patience.ts'
-import { fixedEnd, type Stage, Stages } from './stages.ts'
+import type { Patience } from './patience.ts'
 import { UsualTimes } from './usual-times.ts'
+import type { RoundWaiting } from './waiting/round-waiting.ts'
 import type { WaitSettings } from './waiting/wait-times.ts'
 
 export type WaitPolicy =
@@ -48,8 +50,10 @@ export interface SynchronousPolicy {
   readonly patience?: Patience
   /** Lets `patience` wait for members that are always slow. It applies only in exchanges with a pacemaker. */
   readonly usualTimes?: UsualTimes
-  /** Joins two stages to one exchange. Without it, each stage has a deadline of its own. */
-  readonly stages?: Stages
+  /** @deprecated Has no effect. */
+  readonly stages?: object
+  /** Local steps with commitments wait by this alone (waiting/round-wait.ts). @default by `deadlineMs` */
+  readonly rounds?: RoundWaiting
   /** Whether a protocol that could average fewer values waits for all but f, also after the deadline. @default false */
   readonly pauses?: boolean
 }
@@ -67,20 +71,28 @@ export interface Synchrony extends WaitSettings {
  * false, `auto` gives a fixed deadline of 10 s.
  */
 export function synchronousWait(
-  { deadlineMs, missLimit, waitForSlow }: Synchrony,
+  settings: Synchrony,
   { f, canAdapt }: { readonly f: number; readonly canAdapt: boolean },
 ): SynchronousPolicy {
+  const { deadlineMs, missLimit, waitForSlow } = settings
   const deadline = canAdapt ? deadlineMs : fixedDeadlineMs(deadlineMs)
   const isSlowAwaited = waitForSlow === true && deadline === 'auto' && f > 0
   return {
     policy: 'synchronous',
     deadlineMs: fixedDeadlineMs(deadlineMs),
     attendance: new Attendance(missLimit),
-    stages: new Stages(),
+    rounds: { settings },
     ...(deadline === 'auto' && { adaptive: new AdaptiveDeadline(f) }),
     ...(f > 0 && { pacemaker: new Pacemaker(f, deadline, isSlowAwaited) }),
     ...(isSlowAwaited && { usualTimes: new UsualTimes() }),
   }
+}
+
+interface BusyMembers {
+  /** Returns the busy ones among `peers`. */
+  among(peers: readonly PeerId[]): readonly PeerId[]
+  /** Calls `onChange` whenever `among` may have another result. Ends when `signal` aborts. */
+  watch(onChange: () => void, signal: AbortSignal): Promise<void>
 }
 
 export interface CollectOptions<T> {
@@ -104,12 +116,8 @@ export interface CollectOptions<T> {
    * @default false
    */
   readonly maySkip?: boolean
-  /**
-   * Makes this one of the two stages of an exchange (stages.ts). Their tags must differ only in the kind, and they must
-   * have the same senders. Between them, each member must publish a message of the kind `closingKind`, and wait for
-   * those of the others.
-   */
-  readonly stage?: Stage
+  /** @deprecated Has no effect: each stage of an exchange has a deadline of its own. */
+  readonly stage?: 'first' | 'second'
   /**
    * Yields senders that need not be waited for any more. Their values still count if they arrive, and they miss no
    * deadline here. If there can be no quorum without them, the stall is reported at once.
@@ -166,7 +174,6 @@ export async function collect<T>(
     quorum,
     quorumAmong,
     maySkip = false,
-    stage,
     busy,
     onWaiting,
     signal: parent,
@@ -175,7 +182,6 @@ export async function collect<T>(
   const invalid = new Set<PeerId>()
   const ahead = new Set<PeerId>()
   const excused = new Set<PeerId>()
-  const arrivals = new Map<PeerId, Milliseconds>()
   let present: ReadonlySet<PeerId> | undefined
   /** The members that were connected at any time during this exchange. */
   const wasPresent = new Set<PeerId>()
@@ -191,19 +197,14 @@ export async function collect<T>(
   let quorumAt: Milliseconds | undefined
   const isAmongAll = senders.length === mesh.members.length
   const pacemaker = wait.policy === 'synchronous' && isAmongAll ? wait.pacemaker : undefined
-  const stages = wait.policy === 'synchronous' ? wait.stages : undefined
-  /** Defined if this is the second stage of an exchange. */
-  const first = stages?.begin(tag, stage)
-  if (first) adaptive?.beginSecondStage(beganAt)
-  else adaptive?.begin(exchangeKind(tag), beganAt, pacemaker !== undefined)
+  adaptive?.begin(exchangeKind(tag), beganAt, pacemaker !== undefined)
   // Under a fixed deadline, servers and workers count on each other's timing.
   const patience = wait.policy === 'synchronous' && (adaptive || isAmongAll) ? wait.patience : undefined
-  const paced = pacemaker?.begin(mesh, tag, adaptive?.graceMs(patience?.ownRatio), stage)
+  const paced = pacemaker?.begin(mesh, tag, adaptive?.graceMs(patience?.ownRatio))
   // Without a pacemaker, attackers could multiply such waits from round to round.
   const usualTimes = wait.policy === 'synchronous' && pacemaker ? wait.usualTimes : undefined
-  const patient = patience?.begin({ tag, quorum, isSecondStage: first !== undefined, usualTimes })
-  const hasMovingEnd =
-    adaptive !== undefined || paced !== undefined || patient !== undefined || first !== undefined
+  const patient = patience?.begin({ tag, quorum, usualTimes })
+  const hasMovingEnd = adaptive !== undefined || paced !== undefined || patient !== undefined
 
   const isSender = membership(mesh, senders)
   const counts = quorumAmong === undefined ? isSender : membership(mesh, quorumAmong)
@@ -239,7 +240,6 @@ export async function collect<T>(
   const take = (delivery: Delivery) => {
     const { from } = delivery
     if (!isSender(from)) return mesh.blame({ peer: from, kind: 'AGREEMENT_WRONG_ROLE', tag })
-    arrivals.set(from, mesh.clock.now())
     adaptive?.arrived(from, mesh.clock.now())
     paced?.arrived(from)
     const decoded = decodeDelivery(codec, delivery)
@@ -268,8 +268,7 @@ export async function collect<T>(
         const [missing, now] = [awaited(), mesh.clock.now()]
         if (quorumAt === undefined && !isOver) watchOvertaking().catch(reject)
         quorumAt ??= now
-        const usual =
-          adaptive?.endsAt(missing, now) ?? fixedEnd(wait.deadlineMs, { beganAt, quorumAt }, missing, first)
+        const usual = adaptive?.endsAt(missing, now) ?? fixedEnd(wait.deadlineMs, beganAt, quorumAt)
         const deadline = Math.max(usual, ...(patient?.extend(missing, usual) ?? []))
         if (!isOver) endAt(Math.min(deadline, paced?.endsAt(missing) ?? deadline)).catch(reject)
       } else if (patient !== undefined && 'deadlineMs' in wait)
@@ -353,29 +352,14 @@ export async function collect<T>(
     await abortable(end, signal)
   })
 
-  const endedAt = mesh.clock.now()
-  adaptive?.end(endedAt)
+  adaptive?.end(mesh.clock.now())
   paced?.end()
   patient?.end(
     senders.filter((peer) => !received.has(peer) && !wasAway.has(peer) && !excused.has(peer)),
     awaited(),
   )
-  // A first stage leaves the members that have not failed it to the second one.
-  const recorded = senders.filter((peer) =>
-    stage === 'first' ? !received.has(peer) && !excused.has(peer) : !first?.recorded.has(peer),
-  )
-  if (stage === 'first')
-    stages?.endFirst({
-      tag,
-      beganAt,
-      quorumAt: quorumAt ?? endedAt,
-      endedAt,
-      arrivals,
-      answered: [...received.keys()].filter((peer) => !wasAway.has(peer)),
-      recorded: new Set(recorded),
-    })
   if (wait.policy === 'synchronous')
-    for (const peer of recorded) {
+    for (const peer of senders) {
       if (received.has(peer)) wait.attendance.recordReceived(peer)
       else if (adaptive !== undefined && !isAwaited(peer)) wait.attendance.recordSkipped(peer)
       // A member that was disconnected all the time has delayed nobody.
@@ -392,6 +376,11 @@ export async function collect<T>(
   }
 }
 
+/** A quorum overtakes the members that attackers hold up. These then need time to finish and to send. */
+function fixedEnd(deadlineMs: Milliseconds, beganAt: Milliseconds, quorumAt: Milliseconds): Milliseconds {
+  return Math.max(beganAt + deadlineMs, quorumAt + 0.75 * deadlineMs)
+}
+
 function membership(mesh: Mesh, peers: readonly PeerId[]): (peer: PeerId) => boolean {
   if (peers.length === mesh.members.length) return () => true
   const set = new Set(peers)
@@ -399,6 +388,6 @@ function membership(mesh: Mesh, peers: readonly PeerId[]): (peer: PeerId) => boo
 }
 
 /** Asks these peers for their messages, in case gossip lost them. The answers arrive through `listen`. */
-function askDirectly(mesh: Mesh, tag: Tag, peers: readonly PeerId[], signal: AbortSignal): void {
+export function askDirectly(mesh: Mesh, tag: Tag, peers: readonly PeerId[], signal: AbortSignal): void {
   for (const peer of peers) mesh.ask(peer, tag, { isResultUnused: true, signal }).catch(() => {})
 }

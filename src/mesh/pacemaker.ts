@@ -7,11 +7,10 @@
  *
  * So a member stops waiting soon after it is *overtaken*: f + 1 members have published for the next exchange. One of
  * them is honest, and has already waited for all honest values. Those are therefore on their way to this member too.
- * In a first stage (stages.ts), the messages that close it overtake too. docs/reference/PROOFS.md 6 has the argument.
+ * docs/reference/PROOFS.md 6 has the argument.
  */
-import { delayBudgetMs, exchangeKind, fixedDeadlineMs, minAllowanceMs } from './adaptive-deadline.ts'
+import { delayBudgetMs, exchangeKind, fixedDeadlineMs } from './adaptive-deadline.ts'
 import type { Mesh, Milliseconds, PeerId, Tag, TagPattern } from './mesh.ts'
-import { closingKind, fixedMarginMs, type Stage } from './stages.ts'
 import { formatTag } from './tag.ts'
 
 /** How much overtime any f members regain together in one exchange. */
@@ -38,12 +37,6 @@ export class Pacemaker {
   readonly #maxOvertimeMs: Milliseconds
   /** The overtime that each member has used, by the kind of exchange that it has delayed. Reserves are kept by kind too. */
   readonly #used = new Map<string, Map<PeerId, Milliseconds>>()
-  /** The shortest grace period of a first stage. */
-  readonly #marginMs: Milliseconds
-  /** The longest one. With the overtime, it must end before the others' second stage counts as stalled. */
-  readonly #maxFirstGraceMs: Milliseconds
-  /** How much of its grace period this peer used in the previous exchange. */
-  #heldMs: Milliseconds = 0
   readonly #waitsForSlow: boolean
 
   /**
@@ -56,19 +49,12 @@ export class Pacemaker {
     this.#f = f
     this.#fixedGraceMs = fixedDeadlineMs(deadlineMs) / 2
     this.#maxOvertimeMs = deadlineMs === 'auto' ? delayBudgetMs / (2 * f) : 0
-    this.#marginMs = deadlineMs === 'auto' ? minAllowanceMs : fixedMarginMs(deadlineMs)
-    this.#maxFirstGraceMs = deadlineMs === 'auto' ? delayBudgetMs / 4 : this.#fixedGraceMs
   }
 
   /** @param graceMs under an adaptive deadline, how long this peer waits after it is overtaken */
-  begin(mesh: Mesh, tag: Tag, fullGraceMs = this.#fixedGraceMs, stage?: Stage): PacedExchange {
-    // The others charge both waits to the same deadline of this peer, so the two share one grace period.
-    const leftMs = Math.max(this.#marginMs, fullGraceMs - this.#heldMs)
-    const graceMs = stage === 'first' ? Math.min(this.#maxFirstGraceMs, leftMs) : fullGraceMs
-    this.#heldMs = 0
+  begin(mesh: Mesh, tag: Tag, graceMs = this.#fixedGraceMs): PacedExchange {
     const owed = this.#usedBefore(tag)
-    if (stage !== 'second')
-      for (const [peer, ms] of owed) owed.set(peer, Math.max(0, ms - refillMs / this.#f))
+    for (const [peer, ms] of owed) owed.set(peer, Math.max(0, ms - refillMs / this.#f))
     let overtaken: { readonly graceEnd: Milliseconds; readonly used: Map<PeerId, Milliseconds> } | undefined
     const waitedFor = new Set<PeerId>()
     const overtakers = this.#waitsForSlow ? new Overtakers(this.#f + 1) : undefined
@@ -80,7 +66,7 @@ export class Pacemaker {
     return {
       watch: async (signal) => {
         const next = await Promise.race(
-          followingTags(tag, stage).map(
+          followingTags(tag).map(
             (pattern) =>
               overtakers?.watch(mesh, pattern, signal) ?? sharedTag(mesh, pattern, this.#f + 1, signal),
           ),
@@ -99,7 +85,6 @@ export class Pacemaker {
       end: () => {
         // A member that has disconnected meanwhile pays too.
         for (const peer of waitedFor) charge(peer)
-        if (overtaken) this.#heldMs = graceMs - Math.max(0, overtaken.graceEnd - mesh.clock.now())
       },
     }
   }
@@ -114,11 +99,10 @@ export class Pacemaker {
 /**
  * The exchanges that can follow the one under `tag`: the next round, the agreement on models that ends a step, the
  * next step, and the end of the run. The patterns name no kind, so that listening starts no download
- * (`TagDescription.maxPrefetched`). A first stage is also followed by its closing messages, which are small.
+ * (`TagDescription.maxPrefetched`).
  */
-function followingTags({ step, phase, round }: Tag, stage: Stage | undefined): readonly TagPattern[] {
+function followingTags({ step, phase, round }: Tag): readonly TagPattern[] {
   return [
-    ...(stage === 'first' ? [{ step, phase, kind: closingKind, round }] : []),
     { step, phase, round: round + 1 },
     ...(phase === 'gradient' ? [{ step, phase: 'model', round: 0 }] : []),
     { step: step + 1, round: 0 },

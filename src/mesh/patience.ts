@@ -30,6 +30,9 @@ export interface WorkClaim {
   readonly isWorking: boolean
   /** The extension that its operator wants for all members; null leaves it to their sizes. */
   readonly voteMs: Milliseconds | null
+  /** With commitments: the limit on training that its operator wants, and its own longest training so far. */
+  readonly limitVoteMs?: Milliseconds | undefined
+  readonly trainingMs?: Milliseconds | undefined
 }
 
 export interface PatienceOptions {
@@ -61,8 +64,6 @@ export interface SlowWait {
 export interface PatientExchangeOptions {
   readonly tag: Tag
   readonly quorum: number
-  /** Whether to continue the previous exchange, with the rest of each extension. */
-  readonly isSecondStage: boolean
   readonly usualTimes: UsualTimes | undefined
 }
 
@@ -86,26 +87,6 @@ export interface PatientExchange {
   end(silent: readonly PeerId[], awaited: readonly PeerId[]): void
 }
 
-/** The members that have sent their value in a first stage, and may still be waiting in it for another member. */
-export interface BusyMembers {
-  /** Returns the busy ones among `peers`. They have an extension until the next call. */
-  among(peers: readonly PeerId[]): readonly PeerId[]
-  /** Calls `onChange` whenever `among` may have another result. Ends when `signal` aborts. */
-  watch(onChange: () => void, signal: AbortSignal): Promise<void>
-}
-
-/** What the stages of an exchange share (stages.ts). */
-interface Account {
-  /** This peer's computing time. */
-  readonly ownMs: Milliseconds
-  /** How long the others have needed so far. */
-  othersMs: Milliseconds
-  /** How long each member was waited for past the usual deadline. */
-  readonly usedMs: Map<PeerId, Milliseconds>
-  /** The members that have used an extension for their size. */
-  readonly extended: Set<PeerId>
-}
-
 export class Patience {
   /** Called for a member whose missed deadlines say nothing about the next exchange. */
   onFreshStart: (peer: PeerId) => void = () => {}
@@ -121,7 +102,8 @@ export class Patience {
   #onChange = () => {}
   #computesSince: Milliseconds
   #votedMs: Milliseconds = 0
-  #account: Account = { ownMs: 0, othersMs: 0, usedMs: new Map(), extended: new Set() }
+  /** The members that have used an extension in the latest exchange. */
+  #lastExtended: ReadonlySet<PeerId> = new Set()
 
   constructor(options: PatienceOptions) {
     this.#options = options
@@ -150,18 +132,30 @@ export class Patience {
 
   /** How many times as long as a small member this peer computes, judging by the sizes. */
   get ownRatio(): number {
-    return Math.max(1, (this.#sizeOf(this.#options.self) ?? 0) / this.#smallSize())
+    return Math.max(1, (this.sizeOf(this.#options.self) ?? 0) / this.#smallSize())
+  }
+
+  /** By how many times the others' time the largest size extends a wait. */
+  get largestStretch(): number {
+    const small = this.#smallSize()
+    return Math.max(0, ...this.#options.roster().members.map((peer) => this.#stretchOf(peer, small)))
+  }
+
+  /** Returns how many times as much data as a small member `peer` has; infinite while it does not know its size. */
+  sizeRatioOf(peer: PeerId): number {
+    const size = this.sizeOf(peer)
+    return size === null ? Number.POSITIVE_INFINITY : Math.max(1, size / this.#smallSize())
   }
 
   claimOf(peer: PeerId): WorkClaim | undefined {
     return peer === this.#options.self ? this.#options.ownClaim() : this.#claims.get(peer)
   }
 
-  hear(peer: PeerId, { size, isWorking, voteMs }: WorkClaim): void {
+  hear(peer: PeerId, { size, isWorking, voteMs, limitVoteMs, trainingMs }: WorkClaim): void {
     const wasWorking = this.#claims.get(peer)?.isWorking
     // Whole seconds, so that a flood of claims cannot start a flood of timers.
     const heardAt = 1000 * Math.floor(this.#options.clock.now() / 1000)
-    this.#claims.set(peer, { size, isWorking, voteMs, heardAt })
+    this.#claims.set(peer, { size, isWorking, voteMs, limitVoteMs, trainingMs, heardAt })
     if (isWorking && wasWorking === false && this.#extensions(1)(peer) > 0) this.onFreshStart(peer)
     this.update()
   }
@@ -179,24 +173,20 @@ export class Patience {
     this.#computesSince = this.#options.clock.now()
   }
 
-  begin({ tag, quorum, isSecondStage, usualTimes }: PatientExchangeOptions): PatientExchange {
+  begin({ tag, quorum, usualTimes }: PatientExchangeOptions): PatientExchange {
     const { clock, roster, ask } = this.#options
     const { f } = roster()
-    const since = isSecondStage ? clock.now() - this.#account.othersMs : this.#computesSince
-    if (!isSecondStage) {
-      for (const peer of this.#account.extended) this.#extended.add(peer)
-      this.#account = { ownMs: clock.now() - since, othersMs: 0, usedMs: new Map(), extended: new Set() }
-    }
-    const account = this.#account
-    const { ownMs, othersMs: firstStageMs, extended } = account
-    const usedBefore = new Map(account.usedMs)
-    const stageSince = since + firstStageMs
-    const timed = usualTimes?.begin(tag, stageSince)
+    const since = this.#computesSince
+    const ownMs = clock.now() - since
+    /** How long the others have needed so far. */
+    let othersMs = 0
+    for (const peer of this.#lastExtended) this.#extended.add(peer)
+    const extended = new Set<PeerId>()
+    this.#lastExtended = extended
+    const timed = usualTimes?.begin(tag, since)
     // The usual deadline covers this peer's own time. It may not cover the others' time, which attackers can lengthen.
-    const coveredMs = isSecondStage ? 0 : ownMs
-    // Each stage has its own usual time. What the first has used counts only against the limit for both.
     const slownessOf = (peer: PeerId) =>
-      timed === undefined ? 0 : (usedBefore.get(peer) ?? 0) + tolerance * (timed.expectedMs(peer) - coveredMs)
+      timed === undefined ? 0 : tolerance * (timed.expectedMs(peer) - ownMs)
     const arrivals: Milliseconds[] = []
     // A member that has been silent for this long counts as dead. The usual deadline gives it no less.
     const silenceMs = delayBudgetMs + ownMs
@@ -205,33 +195,32 @@ export class Patience {
     const countWait = (now: Milliseconds) => {
       for (const peer of wait.awaited) {
         this.#waitedMs.set(peer, (this.#waitedMs.get(peer) ?? 0) + now - wait.since)
-        account.usedMs.set(peer, Math.max(0, now - wait.usualEnd))
         if (now <= wait.usualEnd + this.#votedMs || !this.#limits.has(peer)) continue
         extended.add(peer)
         this.#reportSize(peer)
         // Without a quorum, attackers may have held the member up.
-        if (wait.hasQuorum) this.#reportSlowness(peer, now - since, account.othersMs)
+        if (wait.hasQuorum) this.#reportSlowness(peer, now - since, othersMs)
       }
     }
     return {
       arrived: (peer, wasAway) => {
         // An outage is no time of work, and an extension would multiply it.
         arrivals.push(wasAway ? (arrivals.at(-1) ?? 0) : clock.now() - since)
-        if (!wasAway) timed?.arrived(peer, clock.now() - stageSince)
+        if (!wasAway) timed?.arrived(peer, clock.now() - since)
       },
       extend: (awaited, usualEnd) => {
         const now = clock.now()
         countWait(now)
         wait = { awaited, since: now, usualEnd, hasQuorum: arrivals.length >= quorum }
         // Attackers can make neither of these later than the slowest honest member.
-        account.othersMs = Math.max(ownMs, firstStageMs, arrivals[quorum - 1] ?? 0, arrivals.at(-f - 1) ?? 0)
-        const extensionOf = this.#extensions(account.othersMs, slownessOf)
+        othersMs = Math.max(ownMs, arrivals[quorum - 1] ?? 0, arrivals.at(-f - 1) ?? 0)
+        const extensionOf = this.#extensions(othersMs, slownessOf)
         this.#limits.clear()
         // Until then no extension matters, and asking all that still work would cost n² calls in every round.
         const needsAnswers = ask !== undefined && (wait.hasQuorum || now >= usualEnd - silenceMs)
         return awaited.flatMap((peer) => {
           const claim = this.#claims.get(peer)
-          const limit = usualEnd + extensionOf(peer) - (usedBefore.get(peer) ?? 0)
+          const limit = usualEnd + extensionOf(peer)
           if (!claim?.isWorking || limit <= Math.max(usualEnd, now)) return []
           const heardAt = needsAnswers ? claim.heardAt : Number.POSITIVE_INFINITY
           if (now - heardAt >= askEveryMs) ask?.(peer)
@@ -242,7 +231,7 @@ export class Patience {
       },
       end: (silent, awaited) => {
         for (const peer of awaited)
-          if (this.#claims.get(peer)?.isWorking) timed?.missed(peer, clock.now() - stageSince)
+          if (this.#claims.get(peer)?.isWorking) timed?.missed(peer, clock.now() - since)
         for (const peer of silent) if (extended.has(peer) && this.#large.has(peer)) this.#reportLongWait(peer)
       },
       watch: async (onChange, signal) => {
@@ -264,55 +253,8 @@ export class Patience {
     }
   }
 
-  /**
-   * Call this after a first stage. Members measure different times, so some may extend that stage far longer than this
-   * peer has. They count as busy while they answer, and for no longer than an honest member extends a stage.
-   *
-   * @param answered the members that have sent their value in that stage, and were connected throughout
-   */
-  busyMembers(answered: readonly PeerId[], waitsForSlow: boolean): BusyMembers {
-    const { clock, roster, ask } = this.#options
-    const { ownMs, othersMs } = this.#account
-    const since = clock.now()
-    const silenceMs = delayBudgetMs + ownMs
-    const askEveryMs = silenceMs / 4
-    // A member that has begun the round earlier has measured a longer time.
-    const extensionOf = this.#extensions(othersMs + delayBudgetMs, () =>
-      waitsForSlow ? Number.POSITIVE_INFINITY : 0,
-    )
-    const limit = since + Math.max(...roster().members.map(extensionOf))
-    let isOver = false
-    const isBusy = (peer: PeerId) => {
-      const claim = this.#claims.get(peer)
-      if (!claim?.isWorking || !answered.includes(peer)) return false
-      if (ask === undefined) return true
-      if (clock.now() - claim.heardAt >= askEveryMs) ask(peer)
-      return clock.now() - Math.max(since, claim.heardAt) < silenceMs
-    }
-    return {
-      among: (peers) => {
-        if (isOver) return []
-        const busy = clock.now() < limit ? peers.filter(isBusy) : []
-        this.#limits.clear()
-        for (const peer of busy) this.#limits.set(peer, limit)
-        return busy
-      },
-      watch: async (onChange, signal) => {
-        const end = () => {
-          isOver = true
-          this.#limits.clear()
-        }
-        signal.addEventListener('abort', end, { once: true })
-        while (!signal.aborted && clock.now() < limit) {
-          await clock.sleep(askEveryMs, { signal })
-          if (!signal.aborted) onChange()
-        }
-      },
-    }
-  }
-
   #reportSize(peer: PeerId): void {
-    const size = this.#sizeOf(peer)
+    const size = this.sizeOf(peer)
     if (size === null) {
       if (this.#extended.has(peer)) this.#reportLongWait(peer)
     } else if (size >= hugeRatio * this.#smallSize() && !this.#large.has(peer)) {
@@ -322,7 +264,7 @@ export class Patience {
   }
 
   #reportSlowness(peer: PeerId, ms: Milliseconds, othersMs: Milliseconds): void {
-    const size = this.#sizeOf(peer)
+    const size = this.sizeOf(peer)
     if (this.#slow.has(peer) || (size === null && ms < slowStartMs)) return
     const timePerSample = ms / othersMs / Math.max(1, (size ?? 0) / this.#smallSize())
     // A size explains nothing if the member would have to be incredibly fast for each sample.
@@ -334,7 +276,7 @@ export class Patience {
   #reportLongWait(peer: PeerId): void {
     if (this.#reported.has(peer)) return
     this.#reported.add(peer)
-    this.#options.onLongWait?.(peer, this.#sizeOf(peer))
+    this.#options.onLongWait?.(peer, this.sizeOf(peer))
   }
 
   /**
@@ -348,21 +290,25 @@ export class Patience {
     const { leastMs, mostMs } = this.voted
     const small = this.#smallSize()
     return (peer) => {
-      const size = this.#sizeOf(peer)
-      const stretch = size === null ? maxStretch : Math.min(maxStretch, tolerance * (size / small - 1))
+      const stretch = this.#stretchOf(peer, small)
       const slownessMs = Math.min(maxStretch * othersMs, slownessOf(peer))
       return Math.min(mostMs, Math.max(leastMs, stretch * othersMs, slownessMs))
     }
   }
 
+  #stretchOf(peer: PeerId, smallSize: number): number {
+    const size = this.sizeOf(peer)
+    return size === null ? maxStretch : Math.min(maxStretch, tolerance * (size / smallSize - 1))
+  }
+
   /** The (f+1)-th smallest size. Any 2f + 1 members that name sizes include an honest one that is at least as large. */
   #smallSize(): number {
     const { members, f } = this.#options.roster()
-    const sizes = members.flatMap((peer) => this.#sizeOf(peer) || []).sort((a, b) => a - b)
+    const sizes = members.flatMap((peer) => this.sizeOf(peer) || []).sort((a, b) => a - b)
     return sizes[f] ?? sizes[0] ?? Number.POSITIVE_INFINITY
   }
 
-  #sizeOf(peer: PeerId): number | null {
+  sizeOf(peer: PeerId): number | null {
     const { size = 0 } = this.claimOf(peer) ?? {}
     return this.#options.sizeOf ? this.#options.sizeOf(peer, size) : size
   }

@@ -45,6 +45,8 @@ export type PeerProblem =
       readonly peer: string
       readonly size: number | null
       readonly votes: number
+      /** The limit on training, in a swarm with commitments. */
+      readonly limitMs?: number
     }
   | {
       readonly code: 'PEER_SLOW_MEMBER'
@@ -53,7 +55,9 @@ export type PeerProblem =
       readonly ms: number
       readonly othersMs: number
       readonly votes: number
+      readonly limitMs?: number
     }
+  | { readonly code: 'PEER_SLOW_TRANSFER'; readonly peer: string; readonly limitMs: number }
   | { readonly code: 'PEER_BAD_LIMITS'; readonly reason: string }
   | { readonly code: 'PEER_NOT_IN_ROSTER'; readonly self: string }
   | { readonly code: 'PEER_FOREIGN_KEY'; readonly peer: string }
@@ -106,10 +110,12 @@ export const peerSentences: Sentences<PeerProblem> = {
     isIgnored
       ? `${variable} does not begin with http:// or https://, so WebSockets are dialled without the proxy. Write it as http://HOST:PORT`
       : `${variable} is not a valid URL, so no WebSocket can be dialled through it. Check its host and port. In a password, write # as %23, / as %2F, ? as %3F and % as %25`,
-  PEER_LONG_WAIT: ({ peer, size, votes }) =>
-    `The swarm waits past its deadline for ${peer}, which ${size === null ? 'has not reported its data set size' : `claims ${size.toLocaleString('en')} samples, far more than others, but then sent no update`}. Nobody can check a size. To stop waiting, run at ${votes} members: ${medoidCommand('members', 'patience', '0s')}`,
-  PEER_SLOW_MEMBER: ({ peer, size, ms, othersMs, votes }) =>
-    `Rounds wait for ${peer}${size > 0 ? `, which claims ${size.toLocaleString('en')} samples` : ''}. It has taken at least ${formatDuration(ms)} where the others took ${formatDuration(othersMs)}. That need not be a fault: ask its operator about its machine, link and data. To stop waiting, run at ${votes} members: ${medoidCommand('members', 'patience', '0s')}`,
+  PEER_LONG_WAIT: ({ peer, size, votes, limitMs }) =>
+    `The swarm waits past its deadline for ${peer}, which ${size === null ? 'has not reported its data set size' : `claims ${size.toLocaleString('en')} samples, far more than others, but then sent no update`}. Nobody can check a size. ${howToWaitLess(votes, limitMs)}`,
+  PEER_SLOW_MEMBER: ({ peer, size, ms, othersMs, votes, limitMs }) =>
+    `Rounds wait for ${peer}${size > 0 ? `, which claims ${size.toLocaleString('en')} samples` : ''}. It has taken at least ${formatDuration(ms)} where the others took ${formatDuration(othersMs)}. That need not be a fault: ask its operator about its machine, link and data. ${howToWaitLess(votes, limitMs)}`,
+  PEER_SLOW_TRANSFER: ({ peer, limitMs }) =>
+    `Rounds wait for the update or the model of ${peer}, which takes most of the ${formatDuration(limitMs)} that a transfer may take. That member withholds it, or its link is too slow. For a slow link, found the next swarm with a lower synchrony.minMbitPerSecond, or a longer deadline if it is fixed.`,
   PEER_BAD_LIMITS: ({ reason }) =>
     `The network limits contradict each other: ${reason}. Correct the swarm file.`,
   PEER_NOT_IN_ROSTER: ({ self }) =>
@@ -158,4 +164,10 @@ export const refusalVerdicts: Readonly<Record<ConnectionRefusal['code'], Verdict
   // After this peer was frozen, it reads at once what an honest peer has sent over minutes.
   PEER_FLOOD: 'ignore',
   PEER_MEMBERS_ONLY: 'reject',
+}
+
+function howToWaitLess(votes: number, limitMs: number | undefined): string {
+  if (limitMs === undefined)
+    return `To stop waiting, run at ${votes} members: ${medoidCommand('members', 'patience', '0s')}`
+  return `A round leaves out a member that trains for more than ${formatDuration(limitMs)}. To change that, run at ${votes} members: ${medoidCommand('members', 'round-limit', 'TIME')}`
 }

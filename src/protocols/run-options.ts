@@ -9,6 +9,7 @@ import { type Combine, combineOnThisThread } from '../agreement/rule.ts'
 import { type Synchrony, synchronousWait } from '../mesh/exchange.ts'
 import type { Step } from '../mesh/mesh.ts'
 import type { Patience } from '../mesh/patience.ts'
+import type { RoundWaiting } from '../mesh/waiting/round-waiting.ts'
 import { hasBehaviour } from '../util/editions/behaviours.ts'
 import type { Protocol, ProtocolPlan, RunOptions } from './protocol.ts'
 import { canReturn } from './recovery-method.ts'
@@ -34,6 +35,8 @@ export interface MemberServices {
   }
   /** Extends the deadline for members that are still working. */
   readonly patience?: Patience
+  /** What rounds with commitments know of the other members. @default only the settings */
+  readonly rounds?: RoundWaiting | undefined
 }
 
 export type MemberRunOptions = Omit<RunOptions, 'signal'>
@@ -41,11 +44,11 @@ export type MemberRunOptions = Omit<RunOptions, 'signal'>
 /** Returns the options for one member. They hold its record of late members, so members must not share them. */
 export function runOptions(
   settings: RunSettings,
-  { aggregator, patience }: MemberServices = {},
+  { aggregator, ...waiting }: MemberServices = {},
 ): MemberRunOptions {
   const { plan, steps, batch, window } = settings
   const combine = combineFor(plan, aggregator)
-  return { ...plan, steps, batch, window, combine, wait: waitPolicy(settings, patience) }
+  return { ...plan, steps, batch, window, combine, wait: waitPolicy(settings, waiting) }
 }
 
 /** Returns the function that applies a rule to the members' vectors. */
@@ -54,12 +57,17 @@ export function combineFor(plan: ProtocolPlan, aggregator?: MemberServices['aggr
   return combineBuffersApart(aggregator.combine, { ...plan, onResult: aggregator.influences.extend })
 }
 
-function waitPolicy(settings: RunSettings, patience: Patience | undefined): AgreementWait {
+function waitPolicy(settings: RunSettings, { patience, rounds }: MemberServices): AgreementWait {
   const { plan } = settings
   const { policy, f } = plan
   if (policy !== 'synchronous') return { policy }
   const wait = synchronousWait(settings.synchrony, { f, canAdapt: canReturn(settings) })
-  return { ...wait, ...(patience && { patience }), pauses: hasBehaviour(plan, 'pauseInOutage') }
+  return {
+    ...wait,
+    ...(patience && { patience }),
+    ...(rounds && { rounds }),
+    pauses: hasBehaviour(plan, 'pauseInOutage'),
+  }
 }
 
 interface Settings extends Pick<RunSettings, 'synchrony'> {

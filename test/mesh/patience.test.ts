@@ -105,7 +105,7 @@ test('a member asks for claims only when an extension can matter soon', async ()
   for (const peer of others) patience.hear(peer, claim)
   const after = (ms: number) => clock.until((meshes[0] as Mesh).clock.sleep(ms))
   await after(5000)
-  const wait = patience.begin({ tag: note(1), quorum: 3, isSecondStage: false, usualTimes: undefined })
+  const wait = patience.begin({ tag: note(1), quorum: 3, usualTimes: undefined })
   const askedUntil = (awaited: string[], usualEnd: number) => {
     wait.extend(awaited, usualEnd)
     return asked.splice(0)
@@ -240,28 +240,4 @@ test('all but f votes lower the patience, and fewer do not', async () => {
   const rounds = { sizes: [100, 100, 100, 100], msPerRecord: 600, rounds: 1, last }
   assert.ok((await play({ ...rounds, votes: [0, 0, 0] })).ms < 5 * minute)
   assert.ok((await play({ ...rounds, votes: [0, 0] })).ms > maxStretch * minute)
-})
-
-test('after a first stage, a member is busy only while it answers, and only for a limited time', async () => {
-  const { clock, meshes } = swarm({ n: 4, seed: 1, latency: uniform(1, 5) })
-  const members = meshes.map(({ self }) => self)
-  const [self = '', answering = '', frozen = ''] = members
-  const claim = { size: 100, isWorking: true, voteMs: null }
-  const patience: Patience = new Patience({
-    ...{ self, clock: (meshes[0] as Mesh).clock, roster: () => ({ members, f: 1 }), ownClaim: () => claim },
-    ask: (peer) => peer !== frozen && patience.hear(peer, claim),
-  })
-  for (const peer of members) patience.hear(peer, claim)
-  assert.deepEqual(patience.busyMembers([answering], false).among(members), [])
-
-  const busy = patience.busyMembers([answering, frozen], true)
-  const lastBusyAt = new Map<string, number>()
-  const record = () => {
-    for (const peer of busy.among(members)) lastBusyAt.set(peer, clock.now())
-  }
-  await clock.until(busy.watch(record, new AbortController().signal))
-  assert.deepEqual(Object.fromEntries(lastBusyAt), {
-    [frozen]: 7500,
-    [answering]: maxStretch * 10_000 - 2500,
-  })
 })

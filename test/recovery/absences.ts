@@ -127,7 +127,14 @@ export async function runWithAbsences({ n, steps, momentum, attack, period }: Ab
       }),
       // The exchange of models has brought the newest one.
       resume: async (model) => keeping(model),
-      run: (mesh, from) => protocol.run(mesh, learner, { ...plan, ...from, steps, wait }),
+      run: (mesh, { onAwaiting, ...from }) =>
+        protocol.run(mesh, learner, {
+          ...plan,
+          ...from,
+          steps,
+          wait,
+          onProgress: ({ doing }) => onAwaiting(doing === 'exchange'),
+        }),
       onReturn: (peer) => wait.attendance.forgive(peer),
       onLearn(step) {
         if (away?.position !== position) return

@@ -6,7 +6,6 @@ import { formatStatus } from '../../src/commands/swarm/status.ts'
 import type { SwarmInput } from '../../src/daemon/swarm/swarm-schema.ts'
 import { delayBudgetMs } from '../../src/mesh/adaptive-deadline.ts'
 import { maxStretch } from '../../src/mesh/patience.ts'
-import { closingKind } from '../../src/mesh/stages.ts'
 import { viewSwarm } from '../../src/page/swarm-view.ts'
 import type { Machine } from '../virtual/machine.ts'
 import { founding, simulateDaemons, type VirtualSwarm } from '../virtual/swarm.ts'
@@ -15,6 +14,8 @@ import { shortOrFull } from './length.ts'
 const play = (scenario: (swarm: VirtualSwarm) => Promise<void>) => simulateDaemons(1, scenario)
 
 const bySizeOnly = { synchrony: { waitForSlow: false } }
+/** round-waiting.test.ts has the same accidents with commitments. */
+const plain = { agreement: { commitReveal: false } }
 
 /** Starts a member for each pair of a size and the time of its round. */
 async function gather(
@@ -58,9 +59,9 @@ test('all wait for the largest site, say so, and count every step of every membe
     }
   }))
 
-test('a silent attacker that claims a huge size delays a round by at most the proven time, and causes a warning', () =>
+test('without commitments, a silent attacker that claims a huge size delays a round by at most the proven time, and causes a warning', () =>
   play(async (swarm) => {
-    await swarm.gather(bySizeOnly, 'silent')
+    await swarm.gather({ ...bySizeOnly, ...plain }, 'silent')
     const [honest, attacker] = [swarm.at(0), swarm.at(-1)]
     attacker.size = 4e9
     for (const machine of swarm.machines) machine.gradientMs = 500
@@ -89,21 +90,22 @@ test('a restart of another member does not end the wait for the largest site', (
     assert.doesNotMatch(small.life.log, /DAEMON_SKIPPED|DAEMON_STALLED/)
   }))
 
-test('after a power cut at the largest site, the others go on within the usual deadline', () =>
+test('without commitments, after a power cut at the largest site, the others go on within the usual deadline', () =>
   play(async (swarm) => {
-    const [large, small] = await gather(swarm, proportional(20_000), 6)
+    const [large, small] = await gather(swarm, proportional(20_000), 6, plain)
     await swarm.until(() => small.step === 2)
     large.cutPower()
     await swarm.until(() => small.status?.step === 2, 10_000 + 4 * 2000)
     assert.equal(rowOf(large, small).missed, 1)
   }))
 
-test('the length of an outage does not multiply the wait for a large site that hangs', () =>
+test('without commitments, the length of an outage does not multiply the wait for a large site that hangs', () =>
   play(async (swarm) => {
     const [large, small, , away] = await gather(
       swarm,
       [300, 100, 100, 100].map((size) => [size, 1000]),
       6,
+      plain,
     )
     await swarm.until(() => large.life.gradients.length === 2)
     large.gradientMs = 3_600_000
@@ -142,9 +144,13 @@ test('two votes make four members wait for a slow one, a vote survives a restart
   }))
 
 /** Starts four members of equal size. The third is slow, and the last one answers as early as the first two. */
-async function gatherWithSlow(swarm: VirtualSwarm, waitForSlow: boolean, attack = 'delay:ms=0') {
+async function gatherWithSlow(
+  swarm: VirtualSwarm,
+  waitForSlow: boolean,
+  { attack = 'delay:ms=0', commitReveal = true } = {},
+) {
   const gathered = swarm.gather(
-    { training: { steps: 5 }, agreement: { commitReveal: true }, synchrony: { waitForSlow } },
+    { training: { steps: 5 }, agreement: { commitReveal }, synchrony: { waitForSlow } },
     attack,
   )
   for (let i = 0; i < 4; i++) {
@@ -165,13 +171,13 @@ test('with waitForSlow, an attacker that answers early does not shut out a slow 
     })
 })
 
-test('with waitForSlow, a slow site that hangs costs four of its rounds, and one without power less', async () => {
+test('without commitments, a slow site that hangs costs four of its rounds, and one without power less', async () => {
   for (const [hangs, limitMs] of [
     [true, 5 * 18_000],
     [false, 15_000],
   ] as const)
     await play(async (swarm) => {
-      const [fast, , slow] = await gatherWithSlow(swarm, true)
+      const [fast, , slow] = await gatherWithSlow(swarm, true, plain.agreement)
       await swarm.until(() => slow.life.gradients.length === 2)
       if (hangs) slow.gradientMs = 3_600_000
       await swarm.until(() => fast.status?.step === 2)
@@ -182,60 +188,6 @@ test('with waitForSlow, a slow site that hangs costs four of its rounds, and one
 
 test('with waitForSlow, the attack silent holds up no round longer than the slow site does', () =>
   play(async (swarm) => {
-    const [fast] = await gatherWithSlow(swarm, true, 'silent')
+    const [fast] = await gatherWithSlow(swarm, true, { attack: 'silent' })
     await swarm.until(() => fast.status?.step === 1, 90_000)
-  }))
-
-const hasClosed = ({ life }: Machine) => life.signed.some(({ kind }) => kind === closingKind)
-
-/**
- * The last member hangs in round 1. The third starts the round late, so it measures a shorter time for the others, and gives
- * up first.
- */
-async function gatherWithHung(swarm: VirtualSwarm) {
-  const gathered = swarm.gather()
-  for (const [i, ms] of [1000, 1000, 100, 3_600_000].entries()) {
-    await swarm.until(() => swarm.machines.length > i)
-    swarm.at(i).gradientMs = ms
-  }
-  const [first, second, early, hung] = (await gathered) as [Machine, Machine, Machine, Machine]
-  const { learner } = early.life
-  const load = learner.load.bind(learner)
-  learner.load = async (model, options) => {
-    if (early.status?.phase === 'ready') await setTimeout(900)
-    return load(model, options)
-  }
-  return { early, first, second, hung }
-}
-
-test('members that still wait for a hung one are not missing', () =>
-  play(async (swarm) => {
-    const { early, first, second } = await gatherWithHung(swarm)
-    await swarm.until(() => hasClosed(early))
-    await setTimeout(2 * delayBudgetMs)
-    assert.deepEqual([first, second].map(hasClosed), [false, false])
-    await swarm.until(() => early.status?.step === 2)
-    for (const { life } of [early, first, second]) assert.doesNotMatch(life.log, /DAEMON_STALLED|is paused/)
-  }))
-
-for (const failure of ['kill', 'cutPower'] as const)
-  test(`a member that fails between commitment and closing is missing until it returns: ${failure}`, () =>
-    play(async (swarm) => {
-      const { early, first, second, hung } = await gatherWithHung(swarm)
-      await swarm.until(() => hasClosed(early))
-      second[failure]()
-      await swarm.until(() => early.status?.stalled, 2 * delayBudgetMs)
-      assert.deepEqual(early.status?.waitingFor.toSorted(), [second.id, hung.id].toSorted())
-      second.start()
-      await swarm.learnTogether([early, first, second])
-    }))
-
-test('a member that has restarted since its commitment is not taken for busy', () =>
-  play(async (swarm) => {
-    const { early, first, second } = await gatherWithHung(swarm)
-    await swarm.until(() => second.step === 1)
-    await setTimeout(1000)
-    second.kill()
-    second.start()
-    await swarm.learnTogether([early, first, second])
   }))

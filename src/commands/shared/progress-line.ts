@@ -106,8 +106,16 @@ export function describeActivity(status: DaemonStatus): string {
       ? `${doing}; starts within ${left}, also without ${who}`
       : `${doing}, waiting for ${who} (the run starts in at most ${left})`
   }
-  const limit = leftMs > 0 && !stalled ? ` (still working; up to ${formatDuration(leftMs)})` : ''
-  return `${stalled ? 'stalled' : doing}, waiting for ${who}${limit}`
+  if (stalled) return `stalled, waiting for ${who}`
+  if (leftMs > 0) return `${doing}, waiting for ${who} (still working; up to ${formatDuration(leftMs)})`
+  const waitMs = status.wait?.leftMs ?? 0
+  return `${doing}, waiting for ${who}${waitMs > 0 ? ` (up to ${formatDuration(waitMs)})` : ''}`
+}
+
+export function roundLimitText({ roundLimit }: DaemonStatus): string {
+  if (roundLimit === undefined) return 'no limit on training is in force'
+  const source = roundLimit.isAgreed ? 'as agreed' : 'judging by the training times so far'
+  return `a member may train for ${formatDuration(roundLimit.ms)} in a round, ${source}`
 }
 
 /** Says how much longer than the usual deadline this peer waits for a member that is still working. */

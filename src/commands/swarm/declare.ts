@@ -371,7 +371,7 @@ export function declareMembers(program: Command, { print }: CommandContext): voi
     )
     .argument(
       '[change...]',
-      'add NEW, remove OLD, or replace OLD NEW, where OLD and NEW are names or peer ids; withdraw ID takes back a vote; patience TIME gives slow members that much longer, such as 3h, or auto; end ends the run after the current round, and withdraw end takes that back',
+      'add NEW, remove OLD, or replace OLD NEW, where OLD and NEW are names or peer ids; withdraw ID takes back a vote; round-limit TIME limits the training in a round, and auto withdraws that vote; patience TIME gives slow members that much longer, such as 3h, or auto; end ends the run after the current round, and withdraw end takes that back',
     )
     .option('--data <dir>', 'state directory of your peer (default: the only one that runs under .medoid)')
     .option(
@@ -385,7 +385,7 @@ export function declareMembers(program: Command, { print }: CommandContext): voi
       'after',
       examples(
         'medoid members',
-        'medoid members patience 3h',
+        'medoid members round-limit 3h',
         'medoid members end',
         'medoid members replace OLD NEW --data /var/lib/medoid',
       ),

@@ -8,6 +8,7 @@ import {
   askChange,
   askEnd,
   askPatience,
+  askRoundLimit,
   askStatus,
   askWithdrawal,
   type ChangeAnswer,
@@ -26,7 +27,7 @@ import { medoidCommand } from '../../util/shell-command.ts'
 import { stateRoot, studyDirectory } from '../shared/choices.ts'
 import { commandError } from '../shared/errors.ts'
 import { countMembers } from '../shared/member-summary.ts'
-import { patienceText } from '../shared/progress-line.ts'
+import { patienceText, roundLimitText } from '../shared/progress-line.ts'
 import { statusesUnder } from './status.ts'
 
 export interface MembersFlags {
@@ -42,7 +43,7 @@ export interface MembersFlags {
  * Lists the members, votes for a change of the roster, or withdraws a vote.
  *
  * @param words the command's arguments: `add NEW`, `remove OLD`, `replace OLD NEW`, `withdraw ID`,
- *   `patience TIME`, `end` or `withdraw end`. Empty to list the members
+ *   `round-limit TIME`, `patience TIME`, `end` or `withdraw end`. Empty to list the members
  */
 export async function members(
   words: readonly string[],
@@ -56,8 +57,9 @@ export async function members(
   const isWithdrawal = action === 'withdraw' && words.length === 2
   const isOnEnd = /^(?:withdraw )?end$/.test(words.join(' '))
   const patienceMs = action === 'patience' ? parsePatience(words.slice(1).join(' ')) : undefined
+  const limitMs = action === 'round-limit' ? parseLimitVote(words.slice(1).join(' ')) : undefined
   const proposal =
-    action === undefined || action === 'patience' || isWithdrawal || isOnEnd
+    action === undefined || patienceMs !== undefined || limitMs !== undefined || isWithdrawal || isOnEnd
       ? undefined
       : parseProposal(words)
   const data = flags.data ?? (await onlyRunningPeer(words))
@@ -87,6 +89,10 @@ export async function members(
   } else if (isWithdrawal) {
     await askWithdrawal(data, id)
     show({ id }, ['withdrawn; a member that has kept the signature can still use it'])
+  } else if (limitMs !== undefined) {
+    await askRoundLimit(data, limitMs ?? undefined)
+    const status = await askStatus(data)
+    show({ voteMs: limitMs, roundLimit: status.roundLimit }, formatRoundLimit(status, limitMs))
   } else if (patienceMs !== undefined) {
     await askPatience(data, patienceMs)
     const status = await askStatus(data)
@@ -113,6 +119,20 @@ function parsePatience(text: string): number | null {
   if (ms <= maxPatienceMs) return ms
   const allowed = 'auto, or a time of at most 7d, such as 90s, 20min or 3h'
   throw commandError({ code: 'COMMAND_BAD_OPTION', option: 'patience', value: text, allowed })
+}
+
+/** Returns null for `auto`. */
+function parseLimitVote(text: string): number | null {
+  return parsePatience(text)
+}
+
+function formatRoundLimit(status: DaemonStatus, ms: number | null): string[] {
+  const { roundLimit, members, swarm } = status
+  const now = `now ${roundLimitText(status)}`
+  if (ms === null || ms === roundLimit?.ms) return [now]
+  const votes = members.filter(({ roundLimitVoteMs }) => roundLimitVoteMs === ms).length
+  const needed = `${swarm.f + 1} raise the limit, and ${members.length - swarm.f} lower it`
+  return [now, `members that want ${formatDuration(ms)}: ${votes}; ${needed}`]
 }
 
 function formatPatience(status: DaemonStatus, ms: number | null): string[] {
@@ -144,7 +164,7 @@ function parseProposal([action, ...peers]: readonly string[]): Proposal {
   }
   const proposal = forms[`${action} ${peers.length}`]
   if (proposal !== undefined) return proposal
-  const reason = `"${[action, ...peers].join(' ')}" is none of add NEW, remove OLD, replace OLD NEW, withdraw ID, patience TIME and end`
+  const reason = `"${[action, ...peers].join(' ')}" is none of add NEW, remove OLD, replace OLD NEW, withdraw ID, round-limit TIME, patience TIME and end`
   throw daemonError({ code: 'DAEMON_BAD_CHANGE', reason })
 }
 
@@ -208,7 +228,16 @@ export function formatMembers(status: DaemonStatus, all = false): string[] {
   const { members, names = {}, roster, swarm, doing } = status
   if (members.length === 0) return [`there is no roster yet; ${doing}`]
   const width = Math.max(...members.map(({ name = '' }) => name.length))
-  const rowOf = ({ peer, name = '', role, self, connected, lastHeardStep, patienceVoteMs }: MemberStatus) =>
+  const rowOf = ({
+    peer,
+    name = '',
+    role,
+    self,
+    connected,
+    lastHeardStep,
+    patienceVoteMs,
+    roundLimitVoteMs,
+  }: MemberStatus) =>
     [
       peer,
       ...(width === 0 ? [] : [name.padEnd(width)]),
@@ -216,6 +245,9 @@ export function formatMembers(status: DaemonStatus, all = false): string[] {
       ...(roster === undefined ? [] : [`share ${roster.shares[peer] ?? '-'}`]),
       self ? 'this peer' : connected ? 'connected' : 'away     ',
       lastHeardStep === 0 ? 'not heard yet' : `heard in step ${lastHeardStep}`,
+      ...(roundLimitVoteMs === undefined
+        ? []
+        : [`votes for a round limit of ${formatDuration(roundLimitVoteMs)}`]),
       ...(patienceVoteMs === undefined ? [] : [`votes for a patience of ${formatDuration(patienceVoteMs)}`]),
       ...(roster?.equivocators.includes(peer) ? ['proven to equivocate'] : []),
     ].join('  ')

@@ -29,7 +29,13 @@ import { unreadableRuns } from '../shared/last-run.ts'
 import { concernLines, countMembers, foldWarnings } from '../shared/member-summary.ts'
 import { recentDirectories } from '../shared/page.ts'
 import { attendanceLines, siteResultLines } from '../shared/peer-lines.ts'
-import { describeActivity, evaluationText, patienceText, swarmLine } from '../shared/progress-line.ts'
+import {
+  describeActivity,
+  evaluationText,
+  patienceText,
+  roundLimitText,
+  swarmLine,
+} from '../shared/progress-line.ts'
 import { underLabel } from '../shared/terminal.ts'
 
 export interface StatusFlags {
@@ -161,6 +167,7 @@ export function formatStatus(directory: string, status: ShownStatus, all = false
     `step       ${shownStep(status)} of ${swarm.steps}: ${ended === 'finished' || ended === 'failed' ? 'done' : `${status.phase}, ${describeActivity(status)}`}`,
     ...(isLarge ? overviewLines(status, all) : []),
     ...(status.stallAdvice === undefined ? [] : [`pause      ${status.stallAdvice}`]),
+    ...(status.roundLimit === undefined ? [] : [`limit      ${roundLimitText(status)}`]),
     ...(status.patience === undefined ? [] : [`patience   ${patienceText(status)}`]),
     ...(status.backend === undefined ? [] : [`backend    ${status.backend}`]),
     ...(status.gpu === undefined ? [] : [`gpu        ${status.gpu}`]),

@@ -5,7 +5,7 @@ import { withoutEvaluators } from '../../agreement/without-evaluators.ts'
 import { type Decoder, decodeDelivery, streamedF32 } from '../../mesh/codec.ts'
 import { collect } from '../../mesh/exchange.ts'
 import type { Mesh, PeerId, Step, Tag } from '../../mesh/mesh.ts'
-import type { RoundQuorum } from '../../protocols/local-steps/round-quorum.ts'
+import type { RoundQuorum } from '../../mesh/quorums.ts'
 import type { CatchUp } from '../../protocols/protocol.ts'
 import type { ModelSource, StepModel } from './model-source.ts'
 

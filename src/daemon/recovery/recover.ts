@@ -5,7 +5,7 @@
  * and loads the other members' model after an absence.
  */
 
-import type { Progress, ServerOptimiserState, StepReport } from '../../agreement/step-report.ts'
+import type { ServerOptimiserState, StepReport } from '../../agreement/step-report.ts'
 import type { Mesh, Milliseconds, PeerId, Step } from '../../mesh/mesh.ts'
 import { wrapMesh } from '../../mesh/wrap-mesh.ts'
 import type { Learner } from '../../model/learner.ts'
@@ -72,7 +72,8 @@ export interface RecoveryOptions {
 export interface RunFrom extends ResumedModel {
   readonly firstStep: Step
   readonly lastStep: Step
-  readonly onProgress: (progress: Progress) => void
+  /** Tells recovery whether the step waits for vectors that may never come. Only then may it give the step up. */
+  readonly onAwaiting: (isAwaiting: boolean) => void
   readonly signal: AbortSignal
 }
 
@@ -203,8 +204,7 @@ class Recovery {
         ...resumed,
         firstStep,
         lastStep: rules.lastStep,
-        onProgress: ({ doing }) => {
-          const isAwaiting = doing === 'exchange'
+        onAwaiting: (isAwaiting) => {
           if (isAwaiting === isAwaitingVectors) return
           isAwaitingVectors = isAwaiting
           rules.setAwaitingVectors(isAwaiting)

@@ -18,6 +18,7 @@
  * and publishes nothing before step 17.
  */
 import type { Milliseconds, PeerId, Step } from '../../mesh/mesh.ts'
+import { Quorums } from '../../mesh/quorums.ts'
 
 /**
  * The default number of steps in a block. At the start of each block, a member saves the number of the block's last
@@ -45,11 +46,13 @@ export interface RecoverySettings {
   readonly self: PeerId
   /** All members, including `self`. */
   readonly members: readonly PeerId[]
+  /** The members that only follow the model. No step needs them, so they cannot make others skip one. */
+  readonly evaluators?: ReadonlySet<PeerId> | undefined
   /** The servers among `members`, and how many of these servers may be attackers. */
   readonly servers?: Omit<Group, 'quorum'>
   /** The largest number of attackers among the members that train. Servers do not count. */
   readonly f: number
-  /** The number of members that must send a value before an exchange can end: n - f. Servers do not count. */
+  /** The number of members that must send a value before an exchange can end: n - f. Servers and evaluators do not count. */
   readonly quorum: number
   /** Members keep messages of the current step, and of this many steps before and after it. */
   readonly window: number
@@ -170,8 +173,9 @@ export class RecoveryRules {
     this.#settings = settings
     this.#blockSteps = settings.blockSteps ?? blockSteps
     const { members, servers, f, quorum } = settings
+    const { trainers } = new Quorums(members, settings)
     this.#groups = [
-      { members: members.filter((peer) => !servers?.members.includes(peer)), f, quorum },
+      { members: trainers.filter((peer) => !servers?.members.includes(peer)), f, quorum },
       ...(servers === undefined ? [] : [{ ...servers, quorum: servers.members.length - servers.f }]),
     ]
     this.#floor = floor ?? 0
@@ -288,7 +292,17 @@ export class RecoveryRules {
 
   /** Whether `peer` is expected in the current step. False if its hello says that it starts at a later step. */
   isAwaited(peer: PeerId): boolean {
-    return (this.#from.get(peer) ?? 0) <= this.#at
+    return this.firstStepOf(peer) <= this.#at
+  }
+
+  /** Returns the first step in which `peer` may publish, according to its hello; 0 without one. */
+  firstStepOf(peer: PeerId): Step {
+    return this.#from.get(peer) ?? 0
+  }
+
+  /** Whether this member cannot publish, because it does not know in which steps it already has. */
+  get isFloorLost(): boolean {
+    return this.#isFloorLost
   }
 
   /** Records whether this member is currently waiting for other members' vectors. */

@@ -1,5 +1,6 @@
 /** Exchanges notes with the other members. A note carries this member's pace, its name, its features and its vote for an early end. */
 import type { PeerId } from '../../mesh/mesh.ts'
+import { timeoutSignal } from '../../peer/base/own-time.ts'
 import { stretchFactor } from '../../peer/base/stretch-factor.ts'
 import { notePauseMs } from '../../peer/limits.ts'
 import { type Note, noteProtocol } from '../../peer/services/member-notes.ts'
@@ -54,13 +55,18 @@ export async function openNotes(
     tracker.isStalled || gathered.history.current.members.some((member) => stalled.has(member.peer))
   let ticks = 0
   const timer = setInterval(() => {
+    pace.rounds.update()
     if (++ticks % stretchFactor(gathered.history.current.members.length - 1) === 0) notes.changed()
     if (pausesInOutage(swarm.settings) && isPaused()) ending.duringPause(tracker.step)
   }, notePauseMs).unref()
   let isClosed = false
-  cleanup.add(() => {
+  cleanup.add(async () => {
     isClosed = true
     clearInterval(timer)
+    if (pace.rounds.isInUse && !tracker.isDone) {
+      pace.leave()
+      await notes.settled(timeoutSignal(notePauseMs))
+    }
     notes.close()
   })
   const voteEnd = async (isWanted: boolean) => {

@@ -1,5 +1,5 @@
-/** A member's waiting (mesh/patience.ts), and its counts of the steps in which it has trained. */
-import type { Attack } from '../../attack/parse-attack.ts'
+/** A member's waiting (mesh/patience.ts, mesh/waiting), and its counts of the steps in which it has trained. */
+
 import type { Milliseconds, PeerId, Step } from '../../mesh/mesh.ts'
 import { Patience, type WorkClaim } from '../../mesh/patience.ts'
 import { isExternal } from '../../model/learner.ts'
@@ -9,26 +9,34 @@ import { peerError } from '../../peer/errors.ts'
 import type { Note } from '../../peer/services/member-notes.ts'
 import type { Sharing } from '../../peer/services/share-with-members.ts'
 import { learnerSize } from '../../protocols/learner-size.ts'
+import { usesCommitments } from '../../protocols/local-steps/commitments/commitment-messages.ts'
 import type { CodedError } from '../../util/coded-error.ts'
 import type { MissCause } from '../../util/format.ts'
 import { logLineOf } from '../../util/log.ts'
+import { daemonError } from '../errors.ts'
 import type { KnownSwarm } from '../membership/find-swarm.ts'
 import type { GatheredSwarm } from '../membership/gather-members.ts'
 import type { PeerContext } from '../start/open-peer.ts'
-import { readPatience, writePatience } from '../state/state-directory.ts'
+import { readPatience, type WaitVotes, writePatience } from '../state/state-directory.ts'
 import type { StatusTracker } from '../status/status-tracker.ts'
+import { WaitStatus } from '../status/wait-status.ts'
 import { isLeftOut } from '../swarm/fold.ts'
+import { DaemonWaiting } from '../waiting/daemon-waiting.ts'
+import { WaitWarnings } from '../waiting/wait-warnings.ts'
 
 export interface Pace {
   readonly patience: Patience
+  readonly rounds: DaemonWaiting
   /** The members whose claimed size has made this peer wait in vain. */
   readonly warnings: readonly CodedError[]
   /** Records that the script has answered in `step`, or that this peer goes on without its answer. */
   readonly onScriptStep: (step: Step, hasAnswered: boolean) => void
   /** Completes this peer's counts after its last step, and sends them before the others write their reports. */
   readonly onEnd: () => void
-  /** Stores and announces the operator's vote; null withdraws it. */
-  readonly vote: (ms: Milliseconds | null) => Promise<void>
+  /** Stores and announces a change of the operator's votes. @throws DAEMON_NO_ROUND_LIMIT */
+  readonly vote: (change: Partial<WaitVotes>) => Promise<void>
+  /** Tells the others that this peer stops, so that they do not take it for a broken link. */
+  readonly leave: () => void
   readonly noteFor: (member: PeerId) => Note
   readonly hear: (member: PeerId, note: Note) => void
 }
@@ -50,9 +58,8 @@ export async function openPace(
   const isPrivate = settings.privacy !== undefined
   const tellsSize =
     followsSizes && !isPrivate && !plan.sizes?.has(identity.peer) && !plan.evaluators?.has(identity.peer)
-  // Otherwise the staged attack `silent` would also claim to be a slow site, and hold up the first round.
-  const isSilent = settings.synchrony.waitForSlow === true && isPlainSilence(options.attack?.kind)
-  let voteMs = await readPatience(data, settings.continues ? undefined : run)
+  let hasLeft = false
+  let votes = await readPatience(data, settings.continues ? undefined : run)
   let answeredStep: Step = 0
   let trainedStep: Step = 0
   let hadSkipped = false
@@ -65,14 +72,18 @@ export async function openPace(
       tracker.histories.addUntrained(step, overtaken.cause)
   }
 
+  const isWorking = () => {
+    if (hasLeft || (!isPrivate && script?.health?.() === 'restarting')) return false
+    // Otherwise the staged attack `silent` would also claim to be a slow site, and hold up the rounds.
+    const isSilent = options.attack?.kind.isSilentIn?.(tracker.step + 1) === true
+    if (rounds.isInUse) return !isSilent && rounds.isWorking
+    return !(isSilent && settings.synchrony.waitForSlow) && tracker.isTakingPart && overtaken === undefined
+  }
   const ownClaim = (): WorkClaim => ({
     size: !tellsSize ? 0 : script && answeredStep === 0 ? null : learnerSize(learner),
-    isWorking:
-      !isSilent &&
-      tracker.isTakingPart &&
-      overtaken === undefined &&
-      (isPrivate || script?.health?.() !== 'restarting'),
-    voteMs,
+    isWorking: isWorking(),
+    ...votes,
+    trainingMs: isPrivate ? undefined : statedMs(rounds.work.longestMs),
   })
   const warnings: CodedError[] = []
   const votesToStop = () => history.current.members.length - history.current.f - protocol.serverF
@@ -99,9 +110,23 @@ export async function openPace(
     onSlowMember: (wait) =>
       log.warn(...logLineOf(peerError({ code: 'PEER_SLOW_MEMBER', ...wait, votes: votesToStop() }))),
   })
-  tracker.setPatience(patience)
+  const rounds: DaemonWaiting = new DaemonWaiting({
+    self: identity.peer,
+    settings: settings.synchrony,
+    patience,
+    faults: peer.faults,
+    tracker,
+    warnings: new WaitWarnings({
+      sizes: patience,
+      votes: votesToStop,
+      keep: (one) => warnings.push(one),
+      log,
+    }),
+  })
+  tracker.setWaitStatus(new WaitStatus(patience, rounds))
   return {
     patience,
+    rounds,
     warnings,
     onScriptStep(step, hasAnswered) {
       markSkippedUpTo(step - 1)
@@ -119,6 +144,7 @@ export async function openPace(
       const isNews = hasSkipped || hadSkipped || (overtaken === undefined) !== hasAnswered
       hadSkipped = hasSkipped
       overtaken = hasAnswered ? undefined : { step, cause }
+      rounds.work.isOvertaken = !hasAnswered
       if (isNews) notes.changed()
     },
     onEnd() {
@@ -136,18 +162,31 @@ export async function openPace(
     },
     hear(member, note) {
       tracker.histories.hear(member, note)
-      patience.hear(member, isLeftOut(settings, member) ? { ...note, size: 0, voteMs: null } : note)
+      patience.hear(
+        member,
+        isLeftOut(settings, member) ? { ...note, size: 0, voteMs: null, limitVoteMs: undefined } : note,
+      )
+      rounds.update()
     },
-    async vote(ms) {
-      await writePatience(data, { run, voteMs: ms })
-      voteMs = ms
+    async vote(change) {
+      if (change.limitVoteMs !== undefined && !usesCommitments({ ...plan, f: history.current.f }))
+        throw daemonError({ code: 'DAEMON_NO_ROUND_LIMIT' })
+      await writePatience(data, { run, ...votes, ...change })
+      votes = { ...votes, ...change }
       patience.update()
+      rounds.update()
+      notes.changed()
+    },
+    leave() {
+      hasLeft = true
       notes.changed()
     },
   }
 }
 
-/** Whether a staged attack sends nothing, and makes no claim of its own. */
-function isPlainSilence(attack: Attack | undefined): boolean {
-  return attack?.name === 'silent' && !/\b(?:claim|from|until)=/.test(attack.text)
+/** Rounds up to two significant digits and at least 0.1 s, because each change costs a note to every member. */
+function statedMs(ms: Milliseconds | undefined): Milliseconds | undefined {
+  if (ms === undefined) return undefined
+  const unit = 10 ** Math.max(2, Math.floor(Math.log10(ms)) - 1)
+  return unit * Math.ceil(ms / unit)
 }

@@ -4,12 +4,13 @@ import { fallbackRule, minVectors } from '../../agreement/guard.ts'
 import type { Combine } from '../../agreement/rule.ts'
 import { fixedDeadlineMs } from '../../mesh/adaptive-deadline.ts'
 import type { Mesh, PeerId, Step } from '../../mesh/mesh.ts'
+import { quorumsOf, trainerCount } from '../../mesh/quorums.ts'
 import type { Learner } from '../../model/learner.ts'
 import type { Greeter } from '../../peer/messages/greeter.ts'
 import type { AskForAttestation } from '../../peer/services/attestations.ts'
 import type { FetchFile } from '../../peer/services/member-files.ts'
+import { usesCommitments } from '../../protocols/local-steps/commitments/commitment-messages.ts'
 import { stateVectorCount } from '../../protocols/local-steps/optimiser/parse-optimiser.ts'
-import { roundQuorum } from '../../protocols/local-steps/round-quorum.ts'
 import { updateDecoder, updateFormatOf } from '../../protocols/local-steps/updates.ts'
 import { canReturn } from '../../protocols/recovery-method.ts'
 import { maxAttackersByRole, peersWithRole } from '../../protocols/roles.ts'
@@ -256,13 +257,13 @@ async function receiveModel(
 }
 
 function createRules({ swarm, mesh, attendance }: OpenRecoveryOptions, saved: SavedState): RecoveryRules {
-  const { settings, window, protocol } = swarm
+  const { settings, window, protocol, plan } = swarm
   const { recovery } = protocol
   const { f, training, synchrony } = settings
   const servers = { members: peersWithRole(mesh.members, 'server'), f: protocol.serverF }
   const deadlineMs = fixedDeadlineMs(synchrony.deadlineMs)
   // DRACO takes steps with n - f workers even if these are fewer than 2f + 1.
-  const quorum = servers.members.length > 0 ? settings.n - f : minVectors(settings)
+  const quorum = servers.members.length > 0 ? settings.n - f : minVectors({ n: trainerCount(plan), f })
   // All members then skip what a restarted one has reserved, so it reserves as little as possible.
   const isEveryoneNeeded = f === 0 && pausesInOutage(settings)
   return new RecoveryRules(
@@ -270,6 +271,7 @@ function createRules({ swarm, mesh, attendance }: OpenRecoveryOptions, saved: Sa
       ...{ self: mesh.self, members: mesh.members.map(({ peer }) => peer), servers, f, window, deadlineMs },
       ...{ quorum, steps: training.steps, firstStep: (settings.continues?.step ?? 0) + 1 },
       hasClosingStep: recovery?.kind === 'catch-up' || servers.members.length > 0,
+      evaluators: plan.evaluators,
       isAbsent: attendance?.isAbsent,
       isLatecomer: attendance?.isLatecomer,
       readyTimeoutMs: startTimeoutMs(settings, mesh.members.length),
@@ -318,12 +320,14 @@ function createSource(
       onFewFinalModels: (received) =>
         log.warn(...logLineOf(daemonError({ code: 'DAEMON_FEW_FINAL_MODELS', received }))),
     })
-  const members = mesh.members.map(({ peer }) => peer)
+  const quorums = quorumsOf(mesh.members, plan)
+  // Without commitments, evaluators count towards the quorum of an exchange of models.
+  const quorum = usesCommitments(plan) ? quorums.forRule(fallbackRule.minimum(plan.f)) : minVectors(settings)
   const wait = { policy: settings.synchrony.policy, pauses: pausesInOutage(settings) }
   return new ExchangedModels({
-    updates: roundQuorum(members, plan, wait, 2 * plan.f + 1),
+    updates: quorums.forRound(wait, 2 * plan.f + 1),
     updateDecoder: updateBits && updateDecoder(plan.dimension, updateFormatOf(updateBits, plan)),
-    ...{ ...common, models, catchUp, combine, dimension: plan.dimension, quorum: minVectors(settings) },
+    ...{ ...common, models, catchUp, combine, dimension: plan.dimension, quorum },
     evaluators: plan.evaluators,
     hasOptimiserState: stateVectorCount(plan.serverOptimiser) > 0,
     // The guard has checked the setting only if the protocol uses it.

@@ -1,12 +1,12 @@
 /** Connects `resumeModel` to a member's connections and to the settings of its swarm. */
 import { fixedDeadlineMs } from '../../mesh/adaptive-deadline.ts'
 import type { Mesh, Milliseconds, PeerId } from '../../mesh/mesh.ts'
+import { Quorums } from '../../mesh/quorums.ts'
 import { lastPauseMs, maxAttestationGraceMs, minAttestationGraceMs } from '../../peer/limits.ts'
 import type { Greeter } from '../../peer/messages/greeter.ts'
 import type { AskForAttestation } from '../../peer/services/attestations.ts'
 import type { FetchFile } from '../../peer/services/member-files.ts'
 import { stateVectorCount } from '../../protocols/local-steps/optimiser/parse-optimiser.ts'
-import { roundQuorum } from '../../protocols/local-steps/round-quorum.ts'
 import { maxAttackersByRole, peersWithRole } from '../../protocols/roles.ts'
 import { type Log, logLineOf } from '../../util/log.ts'
 import { daemonError } from '../errors.ts'
@@ -34,8 +34,8 @@ export function openStateTransfer(options: StateTransferOptions, log: Log): Resu
   // A worker gets the model from its servers in every step.
   if (!holding.includes(self)) return async (own) => keeping(own)
 
-  const trainers = holding.filter((peer) => !plan.evaluators?.has(peer))
   const f = maxAttackersByRole(protocol, plan.f)(protocol.resultRole)
+  const { trainers, allButF } = new Quorums(holding, { f, evaluators: plan.evaluators })
   const peers = holding.filter((peer) => peer !== self)
   // Under a `handover`, a lone server may have nobody to ask for the earlier run's model.
   const oldestStep = protocol.recovery?.kind === 'handover' ? 0 : (settings.continues?.step ?? 0)
@@ -43,7 +43,7 @@ export function openStateTransfer(options: StateTransferOptions, log: Log): Resu
   const common = {
     ...{ self, clock, trainers, f, stateVectors },
     holders: modelHolders({ ...options, peers, ask, dimension: plan.dimension, stateVectors }),
-    quorum: Math.min(quorumOf(swarm, holding), trainers.length - f),
+    quorum: Math.min(quorumOf(swarm, holding), allButF),
     patienceMs: settings.limits.readyTimeoutMs,
     graceMs: graceOf(settings.synchrony.deadlineMs),
     // Only local steps send updates that are relative to a common model.
@@ -79,7 +79,7 @@ function graceOf(deadlineMs: Milliseconds | 'auto'): Milliseconds {
 function quorumOf({ protocol, plan, settings }: KnownSwarm, members: readonly PeerId[]): number {
   if (protocol.recovery?.kind === 'handover') return 1
   const wait = { policy: settings.synchrony.policy, pauses: pausesInOutage(settings) }
-  return roundQuorum(members, plan, wait, 2 * plan.f + 1).quorum
+  return new Quorums(members, plan).forRound(wait, 2 * plan.f + 1).quorum
 }
 
 /** A member that streams lets another thread read its model. */

@@ -2,12 +2,18 @@
 import type { AgreementWait } from '../../agreement/averaging-agreement.ts'
 import type { StepReport } from '../../agreement/step-report.ts'
 import type { PeerId, Step } from '../../mesh/mesh.ts'
+import { quorumsOf } from '../../mesh/quorums.ts'
+import type { Wait } from '../../mesh/waiting/round-wait.ts'
+import type { RoundWaiting } from '../../mesh/waiting/round-waiting.ts'
 import { type GradientOptions, type Learner, wrapLearner } from '../../model/learner.ts'
 import { memberCount } from '../../peer/membership/roster.ts'
+import { usesCommitments } from '../../protocols/local-steps/commitments/commitment-messages.ts'
+import { roundTimes } from '../../protocols/local-steps/commitments/round-times.ts'
 import type { ReturnOptions, RunOptions } from '../../protocols/protocol.ts'
 import { type MemberRunOptions, runOptions, scheduleOf } from '../../protocols/run-options.ts'
 import { logLineOf, silentLog } from '../../util/log.ts'
 import { daemonError } from '../errors.ts'
+import { startTimeoutMs } from '../recovery/handover.ts'
 import { learnWithRecovery, type RecoveryOptions } from '../recovery/recover.ts'
 import type { WaitReason } from '../recovery/recovery-rules.ts'
 import { stallLogger } from '../status/stall-log.ts'
@@ -31,7 +37,7 @@ export function startProtocol(options: TrainOptions, signal: AbortSignal): Async
   const { wait } = round
   const run = protocolRunner(options, round, heldTensorsWatch(options))
   if (recovery === undefined)
-    return run(mesh, { ...freshStart, lastStep: steps, onProgress: () => {}, signal })
+    return run(mesh, { ...freshStart, lastStep: steps, onAwaiting: () => {}, signal })
   const { greeter, rules, source, resume, saveTransferred, savedStep, onModel } = recovery
   return learnWithRecovery({
     mesh,
@@ -84,10 +90,11 @@ function protocolRunner(
   )
   const adaptive = wait.policy === 'synchronous' ? wait.adaptive : undefined
   let trainedStep: Step = 0
-  return (mesh, { lastStep, isTransferred, onProgress, signal, ...start }) =>
+  return (mesh, { lastStep, isTransferred, onAwaiting, signal, ...start }) =>
     protocol.run(mesh, start.isBehind || isTransferred ? withoutOldMomentum(learner) : learner, {
       ...round,
       ...start,
+      wait: pace.rounds.isInUse ? reportingStalls(wait, onAwaiting) : wait,
       ...(recovery && startModels(recovery)),
       steps: lastStep,
       heldTensors,
@@ -95,10 +102,12 @@ function protocolRunner(
       onStart,
       ...blockwise,
       onProgress(progress) {
-        if (adaptive !== undefined) recovery?.rules.setRoundMs(adaptive.stallMs)
-        // A step that waits for working members is not stuck, so recovery must not give it up.
-        const isPatient = pace.patience.limits.size > 0 && !progress.stalled
-        onProgress(isPatient ? { ...progress, doing: 'compute' } : progress)
+        if (!pace.rounds.isInUse) {
+          if (adaptive !== undefined) recovery?.rules.setRoundMs(adaptive.stallMs)
+          // A step that waits for working members is not stuck, so recovery must not give it up.
+          const isPatient = pace.patience.limits.size > 0 && !progress.stalled
+          onAwaiting(progress.doing === 'exchange' && !isPatient)
+        }
         if (progress.doing === 'compute') trainedStep = progress.step
         // Under local steps, a member that catches up publishes the model that it has taken over.
         else if (
@@ -115,6 +124,17 @@ function protocolRunner(
       },
       signal,
     })
+}
+
+/** Lets recovery read each decision of the rounds with commitments. */
+function reportingStalls(policy: AgreementWait, onStall: (isStalled: boolean) => void): AgreementWait {
+  if (policy.policy !== 'synchronous' || policy.rounds === undefined) return policy
+  const { rounds } = policy
+  const onWait = (wait: Wait | undefined) => {
+    rounds.onWait?.(wait)
+    onStall(wait?.isStalled === true)
+  }
+  return { ...policy, rounds: { ...rounds, onWait } }
 }
 
 /** The clamp holds nothing with f = 0, and the noise of privacy moves every value. */
@@ -207,9 +227,28 @@ function recoveryReports(
   }
 }
 
-function roundOptions({ swarm, aggregator, isEnded, attendance, pace }: TrainOptions): MemberRunOptions {
+/** Returns undefined if the rounds of this roster have no commitments. */
+function beginWaiting({ mesh, swarm, pace, recovery }: TrainOptions): RoundWaiting | undefined {
+  const { plan, protocol, settings } = swarm
+  if (!usesCommitments(plan) || protocol.updateBits === undefined) {
+    pace.rounds.end()
+    return undefined
+  }
+  return pace.rounds.begin({
+    quorums: quorumsOf(mesh.members, plan),
+    times: roundTimes(settings.synchrony, plan, protocol.updateBits),
+    readyTimeoutMs: startTimeoutMs(settings, mesh.members.length),
+    rules: recovery?.rules,
+  })
+}
+
+function roundOptions(options: TrainOptions): MemberRunOptions {
+  const { swarm, aggregator, isEnded, attendance, pace } = options
   const { patience } = pace
-  const round = runOptions({ ...swarm, ...scheduleOf(swarm.settings) }, { aggregator, patience })
+  const round = runOptions(
+    { ...swarm, ...scheduleOf(swarm.settings) },
+    { aggregator, patience, rounds: beginWaiting(options) },
+  )
   const { wait } = round
   if (wait.policy === 'synchronous') {
     patience.onFreshStart = (peer) => wait.attendance.forgive(peer)

@@ -10,7 +10,7 @@ import { maxOpenVotes } from '../../peer/limits.ts'
 import { rosterSchema } from '../../peer/membership/roster.ts'
 import { proposalSchema, provenChangesSchema } from '../../peer/membership/roster-change.ts'
 import { documentSchema, peerIdSchema } from '../../peer/membership/swarm-document.ts'
-import { voteSchema } from '../../peer/services/member-notes.ts'
+import { noteSchema, voteSchema } from '../../peer/services/member-notes.ts'
 import { isCodedError, reasonOf } from '../../util/coded-error.ts'
 import { type FileLock, isLocked, lockFile } from '../../util/file-lock.ts'
 import {
@@ -198,13 +198,20 @@ export async function writeReservation(data: string, floor: z.infer<typeof floor
   await floorFile(data).write(floor)
 }
 
-const patienceSchema = z.strictObject({ run: z.string(), voteMs: voteSchema })
+const patienceSchema = z.strictObject({
+  run: z.string(),
+  voteMs: voteSchema,
+  limitVoteMs: noteSchema.shape.limitVoteMs,
+})
 const patienceFile = (data: string) => jsonFile(data, 'patience.json', patienceSchema)
 
-/** Returns the operator's vote on the patience. A file that is missing, damaged or not of a given `run` is no vote. */
-export async function readPatience(data: string, run?: string): Promise<number | null> {
+export type WaitVotes = Omit<z.infer<typeof patienceSchema>, 'run'>
+
+/** Returns the operator's votes on waiting. A file that is missing, damaged or not of a given `run` is no vote. */
+export async function readPatience(data: string, run?: string): Promise<WaitVotes> {
   const stored = await patienceFile(data).read()
-  return run === undefined || stored?.run === run ? (stored?.voteMs ?? null) : null
+  if (stored === undefined || (run !== undefined && stored.run !== run)) return { voteMs: null }
+  return { voteMs: stored.voteMs, limitVoteMs: stored.limitVoteMs }
 }
 
 export async function writePatience(data: string, vote: z.infer<typeof patienceSchema>): Promise<void> {

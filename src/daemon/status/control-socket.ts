@@ -11,7 +11,7 @@ import { connect, createServer, type Socket } from 'node:net'
 import { hostname } from 'node:os'
 import * as z from 'zod'
 import type { Proposal } from '../../peer/membership/roster-change.ts'
-import { voteSchema } from '../../peer/services/member-notes.ts'
+import { noteSchema, voteSchema } from '../../peer/services/member-notes.ts'
 import { CodedError, isCodedError, printable } from '../../util/coded-error.ts'
 import { daemonError } from '../errors.ts'
 import {
@@ -28,6 +28,7 @@ const requestSchema = z.discriminatedUnion('ask', [
   z.strictObject({ ask: z.literal('change'), change: changeRequestSchema }),
   z.strictObject({ ask: z.literal('withdrawal'), id: z.string() }),
   z.strictObject({ ask: z.literal('patience'), ms: voteSchema }),
+  z.strictObject({ ask: z.literal('round-limit'), ms: noteSchema.shape.limitVoteMs }),
   z.strictObject({ ask: z.literal('end'), isWanted: z.boolean() }),
 ])
 
@@ -50,6 +51,7 @@ export interface RosterControl {
   request(request: ChangeRequest): Promise<ChangeAnswer>
   withdraw(id: string): Promise<void>
   votePatience(ms: number | null): Promise<void>
+  voteRoundLimit(ms: number | undefined): Promise<void>
   voteEnd(isWanted: boolean): Promise<void>
 }
 
@@ -122,6 +124,7 @@ async function reply(
       throw daemonError({ code: 'DAEMON_BAD_CHANGE', reason: 'this peer has no roster yet' })
     if (request.ask === 'change') return await roster.request(request.change)
     if (request.ask === 'end') await roster.voteEnd(request.isWanted)
+    else if (request.ask === 'round-limit') await roster.voteRoundLimit(request.ms)
     else await (request.ask === 'patience' ? roster.votePatience(request.ms) : roster.withdraw(request.id))
     return {}
   } catch (error) {
@@ -168,6 +171,11 @@ export async function askWithdrawal(data: string, id: string): Promise<void> {
  */
 export async function askPatience(data: string, ms: number | null): Promise<void> {
   await ask(data, { ask: 'patience', ms }, z.strictObject({}))
+}
+
+/** Casts the vote on the limit of a round; undefined withdraws it. Throws like `askPatience`. */
+export async function askRoundLimit(data: string, ms: number | undefined): Promise<void> {
+  await ask(data, { ask: 'round-limit', ms }, z.strictObject({}))
 }
 
 /** Casts or withdraws the vote for an early end. @throws DAEMON_CANNOT_END, and the errors of `askPatience` */

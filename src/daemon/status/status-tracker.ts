@@ -4,7 +4,6 @@ import type { AgreementReport, Progress, StepReport } from '../../agreement/step
 import { type AttackLog, attackWarnings } from '../../attack/attack-log.ts'
 import type { Attack } from '../../attack/parse-attack.ts'
 import type { Member, Milliseconds, PeerId, Step } from '../../mesh/mesh.ts'
-import type { Patience } from '../../mesh/patience.ts'
 import type { Evaluation } from '../../model/learner.ts'
 import { quantisationRatio } from '../../page/update-norm.ts'
 import type { MemberRoute } from '../../peer/network/links.ts'
@@ -17,6 +16,7 @@ import type { QuorumMonitor } from './quorum.ts'
 import { stallAdvice } from './stall-advice.ts'
 import { type DaemonStatus, maxListedClasses, type TestResult } from './status.ts'
 import type { FaultSummary } from './throttled-warnings.ts'
+import type { WaitStatus } from './wait-status.ts'
 
 /** The part of the status that stays the same until the roster changes. */
 export type RunFacts = Pick<DaemonStatus, 'peer' | 'swarm' | 'standing' | 'outsideProof' | 'attack'>
@@ -74,7 +74,7 @@ export class StatusTracker {
   #startsAt: Milliseconds | undefined
   #present: ReadonlySet<PeerId> = new Set()
   #quorum: QuorumMonitor | undefined
-  #patience: Patience | undefined
+  #waits: WaitStatus | undefined
   #backend: string | undefined
   #gpu: string | undefined
   #notUsed: readonly UnusedEngine[] = []
@@ -209,8 +209,12 @@ export class StatusTracker {
     this.#quorum = quorum
   }
 
-  setPatience(patience: Patience): void {
-    this.#patience = patience
+  setWaitStatus(waits: WaitStatus): void {
+    this.#waits = waits
+  }
+
+  isConnected(peer: PeerId): boolean {
+    return this.#present.has(peer)
   }
 
   /** @param peers the connected members, including this peer */
@@ -331,7 +335,7 @@ export class StatusTracker {
         ...record,
         ...(influences.has(peer) ? { influence: influences.get(peer) } : {}),
         ...this.histories.of(peer),
-        ...this.#patienceWith(peer),
+        ...this.#waits?.ofMember(peer, this.isConnected(peer)),
         ...bytes?.get(peer),
         ...(peer === this.#facts.peer
           ? Boolean(published?.size) && !published?.has(peer) && { isUnpublished: true }
@@ -346,7 +350,7 @@ export class StatusTracker {
       ...(gradient === undefined ? {} : { gradient: agreementStatus(gradient) }),
       ...(model === undefined ? {} : { model: agreementStatus(model) }),
       ...(roster === undefined ? {} : { roster }),
-      ...this.#votedPatience(),
+      ...this.#waits?.ofSwarm(),
       ...(warnings.length > 0 && { warnings }),
       ...(labelCheck && { labelCheck }),
       ...(ending && { ending }),
@@ -401,31 +405,12 @@ export class StatusTracker {
     return (this.#sources.link?.(peer)?.loss ?? 0) >= minSilentLoss ? 'silent' : 'late'
   }
 
-  #patienceWith(
-    peer: PeerId,
-  ): Pick<DaemonStatus['members'][number], 'patienceLeftMs' | 'patienceVoteMs' | 'waitedMs'> {
-    const limit = this.#patience?.limits.get(peer)
-    const waitedMs = this.#patience?.waitedMs.get(peer)
-    const patienceVoteMs = this.#patience?.claimOf(peer)?.voteMs ?? undefined
-    return {
-      ...(limit !== undefined && { patienceLeftMs: Math.max(0, Math.round(limit - performance.now())) }),
-      ...(waitedMs !== undefined && { waitedMs: Math.round(waitedMs) }),
-      ...(patienceVoteMs !== undefined && { patienceVoteMs }),
-    }
-  }
-
   #attackWarnings(): NonNullable<DaemonStatus['warnings']> {
     if (this.attack === undefined || !this.isDone) return []
     return attackWarnings(this.attack.kind, this.attack.log).map(({ code, message }) => ({
       code,
       message,
     }))
-  }
-
-  #votedPatience(): Pick<DaemonStatus, 'patience'> {
-    const { leastMs = 0, mostMs = Number.POSITIVE_INFINITY } = this.#patience?.voted ?? {}
-    if (Number.isFinite(mostMs)) return { patience: { leastMs, mostMs } }
-    return leastMs > 0 ? { patience: { leastMs } } : {}
   }
 
   /** Checks whether enough members are connected. Does nothing before and after training, when absences are normal. */

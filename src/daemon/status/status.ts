@@ -204,6 +204,8 @@ const currentStatus = z.object({
       waitedMs: z.number().optional(),
       /** The member's vote by `medoid members patience`. */
       patienceVoteMs: z.number().optional(),
+      /** The member's vote by `medoid members round-limit`. */
+      roundLimitVoteMs: z.number().optional(),
       /** Under a rule that weighs sizes: the number of records that the member last claimed, or that the settings fix. */
       size: z.number().optional(),
       /**
@@ -268,6 +270,15 @@ const currentStatus = z.object({
   model: agreement.optional(),
   /** The bounds that votes set on the extra time of a working member. Absent while sizes alone decide. */
   patience: z.object({ leastMs: z.number(), mostMs: z.number().optional() }).optional(),
+  /** With commitments: the limit on a member's training. Unless it is agreed, it follows the training times. */
+  roundLimit: z.object({ ms: z.number(), isAgreed: z.boolean() }).optional(),
+  /** With commitments: what this peer awaits from `waitingFor`, and for how much longer at most if it has a quorum. */
+  wait: z
+    .object({
+      why: z.enum(['commitments', 'closings', 'updates', 'positions', 'models']),
+      leftMs: z.number().optional(),
+    })
+    .optional(),
   /** The vote on an early end. Absent while no member wants one. */
   ending: z
     .object({

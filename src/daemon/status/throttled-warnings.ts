@@ -77,6 +77,10 @@ export class FaultCounter {
     this.#write(message, { code, peer, ...(times === 1 ? {} : { times }) })
   }
 
+  has(member: string, code: string): boolean {
+    return this.#members.has(keyOf(member, code))
+  }
+
   counts(): FaultSummary[] {
     const entries = [...this.#members.values(), ...this.#strangers.values()]
     return entries.map(({ peer, code, message, count, evidence }) => ({

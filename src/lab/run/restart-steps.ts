@@ -2,9 +2,10 @@
  * Chooses the step at which a crashed member resumes. It must not repeat a step in which it has published, because it
  * could contradict a message that it signed before the crash.
  */
-import type { OnProgress, StepReport } from '../../agreement/step-report.ts'
-import type { PeerId, Step } from '../../mesh/mesh.ts'
-import { roundQuorum } from '../../protocols/local-steps/round-quorum.ts'
+import type { StepReport } from '../../agreement/step-report.ts'
+import type { Mesh, PeerId, Step } from '../../mesh/mesh.ts'
+import { Quorums } from '../../mesh/quorums.ts'
+import { wrapMesh } from '../../mesh/wrap-mesh.ts'
 import { type RunSettings, runOptions } from '../../protocols/run-options.ts'
 
 export class RestartSteps {
@@ -15,23 +16,35 @@ export class RestartSteps {
   /** The senders of the updates that this step has used. */
   #senders: readonly PeerId[]
   readonly #crashed = new Set<PeerId>()
-  /** The latest step in which each member has published an update. */
+  /** The latest step in which each member has published a message of a round. */
   readonly #published = new Map<PeerId, Step>()
+  readonly #firstSteps = new Map<PeerId, Step>()
 
   constructor(settings: RunSettings, members: readonly PeerId[]) {
     const { protocol, plan } = settings
     const { wait } = runOptions(settings)
-    const { quorum, quorumAmong } = roundQuorum(members, plan, wait, plan.rule.minimum(plan.f))
+    const { quorum, quorumAmong } = new Quorums(members, plan).forRound(wait, plan.rule.minimum(plan.f))
     this.#quorum = protocol.localSteps !== undefined && quorumAmong !== undefined ? quorum : undefined
     this.#senders = quorumAmong ?? members
   }
 
-  /** Returns the `onProgress` of a member's process. */
-  watch(peer: PeerId): OnProgress {
-    if (this.#quorum === undefined) return undefined
-    return ({ step, doing, phase }) => {
-      if (doing === 'exchange' && phase === 'gradient') this.#published.set(peer, step)
-    }
+  /** Returns the mesh for a member's process. */
+  watch(mesh: Mesh, firstStep: Step): Mesh {
+    const { self } = mesh
+    this.#firstSteps.set(self, firstStep)
+    if (this.#quorum === undefined) return mesh
+    return wrapMesh(mesh, {
+      publish: (tag, payload, options) => {
+        if (tag.phase === 'gradient')
+          this.#published.set(self, Math.max(tag.step, this.#published.get(self) ?? 0))
+        return mesh.publish(tag, payload, options)
+      },
+    })
+  }
+
+  /** Whether `peer` has restarted, and begins after `step`. A daemon says so in its hello. */
+  skips(peer: PeerId, step: Step): boolean {
+    return (this.#firstSteps.get(peer) ?? 0) > step
   }
 
   addReport({ step, gradient }: StepReport): void {

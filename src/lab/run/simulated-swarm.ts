@@ -11,9 +11,10 @@ import type { StepReport } from '../../agreement/step-report.ts'
 import type { Attack } from '../../attack/parse-attack.ts'
 import type { RuleState } from '../../gar/rule-state.ts'
 import { fixedDeadlineMs } from '../../mesh/adaptive-deadline.ts'
-import type { Mesh, Milliseconds } from '../../mesh/mesh.ts'
+import type { Mesh, Milliseconds, PeerId } from '../../mesh/mesh.ts'
 import { defaultWindow, type Step } from '../../mesh/mesh.ts'
 import { Patience } from '../../mesh/patience.ts'
+import type { RoundWaiting } from '../../mesh/waiting/round-waiting.ts'
 import type { Layout } from '../../model/flatten.ts'
 import type { Learner, ProbeFunction } from '../../model/learner.ts'
 import type { Protocol, ProtocolPlan } from '../../protocols/protocol.ts'
@@ -179,6 +180,15 @@ export async function runSimulatedSwarm(options: SimulatedSwarmOptions): Promise
   let refusedSteps = 0
   const peerAt = (position: number) => memberName(position, roles.length)
   const restarts = new RestartSteps(settings, positions.map(peerAt))
+  const attackOf = new Map<PeerId, Attack>(
+    [...attacks].map(([position, attack]) => [peerAt(position), attack]),
+  )
+  // Simulated members send neither hellos nor notes. Any other attacker counts as working, which is its best claim.
+  const rounds: RoundWaiting = {
+    settings: settings.synchrony,
+    statementOf: (peer, step) =>
+      restarts.skips(peer, step) || attackOf.get(peer)?.isSilentIn?.(step) ? 'skips' : 'working',
+  }
 
   const live = async (process: Incarnation): Promise<number> => {
     const { position, mesh = played.meshes[position], firstStep } = process
@@ -192,15 +202,14 @@ export async function runSimulatedSwarm(options: SimulatedSwarmOptions): Promise
       layout: options.layout,
       learner: options.ruleReadsData ? own : undefined,
     }
-    const onProgress = restarts.watch(mesh.self)
     const onStart = played.onStart(position)
-    const run = { ...runOptions(settings), firstStep, ruleContext, onProgress, onStart, signal: over.signal }
+    const run = { ...runOptions(settings, { rounds }), firstStep, ruleContext, onStart, signal: over.signal }
     // A script sees the intents of a plain member, which keeps to its deadline whatever the script withholds from it.
     if (options.adversary?.attackers.includes(position)) run.wait = withoutPacemaker(run.wait)
     if (run.wait.policy === 'synchronous') run.wait.adaptive?.resume(mesh.clock.now())
     if (run.wait.policy === 'synchronous' && run.wait.usualTimes)
       run.wait = { ...run.wait, patience: simulatedPatience(mesh, plan.f) }
-    for await (const report of protocol.run(mesh, learner, run)) {
+    for await (const report of protocol.run(restarts.watch(mesh, firstStep), learner, run)) {
       if (!isHonest(position)) continue
       steps += 1
       restarts.addReport(report)

@@ -89,13 +89,25 @@ export function trainingLimitMs(
   wishes: LimitWishes = noWishes,
 ): Milliseconds {
   const { deadlineMs, roundLimitMs } = settings
-  const { patience, votes, f } = wishes
+  const { patience } = wishes
   const usualMs = deadlineMs === 'auto' ? tolerance * trainingMs : trainingMs + deadlineMs
   const unvotedMs = roundLimitMs ?? defaultLimitMs(settings, times, trainingMs, wishes)
-  // The (f+1)-th longest wish holds, so attackers alone move the limit neither up nor down.
-  const limitMs = votes.map((ms) => ms ?? unvotedMs).sort((a, b) => b - a)[f] ?? unvotedMs
+  const limitMs = votedMs(wishes, unvotedMs)
   if (patience.leastMs > 0) return Math.max(limitMs, usualMs + patience.leastMs)
   return Math.min(limitMs, usualMs + patience.mostMs)
+}
+
+/** Returns the limit that the swarm file and the votes guarantee, whatever the training time; undefined without one. */
+export function agreedLimitMs(
+  { roundLimitMs = 0 }: WaitSettings,
+  wishes = noWishes,
+): Milliseconds | undefined {
+  return votedMs(wishes, roundLimitMs) || undefined
+}
+
+/** The (f+1)-th longest wish holds, so attackers alone move the limit neither up nor down. */
+function votedMs({ votes, f }: LimitWishes, unvotedMs: Milliseconds): Milliseconds {
+  return votes.map((ms) => ms ?? unvotedMs).sort((a, b) => b - a)[f] ?? unvotedMs
 }
 
 function defaultLimitMs(

@@ -20,6 +20,10 @@ export const noteSchema = z.object({
   size: z.number().min(0).nullable(),
   isWorking: z.boolean(),
   voteMs: voteSchema,
+  /** The sender's vote on the limit of a round. */
+  limitVoteMs: z.int().min(1).max(maxPatienceMs).optional(),
+  /** The sender's longest training so far. */
+  trainingMs: z.int().min(0).optional(),
   /** Whether the sender wants to end the run early. */
   wantsEnd: z.boolean().optional(),
   /** Whether the sender's step is stalled. A member whose own script causes that would not notice. */

@@ -38,10 +38,12 @@ import { diskStore, pausingStore } from './block-store.ts'
 import { catchUp } from './catch-up.ts'
 import { finishCoarseRound, isCoarse } from './coarse-positions.ts'
 import { usesCommitments } from './commitments/commitment-messages.ts'
+import { CommittedRounds } from './commitments/committed-rounds.ts'
 import { errorFeedback } from './error-feedback.ts'
 import { watchHeldTensors } from './held-tensors.ts'
 import { MemberOptimiser } from './optimiser/member-optimiser.ts'
 import { stateVectorCount } from './optimiser/parse-optimiser.ts'
+import { PlainRounds } from './plain-rounds.ts'
 import { PublishedPositions } from './positions.ts'
 import {
   approachOthers,
@@ -86,7 +88,10 @@ export async function* localSteps(
   }
   const feedbackFor = errorFeedback(store, options)
   const optimiser = new MemberOptimiser(store, positions, options)
-  const run: LocalStepsRun = { mesh, learner, positions, optimiser, timer, first, store, options }
+  const exchange = usesCommitments(options)
+    ? new CommittedRounds(mesh, positions, { ...options, signal })
+    : new PlainRounds(mesh, positions, options)
+  const run: LocalStepsRun = { mesh, learner, positions, exchange, optimiser, timer, first, store, options }
   // If `follow` fails, the mesh is closed, and the next exchange fails too.
   positions.follow(signal).catch(() => {})
 

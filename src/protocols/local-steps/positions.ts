@@ -16,7 +16,6 @@ import type { Mesh, PeerId, Step, TagPattern } from '../../mesh/mesh.ts'
 import { lazy } from '../../util/lazy.ts'
 import { abortable } from '../../util/signal.ts'
 import type { StoredBytes, Vector } from '../../util/stored-data.ts'
-import { commitTags } from './commitments/commitment-messages.ts'
 import { CommittedUpdates } from './commitments/committed-updates.ts'
 import type { Feedback } from './encode-pass.ts'
 import { fetchPosition, positionTags } from './fetch-position.ts'
@@ -80,8 +79,7 @@ export class PublishedPositions {
   readonly #requests = new PositionRequests(updateWindow)
   /** The step of each peer's latest invalid update, which is not taken a second time. */
   readonly #refused = new Map<PeerId, Step>()
-  /** The latest step in which each peer has committed to an update. Undefined in a swarm without commitments. */
-  readonly #commitSteps: Map<PeerId, Step> | undefined
+  readonly #hasCommitments: boolean
   /** The positions that were fixed by a commitment, and that the rule has got in their round. */
   readonly #settled = new WeakSet<Position>()
   #hasOwnUpdate = false
@@ -104,7 +102,7 @@ export class PublishedPositions {
     evaluators?: ReadonlySet<PeerId>,
     hasCommitments = false,
   ) {
-    this.#commitSteps = hasCommitments ? new Map() : undefined
+    this.#hasCommitments = hasCommitments
     this.trainers = mesh.members.map(({ peer }) => peer).filter((peer) => !evaluators?.has(peer))
     this.decoder = updateDecoder(first.vector.length, store.format)
     this.#mesh = mesh
@@ -116,7 +114,7 @@ export class PublishedPositions {
 
   /** Whether this process has published an update. With commitments, it may leave a round before it reveals. */
   get hasOwnUpdate(): boolean {
-    return this.#hasOwnUpdate || this.#commitSteps === undefined
+    return this.#hasOwnUpdate || !this.#hasCommitments
   }
 
   /** Sets this member's model before the current round. It must stay unchanged until the next call. */
@@ -155,17 +153,9 @@ export class PublishedPositions {
   }
 
   async follow(signal: AbortSignal): Promise<void> {
-    if (this.#commitSteps !== undefined) this.#followCommitments(this.#commitSteps, signal).catch(() => {})
     for await (const delivery of this.#mesh.listen(updateTags, { signal })) {
       const update = decodeDelivery(this.decoder, delivery)
       if ('value' in update) this.take(delivery.from, delivery.tag.step, update.value)
-    }
-  }
-
-  async #followCommitments(steps: Map<PeerId, Step>, signal: AbortSignal): Promise<void> {
-    for await (const { from, tag } of this.#mesh.listen(commitTags, { signal })) {
-      steps.set(from, Math.max(tag.step, steps.get(from) ?? 0))
-      this.#wake()
     }
   }
 
@@ -189,7 +179,7 @@ export class PublishedPositions {
 
   #newestStepOf(peer: PeerId): Step {
     const waiting = this.#updates.get(peer)?.newestStep ?? 0
-    return Math.max(this.#positionOf(peer).step, this.#commitSteps?.get(peer) ?? 0, waiting)
+    return Math.max(this.#positionOf(peer).step, waiting)
   }
 
   async waitForStep(step: Step, count: number, signal: AbortSignal): Promise<undefined> {
@@ -323,7 +313,7 @@ export class PublishedPositions {
    */
   #believed({ peer, step, base, update }: DueUpdate): string | undefined {
     const isBaseFixed = step === 1 || (this.#settled.has(base) && this.#positionOf(peer).step === step - 1)
-    if (this.#commitSteps !== undefined && !isBaseFixed) return undefined
+    if (this.#hasCommitments && !isBaseFixed) return undefined
     const turn = step + this.#mesh.members.findIndex((member) => member.peer === peer)
     return turn % stepsPerCheck(this.#first.vector.length) === 0 ? undefined : update.after
   }

@@ -5,6 +5,7 @@ import { type Leeway, withLeeway } from '../../gar/leeway.ts'
 import { joinStages } from '../../gar/pipeline.ts'
 import { rule as ruleRow } from '../../gar/rule-row.ts'
 import { clippedMean } from '../../gar/rules/clipped-mean.ts'
+import { trainerCount } from '../../mesh/quorums.ts'
 import { hasBehaviour } from '../../util/editions/behaviours.ts'
 import type { ProtocolPlan } from '../protocol.ts'
 
@@ -23,10 +24,15 @@ function outageRule({ weighsSizes = false }: AgreementRule): AgreementRule {
  * - The absent members use up all faults that the swarm has declared. So attackers cannot weaken the rule by staying
  *   silent, and still attack it.
  * - Fewer updates are left than the 3f+1 of the smallest complete swarm.
+ *
+ * @param absent the number of missing trainers that are disconnected, or skip the round by their own word
  */
-export function isOutage(plan: ProtocolPlan, updates: number): boolean {
-  const { n, f, late, evaluators, rule } = plan
-  const absent = n - (evaluators?.size ?? 0) - updates
+export function isOutage(
+  plan: ProtocolPlan,
+  updates: number,
+  absent = trainerCount(plan) - updates,
+): boolean {
+  const { f, late, rule } = plan
   return (
     hasBehaviour(plan, 'outageRule') &&
     rule.isReplacedInOutage === true &&
@@ -41,9 +47,9 @@ export interface RoundRule {
   readonly leeway?: Leeway
 }
 
-export function roundRule(plan: ProtocolPlan, updates: number): RoundRule {
+export function roundRule(plan: ProtocolPlan, updates: number, absent?: number): RoundRule {
   const { n, rule, dimension, buffers = 0, tables = [] } = plan
-  if (isOutage(plan, updates))
+  if (isOutage(plan, updates, absent))
     return { rule: outageRule(rule), leeway: { n, tables, widened: dimension - buffers } }
   return tables.length > 0 ? { rule, leeway: { n, tables } } : { rule }
 }

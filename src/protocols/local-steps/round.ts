@@ -5,26 +5,16 @@ import { combineGathered, reportExchange } from '../../agreement/combine-gathere
 import { agreementError } from '../../agreement/errors.ts'
 import { fallbackRule } from '../../agreement/guard.ts'
 import type { ModelExchanges } from '../../agreement/model-exchanges.ts'
-import {
-  type AgreementReport,
-  reportWork,
-  type StepReport,
-  waitingCallback,
-} from '../../agreement/step-report.ts'
+import { type AgreementReport, reportWork, type StepReport } from '../../agreement/step-report.ts'
 import type { StepTimer } from '../../agreement/step-timer.ts'
 import { leewayPass, watchClamp } from '../../gar/leeway.ts'
 import { subtractFrom } from '../../gar/threads/stored-passes.ts'
-import { delayBudgetMs } from '../../mesh/adaptive-deadline.ts'
-import { collect } from '../../mesh/exchange.ts'
-import type { Mesh, Milliseconds, Step } from '../../mesh/mesh.ts'
+import type { Mesh, Step } from '../../mesh/mesh.ts'
 import type { Learner } from '../../model/learner.ts'
-import { withChildSignal } from '../../util/signal.ts'
 import type { StoredBytes } from '../../util/stored-data.ts'
-import { requireNotReliable } from '../guard.ts'
 import { learnerSize } from '../learner-size.ts'
 import type { RunOptions } from '../protocol.ts'
 import { difference } from '../vectors.ts'
-import { commitAndReveal } from './commitments/commit-reveal.ts'
 import { usesCommitments } from './commitments/commitment-messages.ts'
 import type { Feedback } from './encode-pass.ts'
 import type { watchHeldTensors } from './held-tensors.ts'
@@ -32,7 +22,7 @@ import type { MemberOptimiser } from './optimiser/member-optimiser.ts'
 import { type PublishedPositions, updateTags } from './positions.ts'
 import type { Bits } from './quantisation.ts'
 import { omitRepeatedModels } from './repeated-models.ts'
-import { roundQuorum } from './round-quorum.ts'
+import type { AgreementWay, RoundExchange } from './round-exchange.ts'
 import { type RoundRule, roundRule } from './round-rule.ts'
 import type { RoundStore } from './round-store.ts'
 import type { RuleMemory } from './rule-memory.ts'
@@ -50,6 +40,7 @@ export interface LocalStepsRun {
   readonly mesh: Mesh
   readonly learner: Learner
   readonly positions: PublishedPositions
+  readonly exchange: RoundExchange
   readonly optimiser: MemberOptimiser
   readonly timer: StepTimer
   /** The model with which all members started the run. */
@@ -64,8 +55,6 @@ interface RoundMemory {
   readonly held: ReturnType<typeof watchHeldTensors> | undefined
 }
 
-export const catchUpMs: Milliseconds = 60_000
-
 /**
  * Trains on `local` batches without communication, and returns the resulting model. All these batches use the same
  * learning rate. The learner itself applies momentum.
@@ -73,15 +62,16 @@ export const catchUpMs: Milliseconds = 60_000
  * Returns undefined if the learner lets the model be read in place.
  */
 export async function takeLocalSteps(
-  { mesh, learner, positions, timer, store, options }: LocalStepsRun,
+  { mesh, learner, exchange, timer, store, options }: LocalStepsRun,
   step: Step,
   w: Float32Array,
 ): Promise<Float32Array | undefined> {
   const { local, batch, onProgress, signal } = options
   reportWork(onProgress, { step, phase: updateTags.phase, doing: 'compute' })
   if (options.evaluators?.has(mesh.self)) {
+    exchange.endTraining()
     // Deadlines follow the members' computing times, so an evaluator takes as long as an honest member that trains.
-    await timer.exchange(() => positions.waitForStep(step, options.f + 1, signal))
+    await timer.exchange(() => exchange.waitForStep(step, signal))
     return w
   }
   const batches = Array.from({ length: local }, (_, i) => ({
@@ -89,7 +79,7 @@ export async function takeLocalSteps(
     round: step,
     ...(batch && { batch: batch(step) }),
   }))
-  return timer.compute(async () => {
+  const trained = await timer.compute(async () => {
     if (typeof learner.takeSteps === 'function') {
       await learner.takeSteps({ batches, step, signal })
       signal.throwIfAborted()
@@ -100,6 +90,8 @@ export async function takeLocalSteps(
       }
     return typeof learner.readInPlace === 'function' ? undefined : learner.parameters(store.models.take(w))
   })
+  exchange.endTraining()
+  return trained
 }
 
 /** Makes `w` the learner's model. */
@@ -138,89 +130,10 @@ export async function exchangePositions(
   try {
     const update = await (trained ? encode(trained) : learner.readInPlace?.(encode))
     if (update === undefined) throw agreementError({ code: 'AGREEMENT_DIVERGED', step, phase: 'model' })
-    return (
-      (await timer.exchange(() => exchangeUpdates(run, step, update))) &&
-      (await timer.exchange(() => waitUntilApplicable(run, step)))
-    )
+    return await timer.exchange(() => run.exchange.exchangeUpdates(step, update))
   } finally {
     positions.setStartModel(undefined)
   }
-}
-
-/**
- * Publishes this member's `update`, and collects the other members' updates. After the deadline, waits only for the
- * quorum of the round.
- * Returns true on success, and false if this member is left behind: more than f members have reached `step + 2`.
- */
-async function exchangeUpdates(
-  { mesh, positions, options }: LocalStepsRun,
-  step: Step,
-  update: Uint8Array,
-): Promise<boolean> {
-  const { f, rule, wait, onProgress, signal } = options
-  const tag = { ...updateTags, step }
-  const from = mesh.members.map(({ peer }) => peer)
-  const commits = usesCommitments(options)
-  if (!commits) await mesh.publish(tag, update)
-  return withChildSignal(signal, async (signal) => {
-    const collecting = {
-      wait: requireNotReliable(wait),
-      ...roundQuorum(from, options, wait, rule.minimum(f)),
-      ...{ from, codec: positions.decoder, maySkip: true, ...waitingCallback(onProgress, tag), signal },
-    }
-    const gathered = commits
-      ? commitAndReveal({ mesh, positions, step, f, options: collecting }, update)
-      : collect(mesh, tag, collecting)
-    const result = await Promise.race([
-      gathered,
-      positions.waitForStep(step + 2, f + 1, signal),
-      positions.applyOnArrival(step, signal),
-    ])
-    for (const { peer, value } of result?.received ?? []) positions.take(peer, step, value)
-    return result !== undefined
-  })
-}
-
-/**
- * Waits until this member has received enough of the others' models to run the rule for `step`. Returns false if it
- * gives up.
- *
- * These models may never arrive: members may have skipped the step, or an attacker may have sent an unusable update. So
- * a timeout of `catchUpMs` starts once more than f members have reached a later step.
- */
-function waitUntilApplicable(run: LocalStepsRun, step: Step): Promise<boolean> {
-  const { positions } = run
-  const { signal } = run.options
-  return withChildSignal(signal, (waiting) => {
-    if (usesCommitments(run.options)) void admitLateIfStuck(run, step, waiting)
-    return Promise.race([
-      positions.after(step, neededPositions(run), signal).then(() => true),
-      waitUntilLeftBehind(run, step, waiting).then(() => false),
-    ])
-  })
-}
-
-/** An update that matches its commitment can still be unusable. The round may then need a late one. */
-async function admitLateIfStuck({ mesh, positions }: LocalStepsRun, step: Step, signal: AbortSignal) {
-  await mesh.clock.sleep(delayBudgetMs, { signal })
-  if (!signal.aborted) positions.admitLate(step)
-}
-
-/** A swarm that pauses in an outage must not go on without the members whose positions are still being downloaded. */
-export function neededPositions({ positions, options: { f, rule, wait } }: LocalStepsRun): number {
-  const pauses = wait.policy === 'synchronous' && wait.pauses
-  return Math.max(rule.minimum(f), pauses ? positions.trainers.length - f : 0)
-}
-
-/** Waits until more than f members have moved past `step`. Then waits another `catchUpMs` as a grace period. */
-async function waitUntilLeftBehind(
-  { mesh, positions, options }: LocalStepsRun,
-  step: Step,
-  signal: AbortSignal,
-): Promise<undefined> {
-  await positions.waitForStep(step + 1, options.f + 1, signal)
-  await mesh.clock.sleep(catchUpMs, { signal })
-  signal.throwIfAborted()
 }
 
 /**
@@ -241,7 +154,7 @@ export function approachOthers(
 }
 
 async function applyRule(
-  { mesh, positions, timer, store, options }: LocalStepsRun,
+  { mesh, positions, exchange, timer, store, options }: LocalStepsRun,
   step: Step,
   w: Float32Array,
   memory?: RoundMemory,
@@ -262,7 +175,10 @@ async function applyRule(
   reportWork(onProgress, { step, phase: updateTags.phase, doing: 'rule' })
   const { rule: past, held } = memory ?? {}
   const sizes = rule.weighsSizes ? moved.map(({ peer, size }) => options.sizes?.get(peer) ?? size) : undefined
-  const { rule: chosen, leeway }: RoundRule = memory ? roundRule(options, moved.length) : { rule }
+  const absent = differences.missing.filter((peer) => exchange.isAbsent(peer, step))
+  const { rule: chosen, leeway }: RoundRule = memory
+    ? roundRule(options, moved.length, absent.length)
+    : { rule }
   // A user's rule with state has no result outside its rounds.
   const stateless = rule.startWithState ? fallbackRule : chosen
   const current = past
@@ -318,9 +234,9 @@ export async function agreeIfDue(
   step: Step,
   w: Float32Array,
 ): Promise<AgreementReport | undefined> {
-  const { mesh, optimiser, timer, store, options } = run
+  const { mesh, exchange, optimiser, timer, store, options } = run
   const { steps, every, exchanges, f, modelRule, laterRule, wait, evaluators, combine, onProgress } = options
-  const agree = (phase: string, own: Float32Array, into: Float32Array, signal: AbortSignal) => {
+  const agree = (phase: string, own: Float32Array, into: Float32Array, way: AgreementWay) => {
     mesh.advance(step + 1)
     return averagingAgreement(omitRepeatedModels(mesh), own, {
       step: step + 1,
@@ -336,18 +252,16 @@ export async function agreeIfDue(
       into,
       timer,
       onProgress,
-      signal,
+      ...way,
     })
   }
   // Only the closing agreement may overwrite `w`: a member that gives up another one goes on with `w`.
-  if (step === steps) return agree('model', w, store.models.inPlaceOf(w), options.signal)
+  if (step === steps)
+    return exchange.agreeAfter(step, (way) => agree('model', w, store.models.inPlaceOf(w), way))
   if (every === 0 || step % every !== 0) return undefined
-  const agreeOnAll = async (signal: AbortSignal) => {
-    const model = await agree('model', w, store.models.inPlaceOf(), signal)
-    await optimiser.agreeOnState(async (phase, own) => (await agree(phase, own, own, signal)).after, signal)
+  return exchange.agreeAfter(step, async (way) => {
+    const model = await agree('model', w, store.models.inPlaceOf(), way)
+    await optimiser.agreeOnState(async (phase, own) => (await agree(phase, own, own, way)).after, way.signal)
     return model
-  }
-  return withChildSignal(options.signal, (signal) =>
-    Promise.race([agreeOnAll(signal), waitUntilLeftBehind(run, step, signal)]),
-  )
+  })
 }

@@ -5,6 +5,7 @@
  * An attacker has nothing to hide, so it reveals at once.
  */
 import type { Mesh, PeerId, Step, Tag } from '../../../mesh/mesh.ts'
+import { Quorums } from '../../../mesh/quorums.ts'
 import { matchesTag } from '../../../mesh/tag.ts'
 import { wrapMesh } from '../../../mesh/wrap-mesh.ts'
 import { sha256, toHex } from '../../../util/digest.ts'
@@ -57,7 +58,7 @@ export function committingFirst(mesh: Mesh, committing: Committing): Mesh {
 }
 
 async function reportIfLate(mesh: Mesh, step: Step, committing: Committing, signal: AbortSignal) {
-  const closings = new Closings(committing.trainers, committing.f)
+  const closings = new Closings(new Quorums(committing.trainers, committing))
   for await (const closing of mesh.listen({ ...closingTags, step }, { signal })) {
     if (!closings.add(closing)) continue
     // It does not matter here which of several commitments a closing lists.

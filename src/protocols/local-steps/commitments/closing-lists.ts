@@ -7,15 +7,7 @@
  */
 import type { Delivery, Mesh, PeerId, Step } from '../../../mesh/mesh.ts'
 import { toHex } from '../../../util/digest.ts'
-import {
-  closingFor,
-  closingListTags,
-  commitmentCodec,
-  commitTags,
-  decodeList,
-  encodeList,
-  sendersIn,
-} from './commitment-messages.ts'
+import { closingFor, closingListTags, decodeList, encodeList, sendersIn } from './commitment-messages.ts'
 
 /** The commitment of each listed trainer, in hexadecimal. */
 export type ListedCommitments = ReadonlyMap<PeerId, string>
@@ -51,16 +43,15 @@ export class ClosingLists {
     this.#onList = onList
   }
 
-  /** Resolves when `signal` aborts. */
-  async followCommitments(signal: AbortSignal): Promise<void> {
-    for await (const { from, payload } of this.#mesh.listen(
-      { ...commitTags, step: this.#step },
-      { signal },
-    )) {
-      if ('fault' in commitmentCodec.decode(payload)) continue
-      this.#commitments.set(from, payload)
-      for (const closing of this.#closings.values()) this.#rebuild(closing)
-    }
+  /** @param delivery a commitment of the right length */
+  addCommitment({ from, payload }: Pick<Delivery, 'from' | 'payload'>): void {
+    this.#commitments.set(from, payload)
+    for (const closing of this.#closings.values()) this.#rebuild(closing)
+  }
+
+  /** Returns the list of all commitments that have arrived so far. */
+  ownList(): Uint8Array {
+    return encodeList(this.#trainers, this.#commitments)
   }
 
   /** @param delivery a closing of the right length */
@@ -74,7 +65,7 @@ export class ClosingLists {
     else if (this.#asking !== undefined) this.#ask(from, this.#asking)
   }
 
-  /** From now on, asks for the lists that are unknown. Until this member closes, missing commitments may be on their way. */
+  /** From now on, asks for the lists that are unknown. Until the reveal, missing commitments may be on their way. */
   startAsking(signal: AbortSignal): void {
     this.#asking = signal
     for (const { closers, listed } of this.#closings.values())

@@ -7,27 +7,23 @@
  * docs/reference/PROOFS.md has the proof.
  */
 import type { Delivery, PeerId } from '../../../mesh/mesh.ts'
+import type { Quorums } from '../../../mesh/quorums.ts'
 import type { ListedCommitments } from './closing-lists.ts'
 import { closingCodec } from './commitment-messages.ts'
 
 export class Closings {
   readonly #trainers: readonly PeerId[]
-  readonly #f: number
+  readonly #needed: number
   readonly #closed = new Set<PeerId>()
   /** The number of closings whose list is known. */
   #counted = 0
   /** For each trainer, the number of witnesses of each of its commitments. */
   readonly #witnesses: ReadonlyMap<PeerId, Map<string, number>>
 
-  constructor(trainers: readonly PeerId[], f: number) {
+  constructor({ trainers, witnesses }: Quorums) {
     this.#trainers = trainers
-    this.#f = f
+    this.#needed = witnesses
     this.#witnesses = new Map(trainers.map((peer) => [peer, new Map()]))
-  }
-
-  /** Whether enough trainers have closed for a member to reveal its update. */
-  get allowsReveal(): boolean {
-    return this.#closed.size >= this.#trainers.length - this.#f
   }
 
   /** The trainers whose closing is missing. */
@@ -64,11 +60,5 @@ export class Closings {
   isTooLate(peer: PeerId): boolean {
     const most = Math.max(0, ...(this.#witnesses.get(peer)?.values() ?? []))
     return most + this.#trainers.length - this.#counted < this.#needed
-  }
-
-  /** With n <= 3f, which has no guarantee, the honest members alone must still suffice. */
-  get #needed(): number {
-    const n = this.#trainers.length
-    return Math.min(n - this.#f, Math.floor((n + this.#f) / 2) + 1)
   }
 }

@@ -12,13 +12,13 @@
  */
 import { fixedBytes } from '../../../mesh/codec.ts'
 import type { PeerId, Step, Tag, TagDescription, TagPattern } from '../../../mesh/mesh.ts'
-import { closingKind } from '../../../mesh/stages.ts'
+import { trainerCount } from '../../../mesh/quorums.ts'
 import { matchesTag } from '../../../mesh/tag.ts'
 import { sha256, sha256Bytes, toHex } from '../../../util/digest.ts'
 import type { ProtocolPlan } from '../../protocol.ts'
 
 export const commitTags = { phase: 'gradient', kind: 'commit', round: 0 } as const satisfies TagPattern
-export const closingTags = { phase: 'gradient', kind: closingKind, round: 0 } as const satisfies TagPattern
+export const closingTags = { phase: 'gradient', kind: 'close', round: 0 } as const satisfies TagPattern
 export const closingListTags = { phase: 'gradient', kind: 'list', round: 0 } as const satisfies TagPattern
 
 const closingBytes = (trainers: number) => sha256Bytes + Math.ceil(trainers / 8)
@@ -83,5 +83,3 @@ export function describeCommitments(plan: ProtocolPlan, tag: Tag): TagDescriptio
   const listBytes = trainers * sha256Bytes
   return { maxBytes: listBytes, codec: fixedBytes(listBytes), audience: 'recipients', isPublic: true }
 }
-
-const trainerCount = ({ n, evaluators }: ProtocolPlan) => n - (evaluators?.size ?? 0)

@@ -7,23 +7,23 @@ type Committed = Pick<Update, 'after' | 'size'>
 export class CommittedUpdates {
   #step: Step = 0
   #updates: ReadonlyMap<PeerId, Committed> = new Map()
-  #admitsLate = false
+  /** The latest step that may use late updates. */
+  #lateStep: Step = 0
   #needsLate = false
 
   admit(step: Step, updates: readonly { readonly peer: PeerId; readonly value: Update }[]): void {
     this.#step = step
     this.#updates = new Map(updates.map(({ peer, value: { after, size } }) => [peer, { after, size }]))
-    this.#admitsLate = false
     this.#needsLate = false
   }
 
   admitLate(step: Step): void {
-    if (step === this.#step) this.#admitsLate = true
+    this.#lateStep = step
   }
 
   /** Records that the usable ones of the committed updates are too few. That matters only after `admitLate`. */
   noteShortage(step: Step): void {
-    if (step === this.#step) this.#needsLate ||= this.#admitsLate
+    if (step === this.#step) this.#needsLate ||= step === this.#lateStep
   }
 
   /** Whether `position` is the one to which `peer` has committed in `step`. */

@@ -1,3 +1,5 @@
+import type { AgreementWait } from '../../../agreement/averaging-agreement.ts'
+import type { RoundWaiting } from '../../../mesh/waiting/round-waiting.ts'
 import { type WaitSettings, type WaitTimes, waitTimes } from '../../../mesh/waiting/wait-times.ts'
 import type { ProtocolPlan } from '../../protocol.ts'
 import type { Bits } from '../quantisation.ts'
@@ -10,4 +12,10 @@ export function roundTimes(settings: WaitSettings, plan: ProtocolPlan, bits: Bit
     updateBytes: updateBytes(dimension, updateFormatOf(bits, plan)),
     modelBytes: 4 * dimension,
   })
+}
+
+/** A program that builds its own wait policy gets the deadline of that policy. */
+export function waitingOf(wait: AgreementWait): RoundWaiting {
+  if (wait.policy !== 'synchronous') return { settings: { deadlineMs: 'auto' } }
+  return wait.rounds ?? { settings: { deadlineMs: wait.deadlineMs } }
 }

@@ -1,0 +1,167 @@
+/**
+ * Connects the rounds with commitments (mesh/waiting) to a daemon. The members' hellos, notes and votes go in. The current
+ * wait comes out, for the status and the warnings.
+ */
+import type { FaultKind } from '../../mesh/fault.ts'
+import type { Milliseconds, PeerId, Step } from '../../mesh/mesh.ts'
+import type { Patience } from '../../mesh/patience.ts'
+import type { Quorums } from '../../mesh/quorums.ts'
+import type { WorkStatement } from '../../mesh/waiting/member-table.ts'
+import { RoundPace } from '../../mesh/waiting/round-pace.ts'
+import type { Wait } from '../../mesh/waiting/round-wait.ts'
+import type { RoundWaiting } from '../../mesh/waiting/round-waiting.ts'
+import {
+  agreedLimitMs,
+  type LimitWishes,
+  type WaitSettings,
+  type WaitTimes,
+} from '../../mesh/waiting/wait-times.ts'
+import { WorkTimer } from '../../mesh/waiting/work-timer.ts'
+import { systemClock } from '../../peer/base/system.ts'
+import type { RecoveryRules } from '../recovery/recovery-rules.ts'
+import type { StatusTracker } from '../status/status-tracker.ts'
+import type { FaultCounter } from '../status/throttled-warnings.ts'
+import type { WaitSource } from '../status/wait-status.ts'
+import { overdueAfterMs } from './overdue.ts'
+import type { WaitWarnings } from './wait-warnings.ts'
+
+/** The faults that only the signer of a message can cause, and after which its vector may never count. */
+const provenFaults: readonly FaultKind[] = [
+  'MESH_EQUIVOCATION',
+  'MESH_TOO_LARGE',
+  'CODEC_WRONG_LENGTH',
+  'AGREEMENT_BROKEN_COMMITMENT',
+]
+
+export interface DaemonWaitingOptions {
+  readonly self: PeerId
+  readonly settings: WaitSettings
+  /** Has the members' claims, sizes and votes. */
+  readonly patience: Patience
+  readonly faults: Pick<FaultCounter, 'has'>
+  readonly tracker: Pick<StatusTracker, 'isConnected' | 'isStalled' | 'isTakingPart'>
+  readonly warnings: WaitWarnings
+}
+
+/** What changes with the roster. */
+export interface WaitingTerm {
+  readonly quorums: Quorums
+  readonly times: WaitTimes
+  readonly readyTimeoutMs: Milliseconds
+  readonly rules: Pick<RecoveryRules, 'firstStepOf' | 'isFloorLost'> | undefined
+}
+
+export class DaemonWaiting implements WaitSource {
+  readonly work = new WorkTimer()
+  readonly waitedMs = new Map<PeerId, Milliseconds>()
+  readonly #options: DaemonWaitingOptions
+  readonly #watchers = new Set<() => void>()
+  #term: (WaitingTerm & { readonly pace: RoundPace }) | undefined
+  #wait: Wait | undefined
+  #reviewedAt: Milliseconds = 0
+  #overdueAfterMs = Number.POSITIVE_INFINITY
+
+  constructor(options: DaemonWaitingOptions) {
+    this.#options = options
+  }
+
+  /** Whether the current roster has rounds with commitments. It loses them if f drops to 0. */
+  get isInUse(): boolean {
+    return this.#term !== undefined
+  }
+
+  /** Whether the others should wait for this member. They should while it downloads a model to return. */
+  get isWorking(): boolean {
+    const { tracker } = this.#options
+    if (!tracker.isTakingPart && (tracker.isStalled || this.#term?.rules?.isFloorLost)) return false
+    return this.work.elapsedMs(systemClock.now()) <= this.#overdueAfterMs
+  }
+
+  get wait(): Wait | undefined {
+    return this.#wait
+  }
+
+  get limit(): WaitSource['limit'] {
+    if (this.#term === undefined) return undefined
+    const { quorums, pace } = this.#term
+    const isAgreed = agreedLimitMs(this.#options.settings, this.#wishes(quorums)) !== undefined
+    return isAgreed || pace.trainingMs > 0 ? { ms: Math.round(pace.limitMs), isAgreed } : undefined
+  }
+
+  /** Returns the options for the rounds of a roster. */
+  begin(term: WaitingTerm): RoundWaiting {
+    const { settings, patience } = this.#options
+    const waiting: RoundWaiting = {
+      settings,
+      statementOf: (peer, step) => this.#statementOf(peer, step),
+      trainingMsOf: (peer) => patience.claimOf(peer)?.trainingMs ?? 0,
+      wishes: () => this.#wishes(term.quorums),
+      watch: (onChange, signal) => {
+        this.#watchers.add(onChange)
+        signal.addEventListener('abort', () => this.#watchers.delete(onChange))
+      },
+      // An attacker that withholds its hello or its attestation delays a member's start by this time.
+      startSpreadMs: settings.deadlineMs === 'auto' && settings.waitForSlow ? term.readyTimeoutMs : 0,
+      work: this.work,
+      onWait: (wait) => {
+        this.#review()
+        this.#wait = wait
+      },
+    }
+    this.#term = { ...term, pace: new RoundPace(waiting, term.times, term.quorums) }
+    return waiting
+  }
+
+  /** Call this for a roster without commitments. */
+  end(): void {
+    this.#term = undefined
+  }
+
+  /** Call this after each note and vote, and at intervals for hellos, faults and the warnings. */
+  update(): void {
+    if (this.#term === undefined) return
+    const { self, settings, patience } = this.#options
+    const { quorums, times } = this.#term
+    const others = quorums.trainers.filter((peer) => peer !== self)
+    const statedMs = others.flatMap((peer) => patience.claimOf(peer)?.trainingMs ?? [])
+    this.#overdueAfterMs = overdueAfterMs({
+      settings,
+      times,
+      statedMs,
+      wishes: this.#wishes(quorums),
+      work: this.work,
+    })
+    for (const onChange of this.#watchers) onChange()
+  }
+
+  #statementOf(peer: PeerId, step: Step): WorkStatement {
+    const { patience, faults } = this.#options
+    if ((this.#term?.rules?.firstStepOf(peer) ?? 0) > step) return 'skips'
+    if (provenFaults.some((code) => faults.has(peer, code))) return 'skips'
+    return patience.claimOf(peer)?.isWorking === false ? 'idle' : 'working'
+  }
+
+  #wishes({ members, oneHonest }: Quorums): LimitWishes {
+    const { patience } = this.#options
+    return {
+      patience: patience.voted,
+      sizeStretch: patience.largestStretch,
+      votes: members.map((peer) => patience.claimOf(peer)?.limitVoteMs),
+      f: oneHonest - 1,
+    }
+  }
+
+  /** Charges the time since the last decision to the members that it has named. */
+  #review(): void {
+    const { self, tracker, warnings } = this.#options
+    const [wait, now] = [this.#wait, systemClock.now()]
+    const ms = now - this.#reviewedAt
+    this.#reviewedAt = now
+    if (wait === undefined || this.#term === undefined) return
+    const { trainingMs } = this.#term.pace
+    for (const peer of wait.peers.filter((one) => one !== self)) {
+      this.waitedMs.set(peer, (this.waitedMs.get(peer) ?? 0) + ms)
+      if (tracker.isConnected(peer)) warnings.review(peer, wait, trainingMs, now)
+    }
+  }
+}

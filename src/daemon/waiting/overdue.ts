@@ -1,0 +1,41 @@
+/**
+ * Decides when a member says that its own training is overdue, so that a script that hangs costs the others one wait.
+ * Other members can only make that later.
+ */
+import type { Milliseconds } from '../../mesh/mesh.ts'
+import { tolerance } from '../../mesh/patience.ts'
+import { never } from '../../mesh/waiting/member-table.ts'
+import {
+  agreedLimitMs,
+  type LimitWishes,
+  trainingLimitMs,
+  type WaitSettings,
+  type WaitTimes,
+} from '../../mesh/waiting/wait-times.ts'
+import type { WorkTimer } from '../../mesh/waiting/work-timer.ts'
+
+/** A script with short rounds may pause for this long, for example to compile a kernel or to fill a cache. */
+const minOverdueMs: Milliseconds = 120_000
+
+export interface OwnTraining {
+  readonly settings: WaitSettings
+  readonly times: WaitTimes
+  readonly wishes: LimitWishes
+  readonly work: Pick<WorkTimer, 'longestMs' | 'isOvertaken'>
+  /** The training times that other trainers have stated. */
+  readonly statedMs: readonly Milliseconds[]
+}
+
+/** Returns the time after which this member's current training is overdue. */
+export function overdueAfterMs({ settings, times, wishes, work, statedMs }: OwnTraining): Milliseconds {
+  const othersMs = Math.max(0, ...statedMs)
+  const limitMs = trainingLimitMs(settings, times, othersMs, wishes)
+  if (agreedLimitMs(settings, wishes) !== undefined) return limitMs
+  // Only more than f statements include an honest one. Without them, the limit shows when the others go on.
+  const unstatedMs = work.isOvertaken && work.longestMs === undefined ? 0 : never
+  const othersLimitMs = statedMs.length > wishes.f ? limitMs : unstatedMs
+  // A fixed deadline is an agreed limit too.
+  if (settings.deadlineMs !== 'auto') return othersLimitMs
+  const usualMs = tolerance * Math.max(work.longestMs ?? never, othersMs)
+  return Math.min(othersLimitMs, Math.max(minOverdueMs, usualMs) + wishes.patience.leastMs)
+}

@@ -1,0 +1,78 @@
+/**
+ * Names the members that make rounds wait. A delay counts only from the time until which attackers can hold up an honest
+ * member, and only while a quorum has answered. So neither their victims are named, nor the peers of a bad own link.
+ */
+import { delayBudgetMs } from '../../mesh/adaptive-deadline.ts'
+import type { Milliseconds, PeerId } from '../../mesh/mesh.ts'
+import { hugeRatio, type Patience, tolerance } from '../../mesh/patience.ts'
+import type { Wait } from '../../mesh/waiting/round-wait.ts'
+import { peerError } from '../../peer/errors.ts'
+import type { CodedError } from '../../util/coded-error.ts'
+import { type Log, logLineOf } from '../../util/log.ts'
+
+/** A member that has used this share of its time is named, so an attacker cannot hide by being just in time. */
+const nearlyAll = 0.75
+
+export interface WaitWarningsOptions {
+  readonly sizes: Pick<Patience, 'claimOf' | 'sizeOf' | 'sizeRatioOf'>
+  /** Returns the number of votes that lower the limit. */
+  readonly votes: () => number
+  /** Gets the warnings that the status and the report keep. */
+  readonly keep: (warning: CodedError) => void
+  readonly log: Log
+}
+
+export class WaitWarnings {
+  readonly #options: WaitWarningsOptions
+  readonly #logged = new Set<string>()
+
+  constructor(options: WaitWarningsOptions) {
+    this.#options = options
+  }
+
+  /**
+   * @param peer a connected member for which `wait` waits
+   * @param othersMs the training time of an honest member
+   */
+  review(peer: PeerId, wait: Wait, othersMs: Milliseconds, now: Milliseconds): void {
+    const { sizes, log } = this.#options
+    const { why, hasQuorum, lateSince, dueAt } = wait
+    if (!hasQuorum) return
+    const limitMs = dueAt - lateSince
+    const isNearLimit = now - lateSince >= nearlyAll * limitMs
+    if (why !== 'commitments') {
+      if (isNearLimit) this.#warn(peer, peerError({ code: 'PEER_SLOW_TRANSFER', peer, limitMs }))
+      return
+    }
+    // An honest member that is slow says so itself.
+    const ms = Math.max(now - lateSince, sizes.claimOf(peer)?.trainingMs ?? 0)
+    if (ms < delayBudgetMs && !isNearLimit) return
+    const [size, ratio, votes] = [sizes.sizeOf(peer), sizes.sizeRatioOf(peer), this.#options.votes()]
+    const isLarge = ratio >= hugeRatio
+    if (isLarge && size !== null && this.#isNew(peer, 'large'))
+      log.info('rounds wait for a member that claims far more records than others', { peer, records: size })
+    if (isNearLimit || ms > tolerance * ratio * othersMs)
+      this.#warn(
+        peer,
+        peerError({ code: 'PEER_SLOW_MEMBER', peer, size: size ?? 0, ms, othersMs, votes, limitMs }),
+      )
+    if (isLarge && now >= dueAt) {
+      const warning = peerError({ code: 'PEER_LONG_WAIT', peer, size, votes, limitMs })
+      if (this.#warn(peer, warning)) this.#options.keep(warning)
+    }
+  }
+
+  /** Returns false if the member has had this warning already. */
+  #warn(peer: PeerId, warning: CodedError): boolean {
+    const isNew = this.#isNew(peer, warning.code)
+    if (isNew) this.#options.log.warn(...logLineOf(warning))
+    return isNew
+  }
+
+  #isNew(peer: PeerId, topic: string): boolean {
+    const key = `${peer} ${topic}`
+    const isNew = !this.#logged.has(key)
+    this.#logged.add(key)
+    return isNew
+  }
+}

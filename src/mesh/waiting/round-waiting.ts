@@ -1,0 +1,24 @@
+/** What the rounds with commitments get from the process that runs them, and what they tell it. */
+import type { Milliseconds, PeerId, Step } from '../mesh.ts'
+import type { WorkStatement } from './member-table.ts'
+import type { Wait } from './round-wait.ts'
+import type { LimitWishes, WaitSettings } from './wait-times.ts'
+import type { WorkTimer } from './work-timer.ts'
+
+export interface RoundWaiting {
+  readonly settings: WaitSettings
+  /** Returns what another member has said about a step. @default every member is working */
+  readonly statementOf?: (peer: PeerId, step: Step) => WorkStatement
+  /** Returns the longest training time that a member has stated, or 0. @default 0 */
+  readonly trainingMsOf?: (peer: PeerId) => Milliseconds
+  /** @default no votes and no sizes */
+  readonly wishes?: () => LimitWishes
+  /** Calls `onChange` whenever one of these three may have another result, until `signal` aborts. */
+  readonly watch?: (onChange: () => void, signal: AbortSignal) => void
+  /** How much later than this member another one may begin the first round, which no reveal precedes. @default 0 */
+  readonly startSpreadMs?: Milliseconds
+  /** @default a timer that ends with this call of the protocol */
+  readonly work?: WorkTimer
+  /** Gets each decision to wait, and undefined when the wait is over. */
+  readonly onWait?: (wait: Wait | undefined) => void
+}
