@@ -18,6 +18,7 @@ import {
   sendingAttack,
   vectorPerRecipient,
 } from './attack-row.ts'
+import { forgingMesh } from './forging.ts'
 import { gradientAttackRow } from './gradient/gradient-attack.ts'
 import { alie, alieZ, clampToSpread, minMax, minSum } from './hidden-attacks.ts'
 import { learningMimic, mimic } from './mimic.ts'
@@ -48,6 +49,7 @@ import {
 } from './simple-attacks.ts'
 import { drift, oppose, rareRows, sideways } from './steering-attacks.ts'
 import { boundedDeviation, edgeOfRange, forgeCoordinates, inNoise } from './targeted-attacks.ts'
+import { mistimingMesh } from './timing-attack.ts'
 
 const maxWhole = 1_000_000_000
 const ddof = whole(0, 1, 1)
@@ -324,6 +326,19 @@ export const attackTable: Readonly<Record<string, AttackRow>> = {
     { ms: between(0, maxWhole, 500) },
     (mesh, { ms }, context) => delayingMesh(mesh, ms, context),
     { keepsUpdates: true },
+  ),
+  timing: sendingAttack(
+    'sends -scale times its own vector, and attacks the waiting of a swarm with commitments. It commits at once, or as late as it can, and reveals `hold` milliseconds after the others. Its closings omit the `victims` slowest honest members (with 0, as many as there are attackers), from whom it can also hide its lists',
+    {
+      scale: number(3),
+      commit: oneOf('early', 'late'),
+      hold: between(0, maxWhole, 0),
+      victims: whole(0, maxWhole, 0),
+      lists: oneOf('hidden', 'shown'),
+    },
+    (mesh, { scale, ...timing }, context) =>
+      forgingMesh(mistimingMesh(mesh, timing, context), () => reverse(scale), context),
+    { forgeAtLearner: ({ scale }) => reverse(scale) },
   ),
   replay: sendingAttack(
     'sends its vector of `age` rounds ago, or the latest one before, as the current one',

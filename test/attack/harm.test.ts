@@ -150,6 +150,8 @@ seeded('the lists above contain every attack that changes how messages are sent'
   const shown = [...harms.map(([attack]) => attack.split(':', 1).join()), 'silent', 'garbage']
   // sizes.test.ts shows what a false size does.
   shown.push('false-size')
+  // timing-attack.test.ts has the commitments that this attack needs.
+  shown.push('timing')
   const expected = Object.keys(attackTable).filter(
     (name) => attackTable[name]?.poison === undefined && parseAttack(name).forge === undefined,
   )

@@ -70,8 +70,9 @@ export async function breakRule(
   const { rule, modelRule, members: n, f, byzantine = f, seed, json } = flags
   await checkOutputFile(json)
   const rules = { rule: await ruleFromText(rule), modelRule: await ruleFromText(modelRule) }
-  // The quadratic task has neither data nor sizes.
-  const fits = (name: string) => attackTable[name]?.poison === undefined && name !== 'false-size'
+  // The quadratic task has neither data nor sizes, and its protocol has no commitments.
+  const fits = (name: string) =>
+    attackTable[name]?.poison === undefined && !['false-size', 'timing'].includes(name)
   const names = flags.attack ?? Object.keys(attackTable).filter(fits)
   const rows = names.map((name) => ({ name, row: rowOf(name) }))
   const harmOf = harmIn(flags, rules, signal)

@@ -19,6 +19,7 @@ import { allFinite, bytesOf, copyBytes } from '../../util/typed-array.ts'
 import type { AttackedVectors, ProtocolPlan, ProtocolStart } from '../protocol.ts'
 import { subtract } from '../vectors.ts'
 import { committingFirst, revealingEarly } from './commitments/attacked-commitments.ts'
+import { controlCommitments } from './commitments/commitment-control.ts'
 import { usesCommitments } from './commitments/commitment-messages.ts'
 import { PublishedPositions, updateTags } from './positions.ts'
 import { omitRepeatedModels, publishFullModels } from './repeated-models.ts'
@@ -71,14 +72,16 @@ export class AttackedDifferences implements AttackedVectors {
     const { sizes: fixedSizes, evaluators, f = 0 } = plan ?? {}
     const trainers = mesh.members.map(({ peer }) => peer).filter((peer) => !evaluators?.has(peer))
     this.#commits = plan !== undefined && usesCommitments(plan)
+    const controlled = controlCommitments(mesh, trainers)
     this.#mesh = this.#commits
-      ? committingFirst(mesh, { trainers, f, onLate: (step) => this.onLate(step) })
+      ? committingFirst(controlled.mesh, { trainers, f, onLate: (step) => this.onLate(step) })
       : mesh
     this.#format = format
     this.#control = {
       weighsSizes: format.hasSize === true || fixedSizes !== undefined,
       model: () => this.#model.slice(),
       ...(this.#commits && {
+        commitments: controlled.control,
         vectorsBefore: async (step: Step) => (this.#round?.step === step ? this.#round.before : []),
       }),
       sizeOf: (peer, step) =>
