@@ -27,8 +27,7 @@ with medoid.join(model, lambda: {"loss": nn.functional.cross_entropy(model(x), y
 
 def test_the_attacker_gets_the_margin_in_every_round_and_is_in_time(tmp_path):
     (tmp_path / "train.py").write_text(SCRIPT)
-    settings = ["--set=training.steps=4", "--set=synchrony.deadlineMs=60000"]
-    medoid(tmp_path, "init", "swarm.yaml", "--script", *settings)
+    medoid(tmp_path, "init", "swarm.yaml", "--script", "--set=training.steps=4")
     options = ["--attack=margin:claim=huge", "--report=report.json", "--no-page"]
     done = medoid(tmp_path, "rehearse", "--swarm=swarm.yaml", *options, f"--trainer='{sys.executable}' train.py")
     assert done.returncode == 0, done

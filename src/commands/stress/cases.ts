@@ -5,6 +5,7 @@ import { resizeSwarm } from '../../daemon/swarm/resize-swarm.ts'
 import { type ResolvedSwarm, resolveUncheckedSwarm } from '../../daemon/swarm/resolve-swarm.ts'
 import { predictsClass } from '../../data/data-settings.ts'
 import { fixedDeadlineMs } from '../../mesh/adaptive-deadline.ts'
+import { asksForCommitments, canWaitForSlow } from '../../settings/defences.ts'
 
 export const methods = ['medoid', 'FedAvg'] as const
 export type Method = (typeof methods)[number]
@@ -83,9 +84,12 @@ const [minSearchMs, maxSearchMs] = [60_000, 24 * 3_600_000]
 /**
  * Gives the attacker as long for a round as a whole honest run takes. A real attacker has a machine of its own, and a
  * staged one that misses the deadline would look harmless.
+ *
+ * The waiting that `init` writes stays as it is, because it treats that attacker like any slow site.
  */
 export function withTimeToSearch(swarm: ResolvedSwarm, honestSeconds: number): ResolvedSwarm {
   const { settings } = swarm
+  if (asksForCommitments(settings) && canWaitForSlow(settings) && settings.synchrony.waitForSlow) return swarm
   const wanted = Math.max(
     minSearchMs,
     Math.ceil(1000 * honestSeconds),

@@ -114,9 +114,21 @@ test('members wait for an attacker that searches, but not for one that may send 
   const behaviours = ['margin:claim=huge', 'oppose', 'silent', 'delay', './margin.ts', 'honest']
   assert.deepEqual(behaviours.filter(searches), ['margin:claim=huge', 'oppose'])
   const deadlineMs = (seconds: number, synchrony = {}) =>
-    withTimeToSearch(initSwarm({ synchrony }), seconds).settings.synchrony.deadlineMs
+    withTimeToSearch(initSwarm({ synchrony, agreement: { commitReveal: false } }), seconds).settings.synchrony
+      .deadlineMs
   assert.deepEqual(
     [deadlineMs(3), deadlineMs(300), deadlineMs(300, { deadlineMs: 400_000 }), deadlineMs(1e6)],
     [60_000, 300_000, 400_000, 86_400_000],
   )
+})
+
+test('an attacker that searches meets the waiting that init writes, and gets time under any other', () => {
+  const swarm = initSwarm()
+  assert.deepEqual(withTimeToSearch(swarm, 300).settings, swarm.settings)
+  for (const other of [
+    initSwarm({ synchrony: { waitForSlow: false } }),
+    initSwarm({ synchrony: { deadlineMs: 1000 } }),
+    swarmOfCase(swarm, { method: 'FedAvg', behaviour: 'margin' }),
+  ])
+    assert.equal(withTimeToSearch(other, 300).settings.synchrony.deadlineMs, 300_000)
 })
