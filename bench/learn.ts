@@ -8,7 +8,7 @@
 import { join } from 'node:path'
 import { learnRules } from '../src/commands/shared/choices.ts'
 import { withLearnDefaults } from '../src/commands/swarm/init.ts'
-import { defineScenario, initSettings, runArm } from '../src/lab.ts'
+import { defineScenario, initScenario, runArm } from '../src/lab.ts'
 import { writeLetters } from './real-data/rows.ts'
 import { inTemporaryFolder } from './real-data/run.ts'
 
@@ -27,7 +27,7 @@ async function accuracyOf({ set, data }: Task, method: (typeof methods)[number],
   const isAverage = method === 'average'
   const assignments = ['n=5', ...set, ...(isAverage ? averaging : [])]
   const [arm] = defineScenario({
-    ...initSettings(withLearnDefaults(assignments, { learn: isAverage ? 'mda' : method })),
+    ...initScenario(withLearnDefaults(assignments, { learn: isAverage ? 'mda' : method })),
     name: 'learn',
     task: { data, split: 'dirichlet', alpha: 0.5 },
     byzantine: 1,

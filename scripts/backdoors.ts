@@ -15,7 +15,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { gunzipSync } from 'node:zlib'
-import { defineScenario, initSettings, runArm } from '../src/lab.ts'
+import { defineScenario, initScenario, runArm } from '../src/lab.ts'
 
 const { values } = parseArgs({
   options: {
@@ -58,7 +58,7 @@ function shiftPictures(pixels: Uint8Array, shift: number): void {
 
 async function measure(model: string, trigger: string, folder: string): Promise<void> {
   const { arms } = defineScenario({
-    ...initSettings(['n=7', 'f=2', 'task.data=own', `model=${model}`, ...values.set]),
+    ...initScenario(['n=7', 'f=2', 'task.data=own', `model=${model}`, ...values.set]),
     name: 'Backdoors',
     attack: values.attack,
     backend: 'cpu',

@@ -8,7 +8,12 @@
  */
 
 export { runComparison, runScenario } from './commands/research/run-scenario.ts'
-export { type InitSettings, initSettings } from './commands/swarm/init-settings.ts'
+export {
+  type InitScenario,
+  type InitSettings,
+  initScenario,
+  initSettings,
+} from './commands/swarm/init-settings.ts'
 export type { CurvePoint, FinalMeasurement, Measurement, RunOutcome, RunResult } from './lab/results.ts'
 export { type ArmResult, type RunArmOptions, runArm } from './lab/run/run-arm.ts'
 export type { Adversary } from './lab/run/simulated-attackers.ts'

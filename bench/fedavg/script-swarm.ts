@@ -18,8 +18,6 @@ export function newScriptSwarm(set: readonly string[], { dimension, buffers }: S
     `scriptModel.buffers=${buffers}`,
     // A round calls a script once.
     'agreement.protocol=local-steps:local=1',
-    // No site is late, and an attacker can wait for all honest updates.
-    'synchrony.deadlineMs=60000',
     ...set,
   ])
 }

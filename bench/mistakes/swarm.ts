@@ -9,7 +9,7 @@ import type { Moments } from '../../src/data/shared-facts.ts'
 import type { TensorRange } from '../../src/gar/leeway.ts'
 import { runSimulatedSwarm } from '../../src/lab/run/simulated-swarm.ts'
 import { planOfArm, resolveArm } from '../../src/lab/scenario/resolve-arm.ts'
-import { defineScenario, initSettings, type ScenarioInput } from '../../src/lab.ts'
+import { defineScenario, initScenario, type ScenarioInput } from '../../src/lab.ts'
 import type { Evaluation, Learner } from '../../src/model/learner.ts'
 import { combineFor } from '../../src/protocols/run-options.ts'
 import { memberName } from '../../src/sim/world.ts'
@@ -57,7 +57,7 @@ export type Trace = Awaited<ReturnType<typeof traceOf>>
 
 /** Returns the settings that `medoid init` writes for these values of `--set`. */
 export function armOf(set: readonly string[], { seed }: Run, task: ScenarioInput['task']) {
-  const [first] = defineScenario({ ...initSettings(set), name: 'mistakes', task, backend: 'cpu' }).arms
+  const [first] = defineScenario({ ...initScenario(set), name: 'mistakes', task, backend: 'cpu' }).arms
   if (first === undefined) throw new Error('the scenario has no arm')
   return { arm: resolveArm({ ...first.settings, seed }), evaluation: newSwarm(set).settings.evaluation }
 }

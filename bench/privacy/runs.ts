@@ -5,7 +5,7 @@ import { runArm } from '../../src/lab/run/run-arm.ts'
 import { checkArm } from '../../src/lab/scenario/check-arm.ts'
 import { resolveArm } from '../../src/lab/scenario/resolve-arm.ts'
 import { type ArmInput, armSchema } from '../../src/lab/scenario/scenario-schema.ts'
-import { type InitSettings, initSettings } from '../../src/lab.ts'
+import { type InitScenario, initScenario } from '../../src/lab.ts'
 import type { Evaluation } from '../../src/model/learner.ts'
 
 export const members = 7
@@ -15,9 +15,9 @@ export function settingsFor(
   set: readonly string[],
   epsilon: number | undefined,
   records: number,
-): InitSettings {
+): InitScenario {
   const privacy = epsilon === undefined ? [] : [`privacy.epsilon=${epsilon}`]
-  return initSettings([`n=${members}`, 'f=2', 'task.data=own', ...privacy, ...set], records)
+  return initScenario([`n=${members}`, 'f=2', 'task.data=own', ...privacy, ...set], records)
 }
 
 export interface Run extends ArmInput {
@@ -29,7 +29,7 @@ const meanOf = (values: readonly number[]) => values.reduce((sum, value) => sum 
 
 /** Returns the mean score of the honest members' final models. */
 export async function scoreOf(
-  defaults: InitSettings,
+  defaults: InitScenario,
   { rule, ...given }: Run,
   score: (result: Evaluation) => number,
 ): Promise<number> {

@@ -10,7 +10,7 @@ import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { interceptMessages } from '../../src/attack/intercept.ts'
 import { type Attack, parseAttack } from '../../src/attack/parse-attack.ts'
-import { initSettings } from '../../src/lab.ts'
+import { initScenario } from '../../src/lab.ts'
 import type { Mesh } from '../../src/mesh/mesh.ts'
 import { newestEdition } from '../../src/settings/edition.ts'
 import { heartRows, writeSite } from './rows.ts'
@@ -122,7 +122,7 @@ async function measure({ n, f, set, task }: Task, method: string, attack: string
   const isFedAvg = method === 'fedavg'
   const settings = [`n=${n}`, `f=${f}`, ...set, ...values.set, ...(isFedAvg ? [] : [method])]
   // The closing agreement needs every site that is left, so an attacker could stall it. Here it attacks only the rounds.
-  const until = `until=${initSettings(['task.data=own', ...settings]).training.steps}`
+  const until = `until=${initScenario(['task.data=own', ...settings]).training.steps}`
   const inRounds = [attack, until].join(attack.includes(':') ? ',' : ':')
   const results = await simulateSites({
     task,

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseRule, type ReadyRule } from '../../src/gar/pipeline.ts'
 import type { ArmSettings } from '../../src/lab/scenario/scenario-schema.ts'
-import { defineScenario, initSettings, runArm, type ScenarioInput } from '../../src/lab.ts'
+import { defineScenario, initScenario, runArm, type ScenarioInput } from '../../src/lab.ts'
 import type { Evaluation } from '../../src/model/learner.ts'
 import { changeSettings, laterDefences } from '../robustness/methods.ts'
 
@@ -45,7 +45,7 @@ export function armOf({ task, set, seed, attack, isFedAvg, offline = [], scenari
   const own = ['task.data=own', ...set]
   // A swarm with f = 0 would wait for its offline sites, so there only the rule changes.
   const keepsF = offline.length > 0
-  const written = initSettings(own)
+  const written = initScenario(own)
   const overrides = keepsF ? [] : fedAvg
   const swarm = isFedAvg ? changeSettings(written, { overrides, without: laterDefences }) : written
   const { arms } = defineScenario({

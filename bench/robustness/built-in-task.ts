@@ -2,9 +2,10 @@
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { defineScenario, initSettings, runArm, type ScenarioInput } from '../../src/lab.ts'
+import { defineScenario, initScenario, runArm, type ScenarioInput } from '../../src/lab.ts'
 import type { Evaluation } from '../../src/model/learner.ts'
 import { parseProtocol } from '../../src/protocols/protocol-table.ts'
+import { asksForCommitments } from '../../src/settings/defences.ts'
 import { meanBySize, overSamples } from '../real-data/run.ts'
 import { changeSettings, type Method, withExplicitOptimiser } from './methods.ts'
 import type { Outcome, Run, Task } from './task.ts'
@@ -16,6 +17,11 @@ export interface BuiltInOptions {
   readonly set: readonly string[]
   /** How the simulator divides one data set. Absent if each site has its own. */
   readonly split?: Pick<Data, 'split' | 'alpha'>
+  /**
+   * The sites' computing times. They apply only with commitments: otherwise an attacker waits for the honest updates,
+   * and would look weaker than it is if it missed that of a slow site.
+   */
+  readonly speeds?: Pick<ScenarioInput, 'workMs' | 'slow'>
   /** Returns the paths of the data. It may write files into the empty folder `scratch`. */
   prepare(data: string, scratch: string, isPooled: boolean): Promise<Pick<Data, 'data' | 'datasets'>>
 }
@@ -30,11 +36,11 @@ export class BuiltInTask implements Task {
   }
 
   settings(method: Method) {
-    const { set, split } = this.#options
-    const written = withExplicitOptimiser(initSettings(['task.data=own', ...set, ...method.set]))
+    const { set, split, speeds } = this.#options
+    const written = withExplicitOptimiser(initScenario(['task.data=own', ...set, ...method.set]))
     const { n, f } = written
     const swarm = { ...changeSettings(written, method), task: { ...split }, byzantine: f }
-    if (method.sites === 'all') return swarm
+    if (method.sites === 'all') return { ...swarm, ...(asksForCommitments(swarm) && speeds) }
     if (method.sites === 'honest') {
       // The split depends on n, so the sites stay in the swarm, offline. With f = 0, the others would wait for them.
       const crashes = [{ members: Array.from({ length: f }, (_, i) => n - f + i), atMs: 0 }]

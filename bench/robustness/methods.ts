@@ -67,8 +67,8 @@ export function parseMethod(text: string, common: readonly string[] = []): Metho
  * Writes out the server optimiser with all its parameters. It then stays the same under f = 0, and a new meaning of `auto`
  * is a new setting.
  */
-export function withExplicitOptimiser<T extends Omit<DefenceSettings, 'synchrony'>>(written: T): T {
-  const chosen = chosenOptimiser({ synchrony: { policy: 'synchronous', deadlineMs: 'auto' }, ...written })
+export function withExplicitOptimiser<T extends DefenceSettings>(written: T): T {
+  const chosen = chosenOptimiser(written)
   const serverOptimiser = parseServerOptimiser(chosen)?.text ?? 'none'
   return { ...written, agreement: { ...written.agreement, serverOptimiser } }
 }

@@ -8,11 +8,15 @@ import type { Task } from './task.ts'
 
 const table = ['model=table', 'data.kind=table', 'data.target=outcome']
 
+/** A round computes for a minute, and for six at one honest site. */
+export const unequalSpeeds = { workMs: 30_000, slow: [{ members: [4], workMs: 180_000 }] }
+
 /** Seven sites share Fashion-MNIST. Each class is divided by a draw from Dirichlet(alpha). */
 function fashion(alpha: number): Task {
   return new BuiltInTask({
     set: ['n=7', 'f=2'],
     split: { split: 'dirichlet', alpha },
+    speeds: unequalSpeeds,
     prepare: async (data) => ({ data: join(data, 'fashion-mnist') }),
   })
 }

@@ -11,16 +11,19 @@ export interface InitSettings
   readonly privacy?: NonNullable<SwarmSettings['privacy']>
 }
 
+/** Also says how the members wait for each other. */
+export interface InitScenario extends InitSettings, Pick<SwarmSettings, 'synchrony'> {}
+
 /**
  * Returns what `medoid init` writes, in the form of a scenario.
  *
- *     defineScenario({ name: 'mine', ...initSettings(['n=7', 'f=2']), attack: ['none', 'alie'] })
+ *     defineScenario({ name: 'mine', ...initScenario(['n=7', 'f=2']), attack: ['none', 'alie'] })
  *
  * @param set the values of `--set`. Data other than MNIST need `task.data=own`, and a private swarm `privacy.epsilon`
  * @param records the value of `--records`
  * @throws SWARM_*
  */
-export function initSettings(set: readonly string[] = [], records?: number): InitSettings {
+export function initScenario(set: readonly string[] = [], records?: number): InitScenario {
   const { settings, modelKind } = newSwarm(set, records)
   const { edition, n, f, model, data, agreement, privacy, lookupTables, training: all } = settings
   const { scriptMomentum: _, ...training } = all
@@ -32,8 +35,22 @@ export function initSettings(set: readonly string[] = [], records?: number): Ini
     data,
     training,
     agreement,
+    synchrony: settings.synchrony,
     ...(privacy && { privacy }),
     // The demo's models have no tables, and a further field would hide their sweeps' stored results.
     ...(hasBehaviour(settings, 'simulatedTables') && modelKind !== 'reference' && { lookupTables }),
   }
+}
+
+/**
+ * Like `initScenario`, but without the section `synchrony`. The scenario keeps its own, by default a fixed deadline of a
+ * second. Stored sweeps are found by their settings, so this result must not gain a field.
+ *
+ * @param set the values of `--set`
+ * @param records the value of `--records`
+ * @throws SWARM_*
+ */
+export function initSettings(set: readonly string[] = [], records?: number): InitSettings {
+  const { synchrony: _, ...settings } = initScenario(set, records)
+  return settings
 }

@@ -6,7 +6,7 @@ import { test } from 'node:test'
 import { editionLines } from '../../../src/commands/research/edition-lines.ts'
 import { readScenarioFile } from '../../../src/commands/research/scenario-file.ts'
 import { newSwarm } from '../../../src/commands/swarm/init.ts'
-import { initSettings } from '../../../src/commands/swarm/init-settings.ts'
+import { initScenario, initSettings } from '../../../src/commands/swarm/init-settings.ts'
 import { formatScriptSwarmFile } from '../../../src/daemon/swarm/script-swarm-file.ts'
 import { formatSwarmFile } from '../../../src/daemon/swarm/swarm-file.ts'
 import { relabelResult, selectRuns } from '../../../src/lab/report/runs.ts'
@@ -132,6 +132,18 @@ test("lookupTables: auto finds the model's embedding tables, as a founder does",
   await assert.rejects(lossOf({ lookupTables: ['missing'] }), { code: 'SCENARIO_BAD_VALUE' })
   await assert.rejects(lossOf({ lookupTables: ['a'], agreement: {} }), /lookupTables is a list/)
   assert.equal(initSettings([...set, 'edition=1']).lookupTables, undefined)
+})
+
+test('initScenario has the waiting of init, and initSettings leaves a scenario its own', () => {
+  const set = ['synchrony.roundLimitMs=3600000']
+  const { synchrony, ...others } = initScenario(set)
+  assert.deepEqual(
+    [synchrony.deadlineMs, synchrony.waitForSlow, synchrony.roundLimitMs],
+    ['auto', true, 3_600_000],
+  )
+  const [arm] = checkScenario({ name: 'waiting', ...initScenario(set) }).arms
+  assert.deepEqual(arm?.settings.synchrony, synchrony)
+  assert.deepEqual(initSettings(set), others)
 })
 
 test('a simulation names its editions, and warns if all are older than that of init', () => {
