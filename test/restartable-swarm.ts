@@ -65,12 +65,15 @@ export class RestartableSwarm implements AsyncDisposable {
     for (const daemon of daemons) await daemon.ended()
   }
 
+  /** Chooses the build with which these members start the next time. */
+  install(members: readonly number[], cli: string): void {
+    for (const member of members) this.#clis[member] = cli
+  }
+
   /** @param cli the build that these members use from now on */
   restart(members: readonly number[], cli?: string): void {
-    for (const member of members) {
-      if (cli !== undefined) this.#clis[member] = cli
-      this.#up(member)
-    }
+    if (cli !== undefined) this.install(members, cli)
+    for (const member of members) this.#up(member)
   }
 
   /** Deletes all files of a stopped member except its key, and lets it join again. */

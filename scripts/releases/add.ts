@@ -3,8 +3,10 @@
  * release's commit. Commit the new folder, so that the tests need no history. State directories that exist are kept.
  * Further words record only the behaviour, by the probes whose name contains one of them.
  */
+import { execFileSync } from 'node:child_process'
 import { cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { basename, join, resolve } from 'node:path'
+import { makeTemporaryDirectory } from '../../src/util/temporary-directory.ts'
 import { recordBehaviour } from '../../test/releases/behaviour/recordings.ts'
 import { folderOf, type ReleaseRecord, wordsOf } from '../../test/releases/releases.ts'
 import { readUsage } from '../usage.ts'
@@ -44,6 +46,18 @@ async function recordNamesAndFiles(name: string, clone: string): Promise<void> {
   const filter = (path: string) => !/(?:\.md|__pycache__)$/.test(path) && !isInternal(path)
   cpSync(join(clone, 'examples'), join(folder, 'examples'), { recursive: true, filter })
   if (!existsSync(join(folder, 'stored/finished'))) await recordState(cli, join(folder, 'stored'))
+  if (record.commands.includes('medoid init --all-settings'))
+    await recordSettings(cli, join(folder, 'stored'))
   if (record.commands.includes('medoid study up') && !existsSync(join(folder, 'stored/study')))
     await recordStudy(cli, join(folder, 'stored'))
+}
+
+/** A short swarm file does not show which settings its release knows. */
+async function recordSettings(cli: string, folder: string): Promise<void> {
+  await using scratch = await makeTemporaryDirectory('medoid-release-')
+  const file = 'all-settings.yaml'
+  execFileSync(process.execPath, [cli, 'init', file, '--all-settings', '--data', 'state'], {
+    cwd: scratch.path,
+  })
+  cpSync(join(scratch.path, file), join(folder, file))
 }

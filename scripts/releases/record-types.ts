@@ -134,9 +134,22 @@ export function recordTypes(
       if (symbol.flags & SymbolFlags.Interface) held.push(`None<Alternatives<${text}>>`)
       return held.length > 0 ? held : [text]
     })
+    const helpers = [
+      'Alternatives',
+      'Argument',
+      'Call',
+      'Field',
+      'NewlyRequired',
+      'None',
+      'Result',
+      'Unreadable',
+    ]
+    const used = helpers.filter((name) =>
+      lines.some((line) => new RegExp(`(?<![\\w.'])${name}\\b`).test(line)),
+    )
     const head = [
       '// Written by scripts/releases/add.ts. Do not change it: a type error here means that programs of this release break.',
-      "import type { Alternatives, Argument, Call, Field, NewlyRequired, None, Result, Unreadable } from '../../held-types.ts'",
+      `import type { ${used.join(', ')} } from '../../held-types.ts'`,
       `import type * as m from '../src/${entry}.ts'`,
     ]
     const list = lines.map((line) => `  ${line},`)

@@ -277,6 +277,7 @@ for (const [release, table] of [
   ['bcc3c1fb', folderOf('bcc3c1fb', 'stored/table.csv')],
   ['b1114abd', folderOf('b1114abd', 'stored/table.csv')],
   ['7105fb2c', folderOf('7105fb2c', 'stored/table.csv')],
+  ['1942febc', folderOf('1942febc', 'stored/table.csv')],
 ] as const)
   test(`the finished run of ${release} goes on, and starts a new swarm`, async () => {
     const directory = await temporaryDirectory()

@@ -16,7 +16,7 @@ import { swarmIdOf, verifyDocument } from '../../src/peer/membership/swarm-docum
 import { folderOf, readRecord, releases, restoreDirectory, wordsOf } from './releases.ts'
 
 test('the releases are found', () => {
-  for (const release of ['8ddb182', 'f7370257', 'c2db4067', 'bcc3c1fb', 'b1114abd', '7105fb2c'])
+  for (const release of ['8ddb182', 'f7370257', 'c2db4067', 'bcc3c1fb', 'b1114abd', '7105fb2c', '1942febc'])
     assert.ok(releases.includes(release), release)
 })
 
@@ -37,7 +37,7 @@ for (const release of releases)
         const exported = await import(`../../src/${entry}.ts`)
         assert.ok(names.length > 10)
         assert.deepEqual(
-          names.filter((name) => exported[name] === undefined),
+          names.filter((name) => !(name in exported)),
           [],
         )
       }

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { readFileSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { parse } from 'yaml'
 import { newSwarm } from '../../../src/commands/swarm/init.ts'
@@ -122,9 +122,11 @@ test('each setting names the first release whose swarm file had it', () => {
     '0.3.0': 'bcc3c1fb',
     '0.4.0': 'b1114abd',
     '0.5.0': '7105fb2c',
+    '0.6.0': '1942febc',
   }
   const known = Object.entries(files).map(([release, commit]) => {
-    const text = readFileSync(folderOf(commit, 'stored/swarm.yaml'), 'utf8')
+    const longForm = folderOf(commit, 'stored/all-settings.yaml')
+    const text = readFileSync(existsSync(longForm) ? longForm : folderOf(commit, 'stored/swarm.yaml'), 'utf8')
     // An absent setting is a comment at the end of its paragraph.
     return { release, settings: parse(text.replaceAll(/^( *)# (\w+:)\n\n/gm, '$1$2\n')) }
   })
@@ -132,11 +134,7 @@ test('each setting names the first release whose swarm file had it', () => {
   for (const { path } of rows) {
     const first = known.find(({ settings }) => valueAt(settings, path.split('.')) !== undefined)
     const stated = rows.findLast((row) => row.since && `${path}.`.startsWith(`${row.path}.`))
-    assert.equal(
-      stated?.since ?? '0.1.0',
-      first?.release ?? (/roundLimitMs|minMbitPerSecond/.test(path) ? '0.7.0' : '0.6.0'),
-      path,
-    )
+    assert.equal(stated?.since ?? '0.1.0', first?.release ?? '0.7.0', path)
   }
 })
 

@@ -5,9 +5,10 @@
  *     npx node test/e2e/releases/mixed-members.ts CLONE [WORD]
  *
  * CLONE is a built clone of release 0.5.0 or later. WORD selects the cases with that word in their names.
+ * The swarms have the defaults of `init --script`, so from 0.6.0 on those with f > 0 have commitments.
  */
 import assert from 'node:assert/strict'
-import { rm, writeFile } from 'node:fs/promises'
+import { readFile, rm, writeFile } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import { test } from 'node:test'
 import { faultKinds } from '../../../src/mesh/fault.ts'
@@ -26,7 +27,12 @@ interface Case {
   readonly f: number
   /** The members that stay on the earlier release. The founder is 0. */
   readonly old: readonly number[]
+  /** This build writes the swarm file and founds the run, and the earlier members join it. */
+  readonly isFresh?: true
 }
+
+const { version } = JSON.parse(await readFile(resolve(clone, 'package.json'), 'utf8'))
+const knowsCommitments = version !== '0.5.0'
 
 const cases: Readonly<Record<string, Case>> = {
   'all four members upgrade': { n: 4, f: 1, old: [] },
@@ -35,6 +41,7 @@ const cases: Readonly<Record<string, Case>> = {
   'three of four stay': { n: 4, f: 1, old: [1, 2, 3] },
   'with f = 0, the joiner stays': { n: 2, f: 0, old: [1] },
   'with f = 0, the founder stays': { n: 2, f: 0, old: [0] },
+  ...(knowsCommitments && { 'two of four join a fresh swarm': { n: 4, f: 1, old: [2, 3], isFresh: true } }),
 }
 
 /** What counting-trainer.ts prints: the number of rounds that the weights of a model have counted. */
@@ -61,17 +68,21 @@ async function assertVerifies(cli: string, data: string): Promise<void> {
   await new Medoid(['verify', 'record.json', 'model.safetensors'], { cli, cwd: data }).succeeds()
 }
 
-for (const [name, { n, f, old }] of Object.entries(cases).filter(([name]) => name.includes(word)))
+for (const [name, { n, f, old, isFresh }] of Object.entries(cases).filter(([name]) => name.includes(word)))
   test(name, { timeout: 600_000 }, async (t) => {
     await using directory = await makeTemporaryDirectory('medoid-mixed-')
     const init = ['--script', ...setFlags([`f=${f}`, 'training.steps=80'])]
     const up = ['--trainer', trainer, '--threads', '1', '--no-baseline']
-    await using swarm = new RestartableSwarm({ directory: directory.path, cli: earlier, n, init, up })
+    const cli = isFresh ? current : earlier
+    await using swarm = new RestartableSwarm({ directory: directory.path, cli, n, init, up })
     const upgraded = swarm.members.filter((member) => !old.includes(member))
     const slow = join(directory.path, 'slow')
 
     await writeFile(slow, '')
+    swarm.install(old, earlier)
     await swarm.found()
+    if (knowsCommitments && f > 0)
+      assert.match(await readFile(join(directory.path, 'swarm.yaml'), 'utf8'), /^ +commitReveal: auto/m)
     await swarm.untilAllTrain(9)
     await swarm.stop(swarm.members, 'SIGINT')
     swarm.restart(upgraded, current)

@@ -38,6 +38,7 @@ for (const [release, dataset] of [
   ['bcc3c1fb', table],
   ['b1114abd', table],
   ['7105fb2c', table],
+  ['1942febc', table],
 ] as const)
   test(`a finished run of ${release} keeps its bytes: with other flags, another swarm file, or no checkpoint`, async () => {
     const data = await restored(release, 'finished')

@@ -3,6 +3,7 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { Document, isMap, parse, visit } from 'yaml'
 import { folderOf } from '../releases.ts'
 import type { Facts } from './facts.ts'
+import { defenceProbes } from './probes/defences.ts'
 import { libraryProbes } from './probes/libraries.ts'
 import { lineProbes } from './probes/lines.ts'
 import { modelProbes } from './probes/models.ts'
@@ -18,6 +19,7 @@ const probes = Object.entries({
   ...researchProbes,
   ...studyProbes,
   ...lineProbes,
+  ...defenceProbes,
 })
 
 /** Returns the probes that the release can run. With words, only those whose name contains one. */

@@ -3,6 +3,7 @@ import { execFileSync } from 'node:child_process'
 import { join } from 'node:path'
 import { shapeOf } from '../facts.ts'
 import { type Probe, python } from '../site.ts'
+import { swarmOf } from './words.ts'
 
 /** A program prints `exact` for values that must stay, and `shaped` for those whose fields must. */
 function results(output: string) {
@@ -22,6 +23,17 @@ export const libraryProbes: Record<string, Probe> = {
     needs: 'up --trainer',
     async run(site) {
       await site.see('own-learner.mjs', results)
+    },
+  },
+
+  client: {
+    // `medoid/client` came with this flag.
+    needs: 'init --learn',
+    async run(site) {
+      await site.see(`init s.yaml --script --data a ${swarmOf(1, 2, 'seed=7', 'config.gains=[1,2]')}`)
+      await site.see('up --swarm s.yaml --data a --no-baseline --trainer "node client.mjs"')
+      site.note('client.json', JSON.parse(site.read('client.json')))
+      site.seeFiles('a/model.safetensors')
     },
   },
 

@@ -31,6 +31,9 @@ export const studyProbes: Record<string, Probe> = {
       await site.see(`study add ${data} --from 1 --set config.step=2`)
       await site.see(`study cancel 4 ${data}`)
       await site.see(`study resume ${data}`)
+      await site.see(`study list ${data} --means-csv`, columnsOf)
+      await site.see(`study add ${data} --evaluate 1`)
+      await site.see(`study members ${data}`)
     },
   },
 }

@@ -1,0 +1,21 @@
+/** The swarms that `init` writes against attackers. */
+import { parse } from 'yaml'
+import { linesOf, shapeOf } from '../facts.ts'
+import type { Probe } from '../site.ts'
+
+export const defenceProbes: Record<string, Probe> = {
+  defences: {
+    needs: 'init --learn',
+    async run(site) {
+      for (const [file, flags] of [
+        ['script.yaml', '--script --set n=10'],
+        ['learn.yaml', '--learn mda'],
+      ] as const) {
+        await site.see(`init ${file} --data a ${flags}`, (output) => linesOf(output, ['founder']))
+        const settings = parse(site.read(file))
+        site.note(file, { n: settings.n, f: settings.f, fields: shapeOf(settings) })
+        await site.see(`check ${file} --json`)
+      }
+    },
+  },
+}
