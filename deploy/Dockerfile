@@ -8,8 +8,7 @@ WORKDIR /medoid
 COPY . .
 # The install scripts would only download a second Node.js.
 # Optional packages must stay, because the binaries of sharp, esbuild and TypeScript are among them.
-RUN npm ci --ignore-scripts && rm -rf node_modules/node node_modules/.bin/node \
-    && npm pack && npm install --global --prefix /opt/medoid ./medoid-*.tgz
+RUN npm ci --ignore-scripts && npm pack && npm install --global --prefix /opt/medoid ./medoid-*.tgz
 
 FROM node:24-bookworm-slim AS cpu
 COPY --from=build /opt/medoid /opt/medoid

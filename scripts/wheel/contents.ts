@@ -4,13 +4,14 @@
  */
 import { hash } from 'node:crypto'
 import { join } from 'node:path'
+import { download } from '../download-package.js'
 import { bundledComponents, nodeComponent, packageComponent } from '../packaging/components.ts'
 import { builtFiles, file, pythonFiles, text, tree, within } from '../packaging/entries.ts'
 import { licenseFile } from '../packaging/licenses.ts'
 import { sbomName, sbomOf } from '../packaging/sbom.ts'
 import { manifest, root } from '../packaging/version.ts'
 import { withoutDeadLinks } from './manual.ts'
-import { download, packagesFor } from './packages.ts'
+import { packagesFor } from './packages.ts'
 import type { Platform } from './platforms.ts'
 import type { Entry } from './zip.ts'
 

@@ -1,8 +1,6 @@
-/** Finds and fetches the npm packages that dist/ loads on a platform. */
-import { execFileSync } from 'node:child_process'
-import { hash } from 'node:crypto'
-import { mkdtempSync, readFileSync } from 'node:fs'
-import { join, posix } from 'node:path'
+/** Finds the npm packages that dist/ loads on a platform. */
+import { readFileSync } from 'node:fs'
+import { posix } from 'node:path'
 import { bundled } from '../bundle.ts'
 import type { PinnedPackage, Platform } from './platforms.ts'
 
@@ -46,18 +44,3 @@ function resolve(name: string, importer: string): string {
 
 const runsOn = ({ os, cpu, libc }: LockedPackage, platform: Platform) =>
   ![os?.includes(platform.os), cpu?.includes(platform.cpu), libc?.includes('glibc')].includes(false)
-
-/** Unpacks a package from npm's cache or registry into a new folder in `scratch`, and returns that folder. */
-export function download({ name, version, integrity }: PinnedPackage, scratch: string): string {
-  const folder = mkdtempSync(join(scratch, 'package-'))
-  const flags = ['--prefer-offline', '--loglevel=error', '--pack-destination', folder]
-  const printed = execFileSync('npm', ['pack', `${name}@${version}`, ...flags], { encoding: 'utf8' })
-  const archive = join(folder, printed.trim())
-  const found = `sha512-${hash('sha512', readFileSync(archive), 'base64')}`
-  if (found !== integrity)
-    throw new Error(
-      `${name} ${version} has the digest ${found} instead of ${integrity}. Check your registry.`,
-    )
-  execFileSync('tar', ['-xzf', archive, '-C', folder])
-  return join(folder, 'package')
-}
