@@ -96,6 +96,15 @@ test('unsupported features and wrong arguments are refused before the script con
     await assert.rejects(medoid.join(model as medoid.Model, options as medoid.JoinOptions), message)
 })
 
+test('frozen tensors have the same digest only if their values are equal', () => {
+  const digestOf = (values: number[]) => {
+    const model = { backbone: tf.variable(tf.tensor(values), false), head: new Float32Array(1) }
+    return new TensorExchange(model, {}).description.frozen
+  }
+  assert.equal(digestOf([1, 2]), digestOf([1, 2]))
+  assert.notEqual(digestOf([1, 2]), digestOf([1, 3]))
+})
+
 test('a tied tensor travels once, and a script may replace an array but not resize it', () => {
   const tied = tf.variable(tf.zeros([2, 3]))
   const model = { input: tied, output: tied, bias: new Float32Array(3) }

@@ -134,3 +134,10 @@ test("a script's per-class metrics are withheld if its labels show a rare class"
   }
   assert.deepEqual([published(9), published(10)], [{ auc: 0.9 }, metrics])
 })
+
+test('unreadable cells do not count towards the ten values', async () => {
+  const { summary, train } = await openTable()
+  const columns = train.columns.map((note) => (note.column === 'dose' ? { ...note, odd: 1 } : note))
+  const sent = summaryToSend(summary, valueCountsOf({ ...train, columns }), member(3).minimum)
+  assert.ok(isUnreported(sent.numbers.get('dose') ?? assert.fail()))
+})

@@ -206,6 +206,17 @@ test('a member does not attest such a blend, so the holders of the true model ke
   assert.equal(model, own)
 })
 
+test('a blend counts as outdated, although it has the newest step', async () => {
+  for (const [connectsAt, isBlend] of [
+    [never, true],
+    [0, false],
+  ] as const) {
+    const holder = holding(modelOf(18, 0.1), { connectsAt })
+    const { model, isOutdated } = await resume(modelOf(0), [holding(modelOf(18)), planted, holder])
+    assert.deepEqual([model.step, isOutdated], [18, isBlend])
+  }
+})
+
 test('in a continued run, the initial model stands in only beside models that agree', async () => {
   const [first, continued] = [modelOf(0), { oldestStep: 18, wantedStep: 18 }]
   const members = [holding(modelOf(18)), holding(first)]
