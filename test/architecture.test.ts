@@ -133,6 +133,7 @@ const subfolders: Readonly<Record<string, readonly string[]>> = {
     'models',
     'research',
     'verdict',
+    'waiting',
     'shared',
   ],
   gar: ['threads', 'rules', 'kernels'],

@@ -15,6 +15,7 @@ import { openPublishedMetrics } from '../peer/services/published-metrics.ts'
 import { Cleanup } from '../util/cleanup.ts'
 import type { CodedError } from '../util/coded-error.ts'
 import { withoutCredentials } from '../util/credentials.ts'
+import { logLineOf } from '../util/log.ts'
 import { daemonError } from './errors.ts'
 import { compareStatedFacts, requireSignedFacts } from './learner/compare-stated-facts.ts'
 import { makeFirstModel } from './learner/first-model.ts'
@@ -48,6 +49,7 @@ import type { DaemonReport } from './status/status.ts'
 import { type RunFacts, StatusTracker } from './status/status-tracker.ts'
 import { allowsAbsence } from './swarm/absent-members.ts'
 import { describeEarlierMembers } from './swarm/earlier-members.ts'
+import { idleLimitWarnings } from './swarm/idle-settings.ts'
 import { howToPause } from './swarm/pausing.ts'
 import { canChangeRoster } from './swarm/resize-swarm.ts'
 import { withOwnRule } from './swarm/resolve-swarm.ts'
@@ -111,6 +113,8 @@ async function prepare(given: CompleteOptions, cleanup: Cleanup, { isDry = false
   if (options.learner instanceof Trainer) checkScriptStatistics(found, options.learner)
   if (options.learner === undefined && found.settings.config !== undefined)
     log.warn('the setting config has no effect, because only a script of --trainer reads it')
+  if (options.learner === undefined)
+    for (const warning of idleLimitWarnings(found)) log.warn(...logLineOf(warning))
   await requireSignedFacts(found.settings, options.learner, log, async (fact) => {
     const { origin } = options
     if (origin.kind === 'join' && !isDry) await tellOfOtherFact(await opened.openHost(), origin.address, fact)

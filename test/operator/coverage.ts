@@ -53,7 +53,7 @@ export const harmless: Record<string, readonly string[]> = {
   'chooses where the same numbers are computed': ['up --gpu --kernels', 'doctor --gpu'],
   'speaks to the local network; test/hosts tries it in namespaces': ['up --mdns --upnp', 'doctor --upnp'],
   'changes only the messages to other members': ['up --attack --colluders --min-count'],
-  'changes only the settings of a new swarm': ['init --rule --learn', 'up --oldest-member'],
+  'changes only the settings of a new swarm': ['init --rule --learn --round-limit', 'up --oldest-member'],
   'changes only the answer of a command that reads': [
     'check --outside-proof --records --trainer --dataset',
     'doctor --announce --dial-only --certificate --rule --outside-proof --no-ledger',

@@ -5,6 +5,7 @@ import { delayBudgetMs, fixedDeadlineMs } from '../../mesh/adaptive-deadline.ts'
 import { memberCount } from '../../peer/membership/roster.ts'
 import { canReturn } from '../../protocols/recovery-method.ts'
 import { formatBytes } from '../../util/format.ts'
+import { swarmTimes } from '../waiting/swarm-times.ts'
 import type { LineSpeed, ReportFinding } from './checks.ts'
 import { formatMs, meanCost } from './trainer.ts'
 
@@ -46,21 +47,26 @@ export function checkLine(swarm: ResolvedSwarm, given: LineSpeed | undefined, sa
     )
   if (given === undefined) return
 
-  const requireWithin = (limitMs: number, ms: number, what: string, setting: string) => {
+  const requireWithin = (limitMs: number, ms: number, what: string, remedy: string) => {
     const text = `${what} can take ${formatMs(ms)} on this link, and its deadline is ${formatMs(limitMs)}`
-    if (ms > limitMs) say('warning', `${text}. The founder should raise ${setting}.`)
+    if (ms > limitMs) say('warning', `${text}. The founder should ${remedy}.`)
   }
   requireWithin(
     startTimeoutMs(settings, members),
     fileMs(given),
     'the initial model',
-    'limits.readyTimeoutMs',
+    'raise limits.readyTimeoutMs',
   )
   const { policy, deadlineMs } = settings.synchrony
   const exchangeMs = roundMs(given) / exchanges
   if (policy !== 'synchronous') return
-  if (deadlineMs !== 'auto' || !canReturn(swarm))
-    requireWithin(fixedDeadlineMs(deadlineMs), exchangeMs, 'an exchange', 'synchrony.deadlineMs')
+  const waits = swarmTimes(swarm)
+  if (waits !== undefined) {
+    // Whole models are the largest vectors, so they are the first to miss their deadline.
+    const remedy = deadlineMs === 'auto' ? 'lower synchrony.minMbitPerSecond' : 'raise synchrony.deadlineMs'
+    requireWithin(waits.modelsMs, modelMs(given), 'an exchange of models', remedy)
+  } else if (deadlineMs !== 'auto' || !canReturn(swarm))
+    requireWithin(fixedDeadlineMs(deadlineMs), exchangeMs, 'an exchange', 'raise synchrony.deadlineMs')
   else if (exchangeMs > delayBudgetMs)
     say(
       'ok',

@@ -7,6 +7,7 @@ import type { ResolvedSwarm } from '../../daemon/swarm/resolve-swarm.ts'
 import { delayBudgetMs } from '../../mesh/adaptive-deadline.ts'
 import type { PeerId } from '../../mesh/mesh.ts'
 import { maxStretch, tolerance } from '../../mesh/patience.ts'
+import type { WaitSettings, WaitTimes } from '../../mesh/waiting/wait-times.ts'
 import { findGraphicsCards } from '../../model/engines/graphics-cards.ts'
 import { startPrivate } from '../../model/private/own-learner.ts'
 import { encodeFeatureStatistics } from '../../model/trainer/feature-statistics.ts'
@@ -21,6 +22,8 @@ import { makeConfidentialDirectory } from '../../util/temporary-directory.ts'
 import { scriptFacts, withTemporaryScript } from '../shared/script-facts.ts'
 import { defaultEpsilon } from '../swarm/defaults/private-defaults.ts'
 import { newSwarm } from '../swarm/init.ts'
+import { formatRoundLimit } from '../waiting/durations.ts'
+import { safeLimitMs, swarmTimes } from '../waiting/swarm-times.ts'
 import type { DoctorFlags, ReportFinding } from './checks.ts'
 
 /** Reads a log. `up` restarts a script that fails, and waits for an absent founder. A trial must end with that error. */
@@ -123,27 +126,30 @@ export function reportRound(
   say(...judgeWaiting(swarm, ms, plan.sizes?.get(peer) ?? (settings.privacy ? 0 : trainer.size())))
 }
 
+const waits = 'the swarm waits that long'
+
 /**
  * Says whether the other members wait for one whose round takes `ms` (docs/guides/WAITING.md).
  *
  * @param size the number of records by which they wait for it; 0 if they know none
  */
-export function judgeWaiting(
-  { settings, roles, protocol }: ResolvedSwarm,
-  ms: number,
-  size = 0,
-): Parameters<ReportFinding> {
+export function judgeWaiting(swarm: ResolvedSwarm, ms: number, size = 0): Parameters<ReportFinding> {
+  const { settings, roles, protocol } = swarm
   const { f, synchrony, privacy } = settings
   const { policy, deadlineMs } = synchrony
-  const vote = medoidCommand('members', 'patience', `${Math.ceil(ms / 60_000)}min`)
+  const times = swarmTimes(swarm)
+  const vote = times
+    ? medoidCommand('members', 'round-limit', formatRoundLimit(safeLimitMs(times, ms)))
+    : medoidCommand('members', 'patience', `${Math.ceil(ms / 60_000)}min`)
   const remedy = `Train less in a round, or let ${f + 1} of the members run: ${vote}`
-  const waits = 'the swarm waits that long'
   if (memberCount(roles) === 1) return ['ok', 'no other member waits for this one']
   // After the deadline, a round of the other protocols needs only as many vectors as its rule.
   if (f === 0 && (policy !== 'synchronous' || protocol.text.startsWith('learn')))
     return ['ok', `${waits}: with f = 0 it needs every member`]
   if (policy !== 'synchronous')
     return ['warning', `under the policy ${policy}, the swarm does not wait for the ${f} slowest members`]
+  const byLimit = times && judgeLimit(synchrony, times, ms, remedy)
+  if (byLimit !== undefined) return byLimit
   if (deadlineMs !== 'auto') {
     const deadline = `its deadline is ${formatMs(deadlineMs)}`
     if (ms <= deadlineMs) return ['ok', `${waits}: ${deadline}`]
@@ -158,6 +164,26 @@ export function judgeWaiting(
   if (ms <= delayBudgetMs) return ['ok', `${usual} for a round`]
   const sizes = privacy ? '' : 'Pass samples to send, so that they wait longer for a larger data set. Or: '
   return ['warning', `${usual} for a round. If they are faster: ${sizes}${remedy}`]
+}
+
+/** For a swarm with commitments. Returns undefined if its limit follows from a fixed deadline or from the sizes. */
+function judgeLimit(
+  { roundLimitMs, deadlineMs, waitForSlow }: WaitSettings,
+  times: WaitTimes,
+  ms: number,
+  remedy: string,
+): Parameters<ReportFinding> | undefined {
+  if (roundLimitMs === undefined)
+    return waitForSlow && deadlineMs === 'auto'
+      ? ['ok', `${waits} if the others need at least ${formatMs(ms / maxStretch)} for a round`]
+      : undefined
+  const limit = `its limit on a round is ${formatMs(roundLimitMs)}`
+  if (safeLimitMs(times, ms) <= roundLimitMs) return ['ok', `${waits}: ${limit}`]
+  const problem =
+    ms <= roundLimitMs
+      ? 'the swarm leaves this member too little time to catch up after an outage'
+      : 'the swarm may not wait that long'
+  return ['warning', `${problem}: ${limit}. ${remedy}`]
 }
 
 interface AloneContext {

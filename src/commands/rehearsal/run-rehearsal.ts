@@ -23,6 +23,7 @@ import { canTrainAlone, type Outcome } from '../verdict/outcome.ts'
 import { ownPath } from '../verdict/own-model.ts'
 import { keepScriptFiles } from '../verdict/script-files.ts'
 import { showVerdict } from '../verdict/verdict.ts'
+import { readMeasuredRun, roundLimitAdvice } from '../waiting/suggest-limit.ts'
 import { dominantSiteAdvice } from './dominant-site.ts'
 import { LocalSwarm } from './local-swarm.ts'
 import { createMembers, type MemberChoices, type RehearsalMember, withMembers } from './members.ts'
@@ -118,6 +119,9 @@ export async function runRehearsal(
     const conclusion = kind === 'demo' ? demoConclusion(report) : undefined
     const claims = endings.find(({ attack }) => attack === undefined)?.members ?? []
     const advice = trainer === undefined ? [] : dominantSiteAdvice(report.swarm.f, report.peers, claims)
+    const [founder] = members
+    if (kind === 'rehearsal' && founder !== undefined)
+      advice.push(...roundLimitAdvice([await readMeasuredRun(founder.data, endings)]))
     // The table numbers its rows by their place in the roster, which would misname the sites after a gap.
     if (rehearsal.leftOut === undefined)
       for (const line of [...advice, ...resultLines(report, conclusion)]) screen.print(line)

@@ -3,6 +3,7 @@ import { copyFile, mkdir, writeFile } from 'node:fs/promises'
 import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
 import { keyPath, publicLedgerPath } from '../../daemon/state/state-directory.ts'
+import { statusSchema } from '../../daemon/status/status.ts'
 import { maxThreads } from '../../gar/threads/aggregator.ts'
 import type { StudyResults } from '../../page/study/results.ts'
 import { createIdentity } from '../../peer/identity.ts'
@@ -13,12 +14,14 @@ import { readStudyDraft, withStandIns } from '../../study/preview/rehearsed-stud
 import { addRuns, planBatch, type RunBatch } from '../../study/queue.ts'
 import { serveStudyDashboard } from '../../study/results/dashboard.ts'
 import { readStudyResults } from '../../study/results/read-results.ts'
+import { readStudyJson, runPaths } from '../../study/study-directory.ts'
 import { type Study, siteName } from '../../study/study-file.ts'
 import { printable } from '../../util/coded-error.ts'
 import { medoidCommand } from '../../util/shell-command.ts'
 import { makeTemporaryDirectory } from '../../util/temporary-directory.ts'
 import { commandError } from '../shared/errors.ts'
 import { makeOutDirectory } from '../swarm/rehearse.ts'
+import { type MeasuredRun, readMeasuredRun, roundLimitAdvice } from '../waiting/suggest-limit.ts'
 import { studyLines } from './list.ts'
 import { type LocalSite, LocalStudy } from './local-study.ts'
 import { describeRequest, parseGrid } from './queue.ts'
@@ -74,8 +77,28 @@ export async function rehearseStudy(
   }
   const results = await withLocalCauses(await readStudyResults(data), sites)
   const note = `To see the curves: ${medoidCommand('open', '--data', data)}`
-  for (const line of ['', ...studyLines({ ...results, note })]) print(line)
+  const advice = roundLimitAdvice(await readMeasuredRuns(data, sites))
+  for (const line of [...advice, '', ...studyLines({ ...results, note })]) print(line)
   requireFinished(results, out)
+}
+
+async function readMeasuredRuns(founderData: string, sites: readonly LocalSite[]): Promise<MeasuredRun[]> {
+  const schema = statusSchema.pick({ step: true, times: true, roundLimit: true })
+  const runs: MeasuredRun[] = []
+  for (const { number, state } of await readStudyRuns(founderData)) {
+    if (state !== 'finished') continue
+    // A site that has failed may lack a report. The tables tell of that.
+    const reports = await Promise.all(
+      sites.map(({ data }) => readStudyJson(runPaths(data, number).report, schema).catch(() => undefined)),
+    )
+    runs.push(
+      await readMeasuredRun(
+        runPaths(founderData, number).state,
+        reports.filter((report) => report !== undefined),
+      ),
+    )
+  }
+  return runs
 }
 
 const siteFolder = (out: string, index: number) => join(out, `site-${index + 1}`)

@@ -26,6 +26,7 @@ import { reasonOf } from '../../util/coded-error.ts'
 import { scriptProtocol } from '../shared/script-facts.ts'
 import { alignColumns } from '../shared/terminal.ts'
 import type { Warn } from '../verdict/file-backup.ts'
+import { longestRun, longestRunLines } from '../waiting/longest-run.ts'
 import {
   budgetLine,
   countParameters,
@@ -111,12 +112,14 @@ async function checkSwarm(
     })))
   const guarantee = swarm.protocol.assess(swarm.plan)
   const report = checkReport(swarm, guarantee)
-  if (json) print(JSON.stringify({ ...report, privacy: forecast, ledger }))
+  const duration = guarantee.standing === 'impossible' ? null : longestRun(swarm, isForScript)
+  if (json) print(JSON.stringify({ ...report, longestRun: duration, privacy: forecast, ledger }))
   else {
     const notes = [...clampNote(swarm), ...momentumNote(swarm)].map((note) => `note       ${note}`)
     const summary = [
       ...toleranceLines(swarm, 11),
       ...timingLines(swarm),
+      ...(duration === null ? [] : longestRunLines(duration, swarm)),
       ...describeDefences(swarm),
       ...notes,
     ]

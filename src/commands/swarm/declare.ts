@@ -113,6 +113,10 @@ export function declareInit(program: Command, { print }: CommandContext): void {
         'from',
       ]),
     )
+    .option(
+      '--round-limit <time>',
+      'how long a member may train in one round, such as 3h; a rehearsal suggests a time',
+    )
     .option('--rule <file>', 'let the swarm aggregate gradients by your own rule, such as ./rule.ts')
     .option('--private', "protect each member's records from the other members, by differential privacy")
     .addOption(
@@ -125,6 +129,7 @@ export function declareInit(program: Command, { print }: CommandContext): void {
       examples(
         'medoid init swarm.yaml',
         'medoid init swarm.yaml --script --admit ID2,ID3,ID4',
+        'medoid init swarm.yaml --script --round-limit 3h',
         'medoid init swarm.yaml --script --learn mda',
         'medoid init swarm.yaml --set n=7 --set f=2',
         'medoid init swarm.yaml --private --records 2000 --facts facts.yaml',

@@ -19,6 +19,7 @@ import { writeFileAtomic } from '../../util/write-file.ts'
 import { studyDirectory } from '../shared/choices.ts'
 import { commandError } from '../shared/errors.ts'
 import { applyAssignments, parseAssignment } from '../shared/options.ts'
+import { roundLimitAssignments } from '../waiting/durations.ts'
 import { absenceDefaults } from './defaults/membership.ts'
 import { defaultEpsilon } from './defaults/private-defaults.ts'
 import {
@@ -55,6 +56,7 @@ export async function initStudy(flags: InitStudyFlags, print: (line: string) => 
   const assignments = [
     ...(flags.private ? [`privacy.epsilon=${defaultEpsilon}`] : []),
     ...(admit === undefined ? [] : admitOnly([...new Set(admit)])),
+    ...roundLimitAssignments(flags.roundLimit),
     ...set.filter((text) => !isTerm(text)),
   ]
   const chosen = withLearnDefaults(assignments, { ...flags, script: true })

@@ -33,6 +33,7 @@ import type { LearnRule } from '../shared/choices.ts'
 import { commandError } from '../shared/errors.ts'
 import { applyAssignments } from '../shared/options.ts'
 import { readOwnRule } from '../shared/own-rule-file.ts'
+import { roundLimitAssignments } from '../waiting/durations.ts'
 import { optimiserNote } from './check.ts'
 import { chooseStateDirectory } from './choose-state-directory.ts'
 import { withChangedMembers } from './defaults/changed-members.ts'
@@ -73,6 +74,8 @@ export interface InitFlags {
   readonly allSettings?: boolean
   /** Selects the protocol LEARN with this rule. */
   readonly learn?: LearnRule | undefined
+  /** The limit on training in one round, such as `3h`. */
+  readonly roundLimit?: string
   readonly private?: boolean
   /** About how many records a member of a private swarm has. */
   readonly records?: number
@@ -97,6 +100,7 @@ export async function init({ file, set, ...flags }: InitFlags, print: (line: str
     ...(flags.private ? [`privacy.epsilon=${defaultEpsilon}`] : []),
     ...(flags.facts === undefined ? [] : await readFactsFile(flags.facts)),
     ...(flags.admit === undefined ? [] : admitOnly([...new Set(flags.admit)])),
+    ...roundLimitAssignments(flags.roundLimit),
     ...set,
     ...(ownRule === undefined ? [] : [`agreement.rule=${ownRuleSetting(ownRule)}`]),
   ]

@@ -4,6 +4,7 @@ import type { AttackCounts } from '../../attack/attack-log.ts'
 import { type Edition, editionOf } from '../../settings/edition.ts'
 import type { CurvePoint, RunOutcome, RunResult } from '../results.ts'
 import type { MeasuredContraction, WorkCounts } from '../run-measurements.ts'
+import { idleLimitNotes } from '../scenario/idle-limits.ts'
 import { differingPaths, settingAt } from '../scenario/labels.ts'
 import { describeSites } from '../scenario/same-sites.ts'
 import type { Arm, Scenario } from '../scenario/scenario.ts'
@@ -144,6 +145,7 @@ export function tableNotes({ arms }: Scenario, results: readonly RunResult[]): s
     )
   return [
     ...describeSites(arms.map(({ settings }) => settings)),
+    ...idleLimitNotes(arms.map(({ settings }) => settings)),
     ...earlierRoundsNote(results),
     ...new Set(lines),
   ]

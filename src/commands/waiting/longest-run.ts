@@ -1,0 +1,83 @@
+/** How long f attackers can make a run with commitments take. It assumes sound links, and no vote on the limit. */
+import type { ResolvedSwarm } from '../../daemon/swarm/resolve-swarm.ts'
+import { maxStretch } from '../../mesh/patience.ts'
+import { noWishes, trainingLimitMs, type WaitTimes } from '../../mesh/waiting/wait-times.ts'
+import { formatDuration } from '../../util/format.ts'
+import { swarmTimes } from './swarm-times.ts'
+
+/** The rounds and the closing agreement take at most the sum of three terms. */
+export interface LongestRun {
+  readonly rounds: number
+  /** The setting `synchrony.roundLimitMs`. */
+  readonly roundLimitMs: number | null
+  readonly fixedMs: number
+  /** The factor of the slowest honest member's training time in one round. It is 0 with a limit. */
+  readonly trainingTimes: number
+  /** It is 0 if the model's size is known, because `fixedMs` then includes the downloads. */
+  readonly msPerMillionParameters: number
+}
+
+/**
+ * Returns null for a swarm without commitments.
+ *
+ * @param isForScript whether a script will replace the model that the settings name
+ */
+export function longestRun(swarm: ResolvedSwarm, isForScript: boolean): LongestRun | null {
+  const { settings, modelKind, plan } = swarm
+  const { training, continues, synchrony, limits, modelFile } = settings
+  const isSizeKnown =
+    modelKind === 'own' || (!isForScript && (modelKind === 'reference' || modelFile.parameters > 0))
+  const times = swarmTimes(swarm, isSizeKnown ? plan.dimension : 0)
+  const timesOfMillion = swarmTimes(swarm, 1e6)
+  if (times === undefined || timesOfMillion === undefined) return null
+
+  const rounds = training.steps - (continues?.step ?? 0)
+  const exchanges = countModelExchanges(swarm)
+  // Only scripts get more time for a larger size.
+  const wishes = { ...noWishes, sizeStretch: isForScript || modelKind === 'own' ? maxStretch : 0 }
+  const totalMs = (times: WaitTimes, trainingMs: number) => {
+    const { updatesMs, modelsMs, messageMs } = times
+    const betweenRevealsMs = updatesMs + trainingLimitMs(synchrony, times, trainingMs, wishes) + 3 * messageMs
+    return limits.readyTimeoutMs + rounds * betweenRevealsMs + updatesMs + exchanges * modelsMs
+  }
+  const fixedMs = totalMs(times, 0)
+  return {
+    rounds,
+    roundLimitMs: synchrony.roundLimitMs ?? null,
+    fixedMs: Math.ceil(fixedMs),
+    trainingTimes: Math.round(totalMs(times, 1) - fixedMs),
+    msPerMillionParameters: isSizeKnown ? 0 : Math.ceil(totalMs(timesOfMillion, 0) - fixedMs),
+  }
+}
+
+/** Counts the exchanges of models and optimiser state, between the rounds and after the last one. */
+function countModelExchanges({ protocol, plan, settings: { training, continues } }: ResolvedSwarm): number {
+  const closing = protocol.assess(plan).phases.find(({ phase }) => phase === 'model')
+  // Without the parameter, members agree after every round or after none.
+  const every = Number(/\bevery=(\d+)/.exec(protocol.text)?.[1]) || 1
+  const messages = protocol.cost(plan, every + 1).messages - protocol.cost(plan, 1).messages
+  const agreementsUpTo = (round: number) => Math.floor(Math.max(0, round - 1) / every)
+  const agreements = agreementsUpTo(training.steps) - agreementsUpTo(continues?.step ?? 0)
+  return (agreements * messages) / (plan.n * (plan.n - 1)) + (closing?.rounds(training.steps) ?? 0)
+}
+
+/** Returns the lines of `medoid check`. */
+export function longestRunLines(run: LongestRun, { settings }: ResolvedSwarm): string[] {
+  const { rounds, roundLimitMs, fixedMs, trainingTimes, msPerMillionParameters } = run
+  const { minMbitPerSecond = 1 } = settings.synchrony
+  const terms = [
+    trainingTimes > 0 &&
+      `${trainingTimes.toLocaleString('en')} times the slowest site's training in one round`,
+    formatDuration(fixedMs),
+    msPerMillionParameters > 0 &&
+      `${formatDuration(msPerMillionParameters)} for each million parameters at ${minMbitPerSecond} Mbit/s (synchrony.minMbitPerSecond)`,
+  ]
+  const limit =
+    roundLimitMs === null
+      ? 'To bound that, agree on a limit for a round: medoid init --round-limit TIME, or synchrony.roundLimitMs.'
+      : `Every honest site must train a round within the limit of ${formatDuration(roundLimitMs)}.`
+  return [
+    `duration   attackers within f can stretch ${rounds} ${rounds === 1 ? 'round' : 'rounds'} to at most ${terms.filter(Boolean).join(', plus ')}.`,
+    `           ${limit}`,
+  ]
+}

@@ -1,0 +1,63 @@
+/** The limit on a round that a rehearsal suggests. */
+import { readMembership } from '../../daemon/state/state-directory.ts'
+import type { DaemonStatus } from '../../daemon/status/status.ts'
+import type { ResolvedSwarm } from '../../daemon/swarm/resolve-swarm.ts'
+import { parseSwarmDescription } from '../../daemon/swarm/swarm-file.ts'
+import { maxStretch } from '../../mesh/patience.ts'
+import {
+  noWishes,
+  trainingLimitMs,
+  type WaitSettings,
+  type WaitTimes,
+} from '../../mesh/waiting/wait-times.ts'
+import { formatDuration } from '../../util/format.ts'
+import { formatRoundLimit, parseDuration } from './durations.ts'
+import { safeLimitMs, swarmTimes } from './swarm-times.ts'
+
+/** A part of a member's last status. */
+export interface MeasuredSite extends Pick<DaemonStatus, 'attack' | 'step' | 'roundLimit'> {
+  readonly times: Pick<DaemonStatus['times'], 'compute'>
+}
+
+export interface MeasuredRun {
+  /** The signed swarm. Unlike a swarm file, it always has the model's size. */
+  readonly swarm: ResolvedSwarm | undefined
+  readonly sites: readonly MeasuredSite[]
+}
+
+/** @param data the state directory of any member */
+export async function readMeasuredRun(data: string, sites: readonly MeasuredSite[]): Promise<MeasuredRun> {
+  const membership = await readMembership(data)
+  return { swarm: membership && parseSwarmDescription(membership.document.description), sites }
+}
+
+/** Returns one line with a limit that suits all runs. Runs that have a limit, or cannot use one, need no line. */
+export function roundLimitAdvice(runs: readonly MeasuredRun[]): string[] {
+  const [longest] = runs.flatMap(neededLimits).sort((a, b) => b.limitMs - a.limitMs)
+  if (longest === undefined) return []
+  const limit = formatRoundLimit(longest.limitMs)
+  return [
+    `round limit: the slowest site needed ${formatDuration(longest.trainingMs)} for a round. If no real site is slower, pass --round-limit ${limit} to init (synchrony.roundLimitMs: ${parseDuration(limit)}).`,
+  ]
+}
+
+function neededLimits({ swarm, sites }: MeasuredRun): { trainingMs: number; limitMs: number }[] {
+  const times = swarm && swarmTimes(swarm)
+  if (swarm === undefined || times === undefined || swarm.settings.synchrony.roundLimitMs !== undefined)
+    return []
+  return sites
+    .filter(({ attack, step }) => attack === undefined && step > 0)
+    .map((site) => trainingMsOf(site, swarm.settings.synchrony, times))
+    .map((trainingMs) => ({ trainingMs, limitMs: safeLimitMs(times, trainingMs) }))
+}
+
+/**
+ * A site's own limit follows from its longest round, with evaluating and saving, so it gives that time back.
+ * Where sizes shape the limit, it gives only a lower bound, as the mean time of computing does.
+ */
+function trainingMsOf(site: MeasuredSite, settings: WaitSettings, times: WaitTimes): number {
+  const limitMs = (ms: number) =>
+    trainingLimitMs(settings, times, ms, { ...noWishes, sizeStretch: maxStretch })
+  const longestMs = ((site.roundLimit?.ms ?? 0) - limitMs(0)) / (limitMs(1) - limitMs(0))
+  return Math.max(longestMs, site.times.compute / site.step)
+}

@@ -1,0 +1,22 @@
+import type { ResolvedSwarm } from '../../daemon/swarm/resolve-swarm.ts'
+import type { WaitTimes } from '../../mesh/waiting/wait-times.ts'
+import { roundTimes } from '../../protocols/local-steps/commitments/round-times.ts'
+import { hasCommitments } from '../../settings/defences.ts'
+
+/**
+ * Returns the times of a round; undefined for a swarm without commitments.
+ *
+ * @param dimension the model's size, where the swarm file does not state it
+ */
+export function swarmTimes(
+  { settings, plan, protocol: { updateBits } }: ResolvedSwarm,
+  dimension = plan.dimension,
+): WaitTimes | undefined {
+  if (!hasCommitments(settings) || updateBits === undefined) return undefined
+  return roundTimes(settings.synchrony, { ...plan, dimension }, updateBits)
+}
+
+/** With this limit, attackers cannot shut out a member that trains for `trainingMs`, even after an outage. */
+export function safeLimitMs({ updatesMs, messageMs }: WaitTimes, trainingMs: number): number {
+  return 2 * trainingMs + updatesMs + 4 * messageMs
+}
