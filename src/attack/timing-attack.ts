@@ -52,6 +52,8 @@ class TimingAttacker {
   readonly #control: CommitmentControl
   readonly #timing: Timing
   readonly #honest: readonly PeerId[]
+  /** The protocol code may close one of these rounds after the next has begun. */
+  readonly #attackedSteps = new Set<Step>()
   #round: AttackedRound | undefined
   /** The first honest update of the latest attacked round. */
   #lastReveal: { readonly step: Step; readonly atMs: Milliseconds } | undefined
@@ -65,21 +67,23 @@ class TimingAttacker {
     this.#honest = trainers.filter((peer) => !colluders.has(peer))
     this.mesh = wrapMesh(network, {
       publish: async (tag, payload, options) => {
+        if (this.#attackedSteps.has(tag.step) && matchesTag(tags.closing, tag)) return
         const round = this.#round
         const send = () => network.publish(tag, payload, options)
         if (tag.step !== round?.step) await send()
         else if (matchesTag(tags.commitment, tag)) inBackground(round.mayCommit.then(send))
         else if (matchesTag(tags.update, tag)) inBackground(round.mayReveal.then(send))
-        else if (!matchesTag(tags.closing, tag)) await send()
+        else await send()
       },
       offer: (tag, payload) => {
-        if (tag.step !== this.#round?.step || !matchesTag(tags.list, tag)) network.offer(tag, payload)
+        if (!this.#attackedSteps.has(tag.step) || !matchesTag(tags.list, tag)) network.offer(tag, payload)
       },
     })
   }
 
   begin(step: Step): void {
-    if (step === this.#round?.step) return
+    if (this.#attackedSteps.has(step)) return
+    this.#attackedSteps.add(step)
     this.#round?.end.abort()
     const { network, tags } = this.#control
     const { commit, hold } = this.#timing

@@ -14,6 +14,7 @@ import { initSwarm } from '../init-swarm.ts'
 const [n, f, steps] = [7, 2, 6]
 const peers = Array.from({ length: n }, (_, i) => memberName(i, n))
 const honest = peers.slice(0, n - f)
+const roundLimitMs = 1_000_000
 /** The honest members 3 and 4 are slow. */
 const workMs = [1000, 1000, 1000, 2000, 6000, 1000, 1000]
 
@@ -101,4 +102,17 @@ test('it holds back its update, but not its commitment', async () => {
   const [{ sent: short }, { sent: long }] = [await run('timing:hold=1'), await run('timing:hold=3001')]
   assert.equal(long.timeOf('1/commit'), short.timeOf('1/commit'))
   assert.equal(Math.round(long.timeOf('1/update') - short.timeOf('1/update')), 3000)
+})
+
+test('a late attacker misses one round, and then uses nearly the whole limit', async () => {
+  const { sent, missed } = await run('timing:commit=late', { roundLimitMs })
+  assert.deepEqual(missed, ['2: 5', '2: 6'])
+  const roundMs = sent.timeOf('6/commit') - sent.timeOf('5/commit')
+  assert.ok(roundMs > 0.9 * roundLimitMs && roundMs < roundLimitMs, `${roundMs}`)
+})
+
+test('a link that breaks for a second does not let it shut out a slow member', async () => {
+  const partitions = [{ fromMs: 900_000, untilMs: 901_000, sides: [[4], [0]] }]
+  const { missed } = await run('timing', { partitions, workMs: (i) => () => (i === 4 ? 180_000 : 30_000) })
+  assert.deepEqual(missed, [])
 })
