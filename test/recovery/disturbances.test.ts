@@ -7,13 +7,13 @@ import { updateWindow } from '../../src/protocols/local-steps/positions.ts'
 import { systemError } from '../virtual/process.ts'
 import { simulateDaemons } from '../virtual/swarm.ts'
 
-test('a member whose connections are reset for five seconds takes part again', (t) =>
+test('a member whose connections are reset for 13 seconds takes part again', (t) =>
   simulateDaemons(1, async (swarm) => {
     const { mock } = t.mock.method(swarm.network, 'connect')
     await swarm.learnTogether(await swarm.gather())
     for (const machine of swarm.machines) machine.gradientMs = 250
     const victim = swarm.at(2)
-    for (let ms = 0; ms < 5_000; ms += await setTimeout(10, 10))
+    for (let ms = 0; ms < 13_000; ms += await setTimeout(10, 10))
       for (const { result: socket } of mock.calls)
         if ([socket, socket?.other].some((end) => end?.remoteAddress === victim.ip))
           socket?.fail('ECONNRESET')
@@ -21,17 +21,27 @@ test('a member whose connections are reset for five seconds takes part again', (
     await swarm.learnTogether(swarm.machines, 10_000)
   }))
 
-test('without waitForSlow, an attacker that is always 9 s late does not cost 9 s in each step', () =>
+test('without waitForSlow, an attacker that is always a minute late costs little more than a transfer', () =>
   simulateDaemons(1, async (swarm) => {
-    await swarm.gather({ synchrony: { waitForSlow: false } }, 'delay:ms=9000')
+    await swarm.gather({ synchrony: { waitForSlow: false } }, 'delay:ms=60000')
+    await swarm.until(() => swarm.at(0).step >= 2)
+    await swarm.until(() => swarm.at(0).step >= 4, 42_000)
+  }))
+
+test('without waitForSlow and commitments, an attacker that is always 9 s late does not cost 9 s in each step', () =>
+  simulateDaemons(1, async (swarm) => {
+    await swarm.gather(
+      { synchrony: { waitForSlow: false }, agreement: { commitReveal: false } },
+      'delay:ms=9000',
+    )
     await swarm.until(() => swarm.at(0).step >= 10)
     await swarm.until(() => swarm.at(0).step >= 20, 9_000)
   }))
 
 test('with the defaults, the rounds wait for such an attacker as for a slow site, and a warning names it', () =>
   simulateDaemons(1, async (swarm) => {
-    await swarm.gather({}, 'delay:ms=9000')
-    await swarm.until(() => swarm.at(0).step >= 5)
+    await swarm.gather({}, 'delay:ms=35000')
+    await swarm.until(() => swarm.at(0).step >= 3)
     assert.match(swarm.at(0).life.log, new RegExp(`PEER_SLOW_MEMBER.*${swarm.at(-1).id}`))
   }))
 

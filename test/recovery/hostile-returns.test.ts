@@ -37,33 +37,41 @@ for (const [name, { spoil, resumesIn }] of Object.entries(forgeries))
       assert.ok(away.life.signed.some(({ step }) => step === resumesIn))
     }))
 
-test('an attacker that attests nothing, and makes the others leave their step, cannot prevent a transfer', (t) =>
-  simulateDaemons(1, async (swarm) => {
-    const readyTimeoutMs = 900_000
-    const machines = await swarm.gather({ saveEverySteps: 1, limits: { readyTimeoutMs } })
-    const [outdated, other, attacker] = [swarm.at(0), swarm.at(2), swarm.at(3)]
-    for (const machine of machines) machine.gradientMs = 1_500
-    await untilTraining(swarm, 5)
-    await setTimeout(700)
-    for (const machine of machines) machine.kill()
-    outdated.disk.restore([...outdated.disk.backUp()].filter(([file]) => !file.endsWith('.safetensors')))
-    // The two newest honest models differ in their last bit, so the outdated member needs a median.
-    const files = other.disk.backUp()
-    const checkpoint = Buffer.from(files.get('checkpoint.safetensors') ?? assert.fail())
-    checkpoint.writeUInt8(checkpoint.readUInt8(checkpoint.length - 4) ^ 1, checkpoint.length - 4)
-    other.disk.restore(files.set('checkpoint.safetensors', checkpoint))
+// With commitments, the others wait for the transfer. Without them, the attacker makes them leave their step.
+for (const { commitReveal, readyTimeoutMs, resumesBy } of [
+  { commitReveal: true, readyTimeoutMs: 30_000, resumesBy: 5 },
+  { commitReveal: false, readyTimeoutMs: 900_000, resumesBy: 9 },
+])
+  test(`an attacker that attests nothing cannot prevent a transfer, with commitReveal: ${commitReveal}`, (t) =>
+    simulateDaemons(1, async (swarm) => {
+      const machines = await swarm.gather({
+        saveEverySteps: 1,
+        limits: { readyTimeoutMs },
+        agreement: { commitReveal },
+      })
+      const [outdated, other, attacker] = [swarm.at(0), swarm.at(2), swarm.at(3)]
+      for (const machine of machines) machine.gradientMs = 1_500
+      await untilTraining(swarm, 5)
+      await setTimeout(700)
+      for (const machine of machines) machine.kill()
+      outdated.disk.restore([...outdated.disk.backUp()].filter(([file]) => !file.endsWith('.safetensors')))
+      // The two newest honest models differ in their last bit, so the outdated member needs a median.
+      const files = other.disk.backUp()
+      const checkpoint = Buffer.from(files.get('checkpoint.safetensors') ?? assert.fail())
+      checkpoint.writeUInt8(checkpoint.readUInt8(checkpoint.length - 4) ^ 1, checkpoint.length - 4)
+      other.disk.restore(files.set('checkpoint.safetensors', checkpoint))
 
-    const { watchPresence } = Greeter.prototype
-    t.mock.method(Greeter.prototype, 'watchPresence', function (this: Greeter) {
-      if (currentProcess()?.host === attacker) this.greetAll(1_000_001)
-      return watchPresence.call(this)
-    })
-    attacker.optionsFor = (learner) => ({
-      learner: wrapLearner(learner, { parameters: () => new Promise(() => {}) }),
-    })
-    for (const machine of machines) machine.start()
-    await swarm.until(() => outdated.life.gradients.length > 1, readyTimeoutMs / 5)
-    const { step, model } = outdated.life.gradients[0] ?? assert.fail()
-    assert.ok(step <= 9, `${step}`)
-    assert.deepEqual(model[0], swarm.at(1).life.gradients[0]?.model[0])
-  }))
+      const { watchPresence } = Greeter.prototype
+      t.mock.method(Greeter.prototype, 'watchPresence', function (this: Greeter) {
+        if (currentProcess()?.host === attacker) this.greetAll(1_000_001)
+        return watchPresence.call(this)
+      })
+      attacker.optionsFor = (learner) => ({
+        learner: wrapLearner(learner, { parameters: () => new Promise(() => {}) }),
+      })
+      for (const machine of machines) machine.start()
+      await swarm.until(() => outdated.life.gradients.length > 1)
+      const { step, model } = outdated.life.gradients[0] ?? assert.fail()
+      assert.ok(step <= resumesBy, `${step}`)
+      assert.deepEqual(model[0], swarm.at(1).life.gradients[0]?.model[0])
+    }))

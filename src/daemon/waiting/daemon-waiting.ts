@@ -84,7 +84,7 @@ export class DaemonWaiting implements WaitSource {
   get limit(): WaitSource['limit'] {
     if (this.#term === undefined) return undefined
     const { quorums, pace } = this.#term
-    const isAgreed = agreedLimitMs(this.#options.settings, this.#wishes(quorums)) !== undefined
+    const isAgreed = agreedLimitMs(this.#options.settings, this.#wishes(quorums)) === pace.limitMs
     return isAgreed || pace.trainingMs > 0 ? { ms: Math.round(pace.limitMs), isAgreed } : undefined
   }
 

@@ -28,14 +28,15 @@ export interface OwnTraining {
 
 /** Returns the time after which this member's current training is overdue. */
 export function overdueAfterMs({ settings, times, wishes, work, statedMs }: OwnTraining): Milliseconds {
-  const othersMs = Math.max(0, ...statedMs)
+  const ownMs = work.longestMs ?? never
+  const longestMs = Math.max(ownMs, ...statedMs)
+  // Only more than f statements include an honest one.
+  const othersMs = statedMs.length > wishes.f ? Math.max(...statedMs) : longestMs
   const limitMs = trainingLimitMs(settings, times, othersMs, wishes)
-  if (agreedLimitMs(settings, wishes) !== undefined) return limitMs
-  // Only more than f statements include an honest one. Without them, the limit shows when the others go on.
-  const unstatedMs = work.isOvertaken && work.longestMs === undefined ? 0 : never
-  const othersLimitMs = statedMs.length > wishes.f ? limitMs : unstatedMs
+  // Without any time to go by, the limit shows when the others go on.
+  if (limitMs === never) return work.isOvertaken ? 0 : never
   // A fixed deadline is an agreed limit too.
-  if (settings.deadlineMs !== 'auto') return othersLimitMs
-  const usualMs = tolerance * Math.max(work.longestMs ?? never, othersMs)
-  return Math.min(othersLimitMs, Math.max(minOverdueMs, usualMs) + wishes.patience.leastMs)
+  if (settings.deadlineMs !== 'auto') return limitMs
+  const usualMs = Math.max(minOverdueMs, tolerance * longestMs) + wishes.patience.leastMs
+  return Math.min(limitMs, Math.max(usualMs, agreedLimitMs(settings, wishes) ?? 0))
 }
