@@ -75,3 +75,10 @@ test('an error of the state machine is reported', async () => {
   await ringAndPass(1)
   assert.equal(end.signal.reason, error)
 })
+
+test('an event that ends the wait leaves no timer behind', async () => {
+  const next = [50, never]
+  const { runs, sleeps, ringAndPass } = alarmOf(() => next.shift())
+  for (const ms of [10, 100]) await ringAndPass(ms)
+  assert.deepEqual({ runs, sleeps }, { runs: [0, 10], sleeps: [50] })
+})
