@@ -416,10 +416,7 @@ export class RecoveryRules {
   #begin(now: Milliseconds, leaveAt: Milliseconds | undefined): RecoveryAction {
     const { members, deadlineMs, readyTimeoutMs, isAbsent, isLatecomer } = this.#settings
     const { reached } = this
-    // A member that has just completed the step before never waits. Its message shows that it is ready.
-    const isReady = this.isQuorum((peer) =>
-      [this.#from, this.#spoke].some((steps) => steps.get(peer) === this.#at),
-    )
+    const isReady = this.#isReady
     if (!isReady && reached < this.#at) return { is: 'pause', until: leaveAt }
     this.#readySince ??= now
     if (this.#isAtStart) {
@@ -444,7 +441,7 @@ export class RecoveryRules {
   #leaveAt(now: Milliseconds): Milliseconds | undefined {
     const { members, readyTimeoutMs } = this.#settings
     const holds =
-      (this.#mode === 'WAIT' || this.#isAwaitingVectors) &&
+      (this.#mode === 'WAIT' ? !this.#isReady : this.#isAwaitingVectors) &&
       members.some((peer) => (this.#from.get(peer) ?? 0) > this.#at) &&
       this.isQuorum((peer) => this.#hasArrived(peer))
     if (!holds) {
@@ -482,6 +479,11 @@ export class RecoveryRules {
     const servers = this.#settings.servers?.members ?? []
     const isUnseen = servers.length > 1 && servers.includes(peer) === servers.includes(self)
     return isUnseen && this.#mode === 'LEARN' && this.#present.has(peer)
+  }
+
+  /** Whether a quorum takes part in this member's step. One that has just completed the step before sends no hello. */
+  get #isReady(): boolean {
+    return this.isQuorum((peer) => [this.#from, this.#spoke].some((steps) => steps.get(peer) === this.#at))
   }
 
   get #isAtStart(): boolean {

@@ -159,3 +159,16 @@ test('late final models end a repetition of the last step, but not the closing a
   const [leaving, adopting] = decisions(learningFrom(105), 1, 100)
   assert.deepEqual([leaving?.is, adopting], ['wait', { is: 'adopt', step: 100 }])
 })
+
+test('a member does not leave a step for which a quorum is ready, whatever the other hellos say', () => {
+  const seven = { members: [...'abcdefg'], f: 2, quorum: 5, window: 4, steps: 100 }
+  const rules = new RecoveryRules(
+    { ...seven, self: 'a', deadlineMs: 100, readyTimeoutMs: 1000 },
+    { floor: 0, modelStep: 0 },
+  )
+  rules.start()
+  for (const peer of 'bcde') rules.heardHello(peer, 1, 0)
+  rules.heardHello('f', 1_000_000, 0)
+  assert.deepEqual(decisions(rules, 0), [])
+  assert.deepEqual(decisions(rules, 1000), [{ is: 'learn', step: 1 }])
+})
