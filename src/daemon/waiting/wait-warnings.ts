@@ -5,6 +5,7 @@
 import { delayBudgetMs } from '../../mesh/adaptive-deadline.ts'
 import type { Milliseconds, PeerId } from '../../mesh/mesh.ts'
 import { hugeRatio, type Patience, tolerance } from '../../mesh/patience.ts'
+import { never } from '../../mesh/waiting/member-table.ts'
 import type { Wait } from '../../mesh/waiting/round-wait.ts'
 import { peerError } from '../../peer/errors.ts'
 import type { CodedError } from '../../util/coded-error.ts'
@@ -37,7 +38,7 @@ export class WaitWarnings {
   review(peer: PeerId, wait: Wait, othersMs: Milliseconds, now: Milliseconds): void {
     const { sizes, log } = this.#options
     const { why, hasQuorum, lateSince, dueAt } = wait
-    if (!hasQuorum) return
+    if (!hasQuorum || lateSince === never) return
     const limitMs = dueAt - lateSince
     const isNearLimit = now - lateSince >= nearlyAll * limitMs
     if (why !== 'commitments') {

@@ -83,6 +83,7 @@ export class RoundWait {
   #overtakenAt: Milliseconds = never
   #hasClosed = false
   #admitsLate = false
+  #hasPositions = false
   #mayRejoin = true
   #usable: () => ReadonlySet<PeerId> = () => new Set()
 
@@ -136,6 +137,11 @@ export class RoundWait {
   awaitPositions(usable: () => ReadonlySet<PeerId>, now: Milliseconds): void {
     this.#usable = usable
     this.#enter('positions', now)
+  }
+
+  /** Records that the rule could run. The downloads of further positions get the rest of X. */
+  addQuorumOfPositions(): void {
+    this.#hasPositions = true
   }
 
   /** @param isLast whether this is the closing agreement, which a member never gives up */
@@ -252,6 +258,7 @@ export class RoundWait {
 
   #decidePositions(now: Milliseconds): Decision {
     const { quorums, times, updateQuorum } = this.#rules
+    if (this.#hasPositions && now >= this.#timetable) return this.#leave('aggregate')
     const usable = this.#usable()
     const dueAt = this.#timetable + times.modelsMs
     return (
@@ -264,7 +271,7 @@ export class RoundWait {
         dueAt,
         endsBy: never,
         quorum: updateQuorum,
-        hasQuorum: false,
+        hasQuorum: this.#hasPositions,
         isStalled: now >= dueAt,
       }
     )

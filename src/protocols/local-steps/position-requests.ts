@@ -53,6 +53,10 @@ export class PositionRequests {
     return end.signal
   }
 
+  isOpen(peer: PeerId): boolean {
+    return this.#requests.get(peer)?.end.signal.aborted === false
+  }
+
   end(peer: PeerId): void {
     this.#requests.get(peer)?.end.abort()
   }

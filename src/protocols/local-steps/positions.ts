@@ -220,6 +220,12 @@ export class PublishedPositions {
     }
   }
 
+  /** Waits for the downloads that `after` has begun, as far as `peers` need them to reach `step`. */
+  async waitForDownloads(step: Step, peers: readonly PeerId[], signal: AbortSignal): Promise<void> {
+    const isDownloading = (peer: PeerId) => this.#positionOf(peer).step < step && this.#requests.isOpen(peer)
+    while (peers.some(isDownloading)) await abortable(this.#arrival.promise, signal)
+  }
+
   /** Returns the trainers' positions that have reached `step`, without applying any update. */
   movedIn(step: Step): MovedPosition[] {
     return this.trainers.flatMap((peer) => {
@@ -393,6 +399,7 @@ export class PublishedPositions {
         const updates = this.#updates.get(peer)?.byStep
         const { size = 0, trainedNorm } = updates?.get(step) ?? updates?.get(step + 1) ?? {}
         this.#move(peer, { ...position, step, size, trainedNorm })
+        this.#requests.end(peer)
         this.#wake()
         return
       }

@@ -129,8 +129,17 @@ export class CommitReveal {
     positions.committed.admit(step, updates.holding)
 
     wait.awaitPositions(() => new Set(positions.movedIn(step).map(({ peer }) => peer)), mesh.clock.now())
-    // With the longer signal, because requests for the positions of further members continue after the wait.
-    return this.#waitWhile(tag, () => positions.after(step, rules.updateQuorum, signal))
+    return this.#waitWhile(tag, async (waiting) => {
+      // With the longer signal, because requests for the positions of further members continue after the wait.
+      await positions.after(step, rules.updateQuorum, signal)
+      wait.addQuorumOfPositions()
+      onChange()
+      await positions.waitForDownloads(
+        step,
+        updates.holding.map(({ peer }) => peer),
+        waiting,
+      )
+    })
   }
 
   /**

@@ -64,7 +64,7 @@ export class RevealedUpdates {
         if (signal.aborted) return
         this.#arrived.set(from, { value: decoded.value, commitment: toHex(commitment) })
         wait.addUpdate(from)
-        if (this.#undecided.has(from)) this.#decide(from)
+        this.#decide(from)
       }
       onChange()
     }
