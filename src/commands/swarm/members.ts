@@ -28,6 +28,7 @@ import { stateRoot, studyDirectory } from '../shared/choices.ts'
 import { commandError } from '../shared/errors.ts'
 import { countMembers } from '../shared/member-summary.ts'
 import { patienceText, roundLimitText } from '../shared/progress-line.ts'
+import { parseDuration, parseRoundLimit } from '../waiting/durations.ts'
 import { statusesUnder } from './status.ts'
 
 export interface MembersFlags {
@@ -114,8 +115,7 @@ export async function members(
 /** Returns null for `auto`. */
 function parsePatience(text: string): number | null {
   if (text === 'auto') return null
-  const [, amount, unit = ''] = /^(\d+(?:\.\d+)?) ?(s|m|min|h|d)$/.exec(text) ?? []
-  const ms = Math.round(Number(amount) * 1000 * ({ m: 60, min: 60, h: 3600, d: 86_400 }[unit] ?? 1))
+  const ms = parseDuration(text)
   if (ms <= maxPatienceMs) return ms
   const allowed = 'auto, or a time of at most 7d, such as 90s, 20min or 3h'
   throw commandError({ code: 'COMMAND_BAD_OPTION', option: 'patience', value: text, allowed })
@@ -123,7 +123,7 @@ function parsePatience(text: string): number | null {
 
 /** Returns null for `auto`. */
 function parseLimitVote(text: string): number | null {
-  return parsePatience(text)
+  return text === 'auto' ? null : parseRoundLimit(text, 'round-limit')
 }
 
 function formatRoundLimit(status: DaemonStatus, ms: number | null): string[] {

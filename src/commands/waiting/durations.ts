@@ -14,11 +14,15 @@ export function parseDuration(text: string): number {
 
 /** Returns the assignment for `init --round-limit`, if it is given. @throws COMMAND_BAD_OPTION */
 export function roundLimitAssignments(text: string | undefined): string[] {
-  if (text === undefined) return []
+  return text === undefined ? [] : [`synchrony.roundLimitMs=${parseRoundLimit(text, '--round-limit')}`]
+}
+
+/** @throws COMMAND_BAD_OPTION */
+export function parseRoundLimit(text: string, option: string): number {
   const ms = parseDuration(text)
-  if (ms >= roundLimitRange.minMs && ms <= roundLimitRange.maxMs) return [`synchrony.roundLimitMs=${ms}`]
+  if (ms >= roundLimitRange.minMs && ms <= roundLimitRange.maxMs) return ms
   const allowed = 'a time from 1s to 7d, such as 90s, 20min or 3h'
-  throw commandError({ code: 'COMMAND_BAD_OPTION', option: '--round-limit', value: text, allowed })
+  throw commandError({ code: 'COMMAND_BAD_OPTION', option, value: text, allowed })
 }
 
 /** Rounds up to whole minutes or hours, but not beyond the longest limit that a swarm allows. */
