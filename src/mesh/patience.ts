@@ -33,6 +33,8 @@ export interface WorkClaim {
   /** With commitments: the limit on training that its operator wants, and its own longest training so far. */
   readonly limitVoteMs?: Milliseconds | undefined
   readonly trainingMs?: Milliseconds | undefined
+  /** With commitments: whether it is in an agreement on models. */
+  readonly isAgreeing?: boolean | undefined
 }
 
 export interface PatienceOptions {
@@ -151,11 +153,11 @@ export class Patience {
     return peer === this.#options.self ? this.#options.ownClaim() : this.#claims.get(peer)
   }
 
-  hear(peer: PeerId, { size, isWorking, voteMs, limitVoteMs, trainingMs }: WorkClaim): void {
+  hear(peer: PeerId, { size, isWorking, voteMs, limitVoteMs, trainingMs, isAgreeing }: WorkClaim): void {
     const wasWorking = this.#claims.get(peer)?.isWorking
     // Whole seconds, so that a flood of claims cannot start a flood of timers.
     const heardAt = 1000 * Math.floor(this.#options.clock.now() / 1000)
-    this.#claims.set(peer, { size, isWorking, voteMs, limitVoteMs, trainingMs, heardAt })
+    this.#claims.set(peer, { size, isWorking, voteMs, limitVoteMs, trainingMs, isAgreeing, heardAt })
     if (isWorking && wasWorking === false && this.#extensions(1)(peer) > 0) this.onFreshStart(peer)
     this.update()
   }

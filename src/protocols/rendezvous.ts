@@ -16,7 +16,7 @@
  */
 import { Attendance } from '../mesh/attendance.ts'
 import { bytes } from '../mesh/codec.ts'
-import { type ExchangeOptions, exchange, type WaitPolicy } from '../mesh/exchange.ts'
+import { collect, type ExchangeOptions, type WaitPolicy } from '../mesh/exchange.ts'
 import type { Mesh, Milliseconds, PeerId, Step, Tag, TagDescription } from '../mesh/mesh.ts'
 import { withChildSignal } from '../util/signal.ts'
 import { peersWithRole } from './roles.ts'
@@ -58,7 +58,7 @@ export async function waitForStart(mesh: Mesh, options: RendezvousOptions): Prom
   const wait = { policy: 'everyone', deadlineMs: timeoutMs } as const
   return withChildSignal(parent, async (signal) => {
     const missing = await Promise.race([
-      announceAndWait(mesh, 'ready', 0, wait, { ...options, signal }),
+      announce(mesh, 'ready', 0).then(() => waitForWords(mesh, 'ready', 0, wait, { ...options, signal })),
       waitForFirstStep(mesh, maxAttackers, signal),
     ])
     await waitForConnections(mesh, missing, signal)
@@ -69,6 +69,8 @@ export async function waitForStart(mesh: Mesh, options: RendezvousOptions): Prom
 export interface FinishOptions extends RendezvousOptions {
   /** How often the timeout may pass while at most f of the unfinished members are disconnected. @default 1 */
   readonly maxTimeouts?: number
+  /** Whether a member has had to wait for others after the time `since`. It then gets another timeout. @default false */
+  readonly wasHeldUp?: (peer: PeerId, since: Milliseconds) => boolean
 }
 
 /** Waits for the other members to finish. Returns the members that have not reported finishing. */
@@ -77,6 +79,15 @@ export async function waitForFinish(
   lastStep: Step,
   options: FinishOptions,
 ): Promise<readonly PeerId[]> {
+  await announce(mesh, 'done', lastStep)
+  for (;;) {
+    const since = mesh.clock.now()
+    const missing = await linger(mesh, lastStep, options)
+    if (!missing.some((peer) => options.wasHeldUp?.(peer, since))) return missing
+  }
+}
+
+function linger(mesh: Mesh, lastStep: Step, options: FinishOptions): Promise<readonly PeerId[]> {
   const { maxAttackers, timeoutMs, maxTimeouts = 1, signal: parent } = options
   const wait: WaitPolicy = { policy: 'synchronous', deadlineMs: timeoutMs / 2, attendance: new Attendance(1) }
   return withChildSignal(parent, async (signal) => {
@@ -98,7 +109,7 @@ export async function waitForFinish(
     }
     const timedOut = timeout()
     return Promise.race([
-      announceAndWait(mesh, 'done', lastStep, wait, { ...options, onWaiting, signal }),
+      waitForWords(mesh, 'done', lastStep, wait, { ...options, onWaiting, signal }),
       timedOut,
     ])
   })
@@ -108,15 +119,21 @@ function attackersIn(mesh: Mesh, maxAttackers: RendezvousOptions['maxAttackers']
   return rolesOf(mesh).reduce((sum, role) => sum + maxAttackers(role), 0)
 }
 
-async function announceAndWait(
+const wordTag = (phase: 'ready' | 'done', step: Step): Tag => ({ step, phase, kind: 'word', round: 0 })
+
+function announce(mesh: Mesh, phase: 'ready' | 'done', step: Step): Promise<void> {
+  return mesh.publish(wordTag(phase, step), Uint8Array.of(1))
+}
+
+async function waitForWords(
   mesh: Mesh,
   phase: 'ready' | 'done',
   step: Step,
   wait: WaitPolicy,
   { maxAttackers, onWaiting, signal }: RendezvousOptions,
 ): Promise<readonly PeerId[]> {
-  const tag = { step, phase, kind: 'word', round: 0 }
-  const { missing } = await exchange(mesh, tag, Uint8Array.of(1), {
+  const { missing } = await collect(mesh, wordTag(phase, step), {
+    from: mesh.members.map(({ peer }) => peer),
     codec: bytes,
     wait,
     quorum: mesh.members.length - attackersIn(mesh, maxAttackers),

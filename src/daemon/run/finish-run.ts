@@ -95,6 +95,7 @@ async function stayForOthers(options: TrainOptions, step: Step, signal: AbortSig
     waitForFinish(mesh, step, {
       ...rendezvousOptions(options, lingerMs, signal),
       maxTimeouts: isPatient ? maxLingersForQuorum : 1,
+      wasHeldUp: (peer, since) => options.pace.rounds.wasAgreeing(peer, since),
       // Training is over, so a long wait is no stall.
       onWaiting: (waitingFor) => tracker.setWaitingFor(waitingFor),
     })

@@ -83,6 +83,7 @@ export async function openPace(
     size: !tellsSize ? 0 : script && answeredStep === 0 ? null : learnerSize(learner),
     isWorking: isWorking(),
     ...votes,
+    ...(rounds.isAgreeing && !tracker.isDone && { isAgreeing: true }),
     trainingMs: isPrivate ? undefined : statedMs(rounds.work.longestMs),
   })
   const warnings: CodedError[] = []

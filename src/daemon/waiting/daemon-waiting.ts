@@ -58,6 +58,9 @@ export class DaemonWaiting implements WaitSource {
   readonly #watchers = new Set<() => void>()
   #term: (WaitingTerm & { readonly pace: RoundPace }) | undefined
   #wait: Wait | undefined
+  #lastWait: Wait | undefined
+  /** When each member was last known to exchange models. */
+  readonly #agreeingAt = new Map<PeerId, Milliseconds>()
   #reviewedAt: Milliseconds = 0
   #overdueAfterMs = Number.POSITIVE_INFINITY
 
@@ -81,6 +84,19 @@ export class DaemonWaiting implements WaitSource {
     return this.#wait
   }
 
+  /** Whether this member's latest wait was in an agreement on models. */
+  get isAgreeing(): boolean {
+    return this.#lastWait?.why === 'models'
+  }
+
+  /**
+   * Whether `peer` was still in the closing agreement after the time `since`. Attackers can hold it there until the end
+   * of the timetable, and it needs the others' statements afterwards.
+   */
+  wasAgreeing(peer: PeerId, since: Milliseconds): boolean {
+    return since < Math.min(this.#agreeingAt.get(peer) ?? since, this.#lastWait?.dueAt ?? since)
+  }
+
   get limit(): WaitSource['limit'] {
     if (this.#term === undefined) return undefined
     const { quorums, pace } = this.#term
@@ -91,6 +107,8 @@ export class DaemonWaiting implements WaitSource {
   /** Returns the options for the rounds of a roster. */
   begin(term: WaitingTerm): RoundWaiting {
     const { settings, patience } = this.#options
+    const isPatient =
+      settings.roundLimitMs !== undefined || (settings.deadlineMs === 'auto' && settings.waitForSlow)
     const waiting: RoundWaiting = {
       settings,
       statementOf: (peer, step) => this.#statementOf(peer, step),
@@ -101,11 +119,12 @@ export class DaemonWaiting implements WaitSource {
         signal.addEventListener('abort', () => this.#watchers.delete(onChange))
       },
       // An attacker that withholds its hello or its attestation delays a member's start by this time.
-      startSpreadMs: settings.deadlineMs === 'auto' && settings.waitForSlow ? term.readyTimeoutMs : 0,
+      startSpreadMs: isPatient ? term.readyTimeoutMs : 0,
       work: this.work,
       onWait: (wait) => {
         this.#review()
         this.#wait = wait
+        this.#lastWait = wait ?? this.#lastWait
       },
     }
     this.#term = { ...term, pace: new RoundPace(waiting, term.times, term.quorums) }
@@ -120,7 +139,7 @@ export class DaemonWaiting implements WaitSource {
   /** Call this after each note and vote, and at intervals for hellos, faults and the warnings. */
   update(): void {
     if (this.#term === undefined) return
-    const { self, settings, patience } = this.#options
+    const { self, settings, patience, tracker } = this.#options
     const { quorums, times } = this.#term
     const others = quorums.trainers.filter((peer) => peer !== self)
     const statedMs = others.flatMap((peer) => patience.claimOf(peer)?.trainingMs ?? [])
@@ -131,6 +150,9 @@ export class DaemonWaiting implements WaitSource {
       wishes: this.#wishes(quorums),
       work: this.work,
     })
+    for (const peer of quorums.members)
+      if (patience.claimOf(peer)?.isAgreeing && tracker.isConnected(peer))
+        this.#agreeingAt.set(peer, systemClock.now())
     for (const onChange of this.#watchers) onChange()
   }
 
@@ -157,7 +179,8 @@ export class DaemonWaiting implements WaitSource {
     const [wait, now] = [this.#wait, systemClock.now()]
     const ms = now - this.#reviewedAt
     this.#reviewedAt = now
-    if (wait === undefined || this.#term === undefined) return
+    // A member whose closing is missing waits for another one itself.
+    if (wait === undefined || wait.why === 'closings' || this.#term === undefined) return
     const { trainingMs } = this.#term.pace
     for (const peer of wait.peers.filter((one) => one !== self)) {
       this.waitedMs.set(peer, (this.waitedMs.get(peer) ?? 0) + ms)

@@ -24,6 +24,8 @@ export const noteSchema = z.object({
   limitVoteMs: z.int().min(1).max(maxPatienceMs).optional(),
   /** The sender's longest training so far. */
   trainingMs: z.int().min(0).optional(),
+  /** Whether the sender is in an agreement on models. */
+  isAgreeing: z.boolean().optional(),
   /** Whether the sender wants to end the run early. */
   wantsEnd: z.boolean().optional(),
   /** Whether the sender's step is stalled. A member whose own script causes that would not notice. */
