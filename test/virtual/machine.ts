@@ -15,11 +15,13 @@ import { isCodedError } from '../../src/util/coded-error.ts'
 import { createLog } from '../../src/util/log.ts'
 import { type Random, seededRandom } from '../../src/util/prng.ts'
 import { VirtualDisk } from './disk.ts'
+import type { IdleTime } from './idle-time.ts'
 import { type Host, VirtualProcess } from './process.ts'
 
 /** What a machine uses of its swarm. */
 export interface Surroundings {
   readonly clock: VirtualClock
+  readonly idleTime: IdleTime
   readonly random: Random
   /** Returns the learner of a new process. */
   readonly createLearner: () => Learner
@@ -67,11 +69,14 @@ export class Machine implements Host {
   readonly ip: string
   readonly id: string
   readonly disk: VirtualDisk
+  readonly idleTime: IdleTime
   readonly lives: Life[] = []
   isPowered = true
   clockOffsetMs = 0
   /** As for `--attack`. */
   attack: string | undefined
+  /** Whether the test itself changes this member's messages. */
+  isHostile = false
   /** The virtual time of a gradient. */
   gradientMs = 80
   /** The number of records that the learner claims. */
@@ -85,6 +90,7 @@ export class Machine implements Host {
     this.name = `m${position}`
     this.ip = `127.0.1.${position + 1}`
     this.id = id
+    this.idleTime = swarm.idleTime
     this.disk = new VirtualDisk(`/virtual/${this.name}`)
   }
 

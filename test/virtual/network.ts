@@ -5,6 +5,9 @@ import { type Host, systemError, type VirtualProcess, VirtualTimer } from './pro
 
 const retransmitMs = 200
 
+/** On a limited link, the sockets of a host take turns with pieces of this size. */
+const segmentBytes = 4_096
+
 /** The path of a Unix socket, a port, or the options of `connect` and `listen`. */
 export type Address = string | number | { readonly host?: string; readonly port?: number }
 
@@ -16,6 +19,18 @@ export class VirtualNetwork {
   lastPort = 10_000
   /** Depends on the time and size of every packet. Two runs with the same fingerprint had the same traffic. */
   fingerprint = 0
+  /** The upload rate of each host, which all its sockets share. */
+  bytesPerMs = Number.POSITIVE_INFINITY
+  readonly #busyUntilMs = new Map<Host, number>()
+
+  /** Calls `onSent` when `bytes` have left the host of `process`, after those that are waiting already. */
+  upload(process: VirtualProcess, bytes: number, onSent: () => void): void {
+    const { host, clock } = process
+    const sentAtMs = Math.max(clock.now(), this.#busyUntilMs.get(host) ?? 0) + bytes / this.bytesPerMs
+    this.#busyUntilMs.set(host, sentAtMs)
+    if (bytes === segmentBytes) host.idleTime?.stayAwake()
+    process.after(sentAtMs - clock.now(), onSent)
+  }
 
   reaches(from: Host, to: Host): boolean {
     return to.isPowered && [...this.partitions].every((side) => side.has(from) === side.has(to))
@@ -130,9 +145,31 @@ class VirtualSocket extends Duplex {
   override _read(): void {}
 
   override _write(chunk: Buffer, _: unknown, done: () => void): void {
+    if (Number.isFinite(this.#network.bytesPerMs)) this.#upload(chunk, done)
+    else {
+      this.#addToPacket(chunk)
+      done()
+    }
+  }
+
+  /** Only a limited link lets writes queue up. */
+  override _writev(writes: { chunk: Buffer }[], done: () => void): void {
+    this._write(Buffer.concat(writes.map(({ chunk }) => chunk)), undefined, done)
+  }
+
+  #upload(bytes: Buffer, done: () => void): void {
+    const segment = bytes.subarray(0, segmentBytes)
+    this.#network.upload(this.#process, segment.length, () => {
+      if (this.destroyed) return done()
+      this.#addToPacket(segment)
+      if (bytes.length > segmentBytes) this.#upload(bytes.subarray(segmentBytes), done)
+      else done()
+    })
+  }
+
+  #addToPacket(chunk: Buffer): void {
     if (this.#chunks.push(Buffer.from(chunk)) === 1)
       this.send(() => this.#deliver(Buffer.concat(this.#chunks.splice(0))))
-    done()
   }
 
   override _final(done: () => void): void {

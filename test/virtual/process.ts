@@ -2,6 +2,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
 import type { ScheduledEvent, VirtualClock } from '../../src/sim/virtual-clock.ts'
 import type { Random } from '../../src/util/prng.ts'
+import type { IdleTime } from './idle-time.ts'
 
 const running = new AsyncLocalStorage<VirtualProcess>()
 
@@ -14,6 +15,7 @@ export interface Host {
   isPowered: boolean
   /** The error of the calendar clock. The monotonic clock jumps only while a process sleeps. */
   clockOffsetMs: number
+  readonly idleTime?: IdleTime
 }
 
 export class VirtualProcess {
@@ -78,11 +80,12 @@ export class VirtualTimer {
   #event: ScheduledEvent
 
   constructor(process: VirtualProcess, ms: number, run: () => void, isRepeated = false) {
-    this.#start = () =>
-      process.after(ms, () => {
+    const schedule = (delayMs: number) =>
+      process.after(delayMs, () => {
         if (isRepeated) this.refresh()
         run()
       })
+    this.#start = () => process.host.idleTime?.start(ms, schedule) ?? schedule(ms)
     this.#event = this.#start()
   }
 

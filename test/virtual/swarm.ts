@@ -19,6 +19,7 @@ import { toHex } from '../../src/util/digest.ts'
 import { type Random, seededRandom } from '../../src/util/prng.ts'
 import { initSwarm } from '../init-swarm.ts'
 import type { VirtualDisk } from './disk.ts'
+import { IdleTime } from './idle-time.ts'
 import { Machine, type ModelObserver } from './machine.ts'
 import { VirtualNetwork } from './network.ts'
 import { currentProcess, VirtualProcess } from './process.ts'
@@ -79,6 +80,7 @@ export function founding(settings: SwarmInput): Extract<SwarmOrigin, { kind: 'fo
 
 export class VirtualSwarm {
   readonly clock = new VirtualClock()
+  readonly idleTime = new IdleTime(this.clock)
   readonly network = new VirtualNetwork()
   readonly disks: VirtualDisk[] = []
   readonly machines: Machine[] = []
@@ -104,13 +106,14 @@ export class VirtualSwarm {
 
   /** Prints a line of the common log, if the environment has `LOG=1`. */
   readonly note = (line: string): void => {
+    this.idleTime.stayAwake()
     if (!process.env.LOG) return
     const named = this.machines.reduce((text, { id, name }) => text.replaceAll(id, name), line)
     console.log(`${(this.clock.now() / 1000).toFixed(3)} ${named}`)
   }
 
   get honest(): Machine[] {
-    return this.machines.filter(({ attack }) => attack === undefined)
+    return this.machines.filter(({ attack, isHostile }) => attack === undefined && !isHostile)
   }
 
   at(position: number): Machine {
@@ -183,6 +186,7 @@ export class VirtualSwarm {
 
   /** Members notice equivocation only within their window of steps. This record covers the whole run. */
   recordSignature({ envelope: { from, tag, digest, rosterDigest } }: Publication, payload: Uint8Array): void {
+    this.idleTime.stayAwake()
     const machine = currentProcess()?.host
     // An offered position is the latest one, whatever its tag.
     if (!(machine instanceof Machine) || tag.kind === 'position') return
@@ -190,7 +194,7 @@ export class VirtualSwarm {
     const before = this.#digests.get(key)
     this.#digests.set(key, toHex(digest))
     if (before === undefined) machine.life.signed.push({ ...tag, payload: payload.slice() })
-    else if (before !== toHex(digest) && machine.attack === undefined)
+    else if (before !== toHex(digest) && this.honest.includes(machine))
       this.violations.push(`equivocation: ${machine.name} signed two messages under ${formatTag(tag)}`)
   }
 
