@@ -1,39 +1,57 @@
 /**
  * Plays schedules of failures with whole daemons in virtual time (docs/reference/TESTING.md). Exits with 1 if a schedule
- * violates an invariant. Without `--protocol`, half of the seeds play `default`, the settings of `medoid init`.
+ * violates an invariant. Without `--protocol`, half of the seeds play a `consortium`, with the file of
+ * `medoid init --script`. `--protocol simulated-consortium` plays those in the simulator, which is much faster.
  * With `LOG=1`, prints the logs of all daemons.
  *
- *     npm run life-cycle:daemons -- [--schedules 34] [--seed 1] [--protocol NAME] [--jobs CORES] [--real-crypto]
+ *     npm run life-cycle:daemons -- [--schedules 50] [--seed 1] [--protocol NAME] [--jobs CORES] [--real-crypto] [--real-idling]
  */
 import { fork } from 'node:child_process'
 import { availableParallelism } from 'node:os'
 import { parseArgs } from 'node:util'
 import { z } from 'zod'
-import { playSchedule, swarmNames, swarmOfSeed } from '../test/virtual/schedule.ts'
+import { searchConsortium } from '../test/consortium/search.ts'
+import { playSchedule, swarmNames, swarmOfSeed, swarmTurns } from '../test/virtual/schedule.ts'
 
 type Outcome = Awaited<ReturnType<typeof playSchedule>> | { readonly violation: string }
 
 function readOptions() {
   const text = { type: 'string' } as const
+  const flag = { type: 'boolean' } as const
   const whole = z.coerce.number().int().min(1)
   const { values } = parseArgs({
-    options: { schedules: text, seed: text, protocol: text, jobs: text, 'real-crypto': { type: 'boolean' } },
+    options: {
+      schedules: text,
+      seed: text,
+      protocol: text,
+      jobs: text,
+      'real-crypto': flag,
+      'real-idling': flag,
+    },
   })
   const { data, error } = z
     .object({
-      schedules: whole.default(2 * (swarmNames.length - 1)),
+      schedules: whole.default(2 * swarmTurns.length),
       seed: whole.default(1),
-      protocol: z.enum(swarmNames).optional(),
+      protocol: z.enum([...swarmNames, 'consortium', 'simulated-consortium']).optional(),
       jobs: whole.default(Math.min(availableParallelism(), 8)),
     })
     .safeParse(values)
-  if (data !== undefined) return { ...data, cheapCrypto: !values['real-crypto'] }
+  if (data !== undefined)
+    return { ...data, cheapCrypto: !values['real-crypto'], cheapIdling: !values['real-idling'] }
   console.error(z.prettifyError(error))
   process.exit(2)
 }
 
 const options = readOptions()
 const protocolOf = (seed: number) => options.protocol ?? swarmOfSeed(seed)
+
+function playSeed(seed: number): Promise<Outcome> {
+  const name = protocolOf(seed)
+  if (name === 'consortium') return searchConsortium(seed, 'daemons', options)
+  if (name === 'simulated-consortium') return searchConsortium(seed, 'simulator')
+  return playSchedule(seed, name, options)
+}
 
 /** A schedule takes seconds. After this much real time, it is in an endless loop. */
 const maxScheduleMs = 600_000
@@ -62,8 +80,7 @@ function servePlays(): void {
   // libp2p throws and catches an error for every packet, and stack traces are expensive.
   if (!process.env.LOG) Error.stackTraceLimit = 0
   process.on('message', async (seed: number) => {
-    const playing = playSchedule(seed, protocolOf(seed), options)
-    process.send?.(await playing.catch((error) => ({ violation: `${error}` })))
+    process.send?.(await playSeed(seed).catch((error) => ({ violation: `${error}` })))
   })
   process.on('disconnect', () => process.stdout.write('', () => process.exit()))
 }
@@ -95,7 +112,7 @@ async function playAll(): Promise<void> {
     player?.stop()
   }
   await Promise.all(Array.from({ length: jobs }, work))
-  console.log({ schedules, violations, ...totals })
+  console.log({ schedules, violations, ...Object.fromEntries(Object.entries(totals).sort()) })
   process.exitCode = violations === 0 ? 0 : 1
 }
 

@@ -4,7 +4,7 @@ import { setTimeout } from 'node:timers/promises'
 import { resolveSwarm } from '../../src/daemon/swarm/resolve-swarm.ts'
 import { protocolTable } from '../../src/protocols/protocol-table.ts'
 import { canReturn } from '../../src/protocols/recovery-method.ts'
-import { playSchedule, returningSwarms, swarmNames, swarmOfSeed } from '../virtual/schedule.ts'
+import { playSchedule, returningSwarms, swarmNames, swarmOfSeed, swarmTurns } from '../virtual/schedule.ts'
 import { simulateDaemons } from '../virtual/swarm.ts'
 import { shortOrFull } from './length.ts'
 
@@ -14,11 +14,14 @@ test('every protocol under which members can return has a swarm for the tests of
       assert.ok(protocol in returningSwarms, `add ${protocol} to returningSwarms in test/virtual/schedule.ts`)
 })
 
-test('half of the schedules play the default, and every swarm gets both kinds of deadline', () => {
-  const names = Array.from({ length: 4 * (swarmNames.length - 1) }, (_, seed) => swarmOfSeed(seed))
-  assert.equal(names.filter((name) => name === 'default').length, names.length / 2)
+test('half of the schedules play a consortium, and every swarm gets both kinds of deadline', () => {
+  const names = Array.from({ length: 4 * swarmTurns.length }, (_, seed) => swarmOfSeed(seed))
+  assert.equal(names.filter((name) => name === 'consortium').length, names.length / 2)
   for (const parity of [0, 1])
-    assert.deepEqual(new Set(names.filter((_, seed) => seed % 2 === parity)), new Set(swarmNames))
+    assert.deepEqual(
+      new Set(names.filter((_, seed) => seed % 2 === parity)),
+      new Set([...swarmNames, 'consortium']),
+    )
 })
 
 /** Other tests, or a variant with the same code, cover these. */

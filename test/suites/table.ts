@@ -138,6 +138,7 @@ export const table: readonly Row[] = [
     'test/attack/strength.test.ts': 35,
     'test/model/probe.test.ts': 8,
     'test/commands/research/break.test.ts': 15,
+    'test/consortium/search.test.ts': 10,
     'test/data/one-more-record.test.ts': 20,
     'test/lab/{backdoor-success,conformance/vectors,label-flip,protocols,run-arm,simulated-swarm}.test.ts': 10,
     'test/model/train-on-files.test.ts': 8,
@@ -187,7 +188,7 @@ export const table: readonly Row[] = [
   ),
   // failing-swarm.test.ts plays the first hundred seeds.
   row('rest', 'life-cycle', 'node "$@" --schedules 900 --seed 101', { 'scripts/life-cycle.ts': 35 }),
-  row('rest', 'life-cycle', 'node "$@" --schedules 68 --jobs 1', { 'scripts/daemon-life-cycle.ts': 190 }),
+  row('rest', 'life-cycle', 'node "$@" --schedules 50 --jobs 1', { 'scripts/daemon-life-cycle.ts': 150 }),
 
   row('manual', 'heart', 'node "$@" FOLDER', { 'test/package/heart-study.ts': 240 }),
   row('manual', 'mixed', 'node "$@" CLONE', { 'test/e2e/releases/mixed-members.ts': 240 }),

@@ -51,10 +51,16 @@ export const returningSwarms = {
 export type SwarmName = keyof typeof returningSwarms
 export const swarmNames = Object.keys(returningSwarms) as SwarmName[]
 
-/** Two of four seeds play the default, and the others each further swarm in turn. So all get odd and even seeds. */
-export function swarmOfSeed(seed: number): SwarmName {
+/** The default has about a third of the turns. Their number is odd, so that each swarm gets odd and even seeds. */
+export const swarmTurns = swarmNames.flatMap((name, i): SwarmName[] =>
+  i % 2 === 0 && i > 2 ? [name, 'default'] : [name],
+)
+if (swarmTurns.length % 2 === 0) swarmTurns.push('default')
+
+/** Two of four seeds play a consortium (test/consortium), and the others each swarm in turn. */
+export function swarmOfSeed(seed: number): SwarmName | 'consortium' {
   const turn = 2 * Math.floor(seed / 4) + (seed % 2)
-  return swarmNames[seed % 4 < 2 ? 0 : 1 + (turn % (swarmNames.length - 1))] as SwarmName
+  return seed % 4 < 2 ? 'consortium' : (swarmTurns[turn % swarmTurns.length] as SwarmName)
 }
 
 /** Causes a failure, and resolves when it is over. `pause` lasts for up to a minute. */

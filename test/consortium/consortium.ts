@@ -1,0 +1,96 @@
+/** Describes a run of sites that train a script. Both the simulator and whole daemons can play it. */
+import { scriptProtocol } from '../../src/commands/shared/script-facts.ts'
+import { admitOnly, newSwarm } from '../../src/commands/swarm/init.ts'
+import { withDirectory } from '../../src/daemon/swarm/data-directory.ts'
+import { withFormat } from '../../src/daemon/swarm/file-format.ts'
+import { type ResolvedSwarm, resolveSwarm } from '../../src/daemon/swarm/resolve-swarm.ts'
+import { formatScriptSwarmFile } from '../../src/daemon/swarm/script-swarm-file.ts'
+import { parseSwarmFile } from '../../src/daemon/swarm/swarm-file.ts'
+import type { Milliseconds, PeerId, Step } from '../../src/mesh/mesh.ts'
+import type { Learner } from '../../src/model/learner.ts'
+import { quadraticLearner } from '../../src/model/quadratic-learner.ts'
+import { seededRandom } from '../../src/util/prng.ts'
+
+export const minute: Milliseconds = 60_000
+export const hour: Milliseconds = 60 * minute
+
+export interface Site {
+  /** A `casualty` trains until it dies or its script hangs. Like an attacker, it counts towards f. */
+  readonly role: 'trainer' | 'evaluator' | 'attacker' | 'casualty'
+  readonly trainingMs: Milliseconds
+  /** The number of samples that it claims. */
+  readonly size: number
+}
+
+export interface Accident {
+  readonly kind: 'outage' | 'restart' | 'lateStart' | 'death' | 'hang'
+  readonly sites: readonly number[]
+  /** The accident happens `afterMs` into this round. For `lateStart`, that is when the site starts. */
+  readonly round: Step
+  readonly afterMs: Milliseconds
+  /** An outage or a restart ends after this time, or after `maxAbsentRounds`. @default 0 */
+  readonly forMs?: Milliseconds
+}
+
+/** Nobody can return to a run that has ended. */
+export const maxAbsentRounds = 3
+
+export interface Consortium {
+  readonly seed: number
+  /** The founder comes first. */
+  readonly sites: readonly Site[]
+  readonly f: number
+  readonly rounds: Step
+  readonly dimension: number
+  readonly accidents: readonly Accident[]
+  /**
+   * A `staller` uses up every wait. A `splitter` gets its updates and models to only one member in time. Only an
+   * `equivocator` signs messages that prove its attack. @default discreet
+   */
+  readonly attackers?: 'discreet' | 'equivocator' | 'staller' | 'splitter' | undefined
+  readonly isListed?: boolean | undefined
+  readonly roundLimitMs?: Milliseconds | undefined
+  readonly serverOptimiser?: 'none' | 'adam' | undefined
+  readonly every?: number | undefined
+  /** The bandwidth that the swarm file assumes, and that each site has. @default unlimited links */
+  readonly mbitPerSecond?: number | undefined
+}
+
+export const sitesWith = ({ sites }: Pick<Consortium, 'sites'>, ...roles: Site['role'][]): number[] =>
+  sites.flatMap(({ role }, site) => (roles.includes(role) ? site : []))
+
+/** The upload rate of a site. A quarter is added for headers and relays. */
+export const bytesPerMsOf = ({ mbitPerSecond = Number.POSITIVE_INFINITY }: Consortium): number =>
+  1.25 * 125 * mbitPerSecond
+
+export const firstModel = 'a'.repeat(64)
+
+/** Returns the swarm that `medoid up --trainer` founds from the file of `medoid init --script`. */
+export function scriptSwarm(consortium: Consortium, peers: readonly PeerId[]): ResolvedSwarm {
+  const { f, rounds, dimension, isListed, roundLimitMs, serverOptimiser, every, mbitPerSecond } = consortium
+  const evaluators = sitesWith(consortium, 'evaluator').map((site) => peers[site])
+  const assignments = [
+    ...(isListed ? admitOnly(peers.slice(1)) : [`n=${peers.length}`]),
+    ...Object.entries({
+      f,
+      'training.steps': rounds,
+      'synchrony.roundLimitMs': roundLimitMs,
+      'synchrony.minMbitPerSecond': mbitPerSecond === 1 ? undefined : mbitPerSecond,
+      'agreement.serverOptimiser': serverOptimiser,
+      'agreement.protocol': every && `local-steps:every=${every}`,
+      'membership.evaluators': evaluators.length > 0 ? `[${evaluators}]` : undefined,
+    }).flatMap(([name, value]) => (value === undefined ? [] : `${name}=${value}`)),
+  ]
+  const stated = assignments.map((text) => text.slice(0, text.indexOf('=')))
+  const file = formatScriptSwarmFile(withDirectory(newSwarm(assignments)), stated)
+  const { settings } = parseSwarmFile(withFormat(file, 'script-1'))
+  const agreement = { ...settings.agreement, protocol: scriptProtocol(settings) }
+  return resolveSwarm({ ...settings, agreement, model: dimension, firstModel, lookupTables: undefined })
+}
+
+/** Each site has another optimum. So two members that aggregate different updates get different models. */
+export function siteLearner({ seed, dimension }: Consortium, site: number): Learner {
+  const random = seededRandom(seed, 'optimum', site)
+  const center = Float32Array.from({ length: dimension }, () => 0.5 + random.uniform())
+  return quadraticLearner({ center, schedule: { kind: 'constant', rate: 0.1 } })
+}

@@ -1,0 +1,165 @@
+/** Plays a consortium with whole daemons in virtual time (test/virtual). */
+import assert from 'node:assert/strict'
+import { setTimeout } from 'node:timers/promises'
+import { StatusTracker } from '../../src/daemon/status/status-tracker.ts'
+import { type ExternalLearner, wrapLearner } from '../../src/model/learner.ts'
+import { Libp2pMesh } from '../../src/peer/libp2p-mesh.ts'
+import type { Machine } from '../virtual/machine.ts'
+import { currentProcess } from '../virtual/process.ts'
+import { simulateDaemons, type VirtualSwarm } from '../virtual/swarm.ts'
+import type { SystemOptions } from '../virtual/system.ts'
+import { failIfStuck, playAccidents, type TakeAway, trainingMsOf } from './accidents.ts'
+import { claimFor } from './claims.ts'
+import { type Sender, senderFor } from './coalition.ts'
+import {
+  bytesPerMsOf,
+  type Consortium,
+  firstModel,
+  minute,
+  scriptSwarm,
+  siteLearner,
+  sitesWith,
+} from './consortium.ts'
+import { RunLog } from './run-log.ts'
+import { Timetable } from './timetable.ts'
+
+export interface PlayOptions extends SystemOptions {
+  /** Whether periodic timers slow down while nothing happens (test/virtual/idle-time.ts). @default true */
+  readonly cheapIdling?: boolean
+}
+
+/** Rejects if the run gets stuck, or an honest member fails, equivocates or is blamed. */
+export async function playOnDaemons(consortium: Consortium, options: PlayOptions = {}) {
+  const played = Promise.withResolvers<{ log: RunLog; swarm: VirtualSwarm }>()
+  const scenario = async (swarm: VirtualSwarm) => {
+    swarm.idleTime.isCheap = options.cheapIdling ?? true
+    swarm.network.bytesPerMs = bytesPerMsOf(consortium)
+    played.resolve({ log: await play(swarm, consortium), swarm })
+  }
+  await simulateDaemons(consortium.seed, scenario, options)
+  return played.promise
+}
+
+async function play(swarm: VirtualSwarm, consortium: Consortium): Promise<RunLog> {
+  for (const _ of consortium.sites) await swarm.add()
+  const peers = swarm.machines.map(({ id }) => id)
+  const resolved = scriptSwarm(consortium, peers)
+  const clock = { now: () => swarm.clock.now(), sleep: (ms: number) => setTimeout(ms) }
+  const log = new RunLog(consortium, new Timetable(consortium, resolved), peers, clock)
+  using _ = observeDaemons(swarm, log)
+  const accidents = playAccidents(log, accidentsOn(swarm))
+  const late = consortium.accidents.flatMap(({ kind, sites }) => (kind === 'lateStart' ? sites : []))
+  for (const [site, machine] of swarm.machines.entries()) {
+    machine.isHostile = consortium.sites[site]?.role === 'attacker'
+    machine.optionsFor = () => ({ learner: scriptOf(log, site), outsideProof: false })
+    if (late.includes(site)) continue
+    machine.start(site === 0 ? { kind: 'found', swarm: resolved } : swarm.at(0).invitation)
+    await setTimeout(100)
+  }
+  await Promise.race([finish(swarm, log), accidents.then(() => new Promise(() => {})), failIfStuck(log)])
+  return log
+}
+
+/** A daemon takes a learner with `firstModel` for a training script. */
+function scriptOf(log: RunLog, site: number): ExternalLearner {
+  const { consortium } = log
+  const { dimension } = consortium
+  const learner = siteLearner(consortium, site)
+  const timed = wrapLearner(learner, {
+    size: () => Number(consortium.sites[site]?.size),
+    async gradient(options) {
+      log.beginTraining(site, options.step)
+      const gradient = await learner.gradient(options)
+      await setTimeout(trainingMsOf(consortium, site, options.step))
+      log.endTraining(site)
+      return gradient
+    },
+  })
+  return { ...timed, firstModel, layout: [{ name: 'weights', shape: [dimension], start: 0, end: dimension }] }
+}
+
+/** Passes all messages of rounds through `senderFor`, and all reports to the log. */
+function observeDaemons(swarm: VirtualSwarm, log: RunLog): Disposable {
+  const { publish, offer } = Libp2pMesh.prototype
+  const { recordStep } = StatusTracker.prototype
+  const senders = new Map<Libp2pMesh, Sender>()
+  const senderOf = (mesh: Libp2pMesh) => {
+    const sender =
+      senders.get(mesh) ??
+      senderFor(log, log.peers.indexOf(mesh.self), { publish: publish.bind(mesh), offer: offer.bind(mesh) })
+    senders.set(mesh, sender)
+    return sender
+  }
+  Libp2pMesh.prototype.publish = function (...message) {
+    return senderOf(this).publish(...message)
+  }
+  Libp2pMesh.prototype.offer = function (...message) {
+    senderOf(this).offer(...message)
+  }
+  StatusTracker.prototype.recordStep = function (report, ...rest) {
+    log.addReport(swarm.machines.indexOf(currentProcess()?.host as Machine), report)
+    recordStep.call(this, report, ...rest)
+  }
+  return {
+    [Symbol.dispose]() {
+      Object.assign(Libp2pMesh.prototype, { publish, offer })
+      Object.assign(StatusTracker.prototype, { recordStep })
+    },
+  }
+}
+
+function accidentsOn(swarm: VirtualSwarm): TakeAway {
+  return ({ kind, sites }) => {
+    const machines = sites.map((site) => swarm.at(site))
+    const heal = kind === 'outage' ? swarm.partition(machines) : undefined
+    for (const machine of machines) {
+      if (kind === 'death') machine.cutPower()
+      if (kind === 'restart') machine.kill()
+    }
+    swarm.idleTime.stayAwake(minute)
+    return async () => {
+      heal?.()
+      for (const machine of machines) {
+        if (kind === 'restart') machine.start()
+        if (kind === 'lateStart') machine.start(swarm.at(0).invitation)
+      }
+      await reconnect(swarm)
+    }
+  }
+}
+
+const maxReconnectMs = 3 * minute
+
+/** Links have healed when the honest daemons have connected again. */
+async function reconnect({ honest, network, idleTime, clock }: VirtualSwarm): Promise<void> {
+  const isRunning = ({ lives }: Machine) => lives.at(-1)?.isActive
+  const isConnected = (machine: Machine) => {
+    const connected = machine.status?.members.flatMap(({ peer, connected }) => (connected ? peer : [])) ?? []
+    return honest.every((other) => other === machine || !isRunning(other) || connected.includes(other.id))
+  }
+  let sinceMs = clock.now()
+  do {
+    assert.ok(clock.now() - sinceMs < maxReconnectMs, 'reconnection: the honest daemons stay apart')
+    // The end of another outage has its own wait.
+    if (network.partitions.size > 0) sinceMs = clock.now()
+    else idleTime.stayAwake()
+    await setTimeout(250)
+  } while (!honest.filter(isRunning).every(isConnected))
+}
+
+/** All honest daemons must finish. A site may miss the end only if no claim covers the last round. */
+async function finish(swarm: VirtualSwarm, log: RunLog): Promise<void> {
+  const { consortium } = log
+  const mayMissEnd = (site: number) =>
+    consortium.accidents.some(({ sites }) => sites.includes(site)) && !claimFor(log, consortium.rounds)
+  const outcomeOf = (site: number) => swarm.at(site).lives.at(-1)?.outcome
+  const honest = sitesWith(consortium, 'trainer', 'evaluator')
+  for (;;) {
+    await setTimeout(10_000)
+    for (const site of honest)
+      if (![undefined, 'killed', 'done'].includes(outcomeOf(site)))
+        assert.fail(`failure: m${site} has ended with ${outcomeOf(site)}`)
+    const unfinished = honest.filter((site) => outcomeOf(site) !== 'done')
+    if (unfinished.length < honest.length && unfinished.every(mayMissEnd)) return
+  }
+}

@@ -1,0 +1,21 @@
+/** One schedule of the search for broken claims on waiting. */
+import { checkClaims } from './claims.ts'
+import { drawConsortium, featuresOf, type Level } from './draw-consortium.ts'
+import { playInSimulator } from './in-simulator.ts'
+import { type PlayOptions, playOnDaemons } from './on-daemons.ts'
+
+/** Returns how often each feature was drawn, and each claim was checked. Rejects if a claim is broken. */
+export async function searchConsortium(seed: number, level: Level, options?: PlayOptions) {
+  const consortium = drawConsortium(seed, level)
+  if (process.env.LOG) console.log(JSON.stringify(consortium))
+  const { log, swarm } =
+    level === 'daemons'
+      ? await playOnDaemons(consortium, options)
+      : { log: await playInSimulator(consortium), swarm: undefined }
+  const names = [...featuresOf(consortium), ...checkClaims(log)]
+  if (swarm?.honest.some(({ lives }) => lives.at(-1)?.readStatus?.().faults.length))
+    names.push(`blamed: attacker ${consortium.attackers}`)
+  const counts: Record<string, number> = {}
+  for (const name of names) counts[name] = (counts[name] ?? 0) + 1
+  return { counts, fingerprint: swarm?.network.fingerprint ?? log.clock.now() }
+}
