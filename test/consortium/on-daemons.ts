@@ -28,6 +28,9 @@ export interface PlayOptions extends SystemOptions {
   readonly cheapIdling?: boolean
 }
 
+/** A daemon's training time includes saving, and it states that time rounded up to two digits. */
+const overstatement = 1.1
+
 /** Rejects if the run gets stuck, or an honest member fails, equivocates or is blamed. */
 export async function playOnDaemons(consortium: Consortium, options: PlayOptions = {}) {
   const played = Promise.withResolvers<{ log: RunLog; swarm: VirtualSwarm }>()
@@ -45,7 +48,7 @@ async function play(swarm: VirtualSwarm, consortium: Consortium): Promise<RunLog
   const peers = swarm.machines.map(({ id }) => id)
   const resolved = scriptSwarm(consortium, peers)
   const clock = { now: () => swarm.clock.now(), sleep: (ms: number) => setTimeout(ms) }
-  const log = new RunLog(consortium, new Timetable(consortium, resolved), peers, clock)
+  const log = new RunLog(consortium, new Timetable(consortium, resolved, overstatement), peers, clock)
   using _ = observeDaemons(swarm, log)
   const accidents = playAccidents(log, accidentsOn(swarm))
   const late = consortium.accidents.flatMap(({ kind, sites }) => (kind === 'lateStart' ? sites : []))

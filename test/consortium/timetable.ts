@@ -16,10 +16,13 @@ export class Timetable {
   readonly #exchanges: number
   readonly #every: number
 
-  constructor({ sites, every }: Consortium, { settings: { synchrony }, plan, protocol }: ResolvedSwarm) {
+  /** @param overstatement the factor by which the T of a member can exceed the longest training */
+  constructor({ sites, every }: Consortium, { settings, plan, protocol }: ResolvedSwarm, overstatement = 1) {
+    const { synchrony } = settings
     const speeds = sites.flatMap(({ role, trainingMs }) => (role === 'trainer' ? trainingMs : []))
     this.times = roundTimes(synchrony, plan, 4)
     this.slowestMs = Math.max(...speeds)
+    if (overstatement > 1) speeds.push(overstatement * this.slowestMs)
     this.limitsMs = speeds.sort((a, b) => a - b).map((ms) => trainingLimitMs(synchrony, this.times, ms))
     this.#phases = ['model', ...agreedStatePhases(plan.serverOptimiser)]
     this.#every = every ?? (this.#phases.length > 1 ? 1 : 0)
