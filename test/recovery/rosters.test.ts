@@ -153,8 +153,10 @@ test('a member that has finished leaves if nobody follows it to the next roster'
   simulateDaemons(1, async (swarm) => {
     await swarm.learnTogether(await swarm.gather({ training: { steps: 3 } }))
     const finished = swarm.machines.slice(0, 3)
-    swarm.at(3).life.process.sleep()
+    // The others stay for a member that never ends its last evaluation.
+    swarm.at(3).life.learner.evaluate = () => new Promise(() => {})
     await swarm.until(() => finished.every(({ status }) => status?.phase === 'done'))
+    swarm.at(3).life.process.sleep()
     const absent = await swarm.add()
     assert.match(await vote(finished, 'add', absent.id), /^decided/m)
     await swarm.finish(finished)
