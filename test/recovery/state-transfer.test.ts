@@ -101,6 +101,7 @@ test('a member that restarts alone gets the very model of the others, and its fi
     returned.kill()
     returned.start()
     await swarm.until(() => returned.life.gradients.length === 2)
+    await untilTraining(swarm, returned.life.gradients[1]?.step ?? 0)
     for (const { step, model } of returned.life.gradients)
       assert.deepEqual(model, stayed.life.gradients.find((one) => one.step === step)?.model)
     assert.match(stayed.life.log, new RegExp(`step complete step=${returned.life.gradients[0]?.step}\n`))

@@ -83,7 +83,7 @@ export async function rehearseStudy(
 }
 
 async function readMeasuredRuns(founderData: string, sites: readonly LocalSite[]): Promise<MeasuredRun[]> {
-  const schema = statusSchema.pick({ step: true, times: true, roundLimit: true })
+  const schema = statusSchema.pick({ attack: true, longestTrainingMs: true })
   const runs: MeasuredRun[] = []
   for (const { number, state } of await readStudyRuns(founderData)) {
     if (state !== 'finished') continue

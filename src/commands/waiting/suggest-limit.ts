@@ -3,21 +3,12 @@ import { readMembership } from '../../daemon/state/state-directory.ts'
 import type { DaemonStatus } from '../../daemon/status/status.ts'
 import type { ResolvedSwarm } from '../../daemon/swarm/resolve-swarm.ts'
 import { parseSwarmDescription } from '../../daemon/swarm/swarm-file.ts'
-import { maxStretch } from '../../mesh/patience.ts'
-import {
-  noWishes,
-  trainingLimitMs,
-  type WaitSettings,
-  type WaitTimes,
-} from '../../mesh/waiting/wait-times.ts'
 import { formatDuration } from '../../util/format.ts'
 import { formatRoundLimit, parseDuration } from './durations.ts'
 import { safeLimitMs, swarmTimes } from './swarm-times.ts'
 
 /** A part of a member's last status. */
-export interface MeasuredSite extends Pick<DaemonStatus, 'attack' | 'step' | 'roundLimit'> {
-  readonly times: Pick<DaemonStatus['times'], 'compute'>
-}
+export type MeasuredSite = Pick<DaemonStatus, 'attack' | 'longestTrainingMs'>
 
 export interface MeasuredRun {
   /** The signed swarm. Unlike a swarm file, it always has the model's size. */
@@ -46,18 +37,7 @@ function neededLimits({ swarm, sites }: MeasuredRun): { trainingMs: number; limi
   if (swarm === undefined || times === undefined || swarm.settings.synchrony.roundLimitMs !== undefined)
     return []
   return sites
-    .filter(({ attack, step }) => attack === undefined && step > 0)
-    .map((site) => trainingMsOf(site, swarm.settings.synchrony, times))
+    .filter(({ attack }) => attack === undefined)
+    .flatMap(({ longestTrainingMs }) => longestTrainingMs ?? [])
     .map((trainingMs) => ({ trainingMs, limitMs: safeLimitMs(times, trainingMs) }))
-}
-
-/**
- * A site's own limit follows from its longest round, with evaluating and saving, so it gives that time back.
- * Where sizes shape the limit, it gives only a lower bound, as the mean time of computing does.
- */
-function trainingMsOf(site: MeasuredSite, settings: WaitSettings, times: WaitTimes): number {
-  const limitMs = (ms: number) =>
-    trainingLimitMs(settings, times, ms, { ...noWishes, sizeStretch: maxStretch })
-  const longestMs = ((site.roundLimit?.ms ?? 0) - limitMs(0)) / (limitMs(1) - limitMs(0))
-  return Math.max(longestMs, site.times.compute / site.step)
 }

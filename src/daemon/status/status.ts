@@ -272,6 +272,8 @@ const currentStatus = z.object({
   patience: z.object({ leastMs: z.number(), mostMs: z.number().optional() }).optional(),
   /** With commitments: the limit on a member's training. Unless it is agreed, it follows the training times. */
   roundLimit: z.object({ ms: z.number(), isAgreed: z.boolean() }).optional(),
+  /** With commitments: this process's longest work in one round, with evaluating and saving. */
+  longestTrainingMs: z.number().optional(),
   /** With commitments: what this peer awaits from `waitingFor`, and for how much longer at most if it has a quorum. */
   wait: z
     .object({

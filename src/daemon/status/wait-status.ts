@@ -2,12 +2,14 @@
 import type { Milliseconds, PeerId } from '../../mesh/mesh.ts'
 import type { Patience } from '../../mesh/patience.ts'
 import type { Wait } from '../../mesh/waiting/round-wait.ts'
+import type { WorkTimer } from '../../mesh/waiting/work-timer.ts'
 import type { DaemonStatus } from './status.ts'
 
 /** The waiting of rounds with commitments. */
 export interface WaitSource {
   readonly wait: Wait | undefined
   readonly limit: DaemonStatus['roundLimit']
+  readonly work: Pick<WorkTimer, 'longestMs'>
   /** How long the rounds have waited for each member in all. */
   readonly waitedMs: ReadonlyMap<PeerId, Milliseconds>
 }
@@ -28,12 +30,13 @@ export class WaitStatus {
     this.#rounds = rounds
   }
 
-  ofSwarm(): Pick<DaemonStatus, 'patience' | 'roundLimit' | 'wait'> {
+  ofSwarm(): Pick<DaemonStatus, 'patience' | 'roundLimit' | 'longestTrainingMs' | 'wait'> {
     const { leastMs, mostMs } = this.#patience.voted
-    const { wait, limit } = this.#rounds
+    const { wait, limit, work } = this.#rounds
     return {
       ...(leastMs > 0 && { patience: { leastMs } }),
       ...(Number.isFinite(mostMs) && { patience: { leastMs, mostMs } }),
+      ...(work.longestMs !== undefined && { longestTrainingMs: Math.round(work.longestMs) }),
       ...(limit && { roundLimit: limit }),
       ...(wait && {
         wait: { why: wait.why, ...(Number.isFinite(wait.endsBy) && { leftMs: leftUntil(wait.endsBy) }) },

@@ -102,12 +102,10 @@ test('without a limit it grows with the training time, and with the size of an u
 })
 
 test('a rehearsal suggests twice the slowest honest training, plus the downloads', () => {
-  const site = (minutes: number) => ({ step: 10, times: { compute: 10 * minutes * minute } })
-  const sites = [site(1), site(20), { ...site(90), attack: 'delay' }, { ...site(1), step: 0 }]
+  const site = (minutes: number) => ({ longestTrainingMs: minutes * minute })
+  const sites = [site(1), site(20), { ...site(90), attack: 'delay' }, {}]
   const advice = (...set: string[]) => roundLimitAdvice([{ swarm: swarmOf(...set), sites }]).join()
   assert.match(advice(), /needed 20 min .* --round-limit 41min .*: 2460000\)/)
-  const evaluating = { ...site(1), roundLimit: { ms: 128 * 5 * minute + 36 * second, isAgreed: false } }
-  assert.match(roundLimitAdvice([{ swarm: swarmOf(), sites: [evaluating] }]).join(), /needed 5 min .* 11min/)
   // Three updates of 5.16 MB take 124 s.
   assert.match(advice('model=10000000'), /--round-limit 43min/)
   for (const set of [limited, 'f=0', 'agreement.commitReveal=false']) assert.equal(advice(set), '')

@@ -62,11 +62,16 @@ test('only a signed proof against a member ends the wait for it', () => {
   assert.equal(statementAfter('GOSSIP_BAD_SIGNATURE'), 'working')
 })
 
-test('the first round gets readyTimeoutMs more only under waitForSlow without a fixed deadline', () => {
-  const all = [unlimited, { deadlineMs: 'auto' }, { ...unlimited, deadlineMs: 1_000 }] as const
+test('the first round gets readyTimeoutMs more with a limit, or under waitForSlow without a fixed deadline', () => {
+  const all = [
+    unlimited,
+    { deadlineMs: 'auto' },
+    { ...unlimited, deadlineMs: 1_000 },
+    { deadlineMs: 1_000, roundLimitMs: L },
+  ] as const
   assert.deepEqual(
     all.map((settings) => daemonIn({ settings }).rounds.startSpreadMs),
-    [readyTimeoutMs, 0, 0],
+    [readyTimeoutMs, 0, 0, readyTimeoutMs],
   )
 })
 
@@ -158,4 +163,28 @@ test('a roster without commitments has no limit, and charges no wait', () => {
   daemon.update()
   rounds.onWait?.(undefined)
   assert.deepEqual([daemon.isInUse, daemon.limit, daemon.waitedMs.size], [false, undefined, 0])
+})
+
+test('a connected member that says so counts as held in the agreement, until the timetable ends', (t) => {
+  let now = 10
+  t.mock.method(systemClock, 'now', () => now)
+  const claims = { c: { isAgreeing: true }, d: { isAgreeing: true } }
+  const { daemon, rounds } = daemonIn({ claims, tracker: { isConnected: (peer) => peer !== 'c' } })
+  const heldSince = (since: number) => members.filter((peer) => daemon.wasAgreeing(peer, since))
+  rounds.onWait?.(waitForD)
+  assert.equal(daemon.isAgreeing, false)
+  rounds.onWait?.({ ...waitForD, why: 'models', dueAt: Y })
+  rounds.onWait?.(undefined)
+  daemon.update()
+  assert.deepEqual([daemon.isAgreeing, heldSince(9), heldSince(10)], [true, ['d'], []])
+  now = 2 * Y
+  daemon.update()
+  assert.deepEqual([heldSince(Y - 1), heldSince(Y)], [['d'], []])
+})
+
+test('a wait for closings is charged to nobody', () => {
+  const { daemon, rounds } = daemonIn()
+  rounds.onWait?.({ ...waitForD, why: 'closings' })
+  rounds.onWait?.(undefined)
+  assert.equal(daemon.waitedMs.size, 0)
 })

@@ -6,7 +6,13 @@ import { L, never, X } from '../../mesh/waiting/example-times.ts'
 import { type Claims, patienceWith, waitForD } from './example-swarm.ts'
 
 const statusOf = (rounds: Partial<WaitSource>, claims: Claims = {}) =>
-  new WaitStatus(patienceWith(claims), { wait: undefined, limit: undefined, waitedMs: new Map(), ...rounds })
+  new WaitStatus(patienceWith(claims), {
+    wait: undefined,
+    limit: undefined,
+    work: { longestMs: undefined },
+    waitedMs: new Map(),
+    ...rounds,
+  })
 const statusIn = (wait: Partial<Wait>) => statusOf({ wait: { ...waitForD, ...wait } })
 
 test('without a wait, a limit or a vote, the status has none of their fields', () => {
@@ -33,6 +39,7 @@ test('the status shows the limit, and the patience that the votes allow', () => 
   const limit = { ms: L, isAgreed: true }
   const voting = (voteMs: number) => statusOf({}, { a: { voteMs }, b: { voteMs }, c: { voteMs } })
   assert.deepEqual(statusOf({ limit }).ofSwarm(), { roundLimit: limit })
+  assert.deepEqual(statusOf({ work: { longestMs: 7.2 } }).ofSwarm(), { longestTrainingMs: 7 })
   assert.deepEqual(voting(1).ofSwarm(), { patience: { leastMs: 1 } })
   assert.deepEqual(voting(0).ofSwarm(), { patience: { leastMs: 0, mostMs: 0 } })
 })

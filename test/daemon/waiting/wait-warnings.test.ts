@@ -75,3 +75,7 @@ test('each member gets a warning of its own', () => {
   warnings.review('c', waitForD, T, X + L)
   assert.deepEqual(logged, [slow, slow])
 })
+
+test('nobody is named for a position that this member lacks', () => {
+  assert.deepEqual(after(L, { wait: { why: 'positions', lateSince: Number.POSITIVE_INFINITY } }).logged, [])
+})

@@ -374,3 +374,10 @@ test('closings are overdue only X after f + 1 members have closed, because the o
   round.assertWaits({ isStalled: false }, 2 * L + X - 1)
   round.assertWaits({ isStalled: true }, 2 * L + X)
 })
+
+test('with a quorum of positions, the download of a further one gets the rest of X', () => {
+  const { wait } = awaitingPositions('abcde')
+  wait.addQuorumOfPositions()
+  assert.equal(wait.decide(t0 + X - 1).is, 'wait')
+  assert.deepEqual(wait.decide(t0 + X), { is: 'go', to: 'aggregate' })
+})
