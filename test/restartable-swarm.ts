@@ -70,6 +70,13 @@ export class RestartableSwarm implements AsyncDisposable {
     for (const member of members) this.#clis[member] = cli
   }
 
+  /** Suspends a daemon for `ms`. Its sockets stay open, as when a VPN drops, and its script runs on. */
+  async freeze(member: number, ms: number): Promise<void> {
+    this.#daemons.get(member)?.kill('SIGSTOP')
+    await setTimeout(ms)
+    this.#daemons.get(member)?.kill('SIGCONT')
+  }
+
   /** @param cli the build that these members use from now on */
   restart(members: readonly number[], cli?: string): void {
     if (cli !== undefined) this.install(members, cli)
@@ -110,9 +117,17 @@ export class RestartableSwarm implements AsyncDisposable {
     for (;;) {
       const full = this.log.slice(since).filter(isFull)
       if (new Set(full.map(({ member }) => member)).size === this.members.length) return
-      for (const [member, { hasEnded, output, errors }] of this.#daemons)
-        if (hasEnded)
-          throw new Error(`member ${member} ended before all trained together:\n${errors}\n${output}`)
+      this.#requireRunning('all trained together')
+      await setTimeout(pollMs)
+    }
+  }
+
+  /** Waits until `member` has completed `round`, or a later one. */
+  async untilCompleted(member: number, round: number): Promise<void> {
+    const isReached = (entry: LogEntry) =>
+      entry.member === member && isCompletion(entry) && Number(entry.step) >= round
+    while (!this.log.some(isReached)) {
+      this.#requireRunning(`round ${round} was complete`)
       await setTimeout(pollMs)
     }
   }
@@ -126,6 +141,11 @@ export class RestartableSwarm implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await killAll([...this.#daemons.values()])
+  }
+
+  #requireRunning(goal: string): void {
+    for (const [member, { hasEnded, output, errors }] of this.#daemons)
+      if (hasEnded) throw new Error(`member ${member} ended before ${goal}:\n${errors}\n${output}`)
   }
 
   #up(member: number, ...origin: readonly string[]): Medoid {
