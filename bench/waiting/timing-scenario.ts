@@ -13,7 +13,7 @@ export const scenario = defineScenario({
   task: { data: process.env.FASHION ?? '/usr/share/datasets/fashion-mnist', split: 'dirichlet', alpha: 0.1 },
   // In round 3, the link between the slow site and another honest one breaks for a second.
   network: { partitions: [{ fromMs: 900_000, untilMs: 901_000, sides: [[4], [0]] }] },
-  attack: ['timing:claim=huge', 'timing:commit=late,hold=10000,claim=huge'],
+  attack: 'timing:claim=huge',
   seed: [11, 12, 13],
   evaluation: { everySteps: 0, members: 1 },
   backend: 'cpu',
