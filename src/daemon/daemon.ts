@@ -12,6 +12,7 @@ import type { Learner } from '../model/learner.ts'
 import { Trainer } from '../model/trainer/trainer.ts'
 import { watchDuplicateKeys } from '../peer/membership/duplicate-key.ts'
 import { openPublishedMetrics } from '../peer/services/published-metrics.ts'
+import { usesCommitments } from '../protocols/local-steps/commitments/commitment-messages.ts'
 import { Cleanup } from '../util/cleanup.ts'
 import type { CodedError } from '../util/coded-error.ts'
 import { withoutCredentials } from '../util/credentials.ts'
@@ -206,7 +207,12 @@ function warningsOf(
 ) {
   const { training, continues } = swarm.settings
   const steps = Math.min(tracker.step, training.steps) - (continues?.step ?? 0)
-  const run = { steps, howToPause: howToPause(swarm), absent: tracker.attendance()?.absentThroughout }
+  const run = {
+    steps,
+    howToPause: howToPause(swarm),
+    hasRoundLimit: usesCommitments(swarm.plan),
+    absent: tracker.attendance()?.absentThroughout,
+  }
   const ofRun = tracker.isDone ? tracker.histories.missWarnings(run) : []
   const ofScript = learner instanceof Trainer ? learner.warnings.all : []
   const others = [...ofRun, ...further, ...ofScript].map(({ code, message }) => ({ code, message }))

@@ -1,7 +1,8 @@
 /** The errors of swarm files and daemons. */
+
 import { dirname } from 'node:path'
 import { createErrorFactory, printable, type Sentences } from '../util/coded-error.ts'
-import { describeMisses, type MissCause } from '../util/format.ts'
+import { describeMisses, formatDuration, type MissCause } from '../util/format.ts'
 import { medoidCommand } from '../util/shell-command.ts'
 
 export type DaemonProblem =
@@ -169,7 +170,8 @@ export type DaemonProblem =
       readonly bits: number
       readonly maxExactParameters: number
     }
-  | { readonly code: 'DAEMON_OVERTAKEN'; readonly step: number }
+  | { readonly code: 'DAEMON_OVERTAKEN'; readonly step: number; readonly hasRoundLimit?: boolean }
+  | { readonly code: 'DAEMON_OVERDUE'; readonly ms: number }
   | {
       readonly code: 'DAEMON_TOO_FAR_BEHIND'
       readonly step: number
@@ -348,8 +350,10 @@ export const daemonSentences: Sentences<DaemonProblem> = {
     'The swarm has server momentum and balanced batches, but no soft mask. That helps attackers. Set training.softMask to 4, or agreement.serverOptimiser to none, and start a new run.',
   DAEMON_FEW_ROUNDS: ({ rounds, bits, maxExactParameters }) =>
     `The run ends after round ${rounds}, and its updates are quantised (bits=${bits}), so a small change beside a large one can be lost. Train for more rounds${bits < 8 ? ', or set bits=8 in agreement.protocol' : ''}. In edition 2, a model of up to ${maxExactParameters} parameters is sent exactly.`,
-  DAEMON_OVERTAKEN: ({ step }) =>
-    `The others finished round ${step} while the trainer was still working or restarting. Until it answers, this peer goes on with the others and adds nothing to their rounds. Members can vote to wait longer: ${medoidCommand('members', 'patience', '1h')}`,
+  DAEMON_OVERDUE: ({ ms }) =>
+    `This member has trained for more than ${formatDuration(ms)} in one round, so the others wait for it only if they lack a quorum. Check whether the training hangs. If it needs that long, members can vote to wait longer: ${voteToWaitLonger(true)}`,
+  DAEMON_OVERTAKEN: ({ step, hasRoundLimit = false }) =>
+    `The others finished round ${step} while the trainer was still working or restarting. Until it answers, this peer goes on with the others and adds nothing to their rounds. Members can vote to wait longer: ${voteToWaitLonger(hasRoundLimit)}`,
   DAEMON_MODEL_NOT_SAVED: ({ step, reason }) =>
     `The model of round ${step} could not be saved, and the peer goes on. Make room on the disk: the final model is kept in memory until it can be written. ${printable(reason, 400)}`,
   DAEMON_NOT_RUNNING: ({ data }) =>
@@ -366,3 +370,7 @@ export const daemonSentences: Sentences<DaemonProblem> = {
 }
 
 export const daemonError = createErrorFactory(daemonSentences)
+
+export function voteToWaitLonger(hasRoundLimit: boolean): string {
+  return medoidCommand('members', ...(hasRoundLimit ? ['round-limit', 'TIME'] : ['patience', '1h']))
+}

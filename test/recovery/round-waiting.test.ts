@@ -167,3 +167,17 @@ test('the closing agreement needs no evaluator', () =>
     for (const evaluator of swarm.machines.slice(4)) evaluator.kill()
     await swarm.finish(swarm.machines.slice(0, 4))
   }))
+
+test('if two members exceed the limit, they and the others are told to raise it', () =>
+  play(async (swarm) => {
+    const [first, , slow] = await gather(swarm, [1000, 1000, 30_000, 30_000], () => ({
+      synchrony: { roundLimitMs: 5000 },
+    }))
+    await swarm.until(() => first.status?.stalled)
+    await setTimeout(2000)
+    assert.match(
+      first.status?.stallAdvice ?? '',
+      /limit of 5 s, .* members round-limit TIME.* members remove /,
+    )
+    assert.match(slow.life.log, /DAEMON_OVERDUE .* members round-limit TIME/)
+  }))

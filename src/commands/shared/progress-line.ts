@@ -112,9 +112,12 @@ export function describeActivity(status: DaemonStatus): string {
   return `${doing}, waiting for ${who}${waitMs > 0 ? ` (up to ${formatDuration(waitMs)})` : ''}`
 }
 
-export function roundLimitText({ roundLimit }: DaemonStatus): string {
+export function roundLimitText({ roundLimit, patience }: DaemonStatus): string {
   if (roundLimit === undefined) return 'no limit on training is in force'
-  const source = roundLimit.isAgreed ? 'as agreed' : 'judging by the training times so far'
+  const unagreed = patience
+    ? 'with the voted patience (members patience auto withdraws a vote)'
+    : 'judging by the training times so far'
+  const source = roundLimit.isAgreed ? 'as agreed' : unagreed
   return `a member may train for ${formatDuration(roundLimit.ms)} in a round, ${source}`
 }
 

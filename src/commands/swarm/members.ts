@@ -136,7 +136,7 @@ function formatRoundLimit(status: DaemonStatus, ms: number | null): string[] {
 }
 
 function formatPatience(status: DaemonStatus, ms: number | null): string[] {
-  const now = `now ${patienceText(status)}`
+  const now = `now ${status.roundLimit && !status.patience ? roundLimitText(status) : patienceText(status)}`
   if (ms === null || ms <= (status.patience?.leastMs ?? 0)) return [now]
   const votes = status.members.filter(({ patienceVoteMs = 0 }) => patienceVoteMs >= ms).length
   return [

@@ -28,7 +28,7 @@ export function roundLimitAdvice(runs: readonly MeasuredRun[]): string[] {
   if (longest === undefined) return []
   const limit = formatRoundLimit(longest.limitMs)
   return [
-    `round limit: the slowest site needed ${formatDuration(longest.trainingMs)} for a round. If no real site is slower, pass --round-limit ${limit} to init (synchrony.roundLimitMs: ${parseDuration(limit)}).`,
+    `round limit: the slowest site needed ${formatDuration(longest.trainingMs)} for a round. If no real site is slower, pass --round-limit ${limit} to init, or edit the swarm file (synchrony.roundLimitMs: ${parseDuration(limit)}).`,
   ]
 }
 

@@ -12,6 +12,8 @@ export interface SlowTrainerOptions {
   readonly maxAttackers: number
   /** Called when the script has answered in `step`, or when the step goes on without its answer. */
   readonly onStep?: (step: Step, hasAnswered: boolean) => void
+  /** Whether the swarm's rounds have a limit, which the warning then advises to raise. @default false */
+  readonly hasRoundLimit?: boolean
   readonly log: Log
   readonly signal: AbortSignal
 }
@@ -24,7 +26,7 @@ export interface SlowTrainerOptions {
  */
 export function tolerateSlowTrainer(
   learner: Learner & Pick<ExternalLearner, 'descend' | 'script'>,
-  { mesh, maxAttackers, onStep, log, signal: parent }: SlowTrainerOptions,
+  { mesh, maxAttackers, onStep, hasRoundLimit = false, log, signal: parent }: SlowTrainerOptions,
 ): Learner {
   let pending: Promise<Float32Array | undefined> | undefined
   let isWaiting = false
@@ -55,7 +57,7 @@ export function tolerateSlowTrainer(
     if (result === undefined) {
       parent.throwIfAborted()
       if (!hasWarned && step !== joinedStep) {
-        log.warn(...logLineOf(daemonError({ code: 'DAEMON_OVERTAKEN', step })))
+        log.warn(...logLineOf(daemonError({ code: 'DAEMON_OVERTAKEN', step, hasRoundLimit })))
         hasWarned = true
       }
       missedSteps += 1

@@ -14,6 +14,7 @@ import type { ChangedRoster } from '../../peer/membership/roster-history.ts'
 import { type AskForAttestation, exchangeAttestations } from '../../peer/services/attestations.ts'
 import { serveBlocks } from '../../peer/services/file-blocks.ts'
 import { type FetchFile, fileFetcher, serveFiles } from '../../peer/services/member-files.ts'
+import { usesCommitments } from '../../protocols/local-steps/commitments/commitment-messages.ts'
 import { canReturn } from '../../protocols/recovery-method.ts'
 import { maxAttackersByRole } from '../../protocols/roles.ts'
 import { combineFor } from '../../protocols/run-options.ts'
@@ -343,6 +344,7 @@ async function loadLearner(run: Run, term: Term): Promise<OpenedLearner> {
           mesh: currentMesh(run, term),
           maxAttackers,
           onStep: run.pace.onScriptStep,
+          hasRoundLimit: usesCommitments(swarm.plan),
           log,
           signal,
         }),

@@ -10,8 +10,7 @@ import { maxNotedSteps } from '../../peer/limits.ts'
 import type { Note } from '../../peer/services/member-notes.ts'
 import type { CodedError } from '../../util/coded-error.ts'
 import { isMany, type MissCause, missCauses } from '../../util/format.ts'
-import { medoidCommand } from '../../util/shell-command.ts'
-import { daemonError } from '../errors.ts'
+import { daemonError, voteToWaitLonger } from '../errors.ts'
 import type { DaemonStatus } from './status.ts'
 
 /** What became of a member's step. `heard` means that its vector came, and that its influence is unknown. */
@@ -49,6 +48,7 @@ interface FinishedRun {
   readonly steps?: number
   /** The advice for a member that was mostly away. */
   readonly howToPause?: string | undefined
+  readonly hasRoundLimit?: boolean
   /** The members that were there for no step. The report names them in one line of its own. */
   readonly absent?: readonly PeerId[] | undefined
 }
@@ -66,13 +66,13 @@ function countRejoining(marks: History['marks']): number {
 function adviceOn(
   missedBy: Partial<Record<MissCause, number>>,
   rejoining: number,
-  { howToPause }: FinishedRun,
+  { howToPause, hasRoundLimit = false }: FinishedRun,
 ) {
   const { slow = 0, late = 0, behind = 0, away = 0, silent = 0, failed = 0 } = missedBy
   // Patience does not wait for a member that is out.
   if (away + silent + failed + rejoining > slow + late + behind - rejoining) return howToPause
   if (slow + late + behind === 0) return undefined
-  return `Members can wait longer by a vote during a run: ${medoidCommand('members', 'patience', '1h')}`
+  return `Members can wait longer by a vote during a run: ${voteToWaitLonger(hasRoundLimit)}`
 }
 
 export class MemberHistories {

@@ -1,10 +1,11 @@
 /** Tells the operator of a stalled peer how to go on without the members that it waits for. */
+import { formatDuration } from '../../util/format.ts'
 import { medoidCommand } from '../../util/shell-command.ts'
 import type { DaemonStatus } from './status.ts'
 
 type Stall = Pick<
   DaemonStatus,
-  'phase' | 'stalled' | 'waitingFor' | 'members' | 'roster' | 'swarm' | 'step' | 'privacy'
+  'phase' | 'stalled' | 'waitingFor' | 'members' | 'roster' | 'swarm' | 'step' | 'privacy' | 'roundLimit'
 >
 type Members = Stall['members']
 
@@ -17,15 +18,21 @@ export function stallAdvice(stall: Stall): string | undefined {
   const [first] = missing
   if (first === undefined || staying.every(({ evaluatesOnly }) => evaluatesOnly)) return undefined
   const goal = `${describePause(stall, missing)} To go on without the missing ${missing.length === 1 ? 'member' : 'members'}`
-  if (staying.length < roster.needed) return `${goal}, ${foundNewSwarm(stall, staying)}`
+  // A daemon whose script is overdue can still vote.
+  const voters = stall.roundLimit ? members.filter(({ connected }) => connected) : staying
+  if (voters.length < roster.needed) return `${goal}, ${foundNewSwarm(stall, staying)}`
   const each = missing.length === 1 ? '' : ', and likewise for the other missing ones'
   return `${goal} permanently, run at ${roster.needed} members (each with its own --data)${each}: ${medoidCommand('members', 'remove', first.peer)}`
 }
 
 /** Going on without a member is final, so the operator must know what this peer cannot tell. */
-function describePause({ phase }: Stall, missing: Members): string {
-  if (missing.some(({ connected }) => connected))
-    return 'Training is paused. A connected member may only be slow, so ask its operator first.'
+function describePause({ phase, roundLimit }: Stall, missing: Members): string {
+  if (missing.some(({ connected }) => connected)) {
+    const limit = roundLimit
+      ? ` If it needs more than the limit of ${formatDuration(roundLimit.ms)}, raise that with ${medoidCommand('members', 'round-limit', 'TIME')}.`
+      : ''
+    return `Training is paused. A connected member may only be slow, so ask its operator first.${limit}`
+  }
   if (phase === 'learning') return 'Training is paused.'
   return 'Training is paused here. The others may have finished or moved, so ask their operators first.'
 }

@@ -139,7 +139,7 @@ export class DaemonWaiting implements WaitSource {
   /** Call this after each note and vote, and at intervals for hellos, faults and the warnings. */
   update(): void {
     if (this.#term === undefined) return
-    const { self, settings, patience, tracker } = this.#options
+    const { self, settings, patience, tracker, warnings } = this.#options
     const { quorums, times } = this.#term
     const others = quorums.trainers.filter((peer) => peer !== self)
     const statedMs = others.flatMap((peer) => patience.claimOf(peer)?.trainingMs ?? [])
@@ -150,6 +150,8 @@ export class DaemonWaiting implements WaitSource {
       wishes: this.#wishes(quorums),
       work: this.work,
     })
+    const givenUpMs = this.#overdueAfterMs + times.graceMs
+    warnings.reviewOwn(this.work.elapsedMs(systemClock.now()) > givenUpMs ? givenUpMs : undefined)
     for (const peer of quorums.members)
       if (patience.claimOf(peer)?.isAgreeing && tracker.isConnected(peer))
         this.#agreeingAt.set(peer, systemClock.now())

@@ -10,6 +10,7 @@ import type { Wait } from '../../mesh/waiting/round-wait.ts'
 import { peerError } from '../../peer/errors.ts'
 import type { CodedError } from '../../util/coded-error.ts'
 import { type Log, logLineOf } from '../../util/log.ts'
+import { daemonError } from '../errors.ts'
 
 /** A member that has used this share of its time is named, so an attacker cannot hide by being just in time. */
 const nearlyAll = 0.75
@@ -26,6 +27,7 @@ export interface WaitWarningsOptions {
 export class WaitWarnings {
   readonly #options: WaitWarningsOptions
   readonly #logged = new Set<string>()
+  #isOverdue = false
 
   constructor(options: WaitWarningsOptions) {
     this.#options = options
@@ -61,6 +63,13 @@ export class WaitWarnings {
       const warning = peerError({ code: 'PEER_LONG_WAIT', peer, size, votes, limitMs })
       if (this.#warn(peer, warning)) this.#options.keep(warning)
     }
+  }
+
+  /** Warns once for each of this member's trainings that the others have given up. `afterMs` is undefined for any other. */
+  reviewOwn(afterMs: Milliseconds | undefined): void {
+    if (afterMs !== undefined && !this.#isOverdue)
+      this.#options.log.warn(...logLineOf(daemonError({ code: 'DAEMON_OVERDUE', ms: afterMs })))
+    this.#isOverdue = afterMs !== undefined
   }
 
   /** Returns false if the member has had this warning already. */

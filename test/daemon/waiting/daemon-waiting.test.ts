@@ -188,3 +188,14 @@ test('a wait for closings is charged to nobody', () => {
   rounds.onWait?.(undefined)
   assert.equal(daemon.waitedMs.size, 0)
 })
+
+test('a member warns once of each own training that the others give up', (t) => {
+  t.mock.method(systemClock, 'now', () => L + times.graceMs)
+  const { daemon, logged } = daemonIn({ settings: limited })
+  const counts = [-1, -2, 0, -1].map((startedAt) => {
+    daemon.work.start(startedAt)
+    daemon.update()
+    return logged.length
+  })
+  assert.deepEqual([counts, logged[0]], [[1, 1, 1, 2], 'DAEMON_OVERDUE'])
+})
