@@ -11,6 +11,7 @@ import assert from 'node:assert/strict'
 import type { Step } from '../../src/mesh/mesh.ts'
 import { sitesWith } from './consortium.ts'
 import type { Absence, RunLog } from './run-log.ts'
+import { maxLatencyMs } from './timetable.ts'
 
 /**
  * How many of the rounds that begin after a site's return may lack an honest update. A new process also skips the
@@ -68,7 +69,8 @@ function checkDuration(log: RunLog, round: Step): string[] {
   const checks = ['rounds under claim 2']
   if (tookMs >= Math.min(...timetable.limitsMs)) checks.push('rounds stretched to the limit')
   if (sitesWith(consortium, 'attacker', 'casualty').length > 0 || consortium.mbitPerSecond) return checks
-  assertWithin('needless wait', timetable.slowestMs + timetable.times.messageMs)
+  const agreementMs = timetable.exchangesAfter(round - 1) * maxLatencyMs
+  assertWithin('needless wait', agreementMs + timetable.slowestMs + timetable.times.messageMs)
   return [...checks, 'rounds without a wait']
 }
 

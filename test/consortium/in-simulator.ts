@@ -1,4 +1,5 @@
 /** Plays a consortium in the simulator: the real protocol without its daemon. Idle hours cost nothing there. */
+
 import assert from 'node:assert/strict'
 import { generateKeyPairFromSeed } from '@libp2p/crypto/keys'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
@@ -16,7 +17,7 @@ import { failIfStuck, playAccidents, trainingMsOf } from './accidents.ts'
 import { senderFor } from './coalition.ts'
 import { bytesPerMsOf, type Consortium, scriptSwarm, siteLearner, sitesWith } from './consortium.ts'
 import { RunLog } from './run-log.ts'
-import { Timetable } from './timetable.ts'
+import { maxLatencyMs, Timetable } from './timetable.ts'
 
 /** Tells the simulator that a member relays nothing, and need not finish. */
 const faulty: Attack = { name: 'faulty', text: 'faulty', wrapMesh: (mesh) => mesh }
@@ -48,7 +49,7 @@ export async function playInSimulator(consortium: Consortium): Promise<RunLog> {
     seed,
     evaluators: evaluators.length > 0 ? new Set(evaluators) : undefined,
     attacks: new Map(sitesWith(consortium, 'attacker', 'casualty').map((site) => [site, faulty])),
-    latency: uniform(5, seed % 3 === 0 ? 250 : 40),
+    latency: uniform(5, seed % 3 === 0 ? maxLatencyMs : 40),
     link: { bytesPerSecond: (1000 * bytesPerMsOf(consortium)) / (sites.length - 1) },
     ticksPerMs: 1,
     measure: 'nothing',

@@ -6,6 +6,9 @@ import { roundTimes } from '../../src/protocols/local-steps/commitments/round-ti
 import { agreedStatePhases } from '../../src/protocols/local-steps/optimiser/parse-optimiser.ts'
 import type { Consortium } from './consortium.ts'
 
+/** The longest latency that a search draws. */
+export const maxLatencyMs: Milliseconds = 250
+
 export class Timetable {
   readonly times: WaitTimes
   /** c: the longest honest training. */
@@ -39,8 +42,12 @@ export class Timetable {
 
   /** The time from the reveal of `round` until the limit on the next training starts. */
   transfersMs(round: Step): Milliseconds {
+    return this.#afterExchanges(this.exchangesAfter(round))
+  }
+
+  exchangesAfter(round: Step): number {
     const hasAgreement = this.#every > 0 && round > 0 && round % this.#every === 0
-    return this.#afterExchanges(hasAgreement ? this.#phases.length * this.#exchanges : 0)
+    return hasAgreement ? this.#phases.length * this.#exchanges : 0
   }
 
   /** The longest time from the reveal of `round` to the next one. */

@@ -94,7 +94,8 @@ async function runDaemons(): Promise<{ models: Float32Array[]; order: number[] }
 /** Returns the final model of each remaining site. */
 async function simulate(order: readonly number[], changes: Partial<SimulatedSwarmOptions> = {}) {
   const failing = order.indexOf(failingSite)
-  const crashMs = 1e9
+  // Before the deadline, because a member that is still connected then does not count towards an outage.
+  const crashMs = 60_000
   let hasFailed = false
   const { models } = await runSimulatedSwarm({
     ...simulationOptions(swarm),
