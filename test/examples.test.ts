@@ -138,7 +138,7 @@ test('every script behind a figure of the defaults gets its settings from medoid
   const usesInit = async (file: string, seen: Set<string>): Promise<boolean> => {
     if (seen.has(file) || file.startsWith(join(root, 'src'))) return false
     const text = await readFile(file, 'utf8')
-    if (/\b(?:initSettings|newSwarm)\(|\[["']init["']|\('init'/.test(text)) return true
+    if (/\b(?:initScenario|initSettings|newSwarm)\(|\[["']init["']|\('init'/.test(text)) return true
     const named = Array.from(text.matchAll(/["']([\w./-]+\.ts)["']/g), ([, path = '']) => path)
     const imported = Array.from(text.matchAll(/^\s*from (\w+) import /gm), ([, name]) => [
       `${name}.py`,
