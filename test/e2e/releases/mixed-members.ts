@@ -5,7 +5,7 @@
  *     npx node test/e2e/releases/mixed-members.ts CLONE [WORD]
  *
  * CLONE is a built clone of release 0.5.0 or later. WORD selects the cases with that word in their names.
- * The swarms have the defaults of `init --script`, so from 0.6.0 on those with f > 0 have commitments.
+ * The swarms have the defaults of `init --script`, but no server optimiser. So from 0.6.0 on those with f > 0 have commitments.
  */
 import assert from 'node:assert/strict'
 import { readFile, rm, writeFile } from 'node:fs/promises'
@@ -33,6 +33,9 @@ interface Case {
 
 const { version } = JSON.parse(await readFile(resolve(clone, 'package.json'), 'utf8'))
 const knowsCommitments = version !== '0.5.0'
+
+/** With a server optimiser, the weights would not count the rounds. */
+const withoutMomentum = knowsCommitments ? ['agreement.serverOptimiser=none'] : []
 
 const cases: Readonly<Record<string, Case>> = {
   'all four members upgrade': { n: 4, f: 1, old: [] },
@@ -71,7 +74,7 @@ async function assertVerifies(cli: string, data: string): Promise<void> {
 for (const [name, { n, f, old, isFresh }] of Object.entries(cases).filter(([name]) => name.includes(word)))
   test(name, { timeout: 600_000 }, async (t) => {
     await using directory = await makeTemporaryDirectory('medoid-mixed-')
-    const init = ['--script', ...setFlags([`f=${f}`, 'training.steps=80'])]
+    const init = ['--script', ...setFlags([`f=${f}`, 'training.steps=80', ...withoutMomentum])]
     const up = ['--trainer', trainer, '--threads', '1', '--no-baseline']
     const cli = isFresh ? current : earlier
     await using swarm = new RestartableSwarm({ directory: directory.path, cli, n, init, up })
