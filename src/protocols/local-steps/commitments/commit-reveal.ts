@@ -134,11 +134,9 @@ export class CommitReveal {
       await positions.after(step, rules.updateQuorum, signal)
       wait.addQuorumOfPositions()
       onChange()
-      await positions.waitForDownloads(
-        step,
-        updates.holding.map(({ peer }) => peer),
-        waiting,
-      )
+      const senders = updates.holding.map(({ peer }) => peer)
+      const present = senders.filter((peer) => !rules.members.isAbsent(peer, step))
+      await positions.waitForDownloads(step, present, waiting)
     })
   }
 
