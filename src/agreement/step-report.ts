@@ -47,6 +47,8 @@ export interface AgreementReport {
   readonly sizes?: readonly number[]
   /** With commitments: the members of `received` that had not committed in time, but without which the round stalled. */
   readonly uncommitted?: readonly PeerId[]
+  /** Under local steps: true if nobody has trained, so that the round leaves the model unchanged. */
+  readonly isIdle?: boolean
   /** Members without a valid vector in the last exchange, sorted. */
   readonly missing: readonly PeerId[]
   /** This peer's vector before the agreement, with one value for each parameter. Read-only, like `after`. */

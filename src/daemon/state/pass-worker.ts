@@ -7,6 +7,7 @@ import { keepsOwnModelPass } from '../../protocols/local-steps/coarse-positions.
 import { encodeUpdatePass } from '../../protocols/local-steps/encode-pass.ts'
 import { heldSharesPass } from '../../protocols/local-steps/held-tensors.ts'
 import { distancePass } from '../../protocols/local-steps/optimiser/gap-guard.ts'
+import { equalModelsPass, idleUpdatePass } from '../../protocols/local-steps/optimiser/idle-rounds.ts'
 import {
   dropLeadPass,
   nesterovPass,
@@ -24,7 +25,9 @@ const passes: readonly BlockPass<unknown, unknown>[] = [
   distancePass,
   dropLeadPass,
   encodeUpdatePass,
+  equalModelsPass,
   heldSharesPass,
+  idleUpdatePass,
   keepsOwnModelPass,
   leewayPass,
   nesterovPass,

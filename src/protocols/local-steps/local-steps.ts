@@ -72,6 +72,7 @@ export async function* localSteps(
   const store = openStore(mesh, w, format, options)
   const first = await store.adopt(options.streamed?.firstModel ?? options.firstModel ?? w)
   const positions = new PublishedPositions(mesh, first, store, options.evaluators, usesCommitments(options))
+  positions.idle.setModel(w)
   options.onStart?.({
     firstModel: first.vector,
     model: w,

@@ -19,6 +19,7 @@ import type { StoredBytes, Vector } from '../../util/stored-data.ts'
 import { CommittedUpdates } from './commitments/committed-updates.ts'
 import type { Feedback } from './encode-pass.ts'
 import { fetchPosition, positionTags } from './fetch-position.ts'
+import { IdleRounds } from './optimiser/idle-rounds.ts'
 import { PositionRequests } from './position-requests.ts'
 import type { RoundStore } from './round-store.ts'
 import { baseAt, isRebased } from './start-model.ts'
@@ -71,6 +72,7 @@ export class PublishedPositions {
   /** The members whose positions the rule gets. The updates of the others only show that they keep up. */
   readonly trainers: readonly PeerId[]
   readonly committed = new CommittedUpdates()
+  readonly idle: IdleRounds
   readonly #mesh: UsedMesh
   readonly #store: RoundStore
   readonly #first: DatedPosition
@@ -105,6 +107,7 @@ export class PublishedPositions {
     this.#hasCommitments = hasCommitments
     this.trainers = mesh.members.map(({ peer }) => peer).filter((peer) => !evaluators?.has(peer))
     this.decoder = updateDecoder(first.vector.length, store.format)
+    this.idle = new IdleRounds(store)
     this.#mesh = mesh
     this.#store = store
     this.#first = { ...first, step: 0, size: 0 }
@@ -135,7 +138,7 @@ export class PublishedPositions {
   ): Promise<Uint8Array | undefined> {
     return this.#inTurn(async () => {
       const base = (rebases && (await this.#startBase?.())) || this.#positionOf(this.#mesh.self)
-      const update = await this.#store.encode(base, model, feedback)
+      const update = await this.#store.encode(base, model, await this.idle.feedbackFor(model, feedback))
       this.#encoded = update && { base, moved: update.moved }
       return update && withSize(update.payload, size, this.#store.format)
     })
@@ -286,6 +289,7 @@ export class PublishedPositions {
           const fault = next
             ? undefined
             : await store.run(updateFaultPass, { ...shape, payload: due.update.payload })
+          if (next) await this.idle.examine(due.base, due.update, next)
           if (!this.#accept(due, next, fault) && next !== undefined) store.release(next)
         }
       }

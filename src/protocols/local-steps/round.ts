@@ -95,7 +95,11 @@ export async function takeLocalSteps(
 }
 
 /** Makes `w` the learner's model. */
-export function loadModel({ learner, timer, store }: LocalStepsRun, w: Float32Array): Promise<void> {
+export function loadModel(
+  { learner, positions, timer, store }: LocalStepsRun,
+  w: Float32Array,
+): Promise<void> {
+  positions.idle.setModel(w)
   return timer.compute(() => store.models.lend(w, learner))
 }
 
@@ -196,11 +200,18 @@ async function applyRule(
     change.distances?.set(change.distances.map((squared, j) => Math.max(0, squared + (added[j] as number))))
   }
   if (round && held) await timer.rule(() => held(store, step, round, [...present].indexOf(mesh.self)))
+  const isIdle = positions.idle.isIdle(moved, options)
   const after = store.models.inPlaceOf(change.vector)
-  await timer.rule(() => store.run(subtractFrom, { minuend: origin, vector: change.vector, into: after }))
+  const terms = isIdle ? { minuend: w, vector: after.fill(0) } : { minuend: origin, vector: change.vector }
+  await timer.rule(() => store.run(subtractFrom, { ...terms, into: after }))
   const report = reportExchange(differences, change, { before: w, f, sizes })
   // A copy of the report would compute its spread.
-  return Object.assign(report, { after, aggregate: change.vector }, uncommitted.length > 0 && { uncommitted })
+  return Object.assign(
+    report,
+    { after, aggregate: change.vector },
+    uncommitted.length > 0 && { uncommitted },
+    isIdle && { isIdle },
+  )
 }
 
 /** Reports the round whose result is `aggregate`. Returns the model for the next one. */

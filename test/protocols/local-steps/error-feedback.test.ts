@@ -106,8 +106,10 @@ test('a row that is trained once arrives whole, frozen values stay, and buffers 
   const total = (k: number) => (k >= compressed - shape.buffers ? variance : (k % 2) * Math.sin(k))
   const options = { buffers: shape.buffers, combine: combineBuffersApart(combineOnThisThread, shape) }
   const swarm = { dimension: compressed, steps: 9, options }
-  const { model, reports } = await train((k, round) => (round === 1 ? total(k) : 0), swarm)
-  assertNear(model, total, 1e-5)
+  // The first row trains on, because a round without any training corrects nothing.
+  const change: Change = (k, round) => (k < 256 ? k % 2 : round === 1 ? total(k) : 0)
+  const { model, reports } = await train(change, swarm)
+  assertNear(model, (k) => (k < 256 ? 9 * (k % 2) : total(k)), 1e-5)
   for (const { parameters = assert.fail() } of reports.flat()) {
     assert.ok(parameters.subarray(0, -shape.buffers).every((value, k) => k % 2 === 1 || value === 0))
     assert.deepEqual([...parameters.subarray(-shape.buffers)], [variance, variance, variance])

@@ -28,7 +28,7 @@ type Options = Pick<
   | 'buffers'
 >
 
-type Round = Pick<AgreementReport, 'before' | 'received'>
+type Round = Pick<AgreementReport, 'before' | 'received' | 'isIdle'>
 type Positions = Pick<PublishedPositions, 'trainedNormOf'>
 
 export class MemberOptimiser {
@@ -84,7 +84,10 @@ export class MemberOptimiser {
     const store = this.#store
     const t = roundIn(this.#rounds, step)
     // The final model has no state, so a continued run starts afresh.
-    const nextState = Array.from({ length: t + 1 < rounds ? stateVectorCount(optimiser) : 0 }, store.reserve)
+    const keepsState = t + 1 < rounds
+    this.#step = step
+    if (round.isIdle) return keepsState ? aggregate : this.skip(step, aggregate)
+    const nextState = Array.from({ length: keepsState ? stateVectorCount(optimiser) : 0 }, store.reserve)
     const into = store.models.inPlaceOf(aggregate)
     const input = {
       start: round.before,
@@ -94,7 +97,6 @@ export class MemberOptimiser {
       state: this.#state?.vectors ?? [],
       nextState,
     }
-    this.#step = step
     let norm = 0
     if (optimiser.kind === 'adam')
       await store.run(serverAdamPass, { ...input, ...optimiser, rate: correctedAdamRate(optimiser, t) })
