@@ -27,7 +27,7 @@ from flwr.server import Server
 from flwr.serverapp import Grid
 from flwr.serverapp.strategy import Strategy
 
-from . import _environment
+from . import _checksum, _environment
 from ._config import config
 from ._connection import planned_steps
 from ._flower_rounds import MessageRounds, Options, ProxyRounds
@@ -172,7 +172,11 @@ class LocalGrid(Grid):
         self._is_open = False
         self._state = _environment.state_directory / "flower-state.pb" if os.environ.get("MEDOID_STATE") else None
         if self._state is not None and self._state.exists():
-            context.state = serde.recorddict_from_proto(StoredState.FromString(self._state.read_bytes()))
+            try:
+                stored = StoredState.FromString(_checksum.checked_protobuf(self._state.read_bytes()))
+            except Exception as error:
+                sys.exit(f"Cannot read {self._state}: {error}. Restore it, or move it away to start without a state.")
+            context.state = serde.recorddict_from_proto(stored)
 
     @contextlib.contextmanager
     def opened_for(self, strategy: object) -> Iterator[None]:
@@ -192,7 +196,8 @@ class LocalGrid(Grid):
         if self._state is not None:
             new = self._state.with_name("medoid-flower-state.tmp")
             with new.open("wb") as file:
-                file.write(serde.recorddict_to_proto(self.context.state).SerializeToString())
+                message = serde.recorddict_to_proto(self.context.state).SerializeToString()
+                file.write(_checksum.protobuf_with_checksum(message))
                 file.flush()
                 os.fsync(file.fileno())
             new.replace(self._state)

@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import Mapping, NamedTuple, Sequence
 
 from . import _environment
+from ._checksum import blanks_of, is_damaged_safetensors
 from ._environment import some_of, warn
 from ._machines import from_rank_0
 from ._model import Model, Use
@@ -56,7 +57,10 @@ class LocalTensors:
             return
         self._swarm = swarms[0]
         data = from_rank_0("local", lambda: self._path.read_bytes() if self._path.exists() else b"")
-        stored = _decode(data, swarms)
+        is_damaged = is_damaged_safetensors(data)
+        if is_damaged and self._is_leader:
+            warn(f"{self._path} is damaged. To keep its training, restore it from a backup and restart.")
+        stored = {} if is_damaged else _decode(data, swarms)
         with self._model.readable(writes=True):
             tensors = self._tensors()
             found = [name for name in tensors if name in stored and stored[name].shape == tensors[name].shape]
@@ -134,7 +138,8 @@ def _header(values: Mapping[str, Values], swarm: str) -> bytes:
     for name, (shape, is_wide, data) in values.items():
         start, end = end, end + len(data)
         header[name] = {"dtype": "F64" if is_wide else "F32", "shape": shape, "data_offsets": [start, end]}
-    text = json.dumps(header).encode()
+    text = json.dumps(header).encode()[:-1]
+    text += blanks_of([text, *(one.data for one in values.values())]) + b"}"
     text += b" " * (-len(text) % 8)
     return len(text).to_bytes(8, "little") + text
 

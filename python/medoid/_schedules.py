@@ -16,7 +16,7 @@ from weakref import WeakKeyDictionary, WeakSet, ref
 
 from torch.optim import Optimizer, lr_scheduler
 
-from . import _environment
+from . import _checksum, _environment
 from ._ranks import rank_and_count
 
 #: Catching up takes a call for each step.
@@ -142,7 +142,7 @@ class Schedules:
         if (pace > 0 or round == 1) and self._has_file:
             self._stored[key] = mark
             with contextlib.suppress(OSError):
-                self._path.write_text(json.dumps(self._stored))
+                self._path.write_bytes(_checksum.json_with_checksum(json.dumps(self._stored)))
 
     def _measure_pace(self, schedule: lr_scheduler.LRScheduler, round: int) -> int:
         """The schedule's steps in the round before, or 0 if the script has missed that round."""
@@ -185,7 +185,10 @@ def _advance(schedule: lr_scheduler.LRScheduler, known: Mark, round: int) -> Non
 def _read(path: Path) -> dict[str, Mark]:
     """A damaged file counts as none."""
     try:
-        marks = {key: Mark(*values) for key, values in json.loads(path.read_text()).items()}
+        file = path.read_bytes()
+        if _checksum.is_damaged_json(file):
+            return {}
+        marks = {key: Mark(*values) for key, values in json.loads(file).items()}
     except (OSError, ValueError, TypeError, AttributeError):
         return {}
     return {key: mark for key, mark in marks.items() if all(type(x) is int and 0 <= x < _MAX_STEPS for x in mark)}

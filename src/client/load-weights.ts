@@ -1,7 +1,7 @@
 /** Loads a model file of medoid into a script's model. */
 import { readFile } from 'node:fs/promises'
 import { modelError } from '../model/errors.ts'
-import { decodeSafetensors } from '../model/files/safetensors.ts'
+import { decodeVerified } from '../model/files/tensor-checksum.ts'
 import { reasonOf } from '../util/coded-error.ts'
 import { clientError, someOf } from './errors.ts'
 import { listTensors } from './model-tensors.ts'
@@ -12,7 +12,7 @@ import type { Model } from './model-types.ts'
  * they must have all its tensors but the frozen ones, so add `local.safetensors` if the script had local tensors.
  * After an error, the model is unchanged.
  *
- * @throws CLIENT_BAD_MODEL, MODEL_FILE_FAILED, MODEL_SAFETENSORS_*
+ * @throws CLIENT_BAD_MODEL, MODEL_FILE_FAILED, MODEL_FILE_DAMAGED, MODEL_SAFETENSORS_*
  */
 export async function loadWeights(model: Model, ...paths: readonly string[]): Promise<void> {
   const files = await Promise.all(paths.map(readTensors))
@@ -39,5 +39,5 @@ async function readTensors(path: string) {
   const bytes = await readFile(path).catch((cause) => {
     throw modelError({ code: 'MODEL_FILE_FAILED', file: path, reason: reasonOf(cause) }, { cause })
   })
-  return decodeSafetensors(bytes).tensors
+  return (await decodeVerified(path, bytes)).tensors
 }

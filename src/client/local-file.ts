@@ -8,6 +8,7 @@ import { readFile, rename } from 'node:fs/promises'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { dataStartOf, decodeHeader, lengthBytes } from '../model/files/safetensors.ts'
+import { headerWithChecksum, isDamagedTensorFile } from '../model/files/tensor-checksum.ts'
 import { isCodedError, reasonOf } from '../util/coded-error.ts'
 import { allFinite, bytesOf } from '../util/typed-array.ts'
 import { writeFileAtomic } from '../util/write-file.ts'
@@ -19,6 +20,7 @@ import { say, warn } from './output.ts'
 /** A script may have a file of its own under the usual name. medoid then takes the spare name, and stays with it. */
 const usualPath = join(stateDirectory, 'local.safetensors')
 const sparePath = join(stateDirectory, 'medoid-local.safetensors')
+const asidePath = () => join(stateDirectory, `local-${randomBytes(4).toString('hex')}.safetensors`)
 
 /** The safetensors library writes no such spaces. */
 const signature = '{"__metadata__": {"swarm": '
@@ -48,6 +50,7 @@ export class LocalFile {
   async restore(swarms: readonly string[] = []): Promise<void> {
     if (this.#swarm !== undefined || swarms.length === 0 || this.#tensors().length === 0) return
     this.#swarm = swarms[0]
+    await this.#setAsideIfDamaged()
     const hasFile = existsSync(this.#path)
     const stored = hasFile ? decode(await readFile(this.#path), swarms) : new Map<string, StoredTensor>()
     const missing: string[] = []
@@ -61,6 +64,15 @@ export class LocalFile {
     }
     this.#missing = missing
     this.#hasUnused = hasFile && (used === 0 || used < stored.size)
+  }
+
+  async #setAsideIfDamaged(): Promise<void> {
+    if ((await isForeign(this.#path)) || !(await isDamagedTensorFile(this.#path))) return
+    const aside = asidePath()
+    await rename(this.#path, aside)
+    warn(
+      `${this.#path} is damaged, and is now ${aside}. To keep its training, restore it from a backup and restart.`,
+    )
   }
 
   warnOfMissing(isFirstRound: boolean): void {
@@ -96,13 +108,14 @@ export class LocalFile {
       this.#path = sparePath
     }
     if (this.#hasUnused && existsSync(this.#path)) {
-      const aside = join(stateDirectory, `local-${randomBytes(4).toString('hex')}.safetensors`)
+      const aside = asidePath()
       await rename(this.#path, aside)
       say(`The stored local tensors did not fit this swarm or model. They are now in ${aside}.`)
     }
     this.#hasUnused = false
     const data = Array.from(tensors.values(), ({ values }) => bytesOf(values))
-    await writeFileAtomic(this.#path, [headerOf(tensors, swarm), ...data], { mode: 0o600 })
+    const header = await headerWithChecksum(headerOf(tensors, swarm), data)
+    await writeFileAtomic(this.#path, [header, ...data], { mode: 0o600 })
   }
 }
 

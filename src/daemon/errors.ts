@@ -41,6 +41,9 @@ export type DaemonProblem =
       readonly pid?: number
       readonly host?: string
     }
+  | { readonly code: 'DAEMON_FILE_SET_ASIDE'; readonly path: string; readonly aside: string }
+  | { readonly code: 'DAEMON_FILE_DAMAGED'; readonly path: string }
+  | { readonly code: 'DAEMON_NO_SOUND_MODEL'; readonly path: string }
   | { readonly code: 'DAEMON_BAD_STATE'; readonly path: string; readonly reason: string }
   | {
       readonly code: 'DAEMON_ANOTHER_SWARM'
@@ -243,6 +246,12 @@ export const daemonSentences: Sentences<DaemonProblem> = {
   DAEMON_BAD_METRIC: ({ metric, reason }) => `Cannot compare rounds by "${printable(metric)}": ${reason}.`,
   DAEMON_DATA_IN_USE: ({ data, pid, host }) =>
     `${pid === undefined ? 'Another process' : `Process ${pid} on ${host}`} runs a peer in ${data}. Stop it, or choose another directory with --data.`,
+  DAEMON_FILE_SET_ASIDE: ({ path, aside }) =>
+    `${path} is damaged, and is now ${aside}. This peer goes on as if the file were missing. Check the disk.`,
+  DAEMON_FILE_DAMAGED: ({ path }) =>
+    `${path} is damaged. Restore it from a backup, or use the directory of another member.`,
+  DAEMON_NO_SOUND_MODEL: ({ path }) =>
+    `The checkpoint ${path} is damaged, and too few other members have a trained model. Restore checkpoint.safetensors from a backup, or move the damaged file out of its directory to train on from the initial model. To start a new swarm from model.safetensors: ${medoidCommand('init', 'next.yaml', '--from', dirname(path))}`,
   DAEMON_BAD_STATE: ({ path, reason }) =>
     `Cannot use ${path}: ${reason}. Move the file away, and get it again from a member that runs: ${medoidCommand('up', '--data', dirname(path), '--join', 'ADDRESS')}`,
   DAEMON_ANOTHER_SWARM: ({ data, stored, given }) =>
@@ -266,7 +275,7 @@ export const daemonSentences: Sentences<DaemonProblem> = {
   DAEMON_UNKNOWN_FORMAT: ({ data, stored, newest }) =>
     stored === undefined
       ? `${data}/format.json is damaged. Delete this file if no newer medoid has used the directory.`
-      : `${data} has format ${stored.format}, from medoid ${printable(String(stored.medoid))}, and this medoid reads formats up to ${newest}. Upgrade medoid, or choose another directory with --data.`,
+      : `${data} has format ${stored.format}, from medoid ${printable(String(stored.medoid))}, and this medoid reads formats up to ${newest}. Upgrade medoid, or choose another directory with --data. The number is in format.json.`,
   DAEMON_NEW_KEY: ({ data, directories }) =>
     `This peer gets a new key in ${data}, because the runs in ${directories.join(', ')} are other runs. To resume one, name its directory with --data. To keep its peer id in a new run, copy its identity.key to a new directory and name that with --data.`,
   DAEMON_CANNOT_RECORD: ({ data, file = 'floor.json', reason }) =>

@@ -7,6 +7,7 @@
  */
 import { readFile, rm } from 'node:fs/promises'
 import { join } from 'node:path'
+import { parseCheckedJson, withChecksum } from '../util/checksums/blank-checksum.ts'
 import { reasonOf } from '../util/coded-error.ts'
 import { modelError } from './errors.ts'
 import { writeModelFile } from './files/model-file.ts'
@@ -40,7 +41,8 @@ export async function writeCalibration(
 ): Promise<void> {
   const file = join(directory, calibrationName)
   if (calibration === undefined) await rm(file, { force: true })
-  else await writeModelFile(file, [new TextEncoder().encode(`${JSON.stringify(calibration)}\n`)])
+  else
+    await writeModelFile(file, [new TextEncoder().encode(withChecksum(`${JSON.stringify(calibration)}\n`))])
 }
 
 /**
@@ -54,7 +56,9 @@ export async function readCalibration(
 ): Promise<Calibration | undefined> {
   const file = join(directory, calibrationName)
   try {
-    const { classes: names, offsets }: Record<string, unknown> = JSON.parse(await readFile(file, 'utf8'))
+    const { classes: names, offsets }: Record<string, unknown> = parseCheckedJson(
+      await readFile(file, 'utf8'),
+    )
     const isComplete =
       Array.isArray(offsets) && offsets.length === classes.length && offsets.every(Number.isFinite)
     if (isComplete && JSON.stringify(names) === JSON.stringify(classes)) return { classes, offsets }

@@ -96,6 +96,7 @@ export type ModelProblem =
     }
   | { readonly code: 'MODEL_QUANTISED_WEIGHTS'; readonly tensor: string; readonly reason: string }
   | { readonly code: 'MODEL_BAD_SHARDS'; readonly file: string; readonly reason: string }
+  | { readonly code: 'MODEL_FILE_DAMAGED'; readonly file: string }
   | { readonly code: 'MODEL_FILE_FAILED'; readonly file: string; readonly reason: string }
   | { readonly code: 'MODEL_UNKNOWN'; readonly name: string; readonly known: readonly string[] }
   | {
@@ -221,6 +222,8 @@ export const modelSentences: Sentences<ModelProblem> = {
     `The tensor ${printable(p.tensor, 64)} ${printable(p.reason)}, which medoid does not support. Save the weights as float32, float16 or bfloat16.`,
   MODEL_BAD_SHARDS: (p) =>
     `${p.file} is not a valid index of shards: ${printable(p.reason)}. Copy the whole checkpoint again, or name a safetensors file.`,
+  MODEL_FILE_DAMAGED: (p) =>
+    `${p.file} is damaged: its content does not match its checksum. Restore it from a backup, or copy it again.`,
   MODEL_FILE_FAILED: (p) =>
     `Cannot read or write ${p.file}: ${p.reason}. Check the path and its permissions.`,
   MODEL_UNKNOWN: (p) =>

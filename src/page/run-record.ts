@@ -1,6 +1,7 @@
 /** The record of all runs: an SQLite file, which the page reads and other tools can open. */
 import { statfsSync } from 'node:fs'
 import type { DatabaseSync } from 'node:sqlite'
+import { parseCheckedJson, withChecksum } from '../util/checksums/blank-checksum.ts'
 import { loadSqlite } from '../util/file-lock.ts'
 import type { PlottedPoint, RecordedRun, RunContent, RunState } from './page-state.ts'
 
@@ -112,7 +113,9 @@ export class RunRecord implements Disposable {
     )
     database.exec('BEGIN IMMEDIATE')
     try {
-      database.prepare('INSERT OR REPLACE INTO states VALUES (?, ?)').run(run, JSON.stringify(state))
+      database
+        .prepare('INSERT OR REPLACE INTO states VALUES (?, ?)')
+        .run(run, withChecksum(JSON.stringify(state)))
       for (const { curve, step, timeMs, figures } of points)
         insert.run(run, curve, step, timeMs, JSON.stringify(figures))
       for (const curve of new Set(points.map(({ curve }) => curve)))
@@ -158,7 +161,7 @@ export class RunRecord implements Disposable {
 
   stateOf(run: number): RunState | undefined {
     const found = this.#database.prepare('SELECT state FROM states WHERE run = ?').get(run)
-    return found && JSON.parse(String(found.state))
+    return found && parseCheckedJson(String(found.state))
   }
 
   /** Returns a run's last state and its curve points, sorted by curve and step. Undefined if there is no such run. */

@@ -6,6 +6,12 @@ import { readdir, readFile } from 'node:fs/promises'
 import { homedir } from 'node:os'
 import { join, resolve, sep } from 'node:path'
 import * as z from 'zod'
+import {
+  failsChecksum,
+  parseCheckedJson,
+  withChecksum,
+  wrongChecksum,
+} from '../util/checksums/blank-checksum.ts'
 import { sha256, toHex } from '../util/digest.ts'
 import { writeFileAtomic } from '../util/write-file.ts'
 import { accessing, privacyError } from './errors.ts'
@@ -53,15 +59,18 @@ export async function readBookmark(path: string): Promise<FoundBookmark | undefi
   const text = await accessing(path, () => readFile(path, 'utf8').catch(unlessAbsent))
   if (text === undefined) return undefined
   try {
-    return { ...bookmarkSchema.parse(JSON.parse(text)), path }
+    return { ...bookmarkSchema.parse(parseCheckedJson(text)), path }
   } catch (cause) {
-    throw privacyError({ code: 'PRIVACY_LEDGER_DAMAGED', path, reason: 'it names no ledger' }, { cause })
+    const reason = failsChecksum(text) ? wrongChecksum : 'it names no ledger'
+    throw privacyError({ code: 'PRIVACY_LEDGER_DAMAGED', path, reason }, { cause })
   }
 }
 
 /** @throws PRIVACY_LEDGER_FAILED */
 export async function writeBookmark(path: string, bookmark: Bookmark): Promise<void> {
-  await accessing(path, () => writeFileAtomic(path, JSON.stringify(bookmark, undefined, 2), { mode: 0o600 }))
+  await accessing(path, () =>
+    writeFileAtomic(path, withChecksum(JSON.stringify(bookmark, undefined, 2)), { mode: 0o600 }),
+  )
 }
 
 /**

@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import * as z from 'zod'
 import { digestSchema, peerIdSchema } from '../peer/membership/swarm-document.ts'
+import { parseCheckedJson, withChecksum } from '../util/checksums/blank-checksum.ts'
 import { reasonOf } from '../util/coded-error.ts'
 import { lockFile } from '../util/file-lock.ts'
 import { writeFileAtomic } from '../util/write-file.ts'
@@ -56,7 +57,7 @@ export const siteFileSchema = z.object({
 /** Returns undefined if the file does not exist. @throws STUDY_DAMAGED */
 export async function readStudyJson<T>(path: string, schema: z.ZodType<T>): Promise<T | undefined> {
   try {
-    return schema.parse(JSON.parse(await readFile(path, 'utf8')))
+    return schema.parse(parseCheckedJson(await readFile(path, 'utf8')))
   } catch (cause) {
     if ((cause as NodeJS.ErrnoException).code === 'ENOENT') return undefined
     const reason = cause instanceof z.ZodError ? 'a field is missing or invalid' : reasonOf(cause)
@@ -65,7 +66,7 @@ export async function readStudyJson<T>(path: string, schema: z.ZodType<T>): Prom
 }
 
 export function writeStudyJson(path: string, value: object): Promise<void> {
-  return writeFileAtomic(path, `${JSON.stringify(value, undefined, 2)}\n`)
+  return writeFileAtomic(path, withChecksum(`${JSON.stringify(value, undefined, 2)}\n`))
 }
 
 const lockAttempts = 20

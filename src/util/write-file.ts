@@ -79,7 +79,7 @@ export async function makeDirectory(path: string, { mode }: { readonly mode: num
 const noDirectorySync = new Set(['EINVAL', 'ENOTSUP', 'EOPNOTSUPP', 'ENOSYS', 'EPERM', 'EBADF', 'EISDIR'])
 
 /** Syncs the entries of a directory to the disk, if the disk can do so. Windows neither offers nor needs this. */
-async function syncDirectory(path: string): Promise<void> {
+export async function syncDirectory(path: string): Promise<void> {
   if (process.platform === 'win32') return
   const directory = await open(path)
   try {

@@ -5,6 +5,7 @@ import { setTimeout } from 'node:timers/promises'
 import { wrapLearner } from '../../src/model/learner.ts'
 import { Libp2pMesh } from '../../src/peer/libp2p-mesh.ts'
 import { Greeter } from '../../src/peer/messages/greeter.ts'
+import { withoutChecksum } from '../stored-damage.ts'
 import { currentProcess } from '../virtual/process.ts'
 import { simulateDaemons, type VirtualSwarm } from '../virtual/swarm.ts'
 
@@ -57,7 +58,7 @@ for (const { commitReveal, readyTimeoutMs, resumesBy } of [
       outdated.disk.restore([...outdated.disk.backUp()].filter(([file]) => !file.endsWith('.safetensors')))
       // The two newest honest models differ in their last bit, so the outdated member needs a median.
       const files = other.disk.backUp()
-      const checkpoint = Buffer.from(files.get('checkpoint.safetensors') ?? assert.fail())
+      const checkpoint = withoutChecksum(files.get('checkpoint.safetensors') ?? assert.fail())
       checkpoint.writeUInt8(checkpoint.readUInt8(checkpoint.length - 4) ^ 1, checkpoint.length - 4)
       other.disk.restore(files.set('checkpoint.safetensors', checkpoint))
 

@@ -6,6 +6,7 @@ import { setTimeout } from 'node:timers/promises'
 import type { SwarmInput } from '../../src/daemon/swarm/swarm-schema.ts'
 import { decodeSafetensors } from '../../src/model/files/safetensors.ts'
 import { wrapLearner } from '../../src/model/learner.ts'
+import { withoutChecksum } from '../stored-damage.ts'
 import type { Machine } from '../virtual/machine.ts'
 import { replace, returningSwarms } from '../virtual/schedule.ts'
 import { founding, simulateDaemons, type VirtualSwarm } from '../virtual/swarm.ts'
@@ -69,7 +70,7 @@ for (const name of ['learn', 'aggregathor'] as const)
 
 /** Changes the last weight. */
 function forged(file: Buffer): Buffer {
-  const copy = Buffer.from(file)
+  const copy = withoutChecksum(file)
   copy.writeFloatLE(7, copy.length - 4)
   return copy
 }

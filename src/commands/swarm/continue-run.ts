@@ -6,6 +6,7 @@ import { daemonError } from '../../daemon/errors.ts'
 import type { SwarmOrigin } from '../../daemon/membership/find-swarm.ts'
 import { storedAddresses } from '../../daemon/membership/member-addresses.ts'
 import { beganWith, type NextRunChoice, planNextRun } from '../../daemon/membership/next-run.ts'
+import { requireUndamaged } from '../../daemon/state/damage/damaged-files.ts'
 import { firstReleaseError } from '../../daemon/state/first-release.ts'
 import { keepFinishedRun } from '../../daemon/state/kept-results.ts'
 import { openKey } from '../../daemon/state/key.ts'
@@ -123,6 +124,7 @@ async function findNextSwarm(
       swarmId: given.swarmId,
     }
   }
+  await requireUndamaged(data, ['changes.json'])
   const { swarm, founder } = await planNextRun(data, run.membership, flags)
   const swarmId = swarmIdOf({ description: formatSwarmDescription(swarm.settings), founder })
   const { peers } = swarm.settings.membership
@@ -134,6 +136,7 @@ async function findNextSwarm(
       throw refuse(
         `it has no checkpoint of round ${run.steps}. Finish it first: ${medoidCommand('up', '--data', data)}. If the checkpoint is lost, start a new swarm from the newest model, which may be in another member's directory: ${medoidCommand('init', 'next.yaml', '--from', data)}`,
       )
+    await requireUndamaged(data, ['checkpoint.safetensors', 'model.safetensors'])
     if (flags.dialOnly && peers.length > 1)
       throw refuse(
         'this peer founds the next run, and the others cannot reach a founder with --dial-only. Pass --listen',

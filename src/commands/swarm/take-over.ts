@@ -5,6 +5,7 @@ import { basename, dirname, extname, join } from 'node:path'
 import { daemonError } from '../../daemon/errors.ts'
 import type { SwarmOrigin } from '../../daemon/membership/find-swarm.ts'
 import { readSignedNames } from '../../daemon/membership/member-names.ts'
+import { requireUndamaged } from '../../daemon/state/damage/damaged-files.ts'
 import { inheritLocalTensors } from '../../daemon/state/local-tensors.ts'
 import { readRoster, readRunState } from '../../daemon/state/run-state.ts'
 import {
@@ -25,6 +26,7 @@ import { isModelFile } from '../../model/training/open-model.ts'
 import { readIdentity } from '../../peer/identity.ts'
 import { readBookmark } from '../../privacy/bookmarks.ts'
 import { ignoresAutoTables, signedTables } from '../../settings/lookup-tables.ts'
+import { withChecksum } from '../../util/checksums/blank-checksum.ts'
 import { hasBehaviour } from '../../util/editions/behaviours.ts'
 import { writeFileAtomic } from '../../util/write-file.ts'
 import { commandError } from '../shared/errors.ts'
@@ -52,6 +54,7 @@ export async function readEarlierRun(data: string): Promise<RunToTakeOver> {
     const allowed = 'the state directory of a run that has saved a model'
     throw commandError({ code: 'COMMAND_BAD_OPTION', option: '--from', value: data, allowed })
   }
+  await requireUndamaged(data, ['model.safetensors', 'first-model.onnx', 'changes.json'])
   const { swarm, sized, history } = await readRoster(data, state.run.membership)
   // The next founder's `up` sets what it reads from the model.
   const { continues, studyRun, scriptModel, modelFile, firstModel, ...settings } = sized.settings
@@ -177,7 +180,7 @@ async function copyMember({ data: from, peer }: Pick<RunToTakeOver, 'data' | 'pe
   for (const name of filesFor('from', from).reverse()) {
     const [part, target] = [parts.get(name), join(data, name)]
     if (part === false || existsSync(target)) continue
-    const content = part === undefined ? await readFile(join(from, name)) : JSON.stringify(part)
+    const content = part === undefined ? await readFile(join(from, name)) : withChecksum(JSON.stringify(part))
     await writingDirectory(data, () => writeFileAtomic(target, content, { mode: 0o600, create: true }))
   }
 }

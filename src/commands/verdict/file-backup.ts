@@ -11,6 +11,7 @@ import { promisify } from 'node:util'
 import * as z from 'zod'
 import { parseJson, readIfExists } from '../../daemon/state/stored-file.ts'
 import { modelError } from '../../model/errors.ts'
+import { withChecksum } from '../../util/checksums/blank-checksum.ts'
 import { type CodedError, reasonOf } from '../../util/coded-error.ts'
 import { lockFile } from '../../util/file-lock.ts'
 import { freeBytes } from '../../util/machine/disk-space.ts'
@@ -88,7 +89,7 @@ export async function makeBackup(
       }
     }
     if (missing.length > 0) onMissing(missing, reason)
-    await writeFileAtomic(manifestPath(backup), JSON.stringify(manifest))
+    await writeFileAtomic(manifestPath(backup), withChecksum(JSON.stringify(manifest)))
   } catch (error) {
     lock?.release()
     await remove()

@@ -29,11 +29,11 @@ import { peersWithRole } from '../../protocols/roles.ts'
 import { sha256, toHex } from '../../util/digest.ts'
 import { hasBehaviour } from '../../util/editions/behaviours.ts'
 import { withChildSignal } from '../../util/signal.ts'
-import { writeFileAtomic } from '../../util/write-file.ts'
 import { agreeIfOnTime, type StartAttendance } from '../attendance/agree-if-on-time.ts'
 import { daemonError } from '../errors.ts'
 import { fetchConfirmed, fetchFromAll, startTimeoutMs } from '../recovery/handover.ts'
 import { repeatPublished } from '../recovery/repeat-published.ts'
+import { writeWithChecksumFile } from '../state/damage/checksum-file.ts'
 import type { ResolvedSwarm } from '../swarm/resolve-swarm.ts'
 import type { SwarmSettings } from '../swarm/swarm-schema.ts'
 import { agreeOnData, waitUntilDataAreRead } from './agree-on-data.ts'
@@ -221,7 +221,7 @@ export async function agreeOnStatistics(mesh: Mesh, options: StatisticsOptions):
     throw daemonError({ code: 'DAEMON_UNFIT_DATA', path: source, reason })
   }
   if (known === undefined)
-    await writeFileAtomic(path, encodeSampleFormat({ settings: samples, facts }), { mode: 0o600 })
+    await writeWithChecksumFile(path, encodeSampleFormat({ settings: samples, facts }), { mode: 0o600 })
   await rm(sentPath(path, mesh), { force: true })
   return fitCategoryLists(facts, samples, settings.modelFile.categories)
 }
@@ -249,7 +249,7 @@ export async function fetchSignedFacts(
   const file = await fetchFromAll(request, { mesh, fetchFile, f: 0, signal }, (bytes) =>
     isRight(bytes) ? bytes : undefined,
   )
-  await writeFileAtomic(path, file, { mode: 0o600 })
+  await writeWithChecksumFile(path, file, { mode: 0o600 })
 }
 
 /**

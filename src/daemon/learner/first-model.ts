@@ -5,7 +5,7 @@
  * same graph from the same weights. Joiners receive the file from other members, and never open a local path chosen by
  * the founder.
  */
-import { readFile, rm } from 'node:fs/promises'
+import { readFile } from 'node:fs/promises'
 import { basename, join } from 'node:path'
 import { type Minimum, summaryToSend, valueCountsOf } from '../../data/common/minimum-count.ts'
 import { differencesFromFacts, differencesOfScales } from '../../data/compare-facts.ts'
@@ -38,10 +38,10 @@ import { hasBehaviour } from '../../util/editions/behaviours.ts'
 import { valueAt } from '../../util/settings-table.ts'
 import { abortable, withChildSignal } from '../../util/signal.ts'
 import { bytesOf } from '../../util/typed-array.ts'
-import { writeFileAtomic } from '../../util/write-file.ts'
 import type { StartAttendance } from '../attendance/agree-if-on-time.ts'
 import { daemonError } from '../errors.ts'
 import { fileTimeoutMs, startTimeoutMs } from '../recovery/handover.ts'
+import { removeWithChecksumFile, writeWithChecksumFile } from '../state/damage/checksum-file.ts'
 import { withReadingOfRun } from '../state/isolated-records.ts'
 import { dataFactsPath, firstModelPath, readMembership } from '../state/state-directory.ts'
 import { chooseTables } from '../swarm/choose-tables.ts'
@@ -163,7 +163,7 @@ export async function makeFirstModel(
       factsFile !== undefined &&
       (stored === undefined || modelFile.facts === valueAt(signedFile, ['facts']))
     )
-      await writeFileAtomic(dataFactsPath(directory), factsFile, { mode: 0o600 })
+      await writeWithChecksumFile(dataFactsPath(directory), factsFile, { mode: 0o600 })
     const founding = resolveSwarm({
       ...settings,
       model: basename(model),
@@ -174,7 +174,7 @@ export async function makeFirstModel(
     })
     return { ...founding, oldestMember: swarm.oldestMember, hasTensorRoles }
   } finally {
-    await rm(trialPath, { force: true })
+    await removeWithChecksumFile(trialPath)
     await own.close()
   }
 }
@@ -210,7 +210,7 @@ async function writeFirstModel(
     })
   const file = { sha256: toHex(sha256(...parts)), bytes }
   const path = pathFor(file.sha256)
-  await writeFileAtomic(path, parts)
+  await writeWithChecksumFile(path, parts)
   return { path, file, hasTensorRoles: !isAsExported && isTrainedOtherwise(graph) }
 }
 
@@ -278,7 +278,7 @@ export async function receiveFirstModel(
   onDoing('receiving the model')
   const path = firstModelPath(data)
   if (!(await isOnDisk(path, swarm.settings.modelFile)))
-    await writeFileAtomic(
+    await writeWithChecksumFile(
       path,
       await fetchFirstModel(mesh, swarm.settings, { fetchFile, founder, attendance, onWaiting, signal }),
     )

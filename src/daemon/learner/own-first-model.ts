@@ -2,9 +2,8 @@
  * Gives a program's own learner the founder's initial model. Each member keeps that model in its state directory, so
  * after a restart the learner may have any weights. script-model.ts does the same for scripts.
  */
-import { readFile, rm, stat } from 'node:fs/promises'
+import { readFile, stat } from 'node:fs/promises'
 import type { Mesh, PeerId } from '../../mesh/mesh.ts'
-import { writeModelFile } from '../../model/files/model-file.ts'
 import { isExternal, type Learner } from '../../model/learner.ts'
 import type { Host } from '../../peer/host/host.ts'
 import { FirstModelNotes } from '../../peer/services/first-model-notes.ts'
@@ -15,6 +14,7 @@ import { type Log, logLineOf } from '../../util/log.ts'
 import { allFinite, bytesOf } from '../../util/typed-array.ts'
 import { daemonError } from '../errors.ts'
 import type { KnownSwarm, SwarmOrigin } from '../membership/find-swarm.ts'
+import { removeWithChecksumFile, writeWithChecksumFile } from '../state/damage/checksum-file.ts'
 import { ownFirstModelPath } from '../state/state-directory.ts'
 import { fetchFirstModel, type ReceiveFirstModelOptions } from './first-model.ts'
 
@@ -69,7 +69,7 @@ export class OwnFirstModel {
       return
     }
     // The model of an abandoned start must reach no member of this swarm.
-    await rm(ownFirstModelPath(data), { force: true })
+    await removeWithChecksumFile(ownFirstModelPath(data))
     if (options.origin.kind !== 'found' || settings.continues !== undefined) return
     const built = await this.#learner.parameters()
     const isOffered = allFinite(built) && (await this.#store(built))
@@ -79,7 +79,7 @@ export class OwnFirstModel {
   /** Withdraws the weights of a founder that has lost its state directory, and so did not begin a new run. */
   async forget(): Promise<void> {
     this.#notes.choose({})
-    await rm(ownFirstModelPath(this.#peer.data), { force: true })
+    await removeWithChecksumFile(ownFirstModelPath(this.#peer.data))
   }
 
   /**
@@ -142,7 +142,7 @@ export class OwnFirstModel {
   /** Returns whether that has succeeded. A full disk must not cost the run. */
   async #store(model: Float32Array): Promise<boolean> {
     try {
-      await writeModelFile(ownFirstModelPath(this.#peer.data), bytesOf(model))
+      await writeWithChecksumFile(ownFirstModelPath(this.#peer.data), bytesOf(model))
       return true
     } catch (error) {
       this.#peer.log.warn('the initial model could not be saved', { reason: reasonOf(error) })

@@ -5,9 +5,8 @@
  * `modelFile`: the vector's size, and the digest of the names and shapes alone, which a joiner compares before it asks
  * for a place. All releases know both settings. A member of an earlier one must build the model itself.
  */
-import { readFile, rm, stat } from 'node:fs/promises'
+import { readFile, stat } from 'node:fs/promises'
 import { modelError } from '../../model/errors.ts'
-import { writeModelFile } from '../../model/files/model-file.ts'
 import { type ExternalLearner, isExternal, type Learner } from '../../model/learner.ts'
 import { describeTensors } from '../../model/trainer/script-tensors.ts'
 import { memberCount } from '../../peer/membership/roster.ts'
@@ -16,6 +15,7 @@ import { sha256, sha256OfPieces, toHex } from '../../util/digest.ts'
 import { allFinite, bytesOf } from '../../util/typed-array.ts'
 import { daemonError } from '../errors.ts'
 import type { KnownSwarm } from '../membership/find-swarm.ts'
+import { removeWithChecksumFile, writeWithChecksumFile } from '../state/damage/checksum-file.ts'
 import { scriptModelPath } from '../state/state-directory.ts'
 import type { ResolvedSwarm } from '../swarm/resolve-swarm.ts'
 import type { SwarmSettings } from '../swarm/swarm-schema.ts'
@@ -88,11 +88,11 @@ export async function restoreScriptModel<Swarm extends KnownSwarm>(
   }
   const isMember = swarm.membership !== undefined
   // The model of an abandoned start must reach no member of this swarm.
-  if (!isMember && !swarm.isContinuing) await rm(scriptModelPath(data), { force: true })
+  if (!isMember && !swarm.isContinuing) await removeWithChecksumFile(scriptModelPath(data))
   const keep = async (model: Float32Array) => {
     if ((await digestOfScriptModel(script, bytesOf(model))) !== firstModel) return false
     // A member of an earlier release goes on although its disk is full.
-    await writeModelFile(scriptModelPath(data), bytesOf(model)).catch(
+    await writeWithChecksumFile(scriptModelPath(data), bytesOf(model)).catch(
       (error) => isMember || Promise.reject(error),
     )
     return true
@@ -135,6 +135,6 @@ export async function keepScriptModel(
   script: ExternalLearner,
   bytes: Uint8Array,
 ): Promise<void> {
-  await writeModelFile(scriptModelPath(data), bytes)
+  await writeWithChecksumFile(scriptModelPath(data), bytes)
   await load(script, bytes)
 }

@@ -24,6 +24,7 @@ import { shareWithMembers } from '../../peer/services/share-with-members.ts'
 import { sha256, toHex } from '../../util/digest.ts'
 import { hasBehaviour } from '../../util/editions/behaviours.ts'
 import { daemonError } from '../errors.ts'
+import { writeWithChecksumFile } from '../state/damage/checksum-file.ts'
 import { statePath } from '../state/state-files.ts'
 import { jsonFile, readIfExists } from '../state/stored-file.ts'
 import type { SwarmSettings } from '../swarm/swarm-schema.ts'
@@ -68,7 +69,7 @@ async function settleStatistics(mesh: Mesh, own: FeatureStatistics, given: Settl
   const { weights, modelFile } = given.swarm.settings
   const inherited = await readIfExists(inheritedPath(given.data))
   if (inherited !== undefined && toHex(sha256(inherited)) === modelFile.facts)
-    await writeModelFile(path, Buffer.from(inherited))
+    await writeWithChecksumFile(path, Buffer.from(inherited))
   // Without weights, the founder has no reason to choose the statistics alone.
   if (weights !== 'none') await fetchSignedFacts(mesh, options)
   const stored = (await readIfExists(path)) ?? ''
@@ -83,7 +84,7 @@ async function settleStatistics(mesh: Mesh, own: FeatureStatistics, given: Settl
     throw daemonError({ code: 'DAEMON_UNFIT_SCRIPT', reason })
   }
   const text = encodeFeatureStatistics(statisticsOfSummary(agreed, own.columns))
-  await writeModelFile(path, Buffer.from(text))
+  await writeWithChecksumFile(path, Buffer.from(text))
   await rm(sentPath(path, mesh), { force: true })
   return text
 }

@@ -10,6 +10,7 @@ import * as z from 'zod'
 import type { Mesh } from '../../mesh/mesh.ts'
 import { formatTag } from '../../mesh/tag.ts'
 import { wrapMesh } from '../../mesh/wrap-mesh.ts'
+import { withChecksum } from '../../util/checksums/blank-checksum.ts'
 import { writeFileAtomic } from '../../util/write-file.ts'
 import { daemonError } from '../errors.ts'
 import { parseJson, readIfExists } from '../state/stored-file.ts'
@@ -27,7 +28,7 @@ const sentSchema = z.record(z.string(), z.base64())
 export async function repeatPublished(mesh: Mesh, path: string): Promise<Mesh> {
   const sent = await readSent(path)
   const write = () =>
-    writeFileAtomic(path, JSON.stringify(sent), { mode: 0o600 }).catch((cause: Error) => {
+    writeFileAtomic(path, withChecksum(JSON.stringify(sent)), { mode: 0o600 }).catch((cause: Error) => {
       throw daemonError(
         { code: 'DAEMON_CANNOT_RECORD', data: dirname(path), file: basename(path), reason: cause.message },
         { cause },

@@ -7,8 +7,15 @@ import { attestedStep, usualLead } from '../recovery/claims.ts'
 import type { ResumeReport } from '../recovery/recover.ts'
 import type { TrainOptions } from './train-options.ts'
 
+/** @throws DAEMON_NO_SOUND_MODEL if a damaged checkpoint would make this member train the initial model again */
 export function reportResumption(
-  { swarm, record, log, isEnded }: Pick<TrainOptions, 'swarm' | 'record' | 'log' | 'isEnded'>,
+  {
+    swarm,
+    record,
+    log,
+    isEnded,
+    damagedCheckpoint,
+  }: Pick<TrainOptions, 'swarm' | 'record' | 'log' | 'isEnded' | 'damagedCheckpoint'>,
   { step, modelStep, isBehind, claims }: ResumeReport,
 ): void {
   const { protocol, plan, settings } = swarm
@@ -25,6 +32,8 @@ export function reportResumption(
   const isOutvoted = protocol.recovery?.kind === 'catch-up' && modelStep < last
   const swarmStep = isOutvoted ? Math.min(modelStep, attestedStep(claims, f)) : modelStep
   const first = Math.max(settings.continues?.step ?? 0, swarmStep) + 1
+  if (damagedCheckpoint !== undefined && modelStep === 0)
+    throw daemonError({ code: 'DAEMON_NO_SOUND_MODEL', path: damagedCheckpoint })
   record.noteResumption(swarmStep, first <= last ? [first, last] : undefined)
   if (first <= last) log.warn(...logLineOf(daemonError({ code: 'DAEMON_ROUNDS_LOST', first, last })))
 

@@ -51,8 +51,10 @@ import { openMesh } from '../start/open-mesh.ts'
 import type { PeerContext } from '../start/open-peer.ts'
 import { checkBeforeStart, modelMetadata } from '../start/preflight.ts'
 import type { BestRound } from '../state/best-round.ts'
+import { findDamagedCheckpoint } from '../state/damage/damaged-files.ts'
 import { readRunState, type StoredRunState } from '../state/run-state.ts'
 import { logFailedSave, tolerateFullDisk } from '../state/save-model.ts'
+import { ModelFilePace } from '../state/saving/model-file-pace.ts'
 import {
   modelPath,
   ownFirstModelPath,
@@ -421,18 +423,21 @@ async function trainAndSave(
   const saverOf = (step: Step) => (directory: string) =>
     save(directory, { ...modelMetadata(swarm, step, tracker.status()), ...statistics })
   const { steps } = swarm.settings.training
-  const write = async (step: Step) => {
+  const modelFile = new ModelFilePace(learner.dimension, mesh.clock)
+  const write = async (step: Step, isLast = tracker.isDone) => {
     if (attack !== undefined) {
       // An attacker's model is no result, but after a restart of all it must resume where the others do.
       if (step < steps) await recovery?.save()
       return
     }
+    if (recovery !== undefined && !isLast && !modelFile.isDue) return recovery.save()
     // Even the same weights would get other metadata, and the files of today's release.
     const isStored = isFinished || step <= storedStep
     if (!isStored) await saverOf(step)(data)
     else if (isFinished && options.learner === undefined) await restoreOnnx(data, saverOf(step))
     if (step > (recovery?.savedStep ?? 0) || !isStored) await recovery?.save()
     isSaved = true
+    modelFile.noteWritten()
     log.info(isStored ? 'the stored model is kept' : 'model written', { step, path })
   }
   const savedStep = recovery?.savedStep ?? 0
@@ -456,6 +461,7 @@ async function trainAndSave(
       ending: run.ending,
       isEnded,
       isRepeated,
+      damagedCheckpoint: await findDamagedCheckpoint(data),
       layout: run.opened?.layout,
       ruleContext: await openRuleContext(peer, {
         swarm,
@@ -479,7 +485,7 @@ async function trainAndSave(
         // Within a step, the learner may hold this member's private model.
         const { latest } = kept
         if (latest !== undefined) await learner.load(latest.parameters)
-        await write(Math.min(step, latest?.step ?? step))
+        await write(Math.min(step, latest?.step ?? step), true)
       }, log),
       keepIfBest:
         best && !isFinished

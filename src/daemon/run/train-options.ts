@@ -37,6 +37,8 @@ export interface TrainOptions {
   readonly isEnded: boolean
   /** Whether an earlier process has taken all steps under this roster. */
   readonly isRepeated: boolean
+  /** The path of the checkpoint that was set aside, if this member has no other. */
+  readonly damagedCheckpoint?: string | undefined
   /** The user's script behind `learner`, if there is one. */
   readonly script: ExternalLearner | undefined
   /** The model's tensors, if they have names. */

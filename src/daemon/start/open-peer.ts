@@ -12,6 +12,7 @@ import { type CodedError, isCodedError } from '../../util/coded-error.ts'
 import { type Log, logLineOf } from '../../util/log.ts'
 import { keepAddresses, storedAddresses } from '../membership/member-addresses.ts'
 import { logWithNames } from '../membership/member-names.ts'
+import { setAsideDamagedFiles } from '../state/damage/damaged-files.ts'
 import { keepFilesBeforeFirstUse } from '../state/foreign-files.ts'
 import { recordStateFormat } from '../state/format.ts'
 import { openKey } from '../state/key.ts'
@@ -67,6 +68,7 @@ export async function openPeer(options: CompleteOptions, cleanup: Cleanup): Prom
   if (unguarded) log.warn(unguarded)
   const identity = await openKey(data, log)
   await writingDirectory(data, () => keepFilesBeforeFirstUse(data))
+  await writingDirectory(data, () => setAsideDamagedFiles(data, log))
   await writingDirectory(data, () => recordStateFormat(data))
   const proxy = findProxyProblem()
   if (proxy) log.warn(...logLineOf(proxy.error))

@@ -1,6 +1,5 @@
 /** Before a peer asks to join, makes sure that the run keeps the member's promise, and opens the ledger of its data. */
 
-import { rm } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { isExternal } from '../../model/learner.ts'
 import { type Bookmark, placesOf, writeBookmark } from '../../privacy/bookmarks.ts'
@@ -13,6 +12,7 @@ import type { Log } from '../../util/log.ts'
 import { makeDirectory } from '../../util/write-file.ts'
 import { type MemberPrivacy, PrivateRun } from '../learner/private-run.ts'
 import type { KnownSwarm, SwarmOrigin } from '../membership/find-swarm.ts'
+import { removeWithChecksumFile } from '../state/damage/checksum-file.ts'
 import { bookmarkPath, dataFactsPath, firstModelPath } from '../state/state-directory.ts'
 import { privacyTarget, protectedUnit, withoutNoise } from '../swarm/private-swarm.ts'
 import { localLocksWarning } from './local-locks.ts'
@@ -104,8 +104,8 @@ export async function openPrivacy(
 
 /** Members may ask for these files. In a directory that was used before, they can stem from a swarm without privacy. */
 async function removeOldFiles(data: string, { modelKind }: KnownSwarm, origin: SwarmOrigin): Promise<void> {
-  await rm(dataFactsPath(data), { force: true })
-  if (origin.kind !== 'found' || modelKind !== 'file') await rm(firstModelPath(data), { force: true })
+  await removeWithChecksumFile(dataFactsPath(data))
+  if (origin.kind !== 'found' || modelKind !== 'file') await removeWithChecksumFile(firstModelPath(data))
 }
 
 /** Writes the bookmarks of the state directory and of the data, and returns the function that brings them up to date. */

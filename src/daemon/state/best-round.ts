@@ -4,7 +4,9 @@ import { rename } from 'node:fs/promises'
 import { join } from 'node:path'
 import * as z from 'zod'
 import type { Step } from '../../mesh/mesh.ts'
+import { isDamagedTensorFile } from '../../model/files/tensor-checksum.ts'
 import type { Evaluation } from '../../model/learner.ts'
+import { withChecksum } from '../../util/checksums/blank-checksum.ts'
 import { printable, reasonOf } from '../../util/coded-error.ts'
 import { type Log, logLineOf } from '../../util/log.ts'
 import { writeFileAtomic } from '../../util/write-file.ts'
@@ -57,6 +59,12 @@ async function rememberedSign(data: string, name: string): Promise<BestMetric['s
   return [name, `max:${name}`, `min:${name}`].includes(text) ? parseBestMetric(text).sign : undefined
 }
 
+async function findDamagedModel(folder: string): Promise<string | undefined> {
+  for (const name of ['model.safetensors', 'local.safetensors'])
+    if (await isDamagedTensorFile(join(folder, name))) return join(folder, name)
+  return undefined
+}
+
 export async function openBestRound(data: string, { name, sign }: BestMetric, log: Log): Promise<BestRound> {
   const path = join(data, `best-${name.replace(/[^\w-]/g, '_')}`)
   // A crash of 0.3.0 between its two renames leaves both folders.
@@ -65,6 +73,8 @@ export async function openBestRound(data: string, { name, sign }: BestMetric, lo
   const stored = storedSchema.safeParse(parseJson((await readIfExists(join(path, 'best.json'))) ?? '')).data
   const storedSign = stored?.sign ?? (await rememberedSign(data, name)) ?? sign
   let best = stored?.metric === name && storedSign === sign ? recordSchema.parse(stored) : undefined
+  const damaged = await findDamagedModel(path)
+  if (damaged !== undefined) best = undefined
   const warned = new Set<string>()
   const warnOnce = (kind: string, reason: string) => {
     if (!warned.has(kind))
@@ -74,9 +84,10 @@ export async function openBestRound(data: string, { name, sign }: BestMetric, lo
   if (best === undefined && existsSync(path)) {
     const aside = `${path}.${Date.now()}`
     await rename(path, aside)
-    const cause = stored
+    const ofRecord = stored
       ? `the kept round was chosen by ${storedSign > 0 ? 'max' : 'min'}:${printable(stored.metric)}`
       : 'best.json is missing or damaged'
+    const cause = damaged === undefined ? ofRecord : `${damaged} is damaged`
     warnOnce('aside', `${cause}, so the earlier rounds no longer compete. Their best model is in ${aside}`)
   }
   if (best !== undefined && (await lacksLocalTensors(data, path)))
@@ -114,7 +125,7 @@ export async function openBestRound(data: string, { name, sign }: BestMetric, lo
           await save(folder)
           // The script has not trained since it measured this round, so its file is that of this round.
           if (fromScript !== undefined) await copyLocalTensors(data, folder)
-          await writeFileAtomic(join(folder, 'best.json'), JSON.stringify({ ...record, sign }))
+          await writeFileAtomic(join(folder, 'best.json'), withChecksum(JSON.stringify({ ...record, sign })))
         })
         best = record
       } catch (error) {

@@ -6,11 +6,14 @@ import { type FileHandle, open } from 'node:fs/promises'
 import * as z from 'zod'
 import type { ServerOptimiserState } from '../../agreement/step-report.ts'
 import type { Step } from '../../mesh/mesh.ts'
-import { modelShape, readModel, writeModelFile } from '../../model/files/model-file.ts'
+import { fileFailed, modelShape, readModel, writeModelFile } from '../../model/files/model-file.ts'
 import { safetensorsHeader } from '../../model/files/safetensors.ts'
 import { StoredOptimiserState } from '../../protocols/local-steps/optimiser/stored-state.ts'
 import { type BytesOrFile, piecesOf, type ScratchSpace, storedPieceBytes } from '../../util/stored-data.ts'
 import { bytesOf } from '../../util/typed-array.ts'
+import { checksumOfCheckpoint, isDamagedCheckpoint, zeroChecksum } from './damage/checkpoint-checksum.ts'
+import { largeModelParameters } from './saving/model-file-pace.ts'
+import { removeSpare, replaceThroughSpare } from './saving/spare-file.ts'
 import { checkpointPath } from './state-directory.ts'
 
 /** More than the header of a checkpoint has. */
@@ -30,7 +33,7 @@ interface SavedModel {
  * @param steps the last step of the run
  * @throws MODEL_FILE_FAILED
  */
-export function writeCheckpoint(
+export async function writeCheckpoint(
   data: string,
   { step, parameters, optimiserState }: SavedModel,
   { run, steps }: { readonly run: string; readonly steps: Step },
@@ -40,12 +43,20 @@ export function writeCheckpoint(
     ...{ run, step: `${step}`, steps: `${steps}` },
     ...(state.length > 0 && { optimiserVectors: `${state.length}` }),
   }
-  function* content() {
-    yield headerOf(parameters.length, state.length, metadata)
+  function* content(gmac: string) {
+    yield headerOf(parameters.length, state.length, { ...metadata, gmac })
     yield bytesOf(parameters)
     yield* piecesOf(state)
   }
-  return writeModelFile(checkpointPath(data), content())
+  const path = checkpointPath(data)
+  const pieces = content(await checksumOfCheckpoint(content(zeroChecksum)))
+  if (parameters.length < largeModelParameters) return writeModelFile(path, pieces)
+  try {
+    await replaceThroughSpare(path, pieces)
+    if (step >= steps) await removeSpare(path)
+  } catch (cause) {
+    throw fileFailed(path, cause)
+  }
 }
 
 function headerOf(length: number, stateVectors: number, metadata: Metadata): Uint8Array {
@@ -58,7 +69,7 @@ function headerOf(length: number, stateVectors: number, metadata: Metadata): Uin
 
 /**
  * Returns the model that this peer saved during this run, with its step, and the last step of the run at that time.
- * Returns undefined if there is no readable model: the peer can then take over the other members' model.
+ * Returns undefined if there is no sound model: the peer can then take over the other members' model.
  *
  * @param into receives a model as this release writes it, without a copy. It may be overwritten in any case
  * @param scratch receives the optimiser's state. Without it, the state lies in memory
@@ -70,6 +81,7 @@ export async function readCheckpoint(
   scratch?: Pick<ScratchSpace, 'create'>,
 ): Promise<(SavedModel & { readonly steps: Step }) | undefined> {
   const path = checkpointPath(data)
+  if (await isDamagedCheckpoint(path)) return undefined
   const saved = await readInPlace(path, into, scratch)
     .catch(async () => ({ ...(await readModel(path, modelShape(into.length))), state: [] }))
     .catch(() => undefined)

@@ -8,6 +8,7 @@ import { basename, dirname, join } from 'node:path'
 import type * as z from 'zod'
 import { fileFailed } from '../../model/files/model-file.ts'
 import { readWeights } from '../../model/files/weight-files.ts'
+import { parseCheckedJson } from '../../util/checksums/blank-checksum.ts'
 import { statePath } from './state-files.ts'
 
 /** One prefix for the whole process: of a file that a script saves in every round, the newest version is kept. */
@@ -26,7 +27,7 @@ export function isForeignJson(path: string, schema: z.ZodType): boolean {
   if (!isFile(path)) return false
   const text = readFileSync(path, 'utf8')
   try {
-    return !schema.safeParse(JSON.parse(text)).success
+    return !schema.safeParse(parseCheckedJson(text)).success
   } catch {
     return text !== ''
   }

@@ -2,6 +2,7 @@
 import { type FileHandle, open } from 'node:fs/promises'
 import type { RuleState } from '../../gar/rule-state.ts'
 import { dataStartOf, decodeHeader, lengthBytes, safetensorsHeader } from '../../model/files/safetensors.ts'
+import { headerWithChecksum, verifyTensorFile } from '../../model/files/tensor-checksum.ts'
 import { blockReader, readLength, type ScratchSpace, storedVector } from '../../util/stored-data.ts'
 import { bytesOf } from '../../util/typed-array.ts'
 import { writeFileAtomic } from '../../util/write-file.ts'
@@ -12,7 +13,7 @@ export const ruleStatePath = (data: string): string => statePath(data, 'medoid-r
 /** Keeps a rule's keys apart from the names that the format and JavaScript reserve, and keeps their order. */
 const prefix = 'state.'
 
-export function writeRuleState(
+export async function writeRuleState(
   data: string,
   state: RuleState,
   metadata: { run: string; rule: string },
@@ -22,12 +23,16 @@ export function writeRuleState(
     shape: [values.length],
     values,
   }))
-  function* parts() {
-    yield safetensorsHeader(tensors, metadata)
+  function* blocks() {
     for (const { values } of tensors) {
       const read = blockReader(values)
       for (let from = 0; from < values.length; from += readLength) yield bytesOf(read(from))
     }
+  }
+  const header = await headerWithChecksum(safetensorsHeader(tensors, metadata), blocks())
+  function* parts() {
+    yield header
+    yield* blocks()
   }
   // The state is made of other members' updates.
   return writeFileAtomic(ruleStatePath(data), parts(), { mode: 0o600 })
@@ -36,13 +41,14 @@ export function writeRuleState(
 /**
  * Returns the state that `rule` had in one of `runs`; an empty one if the file belongs to another run or rule.
  *
- * @throws ENOENT; MODEL_SAFETENSORS_* if the file is damaged
+ * @throws ENOENT; MODEL_FILE_DAMAGED or MODEL_SAFETENSORS_* if the file is damaged
  */
 export async function readRuleState(
   data: string,
   { runs, rule }: { readonly runs: readonly string[]; readonly rule: string },
   scratch?: ScratchSpace,
 ): Promise<RuleState> {
+  await verifyTensorFile(ruleStatePath(data))
   await using file = await open(ruleStatePath(data))
   const { size } = await file.stat()
   const start = dataStartOf(await readRange(file, 0, lengthBytes), size)

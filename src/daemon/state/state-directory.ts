@@ -11,6 +11,7 @@ import { rosterSchema } from '../../peer/membership/roster.ts'
 import { proposalSchema, provenChangesSchema } from '../../peer/membership/roster-change.ts'
 import { documentSchema, peerIdSchema } from '../../peer/membership/swarm-document.ts'
 import { noteSchema, voteSchema } from '../../peer/services/member-notes.ts'
+import { withChecksum } from '../../util/checksums/blank-checksum.ts'
 import { isCodedError, reasonOf } from '../../util/coded-error.ts'
 import { type FileLock, isLocked, lockFile } from '../../util/file-lock.ts'
 import {
@@ -22,6 +23,7 @@ import { existingParent, makeDirectory, writeFileAtomic } from '../../util/write
 import { daemonError } from '../errors.ts'
 import { checkStateFormat } from './format.ts'
 import type { Reservation } from './reservation.ts'
+import { removeSpare } from './saving/spare-file.ts'
 import { statePath } from './state-files.ts'
 import { jsonFile, parseJson, readIfExists } from './stored-file.ts'
 
@@ -127,6 +129,7 @@ export async function takeLock(data: string): Promise<Lock> {
   return {
     socket: holder.socket,
     async release() {
+      await removeSpare(checkpointPath(data))
       await rm(holderPath(data), { force: true })
       await socket.remove()
       lock.release()
@@ -179,7 +182,9 @@ export async function readMembership(data: string): Promise<StoredMembership | u
 }
 
 export async function writeMembership(data: string, membership: StoredMembership): Promise<void> {
-  await writeFileAtomic(membershipPath(data), JSON.stringify(membership, undefined, 2), { mode: 0o600 })
+  await writeFileAtomic(membershipPath(data), withChecksum(JSON.stringify(membership, undefined, 2)), {
+    mode: 0o600,
+  })
 }
 
 const floorSchema = z.strictObject({ run: z.string(), floor: z.int().min(0), changes: z.int().min(0) })

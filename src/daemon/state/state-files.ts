@@ -62,7 +62,7 @@ export const stateFiles = {
   'medoid-past-runs.json': { about: 'in a study: what this site signs about the earlier runs' },
   'medoid-unfinished.safetensors': { about: 'in a study: the model that a fetched final model has replaced' },
   'local-*.safetensors': {
-    about: 'earlier local tensors that did not fit the script or the swarm',
+    about: 'earlier local tensors that were damaged, or did not fit the script or the swarm',
     copiedBy: ['rehearse'],
   },
   'calibration.json': {
@@ -179,6 +179,8 @@ export const stateFiles = {
     about: 'a file of yours, or a damaged one, that had a name of this table',
     copiedBy: ['rehearse'],
   },
+  'medoid-damaged-*': { about: 'a [damaged file](#damaged-files) that medoid has set aside' },
+  'medoid-*.crc32': { about: 'the checksum of a file whose bytes must be equal at all members' },
   'script-left': { about: 'empty; marks a script that went on after a `break`' },
   'overwritten-*': { about: "copies of a script's files that it overwrote while it trained alone" },
   'medoid-started.json': {
@@ -210,7 +212,10 @@ export const stateFiles = {
     about:
       'while the peer runs: the socket for `medoid status`. If this path is too long, or the disk has no sockets, it is in a temporary directory',
   },
-  '*.tmp': { about: 'a file that is being written. The next start removes those of a killed peer' },
+  '*.tmp': {
+    about:
+      'a file that is being written, or the spare file of a large checkpoint. The next start removes those of a killed peer',
+  },
   '.replaced-*': { about: 'the previous best round, while medoid replaces it' },
   '.unfinished-*': { about: 'a folder that is being written' },
 } as const satisfies Record<string, StateFile>

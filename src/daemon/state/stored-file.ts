@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type * as z from 'zod'
+import { parseCheckedJson, withChecksum } from '../../util/checksums/blank-checksum.ts'
 import { writeFileAtomic } from '../../util/write-file.ts'
 import { isForeignJson, keepForeignJson } from './foreign-files.ts'
 import { type StateFileName, stateFiles, statePath } from './state-files.ts'
@@ -15,10 +16,10 @@ export async function readIfExists(path: string): Promise<string | undefined> {
   })
 }
 
-/** Returns undefined if `text` is not JSON. */
+/** Returns undefined if `text` is not JSON, or has a wrong checksum. */
 export function parseJson(text: string): unknown {
   try {
-    return JSON.parse(text)
+    return parseCheckedJson(text)
   } catch {
     return undefined
   }
@@ -48,7 +49,7 @@ export function jsonFile<T>(
   return {
     read: async () => schema.safeParse(parseJson((await readIfExists(choosePath())) ?? '')).data,
     write(value) {
-      const text = JSON.stringify(value, undefined, indent)
+      const text = withChecksum(JSON.stringify(value, undefined, indent))
       const write = () => {
         const path = choosePath()
         keepForeignJson(path, schema)

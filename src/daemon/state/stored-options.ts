@@ -5,6 +5,7 @@
 import { renameSync, writeFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import * as z from 'zod'
+import { parseCheckedJson, withChecksum } from '../../util/checksums/blank-checksum.ts'
 import { keepForeignJson } from './foreign-files.ts'
 import { statePath } from './state-files.ts'
 import { readIfExists } from './stored-file.ts'
@@ -52,7 +53,7 @@ export type RememberedFlags = Readonly<
 /** Returns undefined if there is no such file, and rejects if it is damaged. */
 export async function readOptions(data: string): Promise<RememberedOptions | undefined> {
   const text = await readIfExists(statePath(data, 'options.json'))
-  return text === undefined ? undefined : optionsSchema.parse(JSON.parse(text))
+  return text === undefined ? undefined : optionsSchema.parse(parseCheckedJson(text))
 }
 
 /**
@@ -63,7 +64,7 @@ export function writeOptions(data: string, swarmId: string | undefined, flags: R
   const file = statePath(data, 'options.json')
   const temporary = `${file}.${process.pid}.tmp`
   const options = optionsSchema.parse({ swarmId, network: flags, other: flags, sinceEdition2: flags })
-  writeFileSync(temporary, JSON.stringify(options, undefined, 2), { mode: 0o600, flush: true })
+  writeFileSync(temporary, withChecksum(JSON.stringify(options, undefined, 2)), { mode: 0o600, flush: true })
   keepForeignJson(file, optionsSchema)
   renameSync(temporary, file)
 }

@@ -5,7 +5,8 @@ import { parseBuiltInModel } from '../built-in/built-in-models.ts'
 import { modelError } from '../errors.ts'
 import { flatten, type Layout, layoutOf, unflatten } from '../flatten.ts'
 import { parametersOf } from '../graph/parameters.ts'
-import { decodeSafetensors, maxHeaderBytes, safetensorsParts, type TensorFile } from './safetensors.ts'
+import { maxHeaderBytes, type TensorFile } from './safetensors.ts'
+import { decodeVerified, partsWithChecksum } from './tensor-checksum.ts'
 
 /** The size of the largest file that Node.js can read at once, in bytes. */
 const maxReadBytes = 2 ** 31 - 1
@@ -48,7 +49,10 @@ export async function writeModel(
   parameters: Float32Array,
   metadata: Readonly<Record<string, string>>,
 ): Promise<void> {
-  await writeModelFile(path, safetensorsParts({ tensors: unflatten(parameters, model.layout), metadata }))
+  await writeModelFile(
+    path,
+    await partsWithChecksum({ tensors: unflatten(parameters, model.layout), metadata }),
+  )
 }
 
 /**
@@ -69,13 +73,13 @@ export async function writeModelFile(
 /**
  * Reads a file that `writeModel` wrote for the same model.
  *
- * @throws MODEL_FILE_FAILED, and MODEL_SAFETENSORS_* if the file is invalid or contains another model's tensors
+ * @throws MODEL_FILE_FAILED, MODEL_FILE_DAMAGED, and MODEL_SAFETENSORS_* if the file is invalid or contains another model's tensors
  */
 export async function readModel(
   path: string,
   model: ModelShape,
 ): Promise<{ parameters: Float32Array; metadata: Readonly<Record<string, string>> }> {
-  const { tensors, metadata } = decodeSafetensors(await readBounded(path, maxFileBytes(model)))
+  const { tensors, metadata } = await decodeVerified(path, await readBounded(path, maxFileBytes(model)))
   const values = model.layout.map(({ name, shape }) => {
     const tensor = tensors.find((candidate) => candidate.name === name)
     if (!tensor || tensor.shape.join() !== shape.join()) {
@@ -90,10 +94,10 @@ export async function readModel(
 /**
  * Reads any safetensors file.
  *
- * @throws MODEL_FILE_FAILED, MODEL_SAFETENSORS_*
+ * @throws MODEL_FILE_FAILED, MODEL_FILE_DAMAGED, MODEL_SAFETENSORS_*
  */
 export async function readTensorFile(path: string): Promise<TensorFile> {
-  return decodeSafetensors(await readBounded(path, maxReadBytes))
+  return decodeVerified(path, await readBounded(path, maxReadBytes))
 }
 
 /**

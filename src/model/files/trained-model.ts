@@ -3,13 +3,14 @@
  * for PyTorch. Both files include the model's metadata, such as the format of its samples.
  */
 import { join } from 'node:path'
+import { onnxWithChecksum } from '../../util/checksums/onnx-checksum.ts'
 import { withoutRandomMasks } from '../graph/fixed-layers.ts'
 import type { Graph, Node } from '../graph/graph.ts'
 import type { Loss } from '../graph/losses.ts'
 import { graphParts } from '../graph/write.ts'
 import { writeModelFile } from './model-file.ts'
-import { safetensorsParts } from './safetensors.ts'
 import { stateDictOf } from './state-dict.ts'
+import { partsWithChecksum } from './tensor-checksum.ts'
 
 /** The name of the ONNX file in a peer's state directory. */
 export const onnxName = 'model.onnx'
@@ -27,8 +28,8 @@ export async function writeTrainedModel(directory: string, model: Graph): Promis
     ...Object.fromEntries(model.notes ?? []),
     ...(exporterNames.length > 0 && { exporterNames: JSON.stringify(exporterNames) }),
   }
-  await writeModelFile(join(directory, onnxName), graphParts(forInference(model)))
-  await writeModelFile(join(directory, 'model.safetensors'), safetensorsParts({ tensors, metadata }))
+  await writeModelFile(join(directory, onnxName), await onnxWithChecksum(graphParts(forInference(model))))
+  await writeModelFile(join(directory, 'model.safetensors'), await partsWithChecksum({ tensors, metadata }))
 }
 
 /** Returns the metadata that tell how a model's outputs are meant. */

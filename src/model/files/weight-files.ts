@@ -17,6 +17,7 @@ import {
   type TensorFile,
   toFloats,
 } from './safetensors.ts'
+import { namingFile, verifyTensorFile } from './tensor-checksum.ts'
 
 export interface Weights extends TensorFile {
   /** The names of all tensors, also of those that were not read. */
@@ -26,9 +27,13 @@ export interface Weights extends TensorFile {
 /** No ONNX file can hold a larger tensor. */
 const maxElements = 2 ** 29
 
-/** @throws MODEL_FILE_FAILED, MODEL_BAD_SHARDS, MODEL_SAFETENSORS_* */
+/** @throws MODEL_FILE_FAILED, MODEL_FILE_DAMAGED, MODEL_BAD_SHARDS, MODEL_SAFETENSORS_* */
 export async function readWeights(path: string, wanted: ReadonlySet<string>): Promise<Weights> {
-  if (!/\.json$/i.test(path)) return withFile(path, (source) => readShard(source, wanted))
+  if (!/\.json$/i.test(path)) {
+    const weights = await withFile(path, (source) => readShard(source, wanted))
+    if (wanted.size > 0) await verifyTensorFile(path)
+    return weights
+  }
   const refuse = (reason: string) => modelError({ code: 'MODEL_BAD_SHARDS', file: path, reason })
   const shardOf = await withFile(path, readIndex)
   if (shardOf === undefined) throw refuse('it is not a JSON object with a weight_map from tensors to files')
@@ -81,5 +86,5 @@ async function withFile<Result>(
     .catch((cause: unknown) => {
       throw fileFailed(file, cause)
     })
-  return read(source).finally(() => source.close())
+  return namingFile(file, read(source)).finally(() => source.close())
 }

@@ -2,6 +2,9 @@
 import { closeSync, fstatSync, lstatSync, openSync, readSync } from 'node:fs'
 import { readFile, stat } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
+import { failsOnnxChecksum } from '../../util/checksums/onnx-checksum.ts'
+import { isCodedError, reworded } from '../../util/coded-error.ts'
+import { modelError } from '../errors.ts'
 import { graphError } from './errors.ts'
 import type { Graph } from './graph.ts'
 import { type ExternalPiece, readGraph } from './read.ts'
@@ -15,7 +18,7 @@ const maxReadBytes = 2 ** 30
  * Reads an ONNX model, including any weights in separate files beside it.
  *
  * @throws MODEL_ONNX_DAMAGED, MODEL_ONNX_TOO_LARGE, MODEL_ONNX_UNSUPPORTED, MODEL_FOREIGN_OPERATION,
- *   MODEL_WEIGHTS_MISSING, and file system errors for `path` itself
+ *   MODEL_WEIGHTS_MISSING, MODEL_FILE_DAMAGED, and file system errors for `path` itself
  */
 export async function readGraphFile(path: string): Promise<Graph> {
   const { size } = await stat(path)
@@ -26,14 +29,19 @@ export async function readGraphFile(path: string): Promise<Graph> {
       value: size,
       limit: maxModelBytes,
     })
+  const bytes = await readFile(path)
+  if (await failsOnnxChecksum(bytes)) throw modelError({ code: 'MODEL_FILE_DAMAGED', file: path })
   const directory = dirname(path)
   const files = new Map<string, WeightFile>()
   try {
-    return readGraph(await readFile(path), (piece) => {
+    return readGraph(bytes, (piece) => {
       const file = files.get(piece.file) ?? openWeights(directory, piece.file)
       files.set(piece.file, file)
       return file.read(piece)
     })
+  } catch (error) {
+    if (!isCodedError(error, 'MODEL_ONNX_DAMAGED')) throw error
+    throw reworded(error, (sentence) => `${sentence} Its path is ${path}`)
   } finally {
     for (const file of files.values()) file.close()
   }

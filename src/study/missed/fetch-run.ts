@@ -7,6 +7,7 @@ import { readFile, rename, rm, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { buffer } from 'node:stream/consumers'
 import type { StoredRecord } from '../../daemon/run/stored-record.ts'
+import { writeWithChecksumFile } from '../../daemon/state/damage/checksum-file.ts'
 import {
   isInUse,
   keyPath,
@@ -89,7 +90,7 @@ export async function fetchResult(site: StudySite, number: number, download: Dow
 async function extractStatistics(state: string): Promise<void> {
   await using model = await openPortableModel(modelPath(state))
   if (model.statistics !== undefined)
-    await writeFileAtomic(statePath(state, 'medoid-statistics.json'), model.statistics)
+    await writeWithChecksumFile(statePath(state, 'medoid-statistics.json'), model.statistics)
 }
 
 interface WantedModel {

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { mkdtemp, readFile, rm, stat, truncate } from 'node:fs/promises'
+import { mkdtemp, readFile, rm, stat, truncate, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
@@ -7,9 +7,13 @@ import { readCheckpoint, writeCheckpoint } from '../../../src/daemon/state/check
 import { ScratchFiles } from '../../../src/daemon/state/scratch-files.ts'
 import { checkpointPath } from '../../../src/daemon/state/state-directory.ts'
 import { modelShape, writeModel } from '../../../src/model/files/model-file.ts'
+import { decodeSafetensors, encodeSafetensors } from '../../../src/model/files/safetensors.ts'
 import { StoredOptimiserState } from '../../../src/protocols/local-steps/optimiser/stored-state.ts'
 import { loadBytes, storedPieceBytes } from '../../../src/util/stored-data.ts'
 import { bytesOf } from '../../../src/util/typed-array.ts'
+
+const earlierFile = (values: Float32Array, metadata: Record<string, string>) =>
+  encodeSafetensors({ tensors: [{ name: 'parameters', shape: [values.length], values }], metadata })
 
 test('a checkpoint is read in place, and one of another run, size or length is left aside', async (t) => {
   const data = await mkdtemp(join(tmpdir(), 'medoid-test-'))
@@ -25,7 +29,7 @@ test('a checkpoint is read in place, and one of another run, size or length is l
     note: 'x'.repeat(5000),
   })
   assert.deepEqual(await readCheckpoint(data, 'a', into), { parameters, step: 6, steps: 9 })
-  await writeModel(path, modelShape(3), parameters, { run: 'a', step: '7' })
+  await writeFile(path, earlierFile(parameters, { run: 'a', step: '7' }))
   assert.equal((await readCheckpoint(data, 'a', into))?.parameters, into)
   assert.deepEqual(into, parameters)
 
@@ -35,13 +39,14 @@ test('a checkpoint is read in place, and one of another run, size or length is l
   assert.equal(await readCheckpoint(data, 'a', into), undefined)
 })
 
-test('a checkpoint without an optimiser has the bytes of earlier releases', async (t) => {
+test('a checkpoint without an optimiser differs from those of earlier releases only in its metadata', async (t) => {
   const data = await mkdtemp(join(tmpdir(), 'medoid-test-'))
   t.after(() => rm(data, { recursive: true }))
-  const [earlier, parameters] = [join(data, 'earlier'), Float32Array.of(1, 2, 3)]
-  await writeModel(earlier, modelShape(3), parameters, { run: 'a', step: '6', steps: '9' })
+  const parameters = Float32Array.of(1, 2, 3)
   await writeCheckpoint(data, { step: 6, parameters }, { run: 'a', steps: 9 })
-  assert.deepEqual(await readFile(checkpointPath(data)), await readFile(earlier))
+  const file = await readFile(checkpointPath(data))
+  const { gmac = '' } = decodeSafetensors(file).metadata
+  assert.deepEqual(file, earlierFile(parameters, { run: 'a', step: '6', steps: '9', gmac }))
 })
 
 test("the optimiser's state returns to memory or to files, and weights never return without it", async (t) => {

@@ -97,7 +97,8 @@ test("a caller's learner gets the finished model although the checkpoint is dama
   const before = modelsIn(data)
   await start(data, { origin, learner: second })
   assert.deepEqual(await second.parameters(), await first.parameters())
-  assert.deepEqual(modelsIn(data), before)
+  const unprefixed = modelsIn(data).map((line) => line.replace(/^medoid-damaged-\d+-/, ''))
+  assert.deepEqual(unprefixed, before)
 
   await rm(join(data, 'swarm.json'))
   await start(data, { origin, learner: learnerAt(5) })

@@ -228,6 +228,6 @@ test('wrong votes and damaged files get an error with the remedy', async (t) => 
   await learn(sites, three)
   await sites.stop('Geneva')
   await assert.rejects(sites.start(['Geneva'], { study: acceptedStudy('seed=2') }), /STUDY_OTHER_DIRECTORY/)
-  await writeFile(siteChanges, (await readFile(siteChanges, 'utf8')).replace('Basel', 'Chur'))
+  await writeFile(siteChanges, (await readFile(siteChanges, 'utf8')).trim().replace('Basel', 'Chur'))
   await assert.rejects(readStudyHistory(data), /STUDY_DAMAGED.*change 1 lacks.*Copy it from another site/)
 })
