@@ -39,7 +39,8 @@ def is_damaged_json(file: bytes) -> bool:
 
 
 def protobuf_with_checksum(message: bytes) -> bytes:
-    return _PROTOBUF_KEY + zlib.crc32(message).to_bytes(4, "little") + message
+    """An empty message stays empty, because a study takes any other file for a state."""
+    return message and _PROTOBUF_KEY + zlib.crc32(message).to_bytes(4, "little") + message
 
 
 def checked_protobuf(file: bytes) -> bytes:

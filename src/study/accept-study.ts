@@ -1,10 +1,10 @@
 /** Binds a directory to the study and the code that its operator has accepted by starting `study up`. */
 import { existsSync } from 'node:fs'
 import { isAbsolute } from 'node:path'
+import { writeWithChecksumFile } from '../daemon/state/damage/checksum-file.ts'
 import { keyPath, readMembership, writingDirectory } from '../daemon/state/state-directory.ts'
 import { type Identity, readIdentity } from '../peer/identity.ts'
 import { formatBytes } from '../util/format.ts'
-import { writeFileAtomic } from '../util/write-file.ts'
 import { firstDifference } from './difference.ts'
 import { requireStudyRoom } from './disk.ts'
 import { studyError } from './errors.ts'
@@ -13,12 +13,13 @@ import { quoteValue } from './run-settings.ts'
 import type { SiteOptions } from './site.ts'
 import {
   isStudyDirectory,
+  readAcceptedStudy,
   readStudyJson,
   siteFileSchema,
   studyPaths,
   writeStudyJson,
 } from './study-directory.ts'
-import { readStudyFile, type Study } from './study-file.ts'
+import type { Study } from './study-file.ts'
 
 /** @param mayBeNew whether a site that the file does not list may wait for a vote @throws STUDY_NOT_LISTED, PEER_KEY_* */
 export async function readSiteKey(data: string, study: Study, mayBeNew = false): Promise<Identity> {
@@ -41,7 +42,7 @@ export async function acceptStudy(options: AcceptOptions): Promise<string> {
   const { data, study, identity, outsideProof } = options
   const paths = studyPaths(data)
   const stored = await readStudyJson(paths.site, siteFileSchema)
-  const accepted = isStudyDirectory(data) ? await readStudyFile(paths.accepted) : undefined
+  const accepted = isStudyDirectory(data) ? await readAcceptedStudy(data) : undefined
   await refuseOtherUse(options, accepted, stored?.peer)
   return writingDirectory(data, async () => {
     const code = await chooseCode(options, stored?.code)
@@ -49,7 +50,7 @@ export async function acceptStudy(options: AcceptOptions): Promise<string> {
     // A plain restart writes nothing, so it also works on a full disk.
     if (code !== stored?.code || outsideProof !== stored.outsideProof)
       await writeStudyJson(paths.site, { peer: identity.peer, code, outsideProof })
-    if (accepted?.id !== study.id) await writeFileAtomic(paths.accepted, study.text)
+    if (accepted?.id !== study.id) await writeWithChecksumFile(paths.accepted, study.text)
     return code
   })
 }

@@ -8,8 +8,15 @@ import { configValueSchema } from '../settings/config.ts'
 import { isLocked } from '../util/file-lock.ts'
 import { studyError } from './errors.ts'
 import { withStoredChanges } from './membership/vote-files.ts'
-import { isStudyDirectory, readStudyJson, runPaths, siteFileSchema, studyPaths } from './study-directory.ts'
-import { readStudyFile, type Study } from './study-file.ts'
+import {
+  isStudyDirectory,
+  readAcceptedStudy,
+  readStudyJson,
+  runPaths,
+  siteFileSchema,
+  studyPaths,
+} from './study-directory.ts'
+import type { Study } from './study-file.ts'
 import { maxStudyRuns } from './terms.ts'
 
 /**
@@ -147,7 +154,7 @@ export async function readStudyHistory(data: string): Promise<StudyHistory> {
   const paths = studyPaths(data)
   const site = isStudyDirectory(data) ? await readStudyJson(paths.site, siteFileSchema) : undefined
   if (site === undefined) throw studyError({ code: 'STUDY_NOT_STARTED', data })
-  const study = await withStoredChanges(data, await readStudyFile(paths.accepted))
+  const study = await withStoredChanges(data, await readAcceptedStudy(data))
   const { note = '', isPaused = false } = (await readStudyJson(paths.status, statusSchema)) ?? {}
   const runs = (await readStudyRuns(data)).map((run): StudyRun => {
     const isCancelled = run.state === 'queued' && existsSync(runPaths(data, run.number).cancel)

@@ -4,12 +4,14 @@ import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import * as z from 'zod'
+import { failsChecksumFile } from '../daemon/state/damage/checksum-file.ts'
 import { digestSchema, peerIdSchema } from '../peer/membership/swarm-document.ts'
-import { parseCheckedJson, withChecksum } from '../util/checksums/blank-checksum.ts'
+import { parseCheckedJson, withChecksum, wrongChecksum } from '../util/checksums/blank-checksum.ts'
 import { reasonOf } from '../util/coded-error.ts'
 import { lockFile } from '../util/file-lock.ts'
 import { writeFileAtomic } from '../util/write-file.ts'
 import { studyError } from './errors.ts'
+import { readStudyFile, type Study } from './study-file.ts'
 
 export function studyPaths(data: string) {
   return {
@@ -46,6 +48,14 @@ export function runPaths(data: string, number: number) {
 }
 
 export const isStudyDirectory = (data: string): boolean => existsSync(studyPaths(data).accepted)
+
+/** @throws STUDY_DAMAGED, and the errors of `readStudyFile` */
+export async function readAcceptedStudy(data: string): Promise<Study> {
+  const path = studyPaths(data).accepted
+  if (!(await failsChecksumFile(path))) return readStudyFile(path)
+  const remedy = 'Move it away, and run medoid study up with the file that this site has accepted'
+  throw studyError({ code: 'STUDY_DAMAGED', path, reason: wrongChecksum, remedy })
+}
 
 export const siteFileSchema = z.object({
   peer: peerIdSchema,

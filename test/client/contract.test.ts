@@ -5,9 +5,11 @@ import { readdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { describe, type TestContext, test } from 'node:test'
 import { decodeSafetensors } from '../../src/model/files/safetensors.ts'
+import { verifyTensorFile } from '../../src/model/files/tensor-checksum.ts'
 import { pythonFolder } from '../../src/model/trainer/script-environment.ts'
 import { makeTemporaryDirectory } from '../../src/util/temporary-directory.ts'
 import { withPython } from '../model/trainer/line-trainer.ts'
+import { flipped } from '../stored-damage.ts'
 import { quoted, type StartOptions, startScript } from './scripts.ts'
 
 const here = import.meta.dirname
@@ -83,7 +85,7 @@ function contract(client: Client): void {
     assert.match(ignoring.warnings(), /never read medoid\.seed/)
   })
 
-  test("local tensors outlast a restart with all their bits, and another swarm's are set aside", async (t) => {
+  test("local tensors outlast a restart with all their bits, and another swarm's or damaged ones are set aside", async (t) => {
     const state = await folderFor(t)
     const roundAfterStart = async (swarms: string[]) => {
       const started = await start(t, keepsHead, { run: { state }, swarms: async () => swarms })
@@ -99,6 +101,14 @@ function contract(client: Client): void {
     assert.deepEqual(await roundAfterStart(['continued', 'first']), { head: 0.1 + 1, warnings: '' })
     assert.equal((await roundAfterStart(['other'])).head, 0.1)
     assert.match(`${(await readdir(state)).sort()}`, /^local-\w{8}\.safetensors,local\.safetensors$/)
+
+    const path = join(state, 'local.safetensors')
+    await writeFile(path, flipped(await readFile(path), -1))
+    await assert.rejects(verifyTensorFile(path), { code: 'MODEL_FILE_DAMAGED' })
+    const { head, warnings } = await roundAfterStart(['other'])
+    assert.match(warnings, /local\.safetensors is damaged/)
+    assert.deepEqual([head, (await readdir(state)).length], [0.1, 3])
+    await verifyTensorFile(path)
   })
 
   test("a script's own local.safetensors stays", async (t) => {

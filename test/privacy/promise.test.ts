@@ -251,6 +251,7 @@ test('a ledger that is missing, changed, shortened or older is an error, and a t
     '',
     text.replace('"budget":3', '"budget":9'),
     text.slice(0, -1),
+    `${text.slice(0, -1)}\v`,
     lines.slice(0, -1).join(''),
     lines.toSpliced(2, 1).join(''),
   ]

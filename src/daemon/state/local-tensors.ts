@@ -3,7 +3,9 @@ import { createReadStream, existsSync } from 'node:fs'
 import { copyFile } from 'node:fs/promises'
 import { text } from 'node:stream/consumers'
 import * as z from 'zod'
+import { verifyTensorFile } from '../../model/files/tensor-checksum.ts'
 import { swarmIdOf } from '../../peer/membership/swarm-document.ts'
+import { isCodedError } from '../../util/coded-error.ts'
 import { hasBehaviour } from '../../util/editions/behaviours.ts'
 import { valueAt } from '../../util/settings-table.ts'
 import { decodeSwarmDescription } from '../swarm/swarm-file.ts'
@@ -55,5 +57,9 @@ export async function findLocalTensors(data: string): Promise<{ path: string; sw
   )
   if (path === undefined) return undefined
   const swarm = idPattern.exec(await text(createReadStream(path, idBytes)))?.[1]
-  return swarm !== undefined && (await storedSwarms(data)).includes(swarm) ? { path, swarm } : undefined
+  const swarms = await storedSwarms(data)
+  if (swarm !== undefined && swarms.includes(swarm)) return { path, swarm }
+  // The damage may have hit the id. The file still counts, so that the script which gets it names it.
+  const isDamaged = await verifyTensorFile(path).catch((error) => isCodedError(error, 'MODEL_FILE_DAMAGED'))
+  return isDamaged && swarms[0] !== undefined ? { path, swarm: swarms[0] } : undefined
 }

@@ -1,6 +1,7 @@
 /** Reads what the state directory of one run knows about it. It takes no lock, so the run may be in progress. */
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
+import { requireUndamaged } from '../../daemon/state/damage/damaged-files.ts'
 import { findLocalTensors } from '../../daemon/state/local-tensors.ts'
 import { readRunState } from '../../daemon/state/run-state.ts'
 import { jsonFile } from '../../daemon/state/stored-file.ts'
@@ -21,6 +22,7 @@ import {
   type Statement,
   weightsOf,
 } from '../../record/statement.ts'
+import { studyError } from '../errors.ts'
 import { hasFlowerState } from '../missed/continuation.ts'
 
 /** The rounds that one member has observed, and who trained in them. */
@@ -50,11 +52,17 @@ export const runDatabasePath = (directory: string): string => join(directory, 'r
 export async function readRunEvidence(directory: string): Promise<RunEvidence | undefined> {
   const state = await readRunState(directory)
   if (state.kind === 'damaged') throw state.error
-  if (state.lastStart instanceof Error) throw state.lastStart
+  if (state.lastStart instanceof Error)
+    throw studyError({
+      code: 'STUDY_DAMAGED',
+      path: runDatabasePath(directory),
+      reason: state.lastStart.message,
+    })
   const status = state.lastStart?.peer.status
   if (state.run === undefined || status === undefined) return undefined
   const { document: swarm, signed: roster } = state.run.membership
   const run = runIdOf({ swarm, roster })
+  await requireUndamaged(directory, ['journal.json', 'changes.json'])
   const journal = await jsonFile(directory, journalName, journalSchema).read()
   const signed = await readSigned(directory, run)
   const stated = Array.from(signed.values(), (predicate) => ({ predicate }))

@@ -2,6 +2,8 @@
 import { readdir, readFile, rename } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
 import { isDamagedTensorFile } from '../../../model/files/tensor-checksum.ts'
+import { openEnvelope } from '../../../record/envelope.ts'
+import { recordSchema } from '../../../record/statement.ts'
 import { checksumLength } from '../../../util/checksums/blank-checksum.ts'
 import { failsOnnxChecksum } from '../../../util/checksums/onnx-checksum.ts'
 import { type Log, logLineOf } from '../../../util/log.ts'
@@ -16,6 +18,11 @@ async function isDamagedJson(path: string): Promise<boolean> {
   const text = await readFile(path, 'utf8')
   const isOwn = text.slice(0, checksumLength).replace(/[ \t\0]/g, '').length <= 1
   return isOwn && parseJson(text) === undefined
+}
+
+async function isDamagedRecord(path: string): Promise<boolean> {
+  const record = recordSchema.safeParse(parseJson(await readFile(path, 'utf8'))).data
+  return record === undefined || record.envelopes.some((envelope) => openEnvelope(envelope) === undefined)
 }
 
 const isDamagedOnnx = async (path: string) => failsOnnxChecksum(await readFile(path))
@@ -62,7 +69,7 @@ const isDamaged = (data: string, name: CheckedName) => checks[name](statePath(da
 
 const asidePrefix = 'medoid-damaged-'
 
-export async function setAside(path: string, log: Log): Promise<void> {
+async function setAside(path: string, log: Log): Promise<void> {
   const aside = join(dirname(path), `${asidePrefix}${Date.now()}-${basename(path)}`)
   await rename(path, aside)
   log.warn(...logLineOf(daemonError({ code: 'DAEMON_FILE_SET_ASIDE', path, aside })))
@@ -75,6 +82,10 @@ export async function setAsideDamagedFiles(data: string, log: Log): Promise<void
   if (!names.includes('format.json') && !names.includes('swarm.json')) return
   for (const name of names.filter(isChecked))
     if (await isDamaged(data, name)) await setAside(statePath(data, name), log)
+  // The record stays in place, because its other statements are valid, and their signers may have left.
+  const path = statePath(data, 'record.json')
+  if (await isDamagedRecord(path).catch(() => false))
+    log.warn(...logLineOf(daemonError({ code: 'DAEMON_FILE_DAMAGED', path })))
 }
 
 /** For commands that build on a directory without asking other members. @throws DAEMON_FILE_DAMAGED */
