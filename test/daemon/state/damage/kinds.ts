@@ -104,7 +104,7 @@ async function publish(path: string, wanted: string): Promise<string> {
   const { promise, resolve } = Promise.withResolvers<string>()
   const send: Mesh['publish'] = async (_, payload) => resolve(`${payload}`)
   const mesh = await repeatPublished({ publish: send } as Mesh, path)
-  await mesh.publish({ step: 0, kind: 'model', round: 0 }, Buffer.from(wanted))
+  await mesh.publish({ step: 0, phase: 'model', kind: 'model', round: 0 }, Buffer.from(wanted))
   return promise
 }
 
@@ -174,7 +174,9 @@ export const stateKinds: Record<keyof typeof stateFiles, Kind | Kind[] | Exempti
     write: ({ data }) =>
       writeOptions(data, undefined, { listen: [], announce: [], minCount: 11, outsideProof: false }),
     read: async ({ data }) =>
-      recallFlags({ listen: [], announce: [] }, await readRunState(data), { kind: 'resume' }),
+      recallFlags({ listen: [], announce: [], outsideProof: false }, await readRunState(data), {
+        kind: 'resume',
+      }),
   },
   'calibration.json': {
     write: ({ data }) => writeCalibration(data, { classes: ['a', 'b'], offsets: [-0.25, -1.5] }),
