@@ -71,8 +71,8 @@ export class TensorExchange {
   }
 
   store(memory: ModelMemory): void {
-    for (const { name, read } of this.exchangedTensors())
-      memory.write(this.offsets.get(name) as number, read())
+    for (const { name, borrow } of this.exchangedTensors())
+      borrow((values) => memory.write(this.offsets.get(name) as number, values))
   }
 
   warnOfChangedFrozen(): void {
@@ -91,10 +91,10 @@ export class TensorExchange {
   }
 
   #changedSince(fingerprints: Fingerprints): string[] {
-    const changed = this.#current().filter(({ name, version, read }) => {
+    const changed = this.#current().filter(({ name, version, borrow }) => {
       const before = fingerprints.get(name)
       if (before === undefined || (version !== undefined && version === before.version)) return false
-      return crc32(bytesOf(read())) !== before.checksum
+      return borrow(checksumOf) !== before.checksum
     })
     return changed.map(({ name }) => name)
   }
@@ -124,8 +124,10 @@ function shapesOf(tensors: readonly ScriptTensor[]): Map<string, string> {
   return shapes
 }
 
+const checksumOf = (values: ArrayBufferView) => crc32(bytesOf(values))
+
 const fingerprintsOf = (tensors: readonly ScriptTensor[]): Fingerprints =>
-  new Map(tensors.map(({ name, version, read }) => [name, { version, checksum: crc32(bytesOf(read())) }]))
+  new Map(tensors.map(({ name, version, borrow }) => [name, { version, checksum: borrow(checksumOf) }]))
 
 function frozenDigest(tensors: readonly ScriptTensor[]): string {
   const hash = createHash('sha256')

@@ -1,8 +1,9 @@
 /** Lists the tensors of a script's model, with names that are equal at all members. */
 import { clientError } from './errors.ts'
 import type { ShapedArray, TfLayer, TfLayersModel, TfVariable } from './model-types.ts'
+import { filledTensor, withValues } from './native-tensors.ts'
 import { isPlainObject } from './plain-object.ts'
-import { isTfTensor, requireTfEngine } from './tf-engine.ts'
+import { isTfTensor } from './tf-engine.ts'
 
 export type FloatArray = Float32Array | Float64Array
 
@@ -20,6 +21,8 @@ export interface ScriptTensor {
   readonly isTable: boolean
   /** The caller must not change the result. */
   read(): FloatArray
+  /** Like `read`, but the values may be freed when `use` returns. */
+  borrow<T>(use: (values: FloatArray) => T): T
   /** Replaces the values by those that `fill` writes. */
   write(fill: (values: FloatArray) => void): void
 }
@@ -101,11 +104,9 @@ function variableTensor(
     role: isStatistic ? 'buffer' : isTrainable ? 'parameter' : 'frozen',
     isTable: false,
     read: () => variable.dataSync() as Float32Array,
+    borrow: (use) => withValues(variable, use),
     write(fill) {
-      // An earlier array may still belong to a clone of the variable, so none is used twice.
-      const values = new Float32Array(sizeOfShape(shape))
-      fill(values)
-      const tensor = requireTfEngine().makeTensor(values, shape, 'float32')
+      const tensor = filledTensor(shape, sizeOfShape(shape), fill)
       // A layer's own `write` would apply its constraint, and so change the swarm's model.
       variable.assign(tensor)
       tensor.dispose()
@@ -127,6 +128,7 @@ function arrayTensor({ data, shape }: ShapedArray, name: string): ScriptTensor {
     role: statisticsPattern.test(name) ? 'buffer' : 'parameter',
     isTable: false,
     read: () => data,
+    borrow: (use) => use(data),
     write: (fill) => fill(data),
   }
 }

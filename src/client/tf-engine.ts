@@ -11,7 +11,12 @@ export interface TfTensor {
 
 export interface TfEngine {
   readonly backendName: string
-  readonly backend: { readonly isUsingGpuDevice?: boolean }
+  readonly backend: {
+    readonly isUsingGpuDevice?: boolean
+    /** Private to the native backend. `values` is null once TensorFlow holds the tensor. */
+    readonly tensorMap?: { get(dataId: object): { readonly values?: unknown } | undefined }
+  }
+  runKernel(name: string, inputs: Readonly<Record<string, TfTensor>>, attributes: object): TfTensor
   /** The tensor keeps `values`, without a copy. */
   makeTensor(values: Float32Array, shape: readonly number[], dtype: 'float32'): TfTensor
   /** Every optimiser gets its gradients from this method. */

@@ -48,6 +48,18 @@ test('model.fit trains every kind of weight, under names that are equal at all m
   assert.equal(other.script.tensors.script?.frozen, parts?.frozen)
 })
 
+test('arrays and clones that a script keeps are neither overwritten nor freed', async (t) => {
+  const { script, train, end, told } = await startScript(t, nodeCommand(join(project, 'kept.cjs')))
+  const start = await script.readFirstModel()
+  for (const round of [1, 2]) {
+    const { model } = await train(start.fill(round).fill(-round, 20_000), round)
+    assert.deepEqual([...new Set(model)], [round + 1, -round, 9])
+  }
+  assert.equal(await end(start.fill(7)), undefined)
+  const received = [1, -1, 2, -2]
+  assert.deepEqual(told('kept'), [[[9, ...received], received]])
+})
+
 test('the example learns, and plain TensorFlow.js loads the final model that it saves', async (t) => {
   const command = nodeCommand(join(project, 'train.mjs'))
   const { script, train, end } = await startScript(t, command, { run: { state: project } })
