@@ -6,6 +6,8 @@
  *
  * `--python` names an interpreter with PyTorch, for gloo. `--kill-after` kills one daemon after this round, and starts it again.
  * `--clone` measures another built clone, `--set` changes a setting, `--profile` writes the daemons' profiles to a folder.
+ * `--against CLONE` runs a swarm of that clone at the same time, so that both meet the same load, and prints the ratio of
+ * their CPU times. `--warm-up` is the number of first rounds that are left out.
  * Exits with 1 unless all daemons finish with the same model and blame nobody.
  */
 import { createHash } from 'node:crypto'
@@ -31,12 +33,18 @@ const { values } = parseArgs({
     python: { type: 'string' },
     'kill-after': { type: 'string' },
     clone: { type: 'string', default: pathOf('../..') },
+    against: { type: 'string' },
+    'warm-up': { type: 'string', default: '1' },
     set: { type: 'string', multiple: true, default: [] },
     profile: { type: 'string' },
   },
 })
 const [d, n, rounds] = [Number(values.parameters), Number(values.members), Number(values.rounds)]
-const cli = resolve(values.clone, 'bin/medoid.js')
+const warmUp = Number(values['warm-up'])
+// Rounds in which a member may be away are left out. So is the last one in a comparison, because it is encoded differently.
+const lastMeasured = Number(values['kill-after'] ?? (values.against === undefined ? rounds : rounds - 1))
+/** The members from n on form the swarm of `--against`. */
+const cliOf = (member: number) => resolve((member >= n && values.against) || values.clone, 'bin/medoid.js')
 const directory = mkdtempSync(join(tmpdir(), 'medoid-bench-'))
 const inside = (name: string) => join(directory, name)
 const read = (name: string) => (existsSync(inside(name)) ? readFileSync(inside(name), 'utf8') : '')
@@ -48,33 +56,33 @@ const samplesOf = (member: number): Sample[] =>
 
 function startDaemon(member: number, origin: readonly string[]): Medoid {
   const profile = values.profile ? ['--cpu-prof', '--cpu-prof-dir', resolve(values.profile, `${member}`)] : []
-  const trainer = `"${process.execPath}" "${pathOf('trainer.ts')}" ${d} ${member}`
+  const trainer = `"${process.execPath}" "${pathOf('trainer.ts')}" ${d} ${member % n}`
   const up = ['up', ...origin, '--data', `${member}`, '--report', `${member}.json`, '--trainer', trainer]
   return new Medoid([...up, ...onLoopback, '--no-page'], {
-    cli,
+    cli: cliOf(member),
     cwd: directory,
     nodeOptions: [...profile, '--import', inside('probe.mjs')],
     env: { ...process.env, PROBE_FILE: inside(`${member}.samples`), PROBE_ROUNDS: `${rounds}` },
   })
 }
 
-async function runSwarm(): Promise<void> {
-  // Node would load its TypeScript compiler into each daemon, which takes memory.
-  writeFileSync(inside('probe.mjs'), stripTypeScriptTypes(readFileSync(pathOf('probe.ts'), 'utf8')))
+/** Runs the members `first` to `first + n - 1`. */
+async function runSwarm(first: number): Promise<void> {
+  const [file, last] = [`swarm-${first}.yaml`, first + n - 1]
   const f = Math.floor((n - 1) / 3)
   const settings = [`n=${n}`, `f=${f}`, `training.steps=${rounds}`, ...values.set]
-  await new Medoid(['init', 'swarm.yaml', '--data', '0', ...setFlags(settings)], {
-    cli,
+  await new Medoid(['init', file, '--data', `${first}`, ...setFlags(settings)], {
+    cli: cliOf(first),
     cwd: directory,
   }).succeeds()
-  const founder = startDaemon(0, ['--swarm', 'swarm.yaml'])
+  const founder = startDaemon(first, ['--swarm', file])
   const joining = await founder.invitation()
-  const daemons = [founder, ...Array.from({ length: n - 1 }, (_, i) => startDaemon(i + 1, joining))]
+  const daemons = [founder, ...Array.from({ length: n - 1 }, (_, i) => startDaemon(first + i + 1, joining))]
   if (values['kill-after'] !== undefined) {
-    const isDue = () => samplesOf(n - 1).some(({ step }) => step >= Number(values['kill-after']))
+    const isDue = () => samplesOf(last).some(({ step }) => step >= Number(values['kill-after']))
     while (!isDue() && !founder.hasEnded) await sleep(100)
     await killAll(daemons.splice(-1))
-    daemons.push(startDaemon(n - 1, joining))
+    daemons.push(startDaemon(last, joining))
   }
   await Promise.all(daemons.map((daemon) => daemon.succeeds()))
 }
@@ -82,10 +90,8 @@ async function runSwarm(): Promise<void> {
 function figuresOf(member: number) {
   const samples = samplesOf(member)
   const report: DaemonReport = JSON.parse(read(`${member}.json`))
-  // The first round also allocates and compiles, and is left out. So are the rounds in which a member may be away.
-  const lastMeasured = Number(values['kill-after'] ?? rounds)
   const marks = samples.filter(({ event }) => event === 'round')
-  const ends = marks.filter(({ step }) => step <= lastMeasured)
+  const ends = marks.filter(({ step }) => step >= warmUp && step <= lastMeasured)
   const closing = marks.find(({ step }) => step === rounds)
   const [first, last, exit] = [ends[0], ends.at(-1), samples.at(-1)]
   const between = (key: 'cpu' | 'mainCpu' | 'seconds' | 'bytesIn' | 'step', from?: Sample, to?: Sample) =>
@@ -117,30 +123,55 @@ function figuresOf(member: number) {
 const short = (value: unknown) => (typeof value === 'number' ? Number(value.toPrecision(3)) : value)
 const shortened = (row: object) => Object.fromEntries(Object.entries(row).map(([key, x]) => [key, short(x)]))
 
+type Figures = ReturnType<typeof figuresOf>
+
+function compareWithFloor(rows: readonly Figures[]): void {
+  const { parts, positionDigests } = measureFloor(d, n, directory)
+  const floor = Object.values(parts).reduce((sum, part) => sum + part)
+  const gloo = values.python === undefined ? Number.NaN : measureGloo(d, n, values.python)
+  const sorted = (key: keyof Figures) =>
+    Float64Array.from(rows.map((row) => Number(row[key])).filter(Number.isFinite)).sort()
+  const round = sorted('round CPU s').at(sorted('round CPU s').length >> 1) ?? Number.NaN
+  const largest = (key: Parameters<typeof sorted>[0]) => sorted(key).at(-1) ?? Number.NaN
+  console.table(
+    shortened({
+      ...parts,
+      'floor, CPU s': floor,
+      'digests of positions, CPU s': positionDigests,
+      'gloo, CPU s': gloo,
+      'round, CPU s': round,
+      'round / floor': round / floor,
+      'round / (floor + digests of positions)': round / (floor + positionDigests),
+      'round / gloo': round / gloo,
+      '(peak - 250 MB) / model': (1e6 * (largest('peak MB') - 250)) / (4 * d),
+      'closing bytes / model, %': (1e5 * largest('closing kB')) / (4 * d),
+    }),
+  )
+}
+
+function compareSwarms(own: readonly Figures[], other: readonly Figures[]): void {
+  const meanOf = (rows: readonly Figures[]) => rows.reduce((sum, row) => sum + row['round CPU s'], 0) / n
+  const [time, otherTime] = [meanOf(own), meanOf(other)]
+  console.log(
+    `rounds ${warmUp + 1} to ${lastMeasured}: ${short(time)} against ${short(otherTime)} CPU s, ratio ${short(time / otherTime)}`,
+  )
+  console.log(
+    `the final models of the two swarms ${own[0]?.model === other[0]?.model ? 'are equal' : 'differ'}`,
+  )
+}
+
+const hasFailed = (rows: readonly Figures[]) =>
+  rows.some(({ model, faults }) => model !== rows[0]?.model || faults > 0)
+
 process.once('exit', () => rmSync(directory, { recursive: true, force: true, maxRetries: 3 }))
 for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(1))
-await runSwarm()
-const rows = Array.from({ length: n }, (_, member) => figuresOf(member))
-const { parts, positionDigests } = measureFloor(d, n, directory)
-const floor = Object.values(parts).reduce((sum, part) => sum + part)
-const gloo = values.python === undefined ? Number.NaN : measureGloo(d, n, values.python)
-const sorted = (key: keyof (typeof rows)[number]) =>
-  Float64Array.from(rows.map((row) => Number(row[key])).filter(Number.isFinite)).sort()
-const round = sorted('round CPU s').at(sorted('round CPU s').length >> 1) ?? Number.NaN
-const largest = (key: Parameters<typeof sorted>[0]) => sorted(key).at(-1) ?? Number.NaN
+// Node would load its TypeScript compiler into each daemon, which takes memory.
+writeFileSync(inside('probe.mjs'), stripTypeScriptTypes(readFileSync(pathOf('probe.ts'), 'utf8')))
+const founders = values.against === undefined ? [0] : [0, n]
+await Promise.all(founders.map(runSwarm))
+const rows = Array.from({ length: n * founders.length }, (_, member) => figuresOf(member))
+const [own, other] = [rows.slice(0, n), rows.slice(n)]
 console.table(rows.map(shortened))
-console.table(
-  shortened({
-    ...parts,
-    'floor, CPU s': floor,
-    'digests of positions, CPU s': positionDigests,
-    'gloo, CPU s': gloo,
-    'round, CPU s': round,
-    'round / floor': round / floor,
-    'round / (floor + digests of positions)': round / (floor + positionDigests),
-    'round / gloo': round / gloo,
-    '(peak - 250 MB) / model': (1e6 * (largest('peak MB') - 250)) / (4 * d),
-    'closing bytes / model, %': (1e5 * largest('closing kB')) / (4 * d),
-  }),
-)
-if (new Set(rows.map(({ model }) => model)).size > 1 || largest('faults') > 0) process.exitCode = 1
+if (other.length > 0) compareSwarms(own, other)
+else compareWithFloor(own)
+if (hasFailed(own) || hasFailed(other)) process.exitCode = 1
