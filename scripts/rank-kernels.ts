@@ -4,7 +4,6 @@
  * A register holds what one vector has at four coordinates. Minimum and maximum of a comparator are `pmin(a, b)` and
  * `pmax(b, a)`: both are `b < a ? one : the other`, so that of -0 and +0 neither is lost.
  */
-import { blockLength } from '../src/gar/kernels/kernels.ts'
 import { type PrunedNetwork, prunedNetwork } from './rank-networks.ts'
 
 /** Up to this n there is a kernel for each f, and one for each middle of an even n. */
@@ -14,7 +13,10 @@ const mostSorted = 64
 
 /** The source of all of them. */
 export function rankKernels(): string {
-  const kernels = [`import { allFinite, greater, narrow, widenLower, widenUpper } from './lanes'\n`]
+  const kernels = [
+    `import { addDistancesOfFour, addPartialSums, blockBytes, clearSums, partBytes } from './gram'`,
+    `import { allFinite, greater, narrow, widenLower, widenUpper } from './lanes'\n`,
+  ]
   for (let n = 1; n <= mostPruned; n++) {
     for (const [from, to] of wantedRanks(n)) kernels.push(rankMeanKernel(n, from, to))
     kernels.push(clampedSumKernel(n))
@@ -73,43 +75,37 @@ export function sort_${n}(rows: usize, at: usize, bytes: usize, out: usize, stri
  */
 function clampedSumKernel(n: number): string {
   const network = prunedNetwork(n, 0, n)
-  // `work` holds two registers of partial sums for each row, and then the sorted values.
-  const sorted = 32 * n
-  const partial = (i: number, lane: number) => `load<f64>(work, ${32 * i + 8 * lane})`
-  const addSquare = (difference: string, offset: number) => `apart = ${difference}
-    v128.store(work, f64x2.add(v128.load(work, ${offset}), f64x2.mul(apart, apart)), ${offset})`
+  // `work` holds the sorted values, then the partial sums of the distances, and then the differences of one part.
+  const padded = 4 * Math.ceil(n / 4)
+  // A sum starts with its first term. That can only turn 0 into -0, and adding `zero` to the result undoes it.
+  const add = (i: number, sum: string, term: string) =>
+    `${sum} = ${i === 0 ? term : `f64x2.add(${sum}, ${term})`}`
+  const addRow = (i: number) => `const x${i} = f32x4.sub(origin, v128.load(row${i} + k))
+      v128.store(out, x${i}, partBytes * ${i - (i % 4)} + ${16 * (i % 4)})
+      ${add(i, 'lower', `f64x2.mul(weight${i}, widenLower(x${i}))`)}
+      ${add(i, 'upper', `f64x2.mul(weight${i}, widenUpper(x${i}))`)}`
   return `
 export function clampedSum_${n}(
   rows: usize, minuend: usize, weights: usize, f: i32, at: usize, work: usize, sums: usize,
 ): void {
   const zero = i32x4.splat(0)
-  const low = work + ${sorted} + 16 * f, high = work + ${sorted} + 16 * (${n - 1} - f)
-  ${each(2 * n, (i) => `v128.store(work, zero, ${16 * i})`)}
-  for (let k = at, end = at + ${4 * blockLength}; k < end; k += 16) {
-    const origin = v128.load(minuend + k)
-    let lower = zero, upper = zero, weight = zero, apart = zero
-    ${each(
-      n,
-      (i) => `const x${i} = f32x4.sub(origin, v128.load(load<usize>(rows, ${4 * i}) + k))
-    const lower${i} = widenLower(x${i}), upper${i} = widenUpper(x${i})
-    weight = v128.load64_splat(weights, ${8 * i})
-    lower = f64x2.add(lower, f64x2.mul(weight, lower${i}))
-    upper = f64x2.add(upper, f64x2.mul(weight, upper${i}))`,
-    )}
-    ${stepsOf(network)}
-    ${each(n, (rank) => `v128.store(work, x${network.ranks[rank]}, ${sorted + 16 * rank})`)}
-    const raised = f32x4.pmax(v128.load(low), narrow(lower, upper))
-    const result = f32x4.add(f32x4.pmin(raised, v128.load(high)), zero)
-    v128.store(minuend + k, result)
-    lower = widenLower(result)
-    upper = widenUpper(result)
-    ${each(n, (i) => addSquare(`f64x2.sub(lower, lower${i})`, 32 * i))}
-    ${each(n, (i) => addSquare(`f64x2.sub(upper, upper${i})`, 32 * i + 16))}
+  const low = work + 16 * f, high = work + 16 * (${n - 1} - f)
+  const partials = work + ${16 * padded}, differences = partials + ${32 * padded}
+  clearSums(partials, ${32 * padded})
+  for (const end = at + blockBytes; at < end; at += partBytes) {
+    ${each(n, (i) => `const row${i} = load<usize>(rows, ${4 * i}), weight${i} = v128.load64_splat(weights, ${8 * i})`)}
+    for (let k = at, out = differences; k < at + partBytes; k += 16, out += 64) {
+      const origin = v128.load(minuend + k)
+      let lower = zero, upper = zero
+      ${each(n, addRow)}
+      ${stepsOf(network)}
+      ${each(n, (rank) => `v128.store(work, x${network.ranks[rank]}, ${16 * rank})`)}
+      const raised = f32x4.pmax(v128.load(low), narrow(lower, upper))
+      v128.store(minuend + k, f32x4.add(f32x4.pmin(raised, v128.load(high)), zero))
+    }
+    for (let i = 0; i < ${n}; i += 4) addDistancesOfFour(differences + partBytes * i, minuend + at, partials + 32 * i)
   }
-  ${each(n, (i) => {
-    const block = `${partial(i, 0)} + ${partial(i, 1)} + (${partial(i, 2)} + ${partial(i, 3)})`
-    return `store<f64>(sums, load<f64>(sums, ${8 * i}) + (${block}), ${8 * i})`
-  })}
+  for (let i = 0; i < ${n}; i++) addPartialSums(sums + 8 * i, partials + 32 * i, partials + 32 * i + 16)
 }`
 }
 

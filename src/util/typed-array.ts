@@ -79,6 +79,13 @@ export function freeArray({ buffer, byteLength }: ArrayBufferView): void {
   if (buffer instanceof ArrayBuffer && byteLength > 0 && byteLength === buffer.byteLength) buffer.transfer(0)
 }
 
+/** Adds in float64, from first to last. `reduce` takes several times as long. */
+export function sumOf(values: Float32Array): number {
+  let sum = 0
+  for (let k = 0; k < values.length; k++) sum += values[k] as number
+  return sum
+}
+
 /** The largest absolute value. */
 export function largestSize(values: Float32Array): number {
   let largest = 0

@@ -7,13 +7,18 @@ import { keepsOwnModelPass } from '../../protocols/local-steps/coarse-positions.
 import { encodeUpdatePass } from '../../protocols/local-steps/encode-pass.ts'
 import { heldSharesPass } from '../../protocols/local-steps/held-tensors.ts'
 import { distancePass } from '../../protocols/local-steps/optimiser/gap-guard.ts'
-import { equalModelsPass, idleUpdatePass } from '../../protocols/local-steps/optimiser/idle-rounds.ts'
+import { idleUpdatePass } from '../../protocols/local-steps/optimiser/idle-rounds.ts'
 import {
   dropLeadPass,
   nesterovPass,
   serverAdamPass,
 } from '../../protocols/local-steps/optimiser/optimiser-passes.ts'
-import { applyUpdatePass, digestPass, updateFaultPass } from '../../protocols/local-steps/update-passes.ts'
+import {
+  applyUpdatePass,
+  digestPass,
+  sameBytesPass,
+  updateFaultPass,
+} from '../../protocols/local-steps/update-passes.ts'
 import { type BlockPass, finishPass } from '../../util/block-pass.ts'
 import { readPlace, writeAt } from '../../util/open-file.ts'
 import { type FileReference, type PassReply, type PassRequest, replaceObjects } from './pass-messages.ts'
@@ -25,13 +30,13 @@ const passes: readonly BlockPass<unknown, unknown>[] = [
   distancePass,
   dropLeadPass,
   encodeUpdatePass,
-  equalModelsPass,
   heldSharesPass,
   idleUpdatePass,
   keepsOwnModelPass,
   leewayPass,
   nesterovPass,
   reduceStored,
+  sameBytesPass,
   serverAdamPass,
   subtractFrom,
   updateFaultPass,

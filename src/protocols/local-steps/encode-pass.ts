@@ -3,9 +3,16 @@ import { type BlockMemory, blockMemoryFor } from '../../gar/kernels/block-memory
 import type { BlockPass } from '../../util/block-pass.ts'
 import { sha256OfPieces, toHex } from '../../util/digest.ts'
 import { type BytesOrFile, readInto } from '../../util/stored-data.ts'
-import { allFinite, bytesOf, copyInto } from '../../util/typed-array.ts'
+import { allFinite, bytesOf, copyInto, sumOf } from '../../util/typed-array.ts'
 import { addQuantised, quantiseInto, scaleGroupLength, sumGroupSquares } from './quantisation.ts'
-import { blocksOf, type Move, type UpdateBlock, updateHeaderBytes } from './update-passes.ts'
+import {
+  blocksOf,
+  type Move,
+  normOffset,
+  type UpdateBlock,
+  updateHeaderBytes,
+  viewOf,
+} from './update-passes.ts'
 
 /** One round of error-feedback.ts. */
 export interface Feedback {
@@ -28,7 +35,7 @@ const rows = { position: 1, goal: 2, difference: 3, spare: 4, minScales: 5, trai
 
 /**
  * Writes the update that moves the position to `model` into `payload`, except its header. Returns the digest of the new
- * position; undefined if that is not finite.
+ * position; undefined if that is not finite. The trained norm is known only from `feedback.start`, and is otherwise 0.
  */
 export const encodeUpdatePass: BlockPass<Encoding, string | undefined> = {
   name: 'encode update',
@@ -36,8 +43,9 @@ export const encodeUpdatePass: BlockPass<Encoding, string | undefined> = {
     const { position, format, target, payload } = encoding
     const memory = blockMemoryFor([target, position])
     const hash = sha256OfPieces()
+    const training = { squares: 0 }
     for (const block of blocksOf(position.byteLength / 4, format, memory)) {
-      const moved = block.isExact ? copyBlock(block, encoding) : quantiseBlock(block, encoding)
+      const moved = block.isExact ? copyBlock(block, encoding) : quantiseBlock(block, encoding, training)
       if (moved === undefined) return undefined
       for (const { vectorOffset, sliceOffset, size } of block.ranges)
         copyInto(
@@ -48,6 +56,8 @@ export const encodeUpdatePass: BlockPass<Encoding, string | undefined> = {
       memory.write(moved, block, target)
       yield
     }
+    if (format.hasTrainedNorm)
+      viewOf(payload).setFloat32(normOffset(payload, format), Math.sqrt(training.squares), true)
     return toHex(hash.digest())
   },
 }
@@ -58,13 +68,18 @@ function copyBlock(block: UpdateBlock, { model }: Encoding): Float32Array | unde
   return allFinite(values) ? values : undefined
 }
 
-/** Like `copyBlock`, for a quantised block. */
-function quantiseBlock(block: UpdateBlock, encoding: Encoding): Float32Array | undefined {
+/** Like `copyBlock`, for a quantised block. Adds to the squared norm of the `training`. */
+function quantiseBlock(
+  block: UpdateBlock,
+  encoding: Encoding,
+  training: { squares: number },
+): Float32Array | undefined {
   const { memory } = block
   const { format, feedback } = encoding
   const position = memory.read(encoding.position, block, rows.position)
   const goal = readRow(encoding.model, block, rows.goal)
   const trainedSquares = feedback?.start && squaresOfTraining(goal, feedback.start, block)
+  if (trainedSquares) training.squares += sumOf(trainedSquares)
   if (feedback?.isCarried) memory.subtract(goal, memory.read(feedback.error, block, rows.spare), goal)
 
   const difference = memory.row(rows.difference, block.length)

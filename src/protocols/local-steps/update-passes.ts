@@ -44,6 +44,16 @@ export function quantisedLength(dimension: number, { buffers = 0, isExact }: Upd
 /** An update begins with two digests. */
 export const updateHeaderBytes = 2 * sha256Bytes
 
+/** It ends with the trained norm and the size, if its format has them. */
+export const normBytes = 4
+export const sizeBytes = 4
+
+export const normOffset = ({ byteLength }: BytesOrFile, { hasSize }: UpdateFormat): number =>
+  byteLength - (hasSize ? sizeBytes : 0) - normBytes
+
+export const viewOf = (bytes: Uint8Array): DataView =>
+  new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
+
 export interface Move {
   readonly position: BytesOrFile
   readonly format: UpdateFormat
@@ -94,6 +104,28 @@ export const digestPass: BlockPass<{ readonly bytes: BytesOrFile }, string> = {
     }
     return toHex(hash.digest())
   },
+}
+
+/** Compares two models, or any other bytes. It begins at the end, because a model's first layers are often frozen. */
+export const sameBytesPass: BlockPass<{ readonly one: BytesOrFile; readonly other: BytesOrFile }, boolean> = {
+  name: 'compare bytes',
+  *run({ one, other }) {
+    if (one.byteLength !== other.byteLength) return false
+    for (let end = one.byteLength; end > 0; end -= 4 * rowLength) {
+      const from = Math.max(0, end - 4 * rowLength)
+      if (Buffer.compare(pieceOf(one, from, end, 0), pieceOf(other, from, end, 1)) !== 0) return false
+      yield
+    }
+    return true
+  },
+}
+
+/** Returns the bytes from..to-1. Those of a file are read into `row`. */
+function pieceOf(bytes: BytesOrFile, from: number, to: number, row: number): Uint8Array {
+  if (bytes instanceof Uint8Array) return bytes.subarray(from, to)
+  const piece = bytesOf(blockMemory().row(row, rowLength)).subarray(0, to - from)
+  readInto(bytes, from, piece)
+  return piece
 }
 
 /** Checks all scales, levels and buffers of an update of the right length, without decoding it. */

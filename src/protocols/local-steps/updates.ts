@@ -37,13 +37,17 @@ import { quantisedBytes } from './quantisation.ts'
 import {
   applyUpdatePass,
   type Move,
+  normBytes,
+  normOffset,
   quantisedLength,
+  sizeBytes,
   type UpdateFormat,
   updateFaultPass,
   updateHeaderBytes,
+  viewOf,
 } from './update-passes.ts'
 
-/** An update of the right length. If it is in memory, its values are valid. */
+/** An update of the right length. If it is small and in memory, its values are valid. */
 export interface Update {
   /** Digests of the sender's position before and after the change. */
   readonly before: string
@@ -68,8 +72,6 @@ export interface EncodedUpdate {
   readonly moved: Position
 }
 
-const sizeBytes = 4
-const normBytes = 4
 const maxSize = 2 ** 32 - 1
 
 /** As float32, this many parameters take 40 kB. They fit into one gossip message, whose latency outweighs its size. */
@@ -127,21 +129,19 @@ export function trainedNormIn(payload: BytesOrFile, format: UpdateFormat): numbe
   return norm > 0 ? norm : 0
 }
 
-const normOffset = ({ byteLength }: BytesOrFile, { hasSize }: UpdateFormat) =>
-  byteLength - (hasSize ? sizeBytes : 0) - normBytes
-
-const viewOf = (bytes: Uint8Array) => new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
+/** From here on, validating an update twice takes notable time. */
+const minLargeDimension = 2 ** 18
 
 /**
- * Returns a decoder that leaves an update quantised. It validates every value of an update in memory. The values in a
- * file are validated by the pass that applies them, off this thread. The result is cached for each payload.
+ * Returns a decoder that leaves an update quantised. It validates every value of a small update in memory. Other updates
+ * are validated by the pass that applies them, which must also refuse a wrong digest. The result is cached for each payload.
  */
 export function updateDecoder(dimension: number, format: UpdateFormat): Decoder<Update> {
   const known = new WeakMap<BytesOrFile, Decoded<Update>>()
   const check = (payload: BytesOrFile): Decoded<Update> => {
     if (payload.byteLength !== updateBytes(dimension, format)) return { fault: 'CODEC_WRONG_LENGTH' }
-    const isInMemory = payload instanceof Uint8Array
-    const fault = isInMemory ? finishPass(updateFaultPass, { payload, dimension, format }) : undefined
+    const isCheap = payload instanceof Uint8Array && dimension < minLargeDimension
+    const fault = isCheap ? finishPass(updateFaultPass, { payload, dimension, format }) : undefined
     if (fault !== undefined) return { fault }
     const digestAt = (offset: number) => toHex(readBytes(payload, offset, offset + sha256Bytes))
     const claims = { size: sizeIn(payload, format), trainedNorm: trainedNormIn(payload, format) }

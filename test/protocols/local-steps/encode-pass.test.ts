@@ -8,6 +8,7 @@ import { packChunk } from '../../../src/gossip/packing.ts'
 import { quantisationRatio } from '../../../src/page/update-norm.ts'
 import { diskStore } from '../../../src/protocols/local-steps/block-store.ts'
 import { errorFeedback, fewRounds } from '../../../src/protocols/local-steps/error-feedback.ts'
+import { distancePass } from '../../../src/protocols/local-steps/optimiser/gap-guard.ts'
 import {
   quantise,
   quantisedBytes,
@@ -15,7 +16,9 @@ import {
   sumGroupSquares,
 } from '../../../src/protocols/local-steps/quantisation.ts'
 import { memoryStore } from '../../../src/protocols/local-steps/round-store.ts'
+import { trainedNormIn } from '../../../src/protocols/local-steps/updates.ts'
 import { distance, subtract } from '../../../src/protocols/vectors.ts'
+import { finishPass } from '../../../src/util/block-pass.ts'
 import { seededRandom } from '../../../src/util/prng.ts'
 import { loadVector } from '../../../src/util/stored-data.ts'
 import { bytesOf } from '../../../src/util/typed-array.ts'
@@ -84,7 +87,7 @@ test('an error in a file, on the thread of the passes, gives the same updates as
 
 test('SIMD and plain loops choose the same scales and levels, at every magnitude', () => {
   const memory = blockMemory()
-  const groups = 80
+  const groups = 81
   const [vector, sums] = [memory.row(1, 256 * groups), memory.row(2, groups)]
   const magnitude = (group: number) => 10 ** (group - 46)
   vector.set(vector.map((_, k) => random.normal() * magnitude(Math.floor(k / 256))))
@@ -98,4 +101,36 @@ test('SIMD and plain loops choose the same scales and levels, at every magnitude
   const payload = bytesOf(memory.row(0, vector.length)).subarray(0, quantisedBytes(vector.length, 4))
   assert.ok(quantiseInto(vector, 4, payload, memory.simd, minScales))
   assert.deepEqual([...payload], [...quantise(vector, 4, minScales)])
+})
+
+test('they also round alike at every tie between two levels, and at its neighbours', () => {
+  const memory = blockMemory()
+  const [vector, minScales] = [memory.row(1, 256), memory.row(3, 1)]
+  const patterns = new Int32Array(vector.buffer, vector.byteOffset, vector.length)
+  const payload = bytesOf(memory.row(0, 256)).subarray(0, quantisedBytes(256, 4))
+  for (const exponent of [-129, -126, -10, 0, 120])
+    for (let mantissa = 8; mantissa < 16; mantissa++) {
+      const scale = mantissa * 2 ** exponent
+      vector.set(vector.map((_, k) => ((k % 14) - 6.5) * scale))
+      patterns.set(patterns.map((pattern, k) => pattern + (k % 3) - 1))
+      assert.ok(quantiseInto(vector, 4, payload, memory.simd, minScales.fill(scale)))
+      assert.deepEqual([...payload], [...quantise(vector, 4, minScales)])
+    }
+})
+
+test('the encoder states the norm of the training if it has measured it, and never an earlier one', async (t) => {
+  const files = new ScratchFiles(tmpdir(), assert.ifError)
+  t.after(() => files.close())
+  const format = { bits: 4, buffers: 7, hasSize: true, hasTrainedNorm: true } as const
+  const start = new Float32Array(files.allocate(4 * dimension)).fill(1)
+  const trained = new Float32Array(files.allocate(4 * dimension))
+  trained.set(noise())
+  const send = await sender(100, diskStore(files, start, format))
+  const normIn = async (step: number) => trainedNormIn((await send(step, trained, start)).payload, format)
+  const norm = finishPass(distancePass, {
+    one: bytesOf(start),
+    other: bytesOf(trained),
+    length: dimension - 7,
+  })
+  assert.deepEqual([await normIn(1), await normIn(3)], [Math.fround(norm), 0])
 })

@@ -109,7 +109,7 @@ type RankMean = (rows: number, bytes: number, share: number, out: number) => num
 type Sort = (rows: number, at: number, bytes: number, out: number, stride: number) => number
 /**
  * In the block at the offset `at`, overwrites `minuend` with the clamped weighted sum of the differences `minuend - row`.
- * Adds their squared distances from that result to `sums`. `work` is memory for three registers for each row.
+ * Adds their squared distances from that result to `sums`. `work` is memory of the size `gramWorkBytes`.
  */
 type ClampedSum = (
   rows: number,

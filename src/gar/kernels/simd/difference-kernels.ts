@@ -49,8 +49,7 @@ export class DifferenceKernels {
     return ({ minuend, rows }, total) => {
       const table = this.#begin(rows)
       const factors = this.#space.take(weights.byteLength)
-      // Three registers for each row: see `ClampedSum`.
-      const work = this.#space.take(3 * 16 * rows.length)
+      const work = this.#space.take(this.#binary.kernel.gramWorkBytes(rows.length))
       this.#space.setNumbers(factors, weights)
       return this.#sumBlocks(minuend.byteLength, total, (at, sums) =>
         kernel(table, minuend.byteOffset, factors, f, at, work, sums),

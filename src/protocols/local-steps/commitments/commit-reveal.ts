@@ -109,6 +109,7 @@ export class CommitReveal {
       quorums,
       decoder,
       closings: this.#closings,
+      own: { update, commitment },
       wait,
       onChange,
     })

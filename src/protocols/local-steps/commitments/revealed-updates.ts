@@ -3,10 +3,11 @@ import { type Decoder, decodeDelivery } from '../../../mesh/codec.ts'
 import type { Mesh, PeerId, Step } from '../../../mesh/mesh.ts'
 import type { Quorums } from '../../../mesh/quorums.ts'
 import type { RoundWait } from '../../../mesh/waiting/round-wait.ts'
+import { finishPass } from '../../../util/block-pass.ts'
 import { sha256, toHex } from '../../../util/digest.ts'
 import type { BytesOrFile } from '../../../util/stored-data.ts'
 import { updateTags } from '../positions.ts'
-import { digestPass } from '../update-passes.ts'
+import { digestPass, sameBytesPass } from '../update-passes.ts'
 import type { Update } from '../updates.ts'
 import type { Closings } from './closings.ts'
 import { commitmentTo } from './commitment-messages.ts'
@@ -30,6 +31,8 @@ interface RevealedUpdatesOptions {
   readonly quorums: Quorums
   readonly decoder: Decoder<Update>
   readonly closings: Closings
+  /** This member's update and its commitment, which saves hashing it again. */
+  readonly own?: { readonly update: Uint8Array; readonly commitment: Uint8Array }
   /** Gets each verdict. */
   readonly wait: Pick<RoundWait, 'addUpdate' | 'accept' | 'refuse'>
   readonly onChange: () => void
@@ -60,7 +63,7 @@ export class RevealedUpdates {
         mesh.blame({ peer: from, kind: decoded.fault, tag })
         this.#refuse(from)
       } else if (quorums.isTrainer(from)) {
-        const commitment = await commitmentFor(mesh, delivery.stored ?? delivery.payload, from, step)
+        const commitment = await this.#commitmentTo(delivery.stored ?? delivery.payload, from)
         if (signal.aborted) return
         this.#arrived.set(from, { value: decoded.value, commitment: toHex(commitment) })
         wait.addUpdate(from)
@@ -73,6 +76,18 @@ export class RevealedUpdates {
   /** Call this when the list of a further closing is known. */
   review(): void {
     for (const peer of this.#undecided) this.#decide(peer)
+  }
+
+  async #commitmentTo(update: BytesOrFile, sender: PeerId): Promise<Uint8Array> {
+    const { mesh, step, own } = this.#options
+    if (own !== undefined && sender === mesh.self) {
+      const both = { one: update, other: own.update }
+      const isSame = mesh.scratch
+        ? await mesh.scratch.run(sameBytesPass, both)
+        : finishPass(sameBytesPass, both)
+      if (isSame) return own.commitment
+    }
+    return commitmentFor(mesh, update, sender, step)
   }
 
   #decide(peer: PeerId): void {

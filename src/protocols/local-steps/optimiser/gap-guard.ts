@@ -9,6 +9,7 @@
 import { type BlockMemory, blockMemory, rowLength } from '../../../gar/kernels/block-memory.ts'
 import type { BlockPass } from '../../../util/block-pass.ts'
 import type { BytesOrFile } from '../../../util/stored-data.ts'
+import { sumOf } from '../../../util/typed-array.ts'
 import { scaleGroupLength, sumGroupSquares } from '../quantisation.ts'
 
 /** The default rule stays below 1. The margin is for quantisation errors, and for other rules. */
@@ -47,5 +48,5 @@ export function squaredNormOfRow(memory: BlockMemory, row: number, length: numbe
   const groups = Math.ceil(length / scaleGroupLength)
   const sums = memory.row(spareRow, groups)
   sumGroupSquares(memory.row(row, groups * scaleGroupLength).fill(0, length), sums, memory.simd)
-  return sums.reduce((sum, squares) => sum + squares, 0)
+  return sumOf(sums)
 }

@@ -5,7 +5,7 @@
  * A member that has not trained publishes its unchanged model, without error feedback. Every receiver that has the same
  * model can compute that update, and compares the two. So nobody can claim to be idle, and send something else.
  */
-import { blockMemory, blockMemoryFor, rowLength } from '../../../gar/kernels/block-memory.ts'
+import { blockMemoryFor } from '../../../gar/kernels/block-memory.ts'
 import type { BlockPass } from '../../../util/block-pass.ts'
 import {
   type BytesOrFile,
@@ -20,7 +20,7 @@ import type { ProtocolPlan } from '../../protocol.ts'
 import type { Feedback } from '../encode-pass.ts'
 import { quantiseInto } from '../quantisation.ts'
 import type { RoundStore } from '../round-store.ts'
-import { blocksOf, type Move, updateHeaderBytes } from '../update-passes.ts'
+import { blocksOf, type Move, sameBytesPass, updateHeaderBytes } from '../update-passes.ts'
 import type { Position, Update } from '../updates.ts'
 
 export class IdleRounds {
@@ -45,7 +45,7 @@ export class IdleRounds {
   ): Promise<Feedback | undefined> {
     if (usual === undefined || this.#model === undefined) return usual
     const models = { one: bytesOf(this.#model), other: contentOf(trained) }
-    if (!(await this.#store.run(equalModelsPass, models))) return usual
+    if (!(await this.#store.run(sameBytesPass, models))) return usual
     // The next update reads the error, so it must be written once.
     return usual.isCarried ? undefined : { ...usual, start: undefined }
   }
@@ -68,25 +68,9 @@ export class IdleRounds {
 }
 
 /**
- * Returns whether two models have the same bits. This pass and the next begin at the end, because a model's first layers
- * are often frozen. After training, they therefore read about one block.
+ * Returns whether `payload` has the values of the update from `position` to `model` without error feedback. It begins at
+ * the end, because a model's first layers are often frozen. After training, it therefore reads about one block.
  */
-export const equalModelsPass: BlockPass<{ readonly one: BytesOrFile; readonly other: BytesOrFile }, boolean> =
-  {
-    name: 'compare models',
-    *run({ one, other }) {
-      const memory = blockMemory()
-      for (let end = one.byteLength / 4; end > 0; end -= rowLength) {
-        const length = Math.min(rowLength, end)
-        const block = { from: end - length, length }
-        if (!haveSameBytes(memory.read(one, block, 0), memory.read(other, block, 1))) return false
-        yield
-      }
-      return true
-    },
-  }
-
-/** Returns whether `payload` has the values of the update from `position` to `model` without error feedback. */
 export const idleUpdatePass: BlockPass<
   Pick<Move, 'position' | 'format'> & { readonly model: BytesOrFile; readonly payload: BytesOrFile },
   boolean
@@ -105,12 +89,10 @@ export const idleUpdatePass: BlockPass<
       for (const { vectorOffset, sliceOffset, size } of block.ranges) {
         const offset = updateHeaderBytes + vectorOffset
         const expected = content.subarray(sliceOffset, sliceOffset + size)
-        if (!haveSameBytes(readBytes(payload, offset, offset + size), expected)) return false
+        if (Buffer.compare(readBytes(payload, offset, offset + size), expected) !== 0) return false
       }
       yield
     }
     return true
   },
 }
-
-const haveSameBytes = (a: ArrayBufferView, b: ArrayBufferView) => Buffer.compare(bytesOf(a), bytesOf(b)) === 0

@@ -9,7 +9,7 @@ import { bytesOf } from '../../../util/typed-array.ts'
 import type { RunOptions } from '../../protocol.ts'
 import type { PublishedPositions } from '../positions.ts'
 import type { RoundStore } from '../round-store.ts'
-import { withTrainedNorm } from '../updates.ts'
+import { trainedNormIn, withTrainedNorm } from '../updates.ts'
 import { distancePass, maxResultNorm } from './gap-guard.ts'
 import { dropLeadPass, nesterovPass, serverAdamPass } from './optimiser-passes.ts'
 import { agreedStatePhases, stateVectorCount } from './parse-optimiser.ts'
@@ -62,7 +62,8 @@ export class MemberOptimiser {
     trained: Float32Array | StoredBytes,
   ): Promise<Uint8Array> {
     const { format } = this.#store
-    if (!format.hasTrainedNorm) return update
+    // In most rounds of a large model, the encoder has written it.
+    if (!format.hasTrainedNorm || trainedNormIn(update, format) > 0) return update
     const length = start.length - (this.#options.buffers ?? 0)
     const norm = await this.#store.run(distancePass, {
       one: bytesOf(start),

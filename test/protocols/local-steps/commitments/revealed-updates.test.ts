@@ -5,9 +5,13 @@ import type { Decoder } from '../../../../src/mesh/codec.ts'
 import { Quorums } from '../../../../src/mesh/quorums.ts'
 import { type MeshOverrides, wrapMesh } from '../../../../src/mesh/wrap-mesh.ts'
 import { Closings } from '../../../../src/protocols/local-steps/commitments/closings.ts'
-import { decodeList } from '../../../../src/protocols/local-steps/commitments/commitment-messages.ts'
+import {
+  commitmentTo,
+  decodeList,
+} from '../../../../src/protocols/local-steps/commitments/commitment-messages.ts'
 import { RevealedUpdates } from '../../../../src/protocols/local-steps/commitments/revealed-updates.ts'
 import type { Update } from '../../../../src/protocols/local-steps/updates.ts'
+import { finishPass } from '../../../../src/util/block-pass.ts'
 import { sha256, toHex } from '../../../../src/util/digest.ts'
 import type { ScratchSpace } from '../../../../src/util/stored-data.ts'
 import { a, b, c, d, evaluator, listOf, ScriptedSwarm, tolerance, trainers } from './scripted-swarm.ts'
@@ -28,7 +32,17 @@ function roundOf(overrides: MeshOverrides = {}) {
   const record = (event: string) => (peer: string) => events.push(`${peer} ${event}`)
   const mesh = wrapMesh(swarm.meshOf(a), { blame: ({ peer, kind }) => record(kind)(peer), ...overrides })
   const wait = { addUpdate: record('revealed'), accept: record('holds'), refuse: record('refused') }
-  const updates = new RevealedUpdates({ mesh, step: 1, quorums, decoder, closings, wait, onChange: () => {} })
+  const own = { update, commitment: commitmentTo(toHex(sha256(update)), a, 1) }
+  const updates = new RevealedUpdates({
+    mesh,
+    step: 1,
+    quorums,
+    decoder,
+    closings,
+    own,
+    wait,
+    onChange: () => {},
+  })
   const end = new AbortController()
   void updates.follow(end.signal)
   return {
@@ -68,6 +82,18 @@ test('an update that breaks its commitment is refused, and its sender is blamed 
   assert.deepEqual(events.splice(0), [`${d} revealed`, `${d} refused`, `${d} AGREEMENT_BROKEN_COMMITMENT`])
   await reveal(a, Uint8Array.of(2))
   assert.deepEqual(events, [`${a} revealed`, `${a} refused`])
+})
+
+test('the own update holds without being hashed again', async () => {
+  const passes: string[] = []
+  const run: ScratchSpace['run'] = async (pass, input) => {
+    passes.push(pass.name)
+    return finishPass(pass, input)
+  }
+  const { events, reveal, close } = roundOf({ scratch: { run } as ScratchSpace })
+  close(3)
+  await reveal(a)
+  assert.deepEqual([events, passes], [[`${a} revealed`, `${a} holds`], ['compare bytes']])
 })
 
 test('a malformed update is refused, and does not count as revealed', async () => {

@@ -21,24 +21,45 @@ export function subtractRows(a: usize, b: usize, bytes: usize, out: usize): void
   }
 }
 
-/** Stores the sum of each group's squares at `sums`. */
+/** Stores the sum of each group's squares at `sums`. Each addition waits for the last, so four groups run side by side. */
 export function sumGroupSquares(row: usize, groups: i32, sums: usize): void {
-  for (let group: i32 = 0; group < groups; group++, sums += 4) {
-    let lanes = f32x4.splat(0)
+  for (; groups >= 4; groups -= 4, sums += 16, row += 3 * groupBytes) {
+    let a = f32x4.splat(0), b = a, c = a, d = a
     for (const end = row + groupBytes; row < end; row += 16) {
-      const x = v128.load(row)
-      lanes = f32x4.add(lanes, f32x4.mul(x, x))
+      a = plusSquare(a, v128.load(row))
+      b = plusSquare(b, v128.load(row, groupBytes))
+      c = plusSquare(c, v128.load(row, 2 * groupBytes))
+      d = plusSquare(d, v128.load(row, 3 * groupBytes))
     }
-    const firstTwo = f32x4.extract_lane(lanes, 0) + f32x4.extract_lane(lanes, 1)
-    store<f32>(sums, firstTwo + f32x4.extract_lane(lanes, 2) + f32x4.extract_lane(lanes, 3))
+    v128.store(sums, f32x4(sumOfLanes(a), sumOfLanes(b), sumOfLanes(c), sumOfLanes(d)))
   }
+  for (; groups > 0; groups--, sums += 4) {
+    let lanes = f32x4.splat(0)
+    for (const end = row + groupBytes; row < end; row += 16) lanes = plusSquare(lanes, v128.load(row))
+    store<f32>(sums, sumOfLanes(lanes))
+  }
+}
+
+// @ts-expect-error: decorator
+@inline
+function plusSquare(sum: v128, x: v128): v128 {
+  return f32x4.add(sum, f32x4.mul(x, x))
+}
+
+// @ts-expect-error: decorator
+@inline
+function sumOfLanes(x: v128): f32 {
+  return f32x4.extract_lane(x, 0) + f32x4.extract_lane(x, 1) + f32x4.extract_lane(x, 2) + f32x4.extract_lane(x, 3)
 }
 
 /** Quantises the float32 values at `row`. Returns false if one is not finite. `minScales` is 0 if there are none. */
 export function packLevels(row: usize, groups: i32, bits: i32, scales: usize, packed: usize, minScales: usize): bool {
   for (let group: i32 = 0; group < groups; group++, row += groupBytes, scales += 4, packed += 32 * bits) {
     let seen = i32x4.splat(0)
-    for (let k: usize = 0; k < groupBytes; k += 16) seen = greater(seen, v128.load(row + k))
+    for (let k: usize = 0; k < groupBytes; k += 64) {
+      seen = greater(greater(seen, v128.load(row + k)), v128.load(row + k, 16))
+      seen = greater(greater(seen, v128.load(row + k, 32)), v128.load(row + k, 48))
+    }
     if (!allFinite(seen)) return false
     if (bits == 1) {
       store<f32>(scales, packSigns(row, packed))
@@ -54,13 +75,13 @@ export function packLevels(row: usize, groups: i32, bits: i32, scales: usize, pa
     }
     store<f32>(scales, scale)
     // A scale of 0 gives the level 0.
-    const divisor = f64x2.splat(scale == 0 ? Infinity : <f64>scale)
+    if (scale == 0) scale = Infinity
+    const divisor = minScales != 0 ? f32x4.splat(scale) : f64x2.splat(scale)
     const lowest = i8x16.splat(<i8>-largest)
     const highest = i8x16.splat(<i8>largest)
     for (let k: usize = 0; k < groupBytes; k += 64) {
-      const first = i16x8.narrow_i32x4_s(levelsAt(row + k, divisor), levelsAt(row + k + 16, divisor))
-      const second = i16x8.narrow_i32x4_s(levelsAt(row + k + 32, divisor), levelsAt(row + k + 48, divisor))
-      const levels = i8x16.min_s(i8x16.max_s(i8x16.narrow_i16x8_s(first, second), lowest), highest)
+      const quotients = minScales != 0 ? divideByShort(row + k, divisor) : divideByAny(row + k, divisor)
+      const levels = i8x16.min_s(i8x16.max_s(quotients, lowest), highest)
       if (bits == 8) v128.store(packed + k / 4, levels)
       else {
         const nibbles = v128.and(levels, i8x16.splat(15))
@@ -70,6 +91,35 @@ export function packLevels(row: usize, groups: i32, bits: i32, scales: usize, pa
     }
   }
   return true
+}
+
+/** Returns 16 rounded quotients as signed bytes. `divisor` has float64 lanes. */
+// @ts-expect-error: decorator
+@inline
+function divideByAny(pointer: usize, divisor: v128): v128 {
+  const first = i16x8.narrow_i32x4_s(levelsAt(pointer, divisor), levelsAt(pointer + 16, divisor))
+  const second = i16x8.narrow_i32x4_s(levelsAt(pointer + 32, divisor), levelsAt(pointer + 48, divisor))
+  return i8x16.narrow_i16x8_s(first, second)
+}
+
+/**
+ * Like `divideByAny` in float32, for a divisor without the `droppedScaleBits`. Each tie (k + 1/2) * divisor is then a
+ * float32 value. Its neighbours are too far away for their quotient to round to k + 1/2, so the levels are the same.
+ */
+// @ts-expect-error: decorator
+@inline
+function divideByShort(pointer: usize, divisor: v128): v128 {
+  const first = i16x8.narrow_i32x4_s(shortLevelsAt(pointer, divisor), shortLevelsAt(pointer + 16, divisor))
+  const second = i16x8.narrow_i32x4_s(shortLevelsAt(pointer + 32, divisor), shortLevelsAt(pointer + 48, divisor))
+  return i8x16.narrow_i16x8_s(first, second)
+}
+
+// @ts-expect-error: decorator
+@inline
+function shortLevelsAt(pointer: usize, divisor: v128): v128 {
+  // Adding 1.5 * 2^23 rounds a small number, and adds it to the bits of that constant.
+  const shift = f32x4.splat(12582912)
+  return i32x4.sub(f32x4.add(f32x4.div(v128.load(pointer), divisor), shift), shift)
 }
 
 /** Divides four values in float64, and rounds the quotients to whole numbers. Ties go to the even number. */
