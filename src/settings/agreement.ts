@@ -67,7 +67,7 @@ export const agreementSchema = z.strictObject({
     '0.6.0',
   ),
   serverOptimiser: setting(
-    "For local-steps: how every member turns the rule's result into the next model. none: it is applied as it is. nesterov:momentum=0.3,decay=0.3: Nesterov momentum, and a step that falls during the last 30% of the rounds. adam:rate=0.01,beta1=0.9,beta2=0.99,epsilon=0.001: FedAdam. auto: nesterov, but none with f = 0, in edition 1, under other protocols and for a Flower app.",
+    "For local-steps: how every member turns the rule's result into the next model. none: it is applied as it is. nesterov:momentum=0.3,decay=0.3: Nesterov momentum, and a step that falls during the last 30% of the rounds. adam:rate=0.01,beta1=0.9,beta2=0.99,epsilon=0.001: FedAdam, under which one attacker can raise a round's traffic to three whole models for each exchange and member. auto: nesterov, but none with f = 0, in edition 1, under other protocols and for a Flower app.",
     textSetting('auto, none, nesterov or adam, such as nesterov:momentum=0.5', /^.{1,256}$/).optional(),
     '0.6.0',
   ),

@@ -115,7 +115,9 @@ async function checkSwarm(
   const duration = guarantee.standing === 'impossible' ? null : longestRun(swarm, isForScript)
   if (json) print(JSON.stringify({ ...report, longestRun: duration, privacy: forecast, ledger }))
   else {
-    const notes = [...clampNote(swarm), ...momentumNote(swarm)].map((note) => `note       ${note}`)
+    const notes = [...clampNote(swarm), ...momentumNote(swarm), ...fedAdamNote(swarm)].map(
+      (note) => `note       ${note}`,
+    )
     const summary = [
       ...toleranceLines(swarm, 11),
       ...timingLines(swarm),
@@ -173,6 +175,14 @@ async function findSizes(
 export function optimiserNote({ optimiser }: ResolvedSwarm['settings']['training']): string[] {
   if (optimiser.kind === 'sgd') return []
   return [`the proofs assume training.optimiser.kind=sgd; with ${optimiser.kind}, nothing is proven`]
+}
+
+/** Returns a one-line note if an attacker can make the members exchange the server optimiser's state. */
+export function fedAdamNote({ plan }: ResolvedSwarm): string[] {
+  if (plan.f === 0 || plan.serverOptimiser?.kind !== 'adam') return []
+  return [
+    'under FedAdam, one attacker can make each member send every other up to three whole models in each exchange of an agreement; nesterov needs no agreement before the end',
+  ]
 }
 
 /** Returns a one-line note if the clamp would add to what is proven for the swarm's rule. */

@@ -34,7 +34,7 @@ import { commandError } from '../shared/errors.ts'
 import { applyAssignments } from '../shared/options.ts'
 import { readOwnRule } from '../shared/own-rule-file.ts'
 import { roundLimitAssignments } from '../waiting/durations.ts'
-import { optimiserNote } from './check.ts'
+import { fedAdamNote, optimiserNote } from './check.ts'
 import { chooseStateDirectory } from './choose-state-directory.ts'
 import { withChangedMembers } from './defaults/changed-members.ts'
 import { defenceDefaults } from './defaults/defences.ts'
@@ -167,6 +167,7 @@ export async function init({ file, set, ...flags }: InitFlags, print: (line: str
   const isForScript = flags.script || continuesScript
   const idle = isForScript ? statedIdleWarnings(swarm, assignments) : idleLimitWarnings(swarm)
   for (const { message } of idle) print(`warning      ${message}`)
+  for (const note of fedAdamNote(swarm)) print(`note         ${note}`)
   if (!isForScript) for (const note of optimiserNote(settings.training)) print(`note         ${note}`)
   if (earlier?.tables !== undefined && settings.lookupTables === 'auto')
     print(

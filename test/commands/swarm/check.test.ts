@@ -121,6 +121,13 @@ test('a rule without the clamp is told of it, and a clamped one gets the proof o
   assert.doesNotMatch(clamped, /^note .*clamp/m)
 })
 
+test('a swarm with FedAdam is told what traffic an attacker can cause', async () => {
+  const textFor = async (optimiser: string) =>
+    (await checked(newSwarm([`agreement.serverOptimiser=${optimiser}`]).settings)).text
+  assert.match(await textFor('adam'), /^note .*three whole models/m)
+  assert.doesNotMatch(await textFor('nesterov'), /FedAdam/)
+})
+
 test('the proof of a default swarm is a list of short sentences, and a script takes one local step', async () => {
   const { text } = await checked({ format: 'script-1', ...newSwarm([]).settings })
   const claims =

@@ -54,6 +54,18 @@ test('the digests of a large model are checked in turns, and a false one changes
   assert.deepEqual([known, blamed], [[1, undefined], [2]])
 })
 
+test('an invalid value in a large update is found when it is applied, and moves no position', async () => {
+  const [mesh = assert.fail(), { self: liar } = assert.fail()] = swarm({ n: 2, seed: 1 }).meshes
+  const [model, format] = [new Float32Array(2 ** 18), { bits: 4 } as const]
+  const blamed: string[] = []
+  const blaming = wrapMesh(mesh, { blame: ({ kind }) => void blamed.push(kind) })
+  const positions = new PublishedPositions(blaming, positionAt(model), memoryStore(model.length, format))
+  const { payload } = encodeUpdate(positionAt(model), model, format) ?? assert.fail()
+  const update = positions.decoder.decode(payload.fill(0x88, -1))
+  positions.take(liar, 1, 'value' in update ? update.value : assert.fail())
+  assert.deepEqual([await positions.positionAfter(liar, 1), blamed], [undefined, ['CODEC_OUT_OF_RANGE']])
+})
+
 test('late positions are admitted only if the committed ones are too few, however long applying them takes', async () => {
   const { meshes } = swarm({ n: 4, seed: 1 })
   const peers = meshes.map(({ self }) => self)
