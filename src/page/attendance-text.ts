@@ -20,7 +20,7 @@ export function attendanceText(
     ...(absentThroughout.length > 0 ? [`${list(absentThroughout)} took part in no round`] : []),
     ...(late.length > 0 ? [`${list(late)} missed the start and joined later`] : []),
     ...(absentAtStart.length === 0
-      ? ['all members were there at the start, but some were away or removed later']
+      ? ['all members were there at the start, but some missed rounds or were removed later']
       : []),
     `absent members count ${counted}, so the run could still tolerate ${attackers}`,
   ].join('; ')

@@ -12,7 +12,7 @@ export const runAttendanceSchema = z.object({
   absentAtStart: absentMembersSchema,
   /** Those of them that were there for no round. */
   absentThroughout: absentMembersSchema,
-  /** f, minus the largest number of members that were missing at once. */
+  /** f, minus the largest number of members whose update was missing in one round. */
   toleratedAttackers: z.int().min(0).max(maxMembers),
 })
 export type RunAttendance = z.infer<typeof runAttendanceSchema>

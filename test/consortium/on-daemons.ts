@@ -9,6 +9,7 @@ import { currentProcess } from '../virtual/process.ts'
 import { simulateDaemons, type VirtualSwarm } from '../virtual/swarm.ts'
 import type { SystemOptions } from '../virtual/system.ts'
 import { failIfStuck, playAccidents, type TakeAway, trainingMsOf } from './accidents.ts'
+import { readRecords } from './attendance.ts'
 import { claimFor } from './claims.ts'
 import { type Sender, senderFor } from './coalition.ts'
 import {
@@ -163,6 +164,6 @@ async function finish(swarm: VirtualSwarm, log: RunLog): Promise<void> {
       if (![undefined, 'killed', 'done'].includes(outcomeOf(site)))
         assert.fail(`failure: m${site} has ended with ${outcomeOf(site)}`)
     const unfinished = honest.filter((site) => outcomeOf(site) !== 'done')
-    if (unfinished.length < honest.length && unfinished.every(mayMissEnd)) return
+    if (unfinished.length < honest.length && unfinished.every(mayMissEnd)) return readRecords(log, swarm)
   }
 }

@@ -1,5 +1,6 @@
 /** What an observer of all sites sees of a run. The claims are checked against it, and the attackers read it. */
 import type { StepReport } from '../../src/agreement/step-report.ts'
+import type { RecordFindings } from '../../src/commands/verify/check-record.ts'
 import type { Clock, Milliseconds, PeerId, Step, Tag } from '../../src/mesh/mesh.ts'
 import { formatTag } from '../../src/mesh/tag.ts'
 import { type Accident, type Consortium, sitesWith } from './consortium.ts'
@@ -16,6 +17,8 @@ export interface RoundResult {
   readonly atMs: Milliseconds
   /** The sites whose update has entered the rule with a commitment that holds. */
   readonly counted: readonly number[]
+  /** Also those whose late update has entered the rule. */
+  readonly arrived: readonly number[]
   readonly agreement: { before: Float32Array; after: Float32Array; received: readonly number[] } | undefined
 }
 
@@ -37,6 +40,8 @@ export class RunLog {
   readonly absences: Absence[] = []
   /** When the first honest site began to train each round. */
   readonly beginnings = new Map<Step, Milliseconds>()
+  /** The verified records of the honest daemons, by site. */
+  readonly records = new Map<number, RecordFindings>()
   readonly #messages = new Map<string, SentMessage>()
   readonly #results = new Map<string, RoundResult>()
   /** The sites that have trained since their last commitment. */
@@ -82,12 +87,13 @@ export class RunLog {
   addReport(site: number, { step, gradient, model }: StepReport): void {
     const sitesOf = (peers: readonly PeerId[] = []) => peers.map((peer) => this.peers.indexOf(peer)).sort()
     const counted = sitesOf(gradient?.received.filter((peer) => !gradient.uncommitted?.includes(peer)))
+    const arrived = sitesOf(gradient?.received)
     const agreement = model && {
       before: model.before.slice(),
       after: model.after.slice(),
       received: sitesOf(model.received),
     }
-    this.#results.set(`${site} ${step}`, { atMs: this.clock.now(), counted, agreement })
+    this.#results.set(`${site} ${step}`, { atMs: this.clock.now(), counted, arrived, agreement })
     this.#changed(`m${site} ends round ${step} with the updates of ${counted}`)
   }
 

@@ -1,4 +1,5 @@
 /** One schedule of the search for broken claims on waiting. */
+import { checkAttendance } from './attendance.ts'
 import { checkClaims } from './claims.ts'
 import { drawConsortium, featuresOf, type Level } from './draw-consortium.ts'
 import { playInSimulator } from './in-simulator.ts'
@@ -15,6 +16,7 @@ export async function searchConsortium(seed: number, level: Level, options?: Pla
   const names = [...featuresOf(consortium), ...checkClaims(log)]
   if (swarm?.honest.some(({ lives }) => lives.at(-1)?.readStatus?.().faults.length))
     names.push(`blamed: attacker ${consortium.attackers}`)
+  names.push(...checkAttendance(log))
   const counts: Record<string, number> = {}
   for (const name of names) counts[name] = (counts[name] ?? 0) + 1
   return { counts, fingerprint: swarm?.network.fingerprint ?? log.clock.now() }

@@ -1,16 +1,19 @@
 /** A member's view of who is absent from a run that may start without some of its members. */
-import type { Member, PeerId } from '../../mesh/mesh.ts'
+import type { Member, PeerId, Step } from '../../mesh/mesh.ts'
 import type { Host } from '../../peer/host/host.ts'
 import type { RosterHistory } from '../../peer/membership/roster-history.ts'
 import { confirmedAbsent, type RunAttendance } from '../../record/attendance.ts'
+import { confirmedRounds, gapsIn, type Rounds } from '../../record/rounds.ts'
 import type { Cleanup } from '../../util/cleanup.ts'
 import type { Log } from '../../util/log.ts'
 import type { GatheredSwarm } from '../membership/gather-members.ts'
 import { isMiss, type Mark } from '../status/member-history.ts'
 import type { StatusTracker } from '../status/status-tracker.ts'
 import { allowsAbsence } from '../swarm/absent-members.ts'
+import { isEvaluationRun } from '../swarm/evaluation-run.ts'
 import type { ResolvedSwarm } from '../swarm/resolve-swarm.ts'
 import { type AttendanceFile, openAttendanceFile } from './attendance-file.ts'
+import { MissingUpdates } from './missing-updates.ts'
 import { StartNotes } from './start-notes.ts'
 import { warnIfStranded } from './stranded-latecomer.ts'
 import { waitForFollowers, waitForMembers } from './wait-for-members.ts'
@@ -56,12 +59,14 @@ export class AttendanceKeeper {
   readonly #host: Host
   readonly #notes: StartNotes
   readonly #file: AttendanceFile
+  readonly #missing: MissingUpdates
 
   constructor(member: AttendingPeer, host: Host, notes: StartNotes, file: AttendanceFile) {
     this.#member = member
     this.#host = host
     this.#notes = notes
     this.#file = file
+    this.#missing = new MissingUpdates(member.swarm.settings.synchrony.policy === 'synchronous')
   }
 
   /** What this member has observed, for its statement. Undefined until it has started. */
@@ -115,19 +120,48 @@ export class AttendanceKeeper {
   }
 
   /** Call this after each step, with what became of the members' vectors. */
-  noteStep(marks: ReadonlyMap<PeerId, Mark>): void {
+  noteStep(step: Step, marks: ReadonlyMap<PeerId, Mark>): void {
+    this.#lowerTolerance(this.#missing.addRound(step, marks))
     const { observed } = this
     if (observed === undefined) return
-    const { f } = this.#member.history.current
     // Under some protocols, a member gets no vectors from certain others.
     const tookPart = (peer: PeerId) => (marks.has(peer) ? !isMiss(marks.get(peer)) : this.#notes.isHere(peer))
     const absentThroughout = observed.absentThroughout.filter((peer) => !tookPart(peer))
-    const away = [...marks.values()].filter((mark) => mark === 'away')
-    const toleratedAttackers = Math.min(observed.toleratedAttackers, Math.max(0, f - away.length))
-    const isNews =
-      absentThroughout.length < observed.absentThroughout.length ||
-      toleratedAttackers < observed.toleratedAttackers
-    if (isNews) void this.#file.update({ observed: { ...observed, absentThroughout, toleratedAttackers } })
+    if (absentThroughout.length < observed.absentThroughout.length)
+      void this.#file.update({ observed: { ...observed, absentThroughout } })
+  }
+
+  /** Call this when `peer` reports that its script had failed in `step`. */
+  noteFailure(peer: PeerId, step: Step): void {
+    // The failures of a private script depend on its records, so they must not change a statement.
+    if (this.#member.swarm.settings.privacy === undefined) this.#lowerTolerance(this.#missing.add(step, peer))
+  }
+
+  /**
+   * Call this before signing. Counts this member as missing from the rounds up to `last` that it has not completed.
+   *
+   * @param lacking the rounds that the whole swarm has lost or skipped
+   */
+  noteOwnRounds(completed: Rounds, lacking: Rounds, last: Step): void {
+    const { swarm, membership } = this.#member
+    const { settings, plan } = swarm
+    const { self } = this.#host
+    if (plan.evaluators?.has(self) || isEvaluationRun(settings)) return
+    const wasAdded = !membership.signed.roster.members.some(({ peer }) => peer === self)
+    const first = wasAdded ? (completed[0]?.[0] ?? last) : (settings.continues?.step ?? 0) + 1
+    const missed = gapsIn(
+      confirmedRounds([completed, lacking], 0),
+      first,
+      Math.min(last, settings.training.steps),
+    )
+    if (missed.length > 0) this.#lowerTolerance(1)
+  }
+
+  #lowerTolerance(missing: number): void {
+    const { observed } = this
+    const toleratedAttackers = Math.max(0, this.#member.history.current.f - missing)
+    if (observed !== undefined && toleratedAttackers < observed.toleratedAttackers)
+      void this.#file.update({ observed: { ...observed, toleratedAttackers } })
   }
 
   /** The attendance so far. Who was absent at the start is taken from all members, because a latecomer cannot know it. */

@@ -129,9 +129,10 @@ export class RecordKeeper {
     tracker.histories.onMark = (member, step, mark, old) => {
       noteTraining(journal, member, step, mark === 'counted' || mark === 'ignored' || mark === 'heard')
       entryOf(journal, member).ignored += Number(mark === 'ignored') - Number(old === 'ignored')
+      if (mark === 'failed') attendance?.noteFailure(member, step)
     }
     tracker.onStep = (step, influences, marks) => {
-      attendance?.noteStep(marks)
+      attendance?.noteStep(step, marks)
       setRound(watched, step, true)
       watched.splice(0, watched.length - maxWatchedRanges)
       // A change of the roster can bring a skipped round back.
@@ -288,6 +289,7 @@ export class RecordKeeper {
       sharedGraphSha256: onnx.sharedGraph,
     }
     this.#updateJournal()
+    this.#member.attendance?.noteOwnRounds(this.#journal.watched ?? [], this.lacking ?? [], step)
     return {
       ...statementTypes,
       subject: [{ name: 'model.safetensors', digest }, ...(graph ? [{ name: onnxName, digest: graph }] : [])],
