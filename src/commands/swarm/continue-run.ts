@@ -116,14 +116,11 @@ async function findNextSwarm(
 ): Promise<{ origin: SwarmOrigin; swarmId: string }> {
   const { directory: data, run } = state
   const { peer } = await openKey(data, silentLog)
+  const { rounds, add = [], drop = [] } = flags
+  const continuing = { mayContinue: true, requested: { rounds, add, drop } }
   // A member that has missed a vote cannot derive the next swarm.
-  if (given.kind === 'join' && given.swarmId !== undefined) {
-    const { rounds, add = [], drop = [] } = flags
-    return {
-      origin: { ...given, mayContinue: true, requested: { rounds, add, drop } },
-      swarmId: given.swarmId,
-    }
-  }
+  if (given.kind === 'join' && given.swarmId !== undefined)
+    return { origin: { ...given, ...continuing }, swarmId: given.swarmId }
   await requireUndamaged(data, ['changes.json'])
   const { swarm, founder } = await planNextRun(data, run.membership, flags)
   const swarmId = swarmIdOf({ description: formatSwarmDescription(swarm.settings), founder })
@@ -149,5 +146,5 @@ async function findNextSwarm(
     throw refuse(
       `this peer has no address of ${founder}, which founds the next run. Add --join with the address that it prints`,
     )
-  return { origin: { kind: 'join', address, swarmId, mayContinue: true }, swarmId }
+  return { origin: { kind: 'join', address, swarmId, ...continuing, isDerived: true }, swarmId }
 }

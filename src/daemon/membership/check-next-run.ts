@@ -1,6 +1,6 @@
 /**
- * Checks the founder's settings for more rounds against the stored run. A member that has missed a vote cannot derive
- * these settings, and takes their id from the founder. But a vote changes only the members and the last round.
+ * Checks the founder's settings for more rounds against the stored run. A member that has missed a vote or a run cannot
+ * derive these settings, and takes their id from the founder. But both change only the members and the last round.
  */
 import { isDeepStrictEqual } from 'node:util'
 import type { PeerId } from '../../mesh/mesh.ts'
@@ -23,19 +23,25 @@ interface StoredRun {
   readonly log: Log
 }
 
+interface OfferedRun {
+  readonly settings: SwarmSettings
+  readonly founder: PeerId
+  /** Whether it continues a run that this member has missed. */
+  readonly isAfterMissedRun: boolean
+}
+
 /**
- * @throws DAEMON_CANNOT_CONTINUE if the founder has changed a setting that no vote changes. From edition 2, also if the
- *   members or rounds differ from the requested ones
+ * @throws DAEMON_CANNOT_CONTINUE if the founder has changed a setting that no vote changes. From edition 2, and after a
+ *   missed run, also if the members or rounds differ from the requested ones
  */
 export async function checkNextRun(
   { data, membership, log }: StoredRun,
-  offered: { readonly settings: SwarmSettings; readonly founder: PeerId },
+  { settings, founder, isAfterMissedRun }: OfferedRun,
   { rounds, add = [], drop = [] }: RequestedRun,
 ): Promise<void> {
   const refuse = (reason: string) => daemonError({ code: 'DAEMON_CANNOT_CONTINUE', data, reason })
   const { swarm, history } = await readRoster(data, membership)
   const { members, removed } = history.current
-  const { settings, founder } = offered
   const { peers } = settings.membership
   const { steps } = settings.training
   const before = members.map(({ peer }) => peer)
@@ -61,6 +67,14 @@ export async function checkNextRun(
 
   const names = await readNames(data, swarm.settings, membership, history)
   const isDropped = (peer: PeerId) => drop.some((word) => peerNamed(word, names) === peer)
+  const unmet = [
+    ...add.filter((peer) => !after.has(peer)).map((peer) => `--add ${peer}`),
+    ...[...after].filter(isDropped).map((peer) => `--drop ${peer}`),
+  ]
+  if (isAfterMissedRun && unmet.length > 0)
+    throw refuse(
+      `the founder's next run lacks ${unmet.join(' ')}. Ask another site whether that was agreed. If so, leave these options out`,
+    )
   const unrequested = [
     ...(steps === rounds ? [] : [`--rounds ${steps}`]),
     ...added.filter((peer) => !add.includes(peer)).map((peer) => `--add ${peer}`),
@@ -68,7 +82,7 @@ export async function checkNextRun(
   ]
   if (unrequested.length === 0) return
   const difference = `the founder's next run, with n = ${settings.n} and f = ${settings.f}, differs from this member's command by ${unrequested.join(' ')}`
-  if (hasBehaviour(swarm.settings, 'strictNextRun'))
+  if (isAfterMissedRun || hasBehaviour(swarm.settings, 'strictNextRun'))
     throw refuse(`${difference}. Ask another site whether that was agreed. If so, pass these options too`)
   log.warn(`${difference}. Ask another site whether that was agreed`)
 }

@@ -25,6 +25,7 @@ import { requireAdmitted } from '../swarm/resize-swarm.ts'
 import { checkFounder, type ResolvedSwarm } from '../swarm/resolve-swarm.ts'
 import { formatSwarmDescription, parseSwarmDescription } from '../swarm/swarm-file.ts'
 import { checkNextRun, type RequestedRun } from './check-next-run.ts'
+import { followsMissedRun } from './missed-runs.ts'
 
 /** How a peer finds its swarm. */
 export type SwarmOrigin =
@@ -43,8 +44,10 @@ export type SwarmOrigin =
       readonly address: string
       readonly swarmId?: string
       readonly mayContinue?: boolean
-      /** With `mayContinue`: the changes that the next run may bring, if this peer has not derived `swarmId` itself. */
+      /** With `mayContinue`: the changes that the next run may bring. */
       readonly requested?: RequestedRun
+      /** Whether this peer has derived `swarmId` from `requested`. After a run that it has missed, the id is another. */
+      readonly isDerived?: boolean
     }
   /** Continues the swarm whose settings are saved in the state directory. */
   | { readonly kind: 'resume' }
@@ -92,22 +95,35 @@ export async function findSwarm(options: FindSwarmOptions): Promise<KnownSwarm> 
   if (membership === undefined) return { ...swarm, id, document }
 
   const stored = swarmIdOf(membership.document)
-  const mayContinue = origin.kind === 'join' ? origin.mayContinue : true
-  if (mayContinue && swarm.settings.continues?.swarm === stored) {
-    if (origin.kind === 'join' && origin.requested !== undefined)
-      await checkNextRun(
-        { ...options, membership },
-        { ...swarm, founder: document.founder },
-        origin.requested,
-      )
+  if (stored !== id && (await continuesStoredRun(options, membership, { document, swarm })))
     return { ...swarm, id, document, isContinuing: true }
-  }
   if (stored !== id) throw daemonError({ code: 'DAEMON_ANOTHER_SWARM', data, stored, given: id })
   const check = { document, roles: swarm.roles, self: undefined }
   await verifyRoster(membership.signed, check)
     .then(() => requireAdmitted(swarm, membership, identity.peer))
     .catch(damaged)
   return { ...swarm, id, document, membership }
+}
+
+/** Whether the swarm continues the stored run, directly or after missed runs. @throws DAEMON_CANNOT_CONTINUE */
+async function continuesStoredRun(
+  { origin, data, log }: FindSwarmOptions,
+  membership: StoredMembership,
+  { document, swarm: { settings } }: SignedSwarm,
+): Promise<boolean> {
+  const isNext = settings.continues?.swarm === swarmIdOf(membership.document)
+  if (origin.kind !== 'join') return isNext
+  const { mayContinue, requested, isDerived } = origin
+  if (!mayContinue) return false
+  if (requested === undefined || (isNext && isDerived)) return isNext
+  if (!isNext && !(await followsMissedRun(data, membership, settings))) return false
+  const offered = { settings, founder: document.founder, isAfterMissedRun: !isNext }
+  await checkNextRun({ data, membership, log }, offered, requested)
+  if (!isNext)
+    log.warn(
+      `this member has missed a run, which ended with round ${settings.continues?.step}; it takes the model from the others`,
+    )
+  return true
 }
 
 /** @throws DAEMON_ALREADY_BEGAN if this member was away, and the protocol does not let members return */
@@ -130,10 +146,11 @@ interface SignedSwarm {
 }
 
 async function openOrigin(
-  { origin, data, identity, openHost, log, signal }: FindSwarmOptions,
+  options: FindSwarmOptions,
   membership: StoredMembership | undefined,
   resolved: ResolvedSwarm | undefined,
 ): Promise<SignedSwarm> {
+  const { origin, data, identity } = options
   switch (origin.kind) {
     case 'found': {
       const { swarm } = origin
@@ -151,22 +168,36 @@ async function openOrigin(
       // has no swarm id, the address shows whether it is the same swarm.
       if (membership !== undefined && isSameSwarm(origin, membership))
         return parseDocument(membership.document, resolved)
-      return parseReceived(
-        await fetchDocument((await openHost()).node, {
-          ...origin,
-          ...(membership &&
-            origin.mayContinue &&
-            origin.swarmId && { earlierId: swarmIdOf(membership.document) }),
-          onRetry: (problem) => log.warn(...logLineOf(problem)),
-          signal,
-        }),
-        resolved,
-      )
+      return parseReceived(await requestDocument(options, origin, membership), resolved)
     case 'resume':
       if (membership === undefined) throw daemonError({ code: 'DAEMON_NOTHING_TO_RUN', data })
       return parseDocument(membership.document, resolved)
     default:
       return origin satisfies never
+  }
+}
+
+type JoinOrigin = Extract<SwarmOrigin, { readonly kind: 'join' }>
+
+async function requestDocument(
+  { data, openHost, log, signal }: FindSwarmOptions,
+  { address, swarmId, mayContinue, isDerived }: JoinOrigin,
+  membership: StoredMembership | undefined,
+): Promise<SwarmDocument> {
+  const { node } = await openHost()
+  const request = {
+    address,
+    ...(membership && mayContinue && swarmId && { earlierId: swarmIdOf(membership.document) }),
+    onRetry: (problem: CodedError) => log.warn(...logLineOf(problem)),
+    signal,
+  }
+  try {
+    return await fetchDocument(node, { ...request, ...(swarmId !== undefined && { swarmId }) })
+  } catch (error) {
+    if (!isDerived || membership === undefined || !isCodedError(error, 'PEER_WRONG_SWARM')) throw error
+    const { document, swarm } = parseReceived(await fetchDocument(node, request), undefined)
+    if (await followsMissedRun(data, membership, swarm.settings)) return document
+    throw error
   }
 }
 
@@ -179,7 +210,7 @@ function describeForMembers(swarm: ResolvedSwarm, membership: StoredMembership |
 }
 
 function isSameSwarm(
-  { address, swarmId }: Extract<SwarmOrigin, { readonly kind: 'join' }>,
+  { address, swarmId }: JoinOrigin,
   { document, addresses, signed }: StoredMembership,
 ): boolean {
   if (swarmId !== undefined) return swarmId === swarmIdOf(document)

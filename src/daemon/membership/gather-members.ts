@@ -17,6 +17,7 @@ import type { CodedError } from '../../util/coded-error.ts'
 import { logLineOf } from '../../util/log.ts'
 import { abortable, withChildSignal } from '../../util/signal.ts'
 import { keepForeignResults } from '../state/kept-results.ts'
+import { continueLocalTensors } from '../state/local-tensors.ts'
 import {
   type ChangeRequest,
   readChanges,
@@ -187,6 +188,7 @@ async function completeMembership(
     hasBegun: false,
   }
   await keepForeignResults(data, roster.run, log)
+  if (swarm.isContinuing) await continueLocalTensors(data, swarm)
   await writeMembership(data, membership)
   return [membership, complete.names]
 }

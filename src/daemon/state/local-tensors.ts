@@ -8,6 +8,7 @@ import { swarmIdOf } from '../../peer/membership/swarm-document.ts'
 import { isCodedError } from '../../util/coded-error.ts'
 import { hasBehaviour } from '../../util/editions/behaviours.ts'
 import { valueAt } from '../../util/settings-table.ts'
+import type { ResolvedSwarm } from '../swarm/resolve-swarm.ts'
 import { decodeSwarmDescription } from '../swarm/swarm-file.ts'
 import { readMembership } from './state-directory.ts'
 import { statePath } from './state-files.ts'
@@ -18,7 +19,11 @@ const idPattern = /^\{"__metadata__": \{"swarm": "([^"]+)"/
 const idBytes = { start: 8, end: 255 }
 
 const inheritance = (data: string) =>
-  jsonFile(data, 'medoid-local-from.json', z.object({ swarm: z.string() }))
+  jsonFile(
+    data,
+    'medoid-local-from.json',
+    z.object({ swarm: z.string(), isContinued: z.boolean().optional() }),
+  )
 
 /** Returns the ids of the swarms whose local tensors fit this directory's model. Its own swarm is the first. */
 export async function storedSwarms(data: string): Promise<string[]> {
@@ -30,7 +35,8 @@ export async function storedSwarms(data: string): Promise<string[]> {
   const edition = Number(valueAt(settings, ['edition']) ?? 1)
   const inherits =
     hasBehaviour({ edition }, 'inheritedLocalTensors') && valueAt(settings, ['weights']) !== 'none'
-  const inherited = inherits ? (await inheritance(data).read())?.swarm : undefined
+  const stored = inherits || continued !== undefined ? await inheritance(data).read() : undefined
+  const inherited = inherits || stored?.isContinued ? stored?.swarm : undefined
   return [swarmIdOf(document), continued, inherited].filter((id) => typeof id === 'string')
 }
 
@@ -43,6 +49,13 @@ export async function copyLocalTensors(data: string, folder: string): Promise<vo
 /** Whether the member has local tensors, and the model in `folder` was kept without them. */
 export async function lacksLocalTensors(data: string, folder: string): Promise<boolean> {
   return !existsSync(statePath(folder, 'local.safetensors')) && (await findLocalTensors(data)) !== undefined
+}
+
+/** For `--rounds`, before `next` replaces the stored swarm: keeps local tensors from before the run that it continues. */
+export async function continueLocalTensors(data: string, next: ResolvedSwarm): Promise<void> {
+  const found = await findLocalTensors(data)
+  if (found !== undefined && found.swarm !== next.settings.continues?.swarm)
+    await inheritance(data).write({ swarm: found.swarm, isContinued: true })
 }
 
 /** For `--from`: lets the new swarm in `data` go on with the local tensors that are copied from `from`. */

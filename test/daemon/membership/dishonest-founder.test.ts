@@ -82,18 +82,21 @@ test('a joiner accepts the listed members, and shows their whole ids', async (t)
 
 const swap = { add: [puppet.peer], drop: ['Basel'] }
 
-/** The founder offers more rounds with `swap` and `changed` settings. A member joins by the id that the founder prints. */
+/** The founder offers more rounds with `swap` and changed settings. A member joins by the id that the founder prints. */
 async function continueById(
   t: TestContext,
   edition: 1 | 2,
   flags: object,
-  changed: Partial<SwarmSettings> = {},
+  change: (settings: SwarmSettings) => Partial<SwarmSettings> = () => ({}),
 ) {
   const { local, data, membership } = await foundWith(t, site.peer, edition)
   await writeMembership(data, { ...membership, hasBegun: true })
   const choice = { rounds: 8, outsideProof: false }
   const { swarm } = await planNextRun(data, membership, { ...choice, ...swap })
-  const document = await signDocument(founder, formatSwarmDescription({ ...swarm.settings, ...changed }))
+  const document = await signDocument(
+    founder,
+    formatSwarmDescription({ ...swarm.settings, ...change(swarm.settings) }),
+  )
   const host = await createHost({ key: founder.key, listen: ['/ip4/127.0.0.1/tcp/0'] })
   const server = new AdmissionServer({ host: host.node, identity: founder, document, roles: swarm.roles })
   t.after(() => server.close().then(() => host.close()))
@@ -120,7 +123,38 @@ test('more rounds cannot open the swarm, or leave its edition', async (t) => {
     peers: [site.peer, puppet.peer],
     roles: {},
   } satisfies SwarmSettings['membership']
-  const { outcome, log } = await continueById(t, 2, swap, { edition: 1, membership })
+  const { outcome, log } = await continueById(t, 2, swap, () => ({ edition: 1, membership }))
   assert.equal(outcome, 'DAEMON_CANNOT_CONTINUE')
   assert.match(log, /must keep: edition, membership/)
+})
+
+/** The offered run continues one that the member has never seen. */
+const afterMissedRun = ({ continues }: SwarmSettings) => ({
+  continues: { ...(continues ?? assert.fail()), swarm: 'ab'.repeat(32), step: 6 },
+})
+const withoutId = { swarmId: undefined }
+
+test("a member that has missed a run joins the next, with or without the founder's id", async (t) => {
+  for (const flags of [swap, { ...swap, ...withoutId }]) {
+    const { outcome, log } = await continueById(t, 2, flags, afterMissedRun)
+    assert.equal(outcome, undefined, log)
+    assert.match(log, /missed a run, which ended with round 6/)
+  }
+})
+
+test('a founder that claims a missed run can change nothing else, in any edition', async (t) => {
+  const refuses = async (flags: object, change: Parameters<typeof continueById>[3], reason: RegExp) => {
+    const { outcome, log } = await continueById(t, 1, { ...swap, ...withoutId, ...flags }, change)
+    assert.notEqual(outcome, undefined)
+    assert.match(log, reason)
+  }
+  await refuses({ add: [] }, afterMissedRun, /differs from this member's command by --add/)
+  await refuses({ rounds: 9 }, afterMissedRun, /differs from this member's command by --rounds 8/)
+  await refuses({ add: [puppet.peer, (await newIdentity()).peer] }, afterMissedRun, /lacks --add/)
+  await refuses({}, (settings) => ({ ...afterMissedRun(settings), seed: 99 }), /must keep: seed/)
+  const renumbered = (settings: SwarmSettings) => {
+    const { continues } = afterMissedRun(settings)
+    return { continues: { ...continues, members: continues.members.toReversed() } }
+  }
+  await refuses({}, renumbered, /PEER_WRONG_SWARM/)
 })
