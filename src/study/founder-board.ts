@@ -16,6 +16,8 @@ import {
   type StudyCursor,
 } from './messages.ts'
 import { FounderTransfers } from './missed/founder-transfers.ts'
+import { LostRuns } from './missed/lost-runs.ts'
+import { digestOfRequest } from './missed/request-digest.ts'
 import type { StudySite } from './site.ts'
 import { siteName } from './study-file.ts'
 
@@ -31,10 +33,12 @@ export class FounderBoard {
   /** Each site's own word on what keeps it from all runs. */
   readonly obstacles = new Map<PeerId, string | undefined>()
   readonly transfers: FounderTransfers
+  readonly lostRuns: LostRuns
 
   constructor(site: StudySite) {
     this.#site = site
     this.transfers = new FounderTransfers(site)
+    this.lostRuns = new LostRuns(site)
   }
 
   /** @param open the run whose process has received the poll */
@@ -50,8 +54,12 @@ export class FounderBoard {
     this.obstacles.set(site, obstacle)
     if (poll.study !== study.id) return otherStudy(study.description)
 
-    for (const { number, ...state } of poll.reports)
-      if (book.has(number) && sitesOfRun(study, { number }).includes(site)) book.report(number, site, state)
+    for (const { number, digest, ...state } of poll.reports) {
+      if (!book.has(number) || !sitesOfRun(study, { number }).includes(site)) continue
+      if (digest === undefined || digest === digestOfRequest(book.get(number).request))
+        book.report(number, site, state)
+    }
+    for (const run of poll.lost ?? []) this.lostRuns.noteClaim(site, run)
     takeSiteVote(this.#site, site, poll.votes?.vote)
     const outdated = poll.votes === undefined ? descriptionForOldRelease(this.#site, site) : undefined
     if (outdated !== undefined) return otherStudy(outdated)

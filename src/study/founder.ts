@@ -10,7 +10,7 @@ import type { AnswerPoll } from '../peer/services/study-channel.ts'
 import { writeFileAtomic } from '../util/write-file.ts'
 import { attendRun, hourMs, type RunRole } from './attend-run.ts'
 import { FounderBoard } from './founder-board.ts'
-import { cancelledCause, hasEnded, readStudyRuns, type StudyRun } from './history.ts'
+import { cancelledCause, finishersOf, hasEnded, readStudyRuns, type StudyRun } from './history.ts'
 import { decideSiteChange } from './membership/founder-votes.ts'
 import { sitesOfRun } from './membership/site-lists.ts'
 import { mayStartWithout, sitesThatEnded } from './missed/attendance.ts'
@@ -56,6 +56,8 @@ export class StudyFounder implements RunRole {
   async #takeNextRun(): Promise<void> {
     const site = this.#site
     await this.#readQueue()
+    // The sites refuse a number that they have used, which says nothing about the run's settings.
+    if (await this.#board.lostRuns.adopt()) this.#failuresInARow = 0
     await this.#checkPause()
     const run = site.book.runs.find(({ state }) => !hasEnded(state))
     // The process of a killed supervisor may still hold the port.
@@ -67,7 +69,10 @@ export class StudyFounder implements RunRole {
 
     this.#offeredAt = Date.now()
     await attendRun(site, run.number, this)
-    const { state } = site.book.get(run.number)
+    const ended = site.book.get(run.number)
+    const { state } = ended
+    // A restored queue may hold runs that the sites have finished since.
+    if (state === 'refused' && finishersOf(ended).length > 0) return
     if (state === 'failed' || state === 'refused') this.#failuresInARow++
     else if (state !== 'cancelled') this.#failuresInARow = 0
   }

@@ -130,7 +130,7 @@ export const hasResult = ({ state, fetched }: StudyRun): boolean =>
   state === 'finished' || fetched !== undefined
 
 /** Returns the sites that say that they have finished the run. */
-export const finishersOf = ({ sites }: StudyRun): PeerId[] =>
+export const finishersOf = ({ sites }: Pick<StudyRun, 'sites'>): PeerId[] =>
   Object.keys(sites).filter((peer) => sites[peer]?.state === 'finished')
 
 export interface StudyHistory {

@@ -109,7 +109,8 @@ export class StudyMember implements RunRole {
     const { book, options } = this.#site
     let revision = book.revision
     for (let quietTicks = 0; !signal.aborted; quietTicks++) {
-      if (book.revision !== revision || this.#transfers.isBusy) quietTicks = 0
+      const isComparing = this.#failedPolls === 0 && !awaitsVote(this.#site.options) && this.#view.isComparing
+      if (book.revision !== revision || this.#transfers.isBusy || isComparing) quietTicks = 0
       revision = book.revision
       if (quietTicks < busyTicks || quietTicks % ticksPerIdlePoll === 0) await this.#poll()
       await sleep(this.#transfers.isMovingFile ? 0 : options.tickMs, undefined, { signal }).catch(() => {})
@@ -121,7 +122,8 @@ export class StudyMember implements RunRole {
       await this.#site.votes.read(this.#site.options)
       const content = { ...this.#view.nextPoll(), transfer: await this.#transfers.nextPoll() }
       const poll = await encodePoll(this.#site.options.identity, this.#channel.caller, content)
-      if (!this.#view.receive(await this.#channel.poll(poll))) throw new Error('its answer is invalid')
+      if (!this.#view.receive(await this.#channel.poll(poll), content.lost))
+        throw new Error('its answer is invalid')
       await this.#transfers.receive(this.#view.transfer)
       if (this.#view.disagreement === undefined) this.#contact.noteAnswer(this.#view.isUpToDate)
       this.#endSilence()
@@ -175,6 +177,7 @@ export class StudyMember implements RunRole {
 
   async findEnd(run: StudyRun): Promise<RunEnd | undefined> {
     const { options } = this.#site
-    return isSiteOfRun(options, run) ? endByFounder(options.study, run) : endByRemoval
+    if (!isSiteOfRun(options, run)) return endByRemoval
+    return this.#view.endByConflict(run) ?? endByFounder(options.study, run)
   }
 }

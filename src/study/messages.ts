@@ -12,16 +12,32 @@ import { voteAnswerSchema, votePollSchema } from './membership/vote-messages.ts'
 import { founderTransferSchema, siteTransferSchema } from './missed/transfer-messages.ts'
 
 export const maxReportsInPoll = 4
+export const maxLostRunsInPoll = 64
 export const maxRunsInAnswer = 64
 
 /** A position in the founder's changes. `process` is random, because a restarted founder counts from 0 again. */
 const cursorSchema = z.object({ process: z.uuid(), revision: z.int().min(0) })
 export type StudyCursor = z.infer<typeof cursorSchema>
 
+const reportSchema = siteStateSchema.extend({
+  number: runNumberSchema,
+  /** The digest of the run's request. Sites of 0.6.0 and earlier send none. */
+  digest: digestSchema.optional(),
+})
+
+/** A run in a site's history that the founder lacks, or whose number the founder has given to another request. */
+const lostRunSchema = z.object({
+  number: runNumberSchema,
+  request: runRequestSchema,
+  state: siteStateSchema.shape.state,
+})
+export type LostRun = z.infer<typeof lostRunSchema>
+
 const pollSchema = z.object({
   study: digestSchema,
   cursor: cursorSchema.optional(),
-  reports: z.array(siteStateSchema.extend({ number: runNumberSchema })).max(maxReportsInPoll),
+  reports: z.array(reportSchema).max(maxReportsInPoll),
+  lost: z.array(lostRunSchema).max(maxLostRunsInPoll).optional(),
   /** What keeps this site from all runs, such as another study file. */
   obstacle: causeSchema.optional(),
   votes: votePollSchema.optional(),

@@ -100,10 +100,11 @@ test('a founder that forgets its history can neither repeat a run nor rewrite it
   await rm(studyPaths(sites.data('Bern')).runs, { recursive: true })
   await addRuns(sites.data('Bern'), { grid: { 'config.net': ['large'] } })
   await sites.start(['Bern'])
-  allMatch(await sites.reach(1, 'refused', ['Bern']), /already used studyRun\.number 1/)
+  allMatch(await sites.reach(1, 'missed', ['Bern']), /had lost this run/)
+  await sites.finish(2)
   const [run] = await readStudyRuns(sites.data('Geneva'))
   assert.deepEqual([run?.state, run?.request.set], ['finished', { 'config.lr': 0.001 }])
-  assert.equal(sites.processes.length, everybody.length)
+  assert.equal(sites.processes.length, 2 * everybody.length)
 })
 
 test('such a run is refused also if the reports arrive while the founder reads its queue', async (t) => {

@@ -115,7 +115,7 @@ export const table: readonly Row[] = [
     'test/releases/8ddb182/release.test.ts': 15,
     'test/releases/f7370257/release.test.ts': 15,
     'test/sim/seeded.test.ts': 4,
-    'test/study/{channel,continuation,missed-runs,supervisors}.test.ts': 15,
+    'test/study/{channel,continuation,missed-runs,restored-founder,supervisors}.test.ts': 15,
     'test/study/membership/{dishonest-founder,votes}.test.ts': 15,
     'test/study/fidelity/{frozen-code,script-usage}.test.ts': 8,
     'test/util/shell-command.test.ts': 4,

@@ -1,8 +1,9 @@
 /** Checks a fetched record and model. It trusts neither their sender nor the founder. */
 import { isFinalModel, openRecord, type StoredRecord } from '../../daemon/run/stored-record.ts'
+import { readMembership } from '../../daemon/state/state-directory.ts'
 import type { PeerId } from '../../mesh/mesh.ts'
 import { verifyRoster } from '../../peer/membership/roster.ts'
-import { verifyDocument } from '../../peer/membership/swarm-document.ts'
+import { swarmIdOf, verifyDocument } from '../../peer/membership/swarm-document.ts'
 import { openEnvelope, signerOf } from '../../record/envelope.ts'
 import { openPortableModel } from '../../record/portable-model.ts'
 import { parseStatement, recordSchema, weightsOf } from '../../record/statement.ts'
@@ -10,6 +11,7 @@ import { openWeightFile } from '../../record/weights.ts'
 import { agreed } from '../../record/witnesses.ts'
 import { acceptRun } from '../acceptance.ts'
 import type { StudyRun } from '../history.ts'
+import { runPaths } from '../study-directory.ts'
 import type { Study } from '../study-file.ts'
 import type { SiteSummary } from './site-summary.ts'
 
@@ -56,6 +58,31 @@ export async function checkFetchedRecord(
     throw new Error(`at most f = ${record.f} members vouch for any model in its record`)
   }
   throw refusal
+}
+
+/**
+ * The signed settings do not name the run of `--from`, but the members' statements name its swarm. Those of 0.5.0 do not.
+ *
+ * @param data the study's directory
+ */
+export async function checkFetchedSource(
+  data: string,
+  { number, request: { from } }: StudyRun,
+  { statements, f }: StoredRecord,
+): Promise<void> {
+  const sources = Array.from(statements.values(), ({ predicate }) => predicate.source?.swarm)
+  const source = agreed(sources, f)
+  if (from === undefined || source === undefined) return
+  const swarmOf = async (run: number) => {
+    const membership = await readMembership(runPaths(data, run).state)
+    return membership && swarmIdOf(membership.document)
+  }
+  const expected = await swarmOf(from)
+  let isOther = expected !== undefined && expected !== source
+  // A site that lacks the run of `from` may still know the source as another run.
+  for (let run = 1; expected === undefined && !isOther && run < number; run++)
+    isOther = (await swarmOf(run)) === source
+  if (isOther) throw new Error(`its run ${number} did not start from the model of run ${from}`)
 }
 
 export type ModelForm = NonNullable<SiteSummary['model']>

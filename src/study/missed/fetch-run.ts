@@ -24,8 +24,15 @@ import { requireStudyRoom } from '../disk.ts'
 import { settingsOfRun } from '../run-settings.ts'
 import type { StudySite } from '../site.ts'
 import { runPaths } from '../study-directory.ts'
-import { agreeOnForm, checkFetchedRecord, findFinalWeights, type ModelForm } from './check-fetched.ts'
+import {
+  agreeOnForm,
+  checkFetchedRecord,
+  checkFetchedSource,
+  findFinalWeights,
+  type ModelForm,
+} from './check-fetched.ts'
 import { writeFetchedStatus } from './fetched-status.ts'
+import { isSameRequest } from './request-digest.ts'
 import { openSummary, readSummaries, storeSummary } from './site-summary.ts'
 import { type RunFile, signedSummarySchema } from './transfer-messages.ts'
 
@@ -61,6 +68,7 @@ export async function fetchResult(site: StudySite, number: number, download: Dow
   const isNew = run.fetched === undefined
   const text = await (isNew ? buffer(download('record', maxRecordBytes)) : readFile(recordPath))
   const record = await checkFetchedRecord(study, run, state, parseJson(`${text}`))
+  if (isNew) await checkFetchedSource(data, run, record)
   const summaries = await readSummaries(data, number)
   const form = agreeOnForm(record, summaries)
 
@@ -83,6 +91,8 @@ export async function fetchResult(site: StudySite, number: number, download: Dow
     await extractStatistics(state)
   }
   await writeFetchedStatus(state, identity.peer, { record, summaries, weights })
+  // A restored founder may have learned meanwhile that the number belongs to another run.
+  if (!isSameRequest(site.book.get(number).request, run.request)) throw new Error('the run was replaced')
   site.book.update(number, { fetched: { sites: [...summaries.keys()] } })
 }
 
