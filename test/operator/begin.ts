@@ -19,18 +19,22 @@ const initWords = {
   private: ['--private', '--records', '300', '--facts', 'facts.yaml'],
 }
 
+/** Members are started together, so even on a busy machine no run begins without one by accident. */
+const waitForAbsentMs = 20_000
+
 /** The length of a run. Built-in models have no gate, and need enough rounds for a signal to arrive. */
 export const roundsOf = ({ setup }: Life) => ({ script: 12, table: 20, private: 8 })[setup.kind]
 
 export async function begin(life: Life): Promise<void> {
-  const { kind, members, release, isListed, saveEverySteps } = life.setup
+  const { kind, members, f = 0, release, isListed, saveEverySteps } = life.setup
   if (release !== undefined) return restore(life, release)
   const founder = life.addSite()
   const joiners: Site[] = []
   while (joiners.length < members - 1) joiners.push(await newcomer(life, 'plain'))
   life.members = [founder, ...joiners]
   life.run = { after: 0, rounds: roundsOf(life), firstStart: 0 }
-  const settings = [`n=${members}`, 'f=0', `training.steps=${life.run.rounds}`]
+  const settings = [`n=${members}`, `f=${f}`, `training.steps=${life.run.rounds}`]
+  if (f > 0) settings.push(`membership.waitForAbsentMs=${waitForAbsentMs}`)
   if (saveEverySteps !== undefined) settings.push(`saveEverySteps=${saveEverySteps}`)
   // With f = 0, a founder signs only the look-up tables that its file names.
   if (kind !== 'private' && !isListed)

@@ -96,10 +96,19 @@ async function awaitEnd(life: Life): Promise<void> {
     if (report?.best) writeFileSync(join(report.best.path, `remark-${life.processes.length}.txt`), '')
 }
 
+const isReady = ({ process, isRunning }: Site) => !isRunning || process?.errors.includes('ready to train')
+
+/** With f = 1, the gate moves only once all are back. The others could otherwise finish while one member starts. */
+async function startAndSetGate(life: Life, manner: Manner, gate: number): Promise<void> {
+  setGate(life, life.setup.f ? Math.min(life.gate, gate) : gate)
+  await startAll(life, manner)
+  if (life.setup.f) await watch(life, 'the members are ready', () => life.members.every(isReady))
+  setGate(life, gate)
+}
+
 /** Runs all members to the end, also if they have been there before. */
 export async function runToEnd(life: Life, manner: Manner): Promise<void> {
-  setGate(life, 1e9)
-  await startAll(life, manner)
+  await startAndSetGate(life, manner, 1e9)
   await awaitEnd(life)
 }
 
@@ -146,12 +155,14 @@ export async function trainOn(life: Life, manner: Manner, rounds: number): Promi
   if (life.run.isFinished) planMoreRounds(life)
   const { members, run } = life
   const saved = lastSavedRound(life)
-  setGate(life, Math.max(saved + 3, ...members.map((site) => (waitsIn(life, site) ?? saved) + rounds)))
-  await startAll(life, manner)
+  const gate = Math.max(saved + 3, ...members.map((site) => (waitsIn(life, site) ?? saved) + rounds))
+  await startAndSetGate(life, manner, gate)
   const hasEnded = () => members.some((site) => !site.isRunning)
   const hasVoted = () =>
     members.some((site) => site.events('voted').some(({ start }) => start >= run.firstStart))
-  const areUnderWay = () => members.every((site) => isUnderWay(life, site, saved))
+  // A returning member may skip rounds, and then needs the others to pass the gate.
+  const mayLag = run.isDisturbed ? (life.setup.f ?? 0) : 0
+  const areUnderWay = () => members.filter((site) => !isUnderWay(life, site, saved)).length <= mayLag
   await watch(life, 'the members train', () => areUnderWay() || hasEnded() || hasVoted())
   if (hasEnded() || hasVoted()) {
     setGate(life, 1e9)

@@ -32,11 +32,13 @@ export function readModel(path: string) {
   if (bytes === undefined) return undefined
   const end = 8 + bytes.readUInt32LE()
   const header = JSON.parse(bytes.toString('utf8', 8, end))
-  const data = Uint8Array.from(bytes.subarray(end)).buffer
+  const data = new Uint8Array(bytes.subarray(end)).buffer
   return {
     step: Number(header.__metadata__.step),
     swarm: String(header.__metadata__.swarm),
-    weights: digestOf(bytes.subarray(end)),
+    get weights() {
+      return digestOf(bytes.subarray(end))
+    },
     /** All tensors, in the order of the file. */
     values: new Float32Array(data),
     tensor: (name: string) => [...new Float32Array(data.slice(...header[name].data_offsets))],

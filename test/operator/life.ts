@@ -13,14 +13,16 @@ import { killAll, Medoid } from '../medoid-process.ts'
 import { folders, type Setup } from './setup.ts'
 import { Site } from './site.ts'
 
+/** What a seed draws: a swarm with f = 0, one with f = 1, or a study. */
+export type Family = 'swarm' | 'tolerant' | 'study'
+
 export interface Search {
   readonly cli: string
   readonly python: string
   readonly hangMs: number
   /** Whether to keep the files of each sequence. */
   readonly keepsFiles: boolean
-  /** Whether this seed draws a study, and not a single swarm. */
-  isStudy(seed: number): boolean
+  familyOf(seed: number): Family
   /** The invariant for which a sequence is shrunk. Its violation ends the sequence. */
   readonly target: string | undefined
   /** Whether `cli` has an option. An earlier release lacks some. */
@@ -39,6 +41,8 @@ export interface Run {
   isFinished?: boolean
   /** A restart or a change of the members may skip rounds. */
   isDisturbed?: boolean
+  /** A listed member that never starts. `Life.members` lacks it meanwhile. */
+  absent?: Site
   /** The round in which the operators voted for the end. */
   endVotedIn?: number
   /** The members' `--epsilon`. */
@@ -79,7 +83,7 @@ export class Life {
   gate = 0
   /** The speeds of the weights with which train.py counts its rounds. */
   readonly speeds: Speeds
-  readonly heldModels = new HeldModels(0, (kind) => this.search.count('kept training', kind))
+  readonly heldModels: HeldModels
   /** The lines of trainings.jsonl that `heldModels` knows. */
   checkedTrainings = 0
   /** The model that the swarm has taken over by `init --from`. */
@@ -96,6 +100,7 @@ export class Life {
   constructor(search: Search, setup: Setup) {
     this.search = search
     this.setup = setup
+    this.heldModels = new HeldModels(setup.f ?? 0, (kind) => search.count('kept training', kind))
     this.speeds = counterSpeeds(setup.encoding ?? 'exact')
     mkdirSync(join(this.root, 'tmp'))
     process.once('exit', this.#endScripts)
@@ -171,8 +176,10 @@ export class Life {
   }
 
   async until(goal: string, isReached: () => unknown): Promise<void> {
+    // Scripts wait for the test, but a built-in model must get its signal before its run ends.
+    const pollMs = this.setup.kind === 'script' ? 100 : 25
     // Polls are counted, and not time, so that a stalled machine gets longer.
-    for (let waitedMs = 0; !isReached(); waitedMs += 25) {
+    for (let waitedMs = 0; !isReached(); waitedMs += pollMs) {
       if (waitedMs > this.search.hangMs)
         this.giveUp(
           `nothing hangs: ${goal}`,
@@ -181,7 +188,7 @@ export class Life {
             .map(lastWords)
             .join('\n'),
         )
-      await setTimeout(25)
+      await setTimeout(pollMs)
     }
   }
 

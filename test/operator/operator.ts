@@ -8,7 +8,7 @@ import { counterLengths } from '../lost-training/counters.ts'
 import { checkKinds } from '../lost-training/held-models.ts'
 import { builtCli } from '../medoid-process.ts'
 import { drawn } from './coverage.ts'
-import type { Search } from './life.ts'
+import type { Family, Search } from './life.ts'
 import { actions, explore, type Outcome, replay, studyActions } from './sequence.ts'
 
 const { values: flags } = parseArgs({
@@ -18,6 +18,7 @@ const { values: flags } = parseArgs({
     jobs: { type: 'string', default: '1' },
     cli: { type: 'string' },
     studies: { type: 'boolean', default: false },
+    tolerant: { type: 'boolean', default: false },
     survey: { type: 'boolean', default: false },
     shrinks: { type: 'string', default: '40' },
     invariant: { type: 'string' },
@@ -44,7 +45,15 @@ for (const [command, options] of Object.entries(drawn))
 
 const usage = flags.cli === undefined ? undefined : await readUsage(flags.cli)
 const hasStudies = usage?.some(({ name }) => name === 'study') ?? true
-const seedsPerStudy = flags.studies ? 1 : 10
+// Absent members came with the same release as this command.
+const allowsAbsence = usage === undefined || usage.some(({ name }) => name === 'study members')
+
+function familyOf(seed: number): Family {
+  if (flags.tolerant) return 'tolerant'
+  if (hasStudies && (flags.studies || seed % 10 === 0)) return 'study'
+  return allowsAbsence && seed % 10 === 5 ? 'tolerant' : 'swarm'
+}
+
 const search: Search = {
   cli: resolve(flags.cli ?? builtCli),
   // The real program starts faster than a shim of pyenv, and needs no HOME.
@@ -52,7 +61,7 @@ const search: Search = {
     `${execFileSync(process.env.PYTHON ?? 'python3', ['-c', 'import sys; print(sys.executable)'])}`.trim(),
   hangMs: 1000 * wholeNumber('hang-seconds', 1),
   keepsFiles: flags.keep,
-  isStudy: (seed) => hasStudies && seed % seedsPerStudy === 0,
+  familyOf,
   target: flags.invariant,
   offers: (command, option) =>
     usage?.some(({ name, options }) => name === command && options.some(({ name }) => name === option)) ??
@@ -72,7 +81,7 @@ async function show(label: string, playing: Promise<Outcome>): Promise<void> {
   const outcome = await playing
   outcomes.set(label, outcome)
   const { setup, steps, violations, transcript, root } = outcome
-  const story = `${setup.isStudy ? 'study' : setup.kind}, n = ${setup.members}: ${steps.map(([name]) => name).join(' ')}`
+  const story = `${setup.isStudy ? 'study' : setup.kind}, n = ${setup.members}, f = ${setup.f ?? 0}: ${steps.map(([name]) => name).join(' ')}`
   console.log(
     `${violations.size > 0 ? 'FAIL' : 'ok  '} ${label}, ${Math.round((performance.now() - began) / 1000)} s, ${story}`,
   )

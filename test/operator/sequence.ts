@@ -1,6 +1,7 @@
 /** Draws, plays and shrinks one sequence of actions. */
 import assert from 'node:assert/strict'
 import fc from 'fast-check'
+import * as absences from './actions/absences.ts'
 import * as accidents from './actions/accidents.ts'
 import type { Action } from './actions/action.ts'
 import * as losses from './actions/losses.ts'
@@ -13,14 +14,17 @@ import { digestOf } from './files.ts'
 import { checkNothingLost } from './invariants/nothing-lost.ts'
 import { checkOutput } from './invariants/output.ts'
 import { checkTrainingKept } from './invariants/training-kept.ts'
-import { DeadEnd, Life, type Search } from './life.ts'
-import { type Setup, setups, studySetups } from './setup.ts'
+import { DeadEnd, type Family, Life, type Search } from './life.ts'
+import { type Setup, setups, studySetups, tolerantSetups } from './setup.ts'
 import * as inStudy from './study/actions.ts'
 import { Consortium } from './study/consortium.ts'
 import { checkStudy } from './study/invariants.ts'
 import { plainly } from './up-words.ts'
 
-export const actions: Record<string, Action> = { ...runs, ...accidents, ...losses, ...votes, ...questions }
+const swarmActions: Record<string, Action> = { ...runs, ...accidents, ...losses, ...votes, ...questions }
+/** Four daemons cost much CPU time, so these swarms get only the actions in which one member falls behind the others. */
+const tolerantActions: Record<string, Action> = { ...absences, ...losses, interrupt: accidents.interrupt }
+export const actions = { ...swarmActions, ...tolerantActions }
 export const studyActions: Record<string, inStudy.StudyAction> = { ...inStudy }
 
 type Step = readonly [action: string, choice: unknown]
@@ -92,12 +96,13 @@ function commandOf([name, choice]: Step): Command {
   }
 }
 
-const anyCommand = fc.oneof(
-  ...Object.entries(actions).map(([name, { weight, choices }]) => ({
-    weight,
-    arbitrary: choices.map((choice) => commandOf([name, choice])),
-  })),
-)
+const anyCommand = (among: Record<string, Action>) =>
+  fc.oneof(
+    ...Object.entries(among).map(([name, { weight, choices }]) => ({
+      weight,
+      arbitrary: choices.map((choice) => commandOf([name, choice])),
+    })),
+  )
 
 const anyStudyCommand = fc.oneof(
   ...Object.entries(studyActions).map(([name, { choices }]) =>
@@ -105,10 +110,24 @@ const anyStudyCommand = fc.oneof(
   ),
 )
 
+const upToSix = (command: fc.Arbitrary<Command>) => fc.commands([command], { maxCommands: 6, size: 'max' })
+
+const families: Record<Family, [fc.Arbitrary<Iterable<Command>>, fc.Arbitrary<Setup>]> = {
+  swarm: [upToSix(anyCommand(swarmActions)), setups],
+  tolerant: [fc.array(anyCommand(tolerantActions), { minLength: 1, maxLength: 2 }), tolerantSetups],
+  study: [upToSix(anyStudyCommand), studySetups],
+}
+
 async function play(search: Search, setup: Setup, commands: Iterable<Command>): Promise<Outcome> {
   await using life = new Life(search, setup)
   const { kind, members, folder, release, habits = [], encoding, saveEverySteps } = setup
-  for (const trait of [kind, `n=${members}`, `folder:${folder}`, ...(release ? [`upgrade:${release}`] : [])])
+  for (const trait of [
+    kind,
+    `n=${members}`,
+    `f=${setup.f ?? 0}`,
+    `folder:${folder}`,
+    ...(release ? [`upgrade:${release}`] : []),
+  ])
     search.count(setup.isStudy ? 'studies' : 'swarms', trait)
   for (const habit of habits) search.count('scripts', habit)
   if (encoding !== undefined) search.count('encodings', encoding)
@@ -137,9 +156,7 @@ export async function explore(search: Search, seed: number, shrinks: number): Pr
   let simplest: Outcome | undefined
   let target = search.target
   let tries = 0
-  const isStudy = search.isStudy(seed)
-  const commands = fc.commands([isStudy ? anyStudyCommand : anyCommand], { maxCommands: 6, size: 'max' })
-  const property = fc.asyncProperty(commands, isStudy ? studySetups : setups, async (drawn, setup) => {
+  const property = fc.asyncProperty(...families[search.familyOf(seed)], async (drawn, setup) => {
     if (tries++ > shrinks) return true
     const outcome = await play(simplest ? { ...search, target, count() {} } : search, setup, drawn)
     target ??= [...outcome.violations.keys()][0]

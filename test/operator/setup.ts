@@ -15,6 +15,8 @@ export const folders = {
 export interface Setup {
   readonly kind: 'script' | 'table' | 'private'
   readonly members: number
+  /** @default 0 */
+  readonly f?: number
   readonly folder: keyof typeof folders
   /** The arguments of train.py. */
   readonly habits?: readonly string[]
@@ -79,6 +81,19 @@ export const studySetups: fc.Arbitrary<Setup> = fc.record({
   folder,
   dialOnly: fc.boolean(),
   keepsMetrics: fc.constantFrom(false, false, true),
+})
+
+/** The smallest swarm that goes on without a member. */
+export const tolerantSetups: fc.Arbitrary<Setup> = fc.record({
+  kind: fc.constant('script'),
+  members: fc.constant(4),
+  f: fc.constant(1),
+  isListed: fc.constant(true),
+  habits: someOf(['validates', 'local', 'local'], ['with'], ['facts']),
+  encoding: fc.constantFrom<Encoding>('exact', 'quantised'),
+  saveEverySteps: fc.constantFrom(2, 1, 5),
+  folder,
+  isNamed: fc.boolean(),
 })
 
 export const setups: fc.Arbitrary<Setup> = fc.oneof(

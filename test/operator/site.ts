@@ -61,6 +61,8 @@ export class Site {
   rememberedBest: string | undefined
   /** The id of the first start after each loss of its state directory. */
   readonly losses: number[] = []
+  /** Whether the test has damaged the checkpoint, and the member has not recovered yet. */
+  hasDamagedCheckpoint = false
   /** Its files at the last check. */
   seen = { belongings: [] as string[], step: 0 }
   /** The epsilon of each private run behind its model, by the swarm's id. */

@@ -63,7 +63,7 @@ def wait_at_gate(swarm: medoid.Swarm) -> None:
         if gate != noted:
             note("waits", round=swarm.round, gate=gate)
             noted = gate
-        time.sleep(0.02)
+        time.sleep(0.05)
 
 
 def train(swarm: medoid.Swarm) -> None:

@@ -1,9 +1,11 @@
 /** One member loses the newer files of its state directory, while another still holds the model. */
+import { rmSync, writeFileSync } from 'node:fs'
 import fc from 'fast-check'
 import { type Backup, backUp, replaceState } from '../../lost-training/state-loss.ts'
 import { finish, getUnderWay, stop, trainOn } from '../drive.ts'
+import { readBytes } from '../files.ts'
 import { checkNothingLost } from '../invariants/nothing-lost.ts'
-import type { Life } from '../life.ts'
+import { type Life, lastWords } from '../life.ts'
 import type { Site } from '../site.ts'
 import { type Manner, manners } from '../up-words.ts'
 import { voteForChange } from '../voting.ts'
@@ -88,5 +90,50 @@ export const restoreBackup = action({
     life.search.count('losses', `backup of ${isOfEarlierRun ? 'an earlier run' : age}`)
     site.rememberedBest = rememberedBest
     await getUnderWay(life, manner)
+  },
+})
+
+const damages = {
+  /** The first counter stays a finite number, so only a checksum shows this. */
+  'a flipped bit'(bytes: Buffer): Buffer {
+    const exponent = 8 + bytes.readUInt32LE() + 3
+    bytes.writeUInt8(bytes.readUInt8(exponent) ^ 0x10, exponent)
+    return bytes
+  },
+  'a missing end': (bytes: Buffer) => bytes.subarray(0, -100),
+}
+
+export const damageCheckpoint = action({
+  weight: 5,
+  choices: fc.record({
+    manner: manners,
+    who: anyMember,
+    stopsAll: fc.boolean(),
+    damage: fc.constantFrom('a flipped bit', 'a flipped bit', 'a missing end'),
+  }),
+  isPossible,
+  async run(life, { manner, who, stopsAll, damage }) {
+    await finishShortRun(life, manner)
+    if (!(await trainTogether(life, manner))) return
+    const site = life.trainers.at(who % life.trainers.length) ?? life.member(0)
+    // SIGTERM saves the model, so the others hold every round that the damaged file has.
+    await stop(life, stopsAll ? life.members : [site], 'SIGTERM')
+    const path = site.state('checkpoint.safetensors')
+    const bytes = readBytes(path)
+    if (bytes === undefined) return
+    life.transcript.push(`# the checkpoint of ${site.name} has ${damage}`)
+    life.search.count('losses', `checkpoint with ${damage}`)
+    // The model may be a hard link to the same file.
+    rmSync(path)
+    writeFileSync(path, damages[damage](bytes))
+    site.hasDamagedCheckpoint = true
+    await getUnderWay(life, manner)
+    site.hasDamagedCheckpoint = false
+    const { process } = site
+    life.expect(
+      process?.errors.includes('checkpoint.safetensors'),
+      'a damaged file is named',
+      `${site.name}: ${process && lastWords(process)}`,
+    )
   },
 })

@@ -24,6 +24,8 @@ export async function checkRecord(life: Life, site: Site): Promise<void> {
     `round ${step}, model ${site.model?.step}`,
   )
   for (const member of life.members) checkRounds(life, member, findings)
+  const absent = findings.members.find(({ peer }) => peer === life.run.absent?.peer)
+  life.expect(!absent?.observed?.trained, 'the record invents no rounds', JSON.stringify(absent))
   checkCard(life, readText(site.file('card.md')))
 }
 

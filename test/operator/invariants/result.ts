@@ -70,7 +70,11 @@ function checkReport(life: Life, site: Site): void {
   life.expect(model.weights === life.member(0).model?.weights, 'all members have one model', site.name)
   const listed = report.members.map(({ peer }) => peer).sort()
   life.expect(
-    `${listed}` === `${members.map(({ peer }) => peer).sort()}`,
+    `${listed}` ===
+      `${members
+        .concat(run.absent ?? [])
+        .map(({ peer }) => peer)
+        .sort()}`,
     'the report lists the members',
     `${listed}`,
   )

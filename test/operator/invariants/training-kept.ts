@@ -1,4 +1,4 @@
-/** No member trains from a model older than the newest one that a training member holds, since f is 0. */
+/** No member trains from a model older than the newest one that f + 1 training members hold. */
 import { join } from 'node:path'
 import { countRounds } from '../../lost-training/counters.ts'
 import type { HeldModel } from '../../lost-training/held-models.ts'
@@ -30,7 +30,9 @@ export function noteCheckpoints(life: Life): void {
   if (life.setup.kind !== 'script') return
   checkTrainingKept(life)
   for (const site of life.trainers.filter(({ isRunning }) => !isRunning)) {
-    const checkpoint = readCheckpoint(site.state(), life.speeds) ?? life.firstModel
+    const checkpoint = site.hasDamagedCheckpoint
+      ? undefined
+      : (readCheckpoint(site.state(), life.speeds) ?? life.firstModel)
     life.heldModels.starts(site.name, checkpoint)
   }
 }

@@ -1,10 +1,12 @@
 /** What the operators of a study do. Each action begins with an empty queue and with all supervisors running. */
-import { existsSync } from 'node:fs'
+import assert from 'node:assert/strict'
+import { existsSync, rmSync } from 'node:fs'
 import { isDeepStrictEqual } from 'node:util'
 import fc from 'fast-check'
 import type { StudyResults } from '../../../src/page/study/results.ts'
+import type { StudyRun } from '../../../src/study/history.ts'
 import { anyMember } from '../actions/action.ts'
-import { readText } from '../files.ts'
+import { readJson, readText } from '../files.ts'
 import { type Consortium, maxRuns, runFile, shellText, writeScript } from './consortium.ts'
 import { expectedState, listAt } from './invariants.ts'
 
@@ -115,6 +117,29 @@ export const editCode = action({
     if (isAccepted) study.frozenVersions.set(site, version)
     await study.add([1])
     await study.start(site, isAccepted ? ['--new-code'] : [])
+  },
+})
+
+/** The founder returns to a backup that lacks a run. It may queue another one before it hears of that. */
+export const restoreFounder = action({
+  choices: fc.record({ signal, addsAtOnce: fc.boolean() }),
+  async run(study, { signal, addsAtOnce }) {
+    const { life } = study
+    const founder = life.member(0)
+    const [lost = assert.fail()] = await study.add([2])
+    await study.drain()
+    await study.stop(founder, signal)
+    life.transcript.push(`# ${founder.name} restores a backup from before run ${lost.number}`)
+    life.search.count('losses', "backup of a study's founder")
+    // A run changes nothing outside its folder but the log and the status.
+    rmSync(runFile(founder, lost.number), { recursive: true })
+    lost.lostAt = founder
+    if (addsAtOnce) await study.add([-2])
+    await study.start(founder)
+    await study.until('a restored founder fetches the run that it has lost', () => {
+      const { fetched } = readJson<StudyRun>(runFile(founder, lost.number, 'run.json')) ?? {}
+      return fetched?.sites.length === life.members.length - 1
+    })
   },
 })
 

@@ -20,6 +20,8 @@ export interface AddedRun {
   readonly versions: readonly number[]
   cancelledWhile?: 'queued' | 'running'
   isDisturbed?: boolean
+  /** The site that has lost its files of this run, and so its own figures. */
+  lostAt?: Site
 }
 
 /** A line that train.py has written. */
@@ -108,7 +110,14 @@ export class Consortium {
     const joining = ['--join', this.#address, ...(life.setup.dialOnly ? ['--dial-only'] : onLoopback)]
     return [
       ...['study', 'up', '../study.yaml', '--data', site.folder, '--code', 'code', '--dataset', 'table.csv'],
-      ...['--trainer', `${life.search.python} train.py --token ${secret}`, '--threads', '1', '--disk', '1'],
+      ...[
+        '--trainer',
+        `${life.search.python} -S train.py --token ${secret}`,
+        '--threads',
+        '1',
+        '--disk',
+        '1',
+      ],
       ...(site === life.member(0) ? ['--listen', this.#address] : joining),
       ...(life.setup.keepsMetrics ? [] : ['--publish-metrics']),
     ]

@@ -35,7 +35,7 @@ export async function checkStudy(study: Consortium): Promise<void> {
       }
       checkScript(life, site, run, expectEqual)
       const row = rows[i]
-      if (row !== undefined) checkRow(life, run, row, expectEqual)
+      if (row !== undefined) checkRow(life, site, run, row, expectEqual)
       if (row?.state === 'finished') checkFigures(life, site, run, row, expectEqual)
     }
   }
@@ -58,12 +58,12 @@ function checkScript(life: Life, site: Site, run: AddedRun, expectEqual: ExpectE
     expectEqual('a run begins from the chosen model', first.weights, earlier ? earlier.tensor('w') : [0, 0])
 }
 
-function checkRow(life: Life, run: AddedRun, row: ComparedRun, expectEqual: ExpectEqual): void {
+function checkRow(life: Life, viewer: Site, run: AddedRun, row: ComparedRun, expectEqual: ExpectEqual): void {
   const state = expectedState(run)
   expectEqual(
     'the table has the true state, and a cause',
     [row.state, Boolean(row.cause)],
-    [state, state !== 'finished'],
+    [state, state !== 'finished' || viewer === run.lostAt],
   )
   expectEqual(
     'the table has the settings of each run',
@@ -83,7 +83,9 @@ function checkFigures(
   row: ComparedRun,
   expectEqual: ExpectEqual,
 ): void {
-  const known = life.members.filter((site) => site === viewer || !life.setup.keepsMetrics)
+  const known = life.members.filter((site) =>
+    site === viewer ? site !== run.lostAt : !life.setup.keepsMetrics,
+  )
   const lastTest = (site: Site) => eventsOf(site, 'evaluated', run.number).at(-1)
   expectEqual(
     'the table has the last figure of each site that published it',

@@ -33,7 +33,7 @@ def wait_at_gate() -> None:
     if run >= int((home.parent / "gate").read_text()):
         note("waits")
     while run >= int((home.parent / "gate").read_text()):
-        time.sleep(0.02)
+        time.sleep(0.05)
 
 
 Path(f"output-{run}").touch()
