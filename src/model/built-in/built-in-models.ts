@@ -20,11 +20,11 @@ export interface BuiltInModel {
   /** Typical inputs and outputs, for building the model when there is no data set. */
   readonly example: ModelTask
   /**
-   * Returns the model for a task. The seed determines the first weights.
+   * Returns the model for a task. The seed determines the first weights. Without one, they are 0.
    *
    * @throws MODEL_UNFIT_DATA
    */
-  toGraph(task: ModelTask, seed: number): Graph
+  toGraph(task: ModelTask, seed: number | undefined): Graph
 }
 
 /** @throws MODEL_UNKNOWN, MODEL_BAD_PARAMETER, MODEL_BAD_VALUE */

@@ -27,14 +27,15 @@ const embeddingDeviation = 0.02
 const maxBytes = 2 ** 31 - 2 ** 20
 
 export class ModelWriter {
-  readonly #seed: number
+  readonly #seed: number | undefined
   readonly #inputs: Signature[] = []
   readonly #initializers = new Map<string, Tensor>()
   readonly #nodes: Node[] = []
   /** The size of all parameters so far, in bytes. Used to refuse a model that is too large for an ONNX file. */
   #bytes = 0
 
-  constructor(seed: number) {
+  /** Without a seed, all weights are 0. That is much faster if only their shapes matter. */
+  constructor(seed: number | undefined) {
     this.#seed = seed
   }
 
@@ -182,8 +183,9 @@ export class ModelWriter {
         value: this.#bytes,
         limit: maxBytes,
       })
-    const random = seededRandom(this.#seed, 'weights', name)
-    const data = new Float32Array(sizeOf(shape)).map(() => draw(random))
+    const random = this.#seed === undefined ? undefined : seededRandom(this.#seed, 'weights', name)
+    const zeros = new Float32Array(sizeOf(shape))
+    const data = random === undefined ? zeros : zeros.map(() => draw(random))
     this.#initializers.set(name, { type: 'float32', shape, data })
     return name
   }

@@ -30,7 +30,7 @@ export interface ModelShape {
 export function modelShape(model: string | number, outputs?: number): ModelShape {
   if (typeof model === 'string') {
     const { example, toGraph } = parseBuiltInModel(model)
-    const layout = layoutOf(parametersOf(toGraph({ ...example, ...(outputs && { outputs }) }, 0)))
+    const layout = layoutOf(parametersOf(toGraph({ ...example, ...(outputs && { outputs }) }, undefined)))
     return { name: model, layout, dimension: layout.at(-1)?.end ?? 0 }
   }
   const layout = layoutOf([{ name: 'parameters', shape: [model] }])
