@@ -10,6 +10,10 @@ type ConfigScalar = number | boolean | string
 export type ConfigValue = ConfigScalar | ConfigScalar[]
 export type Config = Readonly<Record<string, ConfigValue>>
 
+/** `Config` in the exported settings. */
+// biome-ignore lint/suspicious/noExplicitAny: programs of 0.5.0 read only scalars, and those of 0.6.0 also write lists
+type ExportedConfig = Readonly<Record<string, any>>
+
 /** With these limits, the JSON fits into one environment variable, which holds 128 KiB on Linux. */
 const maxKeys = 64
 const maxTextLength = 256
@@ -46,7 +50,7 @@ function isSmallMapping(value: unknown): boolean {
 
 // `z.record` would drop the key `__proto__` in silence.
 const configSchema = z
-  .custom<Config>(isSmallMapping)
+  .custom<ExportedConfig>(isSmallMapping)
   .superRefine((config, context) => {
     for (const [key, value] of Object.entries(config)) {
       if (!configKeyPattern.test(key)) context.addIssue({ code: 'custom' })

@@ -38,6 +38,7 @@ export const behaviours = {
   studies: 2,
   simulatedTables: 2,
   defences: 2,
+  defaultDefences: 3,
   absentMembers: 3,
   shortAgreement: 3,
   derivedF: 3,

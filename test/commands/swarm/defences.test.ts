@@ -55,6 +55,8 @@ const kinds: readonly (readonly [set: string[], defences: string])[] = [
   [numbers, 'commitReveal serverOptimiser waitForSlow'],
   [['privacy.epsilon=3'], 'commitReveal waitForSlow'],
   [['edition=1'], ''],
+  [['edition=2'], ''],
+  [['edition=2', 'agreement.serverOptimiser=auto'], 'softMask commitReveal serverOptimiser waitForSlow'],
   [['agreement.protocol=learn'], ''],
 ]
 
@@ -89,6 +91,7 @@ test('auto follows a later change of f, the policy, the protocol or the edition'
   assert.equal(edited('f=0', 'agreement.serverOptimiser=nesterov').plan.serverOptimiser?.kind, 'nesterov')
   assert.deepEqual(active(edited('synchrony.policy=quorum')), [undefined, 'nesterov'])
   assert.deepEqual(active(edited('agreement.protocol=learn', 'lookupTables=none')), [undefined, undefined])
+  assert.deepEqual(active(edited('edition=2')), [true, 'nesterov'])
   assert.deepEqual(active(edited('edition=1')), [undefined, undefined])
 })
 

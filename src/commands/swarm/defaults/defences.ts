@@ -1,7 +1,9 @@
 /** Chooses the defences that `medoid init` writes. docs/reference/RESULTS.md has the measurements. */
 import { masksClasses } from '../../../daemon/swarm/class-mask.ts'
+import { unknownTo } from '../../../daemon/swarm/features.ts'
 import type { SwarmSettings } from '../../../daemon/swarm/swarm-schema.ts'
 import { canWaitForSlow, hasDefences } from '../../../settings/defences.ts'
+import { hasBehaviour } from '../../../util/editions/behaviours.ts'
 
 /** Lower values lose what masking gains on non-IID data, and higher ones resist attackers less. */
 const softMask = 4
@@ -11,7 +13,7 @@ const softMask = 4
  * changes f, the protocol or the policy in the file (settings/defences.ts).
  */
 export function defenceDefaults(settings: SwarmSettings): string[] {
-  if (!hasDefences(settings)) return []
+  if (!hasDefences(settings) || !expectsDefences(settings)) return []
   const { f, privacy, synchrony } = settings
   return [
     ...(masksClasses(settings) ? [`training.softMask=${softMask}`] : []),
@@ -19,4 +21,9 @@ export function defenceDefaults(settings: SwarmSettings): string[] {
     ...(f > 0 && privacy === undefined ? ['agreement.serverOptimiser=auto'] : []),
     ...(canWaitForSlow(settings) ? ['synchrony.waitForSlow=true'] : []),
   ]
+}
+
+/** Edition 2 is that of 0.5.0, which had no defences. A command with a later setting was written for an `init` that adds them. */
+function expectsDefences(settings: SwarmSettings): boolean {
+  return hasBehaviour(settings, 'defaultDefences') || unknownTo('0.5.0', settings) !== undefined
 }
