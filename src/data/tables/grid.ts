@@ -147,10 +147,18 @@ async function* dataRows(
     if (row.cells.some((cell, place) => cell !== undefined && place !== first)) return false
     return row.cells.length === 1 || (places.length > 2 && (beginsWithNumbers || /^#|\s\S+\s/.test(text)))
   }
-  const isTotal = ({ line, cells }: GridRow) =>
-    /^(?:(?:grand )?totals?|sum|summe|gesamt|mean|average):?$/i.test(`${cells[first]}`) &&
-    (beginsWithNumbers || cells.includes(undefined)) &&
-    !sample.some((row) => row.line < line && row.cells[first] === cells[first])
+  /** The words for a total that have begun an earlier row. Such a word is a category, as in "total" and "partial". */
+  const seenWords = new Set<GridCell>()
+  const isTotal = ({ line, cells }: GridRow) => {
+    const word = cells[first]
+    if (!/^(?:(?:grand )?totals?|sum|summe|gesamt|mean|average):?$/i.test(`${word}`)) return false
+    const isNew = !seenWords.has(word)
+    seenWords.add(word)
+    if (beginsWithNumbers || cells.includes(undefined))
+      return !sample.some((row) => row.line < line && row.cells[first] === word)
+    // In a private swarm, the other rows must not decide whether a complete row is a sample.
+    return isNew && !isolated && cells.some(isNumberCell)
+  }
   let totals: GridRow[] = []
   for await (const block of rows()) {
     const data: GridRow[] = []
