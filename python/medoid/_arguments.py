@@ -25,8 +25,12 @@ def tensor_names(argument: str, given: object) -> Sequence[str]:
     return [str(name) for name in names]
 
 
+def ignores_local(given: object) -> bool:
+    return isinstance(given, Iterator) and "MEDOID_SOCKET" in os.environ and not has_behaviour("localGenerators")
+
+
 def local_names(given: object) -> Sequence[str]:
-    if isinstance(given, Iterator) and "MEDOID_SOCKET" in os.environ and not has_behaviour("localGenerators"):
+    if ignores_local(given):
         # Earlier releases used the generator up too early. A swarm's tensors cannot change, so that must stay.
         warn("local is a generator, so its tensors are still sent to the other members. Pass a list, in a new swarm.")
         return cast(Sequence[str], iter(()))

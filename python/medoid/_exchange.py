@@ -89,6 +89,11 @@ class Exchange:
             )
         }
 
+    @property
+    def sends_local(self) -> bool:
+        """Whether a tensor of `local` travels under another name."""
+        return bool(self._tied_local)
+
     def check(self) -> None:
         """Refuses a choice of tensors that would run, but would not do what the script asks for."""
         if self.parameters.isdisjoint(self._places):

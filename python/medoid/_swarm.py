@@ -12,7 +12,7 @@ from types import SimpleNamespace, TracebackType
 from typing import TYPE_CHECKING, Any, Callable, Mapping, Sequence, SupportsFloat, TypeVar
 
 from . import _environment
-from ._arguments import local_names, optimizer_list, positive_count, scheduler_list, tensor_names
+from ._arguments import ignores_local, local_names, optimizer_list, positive_count, scheduler_list, tensor_names
 from ._checkpoints import checkpoint_watch
 from ._config import config
 from ._connection import Report, Request, map_memory, planned_steps, say_alone
@@ -140,6 +140,7 @@ class Swarm:
         schedules: Sequence[LRScheduler] | None = None,
         facts: Mapping[str, object] | None = None,
     ) -> None:
+        self.__ignores_local: bool = ignores_local(local)
         exchange, local, tables = tensor_names("exchange", exchange), local_names(local), tensor_names("tables", tables)
         optimizers = optimizer_list(optimizers)
         schedules = None if schedules is None else scheduler_list(schedules)
@@ -223,6 +224,8 @@ class Swarm:
             hello["validates"] = True
         if self.__exchange.trains_local:
             hello["trainsLocal"] = True
+        if self.__ignores_local or self.__exchange.sends_local:
+            hello["sendsLocal"] = True
         if self.__model.expects_fedavg:
             hello["expectsFedAvg"] = True
         if self.__stated:

@@ -1,5 +1,6 @@
 /** Turns a script's metrics into single numbers. No message quotes a value, because messages go into the log. */
 import type { TrainerReport } from '../model/trainer/messages.ts'
+import { classSizesOf } from './class-sizes.ts'
 import { clientError } from './errors.ts'
 import { warn } from './output.ts'
 import { isPlainObject } from './plain-object.ts'
@@ -28,18 +29,23 @@ type Entry = readonly [name: string, value: number]
 export function reportOfMetrics(
   given: unknown,
   origin: string,
-): Pick<TrainerReport, 'samples' | 'metrics' | 'perClass'> {
+): Pick<TrainerReport, 'samples' | 'metrics' | 'perClass' | 'classSizes'> {
   if (!isPlainObject(given)) {
     const remedy = 'Use a plain object, such as { samples: 600, loss: 0.3 }'
     throw clientError({ code: 'CLIENT_BAD_VALUE', subject: `${origin} is no object of metrics`, remedy })
   }
   const { samples = 0, ...others } = given
+  const classSizes = classSizesOf(others.labels, sampleCount(samples))
   const numbers = new Map<string, number>()
   const lists: [name: string, value: unknown][] = []
   for (const [name, value] of Object.entries(others)) {
     const number = singleNumber(value)
-    if (number === undefined) lists.push([name, value])
-    else numbers.set(name.slice(0, maxNameLength), number)
+    if (number !== undefined) numbers.set(name.slice(0, maxNameLength), number)
+    else if (!labelNames.includes(name)) lists.push([name, value])
+    else if (name !== 'labels')
+      warn(`The list ${name} is ignored, because only the Python client checks labels.`)
+    else if (classSizes === undefined)
+      warn('The list labels is ignored. Give it one class number for each sample, and report samples.')
   }
   const perClass: string[] = []
   for (const [name, value] of lists) {
@@ -58,6 +64,7 @@ export function reportOfMetrics(
     samples: sampleCount(samples),
     metrics: Object.fromEntries(metrics),
     ...(perClass.length > 0 && { perClass }),
+    ...(classSizes && { classSizes }),
   }
 }
 
@@ -83,7 +90,6 @@ function singleNumber(value: unknown): number | undefined {
 
 /** Returns the entries of a metric, or as text the reason why it is left out. */
 function spread(name: string, value: unknown, taken: ReadonlyMap<string, number>): Entry[] | string {
-  if (labelNames.includes(name)) return 'only the Python client can check labels'
   const found = entriesIn(name, value)
     .take(maxEntries + 1)
     .toArray()

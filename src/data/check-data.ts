@@ -1,5 +1,6 @@
 /** Checks a member's data before training. Each finding of the report says what to do about it. */
 import { isCodedError, printable } from '../util/coded-error.ts'
+import { numericTargetAdvice, publicClassesAdvice } from './common/class-advice.ts'
 import type { DataSettings } from './data-settings.ts'
 import {
   type Finding,
@@ -168,6 +169,8 @@ function* findingsOfClasses(
 ): Generator<Finding> {
   if (train.classes.size === 0) return
   const { target, classes, holdout } = settings
+  const ofNumbers = classes.length === 0 ? numericTargetAdvice(settings, train.classes) : undefined
+  if (ofNumbers !== undefined) yield warning(ofNumbers)
   if (train.classes.size === 1 && holdout < 1)
     yield warning(
       `All training samples are of the class ${inQuotes([...train.classes.keys()].join())}, so the model cannot learn from these data to tell classes apart. It learns that from the other members alone. A founder must list all classes under data.classes.`,
@@ -189,7 +192,7 @@ function* findingsOfClasses(
   if (unknown.length > 0 && unknown.length < train.classes.size)
     yield loggable(
       warning(
-        `The swarm does not know the classes ${list(unknown)}: their samples are left out. Rename them if the swarm has the same classes under other names. The founder can add them with data.classes, or merge them with data.merge.`,
+        `The swarm does not know the classes ${list(unknown)}: their samples are left out. Rename them if the swarm has the same classes under other names. The founder can add them with data.classes, or merge them with data.merge. ${publicClassesAdvice}`,
       ),
       `The swarm does not know ${unknown.length} classes of these data: their samples are left out. Rename them if the swarm has the same classes under other names.`,
     )

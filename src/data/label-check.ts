@@ -30,6 +30,8 @@ export interface LabelCheck {
   readonly records: number
   /** For a script: how many of its labels the rarest class has, among the classes that occur. */
   readonly smallestClass?: number
+  /** For a script: how many of its labels each class has. */
+  readonly classSizes?: readonly number[]
   /** Means over the pairs of classes with enough records, and the pair that is most clearly reversed. */
   readonly pairs?: Figures & { readonly count: number; readonly worst: ClassPair }
   /** Present if the records are no pixels, and all have one class. */

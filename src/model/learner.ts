@@ -93,6 +93,8 @@ export interface Evaluation {
     readonly trainedSamples?: number
     /** The metrics that each describe one class or group. */
     readonly perClass?: readonly string[]
+    /** The number of samples of each class, from a script without the label check. It must not leave the member. */
+    readonly classSizes?: readonly number[]
   }
   /**
    * For a private learner: the share of the sampled records so far that counted as 0, because reading or the model failed.

@@ -141,6 +141,15 @@ test('tensors are metrics, and values of single samples are never reported', (t)
   assert.equal(printed.mock.callCount(), 3)
 })
 
+test('labels are counted only as one class number for each sample', (t) => {
+  t.mock.method(process.stderr, 'write', () => true)
+  const sizesOf = (labels: unknown) => reportOfMetrics({ samples: 3, labels }, 'it').classSizes
+  for (const labels of [[0, 2, -1], Int32Array.of(0, 2, -1), tf.tensor1d([0, 2, -1])])
+    assert.deepEqual(sizesOf(labels), [1, 0, 1])
+  for (const labels of [tf.eye(3), [0, 0.5, 1], [0, null, 1], [0, 1, 1e9]])
+    assert.equal(sizesOf(labels), undefined)
+})
+
 test('loadWeights loads all tensors or none', async () => {
   await using folder = await makeTemporaryDirectory('medoid-test-')
   const save = async (name: string, ...values: number[]) => {

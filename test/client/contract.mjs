@@ -8,7 +8,7 @@ const model = {
   head: Float64Array.of(0.1),
 }
 const tell = (event, ...values) => console.log(event, JSON.stringify(values))
-const measure = (loss) => () => ({ samples: 5, loss, first: model.weight[0] })
+const measure = (loss) => () => ({ samples: 5, loss, first: model.weight[0], ...wishes.metrics?.shift() })
 
 if (wishes.reads)
   tell('settings', medoid.config.get('lr', 0.5), medoid.config.get('absent', 7), medoid.seed())

@@ -8,7 +8,7 @@ import sys
 from array import array
 from importlib import import_module
 from pathlib import Path
-from typing import Any, Callable
+from typing import Any, Callable, Iterator
 
 import medoid
 
@@ -18,6 +18,7 @@ model: dict[str, array[float]] = {
     "norm.running_var": array("f", [3]),
     "head": array("d", [0.1]),
 }
+further_metrics: Iterator[dict[str, Any]] = iter(wishes.get("metrics", []))
 
 
 def tell(event: str, *values: object) -> None:
@@ -25,7 +26,7 @@ def tell(event: str, *values: object) -> None:
 
 
 def measure(loss: float) -> Callable[[], dict[str, float]]:
-    return lambda: {"samples": 5, "loss": loss, "first": model["weight"][0]}
+    return lambda: {"samples": 5, "loss": loss, "first": model["weight"][0], **next(further_metrics, {})}
 
 
 def train(swarm: medoid.Swarm) -> None:
@@ -46,6 +47,8 @@ def train(swarm: medoid.Swarm) -> None:
         tell("sent")
 
 
+if "generator" in wishes:
+    wishes["local"] = iter(wishes["local"])
 if "reads" in wishes:
     tell("settings", medoid.config.get("lr", 0.5), medoid.config.get("absent", 7), medoid.seed)
 if "imports" in wishes:

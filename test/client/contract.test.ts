@@ -4,12 +4,15 @@ import { spawnSync } from 'node:child_process'
 import { readdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { describe, type TestContext, test } from 'node:test'
+import { checkLocalTensorsStay } from '../../src/daemon/start/script-fit.ts'
 import { decodeSafetensors } from '../../src/model/files/safetensors.ts'
 import { verifyTensorFile } from '../../src/model/files/tensor-checksum.ts'
 import { pythonFolder } from '../../src/model/trainer/script-environment.ts'
+import { editions, hasBehaviour } from '../../src/util/editions/behaviours.ts'
 import { makeTemporaryDirectory } from '../../src/util/temporary-directory.ts'
 import { withPython } from '../model/trainer/line-trainer.ts'
 import { flipped } from '../stored-damage.ts'
+import { metricCases, publish } from './safeguards.ts'
 import { quoted, type StartOptions, startScript } from './scripts.ts'
 
 const here = import.meta.dirname
@@ -73,6 +76,30 @@ function contract(client: Client): void {
     await end(model)
     assert.match(warnings(), /^medoid: warning: The metric note is left out[^\n]*$/)
   })
+
+  for (const edition of editions)
+    test(`in edition ${edition}, --min-count and local keep values at the site`, async (t) => {
+      const wishes = { ...keepsHead, metrics: metricCases.map(({ metrics }) => metrics) }
+      const { script } = await start(t, wishes, { run: { edition, state: await folderFor(t) } })
+      assert.deepEqual([script.tensors.dimension, script.sendsLocal], [withoutHead.length, false])
+      for (const {
+        name,
+        published: [ofTen, ofTwenty],
+      } of metricCases) {
+        const report = await script.evaluate(Float32Array.from(withoutHead))
+        const ofDefault = hasBehaviour({ edition }, 'minimumCount') ? ofTen : 'all'
+        const results = [undefined, 1, 10, 20].map((minCount) => publish(report, edition, minCount))
+        assert.deepEqual(
+          results.map(({ published }) => published),
+          [ofDefault, 'all', ofTen, ofTwenty],
+          name,
+        )
+        for (const { published, warnings } of results) {
+          assert.equal(warnings.includes('withholds'), published !== 'all', name)
+          assert.doesNotMatch(warnings, /lower/)
+        }
+      }
+    })
 
   test('the script reads config and seed, and reports what it has not read', async (t) => {
     const run = { config: { lr: 0.125, typo: 1 }, seed: 9 }
@@ -228,4 +255,17 @@ test('each client continues with the local tensors of the other', withPython, as
     heads.push(told('round')[0]?.at(-1))
   }
   assert.deepEqual(heads, [0.1, 0.1 + 1, 0.1 + 1 + 1])
+})
+
+test('a newcomer refuses an edition that would send its local tensors', withPython, async (t) => {
+  const command = commandOf(python, { ...keepsHead, generator: true })
+  const swarm = { document: { founder: 'founder' } }
+  for (const edition of editions) {
+    const { script } = await startScript(t, command, { run: { edition, state: await folderFor(t) } })
+    const joinAnew = () => checkLocalTensorsStay(swarm, 'site', script)
+    if (script.tensors.dimension === withoutHead.length) joinAnew()
+    else assert.throws(joinAnew, { code: 'DAEMON_UNFIT_SCRIPT' })
+    checkLocalTensorsStay(swarm, 'founder', script)
+    checkLocalTensorsStay({ ...swarm, membership: {} }, 'site', script)
+  }
 })

@@ -2,10 +2,13 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { foundingModel } from '../../src/commands/swarm/founding-model.ts'
 import { newSwarm } from '../../src/commands/swarm/init.ts'
+import type { KnownSwarm } from '../../src/daemon/membership/find-swarm.ts'
+import { checkBeforeStart } from '../../src/daemon/start/preflight.ts'
 import { checkScriptFit } from '../../src/daemon/start/script-fit.ts'
 import { ScriptWarnings } from '../../src/model/trainer/script-warnings.ts'
 import type { Trainer } from '../../src/model/trainer/trainer.ts'
 import { parseProtocol } from '../../src/protocols/protocol-table.ts'
+import { editions } from '../../src/util/editions/behaviours.ts'
 import { silentLog } from '../../src/util/log.ts'
 
 const swarm = newSwarm([])
@@ -41,4 +44,12 @@ test('a founder signs no advisory fact', async () => {
   const trainer = trainerWith({ facts: { classes, label2id: { ...classes, advisory: true } } })
   const { script } = await foundingModel(trainer, newSwarm(['edition=2']), {})
   assert.deepEqual(script, { ...trainer.script, facts: { classes } })
+})
+
+test('no edition makes a site train that has passed --evaluate-only', () => {
+  const options = { backend: 'auto', outsideProof: false, evaluateOnly: true, log: silentLog } as const
+  for (const edition of editions) {
+    const offered = newSwarm([`edition=${edition}`]) as KnownSwarm
+    assert.throws(() => checkBeforeStart(offered, 'site', options), { code: 'DAEMON_CANNOT_EVALUATE' })
+  }
 })

@@ -31,6 +31,7 @@ import { accountFor, type GaussianSteps } from '../../src/privacy/accountant.ts'
 import { Cleanup } from '../../src/util/cleanup.ts'
 import { isCodedError } from '../../src/util/coded-error.ts'
 import { sha256, toHex } from '../../src/util/digest.ts'
+import { editions } from '../../src/util/editions/behaviours.ts'
 import { silentLog } from '../../src/util/log.ts'
 import { seededRandom } from '../../src/util/prng.ts'
 
@@ -358,3 +359,12 @@ test('an attack that trains without noise is refused on data with a ledger', asy
   const attack = { kind: parseAttack('in-noise'), colluders: [] }
   await assert.rejects(start(swarm, { attack, isMember: true }), { code: 'PRIVACY_NOT_OFFERED' })
 })
+
+for (const edition of editions)
+  test(`edition ${edition} weakens no privacy option of a member`, async (t) => {
+    const { at, start } = await site(t)
+    for (const given of [{ epsilon: 1 }, { budget: 1 }, { unit: 'patient' }, { ledger: at('own.ledger') }])
+      await assert.rejects(start({ ...plain, edition }, given), { code: 'PRIVACY_NOT_OFFERED' })
+    await assert.rejects(start({ ...swarm, edition }, { unit: 'patient' }), { code: 'PRIVACY_OTHER_UNIT' })
+    await assert.rejects(start({ ...swarm, edition }, { budget: 1, epsilon: 2 }), /budget/)
+  })

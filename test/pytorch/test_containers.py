@@ -135,7 +135,8 @@ def test_names_of_tensors_come_in_any_container(play, monkeypatch, pack):
 
 
 def test_an_earlier_swarm_keeps_its_tensors_under_a_generator_of_local_names(play, capsys):
-    assert play(nn.Linear(2, 2), "end", local=iter(["bias"])).names == ["weight", "bias"]
+    mock = play(nn.Linear(2, 2), "end", local=iter(["bias"]))
+    assert mock.names == ["weight", "bias"] and mock.hello["sendsLocal"]
     assert "its tensors are still sent" in capsys.readouterr().err
 
 

@@ -30,7 +30,7 @@ def normalised():
     ],
 )
 def test_edition_1_warns_and_edition_2_refuses(play, capsys, monkeypatch, make, options, text):
-    play(make(), **options)
+    assert ("sendsLocal" in play(make(), **options).hello) == (make is tied)
     assert text in capsys.readouterr().err
     monkeypatch.setenv("MEDOID_EDITION", "2")
     with pytest.raises(ValueError, match=re.escape(text)):

@@ -96,7 +96,8 @@ test('the choice to stream reaches the runs', () => {
 test('--no-ledger reaches the runs, unless the study is private', () => {
   const given = { ...flags, ledger: false } as const
   checkStudyFlags(given, study)
-  assert.deepEqual(optionsOfRuns(given), ['--trainer', flags.trainer, '--min-count', '10', '--no-ledger'])
+  assert.deepEqual(optionsOfRuns(given), ['--trainer', flags.trainer, '--no-ledger'])
+  assert.match(optionsOfRuns({ ...given, minCount: 20 }).join(' '), /--min-count 20/)
   assert.throws(
     () => checkStudyFlags({ ...given, budget: 3 }, acceptedStudy('privacy.epsilon=1')),
     /--no-ledger/,

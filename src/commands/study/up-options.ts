@@ -4,7 +4,6 @@ import { existsSync, realpathSync, statSync } from 'node:fs'
 import { realpath } from 'node:fs/promises'
 import { resolve } from 'node:path'
 import { requireBudget, requireEpsilon } from '../../daemon/start/privacy-choices.ts'
-import { defaultMinCount } from '../../data/common/minimum-count.ts'
 import { maxThreads } from '../../gar/threads/aggregator.ts'
 import { parseAddresses } from '../../peer/network/invitation.ts'
 import { locateLedger } from '../../privacy/open-ledger.ts'
@@ -144,7 +143,7 @@ export function optionsOfRuns(flags: StudyUpFlags): string[] {
     '--listen': flags.listen,
     '--announce': flags.announce,
     '--certificate': flags.certificate && resolve(flags.certificate),
-    '--min-count': flags.minCount ?? defaultMinCount,
+    '--min-count': flags.minCount,
     '--budget': flags.budget,
     '--epsilon': flags.epsilon,
     '--ledger': flags.ledger ? resolve(flags.ledger) : undefined,

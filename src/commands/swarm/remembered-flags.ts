@@ -3,6 +3,7 @@ import { resolve } from 'node:path'
 import type { SwarmOrigin } from '../../daemon/membership/find-swarm.ts'
 import type { StoredRunState } from '../../daemon/state/run-state.ts'
 import {
+  inheritedMinimum,
   type RememberedFlags,
   type RememberedOptions,
   writeOptions,
@@ -66,7 +67,7 @@ export function recallFlags<Flags extends RememberedFlags>(
 }
 
 /**
- * Recalls only `--listen` and `--dial-only`, for a start in what may be another swarm. Data and consents must not carry
+ * Recalls only `--listen`, `--dial-only` and `--min-count`, for a start in what may be another swarm. Data and consents must not carry
  * over to that swarm, but a closed port must stay closed.
  */
 export function recallInterfaces<Flags extends RememberedFlags>(
@@ -74,10 +75,15 @@ export function recallInterfaces<Flags extends RememberedFlags>(
   state: StoredRunState,
   origin: SwarmOrigin,
 ): Flags {
-  const { listen = [], dialOnly } = usableOptions(typed, state, origin)?.network ?? {}
+  const options = usableOptions(typed, state, origin)
+  const { listen = [], dialOnly } = options?.network ?? {}
   // Joiners dial the founder.
   const isClosed = dialOnly && origin.kind !== 'found'
-  return { ...typed, ...mergeNetwork(typed, { listen, announce: [], ...(isClosed && { dialOnly }) }) }
+  return {
+    ...inheritedMinimum(options),
+    ...typed,
+    ...mergeNetwork(typed, { listen, announce: [], ...(isClosed && { dialOnly }) }),
+  }
 }
 
 /** An admitted member can start only in its swarm, or in one that continues it. The daemon refuses any other. */

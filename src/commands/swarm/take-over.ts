@@ -18,7 +18,7 @@ import {
   writingDirectory,
 } from '../../daemon/state/state-directory.ts'
 import { filesFor } from '../../daemon/state/state-files.ts'
-import { type RememberedOptions, writeOptions } from '../../daemon/state/stored-options.ts'
+import { inheritedMinimum, type RememberedOptions, writeOptions } from '../../daemon/state/stored-options.ts'
 import type { ResolvedSwarm } from '../../daemon/swarm/resolve-swarm.ts'
 import { type SwarmSettings, swarmSchema } from '../../daemon/swarm/swarm-schema.ts'
 import { readWeights } from '../../model/files/weight-files.ts'
@@ -136,8 +136,15 @@ export function takeOverOptions({ options }: RunToTakeOver, settings: SwarmSetti
   const { network, other } = options
   // A founder must listen, but nobody dials one that has no other members.
   const listen = network.dialOnly && settings.n === 1 ? ['/ip4/127.0.0.1/tcp/0'] : network.listen
-  if (hasBehaviour(settings, 'inheritedListenAddresses'))
-    writeOptions(data, undefined, { listen, announce: [], outsideProof: false })
+  const keepsListen = hasBehaviour(settings, 'inheritedListenAddresses')
+  const minimum = inheritedMinimum(options)
+  if (keepsListen || minimum.minCount !== undefined)
+    writeOptions(data, undefined, {
+      ...minimum,
+      listen: keepsListen ? listen : [],
+      announce: [],
+      outsideProof: false,
+    })
   return [
     ...listen.flatMap((address) => ['--listen', address]),
     ...(other.dataset === undefined ? [] : ['--dataset', other.dataset]),

@@ -209,7 +209,7 @@ export async function agreeOnStatistics(mesh: Mesh, options: StatisticsOptions):
   const missing = samples.kind === 'table' ? samples.inputs.find(isMissing) : undefined
   if (missing !== undefined) {
     const what = samples.categories.includes(missing) ? 'categories' : 'numbers'
-    const reason = `Most members have no ${what} in the column "${missing}", unlike the founder. Found the swarm again without it, by data.inputs.`
+    const reason = `Most members have no ${what} in the column "${missing}", unlike the founder, or too few for their --min-count. Found the swarm again without it, by data.inputs.`
     throw daemonError({ code: 'DAEMON_UNFIT_DATA', path: source, reason })
   }
   signal.throwIfAborted()
@@ -229,6 +229,9 @@ export async function agreeOnStatistics(mesh: Mesh, options: StatisticsOptions):
 /** A model can do without some inputs, but not without its target or all its inputs. Names what is unreported. */
 function unreportedEssentials({ numbers }: DataSummary, samples: DataSettings): string | undefined {
   const { target, normalise, categories } = samples
+  // Before edition 3, a withheld column is absent.
+  if (samples.kind === 'table' && samples.predict === 'number' && !numbers.has(target))
+    return `the target ${inQuotes(target)}`
   if (normalise === 'none') return undefined
   const ofTarget = numbers.get(target)
   if (ofTarget && isUnreported(ofTarget)) return `the target ${inQuotes(target)}`

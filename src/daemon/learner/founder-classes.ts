@@ -1,4 +1,5 @@
 /** A founder signs the names of its classes, and anybody can read them. So the minimum count applies to them too. */
+import { numericTargetAdvice, publicClassesAdvice } from '../../data/common/class-advice.ts'
 import { type Minimum, summaryToSend, valueCountsOf } from '../../data/common/minimum-count.ts'
 import { type DataSettings, predictsClass } from '../../data/data-settings.ts'
 import { inQuotes, listSome } from '../../data/findings.ts'
@@ -27,13 +28,15 @@ export function withoutRareClasses(
   if (minimum === undefined || own === undefined || !predictsClass(samples) || classes.length > 0)
     return summary
   const ofTarget = { ...emptySummary, terms: new Map([[target, own]]) }
-  // `agreeOnStatistics` warns before edition 3, when the same names are sent.
+  // `agreeOnStatistics` warns if the member does not withhold, and sends the same names.
   const sent = summaryToSend(ofTarget, valueCountsOf(train), { ...minimum, warn: () => {} })
   const common = new Set(sent.terms.get(target))
   const rare = own.filter((name) => !common.has(name))
   if (rare.length === 0) return summary
   const problem = `The classes ${listSome(rare.map(inQuotes))} have fewer than ${minimum.count} samples, so their names stay at this member`
-  const remedy = 'List all classes under data.classes, or pass a lower --min-count.'
+  const remedy =
+    numericTargetAdvice(samples, train.classes) ??
+    `Combine rare classes in the data, or list them in the swarm file. ${publicClassesAdvice}`
   if (common.size < 2)
     throw daemonError({ code: 'DAEMON_UNFIT_DATA', path: source, reason: `${problem}. ${remedy}` })
   minimum.warn(`${problem}, and the swarm does not learn them. ${remedy}`)

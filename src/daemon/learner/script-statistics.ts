@@ -83,6 +83,11 @@ async function settleStatistics(mesh: Mesh, own: FeatureStatistics, given: Settl
     const reason = unreportedReason(`any column of common_statistics (${listSome(own.columns)})`)
     throw daemonError({ code: 'DAEMON_UNFIT_SCRIPT', reason })
   }
+  const unscaled = own.columns.filter((_, i) => !agreed.numbers.has(`${i}`))
+  if (unscaled.length > 0)
+    given.minimum?.warn(
+      `The columns ${listSome(unscaled)} stay unscaled, because at most half of the members report them. Scale them by public values.`,
+    )
   const text = encodeFeatureStatistics(statisticsOfSummary(agreed, own.columns))
   await writeWithChecksumFile(path, Buffer.from(text))
   await rm(sentPath(path, mesh), { force: true })
@@ -100,11 +105,15 @@ export function summaryOfStatistics({ mean, std }: FeatureStatistics): DataSumma
 /** Returns the summary of `own` without the columns that have too few values. */
 export function statisticsToSend(own: FeatureStatistics, minimum: Minimum): DataSummary {
   const { columns, count } = own
-  if (count === undefined && minimum.count > 1)
+  // `count` is optional in the trainer protocol, and a run can fail without statistics. So the default only warns.
+  const presumedCount = minimum.isChosen ? 1 : Number.POSITIVE_INFINITY
+  if (count === undefined && minimum.count > 1) {
+    const outcome = minimum.isChosen ? 'withholds them' : 'sends them, unless you pass --min-count'
     minimum.warn(
-      `The script sends statistics without the field count, so medoid cannot check that each comes from at least ${minimum.count} values. Upgrade its Python package, or see docs/reference/TRAINER-PROTOCOL.md.`,
+      `The script's statistics lack the field count, so medoid cannot check that each comes from at least ${minimum.count} values. This member ${outcome}. Upgrade the script's Python package, or see docs/reference/TRAINER-PROTOCOL.md.`,
     )
-  const ofColumn = (position: string) => count?.[Number(position)] ?? Number.POSITIVE_INFINITY
+  }
+  const ofColumn = (position: string) => count?.[Number(position)] ?? presumedCount
   const counts = { ofColumn, ofTerm: () => 0, ofWord: () => 0 }
   return summaryToSend(
     summaryOfStatistics(own),

@@ -16,6 +16,30 @@ export function checkScriptFit(swarm: ResolvedSwarm, peer: PeerId, trainer: Trai
   trainer.warnings.add(error)
 }
 
+interface Admission {
+  readonly document: { readonly founder: PeerId }
+  readonly membership?: object | undefined
+  readonly isContinuing?: boolean | undefined
+}
+
+/**
+ * Refuses a swarm whose edition would send tensors of `local=`. The founder has chosen that edition, and an admitted
+ * member's stored run must go on, so these two only get the script's warning.
+ *
+ * @throws DAEMON_UNFIT_SCRIPT
+ */
+export function checkLocalTensorsStay(
+  swarm: Admission,
+  peer: PeerId,
+  { sendsLocal }: Pick<Trainer, 'sendsLocal'>,
+): void {
+  const isAdmitted = swarm.membership !== undefined || swarm.isContinuing
+  if (!sendsLocal || isAdmitted || swarm.document.founder === peer) return
+  const reason =
+    'a swarm of edition 1 would send tensors that it names under local=. At all members, pass a list that has every name of each tied weight'
+  throw daemonError({ code: 'DAEMON_UNFIT_SCRIPT', reason })
+}
+
 /** Checks that the script asks for the same common statistics as the founder's, or for none. @throws DAEMON_UNFIT_SCRIPT */
 export function checkScriptStatistics({ settings }: ResolvedSwarm, { ownStatistics: own }: Trainer): void {
   const refuse = (reason: string) => daemonError({ code: 'DAEMON_UNFIT_SCRIPT', reason })

@@ -5,6 +5,7 @@
 import { renameSync, writeFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import * as z from 'zod'
+import { defaultMinCount } from '../../data/common/minimum-count.ts'
 import { parseCheckedJson, withChecksum } from '../../util/checksums/blank-checksum.ts'
 import { keepForeignJson } from './foreign-files.ts'
 import { statePath } from './state-files.ts'
@@ -67,4 +68,10 @@ export function writeOptions(data: string, swarmId: string | undefined, flags: R
   writeFileSync(temporary, withChecksum(JSON.stringify(options, undefined, 2)), { mode: 0o600, flush: true })
   keepForeignJson(file, optionsSchema)
   renameSync(temporary, file)
+}
+
+/** Returns the `--min-count` that carries over to another swarm. One below the default is a consent, which does not. */
+export function inheritedMinimum(options: RememberedOptions | undefined): { readonly minCount?: number } {
+  const { minCount = 0 } = options?.other ?? {}
+  return minCount < defaultMinCount ? {} : { minCount }
 }

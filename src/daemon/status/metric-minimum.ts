@@ -1,8 +1,11 @@
-/** Applies the minimum count to the metrics that a member publishes. */
+/** Applies the minimum count to the metrics that a member publishes. A metric that cannot be checked counts as too rare. */
 import { type Minimum, warnOfFewValues } from '../../data/common/minimum-count.ts'
 import { listSome } from '../../data/findings.ts'
 import type { Evaluation } from '../../model/learner.ts'
 import type { PublishedEvaluation } from '../../peer/services/published-metrics.ts'
+
+/** Returns `f1` for the entries `f1_0`, `f1_0_1` and `f1_ill`. */
+const listOfEntry = (name: string) => name.replace(/(?:_\d+)+$|_[^_]*$/, '')
 
 export class MetricMinimum {
   readonly #minimum: Minimum
@@ -13,44 +16,58 @@ export class MetricMinimum {
   }
 
   /** Whether the metrics and the label check of `evaluation` may leave this member. */
-  allows({ samples, loss, accuracy, fromScript }: Evaluation): boolean {
-    const { count, withholds, warn } = this.#minimum
-    const measured = fromScript?.source === 'training' ? (fromScript.trainedSamples ?? 0) : samples
-    if (measured >= count || count <= 1) return true
-    if (measured > 0) {
-      this.#once('few', () => warnOfFewValues(this.#minimum, `its metrics on ${measured} samples`))
-      return !withholds
-    }
-    if ([loss, accuracy, ...Object.values(fromScript?.metrics ?? {})].some(Number.isFinite))
-      this.#once('unknown', () =>
-        warn(
-          `This member publishes metrics without a number of samples, so medoid cannot check that they come from at least ${count}. Report samples with them.`,
-        ),
-      )
-    return true
+  allows({ samples, loss, accuracy, fromScript, labelChecks }: Evaluation): boolean {
+    const { count, withholds } = this.#minimum
+    const reported = fromScript?.source === 'training' ? (fromScript.trainedSamples ?? 0) : samples
+    if (reported >= count || count <= 1) return true
+    const hasFigures = [loss, accuracy, ...Object.values(fromScript?.metrics ?? {})].some(Number.isFinite)
+    if (reported > 0) this.#warnOfFew('few', `its metrics on ${reported} samples`)
+    else if (hasFigures || Number(labelChecks?.[0]?.records) > 0)
+      this.#warnOfUnchecked('unknown', 'its metrics', 'Report samples with them')
+    else return true
+    return !withholds
   }
 
-  /** Returns `measurement` without its per-class metrics, if the script's labels show a class with too few samples. */
-  withoutRareClasses(
-    measurement: PublishedEvaluation,
-    { fromScript, labelChecks }: Evaluation,
-  ): PublishedEvaluation {
-    const names = fromScript?.perClass ?? []
-    const smallestClass = labelChecks?.[0]?.smallestClass
-    const { count, withholds, warn } = this.#minimum
-    if (names.length === 0 || count <= 1 || Number(smallestClass) >= count) return measurement
-    if (smallestClass === undefined) {
-      this.#once('unlabelled', () =>
-        warn(
-          `This member publishes ${listSome(names)}, and medoid cannot check that each comes from at least ${count} samples. For per-class metrics, return labels and scores from evaluate.`,
-        ),
-      )
-      return measurement
-    }
-    this.#once('class', () => warnOfFewValues(this.#minimum, `the per-class metrics ${listSome(names)}`))
-    if (!withholds) return measurement
+  /** Returns `measurement` with only those per-class metrics that the script's labels show to have enough samples. */
+  withoutRareClasses(measurement: PublishedEvaluation, evaluation: Evaluation): PublishedEvaluation {
+    const names = this.#revealingEntries(evaluation)
+    if (names.length === 0 || !this.#minimum.withholds) return measurement
     const others = Object.entries(measurement.metrics ?? {}).filter(([name]) => !names.includes(name))
     return { ...measurement, metrics: Object.fromEntries(others) }
+  }
+
+  /** Returns the per-class metrics that may come from too few samples, and warns of them. */
+  #revealingEntries({ samples, fromScript, labelChecks }: Evaluation): readonly string[] {
+    const names = fromScript?.perClass ?? []
+    const { count } = this.#minimum
+    if (names.length === 0 || count <= 1) return []
+    const sizes = fromScript?.classSizes ?? labelChecks?.[0]?.classSizes ?? []
+    if (!sizes.some((size) => size > 0)) {
+      const remedy = 'If these are per-class metrics, return labels from evaluate, in Python with scores'
+      this.#warnOfUnchecked('unlabelled', listSome(names), remedy)
+      return names
+    }
+    if (sizes.some((size) => size > 0 && size < count)) {
+      this.#warnOfFew('class', `the per-class metrics ${listSome(names)}`)
+      return names
+    }
+    // The labels do not vouch for a list with more entries than classes, such as one with a value for each sample.
+    const maxEntries = Math.max(sizes.length, samples / count)
+    const lists = [...Map.groupBy(names, listOfEntry).values()]
+    const tooFine = lists.filter(({ length }) => length > maxEntries).flat()
+    if (tooFine.length > 0) this.#warnOfFew('entries', `the metrics ${listSome(tooFine)}`)
+    return tooFine
+  }
+
+  #warnOfFew(kind: string, what: string): void {
+    this.#once(kind, () => warnOfFewValues(this.#minimum, what))
+  }
+
+  #warnOfUnchecked(kind: string, what: string, remedy: string): void {
+    const { count, withholds, warn } = this.#minimum
+    const outcome = withholds ? `withholds ${what}, because` : `publishes ${what}, although`
+    const sentence = `This member ${outcome} medoid cannot check that each comes from at least ${count} samples. ${remedy}.`
+    this.#once(kind, () => warn(sentence))
   }
 
   #once(kind: string, warn: () => void): void {

@@ -12,8 +12,12 @@ export const defaultMinCount = 10
 
 export interface Minimum {
   readonly count: number
-  /** False before edition 3, where a member sends everything, and only gets a warning. */
+  /** Whether the member has passed `--min-count`. */
+  readonly isChosen: boolean
+  /** False for the default before edition 3, where a member sends everything, and only gets a warning. */
   readonly withholds: boolean
+  /** Whether the swarm's agreement knows `unreportedMoments`. An earlier one would take them for measured values. */
+  readonly marksColumns: boolean
   readonly warn: (sentence: string) => void
 }
 
@@ -23,17 +27,23 @@ export function minimumOf(
   chosen: number | undefined,
   warn: Minimum['warn'],
 ): Minimum {
-  // Nothing leaves a swarm of one.
-  const count = settings.n === 1 ? 0 : (chosen ?? defaultMinCount)
-  return { count, withholds: hasBehaviour(settings, 'minimumCount'), warn }
+  const isChosen = chosen !== undefined
+  return {
+    // A swarm of one has no other site.
+    count: chosen ?? (settings.n === 1 ? 0 : defaultMinCount),
+    isChosen,
+    withholds: isChosen || hasBehaviour(settings, 'minimumCount'),
+    marksColumns: hasBehaviour(settings, 'spreadBetweenSites'),
+    warn,
+  }
 }
 
 /** Tells the operator that `what` comes from too few values. */
 export function warnOfFewValues({ count, withholds, warn }: Minimum, what: string): void {
   warn(
     withholds
-      ? `This member withholds what comes from fewer than ${count} values: ${what}. To send it, pass a lower --min-count.`
-      : `This member sends what comes from fewer than ${count} values, and may reveal single records: ${what}. A swarm of edition 3 withholds it.`,
+      ? `This member withholds what comes from fewer than ${count} values: ${what}. It could reveal single records.`
+      : `This member sends what comes from fewer than ${count} values, and may reveal single records: ${what}. To withhold it, pass --min-count ${count}.`,
   )
 }
 
@@ -59,7 +69,7 @@ export function valueCountsOf({ samples, classes, columns, words }: PartSurvey):
 
 /**
  * Returns the summary that this member may send, and warns of the entries with too few values. A withheld column looks
- * like an empty one.
+ * like an empty one, or before edition 3 like one that the member lacks.
  *
  * @param nameOf returns the name of a numeric column, for the warning
  */
@@ -91,13 +101,15 @@ export function summaryToSend(
   if (rare.length > 0) warnOfFewValues(minimum, rare.join('; '))
 
   if (!minimum.withholds) return summary
+  if (rareColumns.length > 0 && !minimum.marksColumns)
+    minimum.warn('Before edition 3, a column is scaled only if more than half of the members report it.')
+  const numbers = new Map(summary.numbers)
+  for (const column of summary.numbers.keys().filter(isRareColumn)) {
+    if (minimum.marksColumns) numbers.set(column, unreportedMoments)
+    else if (counts.ofColumn(column) > 0) numbers.delete(column)
+  }
   return {
-    numbers: new Map(
-      Array.from(summary.numbers, ([column, own]) => [
-        column,
-        isRareColumn(column) ? unreportedMoments : own,
-      ]),
-    ),
+    numbers,
     terms: new Map(
       Array.from(summary.terms, ([column, terms]) => [
         column,

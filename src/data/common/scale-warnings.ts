@@ -37,4 +37,4 @@ export function scaleWarnings(columns: readonly ScaledColumn[], hasSpread: boole
 
 /** The end of the error for a run that has nothing to learn from, because `what` is unreported. */
 export const unreportedReason = (what: string): string =>
-  `fewer than 2f+1 members report enough values of ${what}. Scale by public values, or let members with few samples choose a lower --min-count`
+  `fewer than 2f+1 members report enough values of ${what}. Scale by public values, or add members with more samples`

@@ -28,7 +28,7 @@ export function classesOf(
   const { target } = settings
   const classes = settings.classes.length > 0 ? settings.classes : (facts.terms.get(target) ?? [])
   if (classes.length >= 2) return classes
-  const reason = `it has ${classes.length} classes that members share; list them under data.classes`
+  const reason = `it has ${classes.length} classes that members share; list them under data.classes if their names are public`
   throw dataError({ code: 'DATA_BAD_TARGET', target, reason })
 }
 

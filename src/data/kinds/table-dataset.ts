@@ -56,7 +56,9 @@ export function tableLayout(settings: DataSettings, facts: DataSummary): TableLa
   if (predict === 'class') {
     const classes = settings.classes.length > 0 ? settings.classes : (facts.terms.get(target) ?? [])
     if (classes.length < 2)
-      throw refuse(`it has ${classes.length} classes that members share; list them under data.classes`)
+      throw refuse(
+        `it has ${classes.length} classes that members share; list them under data.classes if their names are public`,
+      )
     return { numbers, categories, target: { column: target, classes }, settings }
   }
   const scale = facts.numbers.get(target)

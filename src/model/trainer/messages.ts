@@ -52,6 +52,8 @@ const scriptMessage = z.discriminatedUnion('kind', [
     validates: z.boolean().default(false),
     /** Whether the script trains tensors that it keeps at this member. */
     trainsLocal: z.boolean().optional(),
+    /** Whether `tensors` has one that the script has asked to keep at this member. Only edition 1 allows that. */
+    sendsLocal: z.boolean().optional(),
     /** Whether the script is written for plain FedAvg, as a Flower app is. */
     expectsFedAvg: z.boolean().optional(),
     /** Whether the script understands `abort`. */
@@ -86,7 +88,13 @@ const scriptMessage = z.discriminatedUnion('kind', [
   z.object({ kind: z.literal('stop') }),
   /** The script is about to exit: after it has left its loop, or with an error that a wrapper's exit code may hide. */
   z.object({ kind: z.literal('exit'), left: z.boolean().optional(), error: z.string().max(4096).optional() }),
-  z.object({ kind: z.literal('evaluated'), ...report, labelled: labelledSchema.optional() }),
+  z.object({
+    kind: z.literal('evaluated'),
+    ...report,
+    labelled: labelledSchema.optional(),
+    /** The number of samples of each class. The minimum count needs this or `labelled`. */
+    classSizes: z.array(z.int().min(0)).optional(),
+  }),
 ])
 
 export type ScriptMessage = z.infer<typeof scriptMessage>
@@ -98,7 +106,7 @@ export type TrainerReport = Pick<
   Extract<ScriptMessage, { kind: 'trained' }>,
   'samples' | 'metrics' | 'perClass' | 'nanOutput' | 'device' | 'left' | 'gradients' | 'unread' | 'unfrozen'
 > &
-  Pick<Extract<ScriptMessage, { kind: 'evaluated' }>, 'labelled'>
+  Pick<Extract<ScriptMessage, { kind: 'evaluated' }>, 'labelled' | 'classSizes'>
 
 /** Why a script was started. Only in the phase `swarm` may it run to its end. */
 export type ScriptPhase = 'swarm' | 'doctor' | 'check' | 'probe' | 'alone' | 'own'

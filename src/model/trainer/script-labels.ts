@@ -19,6 +19,8 @@ export const labelledSchema = z
     const mask = masks ? [labels.length] : []
     const checker = new LabelChecker({ isExclusive: true, names: classes, mask, stride: 1 })
     checker.add(scores, labels)
-    const sizes = Array.from(Map.groupBy(labels, (label) => label).values(), ({ length }) => length)
-    return { ...checker.result(), ...(sizes.length > 0 && { smallestClass: Math.min(...sizes) }) }
+    const byClass = Map.groupBy(labels, (label) => label)
+    const classSizes = classes.map((_, label) => byClass.get(label)?.length ?? 0)
+    const sizes = classSizes.filter((size) => size > 0)
+    return { ...checker.result(), classSizes, ...(sizes.length > 0 && { smallestClass: Math.min(...sizes) }) }
   })

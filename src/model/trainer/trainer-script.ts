@@ -110,6 +110,7 @@ export class TrainerScript {
   /** Whether it can also do so on held-out training records. */
   validates = false
   trainsLocal = false
+  sendsLocal = false
   expectsFedAvg = false
   /** The number of training records, if the script declares itself private. */
   privateRecords: number | undefined
@@ -358,6 +359,7 @@ export class TrainerScript {
     this.facts = hello.facts ?? {}
     this.ownStatistics = hello.statistics
     this.validates = hello.validates
+    this.sendsLocal = hello.sendsLocal ?? false
     this.trainsLocal = hello.trainsLocal ?? false
     this.expectsFedAvg = hello.expectsFedAvg ?? false
     this.#aborts = hello.aborts

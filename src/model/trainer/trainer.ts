@@ -91,6 +91,8 @@ export class Trainer implements ExternalLearner {
   readonly evaluates: boolean
   /** Whether the script trains tensors that it keeps at this member. */
   readonly trainsLocal?: boolean
+  /** Whether the script exchanges a tensor that it has asked to keep at this member. */
+  readonly sendsLocal?: boolean
   /** Whether the script is written for plain FedAvg, as a Flower app is. */
   readonly expectsFedAvg?: boolean
   readonly #validates: boolean
@@ -128,6 +130,7 @@ export class Trainer implements ExternalLearner {
     this.isPrivate = script.privateRecords !== undefined
     this.privateRecords = script.privateRecords
     this.evaluates = script.evaluates
+    this.sendsLocal = script.sendsLocal
     this.trainsLocal = script.trainsLocal
     this.expectsFedAvg = script.expectsFedAvg
     this.#validates = script.validates
@@ -442,8 +445,8 @@ async function subtractInto(into: Float32Array, a: Float32Array, b: Float32Array
   return into
 }
 
-function evaluationOf(
-  { samples, metrics: all, labelled, perClass }: TrainerReport,
+export function evaluationOf(
+  { samples, metrics: all, labelled, perClass, classSizes }: TrainerReport,
   source: 'evaluation' | 'training',
 ): Evaluation {
   const { loss, accuracy, ...others } = all
@@ -459,6 +462,7 @@ function evaluationOf(
       metrics,
       ...(source === 'training' && samples > 0 && { trainedSamples: samples }),
       ...(perClass && { perClass }),
+      ...(classSizes && { classSizes }),
     },
     ...(labelled && { labelChecks: [labelled] }),
   }

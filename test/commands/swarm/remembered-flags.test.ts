@@ -11,6 +11,7 @@ import { formatSwarmDescription, readSwarmFile } from '../../../src/daemon/swarm
 import { createIdentity, newIdentity } from '../../../src/peer/identity.ts'
 import { rosterOf, signRoster } from '../../../src/peer/membership/roster.ts'
 import { signDocument, swarmIdOf } from '../../../src/peer/membership/swarm-document.ts'
+import { editions } from '../../../src/util/editions/behaviours.ts'
 import { silentLog } from '../../../src/util/log.ts'
 import { restoreDirectory } from '../../releases/releases.ts'
 import { dryUp, noFlags, temporaryFolder } from './dry-up.ts'
@@ -155,4 +156,22 @@ test('a member without a port cannot found the next run, as it could not found t
   const more = { data, rounds: 30, add: [(await newIdentity()).peer] }
   await assert.rejects(dryUp(more), { code: 'DAEMON_CANNOT_CONTINUE', message: /Pass --listen/ })
   assert.equal((await dryUp({ ...more, listen: loopback })).origin.kind, 'found')
+})
+
+for (const edition of editions)
+  test(`in edition ${edition}, a restart keeps the site's safeguards, and another swarm its minimum count`, async (t) => {
+    const safeguards = { minCount: 20, evaluateOnly: true, publishMetrics: false }
+    const { data, join: address } = await admitted(t, { ...safeguards, dialOnly: true }, { edition })
+    const restarted = await dryUp({ data })
+    assert.partialDeepStrictEqual(restarted, safeguards)
+    const next = await dryUp({ data: 'next', from: data, join: address, swarmId: otherId })
+    assert.deepEqual([restarted.listen, next.listen, next.minCount], [[], [], 20])
+  })
+
+test('another swarm does not inherit a lowered minimum count', async (t) => {
+  const { data, join: address } = await admitted(t, { minCount: 2 })
+  assert.equal(
+    (await dryUp({ data: 'next', from: data, join: address, swarmId: otherId })).minCount,
+    undefined,
+  )
 })

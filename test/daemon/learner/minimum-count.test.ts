@@ -3,13 +3,15 @@ import { test } from 'node:test'
 import { withoutRareClasses } from '../../../src/daemon/learner/founder-classes.ts'
 import { statisticsToSend } from '../../../src/daemon/learner/script-statistics.ts'
 import { MetricMinimum } from '../../../src/daemon/status/metric-minimum.ts'
+import { checkData } from '../../../src/data/check-data.ts'
 import { isUnreported } from '../../../src/data/common/common-moments.ts'
 import { minimumOf, summaryToSend, valueCountsOf } from '../../../src/data/common/minimum-count.ts'
 import { dataSettings } from '../../../src/data/data-settings.ts'
 import { openLocalData } from '../../../src/data/open-data.ts'
-import { encodeSummary } from '../../../src/data/shared-facts.ts'
+import { combineSummaries, encodeSummary } from '../../../src/data/shared-facts.ts'
 import type { Evaluation } from '../../../src/model/learner.ts'
 import { labelledSchema } from '../../../src/model/trainer/script-labels.ts'
+import { editions, hasBehaviour } from '../../../src/util/editions/behaviours.ts'
 import { floatArray } from '../../data/private-files.ts'
 import { type Files, type Settings, save } from '../../data/saved-files.ts'
 
@@ -109,9 +111,9 @@ test('metrics on fewer than ten samples are withheld, with one warning', () => {
     return [measured(10), measured(9), trained, measured(0)].map((one) => metrics.allows(one))
   }
   const [usual, earlier] = [member(3), member(2)]
-  assert.deepEqual(answers(usual), [true, false, false, true])
+  assert.deepEqual(answers(usual), [true, false, false, false])
   assert.match(usual.warnings.join('\n'), /^.*withholds .* metrics on 9 samples.*\n.*cannot check.*$/)
-  for (const one of [earlier, member(3, 3)]) assert.deepEqual(answers(one), [true, true, true, true])
+  for (const one of [earlier, member(3, 1)]) assert.deepEqual(answers(one), [true, true, true, true])
   assert.match(earlier.warnings.join(), /may reveal single records/)
 })
 
@@ -140,4 +142,40 @@ test('unreadable cells do not count towards the ten values', async () => {
   const columns = train.columns.map((note) => (note.column === 'dose' ? { ...note, odd: 1 } : note))
   const sent = summaryToSend(summary, valueCountsOf({ ...train, columns }), member(3).minimum)
   assert.ok(isUnreported(sent.numbers.get('dose') ?? assert.fail()))
+})
+
+for (const edition of editions) {
+  test(`in edition ${edition}, a chosen minimum withholds statistics, categories and the founder's classes`, async () => {
+    const own = await openTable()
+    for (const n of [1, 4]) {
+      const minimum = minimumOf({ edition, n }, 10, () => {})
+      const sent = encodeSummary(summaryToSend(own.summary, valueCountsOf(own.train), minimum))
+      assert.doesNotMatch(Buffer.from(sent).toString(), /87\.25|attic|kuru/)
+      assert.deepEqual(withoutRareClasses(own, own, minimum).terms.get('y')?.toSorted(), ['flu', 'well'])
+    }
+  })
+
+  test(`in edition ${edition}, a rare or uncounted column has no effect on the common statistics`, () => {
+    const sent = (mean: number, count?: number[]) =>
+      statisticsToSend(
+        { columns: ['age'], mean: [mean], std: [mean / 10], ...(count && { count }) },
+        member(edition, 20).minimum,
+      )
+    const hasSpread = hasBehaviour({ edition }, 'spreadBetweenSites')
+    const large = [sent(50, [20]), sent(60, [20])]
+    for (const small of [sent(81, [19]), sent(81)])
+      assert.deepEqual(
+        combineSummaries([...large, small], 0, { hasSpread }),
+        combineSummaries(large, 0, { hasSpread }),
+      )
+  })
+}
+
+test('a quantity that counts as classes gets the advice to predict a number, and never to publish its values', async () => {
+  const doses = Array.from({ length: 30 }, (_, i) => `${i % 7},${i + 0.25}`)
+  const own = await open({ 'a.csv': ['x,y', ...doses].join('\n') }, { kind: 'table', target: 'y' })
+  const message = /^(?!.*(?:data\.classes|min-count)).*set data\.predict to number/s
+  assert.throws(() => withoutRareClasses(own, own, member(3).minimum), { message })
+  const { findings } = await checkData(own.samples, own.source)
+  assert.match(findings.map(({ text }) => text).join(), message)
 })
