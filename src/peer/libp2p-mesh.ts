@@ -55,6 +55,7 @@ import type { Greeter } from './messages/greeter.ts'
 import { createMeshParts, type Libp2pMeshOptions, type MeshParts } from './messages/mesh-parts.ts'
 import { allowReading, announcementOf, mayRead, type Publication } from './messages/publications.ts'
 import type { Payload } from './pull/payload.ts'
+import type { PostponedPayloads } from './pull/postponed-payloads.ts'
 import { RequestLimiter } from './pull/pull-client.ts'
 import { PullServer } from './pull/pull-server.ts'
 
@@ -205,6 +206,7 @@ export class Libp2pMesh implements Mesh {
 
   listen(pattern: TagPattern, options: { readonly signal: AbortSignal }): AsyncIterable<Delivery> {
     if (this.scratch !== undefined) this.#parts.fetcher.prefetchLimit.want(pattern)
+    this.postponed.want(pattern)
     return this.#parts.inbox.listen(pattern, options)
   }
 
@@ -246,6 +248,11 @@ export class Libp2pMesh implements Mesh {
     datagrams?.forgetBefore(this.#step - this.#options.limits.window)
     announcements.handleEarly(this.#step + this.#options.limits.window)
     inventories.askForPostponed()
+  }
+
+  /** Decides which rounds this peer downloads. */
+  get postponed(): PostponedPayloads {
+    return this.#parts.fetcher.postponed
   }
 
   /** Exchanges hellos with the other members, and knows which step each of them has reached. */

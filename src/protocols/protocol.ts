@@ -19,6 +19,7 @@ import type { ParameterInputs, ParameterSet, ParameterValues } from '../util/par
 import type { StoredBytes, Vector } from '../util/stored-data.ts'
 import type { ServerOptimiser } from './local-steps/optimiser/parse-optimiser.ts'
 import type { OptimisedRounds } from './local-steps/optimiser/schedule.ts'
+import type { ReturnService } from './return-service.ts'
 
 /** The settings of a swarm that determine a protocol's guarantee, messages and costs. */
 export interface ProtocolPlan extends AgreementPlan {
@@ -111,6 +112,8 @@ export interface ReturnOptions {
    * @default false
    */
   readonly hasOlderMembers?: boolean | undefined
+  /** @default a member that has missed rounds estimates the others' model from their positions */
+  readonly returns?: ReturnService | undefined
 }
 
 /**

@@ -126,11 +126,13 @@ export async function runWithAbsences({ n, steps, momentum, attack, period }: Ab
         combine: undefined,
       }),
       // The exchange of models has brought the newest one.
-      resume: async (model) => keeping(model),
-      run: (mesh, { onAwaiting, ...from }) =>
+      postponed: { fetchFrom() {}, pause() {} },
+      transfer: async (model) => keeping(model),
+      run: (mesh, { onAwaiting, start, signal }) =>
         protocol.run(mesh, learner, {
           ...plan,
-          ...from,
+          firstStep: start.step,
+          signal,
           steps,
           wait,
           onProgress: ({ doing }) => onAwaiting(doing === 'exchange'),

@@ -30,9 +30,13 @@ export function attestedStep(claims: readonly Claim[], f: number): Step {
  * older model is no choice, because attackers can attest that of one outdated member.
  */
 export function attestersOf(claims: readonly Claim[], f: number): readonly Claim[] {
+  return attestingGroups(claims, f)[0] ?? []
+}
+
+/** Returns each group of more than f members that attest one model of `attestedStep`, the largest first. */
+export function attestingGroups(claims: readonly Claim[], f: number): (readonly Claim[])[] {
   const step = attestedStep(claims, f)
   const candidates = claims.filter((claim) => claim.step === step && claim.digest !== undefined)
   const groups = [...Map.groupBy(candidates, ({ digest }) => digest).values()]
-  const [largest = []] = groups.sort((a, b) => b.length - a.length)
-  return largest.length > f ? largest : []
+  return groups.filter((group) => group.length > f).sort((a, b) => b.length - a.length)
 }

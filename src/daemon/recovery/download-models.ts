@@ -1,4 +1,4 @@
-/** Downloads models for a state transfer. No member can hold it up for ever, and this member's link may be slow. */
+/** Downloads the models for a median. No member can hold it up for ever, and this member's link may be slow. */
 import type { Clock, Milliseconds, PeerId } from '../../mesh/mesh.ts'
 import { withChildSignal } from '../../util/signal.ts'
 import type { ModelHolders } from './model-holders.ts'
@@ -16,25 +16,8 @@ export interface DownloadOptions {
   readonly signal: AbortSignal
 }
 
-/** `downloadFirst` turns to the next member unless the model arrives at 1 MB/s. */
-const bytesPerMs = 1_000
-
 /** The last f senders get this many times as long as the others have needed. */
 const graceFactor = 4
-
-/** Asks `peers` one after another, and returns the first model that `isWanted` accepts. */
-export async function downloadFirst(
-  peers: readonly PeerId[],
-  isWanted: (model: StepModel) => boolean,
-  options: DownloadOptions & { readonly bytes: number },
-): Promise<StepModel | undefined> {
-  for (const peer of peers) {
-    const endsAt = options.clock.now() + options.graceMs + options.bytes / bytesPerMs
-    const model = await download(peer, () => endsAt, options)
-    if (model !== undefined && isWanted(model)) return model
-  }
-  return undefined
-}
 
 /**
  * Asks all `peers` at once, and returns the models that arrive. The time is limited once at most f are outstanding.

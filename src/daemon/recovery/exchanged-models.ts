@@ -6,6 +6,8 @@ import { type Decoder, decodeDelivery, streamedF32 } from '../../mesh/codec.ts'
 import { collect } from '../../mesh/exchange.ts'
 import type { Mesh, PeerId, Step, Tag } from '../../mesh/mesh.ts'
 import type { RoundQuorum } from '../../mesh/quorums.ts'
+import { matchesTag } from '../../mesh/tag.ts'
+import type { PostponedPayloads } from '../../peer/pull/postponed-payloads.ts'
 import type { CatchUp } from '../../protocols/protocol.ts'
 import type { ModelSource, StepModel } from './model-source.ts'
 
@@ -32,8 +34,11 @@ export interface ExchangedModelsOptions {
   /** These members count towards `quorum`, but their models are left out. */
   readonly evaluators?: ReadonlySet<PeerId> | undefined
   readonly combine: Combine | undefined
-  /** If so, a model of the middle of the run is left to the state transfer, which also brings that state. @default false */
-  readonly hasOptimiserState?: boolean
+  /**
+   * The updates that the mesh does not download. They count once they are announced, and a model of the middle of the
+   * run is left to the state transfer.
+   */
+  readonly postponed?: Pick<PostponedPayloads, 'watch'> | undefined
 }
 
 /** For each step, the members whose message has arrived. */
@@ -56,17 +61,21 @@ export class ExchangedModels implements ModelSource {
   }
 
   async watch(onNews: () => void, signal: AbortSignal): Promise<void> {
-    const { mesh, models, catchUp, dimension, updates, updateDecoder } = this.#options
+    const { mesh, models, catchUp, dimension, updates, updateDecoder, postponed } = this.#options
+    const add = (arrivals: Arrivals, from: PeerId, step: Step) => {
+      if (arrivals === this.#updates && updates?.quorumAmong?.includes(from) === false) return
+      const peers = arrivals.get(step) ?? new Set<PeerId>()
+      arrivals.set(step, peers.add(from))
+      if (this.#isQuorum(arrivals, peers)) onNews()
+    }
+    postponed?.watch(({ from, tag }) => {
+      if (catchUp && matchesTag(catchUp.update(tag.step), tag)) add(this.#updates, from, tag.step)
+    }, signal)
     const record = async (tagOf: (step: Step) => Tag, arrivals: Arrivals, codec?: Decoder<unknown>) => {
       const { step: first, phase, kind, round } = tagOf(1)
       for await (const message of mesh.listen({ phase, kind, round }, { signal })) {
-        const { from, tag } = message
-        if (arrivals === this.#updates && updates?.quorumAmong?.includes(from) === false) continue
-        if (codec !== undefined && !('value' in decodeDelivery(codec, message))) continue
-        const step = tag.step - first + 1
-        const peers = arrivals.get(step) ?? new Set<PeerId>()
-        arrivals.set(step, peers.add(from))
-        if (this.#isQuorum(arrivals, peers)) onNews()
+        if (codec === undefined || 'value' in decodeDelivery(codec, message))
+          add(arrivals, message.from, message.tag.step - first + 1)
       }
     }
     await Promise.all([
@@ -84,9 +93,8 @@ export class ExchangedModels implements ModelSource {
   }
 
   async adopt(step: Step, own: StepModel, signal: AbortSignal): Promise<StepModel> {
-    const { mesh, models, quorum, dimension, rule, f, evaluators, combine, steps, hasOptimiserState } =
-      this.#options
-    if (this.#complete(this.#models) < step || (hasOptimiserState && step < steps)) return own
+    const { mesh, models, quorum, dimension, rule, f, evaluators, combine, steps, postponed } = this.#options
+    if (this.#complete(this.#models) < step || (postponed && step < steps)) return own
     const from = mesh.members.map(({ peer }) => peer)
     const [tag, codec] = [models(step), streamedF32(dimension)]
     const all = await collect(mesh, tag, { from, codec, quorum, signal, wait: { policy: 'quorum' } })

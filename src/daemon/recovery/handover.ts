@@ -9,10 +9,10 @@ import { f32 } from '../../mesh/codec.ts'
 import type { Mesh, Milliseconds, PeerId, Step } from '../../mesh/mesh.ts'
 import type { FetchFile, FileRequest, ReadFile } from '../../peer/services/member-files.ts'
 import { StoredOptimiserState } from '../../protocols/local-steps/optimiser/stored-state.ts'
-import { sha256, sha256OfPieces, toHex } from '../../util/digest.ts'
+import { sha256, sha256Bytes, sha256OfPieces, toHex } from '../../util/digest.ts'
 import { abortable, withChildSignal } from '../../util/signal.ts'
 import { loadVector, piecesOf, storedVector } from '../../util/stored-data.ts'
-import { bytesOf, declareFrozen } from '../../util/typed-array.ts'
+import { bytesOf } from '../../util/typed-array.ts'
 import { dataFactsPath, firstModelPath } from '../state/state-directory.ts'
 import type { SwarmSettings } from '../swarm/swarm-schema.ts'
 import type { Attestation, StepModel } from './model-source.ts'
@@ -61,9 +61,10 @@ function hashModel({ parameters, optimiserState }: StepModel): string {
   return toHex(hash.digest())
 }
 
-/** Step 0 stands for a member that has no trained model to offer. */
+/** Step 0 stands for a member that has no trained model to offer. Nobody downloads that, so it is not hashed. */
 export function attestationOf(model: StepModel): Attestation & { readonly digest: string } {
-  return { step: model.isBlend ? 0 : model.step, digest: digestOfModel(model) }
+  if (model.isBlend || model.step === 0) return { step: 0, digest: '0'.repeat(2 * sha256Bytes) }
+  return { step: model.step, digest: digestOfModel(model) }
 }
 
 /** Combines 2f + 1 models into one, with their median step and the coordinate-wise median of their parameters and states. */
@@ -109,22 +110,14 @@ export function startTimeoutMs(
  */
 export function handoverFiles(
   data: string,
-  latest: () => StepModel | undefined,
+  models: { read(peer: PeerId, offset: number, digest?: string): Iterable<Uint8Array> },
   firstModel = firstModelPath(data),
   facts = dataFactsPath(data),
 ): ReadFile {
-  return (name, start) => {
+  return (name, start, _, { peer, digest }) => {
     if (name === 'first-model') return createReadStream(firstModel, { start })
     if (name === 'data-facts') return createReadStream(facts, { start })
-    const model = latest()
-    // A new member of 0.5.0 takes the first models that arrive, however old they are.
-    if (model === undefined || model.step === 0 || model.isBlend)
-      throw new Error('this peer has no trained model yet')
-    // The transfer may outlast the step.
-    declareFrozen(model.parameters)
-    const step = Buffer.alloc(stepBytes)
-    step.writeUInt32LE(model.step)
-    return piecesOf([step, bytesOf(model.parameters), ...(model.optimiserState?.share() ?? [])])
+    return models.read(peer, start, digest)
   }
 }
 

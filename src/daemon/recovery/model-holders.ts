@@ -4,6 +4,7 @@ import type { Greeter } from '../../peer/messages/greeter.ts'
 import type { AskForAttestation } from '../../peer/services/attestations.ts'
 import type { FetchFile } from '../../peer/services/member-files.ts'
 import { decodeModel, modelBytes, stepBytes } from './handover.ts'
+import type { ModelDownload } from './model-download.ts'
 import type { Attestation, StepModel } from './model-source.ts'
 
 export interface ModelHolders {
@@ -11,8 +12,15 @@ export interface ModelHolders {
   connected(): readonly PeerId[]
   /** Returns undefined if the member does not answer, or is still loading. */
   attest(peer: PeerId, signal: AbortSignal): Promise<Attestation | undefined>
-  /** Downloads the model that the member holds by now. Returns undefined if that is invalid. */
-  fetch(peer: PeerId, signal: AbortSignal): Promise<StepModel | undefined>
+  /**
+   * Downloads the rest of an `attested` model, or else the model that the member holds by now. Returns undefined if the
+   * member refuses, or if the model is invalid.
+   */
+  fetch(
+    peer: PeerId,
+    signal: AbortSignal,
+    attested?: { readonly digest: string; readonly download: ModelDownload },
+  ): Promise<StepModel | undefined>
 }
 
 export interface ModelHoldersOptions {
@@ -35,6 +43,8 @@ export function modelHolders(options: ModelHoldersOptions): ModelHolders {
     const bytes = await fetchFile(peer, { ...file, part, signal })
     return { step: Buffer.from(bytes).readUInt32LE(), digest: undefined }
   }
+  /** The members that can continue a download. */
+  const resuming = new Set<PeerId>()
   return {
     connected() {
       const connected = options.connected()
@@ -44,12 +54,23 @@ export function modelHolders(options: ModelHoldersOptions): ModelHolders {
       // Only a hello shows that a member without attestations takes part in this run.
       const isGreeted = greeter.states.get(peer)?.isGreeted
       const answer = await ask(peer)
+      if (answer?.unawareStep !== undefined) resuming.add(peer)
       if (answer !== undefined || !isGreeted) return answer?.model
       const older = await attestByFile(peer, signal)
       // The first call may have failed only because its connection broke.
       return (await ask(peer))?.model ?? older
     },
-    fetch: async (peer, signal) =>
-      decodeModel(await fetchFile(peer, { ...file, signal }), dimension, stateVectors),
+    async fetch(peer, signal, attested) {
+      if (attested === undefined)
+        return decodeModel(await fetchFile(peer, { ...file, signal }), dimension, stateVectors)
+      const { digest, download } = attested
+      await fetchFile(peer, {
+        ...file,
+        sink: download,
+        digest: resuming.has(peer) ? digest : undefined,
+        signal,
+      })
+      return download.model()
+    },
   }
 }

@@ -5,32 +5,27 @@
  * and loads the other members' model after an absence.
  */
 
-import type { ServerOptimiserState, StepReport } from '../../agreement/step-report.ts'
+import type { StepReport } from '../../agreement/step-report.ts'
 import type { Mesh, Milliseconds, PeerId, Step } from '../../mesh/mesh.ts'
 import { wrapMesh } from '../../mesh/wrap-mesh.ts'
 import type { Learner } from '../../model/learner.ts'
 import type { Greeter } from '../../peer/messages/greeter.ts'
+import type { PostponedPayloads } from '../../peer/pull/postponed-payloads.ts'
 import { withChildSignal } from '../../util/signal.ts'
 import { AwaitedMembers } from './awaited-members.ts'
 import type { ModelSource, StepModel } from './model-source.ts'
 import { blockSteps, type RecoveryAction, type RecoveryRules, type WaitReason } from './recovery-rules.ts'
-import { keeping, type ResumeOptions, type Resumption } from './resume-model.ts'
+import { type RejoinOptions, type RejoinRequest, rejoin, type Start } from './rejoin.ts'
 
-/** Returns the model from which this member trains next, given its `own`. */
-export type Resume = (
-  own: StepModel,
-  request: Pick<ResumeOptions, 'wantedStep' | 'isPatient' | 'onMissing' | 'signal'>,
-) => Promise<Resumption>
-
-export interface RecoveryOptions {
+export interface RecoveryOptions extends RejoinOptions {
   /** The mesh and the learner that the protocol uses. */
   readonly mesh: Mesh
   readonly learner: Learner
   readonly greeter: Pick<Greeter, 'states' | 'onChange' | 'greetAll' | 'completed'>
   readonly rules: RecoveryRules
   readonly source: ModelSource
-  readonly resume: Resume
-  /** Called after each `resume`, once `onModel` has its result. */
+  readonly postponed: Pick<PostponedPayloads, 'fetchFrom' | 'pause'>
+  /** Called after each state transfer, once `onModel` has its result. */
   readonly saveTransferred?: () => Promise<void>
   /** Whether a member that returns after an absence requests the current model from others (recovery by `handover`). */
   readonly handsOver: boolean
@@ -39,8 +34,6 @@ export interface RecoveryOptions {
   readonly savedStep: Step
   /** Returns the model that `learner` holds at the start. @default a copy from `learner` */
   readonly savedModel?: () => Omit<StepModel, 'step'>
-  /** The total number of steps in the run, from the settings. */
-  readonly steps: Step
   /** The mesh keeps the messages of the current step and of this many steps before it. */
   readonly window: number
   /** Starts the protocol. */
@@ -52,7 +45,7 @@ export interface RecoveryOptions {
   /** Called with the model after each complete step. */
   readonly onModel: (model: StepModel) => void
   /** Called after each state transfer, unless this member is a worker or has finished. */
-  readonly onResume: (report: ResumeReport) => void
+  readonly onResume: (start: Start) => void
   readonly onWait: (from: Step, why: WaitReason) => void
   /**
    * Called when this peer starts or resumes training at `step`.
@@ -69,32 +62,14 @@ export interface RecoveryOptions {
   readonly signal: AbortSignal
 }
 
-export interface RunFrom extends ResumedModel {
-  readonly firstStep: Step
+export interface RunFrom {
+  readonly start: Start
   readonly lastStep: Step
   /** Tells recovery whether the step waits for vectors that may never come. Only then may it give the step up. */
   readonly onAwaiting: (isAwaiting: boolean) => void
+  /** Gives recovery the model after a step that the protocol does not report. */
+  readonly onReplayed: (model: StepModel) => void
   readonly signal: AbortSignal
-}
-
-interface ResumedModel {
-  /** True if this member missed the step before the first one, which the others have completed. */
-  readonly isBehind: boolean
-  /** The step of the learner's model. */
-  readonly modelStep: Step
-  /** Whether that model has replaced this member's own. */
-  readonly isTransferred: boolean
-  readonly hasOlderMembers: boolean
-  readonly optimiserState?: ServerOptimiserState | undefined
-  /** Whether the learner's model lacks training that other members' models have. */
-  readonly isModelOutdated?: boolean | undefined
-}
-
-export interface ResumeReport
-  extends Pick<ResumedModel, 'isBehind' | 'modelStep'>,
-    Pick<Resumption, 'claims'> {
-  /** The step in which this member trains next. */
-  readonly step: Step
 }
 
 /** The reason with which the protocol is aborted when this peer must wait and rejoin at a later step. */
@@ -126,6 +101,8 @@ class Recovery {
   #catchUps = 0
   /** Whether the last state transfer was complete, but ended too late for its step. */
   #hasJustResumed = false
+  /** Whether this member has let a round pass since it last trained (entry-round.ts). */
+  #hasYielded = false
   /** The latest step that the other members completed without this peer. */
   #lastMissedStep: Step | undefined
   /** The mesh's current step, which is the middle of its window. It never decreases. */
@@ -199,10 +176,11 @@ class Recovery {
     const watching = watch()
     if (role === 'peer') void this.#announceIfStuck(finished.signal)
     try {
-      const resumed = await this.#resume(firstStep, interruption.signal)
+      const start = await this.#rejoin(firstStep, interruption.signal)
+      if (start === undefined) return rules.yieldStep()
       const reports = run(this.#protocolMesh(), {
-        ...resumed,
-        firstStep,
+        start,
+        onReplayed: (model) => this.#complete(model),
         lastStep: rules.lastStep,
         onAwaiting: (isAwaiting) => {
           if (isAwaiting === isAwaitingVectors) return
@@ -242,57 +220,63 @@ class Recovery {
   }
 
   /**
-   * Gives the learner the model from which this member trains in `step`.
+   * Gives the learner the model from which this member trains next. Returns undefined if it must let a round pass.
    *
    * @param interruption ends the transfer only while it lacks a quorum. Otherwise attackers could prevent every long one
    */
-  async #resume(step: Step, interruption: AbortSignal): Promise<ResumedModel> {
-    const { learner, mesh, greeter, rules, role, resume, steps, onAdopt, onResume, onLearn, onMissing } =
+  async #rejoin(earliest: Step, interruption: AbortSignal): Promise<Start | undefined> {
+    const { learner, mesh, rules, postponed, role, steps, onAdopt, onResume, onLearn, onMissing } =
       this.#options
-    const own = this.#model
-    const hasMissedStep = this.#lastMissedStep === step - 1
     const stalledAt = mesh.clock.now() + rules.stallMs
-    const request: Parameters<Resume>[1] = {
-      // Members that are training do not wait long for this one, and those that give up a step lose its round.
-      isPatient: () => !hasMissedStep && !interruption.aborted && !this.#hasJustResumed,
-      wantedStep: Math.min(step, steps) - 1,
+    const request: RejoinRequest = {
+      entry: {
+        earliest,
+        hasYielded: this.#hasYielded,
+        enter: (step) => this.#enter(step, interruption),
+        signal: AbortSignal.any([this.#signal, interruption]),
+      },
+      hasMissedRound: this.#lastMissedStep === earliest - 1,
+      // The others' updates may leave their window while the model is on its way.
+      onRound: (step) => postponed.fetchFrom(step),
+      // Members that give up a step lose its round.
+      isPatient: () => !interruption.aborted && !this.#hasJustResumed,
       onMissing(members, lacksQuorum) {
         if (lacksQuorum) interruption.throwIfAborted()
         onMissing(members, lacksQuorum && mesh.clock.now() >= stalledAt)
       },
       signal: this.#signal,
     }
-    const isFirstStart = step === 1 && [...greeter.states.values()].every(({ from }) => from <= 1)
-    const { model, hasOlderMembers, claims, isOutdated } = isFirstStart
-      ? keeping(own)
-      : await resume(own, request)
-    // A member that has finished keeps its result. It only repeats the last step to help the others.
-    const isTransferred = model !== own && own.step < steps
-    if (isTransferred) {
-      // Only the end of the protocol makes a model final.
-      this.#setModel({ ...model, step: Math.min(model.step, steps - 1) })
+    const found = await rejoin(this.#model, request, this.#options)
+    this.#hasYielded = found === undefined
+    if (found === undefined) return void interruption.throwIfAborted()
+
+    // Only the end of the protocol makes a model final.
+    const model = found.model.step < steps ? found.model : { ...found.model, step: steps - 1 }
+    const start = { ...found, model }
+    if (start.isTransferred) {
+      this.#setModel(model)
       this.#catchUps += 1
-      onAdopt(this.#model.step)
+      onAdopt(model.step)
     }
-    await learner.load(this.#model.parameters, { isLent: true })
+    await learner.load(model.parameters, { isLent: true })
     await this.#options.saveTransferred?.()
     this.#hasJustResumed = interruption.aborted
     interruption.throwIfAborted()
-    const modelStep = Math.min(this.#model.step, steps - 1)
-    const isBehind = hasMissedStep || modelStep >= step
+    // With an older model, the protocol must catch up from the others' updates.
+    if (start.isBehind && model.step < start.step - 1) postponed.fetchFrom(1)
     // The age of a worker's model says nothing about that of the servers.
-    if (role !== 'worker' && own.step < steps) onResume({ step, modelStep, isBehind, claims })
-    onLearn(step, this.#catchUps)
+    if (role !== 'worker' && this.#model.step < steps) onResume(start)
+    onLearn(start.step, this.#catchUps)
     this.#catchUps = 0
-    const { optimiserState } = this.#model
-    return {
-      isBehind,
-      modelStep,
-      isTransferred,
-      hasOlderMembers,
-      optimiserState,
-      isModelOutdated: isOutdated,
-    }
+    return start
+  }
+
+  #enter(step: Step, interruption: AbortSignal): void {
+    const { rules, greeter } = this.#options
+    interruption.throwIfAborted()
+    if (rules.enterAt(step)) greeter.greetAll(rules.from)
+    this.#moveWindow(step)
+    this.#updateAwaited()
   }
 
   #protocolMesh(): Mesh {
@@ -358,7 +342,8 @@ class Recovery {
   }
 
   #wait(from: Step, why: WaitReason): void {
-    const { greeter, mesh, onWait } = this.#options
+    const { greeter, mesh, postponed, onWait } = this.#options
+    postponed.pause()
     this.#waitsSince = mesh.clock.now()
     greeter.greetAll(from)
     onWait(from, why)

@@ -102,7 +102,7 @@ export type RecoveryAction =
   | { readonly is: 'wait'; readonly from: Step; readonly why: WaitReason }
   /** The member must load the model that the others had after `step`, and then call `completed`. */
   | { readonly is: 'adopt'; readonly step: Step }
-  /** The member must get the newest model (`resume-model.ts`), and train from `step` on. */
+  /** The member must get its round and model (`rejoin.ts`), and train from `step` on at the earliest. */
   | { readonly is: 'learn'; readonly step: Step }
   /** The member has nothing new to do. It must call `decide` again when something changes, or at the time `until`. */
   | { readonly is: 'pause'; readonly until: Milliseconds | undefined }
@@ -116,6 +116,7 @@ export type RecoveryAction =
  * - `stalled`: some members wait for a later step, but at most f. This member tried to finish the current step without
  *   them, and gave up after a timeout.
  * - `behind`: the other members are more than a window ahead, so they have deleted the messages that this member needs.
+ *   Or they have fixed their updates of the current step before they knew of this member.
  * - `old-state`: the state directory is out of date, for example restored from a backup. Another member holds a message
  *   that this member signed for a later step than the directory records.
  */
@@ -276,6 +277,28 @@ export class RecoveryRules {
   /** Records that the protocol has jumped ahead to `step`. Has no effect while this member waits to resume. */
   skipTo(step: Step): void {
     if (this.#mode === 'LEARN') this.#at = Math.max(this.#at, step)
+  }
+
+  /** Whether this member can say that it publishes nothing before `step`, without making the others skip to it too. */
+  maySkipAlone(step: Step): boolean {
+    const announced = new Map(this.#from).set(this.#settings.self, step)
+    return this.#vouched(announced) < step
+  }
+
+  /**
+   * Moves the step at which this member resumes to `step`, in which the others are. Call it before this member publishes.
+   *
+   * @returns whether `from` has changed, so that the member must send a new hello
+   */
+  enterAt(step: Step): boolean {
+    this.#at = step
+    this.#learnsFrom = step
+    return this.maySkipAlone(step) && this.announceSkippedSteps()
+  }
+
+  /** Lets the step pass at which this member was about to resume. */
+  yieldStep(): RecoveryAction {
+    return this.#wait(this.#at + 1, 'behind')
   }
 
   /**

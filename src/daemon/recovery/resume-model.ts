@@ -25,12 +25,15 @@ import {
   type Unanswered,
   type WaitMsFor,
 } from './collect-attestations.ts'
-import { downloadAll, downloadFirst } from './download-models.ts'
+import { type AttestedDownloadOptions, downloadAttested } from './download-attested.ts'
+import { downloadAll } from './download-models.ts'
 import { attestationOf, digestOfModel, fileTimeoutMs, medianModel, modelBytes } from './handover.ts'
 import type { ModelHolders } from './model-holders.ts'
 import type { StepModel } from './model-source.ts'
 
-export interface ResumeOptions extends AttestationOptions {
+export interface ResumeOptions
+  extends AttestationOptions,
+    Pick<AttestedDownloadOptions, 'scratch' | 'minMbitPerSecond'> {
   readonly holders: ModelHolders
   /** The largest number of attackers among `trainers`. */
   readonly f: number
@@ -138,9 +141,7 @@ async function takeAttested(
   if (own.step === step && digestOfModel(own) === digest) return own
 
   const peers = attesters.map(({ peer }) => peer).filter((peer) => peer !== self)
-  const isAttested = (model: StepModel) => model.step === step && digestOfModel(model) === digest
-  const bytes = modelBytes(own.parameters.length, options.stateVectors)
-  return downloadFirst(peers.slice(0, f + 1), isAttested, { ...options, bytes })
+  return downloadAttested(peers, { step, digest }, { ...options, dimension: own.parameters.length })
 }
 
 async function takeMedian(

@@ -7,10 +7,10 @@ import type { Mesh, PeerId, Step } from '../../mesh/mesh.ts'
 import { quorumsOf, trainerCount } from '../../mesh/quorums.ts'
 import type { Learner } from '../../model/learner.ts'
 import type { Greeter } from '../../peer/messages/greeter.ts'
+import type { PostponedPayloads } from '../../peer/pull/postponed-payloads.ts'
 import type { AskForAttestation } from '../../peer/services/attestations.ts'
 import type { FetchFile } from '../../peer/services/member-files.ts'
 import { usesCommitments } from '../../protocols/local-steps/commitments/commitment-messages.ts'
-import { stateVectorCount } from '../../protocols/local-steps/optimiser/parse-optimiser.ts'
 import { updateDecoder, updateFormatOf } from '../../protocols/local-steps/updates.ts'
 import { canReturn } from '../../protocols/recovery-method.ts'
 import { maxAttackersByRole, peersWithRole } from '../../protocols/roles.ts'
@@ -21,13 +21,15 @@ import { type StoredBytes, storeWithPauses } from '../../util/stored-data.ts'
 import { bytesOf, declareFrozen } from '../../util/typed-array.ts'
 import { daemonError } from '../errors.ts'
 import type { KnownSwarm } from '../membership/find-swarm.ts'
+import { type ExactReturns, openExactReturns } from '../recovery/exact-returns.ts'
 import { ExchangedModels } from '../recovery/exchanged-models.ts'
 import { fileTimeoutMs, startTimeoutMs } from '../recovery/handover.ts'
 import type { ModelSource, StepModel } from '../recovery/model-source.ts'
 import { publishReserved } from '../recovery/publish-reserved.ts'
-import type { Resume } from '../recovery/recover.ts'
 import { RecoveryRules, type RecoverySettings, type SavedState } from '../recovery/recovery-rules.ts'
+import { type RejoinOptions, rejoin, type StateTransfer } from '../recovery/rejoin.ts'
 import { RequestedModels } from '../recovery/requested-models.ts'
+import type { ServedModels } from '../recovery/served-models.ts'
 import { VouchedModels } from '../recovery/vouched-models.ts'
 import type { PeerContext } from '../start/open-peer.ts'
 import { readCheckpoint, writeCheckpoint } from '../state/checkpoint.ts'
@@ -43,7 +45,7 @@ import {
 import type { StatusTracker } from '../status/status-tracker.ts'
 import { isEvaluationRun } from '../swarm/evaluation-run.ts'
 import { pausesInOutage } from '../swarm/pausing.ts'
-import { openStateTransfer } from './open-state-transfer.ts'
+import { openStateTransfer, witnessesOf } from './open-state-transfer.ts'
 import type { RecordKeeper } from './record-keeper.ts'
 
 /** Lets a peer save its progress while it trains, and rejoin the run after an interruption. */
@@ -56,7 +58,10 @@ export interface Recovery {
   readonly greeter: Greeter
   readonly rules: RecoveryRules
   readonly source: VouchedModels
-  readonly resume: Resume
+  readonly postponed: PostponedPayloads
+  readonly transfer: StateTransfer
+  readonly chooseRound: RejoinOptions['chooseRound']
+  readonly returns: ExactReturns['service'] | undefined
   /**
    * The final model, if this peer had already finished training before the roster changed. The peer then repeats the
    * last step, to help slower members reach their quorum.
@@ -89,6 +94,8 @@ export interface KeptState {
   steps?: Step
   /** Whether a state transfer has brought a newer model since the last checkpoint. */
   isUnsaved?: boolean
+  /** Under local steps: answers returning members about the rounds of the current roster. */
+  returns?: ExactReturns | undefined
 }
 
 export interface OpenRecoveryOptions {
@@ -96,6 +103,8 @@ export interface OpenRecoveryOptions {
   readonly membership: StoredMembership
   readonly mesh: Mesh
   readonly greeter: Greeter
+  readonly postponed: PostponedPayloads
+  readonly served: ServedModels
   readonly learner: Learner
   readonly tracker: StatusTracker
   readonly kept: KeptState
@@ -148,12 +157,10 @@ export async function openRecovery(
     const last = await readCheckpoint(data, continues.run, buffer)
     if (last !== undefined && last.step >= start) saved = { parameters: last.parameters, step: start }
   }
-  const transfer = openStateTransfer(
-    { ...options, connected: () => options.record.exchange.connected() },
-    log,
-  )
-  const resume: Resume = async (own, request) => {
-    const resumption = await transfer(own, request)
+  const others = { ...options, connected: () => options.record.exchange.connected() }
+  const download = openStateTransfer(others, log)
+  const transfer: StateTransfer = async (own, request) => {
+    const resumption = await download(own, request)
     kept.isUnsaved ||= resumption.model.step > own.step
     return resumption
   }
@@ -161,7 +168,7 @@ export async function openRecovery(
   kept.latest = latest
   // A new member needs a model at once: it evaluates it, and must know whether the others have finished.
   if (latest.step === 0 && (start > 0 || membership.changes !== undefined) && kind !== 'handover') {
-    latest = await receiveModel(latest, resume, options, signal)
+    latest = await receiveModel(latest, transfer, options, signal)
     if (options.isEnded) latest = { ...latest, step: Math.min(latest.step, steps - 1) }
     kept.latest = latest
   }
@@ -202,6 +209,8 @@ export async function openRecovery(
     await writeCheckpoint(data, latest, { run, steps })
     kept.isUnsaved = false
   }
+  const latestModel = () => latest
+  kept.returns = openExactReturns({ ...options, witnesses: witnessesOf(others), rules, latestModel })
   return {
     mesh: publishReserved(mesh, rules, (floor) => (recording = record(floor))),
     greeter,
@@ -210,14 +219,18 @@ export async function openRecovery(
       isWaiting: () => rules.mode === 'WAIT' && result === undefined,
       log,
     }),
-    resume,
+    postponed: options.postponed,
+    transfer,
+    chooseRound: kept.returns?.chooseRound,
+    returns: kept.returns?.service,
     result,
     firstModel,
-    latestModel: () => latest,
+    latestModel,
     savedStep: latest.step,
     onModel(model) {
       latest = model
       kept.latest = model
+      options.served.release((_, step) => step < model.step - swarm.window)
     },
     save,
     async saveTransferred() {
@@ -235,13 +248,15 @@ export async function openRecovery(
  */
 async function receiveModel(
   first: StepModel,
-  resume: Resume,
+  transfer: StateTransfer,
   { swarm, membership, mesh, tracker }: OpenRecoveryOptions,
   parent: AbortSignal,
 ): Promise<StepModel> {
+  const { continues, training } = swarm.settings
+  const earliest = Math.max(1, continues?.step ?? 0) + 1
   const request = {
     isPatient: () => true,
-    wantedStep: Math.max(1, swarm.settings.continues?.step ?? 0),
+    hasMissedRound: false,
     onMissing: (missing: readonly PeerId[]) => tracker.setWaitingFor(missing),
   }
   const giveUp = async (signal: AbortSignal) => {
@@ -251,7 +266,9 @@ async function receiveModel(
   }
   tracker.enterPhase('loading', 'receiving the latest model')
   return withChildSignal(parent, (signal) => {
-    const received = resume(first, { ...request, signal }).then(({ model }) => model)
+    const entry = { earliest, hasYielded: true, enter() {}, signal }
+    const rejoining = rejoin(first, { ...request, entry, signal }, { steps: training.steps, transfer })
+    const received = rejoining.then((start) => start?.model ?? first)
     return membership.changes === undefined ? received : Promise.race([received, giveUp(signal)])
   })
 }
@@ -305,7 +322,7 @@ function withVouchedModels(
 }
 
 function createSource(
-  { swarm, mesh, greeter, fetchFile, combine }: OpenRecoveryOptions,
+  { swarm, mesh, greeter, fetchFile, combine, postponed }: OpenRecoveryOptions,
   log: Log,
 ): ModelSource {
   const { protocol, plan, settings } = swarm
@@ -329,7 +346,7 @@ function createSource(
     updateDecoder: updateBits && updateDecoder(plan.dimension, updateFormatOf(updateBits, plan)),
     ...{ ...common, models, catchUp, combine, dimension: plan.dimension, quorum },
     evaluators: plan.evaluators,
-    hasOptimiserState: stateVectorCount(plan.serverOptimiser) > 0,
+    postponed: protocol.localSteps ? postponed : undefined,
     // The guard has checked the setting only if the protocol uses it.
     rule: protocol.rules.includes('modelRule') ? plan.modelRule : fallbackRule,
   })

@@ -13,7 +13,8 @@ import { daemonError } from '../errors.ts'
 import type { KnownSwarm } from '../membership/find-swarm.ts'
 import { type ModelHoldersOptions, modelHolders } from '../recovery/model-holders.ts'
 import type { StepModel } from '../recovery/model-source.ts'
-import type { Resume } from '../recovery/recover.ts'
+import type { Witnesses } from '../recovery/recent-rounds.ts'
+import type { StateTransfer } from '../recovery/rejoin.ts'
 import { keeping, resumeModel } from '../recovery/resume-model.ts'
 import { pausesInOutage } from '../swarm/pausing.ts'
 
@@ -26,26 +27,27 @@ export interface StateTransferOptions {
   readonly connected: ModelHoldersOptions['connected']
 }
 
-export function openStateTransfer(options: StateTransferOptions, log: Log): Resume {
+export function openStateTransfer(options: StateTransferOptions, log: Log): StateTransfer {
   const { swarm, mesh, askForAttestation: ask } = options
   const { protocol, plan, settings } = swarm
-  const { self, clock } = mesh
+  const { self, scratch } = mesh
   const holding = peersWithRole(mesh.members, protocol.resultRole)
   // A worker gets the model from its servers in every step.
   if (!holding.includes(self)) return async (own) => keeping(own)
 
-  const f = maxAttackersByRole(protocol, plan.f)(protocol.resultRole)
-  const { trainers, allButF } = new Quorums(holding, { f, evaluators: plan.evaluators })
+  const witnesses = witnessesOf(options)
+  const { trainers, f, clock } = witnesses
   const peers = holding.filter((peer) => peer !== self)
   // Under a `handover`, a lone server may have nobody to ask for the earlier run's model.
   const oldestStep = protocol.recovery?.kind === 'handover' ? 0 : (settings.continues?.step ?? 0)
   const stateVectors = stateVectorCount(plan.serverOptimiser)
   const common = {
-    ...{ self, clock, trainers, f, stateVectors },
+    ...witnesses,
+    stateVectors,
+    scratch,
+    minMbitPerSecond: settings.synchrony.minMbitPerSecond,
     holders: modelHolders({ ...options, peers, ask, dimension: plan.dimension, stateVectors }),
-    quorum: Math.min(quorumOf(swarm, holding), allButF),
     patienceMs: settings.limits.readyTimeoutMs,
-    graceMs: graceOf(settings.synchrony.deadlineMs),
     // Only local steps send updates that are relative to a common model.
     needsSameModel: protocol.recovery?.kind === 'catch-up',
     oldestStep,
@@ -70,6 +72,25 @@ export function openStateTransfer(options: StateTransferOptions, log: Log): Resu
   }
 }
 
+export function witnessesOf(options: StateTransferOptions): Witnesses {
+  const { swarm, mesh, greeter, connected } = options
+  const { protocol, plan, settings } = swarm
+  const holding = peersWithRole(mesh.members, protocol.resultRole)
+  const f = maxAttackersByRole(protocol, plan.f)(protocol.resultRole)
+  const { trainers, allButF } = new Quorums(holding, { f, evaluators: plan.evaluators })
+  return {
+    self: mesh.self,
+    trainers,
+    f,
+    quorum: Math.min(quorumOf(swarm, holding), allButF),
+    ask: options.askForAttestation,
+    isConnected: (peer) => connected().has(peer),
+    firstStepOf: (peer) => greeter.states.get(peer)?.from ?? 0,
+    graceMs: graceOf(settings.synchrony.deadlineMs),
+    clock: mesh.clock,
+  }
+}
+
 /** The others wait for a returning member only until their deadline, so its own waits must be shorter. */
 function graceOf(deadlineMs: Milliseconds | 'auto'): Milliseconds {
   return Math.min(Math.max(fixedDeadlineMs(deadlineMs) / 4, minAttestationGraceMs), maxAttestationGraceMs)
@@ -84,7 +105,7 @@ function quorumOf({ protocol, plan, settings }: KnownSwarm, members: readonly Pe
 
 /** A member that streams lets another thread read its model. */
 function inSharedMemory(model: StepModel, { scratch }: Mesh): StepModel {
-  if (scratch === undefined) return model
+  if (scratch === undefined || model.parameters.buffer instanceof SharedArrayBuffer) return model
   const parameters = new Float32Array(scratch.allocate(model.parameters.byteLength))
   parameters.set(model.parameters)
   return { ...model, parameters }

@@ -1,11 +1,19 @@
 /** Tells the log and the record which rounds the swarm's model lacks, whenever this member resumes training. */
+import type { Step } from '../../mesh/mesh.ts'
 import { maxAttackersByRole } from '../../protocols/roles.ts'
 import { confirmedRounds } from '../../record/rounds.ts'
 import { logLineOf } from '../../util/log.ts'
 import { daemonError } from '../errors.ts'
-import { attestedStep, usualLead } from '../recovery/claims.ts'
-import type { ResumeReport } from '../recovery/recover.ts'
+import { attestedStep, type Claim, usualLead } from '../recovery/claims.ts'
 import type { TrainOptions } from './train-options.ts'
+
+export interface ResumeReport {
+  /** The step in which this member trains next. */
+  readonly step: Step
+  readonly modelStep: Step
+  readonly isBehind: boolean
+  readonly claims: readonly Claim[]
+}
 
 /** @throws DAEMON_NO_SOUND_MODEL if a damaged checkpoint would make this member train the initial model again */
 export function reportResumption(

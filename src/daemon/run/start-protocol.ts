@@ -1,7 +1,7 @@
 /** Starts the protocol with the swarm's settings, and under recovery if the protocol lets members return. */
 import type { AgreementWait } from '../../agreement/averaging-agreement.ts'
 import type { StepReport } from '../../agreement/step-report.ts'
-import type { PeerId, Step } from '../../mesh/mesh.ts'
+import type { Mesh, PeerId, Step } from '../../mesh/mesh.ts'
 import { quorumsOf } from '../../mesh/quorums.ts'
 import type { Wait } from '../../mesh/waiting/round-wait.ts'
 import type { RoundWaiting } from '../../mesh/waiting/round-waiting.ts'
@@ -14,20 +14,13 @@ import { type MemberRunOptions, runOptions, scheduleOf } from '../../protocols/r
 import { logLineOf, silentLog } from '../../util/log.ts'
 import { daemonError } from '../errors.ts'
 import { startTimeoutMs } from '../recovery/handover.ts'
-import { learnWithRecovery, type RecoveryOptions } from '../recovery/recover.ts'
+import { learnWithRecovery, type RunFrom } from '../recovery/recover.ts'
 import type { WaitReason } from '../recovery/recovery-rules.ts'
+import type { Start } from '../recovery/rejoin.ts'
 import { stallLogger } from '../status/stall-log.ts'
 import type { Recovery } from './open-recovery.ts'
 import { reportResumption } from './report-resumption.ts'
 import type { TrainOptions } from './train-options.ts'
-
-const freshStart = {
-  firstStep: 1,
-  modelStep: 0,
-  isBehind: false,
-  isTransferred: false,
-  hasOlderMembers: false,
-}
 
 export function startProtocol(options: TrainOptions, signal: AbortSignal): AsyncIterable<StepReport> {
   const { mesh, learner, swarm, recovery } = options
@@ -36,16 +29,18 @@ export function startProtocol(options: TrainOptions, signal: AbortSignal): Async
   const round = roundOptions(options)
   const { wait } = round
   const run = protocolRunner(options, round, heldTensorsWatch(options))
-  if (recovery === undefined)
-    return run(mesh, { ...freshStart, lastStep: steps, onAwaiting: () => {}, signal })
-  const { greeter, rules, source, resume, saveTransferred, savedStep, onModel } = recovery
+  if (recovery === undefined) return run(mesh, { lastStep: steps, onAwaiting() {}, onReplayed() {}, signal })
+  const { greeter, rules, source, postponed, transfer, chooseRound, saveTransferred, savedStep, onModel } =
+    recovery
   return learnWithRecovery({
     mesh,
     learner,
     greeter,
     rules,
     source,
-    resume,
+    postponed,
+    transfer,
+    chooseRound,
     saveTransferred,
     savedStep,
     savedModel: recovery.latestModel,
@@ -56,7 +51,7 @@ export function startProtocol(options: TrainOptions, signal: AbortSignal): Async
     handsOver: protocol.recovery?.kind === 'handover',
     role: options.role === protocol.trainer ? protocol.trainer : 'server',
     ...recoveryReports(options, wait),
-    onResume: (report) => reportResumption(options, report),
+    onResume: (start) => reportResumption(options, { ...start, modelStep: start.model.step }),
     signal,
   })
 }
@@ -78,7 +73,7 @@ function protocolRunner(
   }: TrainOptions,
   round: MemberRunOptions,
   heldTensors: RunOptions['heldTensors'],
-): RecoveryOptions['run'] {
+): (mesh: Mesh, from: Omit<RunFrom, 'start'> & { readonly start?: Start }) => AsyncIterable<StepReport> {
   const { protocol, settings, plan } = swarm
   const { wait } = round
   // An attacker that withholds its update runs ahead, and would report a stall while the others wait for it.
@@ -90,10 +85,11 @@ function protocolRunner(
   )
   const adaptive = wait.policy === 'synchronous' ? wait.adaptive : undefined
   let trainedStep: Step = 0
-  return (mesh, { lastStep, isTransferred, onAwaiting, signal, ...start }) =>
-    protocol.run(mesh, start.isBehind || isTransferred ? withoutOldMomentum(learner) : learner, {
+  return (mesh, { start, lastStep, onAwaiting, onReplayed, signal }) =>
+    protocol.run(mesh, start?.isBehind || start?.isTransferred ? withoutOldMomentum(learner) : learner, {
       ...round,
-      ...start,
+      ...startOptions(start),
+      returns: isHonest ? recovery?.returns && { ...recovery.returns, onReplayed } : undefined,
       wait: pace.rounds.isInUse ? reportingStalls(wait, onAwaiting) : wait,
       ...(recovery && startModels(recovery)),
       steps: lastStep,
@@ -124,6 +120,20 @@ function protocolRunner(
       },
       signal,
     })
+}
+
+/** @param start undefined if the protocol does not let members return */
+function startOptions(start: Start | undefined): ReturnOptions & { readonly firstStep: Step } {
+  if (start === undefined) return { firstStep: 1, modelStep: 0, isBehind: false, hasOlderMembers: false }
+  const { step, model, isBehind, isOutdated, hasOlderMembers } = start
+  return {
+    firstStep: step,
+    modelStep: model.step,
+    optimiserState: model.optimiserState,
+    isModelOutdated: isOutdated,
+    isBehind,
+    hasOlderMembers,
+  }
 }
 
 /** Lets recovery read each decision of the rounds with commitments. */
@@ -206,7 +216,7 @@ function recoveryReports(
       pace.patience.resume()
       // A slow state transfer can bring a later model. Under local steps, this peer then goes on from there.
       const next = swarm.protocol.localSteps ? Math.max(step, tracker.step + 1) : step
-      if (from > first)
+      if (step > first)
         log.info(...logLineOf(daemonError({ code: 'DAEMON_RETURNED', step: shown(next), missed: catchUps })))
       tracker.enterPhase('learning', 'starting')
     },

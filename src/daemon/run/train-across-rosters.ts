@@ -11,7 +11,12 @@ import { Trainer } from '../../model/trainer/trainer.ts'
 import type { Libp2pMesh } from '../../peer/libp2p-mesh.ts'
 import { maxAttestedRanges } from '../../peer/limits.ts'
 import type { ChangedRoster } from '../../peer/membership/roster-history.ts'
-import { type AskForAttestation, exchangeAttestations } from '../../peer/services/attestations.ts'
+import {
+  type AskedRound,
+  type AskForAttestation,
+  type AttestationAnswer,
+  exchangeAttestations,
+} from '../../peer/services/attestations.ts'
 import { serveBlocks } from '../../peer/services/file-blocks.ts'
 import { type FetchFile, fileFetcher, serveFiles } from '../../peer/services/member-files.ts'
 import { usesCommitments } from '../../protocols/local-steps/commitments/commitment-messages.ts'
@@ -45,6 +50,7 @@ import type { GatheredSwarm } from '../membership/gather-members.ts'
 import { memberNumber } from '../membership/member-number.ts'
 import { type RosterService, rosterChanged } from '../membership/roster-service.ts'
 import { attestationOf, handoverFiles } from '../recovery/handover.ts'
+import { rationsModels, ServedModels } from '../recovery/served-models.ts'
 import { recordStartBeforePublishing } from '../recovery/start-record.ts'
 import { mostDisk } from '../start/machine.ts'
 import { openMesh } from '../start/open-mesh.ts'
@@ -96,6 +102,7 @@ export interface AdmittedPeer extends GatheredSwarm {
 interface Run extends AdmittedPeer, OpenedAggregator, RunMemory {
   readonly aggregator: OpenedAggregator
   readonly kept: KeptState
+  readonly served: ServedModels
   readonly record: RecordKeeper
   /** Undefined if the run needs all members to start. */
   readonly attendance: AttendanceKeeper | undefined
@@ -135,8 +142,18 @@ export async function trainAcrossRosters(admitted: AdmittedPeer): Promise<Outcom
   const kept: KeptState = {}
   const attendance = await openAttendance(admitted, host)
   const record = new RecordKeeper({ ...admitted, attendance }, host)
-  const attest = () =>
-    kept.latest && { ...attestationOf(kept.latest), lacking: record.lacking?.slice(-maxAttestedRanges) }
+  const attest = (round: AskedRound | undefined): AttestationAnswer => {
+    const { latest, returns } = kept
+    if (round !== undefined) return { inputs: returns?.rounds.attest(round) }
+    const model = latest && { ...attestationOf(latest), lacking: record.lacking?.slice(-maxAttestedRanges) }
+    return { model, unawareStep: returns?.base.unawareStep ?? 0 }
+  }
+  const served = new ServedModels({
+    latest: () => kept.latest,
+    // A swarm that cannot go on may need the member that asks.
+    isRationed: () =>
+      rationsModels(run.term?.swarm ?? run.swarm) && tracker.isTakingPart && !tracker.isStalled,
+  })
   const run: Run = {
     ...admitted,
     ...aggregator,
@@ -144,6 +161,7 @@ export async function trainAcrossRosters(admitted: AdmittedPeer): Promise<Outcom
     ...openMemory(peer, admitted.swarm, aggregator.memory),
     aggregator,
     kept,
+    served,
     learnerCleanup: new Cleanup(),
     record,
     attendance,
@@ -158,11 +176,11 @@ export async function trainAcrossRosters(admitted: AdmittedPeer): Promise<Outcom
   const scriptModel = sendsScriptModel(settings) ? scriptModelPath(peer.data) : undefined
   const firstModel = run.ownFirstModel ? ownFirstModelPath(peer.data) : scriptModel
   const facts = hasScriptStatistics(settings) ? statisticsPath(peer.data) : undefined
-  const read = handoverFiles(peer.data, () => run.kept.latest, firstModel, facts)
+  const read = handoverFiles(peer.data, served, firstModel, facts)
   const readBlocks = scriptModel && (await serveBlocks(host, scriptModel, settings.modelFile.bytes))
-  await serveFiles(host, (name, at, blocks) => {
+  await serveFiles(host, (name, at, blocks, request) => {
     if (blocks && readBlocks) return readBlocks(blocks, at)
-    return name === 'final-weights' ? run.record.weights(at) : read(name, at)
+    return name === 'final-weights' ? run.record.weights(at) : read(name, at, blocks, request)
   })
   const cleanup = new Cleanup()
   peer.cleanup.add(() => cleanup.run())
@@ -402,6 +420,8 @@ async function trainAndSave(
       membership,
       mesh,
       greeter: mesh.greeter,
+      postponed: mesh.postponed,
+      served: run.served,
       learner,
       tracker,
       kept,

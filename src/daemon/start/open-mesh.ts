@@ -3,7 +3,7 @@
 import { faultKinds } from '../../mesh/fault.ts'
 import type { InboxLimits } from '../../mesh/inbox.ts'
 import type { DescribeTag, Fault, Member, PeerId, Step } from '../../mesh/mesh.ts'
-import { formatTag } from '../../mesh/tag.ts'
+import { formatTag, matchesTag } from '../../mesh/tag.ts'
 import { keepConnected } from '../../peer/host/connections.ts'
 import type { Host } from '../../peer/host/host.ts'
 import { createLibp2pMesh, type Libp2pMesh } from '../../peer/libp2p-mesh.ts'
@@ -11,6 +11,7 @@ import type { AddressBook } from '../../peer/membership/admission-frames.ts'
 import { memberCount } from '../../peer/membership/roster.ts'
 import type { ChangedRoster } from '../../peer/membership/roster-history.ts'
 import type { PayloadMemory } from '../../peer/pull/payload.ts'
+import type { RoundOfTag } from '../../peer/pull/postponed-payloads.ts'
 import { maxRendezvousBytes } from '../../protocols/rendezvous.ts'
 import { maxAttackersByRole } from '../../protocols/roles.ts'
 import type { Cleanup } from '../../util/cleanup.ts'
@@ -50,6 +51,7 @@ export async function openMesh(options: MeshOptions, cleanup: Cleanup): Promise<
     roster,
     describe:
       attacker === undefined ? describeTags(swarm, members) : pullingAtOnce(describeTags(swarm, members)),
+    roundOf: attacker === undefined ? roundOfTag(swarm) : undefined,
     limits: inboxLimits(swarm),
     wire: { inlineLimit: settings.limits.inlineBytes },
     f: maxAttackersByRole(protocol, settings.f),
@@ -86,6 +88,18 @@ function describeTags(swarm: ResolvedSwarm, members: readonly Member[]): Describ
   const peers = members.map(({ peer }) => peer)
   const describeData = describeDataAgreement(peers, settings.f + protocol.serverF)
   return (tag) => (tag.step === 0 && describeData(tag)) || describe(tag)
+}
+
+/** Under local steps, a member that is out of the run needs only the final models. */
+function roundOfTag({ protocol, settings }: ResolvedSwarm): RoundOfTag | undefined {
+  const { localSteps, recovery } = protocol
+  if (!localSteps || recovery?.kind !== 'catch-up') return undefined
+  return (tag) => {
+    if (matchesTag(recovery.update(tag.step), tag)) return tag.step
+    // The agreement after a round has the number of the next one.
+    const isAgreement = tag.kind === 'value' && tag.step > 1 && tag.step <= settings.training.steps
+    return isAgreement ? tag.step - 1 : undefined
+  }
 }
 
 /** An attack reads the honest models before it publishes its own, so its mesh must not wait for that one. */

@@ -31,6 +31,8 @@ interface Row {
   idleSince: Milliseconds | undefined
   /** The latest step in which it has committed to an update. */
   committed: Step
+  /** The latest step during which it has been disconnected. */
+  disconnectedIn: Step
 }
 
 export const never = Number.POSITIVE_INFINITY
@@ -49,6 +51,7 @@ export class MemberTable {
       heardAt: longAgo,
       idleSince: undefined,
       committed: 0,
+      disconnectedIn: 0,
     }
     this.#rows = new Map(options.quorums.members.map((peer) => [peer, { ...unknown }]))
   }
@@ -70,6 +73,7 @@ export class MemberTable {
     for (const [peer, row] of this.#rows) {
       const isIdle = row.isConnected && this.#options.statementOf(peer, step) === 'idle'
       row.idleSince = isIdle ? (row.idleSince ?? now) : undefined
+      if (!row.isConnected) row.disconnectedIn = step
     }
   }
 
@@ -122,6 +126,11 @@ export class MemberTable {
   /** Whether `peer` is disconnected, or takes no part in `round` by its own word. */
   isAbsent(peer: PeerId, round: Step): boolean {
     return !this.isConnected(peer) || this.#options.statementOf(peer, round) !== 'working'
+  }
+
+  /** Like `isAbsent`, even if `peer` has reconnected since. Members end a round at different times, but must count alike. */
+  wasAbsent(peer: PeerId, round: Step): boolean {
+    return this.#rowOf(peer).disconnectedIn === round || this.isAbsent(peer, round)
   }
 
   #rowOf(peer: PeerId): Row {

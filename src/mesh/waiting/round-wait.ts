@@ -287,6 +287,8 @@ export class RoundWait {
 
   #decideModels(now: Milliseconds): Decision {
     const { members, times, modelQuorum } = this.#rules
+    // A member that enters after this round waits for its result, unless all have skipped the round.
+    const step = this.#hasClosed && this.#mayRejoin ? this.#step : this.#step + 1
     const wait = this.#gather(
       {
         why: 'models',
@@ -295,7 +297,7 @@ export class RoundWait {
         lateSince: this.#timetable - times.modelsMs,
         dueAt: this.#timetable,
         awaitedUntil: (peer) =>
-          this.#isDecided(peer) ? undefined : members.awaitedUntil(peer, this.#step, this.#step + 1),
+          this.#isDecided(peer) ? undefined : members.awaitedUntil(peer, this.#step, step),
       },
       now,
     )

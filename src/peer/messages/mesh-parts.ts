@@ -16,6 +16,7 @@ import { createVerifier } from '../identity.ts'
 import type { WireLimits } from '../limits.ts'
 import { Fetcher } from '../pull/fetcher.ts'
 import { heapMemory, type PayloadMemory, StepMemory } from '../pull/payload.ts'
+import type { RoundOfTag } from '../pull/postponed-payloads.ts'
 import { PullRates } from '../pull/pull-rates.ts'
 import { AnnouncementHandler } from './announcement-handler.ts'
 import { AskClient } from './ask-client.ts'
@@ -30,6 +31,8 @@ export interface Libp2pMeshOptions {
   readonly host: Host
   readonly roster: { readonly digest: Uint8Array; readonly members: readonly Member[] }
   readonly describe: DescribeTag
+  /** If present, the mesh downloads the payloads of no round until `postponed.fetchFrom` is called. */
+  readonly roundOf?: RoundOfTag | undefined
   readonly limits: InboxLimits
   readonly wire?: Partial<WireLimits>
   /** The declared bound on the number of attackers among the members with `role`. */
@@ -150,6 +153,7 @@ export function createMeshParts(options: Libp2pMeshOptions, wire: WireLimits, ho
     signal,
   )
   const fetcher = new Fetcher({
+    roundOf: options.roundOf,
     self,
     reachability,
     streams,

@@ -28,6 +28,7 @@ import { Arrivals } from './arrivals.ts'
 import { EqualPayloads } from './equal-payloads.ts'
 import { Mirrors } from './mirrors.ts'
 import { type Payload, type StepMemory, Transfer } from './payload.ts'
+import { PostponedPayloads, type RoundOfTag } from './postponed-payloads.ts'
 import { PrefetchLimit } from './prefetch-limit.ts'
 import { pull, RequestLimiter, type RequestOutcome } from './pull-client.ts'
 import type { PullMeter, PullRates } from './pull-rates.ts'
@@ -38,6 +39,7 @@ export interface FetcherOptions {
   readonly presence: Presence
   readonly reachability: Reachability
   readonly describe: DescribeTag
+  readonly roundOf?: RoundOfTag | undefined
   readonly random: Random
   readonly limits: WireLimits
   readonly transfers: TransferTimer
@@ -72,6 +74,7 @@ export class Fetcher {
   /** The payloads for all members, as far as they have arrived. */
   readonly arrivals = new Arrivals()
   readonly prefetchLimit = new PrefetchLimit()
+  readonly postponed: PostponedPayloads
   readonly #options: FetcherOptions
   readonly #limiter = new RequestLimiter(maxOpenRequests)
   /** A request to a mirror can wait long for its origin. So each origin has its own place, and delays no other. */
@@ -83,6 +86,7 @@ export class Fetcher {
 
   constructor(options: FetcherOptions) {
     this.#options = options
+    this.postponed = new PostponedPayloads(options.roundOf)
     this.#equal = new EqualPayloads(options.limits.headStartMs)
     this.#mirrors = new Mirrors(options.self, options.reachability, options.limits.headStartMs)
   }
@@ -177,7 +181,8 @@ export class Fetcher {
     const { from, tag } = envelope
     const limit = this.#options.scratch && this.#options.describe(tag)?.maxPrefetched
     if (limit !== undefined) await this.prefetchLimit.waitForRoom(from, tag, limit, this.#signalOf(tag.step))
-    return this.fetch(envelope, relay)
+    const download = (signal?: AbortSignal) => this.fetch(envelope, relay, signal)
+    return this.postponed.whenNeeded(envelope, download, this.#signalOf(tag.step))
   }
 
   /** Stops fetching payloads for steps before `step`, and releases the memory of these steps. */

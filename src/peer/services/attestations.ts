@@ -6,14 +6,19 @@
  * earlier give none.
  *
  *     -> {"run":"<32 hex digits>"}
- *     <- {"model":{"step":18,"digest":"<64 hex digits>","lacking":[[5,6]]}}
+ *     <- {"model":{"step":18,"digest":"<64 hex digits>","lacking":[[5,6]]},"unawareStep":18}
+ *
+ * A member that has missed a round asks for its inputs instead. Members of 0.6.0 answer as above.
+ *
+ *     -> {"run":"<32 hex digits>","round":{"step":17,"changes":0}}
+ *     <- {"inputs":{"senders":"1101","isOutage":true}}
  */
 import { peerIdFromString } from '@libp2p/peer-id'
 import * as z from 'zod'
 import type { PeerId } from '../../mesh/mesh.ts'
 import { openConnection } from '../base/stream-io.ts'
 import type { Host } from '../host/host.ts'
-import { maxAttestationBytes, maxAttestedRanges } from '../limits.ts'
+import { maxAttestationBytes, maxAttestedRanges, maxMembers } from '../limits.ts'
 import { call, serveCalls } from '../membership/json-call.ts'
 import { digestSchema } from '../membership/swarm-document.ts'
 
@@ -25,34 +30,48 @@ const ranges = z
   .max(maxAttestedRanges)
   .refine((all) => all.every(([from, to], i) => from <= to && from > (all[i - 1]?.[1] ?? 0)))
 
+/** `changes` names the roster, by the number of its changes. */
+const round = z.object({ step, changes: z.int().min(0) })
+
+/** `senders` has a 1 for each trainer whose update the round has used, in the order of the peer ids. */
+const inputs = z.object({ senders: z.string().max(maxMembers), isOutage: z.boolean() })
+
 export const attestationProtocol = {
   name: 'attestation',
-  request: z.object({ run: z.string().max(64) }),
+  request: z.object({ run: z.string().max(64), round: round.optional() }),
   answer: z.object({
     /** Absent while the member is still loading, or if it takes part in another run. */
     model: z.object({ step, digest: digestSchema, lacking: ranges.optional() }).optional(),
+    /**
+     * The last round for which the member has fixed its update without knowing of a return. Members that send this
+     * field can also continue a download of their model (member-files.ts).
+     */
+    unawareStep: step.optional(),
+    inputs: inputs.optional(),
   }),
   maxBytes: maxAttestationBytes,
 } as const
 
-type Answer = z.infer<typeof attestationProtocol.answer>
+export type AttestationAnswer = z.infer<typeof attestationProtocol.answer>
+export type AttestedInputs = z.infer<typeof inputs>
+export type AskedRound = z.infer<typeof round>
 
 /** Returns undefined if the member does not answer. */
-export type AskForAttestation = (peer: PeerId) => Promise<Answer | undefined>
+export type AskForAttestation = (peer: PeerId, round?: AskedRound) => Promise<AttestationAnswer | undefined>
 
 /**
  * Answers the members of `run` until the host closes. Returns the function that asks them in turn.
  *
- * @param attest describes the model that this member holds
+ * @param attest describes the model that this member holds, or the inputs of a round
  */
 export async function exchangeAttestations(
   host: Host,
   run: string,
-  attest: () => Answer['model'],
+  attest: (round: AskedRound | undefined) => AttestationAnswer,
 ): Promise<AskForAttestation> {
-  await serveCalls(host, attestationProtocol, (request) => (request.run === run ? { model: attest() } : {}))
-  return async (peer) => {
+  await serveCalls(host, attestationProtocol, (request) => (request.run === run ? attest(request.round) : {}))
+  return async (peer, round) => {
     const connection = openConnection(host.node, peerIdFromString(peer))
-    return connection && call(connection, attestationProtocol, { run })
+    return connection && call(connection, attestationProtocol, { run, round })
   }
 }

@@ -23,6 +23,7 @@ import { systemClock } from '../base/system.ts'
 import type { Host } from '../host/host.ts'
 import { callTimeoutMs, fileAllowance, fileFrameBytes, firstPauseMs, lastPauseMs } from '../limits.ts'
 import { serveRequests, withRequest } from '../membership/json-call.ts'
+import { digestSchema } from '../membership/swarm-document.ts'
 
 /** The blocks in which first models are compared (file-blocks.ts). A request has one character for each. */
 export const maxFileBlocks = 1024
@@ -33,6 +34,7 @@ export const fileProtocol = {
     name: z.enum(['first-model', 'data-facts', 'latest-model', 'final-weights']),
     offset: z.int().min(0),
     blocks: z.string().max(maxFileBlocks).optional(),
+    digest: digestSchema.optional(),
   }),
   maxBytes: 128 + maxFileBlocks,
 } as const
@@ -42,7 +44,8 @@ export type FileName = z.infer<typeof fileProtocol.request>['name']
 export type ReadFile = (
   name: FileName,
   offset: number,
-  blocks?: string,
+  blocks: string | undefined,
+  request: { readonly peer: PeerId; readonly digest: string | undefined },
 ) => Iterable<Uint8Array> | AsyncIterable<Uint8Array>
 
 /** A range of a file that is being downloaded. */
@@ -55,6 +58,13 @@ export interface FilePart {
   end: number
 }
 
+/** Takes a file piece by piece. */
+export interface FileSink {
+  /** The number of bytes so far. Setting it to 0 discards them. */
+  length: number
+  append(piece: Uint8Array): void
+}
+
 export interface FileRequest {
   readonly name: FileName
   readonly maxBytes: number
@@ -62,6 +72,13 @@ export interface FileRequest {
   readonly part?: FilePart
   /** A 1 for each block to download. Only a member that serves their digests knows this field. */
   readonly blocks?: string
+  /** Gets the file instead of the result, and may hold its beginning already. */
+  readonly sink?: FileSink | undefined
+  /**
+   * Names one version of `latest-model`, whose transfer can then continue. A member that no longer has it sends no bytes.
+   * Members of 0.6.0 and earlier do not know this field.
+   */
+  readonly digest?: string | undefined
   /** Called with the size of each piece that arrives. */
   readonly onBytes?: (bytes: number) => void
   readonly signal: AbortSignal
@@ -74,13 +91,13 @@ export type FetchFile = (peer: PeerId, request: FileRequest) => Promise<Uint8Arr
 export async function serveFiles(host: Host, read: ReadFile): Promise<void> {
   const serving = new Map<PeerId, Stream>()
   const requests = new Map<PeerId, LeakyBucket>()
-  await serveRequests(host, fileProtocol, async ({ name, offset, blocks }, peer, stream) => {
+  await serveRequests(host, fileProtocol, async ({ name, offset, blocks, digest }, peer, stream) => {
     serving.get(peer)?.abort(new Error('the member asks for another file'))
     serving.set(peer, stream)
     const usage = requests.get(peer) ?? new LeakyBucket()
     requests.set(peer, usage)
     let isNeeded: boolean | undefined
-    for await (const piece of read(name, offset, blocks)) {
+    for await (const piece of read(name, offset, blocks, { peer, digest })) {
       isNeeded ??= usage.take(1, fileAllowance, systemClock.now())
       for (const frame of framesOf(piece)) {
         host.work.reward(peer, isNeeded ? frame.length : -frame.length)
@@ -96,22 +113,39 @@ function* framesOf(piece: Uint8Array): Generator<Uint8Array, void> {
     yield piece.slice(start, start + fileFrameBytes)
 }
 
-interface Download {
-  bytes?: Uint8Array
-  length: number
+/** Takes no memory until the first piece arrives. */
+class MemorySink implements FileSink {
+  length = 0
+  readonly #maxBytes: number
+  #memory: Uint8Array | undefined
+
+  constructor(maxBytes: number) {
+    this.#maxBytes = maxBytes
+  }
+
+  get bytes(): Uint8Array {
+    return this.#memory?.subarray(0, this.length) ?? new Uint8Array()
+  }
+
+  append(piece: Uint8Array): void {
+    this.#memory ??= new Uint8Array(this.#maxBytes)
+    this.#memory.set(piece, this.length)
+    this.length += piece.length
+  }
 }
 
 export function fileFetcher({ node, work }: Host): FetchFile {
   return async (peer, request) => {
-    const { name, part, blocks, signal } = request
+    const { name, part, blocks, digest, signal } = request
     const onBytes = (bytes: number) => {
       work.reward(peer, bytes)
       request.onBytes?.(bytes)
     }
-    const download: Download = { length: 0 }
+    const memory = new MemorySink(request.maxBytes)
+    const download = request.sink ?? memory
     for (let pauseMs = firstPauseMs; ; pauseMs = Math.min(2 * pauseMs, lastPauseMs)) {
       // The other files never change, so their transfer continues where it broke off.
-      if (name === 'latest-model') download.length = 0
+      if (name === 'latest-model' && digest === undefined) download.length = 0
       const connection = openConnection(node, peerIdFromString(peer))
       const read = (stream: Stream) => {
         lineOf(stream).addDownload(stream)
@@ -120,36 +154,40 @@ export function fileFetcher({ node, work }: Host): FetchFile {
           signal,
         )
       }
-      const file =
+      const isComplete =
         connection &&
-        (await withRequest(connection, 'file', { name, offset: (part ?? download).length, blocks }, read))
+        (await withRequest(
+          connection,
+          'file',
+          { name, offset: (part ?? download).length, blocks, digest },
+          read,
+        ))
       signal.throwIfAborted()
-      if (file !== undefined) return file
+      if (isComplete) return (part ?? memory).bytes
       await systemClock.sleep(pauseMs, { signal })
       signal.throwIfAborted()
     }
   }
 }
 
-/** Appends the frames of `stream` to `download`. Returns the file if it is complete. */
+/** Appends the frames of `stream` to `download`. Returns whether the file is complete. */
 async function receive(
   stream: Stream,
-  download: Download,
-  { maxBytes }: FileRequest,
+  download: FileSink,
+  { maxBytes, signal }: FileRequest,
   onBytes: (bytes: number) => void,
-): Promise<Uint8Array | undefined> {
+): Promise<boolean> {
   const timer = new IdleTimer(callTimeoutMs, () => stream.abort(new Error('the file does not arrive')))
   try {
     for await (const frame of receiveFrames(stream, fileFrameBytes)) {
       timer.reset()
-      if (download.length + frame.byteLength > maxBytes) break
-      download.bytes ??= new Uint8Array(maxBytes)
-      if (frame.byteLength === 0) return download.bytes.subarray(0, download.length)
-      download.bytes.set(frame.subarray(), download.length)
-      download.length += frame.byteLength
+      // After an abort, another request may be filling the sink.
+      if (signal.aborted || download.length + frame.byteLength > maxBytes) break
+      if (frame.byteLength === 0) return true
+      download.append(frame.subarray())
       onBytes(frame.byteLength)
     }
-    return undefined
+    return false
   } finally {
     timer.stop()
   }
@@ -160,7 +198,7 @@ async function receivePart(
   stream: Stream,
   part: FilePart,
   onBytes: (bytes: number) => void,
-): Promise<Uint8Array | undefined> {
+): Promise<boolean> {
   const timer = new IdleTimer(callTimeoutMs, () => stream.abort(new Error('the file does not arrive')))
   try {
     for await (const frame of receiveFrames(stream, fileFrameBytes)) {
@@ -169,10 +207,10 @@ async function receivePart(
       part.bytes.set(piece, part.length)
       part.length += piece.length
       onBytes(piece.length)
-      if (part.length === part.end) return part.bytes
+      if (part.length === part.end) return true
       if (frame.byteLength === 0) break
     }
-    return undefined
+    return false
   } finally {
     timer.stop()
   }

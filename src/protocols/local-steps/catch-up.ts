@@ -2,7 +2,7 @@
 import type { Step } from '../../mesh/mesh.ts'
 import { withChildSignal } from '../../util/signal.ts'
 import { chooseModel, isCoarse } from './coarse-positions.ts'
-import { catchUpMs } from './plain-rounds.ts'
+import type { MissedRounds } from './returning/missed-rounds.ts'
 import { agreeIfDue, approachOthers, type LocalStepsRun, loadModel } from './round.ts'
 
 export interface RoundStart {
@@ -17,44 +17,66 @@ interface Place extends Pick<RoundStart, 'step' | 'w'> {
   readonly joined?: Step
 }
 
+/** Where a member is between two rounds. */
+export interface Progress {
+  /** The first step in which it may publish. */
+  readonly next: Step
+  readonly w: Float32Array
+  /** The first round that the others have completed and that `w` lacks, if any. 0 if its number is unknown. */
+  readonly missed?: Step | undefined
+}
+
+/** Returns where the protocol begins. */
+export function firstProgress({ options }: LocalStepsRun, w: Float32Array): Progress {
+  const { firstStep = 1, modelStep = 0, isBehind = firstStep > 1 } = options
+  if (!isBehind) return { next: firstStep, w }
+  const isCurrent = modelStep > 0 && modelStep >= firstStep - 1
+  return isCurrent ? { next: modelStep + 1, w } : { next: firstStep, w, missed: 0 }
+}
+
 /**
- * Returns the step that this member must take next, and its model for that step. These are `next` and `own`, unless the
- * member has missed a step (`isBehind`) or the others are two steps ahead.
+ * Returns the step that this member must take next, and its model for that step. It computes the rounds that it has
+ * missed as the others did. Only if they cannot tell it how, it estimates their model.
  */
 export async function catchUp(
   run: LocalStepsRun,
-  next: Step,
-  own: Float32Array,
-  isBehind: boolean,
+  rounds: MissedRounds,
+  { next, w: own, missed }: Progress,
 ): Promise<RoundStart> {
   const { mesh, exchange, options } = run
-  const { firstStep = 1 } = options
+  const { firstStep = 1, modelStep = 0, isBehind } = options
   mesh.advance(next)
-  let place: Place = { step: next, w: own }
-  if (isBehind) place = await joinOthers(run, place)
-  while (exchange.reached > place.step + 1) place = await joinOthers(run, place)
+  const first = missed ?? next
+  const isOvertaken = missed !== undefined || exchange.reached > next + 1
+  const replayed = first > 0 ? await rounds.replay(first, own, isOvertaken) : { step: first, w: own }
+  const hasTransfer = isBehind && next === modelStep + 1
+  let place: Place = replayed
+  if (replayed.step < next) place = await estimateModel(run, { step: next, w: own })
+  else if (replayed.step > first || hasTransfer) place = { ...replayed, joined: exchange.reached }
+  while (exchange.reached > place.step + 1) place = await estimateModel(run, place)
   const start = { step: place.step, w: place.w, isInHurry: !exchange.beginTraining(place.step, place.joined) }
 
   // The agreement after the previous step belongs to this step, so the others may be waiting for this member.
-  if (start.step !== firstStep || firstStep === 1 || (place.joined ?? 0) >= firstStep) return start
+  if (start.step !== firstStep || firstStep === 1 || hasTransfer || (place.joined ?? 0) >= firstStep)
+    return start
   const w = (await agreeIfDue(run, firstStep - 1, start.w))?.after ?? start.w
   await loadModel(run, w)
   return { ...start, w }
 }
 
-async function joinOthers(run: LocalStepsRun, from: Place): Promise<Place> {
+/** Aggregates the others' latest positions. */
+async function estimateModel(run: LocalStepsRun, from: Place): Promise<Place> {
   const { mesh, exchange, optimiser, timer, options } = run
   // The others are still in the step that they have reached. This member joins them there.
   // If it went one step further, groups of members could overtake each other for ever.
   const joined = Math.min(options.steps, exchange.reached)
-  const { modelStep = 0 } = options
-  const step = Math.max(from.step, joined, modelStep + 1)
+  const step = Math.max(from.step, joined)
   mesh.advance(step)
   const hasPositions = await timer.exchange(() => waitForPositions(run, step - 1))
-  // A state transfer may have brought the result of that step already.
-  const isCurrent = modelStep > 0 && modelStep === step - 1
-  if (!isCurrent && !hasPositions) optimiser.markOutdated()
-  if (isCurrent || !hasPositions) return { step, w: from.w, joined }
+  if (!hasPositions) {
+    optimiser.markOutdated()
+    return { step, w: from.w, joined }
+  }
   const round = await approachOthers(run, step - 1, from.w)
   const w = isCoarse(run, step - 1)
     ? optimiser.skip(step - 1, await chooseModel(run, from.w, round.after))
@@ -74,7 +96,7 @@ async function waitForPositions(run: LocalStepsRun, step: Step): Promise<boolean
     Promise.race([
       // With the longer signal, because requests for the positions of further members continue after the wait.
       positions.after(step, run.exchange.neededPositions, signal).then(() => true),
-      mesh.clock.sleep(catchUpMs, { signal: sleeping }).then(() => false),
+      mesh.clock.sleep(run.exchange.catchUpMs, { signal: sleeping }).then(() => false),
     ]),
   )
 }

@@ -35,7 +35,7 @@ import type { Mesh } from '../../mesh/mesh.ts'
 import type { Learner } from '../../model/learner.ts'
 import type { RunOptions } from '../protocol.ts'
 import { diskStore, pausingStore } from './block-store.ts'
-import { catchUp } from './catch-up.ts'
+import { catchUp, firstProgress } from './catch-up.ts'
 import { finishCoarseRound, isCoarse } from './coarse-positions.ts'
 import { usesCommitments } from './commitments/commitment-messages.ts'
 import { CommittedRounds } from './commitments/committed-rounds.ts'
@@ -45,6 +45,8 @@ import { MemberOptimiser } from './optimiser/member-optimiser.ts'
 import { stateVectorCount } from './optimiser/parse-optimiser.ts'
 import { PlainRounds } from './plain-rounds.ts'
 import { PublishedPositions } from './positions.ts'
+import { MissedRounds } from './returning/missed-rounds.ts'
+import { OwnBase } from './returning/own-base.ts'
 import {
   approachOthers,
   exchangePositions,
@@ -63,7 +65,7 @@ export async function* localSteps(
   learner: Learner,
   options: RunOptions & LocalStepsOptions,
 ): AsyncGenerator<StepReport, void, undefined> {
-  const { steps, firstStep = 1, bits } = options
+  const { steps, bits } = options
   const end = new AbortController()
   const signal = AbortSignal.any([options.signal, end.signal])
   const timer = new StepTimer(mesh.clock)
@@ -97,27 +99,29 @@ export async function* localSteps(
   positions.follow(signal).catch(() => {})
 
   try {
-    // A restarted process joins the others like a member that was absent.
-    let isBehind = options.isBehind ?? firstStep > 1
-    // An exact update does not depend on its base.
-    let rebases = firstStep > 1 && !format.isExact && !options.hasOlderMembers
-    let next = firstStep
-    while (next <= steps) {
-      const { step, w: start, isInHurry } = await catchUp(run, next, w, isBehind)
+    const missedRounds = new MissedRounds(run, signal)
+    const base = new OwnBase(run)
+    let progress = firstProgress(run, w)
+    if (options.returns) positions.beginAt(options.firstStep ?? 1)
+    while (progress.next <= steps) {
+      const { step, w: start, isInHurry } = await catchUp(run, missedRounds, progress)
       w = start
-      next = step + 1
 
       // 1. Train.
       const u = isInHurry ? w : await takeLocalSteps(run, step, w)
 
       // 2. and 3. Publish an update, and add those of the others to their positions.
+      const rebases = await base.rebasesIn(step)
       const feedback = feedbackFor(step, start, rebases)
-      isBehind = !(await exchangePositions(run, step, { start, trained: u, rebases, feedback }))
-      rebases &&= !positions.hasOwnUpdate
-      if (isBehind) continue
+      if (!(await exchangePositions(run, step, { start, trained: u, rebases, feedback }))) {
+        progress = { next: step + 1, w, missed: step }
+        continue
+      }
 
       // 4. Move towards the positions.
-      const round = await approachOthers(run, step, w, memory)
+      const inputs = await missedRounds.inputsIfInDoubt(step, w)
+      const round = await approachOthers(run, step, w, { ...memory, inputs })
+      if (!round.missing.includes(mesh.self)) base.noteUsed(step)
       // The result may have taken the place of `u`. The learner still has that model.
       const trained = async () =>
         u && u !== round.after ? u : learner.parameters(store.models.take(round.after))
@@ -125,6 +129,7 @@ export async function* localSteps(
       if (mesh.members.length === 1) w = yield* finishRound(run, step, round, await trained())
       else if (isCoarse(run, step)) w = yield* finishCoarseRound(run, step, round, trained)
       else w = yield* finishRound(run, step, round, round.after)
+      progress = { next: step + 1, w }
     }
   } finally {
     optimiser.close()

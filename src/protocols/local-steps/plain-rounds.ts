@@ -12,6 +12,8 @@ import type { Agree, RoundExchange } from './round-exchange.ts'
 export const catchUpMs: Milliseconds = 60_000
 
 export class PlainRounds implements RoundExchange {
+  readonly spareUntil = 0
+  readonly catchUpMs = catchUpMs
   readonly #mesh: Mesh
   readonly #positions: PublishedPositions
   readonly #options: RunOptions

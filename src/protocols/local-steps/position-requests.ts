@@ -22,7 +22,7 @@ interface Gap {
   readonly step: Step
   /** The step of the known position. */
   readonly knownStep: Step
-  /** Whether the peer has restarted. No earlier update can close such a gap. */
+  /** Whether the peer or this member has restarted. No earlier update can close such a gap. */
   readonly hasRestarted: boolean
   /** Whether the step can finish without the download. If it cannot, one download per step is allowed. */
   readonly canContinue: boolean

@@ -84,7 +84,8 @@ export class PublishedPositions {
   readonly #hasCommitments: boolean
   /** The positions that were fixed by a commitment, and that the rule has got in their round. */
   readonly #settled = new WeakSet<Position>()
-  #hasOwnUpdate = false
+  /** This member gets no updates of earlier steps. */
+  #firstStep: Step = 1
   #arrival = Promise.withResolvers<void>()
   /** Settles when the latest work of the store has ended. */
   #lastWork: Promise<unknown> = Promise.resolve()
@@ -115,9 +116,9 @@ export class PublishedPositions {
     this.#updates = new Map(mesh.members.map(({ peer }) => [peer, new WaitingUpdates()]))
   }
 
-  /** Whether this process has published an update. With commitments, it may leave a round before it reveals. */
-  get hasOwnUpdate(): boolean {
-    return this.#hasOwnUpdate || !this.#hasCommitments
+  /** Notes that the updates before `step` do not arrive, so that a gap among them is not worth a wait. */
+  beginAt(step: Step): void {
+    this.#firstStep = step
   }
 
   /** Sets this member's model before the current round. It must stay unchanged until the next call. */
@@ -169,7 +170,6 @@ export class PublishedPositions {
   }
 
   take(peer: PeerId, step: Step, update: Update): void {
-    this.#hasOwnUpdate ||= peer === this.#mesh.self
     if (step > this.#positionOf(peer).step && step !== this.#refused.get(peer))
       this.#updates.get(peer)?.add(step, update)
     this.#wake()
@@ -221,6 +221,44 @@ export class PublishedPositions {
       if (canContinue) return moved
       await abortable(this.#arrival.promise, signal)
     }
+  }
+
+  /**
+   * Waits until the positions of `senders` are those after `step`. Returns false if one of them cannot be.
+   *
+   * @param signals `waiting` ends the wait, and `signal` the downloads that it begins
+   */
+  async reach(
+    step: Step,
+    senders: readonly PeerId[],
+    { waiting, signal }: { readonly waiting: AbortSignal; readonly signal: AbortSignal },
+  ): Promise<boolean> {
+    for (;;) {
+      const arrival = this.#arrival
+      await this.#applyAll(step, waiting)
+      if (arrival !== this.#arrival) continue
+      const lacking = senders.filter((peer) => this.#positionOf(peer).step !== step)
+      if (lacking.length === 0) return true
+      for (const peer of lacking) this.#askForPositionIfDue(peer, step, true, signal)
+      if (!lacking.every((peer) => this.#mayReach(peer, step))) return false
+      await abortable(this.#arrival.promise, waiting)
+    }
+  }
+
+  /** An update that has arrived and does not fit needs a download, or an earlier update. */
+  #mayReach(peer: PeerId, step: Step): boolean {
+    const known = this.#positionOf(peer).step
+    if (known > step || (this.#refused.get(peer) ?? 0) > known) return false
+    if (this.#requests.isOpen(peer)) return true
+    return (
+      this.#waitingBy(peer, step).length === 0 ||
+      (known >= step - updateWindow && !this.#updates.get(peer)?.byStep.has(known + 1))
+    )
+  }
+
+  /** Whether the rule gets the position of `peer` in `step`, once the exchange has ended. */
+  entersRule(peer: PeerId, step: Step): boolean {
+    return this.isSettled(peer) || this.committed.admitsOthers(step)
   }
 
   /** Waits for the downloads that `after` has begun, as far as `peers` need them to reach `step`. */
@@ -363,15 +401,24 @@ export class PublishedPositions {
     for (const [step, update] of due) {
       const base = [this.#positionOf(peer), this.#first, start].find((one) => one?.digest === update.before)
       if (base !== undefined) yield { peer, step, base, update }
+      // An exact update replaces every coordinate of its base.
+      else if (this.#store.format.isExact && this.#lacksHistory(peer))
+        yield { peer, step, base: this.#first, update }
     }
     const oldest = Math.max(this.#positionOf(peer).step + 1, last - updateWindow)
     for (const step of updates.byStep.keys()) if (step < oldest) updates.delete(step)
   }
 
+  #lacksHistory(peer: PeerId): boolean {
+    return this.#positionOf(peer).step < this.#firstStep - 1
+  }
+
   #askForPositionIfDue(peer: PeerId, step: Step, canContinue: boolean, parent: AbortSignal): void {
     const waiting = this.#waitingBy(peer, step)
     if (waiting.length === 0) return
-    const hasRestarted = waiting.some(isRebased)
+    // A sender whose first update was late sends another one relative to the model.
+    const isCurrent = !canContinue || this.#updates.get(peer)?.byStep.has(step) === true
+    const hasRestarted = isCurrent && (waiting.some(isRebased) || this.#lacksHistory(peer))
     const gap = { step, knownStep: this.#positionOf(peer).step, hasRestarted, canContinue }
     if (!this.#requests.isDue(peer, gap)) return
     const request = {

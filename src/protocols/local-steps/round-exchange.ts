@@ -1,6 +1,6 @@
 /** How the members of robust local steps exchange their vectors and wait for each other: with commitments or without. */
 import type { AgreementOptions } from '../../agreement/averaging-agreement.ts'
-import type { PeerId, Step } from '../../mesh/mesh.ts'
+import type { Milliseconds, PeerId, Step } from '../../mesh/mesh.ts'
 
 export type AgreementWay = Pick<AgreementOptions, 'exchange' | 'signal'>
 export type Agree<T> = (way: AgreementWay) => Promise<T>
@@ -10,6 +10,10 @@ export interface RoundExchange {
   readonly reached: Step
   /** The number of positions that a round needs. */
   readonly neededPositions: number
+  /** Until this time, a wait before the update costs this member none of its time for training. */
+  readonly spareUntil: Milliseconds
+  /** How long a member that catches up waits for the positions of a round. */
+  readonly catchUpMs: Milliseconds
   /** Resolves once `reached` is at least `step`. */
   waitForStep(step: Step, signal: AbortSignal): Promise<void>
   /**

@@ -14,6 +14,7 @@ import type { Learner } from '../../model/learner.ts'
 import type { StoredBytes } from '../../util/stored-data.ts'
 import { learnerSize } from '../learner-size.ts'
 import type { RunOptions } from '../protocol.ts'
+import type { RoundInputs } from '../return-service.ts'
 import { difference } from '../vectors.ts'
 import { usesCommitments } from './commitments/commitment-messages.ts'
 import type { Feedback } from './encode-pass.ts'
@@ -23,7 +24,7 @@ import { type PublishedPositions, updateTags } from './positions.ts'
 import type { Bits } from './quantisation.ts'
 import { omitRepeatedModels } from './repeated-models.ts'
 import type { AgreementWay, RoundExchange } from './round-exchange.ts'
-import { type RoundRule, roundRule } from './round-rule.ts'
+import { isOutage, type RoundRule, roundRule } from './round-rule.ts'
 import type { RoundStore } from './round-store.ts'
 import type { RuleMemory } from './rule-memory.ts'
 import type { Position } from './updates.ts'
@@ -51,8 +52,10 @@ export interface LocalStepsRun {
 
 /** What a member learns from the rounds in which it takes part. */
 interface RoundMemory {
-  readonly rule: RuleMemory | undefined
-  readonly held: ReturnType<typeof watchHeldTensors> | undefined
+  readonly rule?: RuleMemory | undefined
+  readonly held?: ReturnType<typeof watchHeldTensors> | undefined
+  /** What the others have used in this round. @default what this member has got in time */
+  readonly inputs?: RoundInputs | undefined
 }
 
 /**
@@ -109,7 +112,7 @@ export interface LocalTraining {
   readonly start: Float32Array
   /** Undefined if the model must be read in place. */
   readonly trained: Float32Array | undefined
-  /** Whether the update must be relative to `start`, because this member has lost its position (start-model.ts). */
+  /** Whether the update must be relative to `start`, because a member has lost the positions (start-model.ts). */
   readonly rebases: boolean
   readonly feedback: Feedback | undefined
 }
@@ -145,7 +148,7 @@ export async function exchangePositions(
  * differences `w - position` with the rule, and subtracts the aggregate from `w`. Returns a report whose `after` field
  * is the new model, before the server optimiser.
  *
- * @param memory absent while catching up. Such differences span many rounds, so they are neither judged by earlier
+ * @param memory absent for an estimate. Such differences span many rounds, so they are neither judged by earlier
  *   rounds nor remembered, and get neither leeway nor the rule for outages
  */
 export function approachOthers(
@@ -164,11 +167,13 @@ async function applyRule(
   memory?: RoundMemory,
 ): Promise<AgreementReport> {
   const { f, rule, combine, buffers = 0, onProgress, signal } = options
-  const moved = await timer.exchange(() => positions.after(step, rule.minimum(f), signal))
+  const { rule: past, held, inputs } = memory ?? {}
+  const moved = inputs
+    ? positions.movedIn(step).filter(({ peer }) => inputs.senders.includes(peer))
+    : await timer.exchange(() => positions.after(step, rule.minimum(f), signal))
   const present = new Set(moved.map(({ peer }) => peer))
-  const uncommitted = usesCommitments(options)
-    ? [...present].filter((peer) => !positions.isSettled(peer))
-    : []
+  const uncommitted =
+    usesCommitments(options) && !inputs ? [...present].filter((peer) => !positions.isSettled(peer)) : []
   // Buffers are measured from 0, because `w - (w - position)` would round them.
   const origin = w.subarray(0, w.length - buffers)
   const differences = {
@@ -177,9 +182,13 @@ async function applyRule(
     invalid: [],
   }
   reportWork(onProgress, { step, phase: updateTags.phase, doing: 'rule' })
-  const { rule: past, held } = memory ?? {}
   const sizes = rule.weighsSizes ? moved.map(({ peer, size }) => options.sizes?.get(peer) ?? size) : undefined
-  const absent = differences.missing.filter((peer) => exchange.isAbsent(peer, step))
+  const absent = differences.missing.filter((peer) => inputs?.isOutage ?? exchange.isAbsent(peer, step))
+  if (memory)
+    options.returns?.noteInputs(step, {
+      senders: [...present],
+      isOutage: isOutage(options, moved.length, absent.length),
+    })
   const { rule: chosen, leeway }: RoundRule = memory
     ? roundRule(options, moved.length, absent.length)
     : { rule }

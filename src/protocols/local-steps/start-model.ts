@@ -1,6 +1,7 @@
 /**
  * The base of a member's first update after a restart. The member has lost its position, so that update is relative to
- * the model from which it has trained. Its quantisation error is therefore that of one round.
+ * the model from which it has trained. Its quantisation error is therefore that of one round. It has lost the others'
+ * positions too, so they do the same in that round (returning/own-base.ts).
  *
  * Receivers normally began the round with the same model. One that did not must download the sender's position, and
  * need not wait for a missing update first. A mark in the digest of the base tells it so.

@@ -1,13 +1,12 @@
 import assert from 'node:assert/strict'
-import { Readable } from 'node:stream'
-import { buffer } from 'node:stream/consumers'
 import { test } from 'node:test'
 import {
   decodeModel,
   fetchConfirmed,
   type HandoverOptions,
-  handoverFiles,
 } from '../../../src/daemon/recovery/handover.ts'
+import type { StepModel } from '../../../src/daemon/recovery/model-source.ts'
+import { ServedModels } from '../../../src/daemon/recovery/served-models.ts'
 import { StoredOptimiserState } from '../../../src/protocols/local-steps/optimiser/stored-state.ts'
 import { simulate } from '../../../src/sim/world.ts'
 import { bytesOf } from '../../../src/util/typed-array.ts'
@@ -28,11 +27,10 @@ function fetchFrom<T>(
   return world.clock.until(fetch({ mesh, fetchFile, f: 1, signal: new AbortController().signal }))
 }
 
+const fileOf = (model: StepModel) => Buffer.concat([...new ServedModels({ latest: () => model }).read('asker', 0)])
+
 async function modelFile(step: number, ...values: number[]): Promise<Uint8Array> {
-  const read = handoverFiles('', () => ({ step, parameters: Float32Array.from(values) }))
-  const pieces: Uint8Array[] = []
-  for await (const piece of read('latest-model', 0)) pieces.push(piece)
-  return Buffer.concat(pieces)
+  return fileOf({ step, parameters: Float32Array.from(values) })
 }
 
 const honest = [await modelFile(10, 1, 5), await modelFile(11, 2, 6)]
@@ -58,7 +56,7 @@ test("a model arrives with all of the optimiser's state or with none, and other 
     parameters: Float32Array.of(1, 5),
     optimiserState: new StoredOptimiserState(state),
   }
-  const file = await buffer(Readable.from(handoverFiles('', () => model)('latest-model', 0)))
+  const file = fileOf(model)
   const decoded = decodeModel(file, 2, 2)
   assert.deepEqual([decoded?.parameters, decoded?.optimiserState?.vectors], [model.parameters, state])
   assert.deepEqual(decodeModel(await modelFile(10, 1, 5), 2, 2), { step: 10, parameters: model.parameters })

@@ -131,7 +131,8 @@ async function record(
   for (const peer of peers) assert.equal(await swarm.outcomeOf(peer), 'done', peer.log)
   for (const { data } of peers) {
     for (const name of ['first-model', 'data-facts'] as const) {
-      const served = await buffer(Readable.from(handoverFiles(data, () => undefined)(name, 0))).catch(
+      const file = handoverFiles(data, { read: () => [] })(name, 0, undefined, { peer: '', digest: undefined })
+      const served = await buffer(Readable.from(file)).catch(
         () => undefined,
       )
       if (served === undefined) continue

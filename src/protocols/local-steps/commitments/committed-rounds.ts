@@ -14,6 +14,7 @@ import type { Wait } from '../../../mesh/waiting/round-wait.ts'
 import type { RoundWaiting } from '../../../mesh/waiting/round-waiting.ts'
 import { abortable } from '../../../util/signal.ts'
 import type { RunOptions } from '../../protocol.ts'
+import { catchUpMs } from '../plain-rounds.ts'
 import { type PublishedPositions, updateWindow } from '../positions.ts'
 import type { Bits } from '../quantisation.ts'
 import type { Agree, RoundExchange } from '../round-exchange.ts'
@@ -90,6 +91,14 @@ export class CommittedRounds implements RoundExchange {
     return this.#context.rules.updateQuorum
   }
 
+  get spareUntil(): Milliseconds {
+    return this.#startedBy ?? 0
+  }
+
+  get catchUpMs(): Milliseconds {
+    return Math.max(catchUpMs, this.#context.rules.times.modelsMs)
+  }
+
   async waitForStep(step: Step, signal: AbortSignal): Promise<void> {
     while (this.reached < step) await abortable(this.#commitment.promise, signal)
   }
@@ -98,6 +107,7 @@ export class CommittedRounds implements RoundExchange {
     const { mesh, rules } = this.#context
     const now = mesh.clock.now()
     this.#step = step
+    this.#context.onChange()
     this.#oldestStep = Math.max(this.#oldestStep, step - updateWindow)
     for (const old of this.#rounds.keys()) if (old < this.#oldestStep) this.#rounds.delete(old)
     // Without the previous reveal, this member's own start takes its place.
@@ -125,7 +135,7 @@ export class CommittedRounds implements RoundExchange {
   }
 
   isAbsent(peer: PeerId, step: Step): boolean {
-    return this.#members.isAbsent(peer, step)
+    return this.#members.wasAbsent(peer, step)
   }
 
   async agreeAfter<T>(step: Step, agree: Agree<T>): Promise<T | undefined> {

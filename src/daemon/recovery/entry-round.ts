@@ -1,0 +1,86 @@
+/**
+ * Chooses the round in which a member of local steps enters a run that is under way. Two things must hold for it:
+ * - The others have completed the round before, so that the member downloads exactly the model that they train.
+ * - They have learnt of its return before they fixed their updates (common-base.ts).
+ */
+import type { Milliseconds, PeerId, Step } from '../../mesh/mesh.ts'
+import type { AttestationAnswer } from '../../peer/services/attestations.ts'
+import { attestedStep, attestersOf, type Claim, newestFirst } from './claims.ts'
+import { pollMembers } from './poll-members.ts'
+import type { Witnesses } from './recent-rounds.ts'
+import type { RecoveryRules } from './recovery-rules.ts'
+
+export interface EntryOptions extends Witnesses {
+  readonly steps: Step
+  readonly rules: Pick<RecoveryRules, 'reached' | 'maySkipAlone'>
+  /** How long the others may take to attest a round's model, once some of them are past that round. */
+  readonly settlingMs: Milliseconds
+}
+
+export interface EntryRequest {
+  /** The first round that this member may take. */
+  readonly earliest: Step
+  /** Whether it has already let a round pass for the sake of the others' updates. An attacker could demand that for ever. */
+  readonly hasYielded: boolean
+  /** Moves this member to a round, and tells the others. */
+  readonly enter: (step: Step) => void
+  readonly signal: AbortSignal
+}
+
+type Answers = ReadonlyMap<PeerId, AttestationAnswer>
+
+/** Returns undefined if this member should let the round pass that it has last given to `enter`. */
+export async function chooseEntryRound(
+  { earliest, hasYielded, enter, signal }: EntryRequest,
+  options: EntryOptions,
+): Promise<Step | undefined> {
+  const { f, steps, quorum, rules } = options
+  if (earliest > steps) return earliest
+  enter(earliest)
+  let answers = await awaitModelOf(earliest - 1, options, signal)
+  const completed = attestedStep(claimsIn(answers, options), f)
+  const step = Math.min(Math.max(earliest, completed + 1), steps)
+  if (step > earliest) {
+    enter(step)
+    answers = await awaitModelOf(step - 1, options, signal)
+  }
+  // In round 1, all positions are the first model.
+  const isTooLate = step > 1 && answers.values().some(({ unawareStep = 0 }) => unawareStep >= step)
+  const isNeeded = takingPartIn(step, options).length < quorum || !rules.maySkipAlone(step + 1)
+  return isTooLate && !isNeeded && !hasYielded ? undefined : step
+}
+
+/** Waits until the others attest the model after `step`, unless they cannot complete that round. */
+function awaitModelOf(step: Step, options: EntryOptions, signal: AbortSignal): Promise<Answers> {
+  const { self, trainers, f, quorum, ask, isConnected, rules, graceMs, settlingMs, clock } = options
+  const peers = trainers.filter((peer) => peer !== self)
+  let settlesBy = Number.POSITIVE_INFINITY
+  return pollMembers({
+    peers,
+    ask: async (peer): Promise<AttestationAnswer> => (await ask(peer)) ?? {},
+    isFinal: ({ model }) => model !== undefined && model.step >= step,
+    decide(answers, waitedMs) {
+      const unanswered = peers.filter((peer) => isConnected(peer) && !answers.has(peer)).length
+      if (unanswered > f || (unanswered > 0 && waitedMs < graceMs)) return undefined
+      const current = claimsIn(answers, options).filter((claim) => claim.step >= step)
+      if (attestersOf(current, f).length > 0 || current.length > 2 * f) return answers
+      // The others may need this member for the agreement that follows the round.
+      if (rules.reached > step || current.length > f)
+        settlesBy = Math.min(settlesBy, clock.now() + settlingMs)
+      const working = takingPartIn(step, options).filter((peer) => answers.get(peer)?.model !== undefined)
+      return working.length + unanswered >= quorum && clock.now() < settlesBy ? undefined : answers
+    },
+    clock,
+    signal,
+  })
+}
+
+function takingPartIn(step: Step, { self, trainers, isConnected, firstStepOf }: Witnesses): PeerId[] {
+  const others = trainers.filter((peer) => peer !== self && isConnected(peer))
+  return others.filter((peer) => firstStepOf(peer) <= step)
+}
+
+function claimsIn(answers: Answers, { trainers }: Witnesses): Claim[] {
+  const models = [...answers].flatMap(([peer, { model }]) => (model ? [[peer, model] as const] : []))
+  return newestFirst(new Map(models), trainers)
+}

@@ -1,0 +1,54 @@
+/** Connects the parts with which a member of local steps returns exactly, and helps others to. */
+import type { Mesh, Step } from '../../mesh/mesh.ts'
+import { callTimeoutMs } from '../../peer/limits.ts'
+import type { ReturnService } from '../../protocols/return-service.ts'
+import type { ResolvedSwarm } from '../swarm/resolve-swarm.ts'
+import { CommonBase } from './common-base.ts'
+import { chooseEntryRound, type EntryRequest } from './entry-round.ts'
+import { fileTimeoutMs, modelBytes } from './handover.ts'
+import type { StepModel } from './model-source.ts'
+import { RecentRounds, type Witnesses } from './recent-rounds.ts'
+import type { RecoveryRules } from './recovery-rules.ts'
+import type { ServedModels } from './served-models.ts'
+
+export interface ExactReturns {
+  readonly rounds: Pick<RecentRounds, 'attest'>
+  readonly base: Pick<CommonBase, 'unawareStep'>
+  readonly chooseRound: (request: EntryRequest) => Promise<Step | undefined>
+  readonly service: Omit<ReturnService, 'onReplayed'>
+}
+
+interface ExactReturnsOptions {
+  readonly swarm: ResolvedSwarm
+  readonly mesh: Pick<Mesh, 'members'>
+  /** The number of changes of the roster so far. */
+  readonly changes: number
+  readonly witnesses: Witnesses
+  readonly rules: RecoveryRules
+  readonly served: Pick<ServedModels, 'release'>
+  readonly latestModel: () => StepModel
+}
+
+/** Returns undefined under the other protocols. */
+export function openExactReturns(options: ExactReturnsOptions): ExactReturns | undefined {
+  const { swarm, mesh, changes, witnesses, rules, served, latestModel } = options
+  if (!swarm.protocol.localSteps) return undefined
+  const { steps } = swarm.settings.training
+  const members = mesh.members.map(({ peer }) => peer)
+  const rounds = new RecentRounds(witnesses, changes, swarm.window)
+  const base = new CommonBase({ ...witnesses, members, rounds, latestModel })
+  const settlingMs = callTimeoutMs + fileTimeoutMs(modelBytes(swarm.plan.dimension))
+  return {
+    rounds,
+    base,
+    chooseRound: (request) => chooseEntryRound(request, { ...witnesses, steps, rules, settlingMs }),
+    service: {
+      noteInputs(step, inputs) {
+        rounds.add(step, inputs)
+        served.release((peer) => inputs.senders.includes(peer))
+      },
+      inputsOf: (step, signal, isEnding) => rounds.ofOthers(step, signal, isEnding),
+      shouldRebase: (question) => base.shouldRebase(question),
+    },
+  }
+}

@@ -1,0 +1,60 @@
+/**
+ * The one way into a run. After a first start, a late start, a restart, a long absence, a change of the roster, and in a
+ * continued run, a member gets its round, its model and the optimiser's state here. A first start is the case in which
+ * all members attest step 0.
+ */
+import type { Step } from '../../mesh/mesh.ts'
+import type { EntryRequest } from './entry-round.ts'
+import type { StepModel } from './model-source.ts'
+import type { ResumeOptions, Resumption } from './resume-model.ts'
+
+type TransferRequest = Pick<ResumeOptions, 'wantedStep' | 'isPatient' | 'onMissing' | 'signal'>
+
+/** Returns the model from which this member trains next, given its `own`. */
+export type StateTransfer = (own: StepModel, request: TransferRequest) => Promise<Resumption>
+
+export interface RejoinOptions {
+  readonly steps: Step
+  readonly transfer: StateTransfer
+  /** See `chooseEntryRound`. @default the earliest round, because the protocol lets a member enter in any */
+  readonly chooseRound?: ((request: EntryRequest) => Promise<Step | undefined>) | undefined
+}
+
+export interface RejoinRequest extends Omit<TransferRequest, 'wantedStep'> {
+  readonly entry: EntryRequest
+  /** Whether the others have taken the round before the earliest one without this member. */
+  readonly hasMissedRound: boolean
+  /** Called with the round, before its model is downloaded. */
+  readonly onRound?: (step: Step) => void
+}
+
+export interface Start extends Resumption {
+  /** The round in which this member trains next. */
+  readonly step: Step
+  /** Whether the others have trained on without this member. Otherwise all start or resume together. */
+  readonly isBehind: boolean
+  /** Whether `model` replaces this member's own. */
+  readonly isTransferred: boolean
+}
+
+/** Returns undefined if this member must wait for the next round, and ask again then. */
+export async function rejoin(
+  own: StepModel,
+  { entry, hasMissedRound, onRound, isPatient, ...request }: RejoinRequest,
+  { steps, transfer, chooseRound }: RejoinOptions,
+): Promise<Start | undefined> {
+  const step = chooseRound ? await chooseRound(entry) : entry.earliest
+  if (step === undefined) return undefined
+  onRound?.(step)
+  const isUnderWay = hasMissedRound || step > entry.earliest
+  const resumption = await transfer(own, {
+    ...request,
+    wantedStep: Math.min(step, steps) - 1,
+    // Members that are training do not wait long for this one.
+    isPatient: () => !isUnderWay && isPatient(),
+  })
+  // A member that has finished keeps its result. It only repeats the last step to help the others.
+  const model = own.step < steps ? resumption.model : own
+  const isBehind = isUnderWay || Math.min(model.step, steps - 1) >= step
+  return { ...resumption, step, model, isBehind, isTransferred: model !== own }
+}

@@ -1,0 +1,101 @@
+/** Sends this member's latest model to members that return. */
+import type { PeerId, Step } from '../../mesh/mesh.ts'
+import { fileFrameBytes } from '../../peer/limits.ts'
+import { maxExactParameters } from '../../protocols/local-steps/updates.ts'
+import { type BytesOrFile, readBytes } from '../../util/stored-data.ts'
+import { bytesOf, declareFrozen } from '../../util/typed-array.ts'
+import type { ResolvedSwarm } from '../swarm/resolve-swarm.ts'
+import { digestOfModel, stepBytes } from './handover.ts'
+import type { StepModel } from './model-source.ts'
+
+/** A member gets this many copies at once, and one more after each `roundsPerCopy` rounds. */
+export const copiesAtOnce = 3
+export const roundsPerCopy = 16
+
+/** Whether a member that pretends to return could multiply the traffic. Only quantised updates are far smaller than a model. */
+export function rationsModels({ protocol: { updateBits }, plan }: ResolvedSwarm): boolean {
+  return plan.f > 0 && updateBits !== undefined && plan.dimension > maxExactParameters
+}
+
+export interface ServedModelsOptions {
+  readonly latest: () => StepModel | undefined
+  /** Whether copies are rationed at present. @default never */
+  readonly isRationed?: () => boolean
+}
+
+interface Snapshot {
+  readonly step: Step
+  readonly digest: string | undefined
+  readonly parts: readonly BytesOrFile[]
+}
+
+/** The copies that a member has got and not earned back, as of a round. */
+interface Debt {
+  copies: number
+  step: Step
+}
+
+export class ServedModels {
+  readonly #options: ServedModelsOptions
+  /** The model that each member has begun to download. It outlasts its round, in case the connection breaks. */
+  readonly #begun = new Map<PeerId, Snapshot>()
+  readonly #debts = new Map<PeerId, Debt>()
+
+  constructor(options: ServedModelsOptions) {
+    this.#options = options
+  }
+
+  /**
+   * Yields the step, the parameters and the optimiser's state, from `offset` on. Yields nothing to refuse.
+   *
+   * @param digest that of an attested model. @default the latest model
+   */
+  *read(peer: PeerId, offset: number, digest?: string): Generator<Uint8Array, void> {
+    const model = this.#options.latest()
+    // A new member of 0.5.0 takes the first models that arrive, however old they are.
+    if (model === undefined || model.step === 0 || model.isBlend)
+      throw new Error('this peer has no trained model yet')
+    const debt = this.#debtOf(peer, model.step)
+    if (Math.round(debt.copies) >= copiesAtOnce) return
+    const { parts = [] } = this.#snapshotFor(peer, model, digest) ?? {}
+    const bytes = parts.reduce((sum, part) => sum + part.byteLength, 0)
+    let start = 0
+    for (const part of parts) {
+      for (let from = Math.max(0, offset - start); from < part.byteLength; from += fileFrameBytes) {
+        const piece = readBytes(part, from, from + fileFrameBytes)
+        debt.copies += piece.length / bytes
+        yield piece
+      }
+      start += part.byteLength
+    }
+  }
+
+  /** Frees the models for which `isDone` holds. */
+  release(isDone: (peer: PeerId, step: Step) => boolean): void {
+    for (const [peer, { step }] of this.#begun) if (isDone(peer, step)) this.#begun.delete(peer)
+  }
+
+  #snapshotFor(peer: PeerId, model: StepModel, digest: string | undefined): Snapshot | undefined {
+    if (digest === undefined) return snapshotOf(model, digest)
+    if (digest === digestOfModel(model)) this.#begun.set(peer, snapshotOf(model, digest))
+    const begun = this.#begun.get(peer)
+    return begun?.digest === digest ? begun : undefined
+  }
+
+  #debtOf(peer: PeerId, step: Step): Debt {
+    if (!this.#options.isRationed?.()) return { copies: 0, step }
+    const debt = this.#debts.get(peer) ?? { copies: 0, step }
+    const earned = Math.max(0, Math.floor((step - debt.step) / roundsPerCopy))
+    debt.copies = Math.max(0, debt.copies - earned)
+    debt.step += earned * roundsPerCopy
+    this.#debts.set(peer, debt)
+    return debt
+  }
+}
+
+function snapshotOf({ step, parameters, optimiserState }: StepModel, digest: string | undefined): Snapshot {
+  declareFrozen(parameters)
+  const header = Buffer.alloc(stepBytes)
+  header.writeUInt32LE(step)
+  return { step, digest, parts: [header, bytesOf(parameters), ...(optimiserState?.share() ?? [])] }
+}

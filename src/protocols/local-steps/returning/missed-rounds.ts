@@ -1,0 +1,112 @@
+/**
+ * Lets a member compute rounds exactly as the others did, although it was cut off, late, or downloading their model.
+ *
+ * Its own view of such a round is no guide: it has updates that came too late for the others, and does not count itself
+ * as absent. So it asks them for the round's inputs. Among f + 1 equal answers, one is an honest member's.
+ */
+import type { PeerId, Step } from '../../../mesh/mesh.ts'
+import { withChildSignal } from '../../../util/signal.ts'
+import type { ReturnService, RoundInputs } from '../../return-service.ts'
+import { isCoarse } from '../coarse-positions.ts'
+import { agreeIfDue, approachOthers, type LocalStepsRun, loadModel } from '../round.ts'
+
+export class MissedRounds {
+  readonly #run: LocalStepsRun
+  readonly #returns: ReturnService | undefined
+  /** The members to which a connection has ended in the current round, or has returned in it. */
+  readonly #unsteady = new Set<PeerId>()
+  /** Whether the others may have completed rounds that this member has not seen. */
+  #mayBeBehind: boolean
+
+  /** Follows the connections until `signal` aborts. */
+  constructor(run: LocalStepsRun, signal: AbortSignal) {
+    const { returns, rule, firstStep = 1 } = run.options
+    this.#run = run
+    // A rule that remembers rounds has another result at each member anyway.
+    this.#returns = rule.withRound ? undefined : returns
+    this.#mayBeBehind = firstStep > 1
+    if (this.#returns) this.#followConnections(signal).catch(() => {})
+  }
+
+  /**
+   * Call this after the exchange of `step`. Returns the inputs of the others, if this member has reason to doubt its own.
+   *
+   * @param w the model before that round
+   */
+  async inputsIfInDoubt(step: Step, w: Float32Array): Promise<RoundInputs | undefined> {
+    const { mesh, positions, options } = this.#run
+    if (this.#returns === undefined) return undefined
+    const isLate = positions.trainers.includes(mesh.self) && !positions.entersRule(mesh.self, step)
+    // Attackers alone cannot raise a doubt, so they cannot delay a member in this way.
+    this.#mayBeBehind = isLate || this.#unsteady.size > options.f
+    this.#unsteady.clear()
+    const inputs = this.#mayBeBehind ? await this.#ask(step, isLate) : undefined
+    return inputs && (await this.#gather(step, w, inputs)) ? inputs : undefined
+  }
+
+  /**
+   * Computes the rounds from `first` on that the others have completed. Returns the next round and its model.
+   *
+   * @param isBehind whether the others are known to have completed `first`
+   */
+  async replay(
+    first: Step,
+    own: Float32Array,
+    isBehind: boolean,
+  ): Promise<{ readonly step: Step; readonly w: Float32Array }> {
+    const run = this.#run
+    const { mesh, exchange, optimiser, store, options } = run
+    // The last round ends with the closing agreement, so this member takes it itself.
+    const inputsOf = async (step: Step) => (step < options.steps ? this.#ask(step) : undefined)
+    let [step, w] = [first, own]
+    let inputs = isBehind || this.#mayBeBehind ? await inputsOf(step) : undefined
+    while (inputs !== undefined && (await this.#gather(step, w, inputs)) && !isCoarse(run, step)) {
+      const round = await approachOthers(run, step, w, { inputs })
+      w = await optimiser.apply(step, round, round.after)
+      inputs = await inputsOf(step + 1)
+      // The others may still be waiting for this member in the agreement after that round.
+      if (inputs === undefined && exchange.reached <= step) w = (await agreeIfDue(run, step, w))?.after ?? w
+      await loadModel(run, w)
+      store.models.report(w)
+      this.#returns?.onReplayed({ step, parameters: w, ...optimiser.report() })
+      step += 1
+      mesh.advance(step)
+    }
+    return { step, w }
+  }
+
+  async #ask(step: Step, isEnding = false): Promise<RoundInputs | undefined> {
+    const { timer, options } = this.#run
+    const returns = this.#returns
+    return returns && timer.exchange(() => returns.inputsOf(step, options.signal, isEnding))
+  }
+
+  /** Returns whether the senders' positions have reached `step` in time. */
+  async #gather(step: Step, w: Float32Array, { senders }: RoundInputs): Promise<boolean> {
+    const { mesh, positions, exchange, timer, options } = this.#run
+    const giveUp = (signal: AbortSignal) => mesh.clock.sleep(exchange.catchUpMs, { signal }).then(() => false)
+    positions.setStartModel(w)
+    try {
+      return await timer.exchange(() =>
+        withChildSignal(options.signal, (waiting) =>
+          Promise.race([
+            positions.reach(step, senders, { waiting, signal: options.signal }),
+            giveUp(waiting),
+          ]),
+        ),
+      )
+    } finally {
+      positions.setStartModel(undefined)
+    }
+  }
+
+  async #followConnections(signal: AbortSignal): Promise<void> {
+    const { mesh } = this.#run
+    let before: ReadonlySet<PeerId> | undefined
+    for await (const connected of mesh.presence({ signal })) {
+      for (const { peer } of mesh.members)
+        if (before !== undefined && before.has(peer) !== connected.has(peer)) this.#unsteady.add(peer)
+      before = new Set(connected)
+    }
+  }
+}

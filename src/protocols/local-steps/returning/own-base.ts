@@ -1,0 +1,34 @@
+/** Decides whether a member's update is relative to its position, or to the model of the round (start-model.ts). */
+import type { Step } from '../../../mesh/mesh.ts'
+import type { LocalStepsRun } from '../round.ts'
+
+export class OwnBase {
+  readonly #run: LocalStepsRun
+  /** Whether the others cannot know this member's position. A new process has none. */
+  #lacksPosition: boolean
+  #usedStep: Step
+
+  constructor(run: LocalStepsRun) {
+    const { firstStep = 1, hasOlderMembers } = run.options
+    this.#run = run
+    this.#lacksPosition = firstStep > 1 && !hasOlderMembers
+    this.#usedStep = firstStep
+  }
+
+  async rebasesIn(step: Step): Promise<boolean> {
+    const { mesh, store, exchange, timer, options } = this.#run
+    const { returns, evaluators, signal } = options
+    // An exact update does not depend on its base.
+    if (store.format.isExact) return false
+    if (this.#lacksPosition) return true
+    if (returns === undefined || evaluators?.has(mesh.self)) return false
+    const question = { step, usedStep: this.#usedStep, until: exchange.spareUntil, signal }
+    return timer.exchange(() => returns.shouldRebase(question))
+  }
+
+  /** Call this after a round that has used this member's update. A late one finds its base gone at the others. */
+  noteUsed(step: Step): void {
+    this.#lacksPosition = false
+    this.#usedStep = step
+  }
+}

@@ -1,0 +1,39 @@
+/** What local steps need from a daemon, so that a member that was away gets exactly the others' model. */
+import type { ServerOptimiserState } from '../agreement/step-report.ts'
+import type { Milliseconds, PeerId, Step } from '../mesh/mesh.ts'
+
+/** With these, the updates of a round and the model before it determine the model after it. */
+export interface RoundInputs {
+  /** The trainers whose positions the rule has got. */
+  readonly senders: readonly PeerId[]
+  /** Whether the rule for outages has applied. */
+  readonly isOutage: boolean
+}
+
+export interface BaseQuestion {
+  readonly step: Step
+  /** The last round that has used an update of this member. */
+  readonly usedStep: Step
+  /** The answer is due by this time. */
+  readonly until: Milliseconds
+  readonly signal: AbortSignal
+}
+
+export interface ReturnService {
+  /** Keeps the inputs of this member's round, for members that have missed it. */
+  noteInputs(step: Step, inputs: RoundInputs): void
+  /**
+   * Returns the inputs that f + 1 other trainers have used in `step`; undefined if there are none such.
+   *
+   * @param isEnding whether the others are about to end that round, so that it is worth a short wait
+   */
+  inputsOf(step: Step, signal: AbortSignal, isEnding?: boolean): Promise<RoundInputs | undefined>
+  /** Whether this member's update should be relative to the round's model, because another member returns. */
+  shouldRebase(question: BaseQuestion): Promise<boolean>
+  /** Gets the model after a round that this member has missed, and has computed afterwards. */
+  onReplayed(model: {
+    readonly step: Step
+    readonly parameters: Float32Array
+    readonly optimiserState?: ServerOptimiserState
+  }): void
+}
