@@ -2,6 +2,7 @@
  * Plays schedules of failures with whole daemons in virtual time (docs/reference/TESTING.md). Exits with 1 if a schedule
  * violates an invariant. Without `--protocol`, half of the seeds play a `consortium`, with the file of
  * `medoid init --script`. `--protocol simulated-consortium` plays those in the simulator, which is much faster.
+ * A third of the consortia on daemons have a large model, and `--protocol returns` plays only such ones.
  * With `LOG=1`, prints the logs of all daemons.
  *
  *     npm run life-cycle:daemons -- [--schedules 50] [--seed 1] [--protocol NAME] [--jobs CORES] [--real-crypto] [--real-idling]
@@ -33,7 +34,7 @@ function readOptions() {
     .object({
       schedules: whole.default(2 * swarmTurns.length),
       seed: whole.default(1),
-      protocol: z.enum([...swarmNames, 'consortium', 'simulated-consortium']).optional(),
+      protocol: z.enum([...swarmNames, 'consortium', 'simulated-consortium', 'returns']).optional(),
       jobs: whole.default(Math.min(availableParallelism(), 8)),
     })
     .safeParse(values)
@@ -49,6 +50,7 @@ const protocolOf = (seed: number) => options.protocol ?? swarmOfSeed(seed)
 function playSeed(seed: number): Promise<Outcome> {
   const name = protocolOf(seed)
   if (name === 'consortium') return searchConsortium(seed, 'daemons', options)
+  if (name === 'returns') return searchConsortium(seed, 'returns', options)
   if (name === 'simulated-consortium') return searchConsortium(seed, 'simulator')
   return playSchedule(seed, name, options)
 }

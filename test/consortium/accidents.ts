@@ -16,7 +16,7 @@ export async function playAccidents(log: RunLog, takeAway: TakeAway): Promise<vo
 async function playAccident(log: RunLog, accident: Accident, takeAway: TakeAway): Promise<void> {
   const { kind, sites, round, afterMs, forMs = 0 } = accident
   const { clock, timetable } = log
-  if (kind === 'hang') return
+  if (kind === 'hang' || kind === 'crash') return
   const due = log
     .untilRound(round)
     .then(() => Promise.race([clock.sleep(afterMs), log.untilRound(round + 1)]))
@@ -24,7 +24,13 @@ async function playAccident(log: RunLog, accident: Accident, takeAway: TakeAway)
   log.note(`${kind} of ${sites} begins`)
   const bringBack = takeAway(accident)
   if (kind === 'death') return
-  const absence: Absence = { kind, fromMs: clock.now(), untilMs: Number.POSITIVE_INFINITY }
+  const absence: Absence = {
+    kind,
+    sites,
+    fromMs: clock.now(),
+    backMs: Number.POSITIVE_INFINITY,
+    untilMs: Number.POSITIVE_INFINITY,
+  }
   log.absences.push(absence)
   // With more than f sites away, the rounds pause. So each absence also has a limit in time.
   await Promise.race(
@@ -32,14 +38,17 @@ async function playAccident(log: RunLog, accident: Accident, takeAway: TakeAway)
       ? [due, clock.sleep(startMs + 2 * round * timetable.slowestMs)]
       : [log.untilRound(round + maxAbsentRounds), clock.sleep(forMs)],
   )
+  absence.backMs = clock.now()
   await bringBack()
   absence.untilMs = clock.now()
   log.note(`${kind} of ${sites} is over`)
 }
 
-/** Infinite for a script that hangs. */
+/** Infinite for a script that hangs, or crashes again and again. */
 export function trainingMsOf({ sites, accidents }: Consortium, site: number, round: Step): Milliseconds {
-  const hangs = accidents.some((one) => one.kind === 'hang' && one.sites.includes(site) && round >= one.round)
+  const hangs = accidents.some(
+    (one) => ['hang', 'crash'].includes(one.kind) && one.sites.includes(site) && round >= one.round,
+  )
   return hangs ? Number.POSITIVE_INFINITY : Number(sites[site]?.trainingMs)
 }
 

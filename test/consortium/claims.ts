@@ -9,7 +9,7 @@
  */
 import assert from 'node:assert/strict'
 import type { Step } from '../../src/mesh/mesh.ts'
-import { sitesWith } from './consortium.ts'
+import { lastTrainedRound, sitesWith } from './consortium.ts'
 import type { Absence, RunLog } from './run-log.ts'
 import { maxLatencyMs } from './timetable.ts'
 
@@ -17,12 +17,17 @@ import { maxLatencyMs } from './timetable.ts'
  * How many of the rounds that begin after a site's return may lack an honest update. A new process also skips the
  * rounds that its predecessor may have signed, up to the end of a block of two.
  */
-export const roundsToReturn: Record<Absence['kind'], number> = { outage: 1, restart: 3, lateStart: 3 }
+export const roundsToReturn: Record<Absence['kind'], number> = {
+  outage: 1,
+  freeze: 1,
+  restart: 3,
+  lateStart: 3,
+}
 
 /** Returns a name for each check that applied. Throws if one fails. */
 export function checkClaims(log: RunLog): string[] {
   const checks: string[] = []
-  for (let round = 1; round <= log.consortium.rounds; round++) {
+  for (let round = 1; round <= lastTrainedRound(log.consortium); round++) {
     const claim = claimFor(log, round)
     checks.push(`rounds under ${claim ?? 'no claim'}`)
     if (claim === undefined) continue

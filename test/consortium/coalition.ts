@@ -10,7 +10,7 @@ import { formatTag } from '../../src/mesh/tag.ts'
 import { closingFor, encodeList } from '../../src/protocols/local-steps/commitments/commitment-messages.ts'
 import { type Random, seededRandom } from '../../src/util/prng.ts'
 import { bytesOf } from '../../src/util/typed-array.ts'
-import { sitesWith } from './consortium.ts'
+import { hasFalseReturns, sitesWith } from './consortium.ts'
 import { pickFrom } from './draw-consortium.ts'
 import { type RunLog, roundTag } from './run-log.ts'
 
@@ -21,7 +21,8 @@ const never = () => new Promise<never>(() => {})
 
 /** Returns the methods with which the protocol code of `site` must send. They record, or attack. */
 export function senderFor(log: RunLog, site: number, mesh: Sender): Sender {
-  if (log.consortium.sites[site]?.role === 'attacker') return new TimingAttacker(log, site, mesh)
+  if (log.consortium.sites[site]?.role === 'attacker' && !hasFalseReturns(log.consortium))
+    return new TimingAttacker(log, site, mesh)
   return {
     offer: (tag, payload) => mesh.offer(tag, payload),
     publish(tag, payload, options) {

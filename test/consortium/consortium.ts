@@ -15,21 +15,27 @@ export const minute: Milliseconds = 60_000
 export const hour: Milliseconds = 60 * minute
 
 export interface Site {
-  /** A `casualty` trains until it dies or its script hangs. Like an attacker, it counts towards f. */
+  /** A `casualty` trains until it dies or its script hangs or crashes. Like an attacker, it counts towards f. */
   readonly role: 'trainer' | 'evaluator' | 'attacker' | 'casualty'
   readonly trainingMs: Milliseconds
   /** The number of samples that it claims. */
   readonly size: number
+  /** As for `--stream`. */
+  readonly streams?: boolean
 }
 
 export interface Accident {
-  readonly kind: 'outage' | 'restart' | 'lateStart' | 'death' | 'hang'
+  readonly kind: 'outage' | 'restart' | 'lateStart' | 'freeze' | 'death' | 'hang' | 'crash'
   readonly sites: readonly number[]
   /** The accident happens `afterMs` into this round. For `lateStart`, that is when the site starts. */
   readonly round: Step
   readonly afterMs: Milliseconds
-  /** An outage or a restart ends after this time, or after `maxAbsentRounds`. @default 0 */
+  /** An outage, a freeze or a restart ends after this time, or after `maxAbsentRounds`. @default 0 */
   readonly forMs?: Milliseconds
+  /** The connections of a returning site break once it has downloaded this share of the state. */
+  readonly dropsAt?: number | undefined
+  /** Before a restart, a byte of the first site's checkpoint is flipped, or the file is cut short. */
+  readonly damage?: 'flip' | 'cut' | undefined
 }
 
 /** Nobody can return to a run that has ended. */
@@ -45,16 +51,35 @@ export interface Consortium {
   readonly accidents: readonly Accident[]
   /**
    * A `staller` uses up every wait. A `splitter` gets its updates and models to only one member in time. Only an
-   * `equivocator` signs messages that prove its attack. @default discreet
+   * `equivocator` signs messages that prove its attack. The last two are in false-returns.ts. @default discreet
    */
-  readonly attackers?: 'discreet' | 'equivocator' | 'staller' | 'splitter' | undefined
+  readonly attackers?:
+    | 'discreet'
+    | 'equivocator'
+    | 'staller'
+    | 'splitter'
+    | 'pretender'
+    | 'restarter'
+    | undefined
   readonly isListed?: boolean | undefined
   readonly roundLimitMs?: Milliseconds | undefined
   readonly serverOptimiser?: 'none' | 'adam' | undefined
   readonly every?: number | undefined
   /** The bandwidth that the swarm file assumes, and that each site has. @default unlimited links */
   readonly mbitPerSecond?: number | undefined
+  /** Whether the model stands for a large one: members pull its updates, and the bandwidth also limits downloads. */
+  readonly isLarge?: boolean
+  readonly saveEverySteps?: number | undefined
+  /** All scripts leave their loop when they get the model of this round. */
+  readonly stopsAt?: Step
 }
+
+export const lastTrainedRound = ({ rounds, stopsAt = rounds + 1 }: Consortium): Step => stopsAt - 1
+
+export const hasFalseReturns = ({ attackers }: Consortium): boolean =>
+  attackers === 'pretender' || attackers === 'restarter'
+
+export const checkpointName = 'checkpoint.safetensors'
 
 export const sitesWith = ({ sites }: Pick<Consortium, 'sites'>, ...roles: Site['role'][]): number[] =>
   sites.flatMap(({ role }, site) => (roles.includes(role) ? site : []))
@@ -73,6 +98,8 @@ export function scriptSwarm(consortium: Consortium, peers: readonly PeerId[]): R
     ...(isListed ? admitOnly(peers.slice(1)) : [`n=${peers.length}`]),
     ...Object.entries({
       f,
+      saveEverySteps: consortium.saveEverySteps,
+      'limits.inlineBytes': consortium.isLarge ? 1_024 : undefined,
       'training.steps': rounds,
       'synchrony.roundLimitMs': roundLimitMs,
       'synchrony.minMbitPerSecond': mbitPerSecond === 1 ? undefined : mbitPerSecond,

@@ -132,7 +132,7 @@ function drawAccidents(
 
 /** Returns a length of the run that leaves a round or two in which the claims hold again. */
 function roundsToCover({ kind, round, forMs = 0 }: Accident, slowestMs: number): number {
-  if (kind === 'death' || kind === 'hang') return round + 1
+  if (kind === 'death' || kind === 'hang' || kind === 'crash') return round + 1
   const absent = kind === 'lateStart' ? 1 : Math.min(maxAbsentRounds, Math.ceil(forMs / slowestMs))
   return round + absent + roundsToReturn[kind] + 2
 }
@@ -152,6 +152,10 @@ export function featuresOf(consortium: Consortium): string[] {
     'round limit': consortium.roundLimitMs,
     every: consortium.every,
     'slow links': consortium.mbitPerSecond,
+    'large model': consortium.isLarge,
+    streaming: sites.some(({ streams }) => streams),
+    'broken transfer': accidents.some(({ dropsAt }) => dropsAt),
+    'all scripts stop': consortium.stopsAt,
     'rounds of hours': Math.max(...speeds) >= hour,
     'hundredfold speeds': Math.max(...speeds) >= 100 * Math.min(...speeds),
   }

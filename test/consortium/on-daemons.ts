@@ -2,31 +2,42 @@
 import assert from 'node:assert/strict'
 import { setTimeout } from 'node:timers/promises'
 import { StatusTracker } from '../../src/daemon/status/status-tracker.ts'
-import { type ExternalLearner, wrapLearner } from '../../src/model/learner.ts'
 import { Libp2pMesh } from '../../src/peer/libp2p-mesh.ts'
 import type { Machine } from '../virtual/machine.ts'
 import { currentProcess } from '../virtual/process.ts'
 import { simulateDaemons, type VirtualSwarm } from '../virtual/swarm.ts'
 import type { SystemOptions } from '../virtual/system.ts'
-import { failIfStuck, playAccidents, type TakeAway, trainingMsOf } from './accidents.ts'
 import { readRecords } from './attendance.ts'
+import { failIfStuck, playAccidents, type TakeAway } from './accidents.ts'
 import { claimFor } from './claims.ts'
 import { type Sender, senderFor } from './coalition.ts'
 import {
+  type Accident,
   bytesPerMsOf,
   type Consortium,
-  firstModel,
+  checkpointName,
   minute,
   scriptSwarm,
-  siteLearner,
   sitesWith,
 } from './consortium.ts'
+import { playFalseReturns } from './false-returns.ts'
 import { RunLog } from './run-log.ts'
+import { Scripts } from './scripts.ts'
 import { Timetable } from './timetable.ts'
+import { stateCopiesOf, Traffic } from './traffic.ts'
 
 export interface PlayOptions extends SystemOptions {
   /** Whether periodic timers slow down while nothing happens (test/virtual/idle-time.ts). @default true */
   readonly cheapIdling?: boolean
+}
+
+export interface PlayedRun {
+  readonly log: RunLog
+  readonly swarm: VirtualSwarm
+  readonly scripts: Scripts
+  readonly traffic: Traffic
+  /** The machines that have restarted with a damaged checkpoint. */
+  readonly damaged: Machine[]
 }
 
 /** A daemon's training time includes saving, and it states that time rounded up to two digits. */
@@ -34,57 +45,51 @@ const overstatement = 1.1
 
 /** Rejects if the run gets stuck, or an honest member fails, equivocates or is blamed. */
 export async function playOnDaemons(consortium: Consortium, options: PlayOptions = {}) {
-  const played = Promise.withResolvers<{ log: RunLog; swarm: VirtualSwarm }>()
+  const played = Promise.withResolvers<PlayedRun>()
   const scenario = async (swarm: VirtualSwarm) => {
     swarm.idleTime.isCheap = options.cheapIdling ?? true
     swarm.network.bytesPerMs = bytesPerMsOf(consortium)
-    played.resolve({ log: await play(swarm, consortium), swarm })
+    swarm.network.limitsDownloads = consortium.isLarge ?? false
+    played.resolve(await play(swarm, consortium))
   }
   await simulateDaemons(consortium.seed, scenario, options)
   return played.promise
 }
 
-async function play(swarm: VirtualSwarm, consortium: Consortium): Promise<RunLog> {
+async function play(swarm: VirtualSwarm, consortium: Consortium): Promise<PlayedRun> {
   for (const _ of consortium.sites) await swarm.add()
   const peers = swarm.machines.map(({ id }) => id)
   const resolved = scriptSwarm(consortium, peers)
   const clock = { now: () => swarm.clock.now(), sleep: (ms: number) => setTimeout(ms) }
   const log = new RunLog(consortium, new Timetable(consortium, resolved, overstatement), peers, clock)
-  using _ = observeDaemons(swarm, log)
-  const accidents = playAccidents(log, accidentsOn(swarm))
+  const run = { log, swarm, scripts: new Scripts(log), traffic: new Traffic(swarm, log), damaged: [] }
+  using _observer = observeDaemons(run)
+  using _attacker = playFalseReturns(swarm, log)
+  const accidents = playAccidents(log, accidentsOn(run))
   const late = consortium.accidents.flatMap(({ kind, sites }) => (kind === 'lateStart' ? sites : []))
   for (const [site, machine] of swarm.machines.entries()) {
     machine.isHostile = consortium.sites[site]?.role === 'attacker'
-    machine.optionsFor = () => ({ learner: scriptOf(log, site), outsideProof: false })
+    machine.optionsFor = () => ({
+      learner: run.scripts.start(site),
+      stream: consortium.sites[site]?.streams,
+      outsideProof: false,
+    })
     if (late.includes(site)) continue
     machine.start(site === 0 ? { kind: 'found', swarm: resolved } : swarm.at(0).invitation)
     await setTimeout(100)
   }
-  await Promise.race([finish(swarm, log), accidents.then(() => new Promise(() => {})), failIfStuck(log)])
-  return log
-}
-
-/** A daemon takes a learner with `firstModel` for a training script. */
-function scriptOf(log: RunLog, site: number): ExternalLearner {
-  const { consortium } = log
-  const { dimension } = consortium
-  const learner = siteLearner(consortium, site)
-  const timed = wrapLearner(learner, {
-    size: () => Number(consortium.sites[site]?.size),
-    async gradient(options) {
-      log.beginTraining(site, options.step)
-      const gradient = await learner.gradient(options)
-      await setTimeout(trainingMsOf(consortium, site, options.step))
-      log.endTraining(site)
-      return gradient
-    },
-  })
-  return { ...timed, firstModel, layout: [{ name: 'weights', shape: [dimension], start: 0, end: dimension }] }
+  await Promise.race([
+    finish(swarm, log),
+    accidents.then(() => new Promise(() => {})),
+    failIfStuck(log),
+    run.traffic.failIfEndless(),
+  ])
+  return run
 }
 
 /** Passes all messages of rounds through `senderFor`, and all reports to the log. */
-function observeDaemons(swarm: VirtualSwarm, log: RunLog): Disposable {
-  const { publish, offer } = Libp2pMesh.prototype
+function observeDaemons({ swarm, log, traffic }: PlayedRun): Disposable {
+  const { publish, offer, ask } = Libp2pMesh.prototype
   const { recordStep } = StatusTracker.prototype
   const senders = new Map<Libp2pMesh, Sender>()
   const senderOf = (mesh: Libp2pMesh) => {
@@ -100,36 +105,71 @@ function observeDaemons(swarm: VirtualSwarm, log: RunLog): Disposable {
   Libp2pMesh.prototype.offer = function (...message) {
     senderOf(this).offer(...message)
   }
+  Libp2pMesh.prototype.ask = async function (peer, tag, options) {
+    const answer = await ask.call(this, peer, tag, options)
+    const [site, origin] = [log.peers.indexOf(this.self), log.peers.indexOf(tag.origin ?? peer)]
+    if (tag.kind === 'position') traffic.positions.push({ site, origin, round: tag.step })
+    return answer
+  }
   StatusTracker.prototype.recordStep = function (report, ...rest) {
     log.addReport(swarm.machines.indexOf(currentProcess()?.host as Machine), report)
     recordStep.call(this, report, ...rest)
   }
   return {
     [Symbol.dispose]() {
-      Object.assign(Libp2pMesh.prototype, { publish, offer })
+      Object.assign(Libp2pMesh.prototype, { publish, offer, ask })
       Object.assign(StatusTracker.prototype, { recordStep })
     },
   }
 }
 
-function accidentsOn(swarm: VirtualSwarm): TakeAway {
-  return ({ kind, sites }) => {
+function accidentsOn(run: PlayedRun): TakeAway {
+  const { swarm } = run
+  return ({ kind, sites, damage, dropsAt }) => {
     const machines = sites.map((site) => swarm.at(site))
     const heal = kind === 'outage' ? swarm.partition(machines) : undefined
     for (const machine of machines) {
       if (kind === 'death') machine.cutPower()
       if (kind === 'restart') machine.kill()
+      if (kind === 'freeze') machine.life.process.sleep()
     }
+    if (damage && machines[0]) damageCheckpoint(run, machines[0], damage)
     swarm.idleTime.stayAwake(minute)
     return async () => {
       heal?.()
       for (const machine of machines) {
+        if (dropsAt !== undefined) void breakTransfer(run, machine, dropsAt)
+        if (kind === 'freeze') machine.life.process.wake()
         if (kind === 'restart') machine.start()
         if (kind === 'lateStart') machine.start(swarm.at(0).invitation)
       }
       await reconnect(swarm)
     }
   }
+}
+
+function damageCheckpoint({ swarm, damaged }: PlayedRun, machine: Machine, damage: Accident['damage']): void {
+  const files = machine.disk.backUp()
+  const sound = files.get(checkpointName)
+  if (sound === undefined) return
+  const at = swarm.random.below(sound.length)
+  const content = damage === 'cut' ? sound.subarray(0, at) : sound.with(at, Number(sound[at]) ^ 0x10)
+  machine.disk.restore(files.set(checkpointName, Buffer.from(content)))
+  damaged.push(machine)
+}
+
+/** A site that needs no state receives as many bytes in updates, but later. Its connections then stay. */
+async function breakTransfer(
+  { swarm, log, traffic }: PlayedRun,
+  machine: Machine,
+  share: number,
+): Promise<void> {
+  const site = swarm.machines.indexOf(machine)
+  const next = Math.max(...log.beginnings.keys()) + 1
+  await traffic.untilReceived(site, share * stateCopiesOf(log.consortium))
+  if ([...log.beginnings.keys()].some((round) => round >= next && log.hasTrained(site, round))) return
+  swarm.note(`the connections of ${machine.name} break`)
+  swarm.network.resetConnections(machine)
 }
 
 const maxReconnectMs = 3 * minute

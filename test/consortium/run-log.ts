@@ -24,8 +24,12 @@ export interface RoundResult {
 
 /** The time in which an honest site was cut off, or not running. */
 export interface Absence {
-  readonly kind: Exclude<Accident['kind'], 'death' | 'hang'>
+  readonly kind: Exclude<Accident['kind'], 'death' | 'hang' | 'crash'>
+  readonly sites: readonly number[]
   readonly fromMs: Milliseconds
+  /** When the sites were started or reachable again. */
+  backMs: Milliseconds
+  /** When they had connected. */
   untilMs: Milliseconds
 }
 

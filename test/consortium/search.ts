@@ -1,19 +1,20 @@
-/** One schedule of the search for broken claims on waiting. */
+/** One schedule of the search for broken claims on waiting and on returns. */
 import { checkAttendance } from './attendance.ts'
 import { checkClaims } from './claims.ts'
 import { drawConsortium, featuresOf, type Level } from './draw-consortium.ts'
+import { drawReturn } from './draw-return.ts'
 import { playInSimulator } from './in-simulator.ts'
 import { type PlayOptions, playOnDaemons } from './on-daemons.ts'
+import { checkReturns } from './returns.ts'
 
 /** Returns how often each feature was drawn, and each claim was checked. Rejects if a claim is broken. */
-export async function searchConsortium(seed: number, level: Level, options?: PlayOptions) {
-  const consortium = drawConsortium(seed, level)
+export async function searchConsortium(seed: number, level: Level | 'returns', options?: PlayOptions) {
+  const isReturn = level === 'returns' || (level === 'daemons' && seed % 3 === 0)
+  const consortium = isReturn ? drawReturn(seed) : drawConsortium(seed, level)
   if (process.env.LOG) console.log(JSON.stringify(consortium))
-  const { log, swarm } =
-    level === 'daemons'
-      ? await playOnDaemons(consortium, options)
-      : { log: await playInSimulator(consortium), swarm: undefined }
-  const names = [...featuresOf(consortium), ...checkClaims(log)]
+  const run = level === 'simulator' ? undefined : await playOnDaemons(consortium, options)
+  const { log, swarm } = run ?? { log: await playInSimulator(consortium), swarm: undefined }
+  const names = [...featuresOf(consortium), ...(run ? await checkReturns(run) : []), ...checkClaims(log)]
   if (swarm?.honest.some(({ lives }) => lives.at(-1)?.readStatus?.().faults.length))
     names.push(`blamed: attacker ${consortium.attackers}`)
   names.push(...checkAttendance(log))

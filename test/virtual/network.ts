@@ -8,6 +8,9 @@ const retransmitMs = 200
 /** On a limited link, the sockets of a host take turns with pieces of this size. */
 const segmentBytes = 4_096
 
+/** Pings, notes and announcements are shorter writes. Beside a large model, they are negligible. */
+const minBulkBytes = 2_048
+
 /** The path of a Unix socket, a port, or the options of `connect` and `listen`. */
 export type Address = string | number | { readonly host?: string; readonly port?: number }
 
@@ -21,15 +24,30 @@ export class VirtualNetwork {
   fingerprint = 0
   /** The upload rate of each host, which all its sockets share. */
   bytesPerMs = Number.POSITIVE_INFINITY
-  readonly #busyUntilMs = new Map<Host, number>()
+  /** Whether `bytesPerMs` is also the download rate of each host. */
+  limitsDownloads = false
+  /** Called when bytes of long writes arrive at another host. */
+  onBulk: (from: Host, to: Host, bytes: number) => void = () => {}
+  readonly sockets = new Set<VirtualSocket>()
+  readonly #busyUntilMs = { up: new Map<Host, number>(), down: new Map<Host, number>() }
 
   /** Calls `onSent` when `bytes` have left the host of `process`, after those that are waiting already. */
-  upload(process: VirtualProcess, bytes: number, onSent: () => void): void {
+  upload(process: VirtualProcess, to: Host, bytes: number, onSent: () => void): void {
     const { host, clock } = process
-    const sentAtMs = Math.max(clock.now(), this.#busyUntilMs.get(host) ?? 0) + bytes / this.bytesPerMs
-    this.#busyUntilMs.set(host, sentAtMs)
+    const occupy = (links: Map<Host, number>, owner: Host) => {
+      const untilMs = Math.max(clock.now(), links.get(owner) ?? 0) + bytes / this.bytesPerMs
+      links.set(owner, untilMs)
+      return untilMs
+    }
+    const { up, down } = this.#busyUntilMs
+    const sentAtMs = Math.max(occupy(up, host), this.limitsDownloads ? occupy(down, to) : 0)
     if (bytes === segmentBytes) host.idleTime?.stayAwake()
     process.after(sentAtMs - clock.now(), onSent)
+  }
+
+  /** Resets all connections to `host`. */
+  resetConnections(host: Host): void {
+    for (const socket of this.sockets) if (socket.remoteAddress === host.ip) socket.fail('ECONNRESET')
   }
 
   reaches(from: Host, to: Host): boolean {
@@ -103,6 +121,8 @@ class VirtualSocket extends Duplex {
   readonly #packets: (() => void)[] = []
   /** The content of the last packet, which later writes join until it arrives. */
   #chunks: Buffer[] = []
+  /** The bytes of short writes that have not arrived yet. */
+  #shortBytes = 0
   #idle: VirtualTimer | undefined
 
   constructor(network: VirtualNetwork, process: VirtualProcess, remote: Host, remotePort: number) {
@@ -113,6 +133,7 @@ class VirtualSocket extends Duplex {
     this.remoteAddress = remote.ip
     this.remotePort = remotePort
     process.resources.add(this.#reset)
+    network.sockets.add(this)
   }
 
   send(arrive: () => void): void {
@@ -145,21 +166,23 @@ class VirtualSocket extends Duplex {
   override _read(): void {}
 
   override _write(chunk: Buffer, _: unknown, done: () => void): void {
-    if (Number.isFinite(this.#network.bytesPerMs)) this.#upload(chunk, done)
-    else {
-      this.#addToPacket(chunk)
-      done()
-    }
+    this._writev([{ chunk }], done)
   }
 
   /** Only a limited link lets writes queue up. */
   override _writev(writes: { chunk: Buffer }[], done: () => void): void {
-    this._write(Buffer.concat(writes.map(({ chunk }) => chunk)), undefined, done)
+    for (const { chunk } of writes) if (chunk.length < minBulkBytes) this.#shortBytes += chunk.length
+    const bytes = Buffer.concat(writes.map(({ chunk }) => chunk))
+    if (Number.isFinite(this.#network.bytesPerMs)) this.#upload(bytes, done)
+    else {
+      this.#addToPacket(bytes)
+      done()
+    }
   }
 
   #upload(bytes: Buffer, done: () => void): void {
     const segment = bytes.subarray(0, segmentBytes)
-    this.#network.upload(this.#process, segment.length, () => {
+    this.#network.upload(this.#process, this.#remote, segment.length, () => {
       if (this.destroyed) return done()
       this.#addToPacket(segment)
       if (bytes.length > segmentBytes) this.#upload(bytes.subarray(segmentBytes), done)
@@ -168,8 +191,7 @@ class VirtualSocket extends Duplex {
   }
 
   #addToPacket(chunk: Buffer): void {
-    if (this.#chunks.push(Buffer.from(chunk)) === 1)
-      this.send(() => this.#deliver(Buffer.concat(this.#chunks.splice(0))))
+    if (this.#chunks.push(chunk) === 1) this.send(() => this.#deliver(Buffer.concat(this.#chunks.splice(0))))
   }
 
   override _final(done: () => void): void {
@@ -179,6 +201,7 @@ class VirtualSocket extends Duplex {
 
   override _destroy(error: Error | null, done: (error: Error | null) => void): void {
     this.#idle?.close()
+    this.#network.sockets.delete(this)
     this.#process.resources.delete(this.#reset)
     this.#reset()
     done(error)
@@ -199,10 +222,13 @@ class VirtualSocket extends Duplex {
     // A status on the control socket contains the id and the memory of the real process.
     const size = this.#remote === this.#process.host ? 0 : (bytes?.length ?? 0)
     network.fingerprint = (31 * network.fingerprint + 1000 * this.#process.clock.now() + size) | 0
+    const bulkBytes = size - this.#shortBytes
+    this.#shortBytes = Math.max(0, -bulkBytes)
     if (other === undefined || other.#isClosed) this.fail('ECONNRESET')
     else
       other.#process.enter(() => {
         other.#idle?.refresh()
+        if (bulkBytes > 0) network.onBulk(this.#process.host, this.#remote, bulkBytes)
         other.push(bytes)
       })
   }

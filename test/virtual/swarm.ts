@@ -17,6 +17,7 @@ import { withTrainerDefaults } from '../../src/protocols/protocol-table.ts'
 import { VirtualClock } from '../../src/sim/virtual-clock.ts'
 import { toHex } from '../../src/util/digest.ts'
 import { type Random, seededRandom } from '../../src/util/prng.ts'
+import { loadBytes } from '../../src/util/stored-data.ts'
 import { initSwarm } from '../init-swarm.ts'
 import type { VirtualDisk } from './disk.ts'
 import { IdleTime } from './idle-time.ts'
@@ -46,8 +47,7 @@ export async function simulateDaemons(
   const recording = (sign: typeof publish): typeof publish =>
     async function (this: Publisher, tag, payload) {
       const publication = await sign.call(this, tag, payload)
-      assert.ok(payload instanceof Uint8Array, 'payloads in files are not simulated')
-      swarm.recordSignature(publication, payload)
+      swarm.recordSignature(publication, loadBytes(payload))
       return publication
     }
   Object.assign(Publisher.prototype, { publish: recording(publish), publishAnswer: recording(publishAnswer) })

@@ -15,6 +15,7 @@ import { replaceCrypto } from './cheap-crypto.ts'
 import { VirtualDisk } from './disk.ts'
 import { type VirtualNetwork, VirtualServer } from './network.ts'
 import { currentProcess, systemError, type VirtualProcess, VirtualTimer } from './process.ts'
+import { replaceScratch } from './scratch.ts'
 
 /** What the processes of a simulation can reach. */
 export interface VirtualSystem {
@@ -55,6 +56,7 @@ export function installSystem(system: VirtualSystem, { cheapCrypto = true }: Sys
   setTiming(() => (currentProcess() === undefined ? nodeTiming : { idleTime: performance.now() }))
   undo.push(() => setTiming(() => nodeTiming))
   undo.push(trackSignals(replace))
+  undo.push(replaceScratch())
   replaceTime(replace)
   replaceChance(replace)
   replaceDevices(replace, system)

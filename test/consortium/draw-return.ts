@@ -1,0 +1,86 @@
+/** Draws a consortium with a quantised model and short rounds, to which a site returns. Only daemons can play it. */
+import { type Random, seededRandom } from '../../src/util/prng.ts'
+import { type Accident, type Consortium, hour, maxAbsentRounds, type Site } from './consortium.ts'
+import { pickFrom } from './draw-consortium.ts'
+
+/** A copy has 128 KiB, so a transfer has several frames. */
+export const largeDimension = 32_768
+
+/** Two rounds to train again, one that shows the optimiser state, and the last one. */
+const roundsAfterReturn = 4
+
+const plots = [
+  ...(['restart', 'restart', 'restart', 'restart', 'lateStart', 'lateStart', 'outage', 'outage'] as const),
+  ...(['freeze', 'pretender', 'restarter', 'stop'] as const),
+]
+
+export function drawReturn(seed: number): Consortium {
+  const random = seededRandom(seed, 'return')
+  const pick = <T>(list: readonly T[]) => pickFrom(random, list)
+  const plot = pick(plots)
+  const count = random.below(32) === 0 ? 8 : pick([4, 4, 4, 4, 4, 4, 4, 5])
+  const slowestMs = pick([1_000, 1_500])
+  const sitesEndingWith = (role: Site['role']) =>
+    Array.from(
+      { length: count },
+      (_, site): Site => ({
+        role: site === count - 1 ? role : 'trainer',
+        trainingMs: site === 0 ? slowestMs : slowestMs / pick([1, 2]),
+        size: 100,
+        streams: random.below(3) === 0,
+      }),
+    )
+  const common = {
+    seed,
+    f: Math.floor((count - 1) / 3),
+    dimension: largeDimension,
+    isLarge: true,
+    isListed: plot === 'lateStart' || random.below(2) === 0,
+    serverOptimiser: pick([undefined, undefined, undefined, undefined, 'none', 'adam'] as const),
+    mbitPerSecond: pick(count > 5 ? [undefined] : [undefined, 1, 1, 0.25]),
+    saveEverySteps: pick([undefined, 1, 1]),
+  }
+  if (plot === 'pretender' || plot === 'restarter')
+    return { ...common, sites: sitesEndingWith('attacker'), attackers: plot, accidents: [], rounds: 8 }
+  if (plot === 'stop')
+    return {
+      ...common,
+      sites: sitesEndingWith('trainer'),
+      accidents: [],
+      stopsAt: 2 + random.below(3),
+      rounds: 8,
+    }
+  const accident = drawAbsence(random, plot, count - 1, slowestMs)
+  const crashes = random.below(6) === 0
+  const crash: Accident = {
+    kind: 'crash',
+    sites: [count - 1],
+    round: accident.round + random.below(3),
+    afterMs: 0,
+  }
+  return {
+    ...common,
+    sites: sitesEndingWith(crashes ? 'casualty' : 'trainer'),
+    accidents: crashes ? [accident, crash] : [accident],
+    rounds: accident.round + (accident.forMs ? maxAbsentRounds : 1) + roundsAfterReturn,
+  }
+}
+
+function drawAbsence(
+  random: Random,
+  kind: Accident['kind'],
+  candidates: number,
+  slowestMs: number,
+): Accident {
+  const pick = <T>(list: readonly T[]) => pickFrom(random, list)
+  const usual = {
+    kind,
+    sites: [random.below(candidates)],
+    round: 2 + random.below(2),
+    afterMs: Math.round(slowestMs * 1.5 * random.uniform()),
+    dropsAt: pick([undefined, undefined, 0.3, 0.8]),
+  }
+  if (kind === 'lateStart') return { ...usual, sites: [1 + random.below(candidates - 1)] }
+  if (kind !== 'restart') return { ...usual, forMs: pick([40_000, hour]) }
+  return { ...usual, forMs: pick([0, 0, 15_000]), damage: pick([undefined, 'flip', 'cut'] as const) }
+}
