@@ -104,6 +104,13 @@ export type DaemonProblem =
       readonly theirStep: number
       readonly modelStep: number
     }
+  | {
+      readonly code: 'DAEMON_MODELS_DISAGREE'
+      readonly step: number
+      readonly chosen: readonly string[]
+      readonly others: readonly string[]
+      readonly copy: string | undefined
+    }
   | { readonly code: 'DAEMON_TWO_ROSTERS'; readonly member: string }
   | { readonly code: 'DAEMON_STARTED_WITHOUT'; readonly started: number; readonly needed: number }
   | {
@@ -298,6 +305,8 @@ export const daemonSentences: Sentences<DaemonProblem> = {
     `After the restart, the model lacks ${first === last ? `1 round (${first})` : `${last - first + 1} rounds (${first} to ${last})`}: the newest model that enough members hold is ${first > 1 ? `that of round ${first - 1}` : 'the initial one'}. After the run, medoid up --rounds adds more rounds.`,
   DAEMON_NEWER_MODEL_UNUSED: ({ member, theirStep, modelStep }) =>
     `${member} says that it holds the model of round ${theirStep}, but too few members confirm that. Training goes on from ${modelStep > 0 ? `round ${modelStep}` : 'the initial model'}, and will replace that model. To keep it, copy that member's state directory now.`,
+  DAEMON_MODELS_DISAGREE: ({ step, chosen, others, copy }) =>
+    `The members hold different models of round ${step}. Training goes on from that of ${chosen.join(', ')}, and not from that of ${others.join(', ')}.${copy ? ` This peer's checkpoint is kept as ${copy}.` : ''} If the metrics drop, the chosen model was damaged: stop all members, and give each a kept copy as its checkpoint.safetensors.`,
   DAEMON_STARTED_WITHOUT: ({ started, needed }) =>
     `The run has started without this peer, which needs ${needed} of its members and reaches ${started}. If medoid status says "finished" at other members, start ${needed} of them again with medoid up, and leave this peer running: it then receives the final model. Otherwise check the connections with medoid doctor.`,
   DAEMON_TWO_ROSTERS: ({ member }) =>

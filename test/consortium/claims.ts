@@ -21,7 +21,7 @@ export const roundsToReturn: Record<Absence['kind'], number> = {
   outage: 1,
   freeze: 1,
   restart: 3,
-  lateStart: 3,
+  lateStart: 1,
 }
 
 /** Returns a name for each check that applied. Throws if one fails. */

@@ -210,3 +210,25 @@ for (const isRunning of [true, false])
         if (isRunning) assert.match(life.log, /DAEMON_ROUNDS_LOST.* rounds \(1 to /)
       }
     }))
+
+test('members say so if they must choose between two models, and keep the checkpoint of the other one', () =>
+  simulateDaemons(1, async (swarm) => {
+    const machines = await gather(swarm, { n: 2, f: 0, model: encodings.exact, saveEverySteps: 2 })
+    await untilTraining(swarm, 5)
+    for (const machine of machines) machine.kill()
+    // A checkpoint of 0.6.0 has no checksum that could show the damage.
+    const files = swarm.at(0).disk.backUp()
+    const text = files.get('checkpoint.safetensors')?.toString('latin1') ?? assert.fail()
+    const unchecked = text.replace(/,"gmac":"\w+"/, (field) => ' '.repeat(field.length))
+    files.set('checkpoint.safetensors', Buffer.from(unchecked, 'latin1').fill(0, text.length - 4))
+    swarm.at(0).disk.restore(files)
+    const stored = machines.map(({ disk }) => disk.backUp().get('checkpoint.safetensors'))
+    swarm.observer = watchForLostTraining(swarm, 1, () => {})
+
+    for (const machine of machines) machine.start()
+    await swarm.until(() => machines.every(({ life }) => life.gradients.length > 0))
+    const loser = machines.findIndex(({ disk }) => disk.backUp().has('medoid-replaced-4.safetensors'))
+    assert.notEqual(loser, -1)
+    assert.deepEqual(swarm.at(loser).disk.backUp().get('medoid-replaced-4.safetensors'), stored[loser])
+    assert.match(swarm.at(loser).life.log, /DAEMON_MODELS_DISAGREE.* round 4.* kept as /)
+  }))

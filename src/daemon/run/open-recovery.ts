@@ -28,6 +28,7 @@ import type { ModelSource, StepModel } from '../recovery/model-source.ts'
 import { publishReserved } from '../recovery/publish-reserved.ts'
 import { RecoveryRules, type RecoverySettings, type SavedState } from '../recovery/recovery-rules.ts'
 import { type RejoinOptions, rejoin, type StateTransfer } from '../recovery/rejoin.ts'
+import { reportDisagreement } from '../recovery/report-disagreement.ts'
 import { RequestedModels } from '../recovery/requested-models.ts'
 import type { ServedModels } from '../recovery/served-models.ts'
 import { VouchedModels } from '../recovery/vouched-models.ts'
@@ -158,9 +159,12 @@ export async function openRecovery(
     if (last !== undefined && last.step >= start) saved = { parameters: last.parameters, step: start }
   }
   const others = { ...options, connected: () => options.record.exchange.connected() }
+  const witnesses = witnessesOf(others)
   const download = openStateTransfer(others, log)
   const transfer: StateTransfer = async (own, request) => {
     const resumption = await download(own, request)
+    // Under the other protocols, honest members' models usually differ.
+    if (kind === 'catch-up') await reportDisagreement(resumption.claims, witnesses, { data, log })
     kept.isUnsaved ||= resumption.model.step > own.step
     return resumption
   }
@@ -210,7 +214,7 @@ export async function openRecovery(
     kept.isUnsaved = false
   }
   const latestModel = () => latest
-  kept.returns = openExactReturns({ ...options, witnesses: witnessesOf(others), rules, latestModel })
+  kept.returns = openExactReturns({ ...options, witnesses, rules, latestModel })
   return {
     mesh: publishReserved(mesh, rules, (floor) => (recording = record(floor))),
     greeter,

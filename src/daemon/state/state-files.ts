@@ -179,6 +179,7 @@ export const stateFiles = {
     about: 'a file of yours, or a damaged one, that had a name of this table',
     copiedBy: ['rehearse'],
   },
+  'medoid-replaced-*': { about: 'a checkpoint that another model has replaced (`DAEMON_MODELS_DISAGREE`)' },
   'medoid-damaged-*': { about: 'a [damaged file](#damaged-files) that medoid has set aside' },
   'medoid-*.crc32': { about: 'the checksum of a file whose bytes must be equal at all members' },
   'script-left': { about: 'empty; marks a script that went on after a `break`' },

@@ -1,0 +1,31 @@
+/** A state transfer must choose even among models that have equal support. It cannot know which is sound, so it says so. */
+import { copyFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { type Log, logLineOf } from '../../util/log.ts'
+import { daemonError } from '../errors.ts'
+import { checkpointPath } from '../state/state-directory.ts'
+import { attestedStep, attestingGroups, type Claim } from './claims.ts'
+import type { Witnesses } from './recent-rounds.ts'
+
+/** Call this before the chosen model is saved. */
+export async function reportDisagreement(
+  claims: readonly Claim[],
+  { self, f }: Pick<Witnesses, 'self' | 'f'>,
+  { data, log }: { readonly data: string; readonly log: Log },
+): Promise<void> {
+  const step = attestedStep(claims, f)
+  const [chosen = [], ...rivals] = attestingGroups(claims, f).map((group) => group.map(({ peer }) => peer))
+  const others = rivals.flat()
+  if (step === 0 || others.length === 0) return
+  const copy = others.includes(self) ? await keepCheckpoint(data, step) : undefined
+  log.warn(...logLineOf(daemonError({ code: 'DAEMON_MODELS_DISAGREE', step, chosen, others, copy })))
+}
+
+/** Returns undefined if there is no checkpoint, or no room for a copy. */
+function keepCheckpoint(data: string, step: number): Promise<string | undefined> {
+  const copy = join(data, `medoid-replaced-${step}.safetensors`)
+  return copyFile(checkpointPath(data), copy).then(
+    () => copy,
+    () => undefined,
+  )
+}

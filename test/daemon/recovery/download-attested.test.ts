@@ -1,0 +1,86 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { downloadAttested } from '../../../src/daemon/recovery/download-attested.ts'
+import { attestationOf, modelBytes } from '../../../src/daemon/recovery/handover.ts'
+import type { StepModel } from '../../../src/daemon/recovery/model-source.ts'
+import { copiesAtOnce, roundsPerCopy, ServedModels } from '../../../src/daemon/recovery/served-models.ts'
+import { StoredOptimiserState } from '../../../src/protocols/local-steps/optimiser/stored-state.ts'
+import { VirtualClock } from '../../../src/sim/virtual-clock.ts'
+import { bytesOf } from '../../../src/util/typed-array.ts'
+
+const dimension = 250_001
+const vector = (first: number) => new Float32Array(dimension).map((_, i) => first + i)
+const modelOf = (step: number): StepModel => ({
+  step,
+  parameters: vector(step),
+  optimiserState: new StoredOptimiserState([bytesOf(vector(-step))]),
+})
+const [wanted, later] = [modelOf(5), modelOf(6)]
+
+interface Sender {
+  readonly mbitPerSecond: number
+  readonly forges?: boolean
+}
+
+/** The link is down during `outage`, at whose start the senders complete another round. */
+async function download(senders: readonly Sender[], [downAt, upAt] = [Number.POSITIVE_INFINITY, 0]) {
+  const virtual = new VirtualClock()
+  const clock = virtual.forMember(0)
+  const peers = senders.map((_, i) => `${i}`)
+  const isDown = () => clock.now() >= downAt && clock.now() < upAt
+  const servers = senders.map(() => new ServedModels({ latest: () => (clock.now() < downAt ? wanted : later) }))
+  let bytes = 0
+  const model = await virtual.until(
+    downloadAttested(peers, attestationOf(wanted), {
+      ...{ dimension, stateVectors: 1, f: 1, quorum: 2, graceMs: 2_500, clock },
+      signal: new AbortController().signal,
+      holders: {
+        connected: () => (isDown() ? [] : peers),
+        async fetch(peer, signal, { digest, download } = assert.fail()) {
+          const { mbitPerSecond, forges } = senders[Number(peer)] ?? assert.fail()
+          for (const piece of servers[Number(peer)]?.read('self', download.length, digest) ?? []) {
+            await clock.sleep(isDown() ? 1e9 : piece.length / (125 * mbitPerSecond), { signal })
+            signal.throwIfAborted()
+            download.append(forges ? new Uint8Array(piece.length) : piece)
+            bytes += piece.length
+          }
+          return download.model()
+        },
+      },
+    }),
+  )
+  return { attested: model && attestationOf(model), copies: bytes / modelBytes(dimension, 1) }
+}
+
+const once = { attested: attestationOf(wanted), copies: 1 }
+
+test('on the slowest allowed link, no byte is downloaded twice', async () => {
+  assert.deepEqual(await download([{ mbitPerSecond: 1 }]), once)
+  assert.deepEqual(await download([{ mbitPerSecond: 1 }, { mbitPerSecond: 1 }]), once)
+})
+
+test('a download goes on after an outage of an hour, although the senders have a newer model by then', async () => {
+  assert.deepEqual(await download([{ mbitPerSecond: 4 }, { mbitPerSecond: 4 }], [2_000, 3_600_000]), once)
+})
+
+test('an attacker that forges a part costs one more copy, and the honest sender is not blamed', async () => {
+  const senders = [{ mbitPerSecond: 1, forges: true }, { mbitPerSecond: 10 }]
+  assert.deepEqual(await download(senders), { ...once, copies: 2 })
+})
+
+test('an attacker that trickles is given up', async () => {
+  assert.equal((await download([{ mbitPerSecond: 0.05 }])).attested, undefined)
+})
+
+test('a member that asks in every round gets a few copies, and any number in a pause', () => {
+  const copiesIn = (rounds: number, isRationed: boolean) => {
+    let step = 0
+    const latest = () => ({ step, parameters: Float32Array.of(1) })
+    const served = new ServedModels({ latest, isRationed: () => isRationed })
+    let copies = 0
+    for (step = 1; step <= rounds; step++) copies += Math.sign([...served.read('liar', 0)].length)
+    return copies
+  }
+  assert.equal(copiesIn(3 * roundsPerCopy, true), copiesAtOnce + 2)
+  assert.equal(copiesIn(20, false), 20)
+})
