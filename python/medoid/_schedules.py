@@ -16,7 +16,8 @@ from weakref import WeakKeyDictionary, WeakSet, ref
 
 from torch.optim import Optimizer, lr_scheduler
 
-from . import _checksum, _environment
+from . import _environment
+from ._checksum import is_damaged_json, json_with_checksum
 from ._ranks import rank_and_count
 
 #: Catching up takes a call for each step.
@@ -142,7 +143,7 @@ class Schedules:
         if (pace > 0 or round == 1) and self._has_file:
             self._stored[key] = mark
             with contextlib.suppress(OSError):
-                self._path.write_bytes(_checksum.json_with_checksum(json.dumps(self._stored)))
+                self._path.write_bytes(json_with_checksum(json.dumps(self._stored)))
 
     def _measure_pace(self, schedule: lr_scheduler.LRScheduler, round: int) -> int:
         """The schedule's steps in the round before, or 0 if the script has missed that round."""
@@ -186,7 +187,7 @@ def _read(path: Path) -> dict[str, Mark]:
     """A damaged file counts as none."""
     try:
         file = path.read_bytes()
-        if _checksum.is_damaged_json(file):
+        if is_damaged_json(file):
             return {}
         marks = {key: Mark(*values) for key, values in json.loads(file).items()}
     except (OSError, ValueError, TypeError, AttributeError):
