@@ -197,7 +197,8 @@ test(
     const founder = up('a', '1 tiny', '--swarm', 's.yaml')
     for (const member of [up('b', '3 tiny', ...(await founder.invitation())), founder]) {
       assert.notEqual(await member.ended(), 0)
-      assert.match(member.errors, /DAEMON_UNFIT_SCRIPT.*any column of common_statistics.*--min-count/)
+      assert.match(member.errors, /DAEMON_UNFIT_SCRIPT.*any column of common_statistics.*public values/)
+      assert.doesNotMatch(member.errors, /lower --min-count/)
     }
     const lowered = up('a', '1 tiny', '--swarm', 's.yaml', '--min-count', '2', '--no-baseline')
     await up('b', '3 tiny', ...(await lowered.invitation()), '--no-baseline').succeeds()

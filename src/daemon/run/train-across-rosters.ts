@@ -461,7 +461,9 @@ async function trainAndSave(
     log.info(isStored ? 'the stored model is kept' : 'model written', { step, path })
   }
   const savedStep = recovery?.savedStep ?? 0
-  const hasTrained = savedStep > 0 && (membership.hasBegun || swarm.settings.continues !== undefined)
+  // Otherwise a checkpoint in this directory belongs to another run.
+  const mayHaveTrained = membership.hasBegun || swarm.settings.continues !== undefined
+  const hasTrained = savedStep > 0 && mayHaveTrained
   const failure = await train(
     {
       ...(attack === undefined
@@ -481,7 +483,7 @@ async function trainAndSave(
       ending: run.ending,
       isEnded,
       isRepeated,
-      damagedCheckpoint: await findDamagedCheckpoint(data),
+      damagedCheckpoint: mayHaveTrained ? await findDamagedCheckpoint(data) : undefined,
       layout: run.opened?.layout,
       ruleContext: await openRuleContext(peer, {
         swarm,

@@ -248,6 +248,7 @@ export const stateKinds: Record<keyof typeof stateFiles, Kind | Kind[] | Exempti
   'earlier-*': forTheUser,
   'medoid-kept-*': forTheUser,
   'medoid-damaged-*': forTheUser,
+  'medoid-replaced-*': forTheUser,
   'overwritten-*': forTheUser,
   'medoid-second-run-*': forTheUser,
   'medoid.log*': forTheUser,
