@@ -57,7 +57,7 @@ class LocalTensors:
             return
         self._swarm = swarms[0]
         data = from_rank_0("local", lambda: self._path.read_bytes() if self._path.exists() else b"")
-        is_damaged = is_damaged_safetensors(data)
+        is_damaged = _is_cut_in_header(data) or is_damaged_safetensors(data)
         if is_damaged and self._is_leader:
             warn(f"{self._path} is damaged. To keep its training, restore it from a backup and restart.")
         stored = {} if is_damaged else _decode(data, swarms)
@@ -121,6 +121,11 @@ class LocalTensors:
             _environment.say(f"The stored local tensors did not fit this swarm or model. They are now in {aside}.")
         self._has_unused = False
         draft.replace(self._path)
+
+
+def _is_cut_in_header(file: bytes) -> bool:
+    """Such a file has lost its checksum too."""
+    return file.startswith(_SIGNATURE, 8) and len(file) < 8 + int.from_bytes(file[:8], "little")
 
 
 def _is_foreign(path: Path) -> bool:

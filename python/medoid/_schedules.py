@@ -58,8 +58,9 @@ class Schedules:
         self._path = _environment.state_directory / "medoid-schedules.json"
         self._stored = _read(self._path) if self._has_file else {}
         has_trained = self._has_file and self._path.with_name("checkpoint.safetensors").exists()
+        was_damaged = has_trained and any(self._path.parent.glob(f"medoid-damaged-*-{self._path.name}"))
         #: True for a run of 0.2.0, whose scripts had to place their schedules.
-        self._predates_file = has_trained and not self._path.exists()
+        self._predates_file = has_trained and not was_damaged and not self._path.exists()
         self._found: WeakKeyDictionary[Optimizer, list[ref[lr_scheduler.LRScheduler]]] = WeakKeyDictionary()
         self._marks: WeakKeyDictionary[lr_scheduler.LRScheduler, Mark] = WeakKeyDictionary()
         #: The schedules of a restarted script that have not been moved yet.
@@ -143,7 +144,9 @@ class Schedules:
         if (pace > 0 or round == 1) and self._has_file:
             self._stored[key] = mark
             with contextlib.suppress(OSError):
-                self._path.write_bytes(json_with_checksum(json.dumps(self._stored)))
+                draft = self._path.with_suffix(".tmp")
+                draft.write_bytes(json_with_checksum(json.dumps(self._stored)))
+                draft.replace(self._path)
 
     def _measure_pace(self, schedule: lr_scheduler.LRScheduler, round: int) -> int:
         """The schedule's steps in the round before, or 0 if the script has missed that round."""
@@ -188,9 +191,12 @@ def _read(path: Path) -> dict[str, Mark]:
     try:
         file = path.read_bytes()
         if is_damaged_json(file):
-            return {}
+            raise ValueError("its content does not match its checksum")
         marks = {key: Mark(*values) for key, values in json.loads(file).items()}
-    except (OSError, ValueError, TypeError, AttributeError):
+    except FileNotFoundError:
+        return {}
+    except (OSError, ValueError, TypeError, AttributeError) as error:
+        _environment.warn(f"Cannot read {path}: {error}. A scheduler may reach its learning rate one round late.")
         return {}
     return {key: mark for key, mark in marks.items() if all(type(x) is int and 0 <= x < _MAX_STEPS for x in mark)}
 

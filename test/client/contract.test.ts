@@ -136,6 +136,9 @@ function contract(client: Client): void {
     assert.match(warnings, /local\.safetensors is damaged/)
     assert.deepEqual([head, (await readdir(state)).length], [0.1, 3])
     await verifyTensorFile(path)
+
+    await writeFile(path, (await readFile(path)).subarray(0, 50))
+    assert.match((await roundAfterStart(['other'])).warnings, /local\.safetensors is damaged/)
   })
 
   test("a script's own local.safetensors stays", async (t) => {

@@ -180,6 +180,22 @@ def test_without_a_readable_file_a_schedule_moves_one_round_later(rates, tmp_pat
     assert rates([6, 7, 8]) == whole[:3] + whole[18:]
 
 
+def test_a_damaged_file_of_schedules_is_named(rates, tmp_path, capsys):
+    whole, path = rates(range(1, 9)), tmp_path / "medoid-schedules.json"
+    assert path.name not in capsys.readouterr().err
+    path.write_bytes(path.read_bytes().replace(b"[8", b"[9"))
+    assert rates([6, 7, 8]) == whole[:3] + whole[18:]
+    assert f"warning: Cannot read {path}" in capsys.readouterr().err
+
+
+def test_a_file_that_the_daemon_has_set_aside_is_no_sign_of_an_earlier_release(rates, tmp_path):
+    whole = rates(range(1, 9))
+    (tmp_path / "checkpoint.safetensors").touch()
+    (tmp_path / "medoid-schedules.json").rename(tmp_path / "medoid-damaged-1-medoid-schedules.json")
+    used = rates([6, 7, 8], lambda optimizer, _: SCHEDULES["cosine"](optimizer), knows_round=True)
+    assert used == whole[:3] + whole[18:]
+
+
 def test_a_schedule_for_one_round_stays(rates):
     whole = rates([1, 2, 3], is_new_in_each_round=True)
     assert rates([6, 7, 8], is_new_in_each_round=True) == whole == whole[:3] * 3
