@@ -8,6 +8,7 @@ from __future__ import annotations
 import itertools
 import math
 import random
+from collections import Counter
 from typing import Any, Iterable, Iterator, Mapping
 
 from ._label_arrays import paired
@@ -27,9 +28,12 @@ def take_labelled(metrics: dict[str, Any]) -> dict[str, object] | None:
     # The script's own random numbers must stay as they are.
     chooser = random.Random(0)
     rows: dict[int, list[Any]] = {}
+    arrays: list[Any] = []
     count, is_mask = 0, False
     for labels, scores in paired(metrics.pop("labels"), metrics.pop("scores")):
         is_array = hasattr(labels, "shape")
+        if is_array:
+            arrays.append(labels)
         count += labels.size if is_array else len(labels)
         is_mask = is_mask or (is_array and labels.ndim > 1)
         for label, row in _some_records(labels, scores, chooser) if is_array else zip(labels, scores):
@@ -39,9 +43,28 @@ def take_labelled(metrics: dict[str, Any]) -> dict[str, object] | None:
                 rows.setdefault(int(label), []).append(row if hasattr(row, "__len__") else [row])
     if not rows:
         return None
+    samples = sample_count(metrics.get("samples", 0))
     # A script may have flattened its masks.
-    is_flattened = 0 < 100 * sample_count(metrics.get("samples", 0)) <= count
-    return {**_sample(rows, names, chooser), "masks": is_mask or is_flattened}
+    if is_mask or 0 < 100 * samples <= count:
+        return {**_sample(rows, names, chooser), "masks": True, "maskCounts": _mask_counts(arrays, samples)}
+    return {**_sample(rows, names, chooser), "masks": False}
+
+
+def _mask_counts(arrays: list[Any], samples: int) -> list[int]:
+    """The number of masks in which each class occurs, the rarest first. Empty unless each sample has one mask."""
+    if not arrays:
+        return []
+    import numpy
+
+    masks = arrays
+    batch_axes = max(array.ndim for array in arrays)
+    if len(arrays) != samples and batch_axes > 1:
+        # A batch of one sample has lost its first axis.
+        masks = [mask for array in arrays for mask in (array if array.ndim == batch_axes else [array])]
+    if len(masks) != samples:
+        return []
+    counts = Counter(label for mask in masks for label in numpy.unique(mask).tolist() if label >= 0)
+    return sorted(counts.values())[:_MAX_CLASSES]
 
 
 def _sample(rows: dict[int, list[Any]], names: Any, chooser: random.Random) -> dict[str, object]:

@@ -30,7 +30,7 @@ export interface LabelCheck {
   readonly records: number
   /** For a script: how many of its labels the rarest class has, among the classes that occur. */
   readonly smallestClass?: number
-  /** For a script: how many of its labels each class has. */
+  /** For a script: how many samples each class has, in any order. All are 0 if that is unknown. */
   readonly classSizes?: readonly number[]
   /** Means over the pairs of classes with enough records, and the pair that is most clearly reversed. */
   readonly pairs?: Figures & { readonly count: number; readonly worst: ClassPair }

@@ -40,6 +40,23 @@ def test_a_rare_class_is_kept_and_no_random_number_of_the_script_is_used(daemon)
     assert (report["labelled"]["labels"], random.getstate()) == ([0] * 200 + [1] * 12, state)
 
 
+@pytest.mark.parametrize(
+    "arrange, sizes",
+    [
+        (lambda masks: masks, [1, 21]),
+        (list, [1, 21]),
+        (lambda masks: masks.split(10), [1, 21]),
+        (lambda masks: masks.flatten(), []),
+    ],
+    ids=["one batch", "images", "a last batch of one", "flattened"],
+)
+def test_a_class_of_masks_counts_its_samples_and_not_its_pixels(arrange, sizes):
+    masks = torch.zeros(21, 12, 12)
+    masks[20, :11] = 1
+    labelled = take_labelled({"samples": 21, "labels": arrange(masks), "scores": arrange(masks)})
+    assert labelled["maskCounts"] == sizes
+
+
 def test_single_numbers_of_these_names_stay_metrics():
     metrics = {"labels": 3, "scores": torch.tensor([0.5]), "classes": 2}
     assert take_labelled(metrics) is None and len(metrics) == 3

@@ -43,7 +43,8 @@ export class MetricMinimum {
     if (names.length === 0 || count <= 1) return []
     const sizes = fromScript?.classSizes ?? labelChecks?.[0]?.classSizes ?? []
     if (!sizes.some((size) => size > 0)) {
-      const remedy = 'If these are per-class metrics, return labels from evaluate, in Python with scores'
+      const remedy =
+        'If these are per-class metrics, return labels from evaluate: one class or mask for each sample, in Python with scores'
       this.#warnOfUnchecked('unlabelled', listSome(names), remedy)
       return names
     }

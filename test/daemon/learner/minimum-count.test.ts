@@ -119,12 +119,13 @@ test('metrics on fewer than ten samples are withheld, with one warning', () => {
 
 test("a script's per-class metrics are withheld if its labels show a rare class", () => {
   const metrics = { auc: 0.9, f1_0: 0.8, f1_1: 0.5 }
-  const published = (ill: number) => {
+  const published = (ill: number, ofMasks = {}) => {
     const labels = Array.from({ length: 40 }, (_, i) => Number(i < ill))
     const check = labelledSchema.parse({
       classes: ['well', 'ill'],
       labels,
       scores: labels.flatMap((one) => [0, one]),
+      ...ofMasks,
     })
     const result = { step: 1, loss: 1, accuracy: 0.5, samples: 40, metrics }
     const fromScript = { source: 'evaluation', metrics, perClass: ['f1_0', 'f1_1'] } as const
@@ -135,6 +136,10 @@ test("a script's per-class metrics are withheld if its labels show a rare class"
     }).metrics
   }
   assert.deepEqual([published(9), published(10)], [{ auc: 0.9 }, metrics])
+  const ofPixels = [undefined, [9, 40], [10, 40]].map((maskCounts) =>
+    published(20, { masks: true, maskCounts }),
+  )
+  assert.deepEqual(ofPixels, [{ auc: 0.9 }, { auc: 0.9 }, metrics])
 })
 
 test('unreadable cells do not count towards the ten values', async () => {
