@@ -28,7 +28,9 @@ async function download(senders: readonly Sender[], [downAt, upAt] = [Number.POS
   const clock = virtual.forMember(0)
   const peers = senders.map((_, i) => `${i}`)
   const isDown = () => clock.now() >= downAt && clock.now() < upAt
-  const servers = senders.map(() => new ServedModels({ latest: () => (clock.now() < downAt ? wanted : later) }))
+  const servers = senders.map(
+    () => new ServedModels({ latest: () => (clock.now() < downAt ? wanted : later) }),
+  )
   let bytes = 0
   const model = await virtual.until(
     downloadAttested(peers, attestationOf(wanted), {

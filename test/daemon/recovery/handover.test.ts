@@ -1,10 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import {
-  decodeModel,
-  fetchConfirmed,
-  type HandoverOptions,
-} from '../../../src/daemon/recovery/handover.ts'
+import { decodeModel, fetchConfirmed, type HandoverOptions } from '../../../src/daemon/recovery/handover.ts'
 import type { StepModel } from '../../../src/daemon/recovery/model-source.ts'
 import { ServedModels } from '../../../src/daemon/recovery/served-models.ts'
 import { StoredOptimiserState } from '../../../src/protocols/local-steps/optimiser/stored-state.ts'
@@ -27,7 +23,8 @@ function fetchFrom<T>(
   return world.clock.until(fetch({ mesh, fetchFile, f: 1, signal: new AbortController().signal }))
 }
 
-const fileOf = (model: StepModel) => Buffer.concat([...new ServedModels({ latest: () => model }).read('asker', 0)])
+const fileOf = (model: StepModel) =>
+  Buffer.concat([...new ServedModels({ latest: () => model }).read('asker', 0)])
 
 async function modelFile(step: number, ...values: number[]): Promise<Uint8Array> {
   return fileOf({ step, parameters: Float32Array.from(values) })

@@ -131,10 +131,11 @@ async function record(
   for (const peer of peers) assert.equal(await swarm.outcomeOf(peer), 'done', peer.log)
   for (const { data } of peers) {
     for (const name of ['first-model', 'data-facts'] as const) {
-      const file = handoverFiles(data, { read: () => [] })(name, 0, undefined, { peer: '', digest: undefined })
-      const served = await buffer(Readable.from(file)).catch(
-        () => undefined,
-      )
+      const file = handoverFiles(data, { read: () => [] })(name, 0, undefined, {
+        peer: '',
+        digest: undefined,
+      })
+      const served = await buffer(Readable.from(file)).catch(() => undefined)
       if (served === undefined) continue
       kinds.add(`file/${name}`)
       sent.push(served)
