@@ -56,8 +56,7 @@ export class StudyFounder implements RunRole {
   async #takeNextRun(): Promise<void> {
     const site = this.#site
     await this.#readQueue()
-    // The sites refuse a number that they have used, which says nothing about the run's settings.
-    if (await this.#board.lostRuns.adopt()) this.#failuresInARow = 0
+    await this.#adoptLostRuns()
     await this.#checkPause()
     const run = site.book.runs.find(({ state }) => !hasEnded(state))
     // The process of a killed supervisor may still hold the port.
@@ -75,6 +74,13 @@ export class StudyFounder implements RunRole {
     if (state === 'refused' && finishersOf(ended).length > 0) return
     if (state === 'failed' || state === 'refused') this.#failuresInARow++
     else if (state !== 'cancelled') this.#failuresInARow = 0
+  }
+
+  async #adoptLostRuns(): Promise<void> {
+    if (!(await this.#board.lostRuns.adopt())) return
+    this.#board.transfers.forgetSummaries()
+    // The sites refuse a number that they have used, which says nothing about the run's settings.
+    this.#failuresInARow = 0
   }
 
   /** Takes in what `study add`, `study cancel` and `study members` have written. */

@@ -54,6 +54,11 @@ export class FounderTransfers {
     }
   }
 
+  /** Call this when runs have lost their folders, so that their summaries are collected again. */
+  forgetSummaries(): void {
+    this.#collected.clear()
+  }
+
   /** A poll may still be answered after the supervisor has ended. From now on, it writes nothing. */
   async close(): Promise<void> {
     this.#isClosed = true
