@@ -167,7 +167,7 @@ async function run(options: CompleteOptions, cleanup: Cleanup): Promise<DaemonRe
     voteEnd,
   }
   const runs = { run: gathered.membership.signed.roster.run, continued: swarm.settings.continues?.run }
-  await openFindings(peer, tracker.findings, rosters, runs)
+  await openFindings(peer, tracker.findings, rosters, { ...runs, isContinuing: swarm.isContinuing })
   tracker.warnings = () =>
     warningsOf(peer, swarm, tracker, [...dataWarnings, ...pace.warnings, ...(ownFirstModel?.warnings ?? [])])
   tracker.setRosterSource(() => rosters.status())

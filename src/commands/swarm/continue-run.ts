@@ -12,6 +12,7 @@ import { keepFinishedRun } from '../../daemon/state/kept-results.ts'
 import { openKey } from '../../daemon/state/key.ts'
 import { type AdmittedRun, readRunState, type StoredRunState } from '../../daemon/state/run-state.ts'
 import { takeLock, writingDirectory } from '../../daemon/state/state-directory.ts'
+import type { DaemonStatus } from '../../daemon/status/status.ts'
 import { decodeSwarmDescription, formatSwarmDescription } from '../../daemon/swarm/swarm-file.ts'
 import { RunRecord } from '../../page/run-record.ts'
 import { swarmIdOf } from '../../peer/membership/swarm-document.ts'
@@ -75,13 +76,27 @@ export async function readNextOrigin(typed: ContinueFlags & Partial<NetworkFlags
   try {
     await writingDirectory(data, async () => {
       if (state.kind === 'finished') await keepFinishedRun(data, run.steps)
-      using record = new RunRecord(join(data, 'runs.sqlite'))
-      record.carryOver(run.swarmId, swarmId, rounds)
+      carryOverCurves(data, run.swarmId, swarmId, rounds)
     })
   } finally {
     await lock.release()
   }
   return origin
+}
+
+/** After a missed run, the next swarm has another id than the derived one, under which the curves wait. */
+export function keepCurvesAfterMissedRun(
+  data: string,
+  origin: SwarmOrigin,
+  { id, steps }: DaemonStatus['swarm'],
+): void {
+  const derived = origin.kind === 'join' && origin.isDerived ? origin.swarmId : undefined
+  if (derived !== undefined && derived !== id) carryOverCurves(data, derived, id, steps)
+}
+
+function carryOverCurves(data: string, earlier: string, next: string, rounds: number): void {
+  using record = new RunRecord(join(data, 'runs.sqlite'))
+  record.carryOver(earlier, next, rounds)
 }
 
 /** More rounds would replace the model and the scores that the study lists under the run's settings. */

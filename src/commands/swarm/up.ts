@@ -34,7 +34,12 @@ import { notPrivate, outcomeLines } from '../verdict/outcome.ts'
 import { findOwnVerdict } from '../verdict/own-verdict.ts'
 import { noteSamples } from '../verdict/script-notes.ts'
 import { chooseStateDirectory, rejectDatasetAsStateDirectory } from './choose-state-directory.ts'
-import { type ContinueFlags, readNextOrigin, withRunToContinue } from './continue-run.ts'
+import {
+  type ContinueFlags,
+  keepCurvesAfterMissedRun,
+  readNextOrigin,
+  withRunToContinue,
+} from './continue-run.ts'
 import { type NetworkFlags, readNetwork } from './network-options.ts'
 import { recallFlags, recallInterfaces, rememberFlags, rememberWithdrawal } from './remembered-flags.ts'
 import { takeOverMember } from './take-over.ts'
@@ -142,6 +147,7 @@ export async function up(words: UpFlags, context: UpContext): Promise<DaemonRepo
       onEvaluation: watch.addMeasurement,
       onRunning(status) {
         rememberFlags(data, status().swarm.id, flags, log)
+        keepCurvesAfterMissedRun(data, origin, status().swarm)
         watch.start(state, flags, status)
       },
       onFinished: (ofDaemon) =>

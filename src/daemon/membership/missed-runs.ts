@@ -16,6 +16,8 @@ export async function followsMissedRun(
   { continues }: SwarmSettings,
 ): Promise<boolean> {
   if (continues === undefined || continues.swarm === swarmIdOf(membership.document)) return false
+  // Members would start from their own checkpoints, and sign a false origin for them.
+  if (continues.run === membership.signed.roster.run) return false
   if (numberedMembers(membership).some((peer, index) => continues.members[index] !== peer)) return false
   const state = await readRunState(data)
   if (state.kind === 'finished') return continues.step >= state.run.steps

@@ -10,16 +10,23 @@ import type { PeerContext } from '../start/open-peer.ts'
 import { jsonFile } from '../state/stored-file.ts'
 import { type Findings, findingsState } from '../status/findings.ts'
 
+interface FindingsRun {
+  readonly run: string
+  readonly continued: string | undefined
+  /** Whether this start has left the stored run by `--rounds`. After a missed run, that is not `continued`. */
+  readonly isContinuing?: boolean | undefined
+}
+
 export async function openFindings(
   peer: PeerContext,
   findings: Findings,
   rosters: RosterService,
-  { run, continued }: { readonly run: string; readonly continued: string | undefined },
+  { run, continued, isContinuing }: FindingsRun,
 ): Promise<void> {
   const { data, options, log, cleanup } = peer
   const file = jsonFile(data, 'findings.json', findingsState.extend({ run: z.string() }))
   const stored = await file.read()
-  if (stored && [run, continued].includes(stored.run)) findings.state = stored
+  if (stored && (isContinuing || [run, continued].includes(stored.run))) findings.state = stored
   let writing = Promise.resolve()
   findings.judgesUpdates = options.learner !== undefined
   findings.attackers = () =>

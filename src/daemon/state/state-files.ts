@@ -57,7 +57,9 @@ export const stateFiles = {
     about: 'alternative name, used if the script has a `local.safetensors` of its own',
     copiedBy: ['from', ...result],
   },
-  'medoid-local-from.json': { about: 'the swarm whose local tensors `--from` has taken over' },
+  'medoid-local-from.json': {
+    about: 'the swarm whose local tensors `--from` has taken over, or `--rounds` after a missed run',
+  },
   'medoid-source.json': { about: 'in a study: the run that `--from` names' },
   'medoid-past-runs.json': { about: 'in a study: what this site signs about the earlier runs' },
   'medoid-unfinished.safetensors': { about: 'in a study: the model that a fetched final model has replaced' },

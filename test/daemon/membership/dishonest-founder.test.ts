@@ -130,7 +130,7 @@ test('more rounds cannot open the swarm, or leave its edition', async (t) => {
 
 /** The offered run continues one that the member has never seen. */
 const afterMissedRun = ({ continues }: SwarmSettings) => ({
-  continues: { ...(continues ?? assert.fail()), swarm: 'ab'.repeat(32), step: 6 },
+  continues: { ...(continues ?? assert.fail()), swarm: 'ab'.repeat(32), run: 'cd'.repeat(16), step: 6 },
 })
 const withoutId = { swarmId: undefined }
 
@@ -157,4 +157,8 @@ test('a founder that claims a missed run can change nothing else, in any edition
     return { continues: { ...continues, members: continues.members.toReversed() } }
   }
   await refuses({}, renumbered, /PEER_WRONG_SWARM/)
+  const falseOrigin = ({ continues }: SwarmSettings) => ({
+    continues: { ...(continues ?? assert.fail()), swarm: 'ab'.repeat(32) },
+  })
+  await refuses({}, falseOrigin, /PEER_WRONG_SWARM/)
 })

@@ -136,15 +136,16 @@ test("a column's unit is a finding until the data are mended", () => {
 test('each continuation of a run keeps its findings, and another run does not', async () => {
   await using folder = await makeTemporaryDirectory('medoid-findings-')
   const counts: number[] = []
-  for (const [run, continued] of [['1'], ['2', '1'], ['3', '2'], ['4']] as const) {
+  // The member misses run 4.
+  for (const [run, continued] of [['1'], ['2', '1'], ['3', '2'], ['5', '4'], ['6']] as const) {
     const [{ findings }, cleanup] = [member(), new Cleanup()]
     const peer = { data: folder.path, options: {}, log: { warn() {} }, cleanup }
-    await openFindings(peer as never, findings, {} as never, { run, continued })
+    await openFindings(peer as never, findings, {} as never, { run, continued, isContinuing: run === '5' })
     if (run === '1') findings.addDifferences(['Check that all members use the same unit.'])
     await cleanup.run()
     counts.push(findings.all.length)
   }
-  assert.deepEqual(counts, [1, 1, 1, 0])
+  assert.deepEqual(counts, [1, 1, 1, 1, 0])
 })
 
 test('without labels, a loss that only rises is a finding, and overfitting is none', () => {
