@@ -15,6 +15,7 @@ const { values: flags } = parseArgs({
   options: {
     sequences: { type: 'string', default: '10' },
     seed: { type: 'string', default: '1' },
+    seeds: { type: 'string' },
     jobs: { type: 'string', default: '1' },
     cli: { type: 'string' },
     studies: { type: 'boolean', default: false },
@@ -32,6 +33,13 @@ function wholeNumber(name: keyof typeof flags, least: number): number {
   const value = Number(flags[name])
   assert.ok(Number.isSafeInteger(value) && value >= least, `--${name} must be a whole number from ${least}`)
   return value
+}
+
+function chosenSeeds(): number[] {
+  if (flags.seeds === undefined)
+    return Array.from({ length: wholeNumber('sequences', 1) }, (_, i) => wholeNumber('seed', 0) + i)
+  assert.match(flags.seeds, /^\d+(?:,\d+)*$/, '--seeds must be whole numbers, separated by commas')
+  return flags.seeds.split(',').map(Number)
 }
 
 const zeros = (names: readonly string[]) => new Map(names.map((name) => [name, 0]))
@@ -98,10 +106,7 @@ for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.e
 
 if (flags.replay !== undefined) await show('replay', replay(search, JSON.parse(flags.replay)))
 else {
-  const seeds = Array.from(
-    { length: wholeNumber('sequences', 1) },
-    (_, i) => wholeNumber('seed', 0) + i,
-  ).values()
+  const seeds = chosenSeeds().values()
   const work = async () => {
     for (const seed of seeds)
       if (flags.survey || !process.exitCode)

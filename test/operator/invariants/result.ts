@@ -49,10 +49,12 @@ function checkReport(life: Life, site: Site): void {
   const votes = members
     .flatMap((member) => member.events('voted'))
     .filter(({ start }) => start >= run.firstStart)
+  // A vote ends a paused run without its stalled round.
+  const stalled = run.isDisturbed ? 1 : 0
   const earliest = Math.min(
     run.rounds,
     (run.endVotedIn ?? Infinity) - 1,
-    ...votes.map(({ round = 0 }) => round),
+    ...votes.map(({ round = 0 }) => round - stalled),
   )
   const steps = `${site.name}: report ${report.step}, model ${model.step}, agreed ${earliest} to ${run.rounds}`
   life.expect(
