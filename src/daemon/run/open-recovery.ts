@@ -25,7 +25,7 @@ import { type ExactReturns, openExactReturns } from '../recovery/exact-returns.t
 import { ExchangedModels } from '../recovery/exchanged-models.ts'
 import { fileTimeoutMs, startTimeoutMs } from '../recovery/handover.ts'
 import type { ModelSource, StepModel } from '../recovery/model-source.ts'
-import { publishReserved } from '../recovery/publish-reserved.ts'
+import { publishReserved } from '../recovery/publishing/publish-reserved.ts'
 import { RecoveryRules, type RecoverySettings, type SavedState } from '../recovery/recovery-rules.ts'
 import { type RejoinOptions, rejoin, type StateTransfer } from '../recovery/rejoin.ts'
 import { reportDisagreement } from '../recovery/report-disagreement.ts'

@@ -18,7 +18,7 @@ interface Place extends Pick<RoundStart, 'step' | 'w'> {
 }
 
 /** Where a member is between two rounds. */
-export interface Progress {
+export interface CatchUpProgress {
   /** The first step in which it may publish. */
   readonly next: Step
   readonly w: Float32Array
@@ -27,7 +27,7 @@ export interface Progress {
 }
 
 /** Returns where the protocol begins. */
-export function firstProgress({ options }: LocalStepsRun, w: Float32Array): Progress {
+export function firstProgress({ options }: LocalStepsRun, w: Float32Array): CatchUpProgress {
   const { firstStep = 1, modelStep = 0, isBehind = firstStep > 1 } = options
   if (!isBehind) return { next: firstStep, w }
   const isCurrent = modelStep > 0 && modelStep >= firstStep - 1
@@ -41,7 +41,7 @@ export function firstProgress({ options }: LocalStepsRun, w: Float32Array): Prog
 export async function catchUp(
   run: LocalStepsRun,
   rounds: MissedRounds,
-  { next, w: own, missed }: Progress,
+  { next, w: own, missed }: CatchUpProgress,
 ): Promise<RoundStart> {
   const { mesh, exchange, options } = run
   const { firstStep = 1, modelStep = 0, isBehind } = options

@@ -3,7 +3,7 @@ import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { repeatPublished } from '../../../src/daemon/recovery/repeat-published.ts'
+import { repeatPublished } from '../../../src/daemon/recovery/publishing/repeat-published.ts'
 import { wrapMesh } from '../../../src/mesh/wrap-mesh.ts'
 import { simulate } from '../../../src/sim/world.ts'
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { recordStartBeforePublishing } from '../../../src/daemon/recovery/start-record.ts'
+import { recordStartBeforePublishing } from '../../../src/daemon/recovery/publishing/start-record.ts'
 import { bytes } from '../../../src/mesh/codec.ts'
 import type { Mesh } from '../../../src/mesh/mesh.ts'
 import { simulate } from '../../../src/sim/world.ts'

@@ -323,10 +323,20 @@ test('the k-th exchange of models is due X + k Y after the reveal, however early
   }
 })
 
-test('the models after a round await a restarted member that may sign in the next one', () => {
+test('the models after a round do not await a restarted member, which needs their result to enter', () => {
   const round = awaitingModels('abcdez')
   round.firstSteps.set('f', step + 1).set('g', step + 2)
-  round.assertWaits({ peers: 'f' })
+  round.assertGoes('aggregate')
+})
+
+test('the models after the last or a skipped round await a restarted member that may sign in the next one', () => {
+  const skipped = new Round()
+  skipped.wait.awaitModels(false, t0)
+  skipped.accept('abcdez')
+  for (const round of [skipped, awaitingModels('abcdez', { isLast: true })]) {
+    round.firstSteps.set('f', step + 1).set('g', step + 2)
+    round.assertWaits({ peers: 'f' })
+  }
 })
 
 test('a pause moves the timetable', () => {

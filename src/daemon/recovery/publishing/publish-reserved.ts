@@ -5,9 +5,9 @@
  * members would take the two signatures as proof of an attack. So the peer *reserves* each step: it writes the step's
  * number to disk before it publishes in the step. After a restart, the peer skips all reserved steps.
  */
-import type { Mesh, Step, Tag } from '../../mesh/mesh.ts'
-import { wrapMesh } from '../../mesh/wrap-mesh.ts'
-import type { RecoveryRules } from './recovery-rules.ts'
+import type { Mesh, Step, Tag } from '../../../mesh/mesh.ts'
+import { wrapMesh } from '../../../mesh/wrap-mesh.ts'
+import type { RecoveryRules } from '../recovery-rules.ts'
 
 /**
  * Wraps `mesh` so that the number of a step is on disk before any message of the step is sent.

@@ -5,8 +5,8 @@
  * under the same tag, which other members take as proof of an attack. Instead it rejoins the run, or fails with
  * DAEMON_ALREADY_BEGAN if the protocol does not let members return.
  */
-import type { Mesh } from '../../mesh/mesh.ts'
-import { wrapMesh } from '../../mesh/wrap-mesh.ts'
+import type { Mesh } from '../../../mesh/mesh.ts'
+import { wrapMesh } from '../../../mesh/wrap-mesh.ts'
 
 /**
  * Returns a mesh that holds back training messages (step 1 or later) until the start of training is noted on disk.
