@@ -1,5 +1,5 @@
 /**
- * Writes the tables of docs/reference/SETTINGS.md, CLI.md and FILES.md from the code that they describe: `npx node scripts/settings.ts`. What stands between
+ * Writes the tables of docs/reference/SETTINGS.md, CLI.md, FILES.md and docs/guides/LARGE-MODELS.md from the code that they describe: `npx node scripts/settings.ts`. What stands between
  * them is written by hand. test/docs.test.ts fails while the page differs from what this would write.
  */
 import { readFileSync, writeFileSync } from 'node:fs'
@@ -13,6 +13,7 @@ import { scenarioRows } from '../src/lab/scenario/scenario-schema.ts'
 import { protocolTable } from '../src/protocols/protocol-table.ts'
 import type { ParameterSet } from '../src/util/parameter.ts'
 import type { SettingRow } from '../src/util/settings-table.ts'
+import { costHead, costRows } from './cost-table.ts'
 import { type Command, type Option, readUsage } from './usage.ts'
 
 /** Returns each page's path from the root, and its text with every table as the code has it now. */
@@ -26,6 +27,7 @@ export function renewedPages(usage: readonly Command[]): [path: string, text: st
     },
     'docs/reference/CLI.md': { commands: commandsText(usage) },
     'docs/reference/FILES.md': { files: stateFilesTable() },
+    'docs/guides/LARGE-MODELS.md': { cost: table(costHead, costRows()) },
   }
   return Object.entries(tablesByPage).map(([path, tables]) => [
     path,

@@ -97,6 +97,7 @@ const subfolders: Readonly<Record<string, readonly string[]>> = {
     'run',
     'waiting',
     'start',
+    'cost',
     'learner',
     'attendance',
     'membership',

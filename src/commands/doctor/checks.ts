@@ -3,15 +3,22 @@
 import { execFile } from 'node:child_process'
 import { statSync } from 'node:fs'
 import { promisify } from 'node:util'
+import type { DiskNeed, Need } from '../../daemon/cost/predict-cost.ts'
 import { daemonError } from '../../daemon/errors.ts'
 import { type TryModelOptions, tryModel } from '../../daemon/learner/try-model.ts'
 import { localLocksWarning } from '../../daemon/start/local-locks.ts'
-import { type Machine, requireDisk, requireMemory, usualMemory } from '../../daemon/start/machine.ts'
+import {
+  describeDiskNeed,
+  describeMemoryNeed,
+  hasDiskFor,
+  type Machine,
+  requireDisk,
+  requireMemory,
+} from '../../daemon/start/machine.ts'
 import { checkOwnData, requireGuarantee, requireOneBatch } from '../../daemon/start/preflight.ts'
 import { firstReleaseError } from '../../daemon/state/first-release.ts'
 import { readRunState } from '../../daemon/state/run-state.ts'
 import type { ResolvedSwarm } from '../../daemon/swarm/resolve-swarm.ts'
-import { isStreaming } from '../../daemon/swarm/streaming.ts'
 import { parseSwarmDescription } from '../../daemon/swarm/swarm-file.ts'
 import { checkData as checkAnyData } from '../../data/check-data.ts'
 import { dataSettings } from '../../data/data-settings.ts'
@@ -158,38 +165,38 @@ export function describeReach(addresses: readonly ReachableAddress[], say: Repor
   else say('warning', 'only from this machine. Listen on another address with --listen.')
 }
 
-/**
- * How many vectors a peer keeps in memory while it streams received vectors from disk; an estimate. Without streaming,
- * a peer keeps one vector for each member.
- */
-const vectorsInMemoryWhenStreaming = 10
-
 /** @throws DAEMON_TOO_LITTLE_MEMORY */
-export function checkMemory(machine: Machine, swarm: ResolvedSwarm | undefined, say: ReportFinding): void {
-  const { dimension, n } = swarm?.plan ?? { dimension: 0, n: 0 }
-  requireMemory(machine, dimension)
-  const needed = usualMemory(dimension, swarm && isStreaming(swarm, {}) ? vectorsInMemoryWhenStreaming : n)
+export function checkMemory(machine: Machine, need: Need, say: ReportFinding): void {
+  requireMemory(machine, need)
   const { memory, freeMemory } = machine
   const all = formatBytes(memory)
   const free = freeMemory === undefined ? `${all} in all` : `${formatBytes(freeMemory)} of ${all} free`
-  if ((freeMemory ?? memory) >= needed) say('ok', free)
-  else say('warning', `${free}, and a peer uses about ${formatBytes(needed)}. End other programs.`)
+  const text = `${free}; ${describeMemoryNeed(need)}`
+  if ((freeMemory ?? memory) >= need.peak) say('ok', text)
+  else say('warning', `${text}. ${memory < need.peak ? 'Give it more memory' : 'End other programs'}.`)
 }
 
 /** The free disk space, in bytes, below which `doctor` warns that other programs could soon fill the disk. */
 const littleDisk = 1e9
+/** Below this size, logs and curves take more room than the predicted models. */
+const notableDisk = 10e6
 
 /** @throws DAEMON_TOO_LITTLE_DISK */
-export function checkDisk(
+export async function checkDisk(
   machine: Machine,
-  swarm: ResolvedSwarm | undefined,
+  need: DiskNeed,
   data: string,
   say: ReportFinding,
-): void {
-  requireDisk(machine, swarm?.plan.dimension ?? 0, data)
+): Promise<void> {
+  requireDisk(machine, need, data)
   const free = `${formatBytes(machine.freeDisk)} free for ${data}`
-  if (machine.freeDisk >= littleDisk) say('ok', free)
-  else say('warning', `${free}. Make room: if the disk is full, a peer cannot save its model.`)
+  const text = need.peak < notableDisk ? free : `${free}; ${describeDiskNeed(need)}`
+  if (machine.freeDisk >= littleDisk && (await hasDiskFor(machine, need, data))) say('ok', text)
+  else
+    say(
+      'warning',
+      `${text}. Make room: if the disk is full, a peer cannot save its model, and exits if it streams.`,
+    )
   const unguarded = localLocksWarning(data)
   if (unguarded) say('warning', unguarded)
 }

@@ -1,5 +1,6 @@
 /** `medoid doctor`: checks whether this machine can run a peer, and says what to change. */
 
+import { baseCost, predictCost } from '../../daemon/cost/predict-cost.ts'
 import { withKindOfData } from '../../daemon/learner/founder-data.ts'
 import { readMachine } from '../../daemon/start/machine.ts'
 import { withReadingOfRun } from '../../daemon/state/isolated-records.ts'
@@ -142,8 +143,12 @@ export async function doctor(words: DoctorFlags, { print, signal }: DoctorContex
         : fitted && (await withReadingOfRun(fitted, data).catch(() => fitted))
     if (swarm) await examine('proof', (say) => checkProof(swarm, flags.outsideProof, say))
     const machine = await readMachine(existingParent(data))
-    await examine('memory', (say) => checkMemory(machine, swarm, say))
-    await examine('disk', (say) => checkDisk(machine, swarm, data, say))
+    // Only the start tells the size of a founder's model.
+    const sized = started?.swarm ?? (isFounder && swarm?.modelKind !== 'own' ? undefined : swarm)
+    const known = sized ?? swarm
+    const cost = known ? predictCost(known, flags) : baseCost
+    await examine('memory', (say) => checkMemory(machine, cost.memory, say))
+    await examine('disk', (say) => checkDisk(machine, cost.disk, data, say))
     await examine('clock', checkClock)
     let hasData = false
     let parameters: number | undefined
@@ -173,8 +178,6 @@ export async function doctor(words: DoctorFlags, { print, signal }: DoctorContex
     if (round) await examine('trainer', async (say) => reportRound(await round, started, say))
     else if (trainer !== undefined && found === undefined)
       await examine('trainer', (say) => checkAlone({ ...flags, trainer }, { say, signal }))
-    // Only the start tells the size of a founder's model.
-    const sized = started?.swarm ?? (isFounder && swarm?.modelKind !== 'own' ? undefined : swarm)
     await examine('line', (say) => {
       if (sized && memberCount(sized.roles) > 1) checkLine(sized, typed.line, say)
       else if (typed.line)

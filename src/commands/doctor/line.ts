@@ -1,4 +1,5 @@
 /** Predicts the time that a run spends on the network, if all members have the same line. */
+import { predictCost } from '../../daemon/cost/predict-cost.ts'
 import { startTimeoutMs } from '../../daemon/recovery/handover.ts'
 import type { ResolvedSwarm } from '../../daemon/swarm/resolve-swarm.ts'
 import { delayBudgetMs, fixedDeadlineMs } from '../../mesh/adaptive-deadline.ts'
@@ -7,7 +8,7 @@ import { canReturn } from '../../protocols/recovery-method.ts'
 import { formatBytes } from '../../util/format.ts'
 import { swarmTimes } from '../waiting/swarm-times.ts'
 import type { LineSpeed, ReportFinding } from './checks.ts'
-import { formatMs, meanCost } from './trainer.ts'
+import { formatMs } from './trainer.ts'
 
 const typicalLines = [10, 100, 1000].map((mbitPerSecond) => ({ mbitPerSecond, roundTripMs: 50 }))
 
@@ -17,15 +18,16 @@ const transferMs = (bytes: number, line: LineSpeed) =>
 
 /** Needs a swarm of several members. */
 export function checkLine(swarm: ResolvedSwarm, given: LineSpeed | undefined, say: ReportFinding): void {
-  const { settings, plan, protocol, roles } = swarm
+  const { settings, protocol, roles } = swarm
+  const { traffic } = predictCost(swarm)
   const [members, servers] = [memberCount(roles), roles.servers.length]
   const lines = given ? [given] : typicalLines
   const times = (ms: (line: LineSpeed) => number) =>
     lines.map((line) => `${formatMs(ms(line))} at ${line.mbitPerSecond} Mbit/s`).join(', ')
 
   // A peer sends and receives at once. A server does one after the other, and all traffic passes a server.
-  const bytes = meanCost(swarm, 'bytes') / (servers || members)
-  const exchanges = servers ? 2 : Math.max(1, meanCost(swarm, 'messages') / (members * (members - 1)))
+  const bytes = (members * traffic.round) / (servers || members)
+  const exchanges = servers ? 2 : Math.max(1, traffic.messagesInRound / (members - 1))
   const roundMs = (line: LineSpeed) => transferMs(bytes, line) + 2 * exchanges * line.roundTripMs
   const basis = `${members} members, ${formatBytes(bytes)} ${servers ? 'through a server' : 'on each link'}, round trips of ${lines[0]?.roundTripMs} ms`
   const hint = given ? '' : ' Give your bandwidth and latency with --line.'
@@ -35,7 +37,7 @@ export function checkLine(swarm: ResolvedSwarm, given: LineSpeed | undefined, sa
   )
 
   const toAllMs = (size: number) => (line: LineSpeed) => transferMs((members - 1) * size, line)
-  const modelMs = toAllMs(4 * plan.dimension)
+  const modelMs = toAllMs(traffic.model)
   const fileMs = toAllMs(settings.continues ? 0 : settings.modelFile.bytes)
   const firstMs = swarm.modelKind === 'own' && !settings.continues ? modelMs : fileMs
   const matters = (ms: (line: LineSpeed) => number) => lines.some((line) => ms(line) > delayBudgetMs)

@@ -1,6 +1,7 @@
 /** `medoid doctor --trainer`: lets a script train one round. No other member and no ledger learns of it. */
 
 import { writeFile } from 'node:fs/promises'
+import { type MemberTraffic, predictCost } from '../../daemon/cost/predict-cost.ts'
 import { statisticsPath } from '../../daemon/learner/script-statistics.ts'
 import { privacyTarget, withoutNoise } from '../../daemon/swarm/private-swarm.ts'
 import type { ResolvedSwarm } from '../../daemon/swarm/resolve-swarm.ts'
@@ -93,10 +94,10 @@ export async function tryRound(
 export const formatMs = (ms: number) =>
   ms < 120_000 ? `${Number((ms / 1000).toPrecision(2))} s` : `${(ms / 60_000).toFixed(0)} min`
 
-/** Returns the traffic of all members in a mean step. A protocol's steps differ, but repeat. */
-export function meanCost({ protocol, plan, settings }: ResolvedSwarm, unit: 'bytes' | 'messages'): number {
-  const length = Math.min(settings.training.steps, 1000)
-  return Array.from({ length }, (_, k) => protocol.cost(plan, k + 1)[unit]).reduce((a, b) => a + b) / length
+function describeTraffic({ round, run, comeback }: MemberTraffic): string {
+  const restart =
+    comeback === undefined ? '' : `; a restart or late start downloads ${formatBytes(comeback)} more`
+  return `traffic: a member sends about ${formatBytes(round)} in a round and ${formatBytes(run)} in the run, and receives as much${restart}`
 }
 
 export function reportRound(
@@ -116,13 +117,8 @@ export function reportRound(
   for (const { message } of warnings.all) say('warning', message)
   if (member === undefined) return
   const { swarm, peer } = member
-  const { plan, settings, roles } = swarm
-  const steps = settings.training.steps - (settings.continues?.step ?? 0)
-  const bytes = meanCost(swarm, 'bytes') / memberCount(roles)
-  say(
-    'ok',
-    `traffic: a member sends about ${formatBytes(bytes)} in a round and ${formatBytes(bytes * steps)} in the run, and receives as much`,
-  )
+  const { plan, settings } = swarm
+  say('ok', describeTraffic(predictCost(swarm).traffic))
   say(...judgeWaiting(swarm, ms, plan.sizes?.get(peer) ?? (settings.privacy ? 0 : trainer.size())))
 }
 

@@ -2,11 +2,11 @@
 import type { PayloadMemory } from '../../peer/pull/payload.ts'
 import type { RunOptions } from '../../protocols/protocol.ts'
 import type { ScratchSpace } from '../../util/stored-data.ts'
+import { isStreaming } from '../cost/streaming.ts'
 import type { PeerContext } from '../start/open-peer.ts'
 import { Collector } from '../state/collector.ts'
 import { ScratchFiles } from '../state/scratch-files.ts'
 import type { ResolvedSwarm } from '../swarm/resolve-swarm.ts'
-import { isStreaming } from '../swarm/streaming.ts'
 
 /** From about here on, allocating and copying whole vectors costs more than the rule. */
 const leastBlockwiseDimension = 2 ** 18

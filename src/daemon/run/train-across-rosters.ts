@@ -26,6 +26,7 @@ import { combineFor } from '../../protocols/run-options.ts'
 import { Cleanup, type Lifetime } from '../../util/cleanup.ts'
 import { type Log, silentLog } from '../../util/log.ts'
 import { type AttendanceKeeper, openAttendance } from '../attendance/attendance-keeper.ts'
+import { predictCost } from '../cost/predict-cost.ts'
 import { daemonError } from '../errors.ts'
 import { wrapForAttack } from '../learner/attacker.ts'
 import {
@@ -52,7 +53,6 @@ import { type RosterService, rosterChanged } from '../membership/roster-service.
 import { attestationOf, handoverFiles } from '../recovery/handover.ts'
 import { recordStartBeforePublishing } from '../recovery/publishing/start-record.ts'
 import { rationsModels, ServedModels } from '../recovery/served-models.ts'
-import { mostDisk } from '../start/machine.ts'
 import { openMesh } from '../start/open-mesh.ts'
 import type { PeerContext } from '../start/open-peer.ts'
 import { checkBeforeStart, modelMetadata } from '../start/preflight.ts'
@@ -373,7 +373,7 @@ async function loadLearner(run: Run, term: Term): Promise<OpenedLearner> {
       self: identity.peer,
       file,
       share: shareIn(term.roster, run),
-      reservedBytes: mostDisk(swarm, options),
+      reservedBytes: predictCost(swarm, options).disk.underAttack,
       privacy: run.privacy,
     },
     { cleanup, signal },

@@ -15,6 +15,8 @@ import { attackConditionsFor } from '../../protocols/attack-conditions.ts'
 import type { CodedError } from '../../util/coded-error.ts'
 import { hasBehaviour } from '../../util/editions/behaviours.ts'
 import { type Log, logLineOf } from '../../util/log.ts'
+import { predictCost } from '../cost/predict-cost.ts'
+import { streamingWarning } from '../cost/streaming.ts'
 import { daemonError } from '../errors.ts'
 import { checkLearner, dataSource, requiredBackend } from '../learner/open-learner.ts'
 import type { KnownSwarm } from '../membership/find-swarm.ts'
@@ -25,8 +27,7 @@ import { isEvaluationRun } from '../swarm/evaluation-run.ts'
 import { fewRoundsWarning } from '../swarm/few-rounds.ts'
 import { checkPrivateSwarm, isolatesRecords } from '../swarm/private-swarm.ts'
 import type { ResolvedSwarm } from '../swarm/resolve-swarm.ts'
-import { streamingWarning } from '../swarm/streaming.ts'
-import { readMachine, requireDisk, requireMemory } from './machine.ts'
+import { readMachine, requireDisk, requireMemory, shortageWarnings } from './machine.ts'
 import type { CompleteOptions } from './options.ts'
 import { checkScriptFit } from './script-fit.ts'
 
@@ -194,14 +195,19 @@ export async function checkMachineBeforeStart(
     commonTest,
     log,
     ...choice
-  }: Pick<CompleteOptions, 'stream' | 'attack' | 'data' | 'learner' | 'dataset' | 'commonTest' | 'log'>,
+  }: Pick<
+    CompleteOptions,
+    'stream' | 'attack' | 'best' | 'data' | 'learner' | 'dataset' | 'commonTest' | 'log'
+  >,
   isEvaluator = false,
 ): Promise<CodedError[]> {
   const machine = await readMachine(data)
-  requireMemory(machine, swarm.plan.dimension)
+  const cost = predictCost(swarm, choice)
+  requireMemory(machine, cost.memory)
   // A returning member already has its files. While the disk is full, it trains without saving them.
-  if (swarm.membership === undefined) requireDisk(machine, swarm.plan.dimension, data)
-  const warning = streamingWarning(swarm, choice, machine.freeDisk)
+  if (swarm.membership === undefined) requireDisk(machine, cost.disk, data)
+  for (const shortage of await shortageWarnings(machine, cost, data)) log.warn(shortage)
+  const warning = streamingWarning(swarm, choice)
   if (warning !== undefined) log.warn(warning)
   if (learner !== undefined) return []
   const isRedacted = swarm.settings.privacy !== undefined

@@ -6,7 +6,8 @@ import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 
 /** A temporary file is freed only when its object is collected, so the disk could fill up before that happens by itself. */
-const fullAfter = { bytes: 2 ** 29, files: 256 }
+export const maxUncollectedBytes = 2 ** 29
+const fullAfter = { bytes: maxUncollectedBytes, files: 256 }
 
 /**
  * Each byte on the network leaves about three in short-lived buffers. Collecting these while they are young takes a

@@ -12,13 +12,21 @@ import { hasBehaviour } from '../../util/editions/behaviours.ts'
 import type { RunOptions } from '../protocol.ts'
 import type { Feedback } from './encode-pass.ts'
 import type { RoundStore } from './round-store.ts'
-import { quantisedLength } from './update-passes.ts'
+import { quantisedLength, type UpdateFormat } from './update-passes.ts'
 
 /** In a run of at most this many rounds, the last quantisation error is a notable part of all training. */
 export const fewRounds = 3
 
 /** Only compression turns larger scales into fewer bytes. An update with fewer values is gossiped uncompressed. */
 const minCompressedLength = 2 ** 17
+
+type FeedbackOptions = Pick<RunOptions, 'edition' | 'dimension' | 'steps'>
+
+/** Whether the updates of all rounds but the last get larger scales, with which they compress well. */
+export function choosesCompressibleScales(format: UpdateFormat, options: FeedbackOptions): boolean {
+  const isLarge = quantisedLength(options.dimension, format) >= minCompressedLength
+  return hasBehaviour(options, 'errorFeedback') && format.bits === 4 && isLarge && options.steps > fewRounds
+}
 
 /**
  * Returns how to encode the update of `step`, whose training began at the model `start`. Call it once for each update.
@@ -29,7 +37,7 @@ export type ErrorFeedback = (step: Step, start: Float32Array, rebases?: boolean)
 
 export function errorFeedback(
   store: Pick<RoundStore, 'format' | 'reserve'>,
-  options: Pick<RunOptions, 'edition' | 'dimension' | 'steps'>,
+  options: FeedbackOptions,
 ): ErrorFeedback {
   const { dimension, steps } = options
   const { bits } = store.format
@@ -37,7 +45,7 @@ export function errorFeedback(
   // An update holds twice the last error, less the one before. With 1 bit, errors would thus grow without bound.
   if (!hasBehaviour(options, 'errorFeedback') || length === 0 || bits === 1) return () => undefined
 
-  const savesBytes = bits === 4 && length >= minCompressedLength && steps > fewRounds
+  const savesBytes = choosesCompressibleScales(store.format, options)
   const error = store.reserve()
   let lastStep = 0
   let hasError = false

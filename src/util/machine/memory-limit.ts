@@ -1,5 +1,5 @@
 /** How much memory this process may use: the machine's, or the limit of its container or batch job. */
-import { totalmem } from 'node:os'
+import { freemem, totalmem } from 'node:os'
 import { memoryGroups } from './cgroups.ts'
 
 /** Returns the smallest limit, in bytes. @param root the directory with `proc` and `sys` */
@@ -12,5 +12,8 @@ export function memoryLimit(root = '/'): number {
 /** Returns how many bytes are free within every limit. Unknown on macOS, which may count the cache of files as used. */
 export function freeMemory(root = '/'): number | undefined {
   if (process.platform === 'darwin') return undefined
-  return Math.min(process.availableMemory(), ...memoryGroups(root).map(({ free }) => free))
+  const groups = memoryGroups(root)
+  // Under a limit, Node.js counts the cache of files as used. So its figure serves only if no group could be read.
+  if (groups.length === 0) return process.availableMemory()
+  return Math.min(freemem(), ...groups.map(({ free }) => free))
 }

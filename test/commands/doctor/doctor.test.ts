@@ -14,6 +14,7 @@ import { type CheckResult, doctor } from '../../../src/commands/doctor/doctor.ts
 import { checkLine } from '../../../src/commands/doctor/line.ts'
 import { judgeWaiting } from '../../../src/commands/doctor/trainer.ts'
 import { exitCodes } from '../../../src/commands/shared/exit-codes.ts'
+import { baseCost, predictCost } from '../../../src/daemon/cost/predict-cost.ts'
 import { requireDisk, requireMemory } from '../../../src/daemon/start/machine.ts'
 import { resolveSwarm } from '../../../src/daemon/swarm/resolve-swarm.ts'
 import { reachOf } from '../../../src/peer/network/address-scope.ts'
@@ -63,13 +64,14 @@ test('an error of one check does not stop the others, and makes the exit code 1'
 
 test('a model that cannot fit into memory or onto the disk is refused', () => {
   const machine = { memory: 1e9, freeMemory: 1e3, freeDisk: 1e9 }
-  requireMemory(machine, 6e7)
-  requireDisk(machine, 6e7, 'state')
-  assert.throws(() => requireMemory(machine, 7e7), { code: 'DAEMON_TOO_LITTLE_MEMORY' })
-  assert.throws(() => requireDisk(machine, 7e7, 'state'), { code: 'DAEMON_TOO_LITTLE_DISK' })
+  const costOf = (model: number) => predictCost(resolveSwarm({ model }))
+  requireMemory(machine, costOf(6e7).memory)
+  requireDisk(machine, costOf(6e7).disk, 'state')
+  assert.throws(() => requireMemory(machine, costOf(7e7).memory), { code: 'DAEMON_TOO_LITTLE_MEMORY' })
+  assert.throws(() => requireDisk(machine, costOf(7e7).disk, 'state'), { code: 'DAEMON_TOO_LITTLE_DISK' })
   const verdicts: string[] = []
   for (const freeMemory of [1e3, undefined])
-    checkMemory({ ...machine, freeMemory }, undefined, (verdict) => verdicts.push(verdict))
+    checkMemory({ ...machine, freeMemory }, baseCost.memory, (verdict) => verdicts.push(verdict))
   assert.deepEqual(verdicts, ['warning', 'ok'])
 })
 

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { predictCost } from '../../../src/daemon/cost/predict-cost.ts'
 import {
   checkLearner,
   dataSource,
   learnerOptions,
   requiredBackend,
 } from '../../../src/daemon/learner/open-learner.ts'
-import { mostDisk } from '../../../src/daemon/start/machine.ts'
 import { resolveSwarm, resolveUncheckedSwarm } from '../../../src/daemon/swarm/resolve-swarm.ts'
 import { quadraticLearner } from '../../../src/model/quadratic-learner.ts'
 import { isCodedError } from '../../../src/util/coded-error.ts'
@@ -124,8 +124,7 @@ test("a trainer must start from the founder's first model", () => {
 
 test('the data leave disk space for the models, and for the vectors of members under streaming', () => {
   const swarm = resolveSwarm({ n: 8, f: 1, model: 1e8 })
-  assert.equal(mostDisk(swarm, { stream: false }), 16e8)
-  const reservedBytes = mostDisk(swarm, {})
+  const reservedBytes = predictCost(swarm).disk.underAttack
   assert.ok(reservedBytes > 15e9, `${reservedBytes}`)
   assert.equal(options({}, { reservedBytes }).reservedBytes, reservedBytes)
 })

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { isStreaming, streamingWarning, vectorBudget } from '../../../src/daemon/cost/streaming.ts'
 import { ScratchFiles } from '../../../src/daemon/state/scratch-files.ts'
 import { resolveSwarm } from '../../../src/daemon/swarm/resolve-swarm.ts'
-import { isStreaming, streamingWarning, vectorBudget } from '../../../src/daemon/swarm/streaming.ts'
 import { quadraticLearner } from '../../../src/model/quadratic-learner.ts'
 import { assertNobodyBlamed, LocalSwarm } from '../local-swarm.ts'
 
@@ -28,9 +28,8 @@ test('the members of a rehearsal share their budget, and no budget exceeds a Web
 })
 
 test('a peer warns if a large model cannot stream', () => {
-  assert.equal(streamingWarning(swarmOf(1e8), {}, 3e10), undefined)
-  assert.match(`${streamingWarning(swarmOf(1e8), {}, 15e9)}`, /under attack.*Make room/)
-  assert.match(`${streamingWarning(swarmOf(1e8, 'monna'), {}, 1e11)}`, /monna.* cannot stream/)
+  assert.equal(streamingWarning(swarmOf(1e8), {}), undefined)
+  assert.match(`${streamingWarning(swarmOf(1e8, 'monna'), {})}`, /monna.* cannot stream/)
 })
 
 for (const protocol of ['learn', 'local-steps:local=1,halvings=2'])

@@ -66,3 +66,13 @@ test("the group at the mount point counts, unless the process is outside that gr
   assert.deepEqual(limitsIn('0::/'), [1000])
   assert.deepEqual(limitsIn('0::/../other'), [])
 })
+
+test("a container's cache of files counts as free, although Node.js counts it as used", (t) => {
+  t.mock.method(process, 'availableMemory', () => 20)
+  const root = systemWith('0::/', {
+    'memory.max': 4000,
+    'memory.current': 3980,
+    'memory.stat': 'inactive_file 3800\nactive_file 100',
+  })
+  assert.equal(freeMemory(root), process.platform === 'darwin' ? undefined : 3920)
+})

@@ -1,0 +1,139 @@
+/**
+ * Predicts a daemon's memory, disk and traffic, for `doctor`, `up` and the table in docs/guides/LARGE-MODELS.md.
+ * bench/large/returns.ts compares the predictions with real daemons. All sizes are in bytes.
+ */
+import { memberCount } from '../../peer/membership/roster.ts'
+import { choosesCompressibleScales } from '../../protocols/local-steps/error-feedback.ts'
+import { stateVectorCount } from '../../protocols/local-steps/optimiser/parse-optimiser.ts'
+import { quantisedLength } from '../../protocols/local-steps/update-passes.ts'
+import { updateBytes, updateFormatOf } from '../../protocols/local-steps/updates.ts'
+import { maxUncollectedBytes } from '../state/collector.ts'
+import type { ResolvedSwarm } from '../swarm/resolve-swarm.ts'
+import { attackerBytes, copyBytesOf, meanTraffic, memberVectors, roundsOf } from './member-vectors.ts'
+import { isStreaming, type StreamingChoice } from './streaming.ts'
+
+/** The options of `up` that change the cost. */
+export interface CostChoice extends StreamingChoice {
+  readonly best?: string | undefined
+}
+
+export interface Need {
+  /** No run is possible with less. */
+  readonly least: number
+  /** The peak of a run among honest members, in which one returns. */
+  readonly peak: number
+}
+
+export interface DiskNeed extends Need {
+  readonly underAttack: number
+}
+
+/** What a member sends on average. It receives as much. */
+export interface MemberTraffic {
+  readonly round: number
+  readonly messagesInRound: number
+  /** All rounds, without the initial model and returns. */
+  readonly run: number
+  /** One whole model, such as the initial one. */
+  readonly model: number
+  /** The download of a member that restarts or starts late. Undefined unless the protocol is local steps. */
+  readonly comeback: number | undefined
+}
+
+export interface DaemonCost {
+  /** Without a training script and the copy that it shares, and without the activations of a built-in engine. */
+  readonly memory: Need
+  readonly disk: DiskNeed
+  readonly traffic: MemberTraffic
+}
+
+export function predictCost(swarm: ResolvedSwarm, choice: CostChoice = {}): DaemonCost {
+  return {
+    memory: predictMemory(swarm, choice),
+    disk: predictDisk(swarm, choice),
+    traffic: predictTraffic(swarm),
+  }
+}
+
+/** The cost of a daemon before its model counts. */
+export const baseCost: Pick<DaemonCost, 'memory' | 'disk'> = {
+  memory: { least: 0, peak: 300e6 },
+  disk: { least: 0, peak: 0, underAttack: 0 },
+}
+
+function predictMemory(swarm: ResolvedSwarm, choice: CostChoice): Need {
+  const copy = copyBytesOf(swarm)
+  // The last model and the next one. During a return, also one that is being transferred and one for catching up.
+  const least = 4 * copy
+  const vectors = isStreaming(swarm, choice) ? 0 : memberVectors(swarm).usual
+  return { least, peak: baseCost.memory.peak + least + trainingCopies(swarm) * copy + vectors }
+}
+
+/** Counts the further copies in the table of docs/reference/STREAMING.md, as far as the settings tell them. */
+function trainingCopies({ protocol: { localSteps }, modelKind, settings }: ResolvedSwarm): number {
+  // Weights, gradient, and the two moments of an optimiser.
+  const ofEngine = modelKind === 'own' ? 0 : 4
+  // Other protocols allocate their gradients and aggregates anew in each step.
+  if (localSteps === undefined) return ofEngine + 6
+  return ofEngine + (localSteps > 1 ? 1 : 0) + (settings.training.scriptMomentum ? 3 : 0)
+}
+
+function predictDisk(swarm: ResolvedSwarm, choice: CostChoice): DiskNeed {
+  const copy = copyBytesOf(swarm)
+  // The first model, the checkpoint, the trained model and a temporary copy.
+  const least = 4 * copy
+  const files = storedBytes(swarm, choice)
+  if (!isStreaming(swarm, choice)) return { least, peak: files, underAttack: files }
+  const { usual, most, expired } = memberVectors(swarm)
+  // Old messages, and the positions that a return replaces, stay until a garbage collection.
+  const garbage = Math.min(maxUncollectedBytes, expired + swarm.plan.n * copy)
+  return {
+    least,
+    peak: files + garbage + usual,
+    underAttack: files + garbage + most + swarm.plan.f * attackerBytes(swarm),
+  }
+}
+
+/** Returns the size of the named files in the state directory, at the moment of a save. */
+function storedBytes(swarm: ResolvedSwarm, { best }: CostChoice): number {
+  // A model file also has the frozen weights.
+  const model = Math.max(copyBytesOf(swarm), swarm.settings.modelFile.bytes)
+  const formats = swarm.modelKind === 'own' ? 1 : 2
+  const results = best === undefined ? 1 : 2
+  // The first model, each result and its replacement, the checkpoint and its spare file.
+  return model + (results + 1) * formats * model + 2 * stateBytes(swarm)
+}
+
+/** The model with the server optimiser's state. */
+const stateBytes = (swarm: ResolvedSwarm) =>
+  (1 + stateVectorCount(swarm.plan.serverOptimiser)) * copyBytesOf(swarm)
+
+/** A protocol's rounds differ, but repeat. */
+const sampledRounds = 1000
+
+function predictTraffic(swarm: ResolvedSwarm): MemberTraffic {
+  const ofMember = (unit: 'bytes' | 'messages') =>
+    meanTraffic(swarm, unit, sampledRounds) / memberCount(swarm.roles)
+  const saved = (swarm.plan.n - 1) * savedByCompression(swarm)
+  const round = ofMember('bytes') - saved
+  return {
+    round,
+    messagesInRound: ofMember('messages'),
+    // The last round has smaller scales, which compress less.
+    run: roundsOf(swarm) * round + saved,
+    model: copyBytesOf(swarm),
+    comeback: swarm.protocol.localSteps ? stateBytes(swarm) : undefined,
+  }
+}
+
+/** Compression takes an update from 0.52 to about 0.29 bytes a parameter. This leaves a margin for framing and gossip. */
+const savedPerParameter = 0.2
+
+/** Returns how many bytes compression takes off one update. */
+function savedByCompression({ protocol: { updateBits }, plan, settings }: ResolvedSwarm): number {
+  if (updateBits !== 4) return 0
+  const format = updateFormatOf(updateBits, plan)
+  const isGossiped = updateBytes(plan.dimension, format) <= settings.limits.inlineBytes
+  if (isGossiped || !choosesCompressibleScales(format, { ...plan, steps: settings.training.steps })) return 0
+  return savedPerParameter * quantisedLength(plan.dimension, format)
+}
