@@ -8,6 +8,8 @@ export interface RoundInputs {
   readonly senders: readonly PeerId[]
   /** Whether the rule for outages has applied. */
   readonly isOutage: boolean
+  /** Covers the senders' positions and claims. An attacker may have given a late member another update. */
+  readonly digest: string
 }
 
 export interface BaseQuestion {

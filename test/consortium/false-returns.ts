@@ -65,6 +65,6 @@ async function downloadState(streams: MemberStreams, peer: PeerId): Promise<void
   const stream = await streams.open(peer, 'file', minute)
   if (stream === undefined) return
   sendFrame(stream, Buffer.from(JSON.stringify({ name: 'latest-model', offset: 0 })))
-  await Array.fromAsync(stream)
+  for await (const _ of stream);
   await stream.close()
 }

@@ -77,6 +77,8 @@ export class VirtualDisk {
       this.#operate('rename', to, () =>
         this.#files.set(basename(to), this.#file(from)).delete(basename(from)),
       ),
+    copyFile: (from: string, to: string) =>
+      this.#operate('copy', to, () => this.#files.set(basename(to), { ...this.#file(from) })),
     link: (from: string, to: string) =>
       this.#operate('link', to, () => this.#files.set(basename(to), this.#file(from))),
     open: async (path: string, flags?: string) => {

@@ -4,7 +4,7 @@
  *
  * That is safe only if all have the same model. Otherwise each would have to download the positions of the rest, and an
  * attacker could bring that about at will: it splits the models, and then pretends to return. So a member first asks all
- * whose updates it has just used. Any one of them can object, which costs only the returning member.
+ * that stay. Any one of them can object, and the returning member then downloads positions.
  */
 import type { PeerId, Step } from '../../mesh/mesh.ts'
 import type { BaseQuestion } from '../../protocols/return-service.ts'
@@ -21,6 +21,8 @@ export interface CommonBaseOptions extends Witnesses {
 
 export class CommonBase {
   readonly #options: CommonBaseOptions
+  /** The latest round that each member has named for its return. */
+  readonly #entries = new Map<PeerId, Step>()
   #unawareStep: Step = 0
 
   constructor(options: CommonBaseOptions) {
@@ -32,10 +34,15 @@ export class CommonBase {
     return this.#unawareStep
   }
 
+  noteReturn(peer: PeerId, step: Step): void {
+    this.#entries.set(peer, Math.max(step, this.#entries.get(peer) ?? 0))
+  }
+
   async shouldRebase(question: BaseQuestion): Promise<boolean> {
     const { members, firstStepOf } = this.#options
     const { step, usedStep } = question
-    if (members.map(firstStepOf).some((first) => first > usedStep && first <= step))
+    for (const peer of members) this.noteReturn(peer, firstStepOf(peer))
+    if (this.#entries.values().some((first) => first > usedStep && first <= step))
       return this.#isModelCommon(question)
     this.#unawareStep = step
     return false
@@ -46,21 +53,25 @@ export class CommonBase {
     const own = this.#options.latestModel()
     const { senders = trainers } = rounds.own(step - 1) ?? {}
     if (own.step !== step - 1) return false
-    const peers = members.filter(
-      (peer) => peer !== self && (senders.includes(peer) || !trainers.includes(peer)),
-    )
+    const isStaying = (peer: PeerId) =>
+      isConnected(peer) && Math.max(firstStepOf(peer), this.#entries.get(peer) ?? 0) < step
+    const peers = members.filter((peer) => peer !== self)
     const digest = digestOfModel(own)
     return pollMembers({
       peers,
-      // A member of 0.5.0 or earlier refuses the call, and cannot read such updates.
-      ask: async (peer) => ((await ask(peer)) ?? { model: { step, digest: undefined } }).model,
+      async ask(peer) {
+        const answer = await ask(peer)
+        // A member of 0.5.0 or earlier refuses the call, and cannot read such updates.
+        return answer === undefined && isConnected(peer) ? { step, digest: undefined } : answer?.model
+      },
       isFinal: (model) => model.digest === digest,
       decide(models, waitedMs) {
-        const staying = peers.filter((peer) => isConnected(peer) && firstStepOf(peer) < step)
-        const open = staying.filter((peer) => models.get(peer)?.digest !== digest)
-        if (open.length === 0) return true
+        const open = peers.filter((peer) => isStaying(peer) && models.get(peer)?.digest !== digest)
         if (open.some((peer) => (models.get(peer)?.step ?? 0) >= own.step)) return false
-        return waitedMs < graceMs || clock.now() < until ? undefined : false
+        // The round would wait for these members anyway.
+        if (open.some((peer) => senders.includes(peer)))
+          return waitedMs < graceMs || clock.now() < until ? undefined : false
+        return open.every((peer) => models.has(peer)) || waitedMs >= graceMs ? true : undefined
       },
       clock,
       signal,

@@ -2,37 +2,37 @@
  * Downloads the model that f + 1 members have attested. All of them hold the same bytes, so the download goes on where
  * it broke off, from whichever of them answers.
  *
- * A slow sender may be an attacker, or this member's own link may be slow. So the senders take turns, and each turn of a
- * sender is twice as long as its last one. A sender is given up if it has sent nothing in a turn, or has had the time
+ * A slow sender may be an attacker, or this member's own link may be slow. So the senders take turns, and each turn is
+ * twice as long as the one before. A sender is given up if it has sent nothing in a turn, or has had the time
  * that the slowest allowed link needs.
  */
 import type { Milliseconds, PeerId, Step } from '../../mesh/mesh.ts'
 import { callTimeoutMs } from '../../peer/limits.ts'
 import { withChildSignal } from '../../util/signal.ts'
+import type { AttestationOptions } from './collect-attestations.ts'
 import type { DownloadOptions } from './download-models.ts'
 import { digestOfModel, modelBytes } from './handover.ts'
 import { ModelDownload, type ModelRoomOptions } from './model-download.ts'
 import type { StepModel } from './model-source.ts'
 
-export interface AttestedDownloadOptions extends Omit<DownloadOptions, 'patienceMs'>, ModelRoomOptions {
-  /** The number of members, this one included, that training needs. With fewer, this member's own link may be down. */
-  readonly quorum: number
+export interface AttestedDownloadOptions
+  extends Omit<DownloadOptions, 'patienceMs'>,
+    Pick<AttestationOptions, 'onMissing'>,
+    ModelRoomOptions {
   /** @default 1 */
   readonly minMbitPerSecond?: number | undefined
 }
 
-/** A sender's first turn is long enough for a link of this speed. */
+/** The first turn is long enough for a link of this speed. */
 const usualMbitPerSecond = 8
 
 interface Sender {
   readonly peer: PeerId
-  /** The speed for which its turn is long enough. */
-  mbitPerSecond: number
-  /** The time that it has used of that turn. A broken connection ends none. */
+  /** The time that it has used of its turn. A broken connection ends none. */
   usedMs: Milliseconds
 }
 
-type TurnEnd = { readonly model: StepModel | undefined } | 'disconnected' | 'silent' | 'slow'
+type TurnEnd = { readonly model: StepModel | undefined } | 'disconnected' | 'unsteady' | 'silent' | 'slow'
 
 /** Returns undefined if none of `peers` sends the model. */
 export async function downloadAttested(
@@ -40,9 +40,11 @@ export async function downloadAttested(
   attested: { readonly step: Step; readonly digest: string },
   options: AttestedDownloadOptions,
 ): Promise<StepModel | undefined> {
-  const { f, minMbitPerSecond = 1 } = options
+  const { f, minMbitPerSecond = 1, clock } = options
+  const startedAt = clock.now()
+  let mbitPerSecond = usualMbitPerSecond
   const download = new ModelDownload(options)
-  let senders = peers.map((peer): Sender => ({ peer, mbitPerSecond: usualMbitPerSecond, usedMs: 0 }))
+  let senders = peers.map((peer): Sender => ({ peer, usedMs: 0 }))
   /** The senders of the bytes so far. */
   const authors = new Set<Sender>()
   /** After a forgery, each sender must supply all bytes, so that a second one shows its author. */
@@ -52,18 +54,24 @@ export async function downloadAttested(
     authors.clear()
   }
   for (;;) {
-    const sender = await nextConnected(senders, download, options)
+    // Senders get as long to reconnect as a new download would need to come as far.
+    const waitMs =
+      download.length === 0 ? 0 : Math.max(callTimeoutMs, Math.min(clock.now() - startedAt, maxOutagesMs))
+    const sender = await nextConnected(senders, waitMs, options)
     if (sender === undefined) return undefined
     if (!mayMix && !authors.has(sender)) startOver()
     const before = download.length
-    const end = await takeTurn(sender, attested.digest, download, options)
+    const end = await takeTurn(sender, { ...attested, download, mbitPerSecond }, options)
     const hasSent = download.length !== before
     if (hasSent) authors.add(sender)
     if (end === 'disconnected') continue
 
     senders = senders.filter((other) => other !== sender)
-    if (end === 'slow' && hasSent && (f === 0 || sender.mbitPerSecond > minMbitPerSecond))
-      senders.push(Object.assign(sender, { mbitPerSecond: sender.mbitPerSecond / 2, usedMs: 0 }))
+    if (end === 'silent' && hasSent) senders.push(sender)
+    if (end === 'slow' && hasSent && (f === 0 || mbitPerSecond > minMbitPerSecond)) {
+      senders.push(Object.assign(sender, { usedMs: 0 }))
+      mbitPerSecond /= 2
+    }
     if (typeof end === 'string' || end.model === undefined) continue
     if (end.model.step === attested.step && digestOfModel(end.model) === attested.digest) return end.model
     // The sender has refused just where a model without the optimiser's state would end.
@@ -74,30 +82,43 @@ export async function downloadAttested(
   }
 }
 
-/** A download that has begun is worth a wait: while this member is cut off, and then for its senders to reconnect. */
+/** While nobody is connected, this member's own link may be down. That time does not count towards `waitMs`. */
 async function nextConnected(
   senders: readonly Sender[],
-  download: ModelDownload,
-  { holders, quorum, graceMs, clock, signal }: AttestedDownloadOptions,
+  waitMs: Milliseconds,
+  { holders, onMissing, graceMs, clock, signal }: AttestedDownloadOptions,
 ): Promise<Sender | undefined> {
-  let until = clock.now() + callTimeoutMs
+  let until = clock.now() + waitMs
   for (;;) {
     const connected = holders.connected()
     const sender = senders.find(({ peer }) => connected.includes(peer))
-    if (connected.length + 1 < quorum) until = clock.now() + callTimeoutMs
-    if (sender || senders.length === 0 || download.length === 0 || clock.now() >= until) return sender
+    if (connected.length === 0) until = clock.now() + waitMs
+    if (sender || senders.length === 0 || clock.now() >= until) return sender
+    onMissing(
+      senders.map(({ peer }) => peer),
+      connected.length === 0,
+    )
     await clock.sleep(graceMs, { signal })
     signal.throwIfAborted()
   }
 }
 
+interface Turn {
+  readonly digest: string
+  readonly download: ModelDownload
+  /** The speed for which the turn is long enough. */
+  readonly mbitPerSecond: number
+}
+
 function takeTurn(
   sender: Sender,
-  digest: string,
-  download: ModelDownload,
-  { holders, dimension, stateVectors, graceMs, clock, signal: parent }: AttestedDownloadOptions,
+  { digest, download, mbitPerSecond }: Turn,
+  options: AttestedDownloadOptions,
 ): Promise<TurnEnd> {
-  const turnMs = graceMs + modelBytes(dimension, stateVectors) / (125 * sender.mbitPerSecond)
+  const { holders, dimension, stateVectors, minMbitPerSecond = 1, graceMs, clock, signal: parent } = options
+  const msAt = (mbit: number) => modelBytes(dimension, stateVectors) / (125 * mbit)
+  // A change of the sender wastes the bytes that are on their way, which matters in a short download.
+  const turnMs = graceMs + Math.max(msAt(mbitPerSecond), Math.min(msAt(minMbitPerSecond), callTimeoutMs))
   const watch = async (signal: AbortSignal): Promise<TurnEnd> => {
     for (let silentMs = 0; silentMs < 2 * callTimeoutMs; ) {
       const { length } = download
@@ -108,7 +129,7 @@ function takeTurn(
       // A link that is down looks connected for a while, so silence does not end the turn of a sender that has begun.
       if (sender.usedMs >= turnMs && (silentMs === 0 || length === 0)) return 'slow'
       if (!holders.connected().includes(sender.peer))
-        return sender.usedMs < turnMs + maxOutagesMs ? 'disconnected' : 'silent'
+        return sender.usedMs < turnMs + maxOutagesMs ? 'disconnected' : 'unsteady'
     }
     return 'silent'
   }

@@ -15,6 +15,8 @@ export interface EntryOptions extends Witnesses {
   readonly rules: Pick<RecoveryRules, 'reached' | 'maySkipAlone'>
   /** How long the others may take to attest a round's model, once some of them are past that round. */
   readonly settlingMs: Milliseconds
+  /** Whether a member has signed a message of a recent round. Others forward it before that member is connected. */
+  readonly isActive: (peer: PeerId) => boolean
 }
 
 export interface EntryRequest {
@@ -46,7 +48,9 @@ export async function chooseEntryRound(
   }
   // In round 1, all positions are the first model.
   const isTooLate = step > 1 && answers.values().some(({ unawareStep = 0 }) => unawareStep >= step)
-  const isNeeded = takingPartIn(step, options).length < quorum || !rules.maySkipAlone(step + 1)
+  // Among members that resume together, none yields. A liar could otherwise make them skip round after round.
+  const underWay = takingPartIn(step - 1, options).filter((peer) => options.firstStepOf(peer) > 0)
+  const isNeeded = underWay.length < quorum || !rules.maySkipAlone(step + 1)
   return isTooLate && !isNeeded && !hasYielded ? undefined : step
 }
 
@@ -57,11 +61,14 @@ function awaitModelOf(step: Step, options: EntryOptions, signal: AbortSignal): P
   let settlesBy = Number.POSITIVE_INFINITY
   return pollMembers({
     peers,
-    ask: async (peer): Promise<AttestationAnswer> => (await ask(peer)) ?? {},
+    ask: async (peer): Promise<AttestationAnswer | undefined> =>
+      (await ask(peer, { entering: step + 1 })) ?? (isConnected(peer) ? {} : undefined),
     isFinal: ({ model }) => model !== undefined && model.step >= step,
     decide(answers, waitedMs) {
       const unanswered = peers.filter((peer) => isConnected(peer) && !answers.has(peer)).length
       if (unanswered > f || (unanswered > 0 && waitedMs < graceMs)) return undefined
+      const isUnknown = (peer: PeerId) => !answers.has(peer) || options.firstStepOf(peer) === 0
+      if (peers.filter(options.isActive).some(isUnknown) && waitedMs < 2 * graceMs) return undefined
       const current = claimsIn(answers, options).filter((claim) => claim.step >= step)
       if (attestersOf(current, f).length > 0 || current.length > 2 * f) return answers
       // The others may need this member for the agreement that follows the round.

@@ -1,6 +1,7 @@
 /** Connects the parts with which a member of local steps returns exactly, and helps others to. */
-import type { Mesh, Step } from '../../mesh/mesh.ts'
+import type { Mesh, PeerId, Step } from '../../mesh/mesh.ts'
 import { callTimeoutMs } from '../../peer/limits.ts'
+import type { Greeter } from '../../peer/messages/greeter.ts'
 import type { ReturnService } from '../../protocols/return-service.ts'
 import type { ResolvedSwarm } from '../swarm/resolve-swarm.ts'
 import { CommonBase } from './common-base.ts'
@@ -13,7 +14,7 @@ import type { ServedModels } from './served-models.ts'
 
 export interface ExactReturns {
   readonly rounds: Pick<RecentRounds, 'attest'>
-  readonly base: Pick<CommonBase, 'unawareStep'>
+  readonly base: Pick<CommonBase, 'unawareStep' | 'noteReturn'>
   readonly chooseRound: (request: EntryRequest) => Promise<Step | undefined>
   readonly service: Omit<ReturnService, 'onReplayed'>
 }
@@ -25,6 +26,7 @@ interface ExactReturnsOptions {
   readonly changes: number
   readonly witnesses: Witnesses
   readonly rules: RecoveryRules
+  readonly greeter: Pick<Greeter, 'states'>
   readonly served: Pick<ServedModels, 'release'>
   readonly latestModel: () => StepModel
 }
@@ -38,10 +40,13 @@ export function openExactReturns(options: ExactReturnsOptions): ExactReturns | u
   const rounds = new RecentRounds(witnesses, changes, swarm.window)
   const base = new CommonBase({ ...witnesses, members, rounds, latestModel })
   const settlingMs = callTimeoutMs + fileTimeoutMs(modelBytes(swarm.plan.dimension))
+  const isActive = (peer: PeerId) =>
+    (options.greeter.states.get(peer)?.reached ?? 0) >= Math.max(1, rules.reached - 1)
   return {
     rounds,
     base,
-    chooseRound: (request) => chooseEntryRound(request, { ...witnesses, steps, rules, settlingMs }),
+    chooseRound: (request) =>
+      chooseEntryRound(request, { ...witnesses, steps, rules, settlingMs, isActive }),
     service: {
       noteInputs(step, inputs) {
         rounds.add(step, inputs)

@@ -51,7 +51,7 @@ export class RecentRounds {
     const inputs = changes === this.#changes ? this.#inputs.get(step) : undefined
     if (inputs === undefined) return undefined
     const senders = this.#witnesses.trainers.map((peer) => Number(inputs.senders.includes(peer))).join('')
-    return { senders, isOutage: inputs.isOutage }
+    return { ...inputs, senders }
   }
 
   /** See `ReturnService.inputsOf`. */
@@ -62,11 +62,15 @@ export class RecentRounds {
       peers,
       // A member of 0.5.0 or earlier refuses the call.
       ask: async (peer) =>
-        (await ask(peer, { step, changes: this.#changes })) ?? (isConnected(peer) ? {} : undefined),
+        (await ask(peer, { round: { step, changes: this.#changes } })) ??
+        (isConnected(peer) ? {} : undefined),
       isFinal: ({ inputs }) => inputs !== undefined,
       decide(answers, waitedMs): { agreed?: AttestedInputs | undefined } | undefined {
         const attested = [...answers.values()].flatMap(({ inputs }) => inputs ?? [])
-        const groups = Map.groupBy(attested, ({ senders, isOutage }) => `${senders} ${isOutage}`)
+        const groups = Map.groupBy(
+          attested,
+          ({ senders, isOutage, digest }) => `${senders} ${isOutage} ${digest}`,
+        )
         const largest = groups.values().find((group) => group.length > f)
         if (largest !== undefined) return { agreed: largest[0] }
         if (attested.length === peers.length) return {}

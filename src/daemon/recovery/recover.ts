@@ -247,7 +247,7 @@ class Recovery {
       signal: this.#signal,
     }
     const found = await rejoin(this.#model, request, this.#options)
-    this.#hasYielded = found === undefined
+    this.#hasYielded ||= found === undefined
     if (found === undefined) return void interruption.throwIfAborted()
 
     // Only the end of the protocol makes a model final.
@@ -294,6 +294,7 @@ class Recovery {
   }
 
   #complete(model: StepModel): void {
+    this.#hasYielded = false
     this.#setModel(model)
     this.#options.rules.completed(model.step)
     this.#meshStep = Math.max(this.#meshStep, model.step + 1)

@@ -80,6 +80,8 @@ export interface RecoverySettings {
    * @default 8
    */
   readonly blockSteps?: number
+  /** Whether a member may return in the middle of a block. @default false */
+  readonly entersInAnyStep?: boolean
 }
 
 /** The state that a member finds on disk when its process starts. */
@@ -399,7 +401,9 @@ export class RecoveryRules {
     // that nobody received.
     if (this.#shown >= this.#floor && this.#shown > 0 && !this.#hasPublished) {
       const isOld = this.#shown > this.#floor
-      this.#floor = this.#endOfBlock(this.#shown + 1)
+      // Members that skip together must meet at the start of a block. A single one need not.
+      const entersAlone = this.#settings.entersInAnyStep && this.maySkipAlone(this.#shown + 1)
+      this.#floor = entersAlone ? this.#shown + 1 : this.#endOfBlock(this.#shown + 1)
       this.#isFloorLost = false
       return this.#wait(this.#floor + 1, isOld ? 'old-state' : 'start')
     }

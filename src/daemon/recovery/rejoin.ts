@@ -8,7 +8,10 @@ import type { EntryRequest } from './entry-round.ts'
 import type { StepModel } from './model-source.ts'
 import type { ResumeOptions, Resumption } from './resume-model.ts'
 
-type TransferRequest = Pick<ResumeOptions, 'wantedStep' | 'isPatient' | 'onMissing' | 'signal'>
+type TransferRequest = Pick<
+  ResumeOptions,
+  'wantedStep' | 'mayAskAgain' | 'isPatient' | 'onMissing' | 'signal'
+>
 
 /** Returns the model from which this member trains next, given its `own`. */
 export type StateTransfer = (own: StepModel, request: TransferRequest) => Promise<Resumption>
@@ -20,7 +23,7 @@ export interface RejoinOptions {
   readonly chooseRound?: ((request: EntryRequest) => Promise<Step | undefined>) | undefined
 }
 
-export interface RejoinRequest extends Omit<TransferRequest, 'wantedStep'> {
+export interface RejoinRequest extends Omit<TransferRequest, 'wantedStep' | 'mayAskAgain'> {
   readonly entry: EntryRequest
   /** Whether the others have taken the round before the earliest one without this member. */
   readonly hasMissedRound: boolean
@@ -37,24 +40,33 @@ export interface Start extends Resumption {
   readonly isTransferred: boolean
 }
 
+/** After this many attested models that have not arrived, a member takes a median. An attacker could withhold each. */
+const maxAttempts = 3
+
 /** Returns undefined if this member must wait for the next round, and ask again then. */
 export async function rejoin(
   own: StepModel,
   { entry, hasMissedRound, onRound, isPatient, ...request }: RejoinRequest,
   { steps, transfer, chooseRound }: RejoinOptions,
 ): Promise<Start | undefined> {
-  const step = chooseRound ? await chooseRound(entry) : entry.earliest
-  if (step === undefined) return undefined
-  onRound?.(step)
-  const isUnderWay = hasMissedRound || step > entry.earliest
-  const resumption = await transfer(own, {
-    ...request,
-    wantedStep: Math.min(step, steps) - 1,
-    // Members that are training do not wait long for this one.
-    isPatient: () => !isUnderWay && isPatient(),
-  })
-  // A member that has finished keeps its result. It only repeats the last step to help the others.
-  const model = own.step < steps ? resumption.model : own
-  const isBehind = isUnderWay || Math.min(model.step, steps - 1) >= step
-  return { ...resumption, step, model, isBehind, isTransferred: model !== own }
+  let { earliest } = entry
+  for (let attempt = 1; ; attempt++) {
+    const step = chooseRound ? await chooseRound({ ...entry, earliest }) : earliest
+    if (step === undefined) return undefined
+    earliest = step
+    onRound?.(step)
+    const isUnderWay = hasMissedRound || step > entry.earliest
+    const resumption = await transfer(own, {
+      ...request,
+      wantedStep: Math.min(step, steps) - 1,
+      mayAskAgain: chooseRound !== undefined && attempt < maxAttempts,
+      // Members that are training do not wait long for this one.
+      isPatient: () => !isUnderWay && isPatient(),
+    })
+    if (resumption.isSuperseded) continue
+    // A member that has finished keeps its result. It only repeats the last step to help the others.
+    const model = own.step < steps ? resumption.model : own
+    const isBehind = isUnderWay || Math.min(model.step, steps - 1) >= step
+    return { ...resumption, step, model, isBehind, isTransferred: model !== own }
+  }
 }

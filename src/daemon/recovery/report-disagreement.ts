@@ -7,25 +7,39 @@ import { checkpointPath } from '../state/state-directory.ts'
 import { attestedStep, attestingGroups, type Claim } from './claims.ts'
 import type { Witnesses } from './recent-rounds.ts'
 
+interface OwnFiles {
+  readonly data: string
+  readonly log: Log
+  /** Saves the model that this member has attested. The checkpoint may be older. */
+  readonly saveOwn: () => Promise<void>
+}
+
 /** Call this before the chosen model is saved. */
 export async function reportDisagreement(
   claims: readonly Claim[],
   { self, f }: Pick<Witnesses, 'self' | 'f'>,
-  { data, log }: { readonly data: string; readonly log: Log },
+  { data, log, saveOwn }: OwnFiles,
 ): Promise<void> {
   const step = attestedStep(claims, f)
   const [chosen = [], ...rivals] = attestingGroups(claims, f).map((group) => group.map(({ peer }) => peer))
   const others = rivals.flat()
   if (step === 0 || others.length === 0) return
-  const copy = others.includes(self) ? await keepCheckpoint(data, step) : undefined
+  const copy = others.includes(self) ? await keepOwn(data, step, saveOwn) : undefined
   log.warn(...logLineOf(daemonError({ code: 'DAEMON_MODELS_DISAGREE', step, chosen, others, copy })))
 }
 
-/** Returns undefined if there is no checkpoint, or no room for a copy. */
-function keepCheckpoint(data: string, step: number): Promise<string | undefined> {
+/** Returns undefined if there is no room for a copy. */
+async function keepOwn(
+  data: string,
+  step: number,
+  saveOwn: () => Promise<void>,
+): Promise<string | undefined> {
   const copy = join(data, `medoid-replaced-${step}.safetensors`)
-  return copyFile(checkpointPath(data), copy).then(
-    () => copy,
-    () => undefined,
-  )
+  try {
+    await saveOwn()
+    await copyFile(checkpointPath(data), copy)
+    return copy
+  } catch {
+    return undefined
+  }
 }

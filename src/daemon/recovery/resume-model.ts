@@ -41,6 +41,8 @@ export interface ResumeOptions
   readonly patienceMs: Milliseconds
   /** Whether this member may still wait so long. */
   readonly isPatient: () => boolean
+  /** Whether the caller asks again if the others have gone on during a download that failed. @default false */
+  readonly mayAskAgain?: boolean
   /** A model of this step is as new as this member needs. */
   readonly wantedStep: Step
   /**
@@ -63,6 +65,8 @@ export interface Resumption {
   readonly claims: readonly Claim[]
   /** Whether `model` may lack training that f + 1 members have attested. @default false */
   readonly isOutdated?: boolean
+  /** Whether the caller must ask again (`mayAskAgain`). @default false */
+  readonly isSuperseded?: boolean
 }
 
 /** The result for a member that need not ask anybody. */
@@ -92,6 +96,9 @@ export async function resumeModel(own: StepModel, options: ResumeOptions): Promi
     // If the attested model has not arrived, the first answers may be too few for a median.
     const isComplete = attempt === 0 && attestersOf(first.claims, f).length === 0
     const { claims, hasOlderMembers } = isComplete ? first : await collect(false)
+    const isNewer = attestedStep(claims, f) > attestedStep(first.claims, f)
+    if (options.mayAskAgain && isNewer && attestersOf(claims, f).length > 0)
+      return { model: own, claims, hasOlderMembers, isSuperseded: true }
     // A member that has withheld its answer must not have used up the time for an honest one's download.
     const patienceMs = attempt === 0 && options.isPatient() ? options.patienceMs : patienceLeft()
     const median = await takeMedian(own, claims, { ...options, patienceMs })

@@ -9,7 +9,7 @@ import { digestOfModel, stepBytes } from './handover.ts'
 import type { StepModel } from './model-source.ts'
 
 /** A member gets this many copies at once, and one more after each `roundsPerCopy` rounds. */
-export const copiesAtOnce = 3
+export const copiesAtOnce = 2
 export const roundsPerCopy = 16
 
 /** Whether a member that pretends to return could multiply the traffic. Only quantised updates are far smaller than a model. */

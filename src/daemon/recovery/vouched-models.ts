@@ -5,6 +5,7 @@
  * weights, as `medoid verify` demands. One of these is honest, and has saved the same weights or has found them near its own.
  */
 import type { Member, Mesh, Milliseconds, PeerId, Step } from '../../mesh/mesh.ts'
+import { callTimeoutMs } from '../../peer/limits.ts'
 import type { Greeter } from '../../peer/messages/greeter.ts'
 import type { FetchFile } from '../../peer/services/member-files.ts'
 import type { StatementExchange } from '../../record/exchange.ts'
@@ -137,11 +138,19 @@ export class VouchedModels implements ModelSource {
 
   /** Has no time limit, because the link may be slow. Returns undefined if the holder may no longer be asked. */
   async #download(holder: PeerId, parent: AbortSignal): Promise<Uint8Array | undefined> {
-    const { mesh, fetchFile, dimension } = this.#options
+    const { mesh, greeter, fetchFile, dimension, isConnected, isWaiting } = this.#options
+    const maxBytes = modelBytes(dimension)
+    // A final model does not change, so its download goes on after a broken connection.
+    const part = { bytes: new Uint8Array(maxBytes), length: 0, end: maxBytes }
     const untilUnwanted = async (signal: AbortSignal): Promise<undefined> => {
-      while (!signal.aborted && this.#mayAsk(holder)) await mesh.clock.sleep(pollMs, { signal })
+      for (let awayMs = 0; !signal.aborted; await mesh.clock.sleep(pollMs, { signal })) {
+        if (this.#mayAsk(holder)) continue
+        // While nobody is connected, this member's own link may be down.
+        if (greeter.states.keys().some(isConnected)) awayMs += pollMs
+        if (isConnected(holder) || !isWaiting() || part.length === 0 || awayMs >= callTimeoutMs) return
+      }
     }
-    const file = { name: 'latest-model', maxBytes: modelBytes(dimension) } as const
+    const file = { name: 'latest-model', maxBytes, part } as const
     this.#downloads += 1
     try {
       return await withChildSignal(parent, (signal) =>

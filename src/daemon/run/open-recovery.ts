@@ -93,7 +93,7 @@ export interface KeptState {
   latest?: StepModel
   /** The last step of the run under the roster of `latest`. */
   steps?: Step
-  /** Whether a state transfer has brought a newer model since the last checkpoint. */
+  /** Whether a state transfer has replaced the model since the last checkpoint. */
   isUnsaved?: boolean
   /** Under local steps: answers returning members about the rounds of the current roster. */
   returns?: ExactReturns | undefined
@@ -161,11 +161,16 @@ export async function openRecovery(
   const others = { ...options, connected: () => options.record.exchange.connected() }
   const witnesses = witnessesOf(others)
   const download = openStateTransfer(others, log)
+  const write = async (model: StepModel) => {
+    await keepForeignModel(data, 'checkpoint.safetensors')
+    await writeCheckpoint(data, model, { run, steps })
+  }
   const transfer: StateTransfer = async (own, request) => {
     const resumption = await download(own, request)
     // Under the other protocols, honest members' models usually differ.
-    if (kind === 'catch-up') await reportDisagreement(resumption.claims, witnesses, { data, log })
-    kept.isUnsaved ||= resumption.model.step > own.step
+    if (kind === 'catch-up')
+      await reportDisagreement(resumption.claims, witnesses, { data, log, saveOwn: () => write(own) })
+    kept.isUnsaved ||= resumption.model !== own && resumption.model.step >= own.step
     return resumption
   }
   let latest: StepModel = saved ?? { step: 0, parameters: await learner.parameters(buffer) }
@@ -209,8 +214,7 @@ export async function openRecovery(
   let recording = Promise.resolve()
   cleanup.add(() => recording.catch(() => {}))
   const save = async () => {
-    await keepForeignModel(data, 'checkpoint.safetensors')
-    await writeCheckpoint(data, latest, { run, steps })
+    await write(latest)
     kept.isUnsaved = false
   }
   const latestModel = () => latest
@@ -292,6 +296,7 @@ function createRules({ swarm, mesh, attendance }: OpenRecoveryOptions, saved: Sa
       ...{ self: mesh.self, members: mesh.members.map(({ peer }) => peer), servers, f, window, deadlineMs },
       ...{ quorum, steps: training.steps, firstStep: (settings.continues?.step ?? 0) + 1 },
       hasClosingStep: recovery?.kind === 'catch-up' || servers.members.length > 0,
+      entersInAnyStep: recovery?.kind === 'catch-up',
       evaluators: plan.evaluators,
       isAbsent: attendance?.isAbsent,
       isLatecomer: attendance?.isLatecomer,

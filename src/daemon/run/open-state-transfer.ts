@@ -55,7 +55,7 @@ export function openStateTransfer(options: StateTransferOptions, log: Log): Stat
   return async (own, request) => {
     for (let attempt = 0; ; attempt++) {
       const { model, ...learned } = await resumeModel(own, { ...common, ...request })
-      if (model.step >= oldestStep)
+      if (model.step >= oldestStep || learned.isSuperseded)
         return { ...learned, model: model === own ? own : inSharedMemory(model, mesh) }
       // In a continued run, the initial model is no choice.
       const holders = learned.claims.filter(({ step }) => step >= oldestStep).map(({ peer }) => peer)

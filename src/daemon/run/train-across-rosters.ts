@@ -4,7 +4,7 @@
  */
 
 import { minimumOf } from '../../data/common/minimum-count.ts'
-import type { Mesh, Step } from '../../mesh/mesh.ts'
+import type { Mesh, PeerId, Step } from '../../mesh/mesh.ts'
 import { modelShape, readModel } from '../../model/files/model-file.ts'
 import { isExternal, type Learner, wrapLearner } from '../../model/learner.ts'
 import { Trainer } from '../../model/trainer/trainer.ts'
@@ -12,9 +12,9 @@ import type { Libp2pMesh } from '../../peer/libp2p-mesh.ts'
 import { maxAttestedRanges } from '../../peer/limits.ts'
 import type { ChangedRoster } from '../../peer/membership/roster-history.ts'
 import {
-  type AskedRound,
   type AskForAttestation,
   type AttestationAnswer,
+  type AttestationQuestion,
   exchangeAttestations,
 } from '../../peer/services/attestations.ts'
 import { serveBlocks } from '../../peer/services/file-blocks.ts'
@@ -142,9 +142,10 @@ export async function trainAcrossRosters(admitted: AdmittedPeer): Promise<Outcom
   const kept: KeptState = {}
   const attendance = await openAttendance(admitted, host)
   const record = new RecordKeeper({ ...admitted, attendance }, host)
-  const attest = (round: AskedRound | undefined): AttestationAnswer => {
+  const attest = ({ round, entering }: AttestationQuestion, asker: PeerId): AttestationAnswer => {
     const { latest, returns } = kept
     if (round !== undefined) return { inputs: returns?.rounds.attest(round) }
+    if (entering !== undefined) returns?.base.noteReturn(asker, entering)
     const model = latest && { ...attestationOf(latest), lacking: record.lacking?.slice(-maxAttestedRanges) }
     return { model, unawareStep: returns?.base.unawareStep ?? 0 }
   }

@@ -11,7 +11,7 @@ import type { AddressBook } from '../../peer/membership/admission-frames.ts'
 import { memberCount } from '../../peer/membership/roster.ts'
 import type { ChangedRoster } from '../../peer/membership/roster-history.ts'
 import type { PayloadMemory } from '../../peer/pull/payload.ts'
-import type { RoundOfTag } from '../../peer/pull/postponed-payloads.ts'
+import { onDemand, type RoundOfTag } from '../../peer/pull/postponed-payloads.ts'
 import { maxRendezvousBytes } from '../../protocols/rendezvous.ts'
 import { maxAttackersByRole } from '../../protocols/roles.ts'
 import type { Cleanup } from '../../util/cleanup.ts'
@@ -96,9 +96,9 @@ function roundOfTag({ protocol, settings }: ResolvedSwarm): RoundOfTag | undefin
   if (!localSteps || recovery?.kind !== 'catch-up') return undefined
   return (tag) => {
     if (matchesTag(recovery.update(tag.step), tag)) return tag.step
-    // The agreement after a round has the number of the next one.
+    // A member that has not yet computed its own value of an agreement would download equal ones.
     const isAgreement = tag.kind === 'value' && tag.step > 1 && tag.step <= settings.training.steps
-    return isAgreement ? tag.step - 1 : undefined
+    return isAgreement ? onDemand : undefined
   }
 }
 

@@ -12,6 +12,9 @@ export type AnnouncedPayload = Pick<Envelope, 'from' | 'tag'>
 /** Returns the round that needs a payload; undefined if a member that is out of the run needs it too. */
 export type RoundOfTag = (tag: Tag) => Step | undefined
 
+/** Stands for the round of a payload that is downloaded only once the protocol listens for it. */
+export const onDemand: Step = 0
+
 export class PostponedPayloads {
   readonly #roundOf: RoundOfTag
   readonly #waiting = new Set<AnnouncedPayload>()
@@ -41,8 +44,8 @@ export class PostponedPayloads {
   want(pattern: TagPattern): void {
     const { step, kind } = pattern
     const isPaused = this.#firstRound === Number.POSITIVE_INFINITY
-    if (step === undefined || kind === undefined || step > this.#firstRound || isPaused) return
-    this.#wanted.push(pattern)
+    if (step === undefined || kind === undefined || isPaused) return
+    this.#wanted = [...this.#wanted.filter((old) => (old.step ?? 0) >= step - 1), pattern]
     for (const review of this.#reviews) review()
   }
 

@@ -8,10 +8,12 @@
  *     -> {"run":"<32 hex digits>"}
  *     <- {"model":{"step":18,"digest":"<64 hex digits>","lacking":[[5,6]]},"unawareStep":18}
  *
+ * A returning member adds `"entering":19`, because its hello may arrive later than this request.
+ *
  * A member that has missed a round asks for its inputs instead. Members of 0.6.0 answer as above.
  *
  *     -> {"run":"<32 hex digits>","round":{"step":17,"changes":0}}
- *     <- {"inputs":{"senders":"1101","isOutage":true}}
+ *     <- {"inputs":{"senders":"1101","isOutage":true,"digest":"<64 hex digits>"}}
  */
 import { peerIdFromString } from '@libp2p/peer-id'
 import * as z from 'zod'
@@ -34,11 +36,11 @@ const ranges = z
 const round = z.object({ step, changes: z.int().min(0) })
 
 /** `senders` has a 1 for each trainer whose update the round has used, in the order of the peer ids. */
-const inputs = z.object({ senders: z.string().max(maxMembers), isOutage: z.boolean() })
+const inputs = z.object({ senders: z.string().max(maxMembers), isOutage: z.boolean(), digest: digestSchema })
 
 export const attestationProtocol = {
   name: 'attestation',
-  request: z.object({ run: z.string().max(64), round: round.optional() }),
+  request: z.object({ run: z.string().max(64), round: round.optional(), entering: step.optional() }),
   answer: z.object({
     /** Absent while the member is still loading, or if it takes part in another run. */
     model: z.object({ step, digest: digestSchema, lacking: ranges.optional() }).optional(),
@@ -54,10 +56,13 @@ export const attestationProtocol = {
 
 export type AttestationAnswer = z.infer<typeof attestationProtocol.answer>
 export type AttestedInputs = z.infer<typeof inputs>
-export type AskedRound = z.infer<typeof round>
+export type AttestationQuestion = Omit<z.infer<typeof attestationProtocol.request>, 'run'>
 
-/** Returns undefined if the member does not answer. */
-export type AskForAttestation = (peer: PeerId, round?: AskedRound) => Promise<AttestationAnswer | undefined>
+/** Returns undefined if the member is not connected, or has never answered. Any other failure gives an empty answer. */
+export type AskForAttestation = (
+  peer: PeerId,
+  question?: AttestationQuestion,
+) => Promise<AttestationAnswer | undefined>
 
 /**
  * Answers the members of `run` until the host closes. Returns the function that asks them in turn.
@@ -67,11 +72,18 @@ export type AskForAttestation = (peer: PeerId, round?: AskedRound) => Promise<At
 export async function exchangeAttestations(
   host: Host,
   run: string,
-  attest: (round: AskedRound | undefined) => AttestationAnswer,
+  attest: (question: AttestationQuestion, asker: PeerId) => AttestationAnswer,
 ): Promise<AskForAttestation> {
-  await serveCalls(host, attestationProtocol, (request) => (request.run === run ? attest(request.round) : {}))
-  return async (peer, round) => {
+  /** The members whose release has attestations. */
+  const attesting = new Set<PeerId>()
+  await serveCalls(host, attestationProtocol, (request, asker) =>
+    request.run === run ? attest(request, asker) : {},
+  )
+  return async (peer, question) => {
     const connection = openConnection(host.node, peerIdFromString(peer))
-    return connection && call(connection, attestationProtocol, { run, round })
+    if (connection === undefined) return undefined
+    const answer = await call(connection, attestationProtocol, { run, ...question })
+    if (answer !== undefined) attesting.add(peer)
+    return answer ?? (attesting.has(peer) && connection.status === 'open' ? {} : undefined)
   }
 }

@@ -14,6 +14,7 @@ export const catchUpMs: Milliseconds = 60_000
 export class PlainRounds implements RoundExchange {
   readonly spareUntil = 0
   readonly catchUpMs = catchUpMs
+  readonly missedUpdatesMs = catchUpMs
   readonly #mesh: Mesh
   readonly #positions: PublishedPositions
   readonly #options: RunOptions

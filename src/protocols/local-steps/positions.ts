@@ -13,6 +13,7 @@
 import { type Decoder, decodeDelivery } from '../../mesh/codec.ts'
 import type { FaultKind } from '../../mesh/fault.ts'
 import type { Mesh, PeerId, Step, TagPattern } from '../../mesh/mesh.ts'
+import { sha256, toHex } from '../../util/digest.ts'
 import { lazy } from '../../util/lazy.ts'
 import { abortable } from '../../util/signal.ts'
 import type { StoredBytes, Vector } from '../../util/stored-data.ts'
@@ -23,7 +24,7 @@ import { IdleRounds } from './optimiser/idle-rounds.ts'
 import { PositionRequests } from './position-requests.ts'
 import type { RoundStore } from './round-store.ts'
 import { baseAt, isRebased } from './start-model.ts'
-import { updateFaultPass } from './update-passes.ts'
+import { digestPass, updateFaultPass } from './update-passes.ts'
 import { type Position, type Update, updateDecoder, withSize } from './updates.ts'
 import { WaitingUpdates } from './waiting-updates.ts'
 
@@ -36,6 +37,8 @@ interface DatedPosition extends Position {
   readonly trainedNorm?: number | undefined
   /** True if the last update covered all training since the initial model, and so has a large quantisation error. */
   readonly isCoarse?: boolean
+  /** True if the digest is the sender's claim, and has not been checked. */
+  readonly isBelieved?: boolean
 }
 
 /** A position that the rule gets. */
@@ -160,6 +163,10 @@ export class PublishedPositions {
     for await (const delivery of this.#mesh.listen(updateTags, { signal })) {
       const update = decodeDelivery(this.decoder, delivery)
       if ('value' in update) this.take(delivery.from, delivery.tag.step, update.value)
+      else {
+        this.#refused.set(delivery.from, delivery.tag.step)
+        this.#wake()
+      }
     }
   }
 
@@ -224,7 +231,7 @@ export class PublishedPositions {
   }
 
   /**
-   * Waits until the positions of `senders` are those after `step`. Returns false if one of them cannot be.
+   * Waits until the positions of `senders` are those after `step`, or until one of them cannot be.
    *
    * @param signals `waiting` ends the wait, and `signal` the downloads that it begins
    */
@@ -232,15 +239,15 @@ export class PublishedPositions {
     step: Step,
     senders: readonly PeerId[],
     { waiting, signal }: { readonly waiting: AbortSignal; readonly signal: AbortSignal },
-  ): Promise<boolean> {
+  ): Promise<void> {
     for (;;) {
       const arrival = this.#arrival
       await this.#applyAll(step, waiting)
       if (arrival !== this.#arrival) continue
       const lacking = senders.filter((peer) => this.#positionOf(peer).step !== step)
-      if (lacking.length === 0) return true
+      if (lacking.length === 0) return
       for (const peer of lacking) this.#askForPositionIfDue(peer, step, true, signal)
-      if (!lacking.every((peer) => this.#mayReach(peer, step))) return false
+      if (!lacking.every((peer) => this.#mayReach(peer, step))) return
       await abortable(this.#arrival.promise, waiting)
     }
   }
@@ -272,6 +279,27 @@ export class PublishedPositions {
     return this.trainers.flatMap((peer) => {
       const { vector, size, step: reached } = this.#positionOf(peer)
       return reached < step ? [] : [{ peer, vector, size }]
+    })
+  }
+
+  /** Returns one digest of all that a round reads of the positions of `peers`. */
+  digestOf(peers: readonly PeerId[]): string {
+    const lines = peers.map((peer) => {
+      const { digest, size, trainedNorm = 0 } = this.#positionOf(peer)
+      return `${peer} ${digest} ${size} ${trainedNorm}`
+    })
+    return toHex(sha256(Buffer.from(lines.sort().join('\n'))))
+  }
+
+  /** Checks the digests that were believed, unless a commitment has fixed their update. */
+  haveTrueDigests(peers: readonly PeerId[]): Promise<boolean> {
+    return this.#inTurn(async () => {
+      for (const peer of peers) {
+        const { bytes, digest, isBelieved } = this.#positionOf(peer)
+        if (!isBelieved || this.isSettled(peer)) continue
+        if (digest !== (await this.#store.run(digestPass, { bytes }))) return false
+      }
+      return true
     })
   }
 
@@ -390,7 +418,15 @@ export class PublishedPositions {
     // A fetched position may have overtaken the update.
     if (step <= this.#positionOf(peer).step) return false
     const isCoarse = base === this.#first && step > 1 && !this.#store.format.isExact
-    this.#move(peer, { ...next, step, size: update.size, trainedNorm: update.trainedNorm, isCoarse })
+    const isBelieved = this.#believed({ peer, step, base, update }) !== undefined
+    this.#move(peer, {
+      ...next,
+      step,
+      size: update.size,
+      trainedNorm: update.trainedNorm,
+      isCoarse,
+      isBelieved,
+    })
     return true
   }
 

@@ -14,6 +14,8 @@ export interface RoundExchange {
   readonly spareUntil: Milliseconds
   /** How long a member that catches up waits for the positions of a round. */
   readonly catchUpMs: Milliseconds
+  /** The same if it needs only updates. */
+  readonly missedUpdatesMs: Milliseconds
   /** Resolves once `reached` is at least `step`. */
   waitForStep(step: Step, signal: AbortSignal): Promise<void>
   /**

@@ -187,6 +187,7 @@ async function applyRule(
   if (memory)
     options.returns?.noteInputs(step, {
       senders: [...present],
+      digest: positions.digestOf([...present]),
       isOutage: isOutage(options, moved.length, absent.length),
     })
   const { rule: chosen, leeway }: RoundRule = memory

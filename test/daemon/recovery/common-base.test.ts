@@ -15,7 +15,7 @@ async function decide(thirdAt: (ms: number) => StepModel, returnsIn = 7) {
   const clock = virtual.forMember(0)
   const base = new CommonBase({
     ...{ self: 'self', members, trainers: members, f: 1, quorum: 3, graceMs: 2_500, clock },
-    rounds: { own: () => ({ senders: members.slice(0, 3), isOutage: true }) },
+    rounds: { own: () => ({ senders: members.slice(0, 3), isOutage: true, digest: '' }) },
     latestModel: () => modelOf(6),
     isConnected: () => true,
     firstStepOf: (peer) => (peer === 'returning' ? returnsIn : 1),

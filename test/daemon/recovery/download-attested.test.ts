@@ -34,7 +34,7 @@ async function download(senders: readonly Sender[], [downAt, upAt] = [Number.POS
   let bytes = 0
   const model = await virtual.until(
     downloadAttested(peers, attestationOf(wanted), {
-      ...{ dimension, stateVectors: 1, f: 1, quorum: 2, graceMs: 2_500, clock },
+      ...{ dimension, stateVectors: 1, f: 1, onMissing() {}, graceMs: 2_500, clock },
       signal: new AbortController().signal,
       holders: {
         connected: () => (isDown() ? [] : peers),
@@ -66,8 +66,15 @@ test('a download goes on after an outage of an hour, although the senders have a
 })
 
 test('an attacker that forges a part costs one more copy, and the honest sender is not blamed', async () => {
-  const senders = [{ mbitPerSecond: 1, forges: true }, { mbitPerSecond: 10 }]
+  const senders = [{ mbitPerSecond: 0.5, forges: true }, { mbitPerSecond: 10 }]
   assert.deepEqual(await download(senders), { ...once, copies: 2 })
+})
+
+test('after a forgery, many honest senders on a slow link cost less than three further copies', async () => {
+  const honest = Array.from({ length: 6 }, () => ({ mbitPerSecond: 2 }))
+  const { attested, copies } = await download([{ mbitPerSecond: 10, forges: true }, ...honest])
+  assert.deepEqual(attested, once.attested)
+  assert.ok(copies < 4, `${copies} copies`)
 })
 
 test('an attacker that trickles is given up', async () => {

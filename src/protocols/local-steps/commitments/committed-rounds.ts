@@ -95,8 +95,12 @@ export class CommittedRounds implements RoundExchange {
     return this.#startedBy ?? 0
   }
 
+  get missedUpdatesMs(): Milliseconds {
+    return Math.max(catchUpMs, this.#context.rules.times.updatesMs)
+  }
+
   get catchUpMs(): Milliseconds {
-    return Math.max(catchUpMs, this.#context.rules.times.modelsMs)
+    return Math.max(this.missedUpdatesMs, this.#context.rules.times.modelsMs)
   }
 
   async waitForStep(step: Step, signal: AbortSignal): Promise<void> {

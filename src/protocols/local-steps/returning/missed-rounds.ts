@@ -81,13 +81,19 @@ export class MissedRounds {
     return returns && timer.exchange(() => returns.inputsOf(step, options.signal, isEnding))
   }
 
-  /** Returns whether the senders' positions have reached `step` in time. */
-  async #gather(step: Step, w: Float32Array, { senders }: RoundInputs): Promise<boolean> {
+  /** Returns whether the senders' positions have reached `step` in time, and are those that the others have used. */
+  async #gather(step: Step, w: Float32Array, { senders, digest }: RoundInputs): Promise<boolean> {
     const { mesh, positions, exchange, timer, options } = this.#run
-    const giveUp = (signal: AbortSignal) => mesh.clock.sleep(exchange.catchUpMs, { signal }).then(() => false)
+    const giveUp = async (signal: AbortSignal) => {
+      await mesh.clock.sleep(exchange.missedUpdatesMs, { signal })
+      await Promise.race([
+        positions.waitForDownloads(step, senders, signal),
+        mesh.clock.sleep(exchange.catchUpMs - exchange.missedUpdatesMs, { signal }),
+      ])
+    }
     positions.setStartModel(w)
     try {
-      return await timer.exchange(() =>
+      await timer.exchange(() =>
         withChildSignal(options.signal, (waiting) =>
           Promise.race([
             positions.reach(step, senders, { waiting, signal: options.signal }),
@@ -95,6 +101,8 @@ export class MissedRounds {
           ]),
         ),
       )
+      const moved = positions.movedIn(step).flatMap(({ peer }) => (senders.includes(peer) ? peer : []))
+      return positions.digestOf(moved) === digest && (await positions.haveTrueDigests(moved))
     } finally {
       positions.setStartModel(undefined)
     }

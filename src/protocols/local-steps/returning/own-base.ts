@@ -4,7 +4,7 @@ import type { LocalStepsRun } from '../round.ts'
 
 export class OwnBase {
   readonly #run: LocalStepsRun
-  /** Whether the others cannot know this member's position. A new process has none. */
+  /** Whether the others may not know this member's position: that of a new process, or a rebased one that no round has used. */
   #lacksPosition: boolean
   #usedStep: Step
 
@@ -23,7 +23,8 @@ export class OwnBase {
     if (this.#lacksPosition) return true
     if (returns === undefined || evaluators?.has(mesh.self)) return false
     const question = { step, usedStep: this.#usedStep, until: exchange.spareUntil, signal }
-    return timer.exchange(() => returns.shouldRebase(question))
+    this.#lacksPosition = await timer.exchange(() => returns.shouldRebase(question))
+    return this.#lacksPosition
   }
 
   /** Call this after a round that has used this member's update. A late one finds its base gone at the others. */

@@ -1,0 +1,46 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { chooseEntryRound, type EntryOptions } from '../../../src/daemon/recovery/entry-round.ts'
+import { VirtualClock } from '../../../src/sim/virtual-clock.ts'
+
+interface Scene extends Partial<EntryOptions> {
+  readonly hasYielded?: boolean
+  /** The time at which the member `far` connects. */
+  readonly farMs?: number
+}
+
+/** The others have completed round 6, and `fast` says that it has fixed its update of round 7. */
+function choose({ hasYielded = false, farMs = 0, ...changes }: Scene = {}) {
+  const virtual = new VirtualClock()
+  const clock = virtual.forMember(0)
+  const isConnected = (peer: string) => peer !== 'far' || clock.now() >= farMs
+  const answerOf = (peer: string) => ({
+    model: { step: 6, digest: 'a' },
+    unawareStep: peer === 'fast' ? 7 : 6,
+  })
+  const options: EntryOptions = {
+    ...{ self: 'self', trainers: ['self', 'fast', 'slow', 'far'], f: 1, quorum: 3, steps: 20 },
+    ...{ graceMs: 2_500, settlingMs: 30_000, clock, isConnected },
+    rules: { reached: 6, maySkipAlone: () => true },
+    isActive: () => true,
+    firstStepOf: (peer) => Number(isConnected(peer)),
+    ask: async (peer) => (isConnected(peer) ? answerOf(peer) : undefined),
+    ...changes,
+  }
+  const { signal } = new AbortController()
+  return virtual.until(chooseEntryRound({ earliest: 3, hasYielded, enter() {}, signal }, options))
+}
+
+test('a member lets one round pass for an update that is already fixed, and no second one', async () => {
+  assert.equal(await choose(), undefined)
+  assert.equal(await choose({ hasYielded: true }), 7)
+})
+
+test('a liar cannot make a member yield while all resume together', async () => {
+  assert.equal(await choose({ firstStepOf: () => 7 }), 7)
+})
+
+test('a member takes a round that needs it, but not because a connection is a little late', async () => {
+  assert.equal(await choose({ farMs: Number.POSITIVE_INFINITY }), 7)
+  assert.equal(await choose({ farMs: 3_000 }), undefined)
+})
