@@ -138,6 +138,8 @@ function* backInTime({ log }: PlayedRun) {
 function* boundedTraffic({ log, traffic }: PlayedRun) {
   const { consortium, beginnings } = log
   if (!hasAttacker(log) || !hasFalseReturns(consortium)) return
+  // There, any attacker causes the traffic that local-steps.md states, without a return.
+  if (consortium.serverOptimiser === 'adam') return
   const last = Math.max(...beginnings.keys())
   const usual = (last - 1) * traffic.usualPerRound()
   for (const site of log.trainers)
