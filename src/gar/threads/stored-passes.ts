@@ -8,7 +8,13 @@ import {
   type VectorOrigin,
 } from '../../util/stored-data.ts'
 import { bytesOf, copyInto } from '../../util/typed-array.ts'
-import { type BlockMemory, blockMemory, blockMemoryFor, rowLength } from '../kernels/block-memory.ts'
+import {
+  type BlockMemory,
+  type BlockRange,
+  blockMemory,
+  blockMemoryFor,
+  rowLength,
+} from '../kernels/block-memory.ts'
 import { type Kernels, type Rows, stripeLength } from '../kernels/kernels.ts'
 import { referenceKernels } from '../kernels/reference.ts'
 import type { DifferenceKernel, DifferenceKernels, Differences } from '../kernels/simd/difference-kernels.ts'
@@ -83,14 +89,19 @@ export const combineStoredInto: BlockPass<
   },
 }
 
-/** Yields the inputs and the result of `pass`, block by block. A block is valid until the next pause. */
+/**
+ * Yields the inputs and the result of `pass`, block by block. A block is valid until the next pause.
+ *
+ * @param stride a block holds only the coordinates `from`, `from + stride`, and so on
+ */
 export function* combineRange(
   { pass, ...inputs }: Pick<StoredInputs, 'origins' | 'start'> & { readonly pass: CombinationPass },
   { start, end }: { readonly start: number; readonly end: number },
+  stride = 1,
 ) {
   for (let from = start; from < end; from += rowLength) {
-    const rows = { ...readRows({ ...inputs, d: end }, pass, from), checked: true }
-    const combined = blockMemory().row(0, Math.min(rowLength, end - from))
+    const rows = { ...readRows({ ...inputs, d: end }, pass, from, stride), checked: true }
+    const combined = blockMemory().row(0, Math.ceil(Math.min(rowLength, end - from) / stride))
     blockMemory().kernels.combine(pass.combination, rows, 0, combined.length, combined)
     yield { from, rows: rows.vectors.slice(0, inputs.origins.length), combined }
   }
@@ -164,9 +175,35 @@ function readRows(
   { origins, d, start }: Omit<StoredInputs, 'kernels'>,
   { mixes, withStart }: ReductionPass | CombinationPass,
   from: number,
+  stride = 1,
 ): Rows {
   const all = withStart && start !== undefined ? [...origins, { bytes: bytesOf(start) }] : origins
-  return { vectors: readOrigins(all, from, Math.min(rowLength, d - from)), mixes, isCached: true }
+  const length = Math.min(rowLength, d - from)
+  const vectors = stride === 1 ? readOrigins(all, from, length) : sampleOrigins(all, { from, length }, stride)
+  return { vectors, mixes, isCached: true }
+}
+
+/** Like `readOrigins`, for the coordinates `from`, `from + stride`, and so on. */
+function sampleOrigins(origins: readonly VectorOrigin[], block: BlockRange, stride: number): Float32Array[] {
+  const memory = blockMemory()
+  const count = Math.ceil(block.length / stride)
+  const first = memory.row(0, count)
+  let loaded: Float32Array | undefined
+  return origins.map(({ bytes, minuend }, i) => {
+    const row = sample(blockMemoryFor([bytes]).read(bytes, block, 1 + i), stride, memory.row(1 + i, count))
+    if (minuend === undefined) return row
+    if (minuend !== loaded) sample(minuend.subarray(block.from), stride, first)
+    loaded = minuend
+    memory.subtract(first, row, row)
+    return row
+  })
+}
+
+/** Zeros follow the end of `values`. `into` may begin where `values` does. */
+function sample(values: Float32Array, stride: number, into: Float32Array): Float32Array {
+  const count = Math.min(into.length, Math.ceil(values.length / stride))
+  for (let k = 0; k < count; k++) into[k] = values[k * stride] as number
+  return into.fill(0, count)
 }
 
 /** Reads one block of each vector into the rows from 1 on. Row 0 is free afterwards. */

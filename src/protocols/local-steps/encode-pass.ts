@@ -78,13 +78,10 @@ function quantiseBlock(
   const { format, feedback } = encoding
   const position = memory.read(encoding.position, block, rows.position)
   const goal = readRow(encoding.model, block, rows.goal)
-  const trainedSquares = feedback?.start && squaresOfTraining(goal, feedback.start, block)
-  if (trainedSquares) training.squares += sumOf(trainedSquares)
-  if (feedback?.isCarried) memory.subtract(goal, memory.read(feedback.error, block, rows.spare), goal)
-
-  const difference = memory.row(rows.difference, block.length)
-  memory.subtract(goal, position, difference)
-  const minScales = trainedSquares && chooseMinScales(memory, difference, trainedSquares)
+  const { difference, squares } =
+    measureInOneLoop(block, goal, position, feedback) ?? measure(block, goal, position, feedback)
+  if (squares) training.squares += sumOf(squares.trained)
+  const minScales = squares && chooseMinScales(squares)
   if (!quantiseInto(difference, format.bits, block.content, memory.simd, minScales)) return undefined
   const moved = memory.roomFor(encoding.target, block, rows.position)
   if (!addQuantised(position, block.content, format.bits, moved, memory.simd)) return undefined
@@ -95,6 +92,60 @@ function quantiseBlock(
     memory.write(error, block, feedback.error)
   }
   return moved
+}
+
+/** For each group, the squared norms of the update and of this round's training. */
+interface GroupSquares {
+  readonly update: Float32Array
+  readonly trained: Float32Array
+}
+
+interface Measured {
+  /** The goal minus the position. */
+  readonly difference: Float32Array
+  /** Present if `feedback.start` is. */
+  readonly squares: GroupSquares | undefined
+}
+
+/** Subtracts the carried error from `goal`, which holds the trained model. */
+function measure(
+  block: UpdateBlock,
+  goal: Float32Array,
+  position: Float32Array,
+  feedback?: Feedback,
+): Measured {
+  const { memory } = block
+  const trained = feedback?.start && squaresOfTraining(goal, feedback.start, block)
+  if (feedback?.isCarried) memory.subtract(goal, memory.read(feedback.error, block, rows.spare), goal)
+  const difference = memory.row(rows.difference, block.length)
+  memory.subtract(goal, position, difference)
+  const squares = trained && { trained, update: groupSquares(memory, difference, rows.minScales) }
+  return { difference, squares }
+}
+
+/** Like `measure`, with the same bits. Returns undefined unless SIMD runs, and both the block and the round are ordinary. */
+function measureInOneLoop(
+  block: UpdateBlock,
+  goal: Float32Array,
+  position: Float32Array,
+  feedback?: Feedback,
+): Measured | undefined {
+  const { memory } = block
+  const groups = block.length / scaleGroupLength
+  if (!memory.simd?.measureGroups || !Number.isInteger(groups)) return undefined
+  if (!feedback?.start || !feedback.isCarried) return undefined
+  const difference = readRow(bytesOf(feedback.start), block, rows.difference)
+  const [update, trained] = [memory.row(rows.minScales, groups), memory.row(rows.trainedSquares, groups)]
+  memory.simd.measureGroups(
+    goal.byteOffset,
+    difference.byteOffset,
+    memory.read(feedback.error, block, rows.spare).byteOffset,
+    position.byteOffset,
+    groups,
+    update.byteOffset,
+    trained.byteOffset,
+  )
+  return { difference, squares: { update, trained } }
 }
 
 /** Returns for each group the squared norm of the change that this round's training has made. */
@@ -117,12 +168,8 @@ const scalePerRms = 0.875
  */
 const maxRmsPerTrained = 2
 
-function chooseMinScales(
-  memory: BlockMemory,
-  difference: Float32Array,
-  trainedSquares: Float32Array,
-): Float32Array {
-  const scales = groupSquares(memory, difference, rows.minScales)
+/** The scales take the place of the update's squares. */
+function chooseMinScales({ update: scales, trained: trainedSquares }: GroupSquares): Float32Array {
   for (let group = 0; group < scales.length; group++) {
     const squares = Math.min(
       scales[group] as number,

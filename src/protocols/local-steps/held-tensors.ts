@@ -31,12 +31,13 @@ export const heldSharesPass: BlockPass<
     const shares: number[] = []
     for (const tensor of tensors) {
       let [held, all] = [0, 0]
-      for (const { from, rows, combined } of combineRange(round, tensor)) {
-        const [mine, stride] = [rows[own] as Float32Array, strideOf(tensor)]
-        for (let k = 0; k < mine.length; k += stride) {
+      const stride = strideOf(tensor)
+      for (const { from, rows, combined } of combineRange(round, tensor, stride)) {
+        const mine = rows[own] as Float32Array
+        for (let k = 0; k < mine.length; k++) {
           const x = mine[k] as number
           all += x * x
-          if (2 * Math.abs(result[from + k] as number) >= Math.abs(combined[k] as number)) continue
+          if (2 * Math.abs(result[from + k * stride] as number) >= Math.abs(combined[k] as number)) continue
           let movers = 0
           for (const row of rows) if (Math.abs(row[k] as number) > still * Math.abs(x)) movers++
           if (movers <= f) held += x * x

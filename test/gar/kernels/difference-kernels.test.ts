@@ -7,7 +7,7 @@ import { referenceKernels } from '../../../src/gar/kernels/reference.ts'
 import { parseRule } from '../../../src/gar/pipeline.ts'
 import { reduceVectors } from '../../../src/gar/run.ts'
 import { squaredDistancesTo } from '../../../src/gar/spread.ts'
-import { originsOf, reduceStored } from '../../../src/gar/threads/stored-passes.ts'
+import { combineRange, originsOf, reduceStored } from '../../../src/gar/threads/stored-passes.ts'
 import { difference } from '../../../src/protocols/vectors.ts'
 import { finishPass } from '../../../src/util/block-pass.ts'
 import { type Random, seededRandom } from '../../../src/util/prng.ts'
@@ -89,4 +89,21 @@ test('the fast check finds every value that is not finite, and accepts values wh
       for (const k of [0, rowLength - 1, rowLength, vector.length - 1])
         assert.equal(blockMemory().allFinite(vector.with(k, value)), false)
   }
+})
+
+test('a range with a stride has the values of the whole range at its coordinates', () => {
+  const random = seededRandom(1, 'stride')
+  const [d, stride] = [rowLength + 1000, 13]
+  const minuend = drawVector(d - 500, random)
+  const origins = [...BlockMemory.reserve(2, 4 * d), new Uint8Array(4 * d)].map((bytes) => {
+    bytes.set(bytesOf(drawVector(d, random)))
+    return { bytes, minuend }
+  })
+  const combination = { kind: 'mean', positions: [0, 1, 2] } as const
+  const round = { origins, start: undefined, pass: { combination, mixes: [], rows: 3, withStart: false } }
+  const read = (readEvery: number, keepEvery: number) =>
+    Array.from(combineRange(round, { start: 3, end: d }, readEvery), ({ rows, combined }) =>
+      [...rows, combined].map((row) => row.filter((_, k) => k % keepEvery === 0)),
+    )
+  assert.deepEqual(read(stride, 1), read(1, stride))
 })

@@ -19,6 +19,7 @@ import { memoryStore } from '../../../src/protocols/local-steps/round-store.ts'
 import { trainedNormIn } from '../../../src/protocols/local-steps/updates.ts'
 import { distance, subtract } from '../../../src/protocols/vectors.ts'
 import { finishPass } from '../../../src/util/block-pass.ts'
+import { sha256, toHex } from '../../../src/util/digest.ts'
 import { seededRandom } from '../../../src/util/prng.ts'
 import { loadVector } from '../../../src/util/stored-data.ts'
 import { bytesOf } from '../../../src/util/typed-array.ts'
@@ -133,4 +134,23 @@ test('the encoder states the norm of the training if it has measured it, and nev
     length: dimension - 7,
   })
   assert.deepEqual([await normIn(1), await normIn(3)], [Math.fround(norm), 0])
+})
+
+test('the encoder gives the same updates in one SIMD loop as without SIMD', async (t) => {
+  assert.ok(blockMemory().simd?.measureGroups, 'the SIMD kernels are not built')
+  const start = noise()
+  // The training limits the scales in the second round, and the update itself in the third.
+  const models = [noise(), subtract(start, noise(0.4)), noise()]
+  const sendAll = async () => {
+    const send = await sender(100, memoryStore(dimension, { bits: 4, hasTrainedNorm: true }))
+    const digests = []
+    for (const [i, trained] of models.entries())
+      digests.push(toHex(sha256((await send(i + 1, trained, start)).payload)))
+    return digests
+  }
+  const fused = await sendAll()
+  const { simd } = blockMemory()
+  t.after(() => Object.assign(blockMemory(), { simd }))
+  Object.assign(blockMemory(), { simd: undefined })
+  assert.deepEqual(await sendAll(), fused)
 })

@@ -88,6 +88,16 @@ export interface Kernel {
     packed: number,
   ): number
   areOrdinaryLevels(groups: number, bits: number, scales: number, packed: number): number
+  /** assembly/levels.ts describes it. The binary of an earlier build lacks it. */
+  measureGroups?(
+    goal: number,
+    start: number,
+    error: number,
+    position: number,
+    groups: number,
+    sums: number,
+    trainedSums: number,
+  ): void
   /** assembly/momentum.ts describes it. The binary of an earlier build lacks it. */
   nesterovStep?(
     start: number,

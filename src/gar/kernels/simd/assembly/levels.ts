@@ -40,6 +40,29 @@ export function sumGroupSquares(row: usize, groups: i32, sums: usize): void {
   }
 }
 
+/**
+ * Subtracts `error` from `goal`, and stores `goal - position` in place of `start`. For each group, stores the sum of the
+ * squares of that difference at `sums`, and of the earlier `goal - start` at `trainedSums`.
+ */
+export function measureGroups(
+  goal: usize, start: usize, error: usize, position: usize, groups: i32, sums: usize, trainedSums: usize,
+): void {
+  for (let at: usize = 0; groups > 0; groups--, sums += 4, trainedSums += 4) {
+    let squares = f32x4.splat(0), trainedSquares = squares
+    for (const end = at + groupBytes; at < end; at += 16) {
+      const trained = v128.load(goal + at)
+      const corrected = f32x4.sub(trained, v128.load(error + at))
+      const difference = f32x4.sub(corrected, v128.load(position + at))
+      trainedSquares = plusSquare(trainedSquares, f32x4.sub(trained, v128.load(start + at)))
+      squares = plusSquare(squares, difference)
+      v128.store(goal + at, corrected)
+      v128.store(start + at, difference)
+    }
+    store<f32>(sums, sumOfLanes(squares))
+    store<f32>(trainedSums, sumOfLanes(trainedSquares))
+  }
+}
+
 // @ts-expect-error: decorator
 @inline
 function plusSquare(sum: v128, x: v128): v128 {
