@@ -29,7 +29,7 @@ export interface ExchangedModelsOptions {
   readonly quorum: number
   /** Under `catchUp`: the updates that complete a step. @default any 2f + 1 */
   readonly updates?: RoundQuorum
-  /** Under `catchUp`: an invalid update does not count, as at the members that take the step. */
+  /** Under `catchUp`: an update that this refuses does not count, as at the members that take the step. */
   readonly updateDecoder?: Decoder<unknown> | undefined
   /** These members count towards `quorum`, but their models are left out. */
   readonly evaluators?: ReadonlySet<PeerId> | undefined
