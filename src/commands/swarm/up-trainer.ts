@@ -3,7 +3,7 @@ import { basename, resolve } from 'node:path'
 import { keepInheritedStatistics } from '../../daemon/learner/script-statistics.ts'
 import type { SwarmOrigin } from '../../daemon/membership/find-swarm.ts'
 import { ownName } from '../../daemon/membership/member-names.ts'
-import { memberNumber } from '../../daemon/membership/member-number.ts'
+import { expectedNumber, memberNumber } from '../../daemon/membership/member-number.ts'
 import type { DaemonOptions } from '../../daemon/start/options.ts'
 import { openKey } from '../../daemon/state/key.ts'
 import { storedSwarms } from '../../daemon/state/local-tensors.ts'
@@ -57,8 +57,8 @@ export async function prepareScript(origin: SwarmOrigin, options: TrainerFlags):
     return found(origin.swarm, options)
   return {
     origin,
-    learnerFor: ({ settings, membership }) =>
-      start(options, { settings, isPlain: settings.scriptModel === undefined, membership }),
+    learnerFor: ({ settings, membership, document: { founder } }) =>
+      start(options, { settings, isPlain: settings.scriptModel === undefined, membership, founder }),
   }
 }
 
@@ -174,6 +174,7 @@ function isRunOf({ settings }: ResolvedSwarm, stored: SwarmSettings): boolean {
 interface KnownRun extends ScriptSwarm {
   readonly isPlain: boolean
   readonly member?: number
+  readonly founder?: string
 }
 
 async function start(
@@ -183,12 +184,9 @@ async function start(
   const { settings, isPlain, membership } = swarm
   const { peer } = await openKey(data, options.log)
   if (settings.privacy !== undefined) await turnTf32Off()
-  // Until the roster is complete, a joiner knows only that it is not the founder.
   const member =
     swarm.member ??
-    (membership === undefined
-      ? (settings.continues?.members.indexOf(peer) ?? 1) + 1 || 2
-      : memberNumber(membership, peer))
+    (membership ? memberNumber(membership, peer) : expectedNumber(settings, swarm.founder, peer))
   const own = { member, name: (await ownName(data, settings, peer, name)) ?? peer, dataset }
   const evaluatesOnly = settings.membership.evaluators?.includes(peer)
   const run = { ...scriptFacts(swarm, own, phase ?? 'swarm'), evaluatesOnly, state: resolve(data) }

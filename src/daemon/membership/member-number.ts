@@ -21,6 +21,18 @@ export function memberNumber(membership: StoredMembership, self: PeerId): number
 }
 
 /**
+ * Returns the number that a joiner will probably get, so that its script need not start twice. A roster is sorted by
+ * peer id. Unless the settings list exactly the members, a joiner knows only that it is not the founder.
+ */
+export function expectedNumber(settings: SwarmSettings, founder: PeerId | undefined, self: PeerId): number {
+  const { continues, membership, n } = settings
+  const joiners = membership.peers.filter((peer) => peer !== founder).sort()
+  const isComplete = membership.policy === 'listed' && joiners.length === n - 1
+  const members: readonly unknown[] = continues?.members ?? (isComplete ? [founder, ...joiners] : [])
+  return members.indexOf(self) + 1 || 2
+}
+
+/**
  * Returns the members in the order of their shares of a common data set. A new member takes the share of one that has
  * left. A continued run lists its members in this order.
  *
