@@ -177,15 +177,11 @@ export const table: readonly Row[] = [
 
   // `npm run test:long` has the full form of these searches.
   row('rest', 'chaos', 'node "$@" --minutes 3 --seed 94 --members 5', { 'test/chaos/chaos.ts': 230 }),
-  // Seed 22 restores a backup of an earlier roster.
-  row(
-    'rest',
-    'operator',
-    'node "$@" --sequences 12 --seed 27 --shrinks 0 && node "$@" --sequences 1 --seed 22 --shrinks 0',
-    {
-      'test/operator/operator.ts': 280,
-    },
-  ),
+  // The seeds draw a private swarm, a restored backup, a missed run with f = 1, a damaged checkpoint, and a study with
+  // a restored founder. Choose them again after a change of the actions or their weights.
+  row('rest', 'operator', 'node "$@" --seeds 7001,7007,7015,7021,7060 --shrinks 0', {
+    'test/operator/operator.ts': 150,
+  }),
   // failing-swarm.test.ts plays the first hundred seeds.
   row('rest', 'life-cycle', 'node "$@" --schedules 900 --seed 101', { 'scripts/life-cycle.ts': 35 }),
   row('rest', 'life-cycle', 'node "$@" --schedules 50 --jobs 1', { 'scripts/daemon-life-cycle.ts': 150 }),
