@@ -31,6 +31,7 @@ export const missRuns = action({
     // It may spend a round on getting the model.
     life.run.isDisturbed = true
     const after = stepsOf(await curves())
-    life.expect(before.isSubsetOf(after), 'more rounds keep the curves', `${[...before]}; ${[...after]}`)
+    const lost = [...before].filter((step) => !after.has(step))
+    life.expect(lost.length === 0, 'more rounds keep the curves', `${absent.name} lacks the rounds ${lost}`)
   },
 })
