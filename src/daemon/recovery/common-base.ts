@@ -8,7 +8,7 @@
  */
 import type { PeerId, Step } from '../../mesh/mesh.ts'
 import type { BaseQuestion } from '../../protocols/return-service.ts'
-import { digestOfModel } from './handover.ts'
+import { digestOfModel } from './model-digest.ts'
 import type { StepModel } from './model-source.ts'
 import { pollMembers } from './poll-members.ts'
 import type { RecentRounds, Witnesses } from './recent-rounds.ts'
@@ -56,7 +56,7 @@ export class CommonBase {
     const isStaying = (peer: PeerId) =>
       isConnected(peer) && Math.max(firstStepOf(peer), this.#entries.get(peer) ?? 0) < step
     const peers = members.filter((peer) => peer !== self)
-    const digest = digestOfModel(own)
+    const digest = await digestOfModel(own)
     return pollMembers({
       peers,
       async ask(peer) {

@@ -11,7 +11,8 @@ import { callTimeoutMs } from '../../peer/limits.ts'
 import { withChildSignal } from '../../util/signal.ts'
 import type { AttestationOptions } from './collect-attestations.ts'
 import type { DownloadOptions } from './download-models.ts'
-import { digestOfModel, modelBytes } from './handover.ts'
+import { modelBytes } from './handover.ts'
+import { digestOfModel } from './model-digest.ts'
 import { ModelDownload, type ModelRoomOptions } from './model-download.ts'
 import type { StepModel } from './model-source.ts'
 
@@ -73,7 +74,8 @@ export async function downloadAttested(
       mbitPerSecond /= 2
     }
     if (typeof end === 'string' || end.model === undefined) continue
-    if (end.model.step === attested.step && digestOfModel(end.model) === attested.digest) return end.model
+    if (end.model.step === attested.step && (await digestOfModel(end.model)) === attested.digest)
+      return end.model
     // The sender has refused just where a model without the optimiser's state would end.
     if (!hasSent && download.length < modelBytes(options.dimension, options.stateVectors)) continue
     if (authors.values().some((other) => other !== sender)) senders.unshift(sender)

@@ -45,8 +45,7 @@ export function openExactReturns(options: ExactReturnsOptions): ExactReturns | u
   return {
     rounds,
     base,
-    chooseRound: (request) =>
-      chooseEntryRound(request, { ...witnesses, steps, rules, settlingMs, isActive }),
+    chooseRound: (request) => chooseEntryRound(request, { ...witnesses, steps, rules, settlingMs, isActive }),
     service: {
       noteInputs(step, inputs) {
         rounds.add(step, inputs)

@@ -9,13 +9,13 @@ import { f32 } from '../../mesh/codec.ts'
 import type { Mesh, Milliseconds, PeerId, Step } from '../../mesh/mesh.ts'
 import type { FetchFile, FileRequest, ReadFile } from '../../peer/services/member-files.ts'
 import { StoredOptimiserState } from '../../protocols/local-steps/optimiser/stored-state.ts'
-import { sha256, sha256Bytes, sha256OfPieces, toHex } from '../../util/digest.ts'
+import { sha256, toHex } from '../../util/digest.ts'
 import { abortable, withChildSignal } from '../../util/signal.ts'
-import { loadVector, piecesOf, storedVector } from '../../util/stored-data.ts'
+import { loadVector, storedVector } from '../../util/stored-data.ts'
 import { bytesOf } from '../../util/typed-array.ts'
 import { dataFactsPath, firstModelPath } from '../state/state-directory.ts'
 import type { SwarmSettings } from '../swarm/swarm-schema.ts'
-import type { Attestation, StepModel } from './model-source.ts'
+import type { StepModel } from './model-source.ts'
 
 /** The size of the step number (a little-endian u32) that is sent before a model. */
 export const stepBytes = 4
@@ -44,27 +44,6 @@ export function decodeModel(bytes: Uint8Array, dimension: number, stateVectors =
 function modelOf(step: Step, parameters: Float32Array, state: readonly Float32Array[]): StepModel {
   if (state.length === 0) return { step, parameters }
   return { step, parameters, optimiserState: new StoredOptimiserState(state.map(bytesOf)) }
-}
-
-const digests = new WeakMap<StepModel, string>()
-
-/** Returns the digest by which members attest a model and its state. Each is hashed once, however often members ask. */
-export function digestOfModel(model: StepModel): string {
-  const digest = digests.get(model) ?? hashModel(model)
-  digests.set(model, digest)
-  return digest
-}
-
-function hashModel({ parameters, optimiserState }: StepModel): string {
-  const hash = sha256OfPieces()
-  for (const piece of piecesOf([bytesOf(parameters), ...(optimiserState?.vectors ?? [])])) hash.update(piece)
-  return toHex(hash.digest())
-}
-
-/** Step 0 stands for a member that has no trained model to offer. Nobody downloads that, so it is not hashed. */
-export function attestationOf(model: StepModel): Attestation & { readonly digest: string } {
-  if (model.isBlend || model.step === 0) return { step: 0, digest: '0'.repeat(2 * sha256Bytes) }
-  return { step: model.step, digest: digestOfModel(model) }
 }
 
 /** Combines 2f + 1 models into one, with their median step and the coordinate-wise median of their parameters and states. */

@@ -27,7 +27,8 @@ import {
 } from './collect-attestations.ts'
 import { type AttestedDownloadOptions, downloadAttested } from './download-attested.ts'
 import { downloadAll } from './download-models.ts'
-import { attestationOf, digestOfModel, fileTimeoutMs, medianModel, modelBytes } from './handover.ts'
+import { fileTimeoutMs, medianModel, modelBytes } from './handover.ts'
+import { attestationOf, digestOfModel } from './model-digest.ts'
 import type { ModelHolders } from './model-holders.ts'
 import type { StepModel } from './model-source.ts'
 
@@ -83,7 +84,7 @@ export async function resumeModel(own: StepModel, options: ResumeOptions): Promi
         ...{ ...options, usesDigests },
         patienceMs: options.isPatient() ? patienceMs : 0,
       })
-    const attestations = await collectAttestations(attestationOf(own), waitMs, options)
+    const attestations = await collectAttestations(await attestationOf(own), waitMs, options)
     const older = [...attestations.values()].filter(({ digest }) => digest === undefined)
     return { claims: newestFirst(attestations, trainers), hasOlderMembers: older.length > f }
   }
@@ -145,7 +146,7 @@ async function takeAttested(
   const attesters = attestersOf(claims, f)
   const digest = attesters[0]?.digest
   if (digest === undefined) return undefined
-  if (own.step === step && digestOfModel(own) === digest) return own
+  if (own.step === step && (await digestOfModel(own)) === digest) return own
 
   const peers = attesters.map(({ peer }) => peer).filter((peer) => peer !== self)
   return downloadAttested(peers, { step, digest }, { ...options, dimension: own.parameters.length })

@@ -5,7 +5,8 @@ import { maxExactParameters } from '../../protocols/local-steps/updates.ts'
 import { type BytesOrFile, readBytes } from '../../util/stored-data.ts'
 import { bytesOf, declareFrozen } from '../../util/typed-array.ts'
 import type { ResolvedSwarm } from '../swarm/resolve-swarm.ts'
-import { digestOfModel, stepBytes } from './handover.ts'
+import { stepBytes } from './handover.ts'
+import { knownDigestOf } from './model-digest.ts'
 import type { StepModel } from './model-source.ts'
 
 /** A member gets this many copies at once, and one more after each `roundsPerCopy` rounds. */
@@ -77,7 +78,7 @@ export class ServedModels {
 
   #snapshotFor(peer: PeerId, model: StepModel, digest: string | undefined): Snapshot | undefined {
     if (digest === undefined) return snapshotOf(model, digest)
-    if (digest === digestOfModel(model)) this.#begun.set(peer, snapshotOf(model, digest))
+    if (digest === knownDigestOf(model)) this.#begun.set(peer, snapshotOf(model, digest))
     const begun = this.#begun.get(peer)
     return begun?.digest === digest ? begun : undefined
   }

@@ -50,7 +50,8 @@ import type { KnownSwarm } from '../membership/find-swarm.ts'
 import type { GatheredSwarm } from '../membership/gather-members.ts'
 import { memberNumber } from '../membership/member-number.ts'
 import { type RosterService, rosterChanged } from '../membership/roster-service.ts'
-import { attestationOf, handoverFiles } from '../recovery/handover.ts'
+import { handoverFiles } from '../recovery/handover.ts'
+import { attestationOf } from '../recovery/model-digest.ts'
 import { recordStartBeforePublishing } from '../recovery/publishing/start-record.ts'
 import { rationsModels, ServedModels } from '../recovery/served-models.ts'
 import { openMesh } from '../start/open-mesh.ts'
@@ -142,11 +143,16 @@ export async function trainAcrossRosters(admitted: AdmittedPeer): Promise<Outcom
   const kept: KeptState = {}
   const attendance = await openAttendance(admitted, host)
   const record = new RecordKeeper({ ...admitted, attendance }, host)
-  const attest = ({ round, entering }: AttestationQuestion, asker: PeerId): AttestationAnswer => {
+  const attest = async (
+    { round, entering }: AttestationQuestion,
+    asker: PeerId,
+  ): Promise<AttestationAnswer> => {
     const { latest, returns } = kept
     if (round !== undefined) return { inputs: returns?.rounds.attest(round) }
     if (entering !== undefined) returns?.base.noteReturn(asker, entering)
-    const model = latest && { ...attestationOf(latest), lacking: record.lacking?.slice(-maxAttestedRanges) }
+    const attestation = latest && (await attestationOf(latest))
+    if (latest !== kept.latest) return attest({}, asker)
+    const model = attestation && { ...attestation, lacking: record.lacking?.slice(-maxAttestedRanges) }
     return { model, unawareStep: returns?.base.unawareStep ?? 0 }
   }
   const served = new ServedModels({

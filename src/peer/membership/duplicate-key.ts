@@ -65,12 +65,13 @@ async function compare(a: Connection, b: Connection, signal: AbortSignal): Promi
     const answer = await call(connection, processProtocol, { isDuplicate: false })
     return answer && { process: answer.process, startedAt: systemClock.now() - answer.ageMs }
   }
+  let newer: Connection | undefined
   while (a.status === 'open' && b.status === 'open' && !signal.aborted) {
     const [first, second] = await Promise.all([ask(a), ask(b)])
     if (first !== undefined && second !== undefined) {
       if (first.process === second.process) return
-      await call(first.startedAt > second.startedAt ? a : b, processProtocol, { isDuplicate: true })
-      return
+      newer ??= first.startedAt > second.startedAt ? a : b
+      if (await call(newer, processProtocol, { isDuplicate: true })) return
     }
     await systemClock.sleep(lastPauseMs, { signal })
   }

@@ -31,10 +31,10 @@ export async function call<Request, Answer>(
 export async function serveCalls<Request, Answer>(
   host: Host,
   protocol: CallProtocol<Request, Answer>,
-  answer: (request: Request, peer: PeerId) => Answer,
+  answer: (request: Request, peer: PeerId) => Answer | Promise<Answer>,
 ): Promise<void> {
   await serveRequests(host, protocol, async (request, peer, stream) =>
-    sendFrame(stream, Buffer.from(JSON.stringify(answer(request, peer)))),
+    sendFrame(stream, Buffer.from(JSON.stringify(await answer(request, peer)))),
   )
 }
 

@@ -72,7 +72,7 @@ export type AskForAttestation = (
 export async function exchangeAttestations(
   host: Host,
   run: string,
-  attest: (question: AttestationQuestion, asker: PeerId) => AttestationAnswer,
+  attest: (question: AttestationQuestion, asker: PeerId) => Promise<AttestationAnswer>,
 ): Promise<AskForAttestation> {
   /** The members whose release has attestations. */
   const attesting = new Set<PeerId>()

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { CommonBase } from '../../../src/daemon/recovery/common-base.ts'
-import { attestationOf } from '../../../src/daemon/recovery/handover.ts'
+import { attestationOf } from '../../../src/daemon/recovery/model-digest.ts'
 import type { StepModel } from '../../../src/daemon/recovery/model-source.ts'
 import { VirtualClock } from '../../../src/sim/virtual-clock.ts'
 
@@ -19,7 +19,9 @@ async function decide(thirdAt: (ms: number) => StepModel, returnsIn = 7) {
     latestModel: () => modelOf(6),
     isConnected: () => true,
     firstStepOf: (peer) => (peer === 'returning' ? returnsIn : 1),
-    ask: async (peer) => ({ model: attestationOf(peer === 'third' ? thirdAt(clock.now()) : modelOf(6)) }),
+    ask: async (peer) => ({
+      model: await attestationOf(peer === 'third' ? thirdAt(clock.now()) : modelOf(6)),
+    }),
   })
   const { signal } = new AbortController()
   const rebases = await virtual.until(base.shouldRebase({ step: 7, usedStep: 6, until, signal }))

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { downloadAttested } from '../../../src/daemon/recovery/download-attested.ts'
-import { attestationOf, modelBytes } from '../../../src/daemon/recovery/handover.ts'
+import { modelBytes } from '../../../src/daemon/recovery/handover.ts'
+import { attestationOf } from '../../../src/daemon/recovery/model-digest.ts'
 import type { StepModel } from '../../../src/daemon/recovery/model-source.ts'
 import { copiesAtOnce, roundsPerCopy, ServedModels } from '../../../src/daemon/recovery/served-models.ts'
 import { StoredOptimiserState } from '../../../src/protocols/local-steps/optimiser/stored-state.ts'
@@ -33,7 +34,7 @@ async function download(senders: readonly Sender[], [downAt, upAt] = [Number.POS
   )
   let bytes = 0
   const model = await virtual.until(
-    downloadAttested(peers, attestationOf(wanted), {
+    downloadAttested(peers, once.attested, {
       ...{ dimension, stateVectors: 1, f: 1, onMissing() {}, graceMs: 2_500, clock },
       signal: new AbortController().signal,
       holders: {
@@ -51,10 +52,10 @@ async function download(senders: readonly Sender[], [downAt, upAt] = [Number.POS
       },
     }),
   )
-  return { attested: model && attestationOf(model), copies: bytes / modelBytes(dimension, 1) }
+  return { attested: model && (await attestationOf(model)), copies: bytes / modelBytes(dimension, 1) }
 }
 
-const once = { attested: attestationOf(wanted), copies: 1 }
+const once = { attested: await attestationOf(wanted), copies: 1 }
 
 test('on the slowest allowed link, no byte is downloaded twice', async () => {
   assert.deepEqual(await download([{ mbitPerSecond: 1 }]), once)

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { attestationOf } from '../../../src/daemon/recovery/handover.ts'
+import { attestationOf } from '../../../src/daemon/recovery/model-digest.ts'
 import type { Attestation, StepModel } from '../../../src/daemon/recovery/model-source.ts'
 import { type ResumeOptions, resumeModel } from '../../../src/daemon/recovery/resume-model.ts'
 import { StoredOptimiserState } from '../../../src/protocols/local-steps/optimiser/stored-state.ts'
@@ -18,7 +18,7 @@ const modelOf = (step: number, offset = 0): StepModel => ({
 })
 
 interface Member {
-  readonly attests: Attestation
+  readonly attests: Attestation | Promise<Attestation>
   /** Undefined stands for an invalid model. */
   readonly sends: StepModel | undefined
   readonly answerMs?: number
@@ -247,7 +247,7 @@ function drawAttackers(random: Random, f: number, honest: readonly StepModel[]):
   const forged = { step: pick([1, 10, 18, 1e9]), parameters: Float32Array.of(pick([-1e9, 1e9]), 1e9) }
   const attests = attestationOf(pick([forged, pick(honest)]))
   return Array.from({ length: f }, () => ({
-    attests: pick([attests, attests, { ...attests, digest: undefined }]),
+    attests: pick([attests, attests, attests.then(({ step }) => ({ step, digest: undefined }))]),
     sends: pick([forged, forged, pick(honest), undefined]),
     answerMs: pick([0, 0, 0, 5_000, never]),
     sendMs: pick([0, 0, never]),
