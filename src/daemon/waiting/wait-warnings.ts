@@ -15,6 +15,9 @@ import { daemonError } from '../errors.ts'
 /** A member that has used this share of its time is named, so an attacker cannot hide by being just in time. */
 const nearlyAll = 0.75
 
+/** Below 1, because members whose limit runs out a moment earlier end the wait for all. */
+const wholeLimit = 0.98
+
 export interface WaitWarningsOptions {
   readonly sizes: Pick<Patience, 'claimOf' | 'sizeOf' | 'sizeRatioOf'>
   /** Returns the number of votes that lower the limit. */
@@ -59,7 +62,7 @@ export class WaitWarnings {
         peer,
         peerError({ code: 'PEER_SLOW_MEMBER', peer, size: size ?? 0, ms, othersMs, votes, limitMs }),
       )
-    if (isLarge && now >= dueAt) {
+    if (isLarge && now - lateSince >= wholeLimit * limitMs) {
       const warning = peerError({ code: 'PEER_LONG_WAIT', peer, size, votes, limitMs })
       if (this.#warn(peer, warning)) this.#options.keep(warning)
     }
