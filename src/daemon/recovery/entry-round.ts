@@ -4,6 +4,7 @@
  * - They have learnt of its return before they fixed their updates (common-base.ts).
  */
 import type { Milliseconds, PeerId, Step } from '../../mesh/mesh.ts'
+import { callTimeoutMs } from '../../peer/limits.ts'
 import type { AttestationAnswer } from '../../peer/services/attestations.ts'
 import { attestedStep, attestersOf, type Claim, newestFirst } from './claims.ts'
 import { pollMembers } from './poll-members.ts'
@@ -59,6 +60,8 @@ function awaitModelOf(step: Step, options: EntryOptions, signal: AbortSignal): P
   const { self, trainers, f, quorum, ask, isConnected, rules, graceMs, settlingMs, clock } = options
   const peers = trainers.filter((peer) => peer !== self)
   let settlesBy = Number.POSITIVE_INFINITY
+  /** The last time at which enough members were seen to work on that round. */
+  let workingAt = Number.NEGATIVE_INFINITY
   return pollMembers({
     peers,
     ask: async (peer): Promise<AttestationAnswer | undefined> =>
@@ -75,7 +78,11 @@ function awaitModelOf(step: Step, options: EntryOptions, signal: AbortSignal): P
       if (rules.reached > step || current.length > f)
         settlesBy = Math.min(settlesBy, clock.now() + settlingMs)
       const working = takingPartIn(step, options).filter((peer) => answers.get(peer)?.model !== undefined)
-      return working.length + unanswered >= quorum && clock.now() < settlesBy ? undefined : answers
+      if (working.length + unanswered >= quorum) workingAt = clock.now()
+      // A member whose connection has just broken may still be working.
+      const cutOff = peers.filter((peer) => !isConnected(peer) && options.isActive(peer))
+      const mayWork = working.length + unanswered + cutOff.length >= quorum
+      return mayWork && clock.now() < Math.min(settlesBy, workingAt + callTimeoutMs) ? undefined : answers
     },
     clock,
     signal,

@@ -42,7 +42,7 @@ export interface ResumeOptions
   readonly patienceMs: Milliseconds
   /** Whether this member may still wait so long. */
   readonly isPatient: () => boolean
-  /** Whether the caller asks again if the others have gone on during a download that failed. @default false */
+  /** Whether the caller asks again if its round may be outdated: after an outage, or a failed download. @default false */
   readonly mayAskAgain?: boolean
   /** A model of this step is as new as this member needs. */
   readonly wantedStep: Step
@@ -77,6 +77,11 @@ export async function resumeModel(own: StepModel, options: ResumeOptions): Promi
   const { f, trainers, clock } = options
   const patientUntil = clock.now() + options.patienceMs
   const patienceLeft = () => (options.isPatient() ? Math.max(0, patientUntil - clock.now()) : 0)
+  let wasCutOff = false
+  const onMissing: ResumeOptions['onMissing'] = (missing, lacksQuorum) => {
+    wasCutOff ||= lacksQuorum
+    options.onMissing(missing, lacksQuorum)
+  }
   const collect = async (usesDigests: boolean) => {
     const patienceMs = patienceLeft()
     const waitMs: WaitMsFor = (answers, unanswered) =>
@@ -84,12 +89,15 @@ export async function resumeModel(own: StepModel, options: ResumeOptions): Promi
         ...{ ...options, usesDigests },
         patienceMs: options.isPatient() ? patienceMs : 0,
       })
-    const attestations = await collectAttestations(await attestationOf(own), waitMs, options)
+    const attestation = await attestationOf(own)
+    const attestations = await collectAttestations(attestation, waitMs, { ...options, onMissing })
     const older = [...attestations.values()].filter(({ digest }) => digest === undefined)
     return { claims: newestFirst(attestations, trainers), hasOlderMembers: older.length > f }
   }
 
   const first = await collect(true)
+  if (options.mayAskAgain && wasCutOff && attestedStep(first.claims, f) > own.step)
+    return { ...first, model: own, isSuperseded: true }
   const attested = await takeAttested(own, first.claims, options)
   if (attested !== undefined) return { ...first, model: attested }
   let model = own

@@ -5,17 +5,19 @@ import { VirtualClock } from '../../../src/sim/virtual-clock.ts'
 
 interface Scene extends Partial<EntryOptions> {
   readonly hasYielded?: boolean
-  /** The time at which the member `far` connects. */
-  readonly farMs?: number
+  /** When the member `far` is not connected. */
+  readonly awayMs?: readonly [number, number]
+  /** When the others complete round 6. */
+  readonly doneMs?: number
 }
 
 /** The others have completed round 6, and `fast` says that it has fixed its update of round 7. */
-function choose({ hasYielded = false, farMs = 0, ...changes }: Scene = {}) {
+function choose({ hasYielded = false, awayMs: [fromMs, untilMs] = [0, 0], doneMs = 0, ...changes }: Scene = {}) {
   const virtual = new VirtualClock()
   const clock = virtual.forMember(0)
-  const isConnected = (peer: string) => peer !== 'far' || clock.now() >= farMs
+  const isConnected = (peer: string) => peer !== 'far' || clock.now() < fromMs || clock.now() >= untilMs
   const answerOf = (peer: string) => ({
-    model: { step: 6, digest: 'a' },
+    model: { step: clock.now() < doneMs ? 5 : 6, digest: 'a' },
     unawareStep: peer === 'fast' ? 7 : 6,
   })
   const options: EntryOptions = {
@@ -28,7 +30,7 @@ function choose({ hasYielded = false, farMs = 0, ...changes }: Scene = {}) {
     ...changes,
   }
   const { signal } = new AbortController()
-  return virtual.until(chooseEntryRound({ earliest: 3, hasYielded, enter() {}, signal }, options))
+  return virtual.until(chooseEntryRound({ earliest: 7, hasYielded, enter() {}, signal }, options))
 }
 
 test('a member lets one round pass for an update that is already fixed, and no second one', async () => {
@@ -41,6 +43,10 @@ test('a liar cannot make a member yield while all resume together', async () => 
 })
 
 test('a member takes a round that needs it, but not because a connection is a little late', async () => {
-  assert.equal(await choose({ farMs: Number.POSITIVE_INFINITY }), 7)
-  assert.equal(await choose({ farMs: 3_000 }), undefined)
+  assert.equal(await choose({ awayMs: [0, Number.POSITIVE_INFINITY] }), 7)
+  assert.equal(await choose({ awayMs: [0, 3_000] }), undefined)
+})
+
+test('a connection that breaks for a moment does not end the wait for the model', async () => {
+  assert.equal(await choose({ awayMs: [20_000, 35_000], doneMs: 60_000 }), undefined)
 })
