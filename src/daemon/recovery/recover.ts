@@ -272,8 +272,10 @@ class Recovery {
   }
 
   #enter(step: Step, interruption: AbortSignal): void {
-    const { rules, greeter } = this.#options
+    const { rules, greeter, onMissing } = this.#options
     interruption.throwIfAborted()
+    // The wait for the model can be long, and is no stall.
+    if (rules.isQuorum((peer) => greeter.states.get(peer)?.isGreeted !== false)) onMissing([], false)
     if (rules.enterAt(step)) greeter.greetAll(rules.from)
     this.#moveWindow(step)
     this.#updateAwaited()
