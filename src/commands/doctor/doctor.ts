@@ -31,7 +31,7 @@ import {
 } from './checks.ts'
 import { checkLine } from './line.ts'
 import { checkPrivacy } from './privacy.ts'
-import { checkAdmission, findDirectory, tryStart, withRememberedFlags } from './start.ts'
+import { checkAdmission, checkStoredFiles, findDirectory, tryStart, withRememberedFlags } from './start.ts'
 import { withRunOfStudy } from './study.ts'
 import { checkAlone, reportRound } from './trainer.ts'
 
@@ -149,6 +149,7 @@ export async function doctor(words: DoctorFlags, { print, signal }: DoctorContex
     const cost = known ? predictCost(known, flags) : baseCost
     await examine('memory', (say) => checkMemory(machine, cost.memory, say))
     await examine('disk', (say) => checkDisk(machine, cost.disk, data, say))
+    await examine('disk', (say) => checkStoredFiles(data, say))
     await examine('clock', checkClock)
     let hasData = false
     let parameters: number | undefined

@@ -8,6 +8,7 @@ import { type CheckedStart, checkStart } from '../../daemon/daemon.ts'
 import { daemonError } from '../../daemon/errors.ts'
 import { describeOthers } from '../../daemon/membership/show-members.ts'
 import type { DaemonOptions } from '../../daemon/start/options.ts'
+import { findDamagedFiles } from '../../daemon/state/damage/damaged-files.ts'
 import { readRunState } from '../../daemon/state/run-state.ts'
 import {
   isInUse,
@@ -59,6 +60,14 @@ export async function findDirectory(flags: DoctorFlags, signal: AbortSignal): Pr
   return origin.kind === 'found' && command !== undefined
     ? chooseDirectory(origin.swarm, { ...options, command, dataset })
     : chooseStateDirectory(origin, options)
+}
+
+/** The tried start sets damaged files aside only in its copy. */
+export async function checkStoredFiles(data: string, say: ReportFinding): Promise<void> {
+  // That start reports a directory that is in use, or cannot be read.
+  if (await writingDirectory(data, () => isInUse(data)).catch(() => true)) return
+  for (const path of await findDamagedFiles(data).catch(() => []))
+    say('warning', `${path} is damaged. up sets it aside, and recovers from the other members where it can`)
 }
 
 export interface TriedStart extends CheckedStart {

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict'
+import { existsSync } from 'node:fs'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -18,6 +19,7 @@ import { baseCost, predictCost } from '../../../src/daemon/cost/predict-cost.ts'
 import { requireDisk, requireMemory } from '../../../src/daemon/start/machine.ts'
 import { resolveSwarm } from '../../../src/daemon/swarm/resolve-swarm.ts'
 import { reachOf } from '../../../src/peer/network/address-scope.ts'
+import { makeTemporaryDirectory } from '../../../src/util/temporary-directory.ts'
 
 /** Returns what a check says, as `verdict: text`. */
 function said(check: (say: ReportFinding) => void): string[] {
@@ -60,6 +62,27 @@ test('an error of one check does not stop the others, and makes the exit code 1'
   } finally {
     await rm(directory, { recursive: true })
   }
+})
+
+test('a damaged file is named, and stays in place', async () => {
+  await using folder = await makeTemporaryDirectory('medoid-doctor-test-')
+  const checkpoint = join(folder.path, 'checkpoint.safetensors')
+  await writeFile(join(folder.path, 'swarm.json'), '{}')
+  await writeFile(checkpoint, '')
+  const lines: string[] = []
+  await doctor(
+    {
+      data: folder.path,
+      listen: ['/ip4/127.0.0.1/tcp/0'],
+      announce: [],
+      backend: 'cpu',
+      outsideProof: false,
+      json: false,
+    },
+    { print: (line) => lines.push(line), signal: new AbortController().signal },
+  )
+  assert.match(lines.join('\n'), /^warning +disk .*checkpoint.safetensors is damaged/m)
+  assert.ok(existsSync(checkpoint))
 })
 
 test('a model that cannot fit into memory or onto the disk is refused', () => {

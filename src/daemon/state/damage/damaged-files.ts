@@ -75,13 +75,24 @@ async function setAside(path: string, log: Log): Promise<void> {
   log.warn(...logLineOf(daemonError({ code: 'DAEMON_FILE_SET_ASIDE', path, aside })))
 }
 
+/** Where no peer has run yet, all files are the user's. */
+async function ownNames(data: string): Promise<string[]> {
+  const names = await readdir(data)
+  return names.includes('format.json') || names.includes('swarm.json') ? names : []
+}
+
+/** Returns the paths of the files that a start would set aside. */
+export async function findDamagedFiles(data: string): Promise<string[]> {
+  const paths: string[] = []
+  for (const name of (await ownNames(data)).filter(isChecked))
+    if (await isDamaged(data, name)) paths.push(statePath(data, name))
+  return paths
+}
+
 /** The caller must hold the directory's lock. */
 export async function setAsideDamagedFiles(data: string, log: Log): Promise<void> {
-  const names = await readdir(data)
-  // Where no peer has run yet, all files are the user's.
-  if (!names.includes('format.json') && !names.includes('swarm.json')) return
-  for (const name of names.filter(isChecked))
-    if (await isDamaged(data, name)) await setAside(statePath(data, name), log)
+  for (const path of await findDamagedFiles(data)) await setAside(path, log)
+  if (!(await ownNames(data)).includes('record.json')) return
   // The record stays in place, because its other statements are valid, and their signers may have left.
   const path = statePath(data, 'record.json')
   if (await isDamagedRecord(path).catch(() => false))
