@@ -85,7 +85,7 @@ async function ledgerPath(
       `${marked.ledger} is the ledger of ${marked.dataset ?? 'other data'}, which ${remembered ? 'this member has used so far' : 'may have the same records'}`,
     )
   const path = chosen ?? marked?.ledger ?? (dataset === undefined ? fallback : placesOf(dataset).ledger)
-  if (path === undefined) throw unclear('medoid does not know their path')
+  if (path === undefined) throw unclear('medoid does not know their path without --dataset')
   return accessing(path, () => withoutLinks(resolve(path)))
 }
 

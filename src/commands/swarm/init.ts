@@ -180,7 +180,9 @@ export async function init({ file, set, ...flags }: InitFlags, print: (line: str
   const trainer = isForScript ? ['--trainer', exampleTrainer(settings)] : []
   const code = [...trainer, ...(flags.rule === undefined ? [] : ['--rule', flags.rule])]
   const kept = earlier === undefined ? [] : takeOverOptions(earlier, settings, data)
-  const options = kept.includes('--dataset') ? kept : [...kept, ...dataset]
+  // A private script's ledger is that of its data.
+  const charged = isForScript && settings.privacy !== undefined ? ['--dataset', 'PATH'] : dataset
+  const options = kept.includes('--dataset') ? kept : [...kept, ...charged]
   const up = medoidCommand('up', '--swarm', file, ...directory, ...options, ...code)
   if (earlier?.options?.network.dialOnly && settings.n > 1)
     print(

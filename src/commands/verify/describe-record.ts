@@ -69,6 +69,9 @@ export function describeRecord(findings: RecordFindings, isPinned: boolean, isBr
       step > steps &&
       `After a restart, the last round was signed under the number ${step}.`,
     attendance && `Attendance: ${absences ?? 'all members were there from the start to the end'}.`,
+    attendance &&
+      continues &&
+      `That covers only the rounds after ${continues.step}. Earlier runs have their own records.`,
     findings.isAttendanceUnknown && `Attendance: unknown, because fewer than ${2 * f + 1} signers state it.`,
     lackingRounds.length > 0 &&
       `The model lacks ${lacking} ${lacking === 1 ? 'round' : 'rounds'} (${roundsText(lackingRounds)}), which a restart has lost or skipped.`,

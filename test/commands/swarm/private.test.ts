@@ -105,6 +105,7 @@ test('check prints the noise ratio, and warns of a large one, of delta and of a 
 })
 
 test("check names the model that it counts, and takes a script's sizes from the script", async () => {
+  assert.match(await initPrivate('own.yaml', { script: true }), /^then .* --dataset PATH --trainer/m)
   const next = await initPrivate('script.yaml')
   assert.match(next, /next .*medoid.* rehearse --swarm .*\nthen .* up --swarm .*\n.*--budget.*\n.*--trainer/)
   assert.match(await checked('script.yaml'), /the model table:layers=0 on MNIST trains 7,850 .*--trainer/s)
