@@ -12,7 +12,12 @@ interface Scene extends Partial<EntryOptions> {
 }
 
 /** The others have completed round 6, and `fast` says that it has fixed its update of round 7. */
-function choose({ hasYielded = false, awayMs: [fromMs, untilMs] = [0, 0], doneMs = 0, ...changes }: Scene = {}) {
+function choose({
+  hasYielded = false,
+  awayMs: [fromMs, untilMs] = [0, 0],
+  doneMs = 0,
+  ...changes
+}: Scene = {}) {
   const virtual = new VirtualClock()
   const clock = virtual.forMember(0)
   const isConnected = (peer: string) => peer !== 'far' || clock.now() < fromMs || clock.now() >= untilMs

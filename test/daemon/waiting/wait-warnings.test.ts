@@ -58,10 +58,10 @@ test('an honest site of ten times the size gets one line of information, and no 
   assert.deepEqual(after(10 * T, { claim: { size: 10 * usualSize } }).logged, ['info'])
 })
 
-test('the status keeps one warning of a member that claims a huge size or none, and misses the limit', () => {
+test('the status keeps one warning of a member that claims a huge size or none, and uses up the limit', () => {
   for (const size of [10 * usualSize, null]) {
-    assert.deepEqual(after(L - 1, { claim: { size } }).kept, [])
-    assert.deepEqual(after(L, { claim: { size } }).kept, ['PEER_LONG_WAIT'])
+    assert.deepEqual(after(0.98 * L - 1, { claim: { size } }).kept, [])
+    assert.deepEqual(after(0.98 * L, { claim: { size } }).kept, ['PEER_LONG_WAIT'])
   }
   assert.deepEqual(after(L).kept, [])
 })
