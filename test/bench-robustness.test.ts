@@ -161,6 +161,10 @@ test('a built-in task runs the protocol with its attacker, and without that site
     attacked?.attackers.map(({ member, forged }) => [member, forged]),
     [[3, 4]],
   )
+  assert.deepEqual(
+    attacked?.rounds?.map(({ sizes, influences }) => [sizes?.length, influences.length]),
+    Array(4).fill([4, 4]),
+  )
   assert.deepEqual(doubtsAbout(attacked as Finished), [])
   assert.match(doubtsAbout(idle as Finished).join(), /^ATTACK_DID_NOTHING/)
   for (const run of [leftOut, attacked]) assert.ok(Number(run?.score) > 0.9, `${run?.score}`)

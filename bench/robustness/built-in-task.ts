@@ -8,6 +8,7 @@ import { parseProtocol } from '../../src/protocols/protocol-table.ts'
 import { asksForCommitments } from '../../src/settings/defences.ts'
 import { meanBySize, overSamples } from '../real-data/run.ts'
 import { changeSettings, type Method, withExplicitOptimiser } from './methods.ts'
+import { RoundRecorder } from './round-recorder.ts'
 import type { Outcome, Run, Task } from './task.ts'
 
 type Data = NonNullable<ScenarioInput['task']>
@@ -73,9 +74,11 @@ export class BuiltInTask implements Task {
     if (arm === undefined) throw new Error('The scenario has no arm.')
     const sites = arm.settings.task.datasets?.slice(0, measured)
     const results: Evaluation[] = []
+    await using observer = new RoundRecorder()
     const run = await runArm(
       { ...arm.settings, seed, evaluation: { ...arm.settings.evaluation, ...(sites && { sites }) } },
       {
+        observer,
         async onTrained(position, learner) {
           if (position < measured) results.push(await learner.evaluate())
         },
@@ -85,7 +88,9 @@ export class BuiltInTask implements Task {
     if (outcome === 'refused') throw new Error(`The simulator refuses the run: ${sentence}`)
     const points = final ? [...run.curve, { ...final, step: steps }] : run.curve
     const curve = points.map(({ step, accuracy }) => [step, accuracy ?? 0] as const)
-    if (outcome !== 'done') return { score: null, failure: `${outcome}: ${sentence}`, curve, attackers }
+    const { rounds } = observer
+    if (outcome !== 'done')
+      return { score: null, failure: `${outcome}: ${sentence}`, curve, attackers, rounds }
     const auc = overSamples(results, ({ figures }) => figures?.auc)
     const hasAuc = sites !== undefined && !Number.isNaN(auc)
     return {
@@ -93,6 +98,7 @@ export class BuiltInTask implements Task {
       ...(hasAuc && { auc }),
       curve,
       attackers,
+      rounds,
     }
   }
 

@@ -11,6 +11,7 @@ import { isCodedError } from '../../src/util/coded-error.ts'
 import { newScriptSwarm, type ScriptShape, scriptLearner, withScriptTables } from '../fedavg/script-swarm.ts'
 import { changeSettings, type Method, withExplicitOptimiser } from './methods.ts'
 import { PythonSites } from './python-sites.ts'
+import { RoundRecorder } from './round-recorder.ts'
 import type { Outcome, Run, Task } from './task.ts'
 
 export interface ScriptOptions {
@@ -68,6 +69,7 @@ export class ScriptTask implements Task {
     }
     const { steps } = swarm.settings.training
     let attackers: readonly AttackerResult[] = []
+    await using observer = new RoundRecorder()
     const result = await runSimulatedSwarm({
       ...simulationOptions(swarm),
       seed,
@@ -76,6 +78,7 @@ export class ScriptTask implements Task {
       attacks: new Map(attack && Array.from({ length: f }, (_, i) => [n - f + i, attack])),
       jointProbe: (members) => probeOf(python, members),
       measure: 'nothing',
+      observer,
       onStep(site, { step }) {
         if (site > 0 || step >= steps || step % 2 > 0) return undefined
         return learners[0]?.parameters().then(async (model) => void (await measure(step, model)))
@@ -85,7 +88,7 @@ export class ScriptTask implements Task {
       },
     }).then(async ({ models }) => ({ score: await measure(steps, models.get(0)) }), withoutScore)
     const { fields: cost } = await python.call<{ seconds: number }>({ call: 'cost' })
-    return { ...result, curve, attackers, scriptSeconds: cost.seconds }
+    return { ...result, curve, attackers, rounds: observer.rounds, scriptSeconds: cost.seconds }
   }
 
   async close(): Promise<void> {

@@ -2,6 +2,7 @@
 import type { Attack } from '../../src/attack/parse-attack.ts'
 import type { AttackerResult } from '../../src/lab/results.ts'
 import type { Method } from './methods.ts'
+import type { ObservedRound } from './round-recorder.ts'
 
 export interface Run {
   readonly method: Method
@@ -21,6 +22,8 @@ export interface Outcome {
   /** Pairs of a round and the score after it. */
   readonly curve: readonly (readonly [number, number])[]
   readonly attackers: readonly AttackerResult[]
+  /** The rounds as the first site saw them. */
+  readonly rounds?: readonly ObservedRound[]
   /** The CPU time of another process. */
   readonly scriptSeconds?: number
 }

@@ -29,6 +29,8 @@ export interface RunArmOptions {
   readonly onTrained?: (position: number, learner: Learner) => Promise<void>
   /** Receives the log of all message deliveries, line by line. */
   readonly onTrace?: TraceSink
+  /** Watches the first honest member. */
+  readonly observer?: SimulatedSwarmOptions['observer']
 }
 
 /** The result of a run, without the fields that identify the run. */
@@ -49,7 +51,7 @@ const outcomes: Readonly<Record<string, RunOutcome>> = {
  */
 export async function runArm(
   settings: ArmSettings,
-  { onStep, onPoint, onTrained, onTrace }: RunArmOptions = {},
+  { onStep, onPoint, onTrained, onTrace, observer }: RunArmOptions = {},
 ): Promise<ArmResult> {
   const arm = resolveArm(settings)
   const { protocol, roles, attacks, measured } = arm
@@ -98,6 +100,7 @@ export async function runArm(
       ruleReadsData: swarm.privacy === undefined,
       measure: 'diameter',
       onStep: (position, report) => curve.afterStep(position, report.step),
+      observer,
       onEnd: (all) => {
         counts = { ...all, ...(swarm.privacy && { epsilon: swarm.privacy.spent() }) }
       },

@@ -20,7 +20,7 @@ import type { Learner, ProbeFunction } from '../../model/learner.ts'
 import type { Protocol, ProtocolPlan } from '../../protocols/protocol.ts'
 import { parseProtocol } from '../../protocols/protocol-table.ts'
 import { listRoles, resultHolders } from '../../protocols/roles.ts'
-import { type RunSettings, runOptions } from '../../protocols/run-options.ts'
+import { type MemberServices, type RunSettings, runOptions } from '../../protocols/run-options.ts'
 import {
   memberName,
   type ReportedFault,
@@ -43,6 +43,13 @@ import { RestartSteps } from './restart-steps.ts'
 import { type Adversary, startAttackers } from './simulated-attackers.ts'
 
 type WorldOptions = Omit<SimOptions, 'n' | 'seed' | 'roles' | 'describe' | 'limits' | 'forwards' | 'zeroCopy'>
+
+/** Watches the rounds of one member as its daemon would. It does not change the run's result. */
+export interface RoundObserver {
+  /** Computes that member's rule. */
+  readonly aggregator: NonNullable<MemberServices['aggregator']>
+  onStep(report: StepReport): void
+}
 
 /** The plan's `sizes` and `evaluators` name members by their simulated peer ids (`memberName`). */
 export interface SimulatedSwarmOptions extends WorldOptions, Partial<Omit<ProtocolPlan, 'dimension'>> {
@@ -103,6 +110,8 @@ export interface SimulatedSwarmOptions extends WorldOptions, Partial<Omit<Protoc
   readonly measure?: SpreadMeasure
   /** Called after each step of each honest member. Virtual time stands still until a returned promise settles. */
   readonly onStep?: (position: number, report: StepReport) => Promise<void> | void
+  /** Watches the first honest member. */
+  readonly observer?: RoundObserver | undefined
   /** Called with the run's statistics when the run ends. If the run fails, it is called before the error is thrown. */
   readonly onEnd?: (counted: RunCounts) => void
 }
@@ -203,7 +212,9 @@ export async function runSimulatedSwarm(options: SimulatedSwarmOptions): Promise
       learner: options.ruleReadsData ? own : undefined,
     }
     const onStart = played.onStart(position)
-    const run = { ...runOptions(settings, { rounds }), firstStep, ruleContext, onStart, signal: over.signal }
+    const observer = position === honest[0] ? options.observer : undefined
+    const services = { rounds, ...(observer && { aggregator: observer.aggregator }) }
+    const run = { ...runOptions(settings, services), firstStep, ruleContext, onStart, signal: over.signal }
     // A script sees the intents of a plain member, which keeps to its deadline whatever the script withholds from it.
     if (options.adversary?.attackers.includes(position)) run.wait = withoutPacemaker(run.wait)
     if (run.wait.policy === 'synchronous') run.wait.adaptive?.resume(mesh.clock.now())
@@ -213,6 +224,7 @@ export async function runSimulatedSwarm(options: SimulatedSwarmOptions): Promise
       if (!isHonest(position)) continue
       steps += 1
       restarts.addReport(report)
+      observer?.onStep(report)
       if (steady.has(position)) {
         steady.set(position, steps)
         spreads.add(report, mesh.self)
