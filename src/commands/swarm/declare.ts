@@ -89,11 +89,10 @@ export function declareInit(program: Command, { print }: CommandContext): void {
       ),
     )
     .addOption(
-      new Option('--study', 'write a study file, for many runs of one script; needs --admit').conflicts([
-        'rule',
-        'facts',
-        'from',
-      ]),
+      new Option(
+        '--study',
+        'write a study file, for many runs of one script; a draft without --admit',
+      ).conflicts(['rule', 'facts', 'from']),
     )
     .option(
       '--vary <setting=values>',
