@@ -19,7 +19,6 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
 import type { DaemonReport } from '../../src/daemon/status/status.ts'
-import { updateBytes } from '../../src/protocols/local-steps/updates.ts'
 import { killAll, Medoid, onLoopback, setFlags } from '../../test/medoid-process.ts'
 import { measureFloor, measureGloo } from './floor.ts'
 import type { Sample } from './probe.ts'
@@ -110,7 +109,7 @@ function figuresOf(member: number) {
     'stall CPU s': most('stallCpu'),
     'closing CPU s': between('cpu', closing, closed),
     'closing kB': between('bytesIn', closing, exit) / 1e3,
-    'kB beside updates': ((exit?.bytesIn ?? 0) - rounds * (n - 1) * updateBytes(d, { bits: 4 })) / 1e3,
+    'received MB': (exit?.bytesIn ?? 0) / 1e6,
     missed: report.members.reduce((sum, { missed }) => sum + missed, 0),
     faults: report.faults.length,
     model: createHash('sha256')
