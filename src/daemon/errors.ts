@@ -96,7 +96,12 @@ export type DaemonProblem =
     }
   | { readonly code: 'DAEMON_REMOVED'; readonly data: string; readonly successor: string | undefined }
   | { readonly code: 'DAEMON_KEY_IN_USE'; readonly self: string }
-  | { readonly code: 'DAEMON_RETURNED'; readonly step: number; readonly missed: number }
+  | {
+      readonly code: 'DAEMON_RETURNED'
+      readonly step: number
+      readonly missed: number
+      readonly isEstimate?: boolean
+    }
   | { readonly code: 'DAEMON_ROUNDS_LOST'; readonly first: number; readonly last: number }
   | {
       readonly code: 'DAEMON_NEWER_MODEL_UNUSED'
@@ -299,8 +304,8 @@ export const daemonSentences: Sentences<DaemonProblem> = {
     `The members have ${successor === undefined ? 'removed this peer' : `replaced this peer by ${successor}`}. Its files stay in ${data}. To take part again, join from a new directory with --data.`,
   DAEMON_KEY_IN_USE: ({ self }) =>
     `Another process already takes part with the key of ${self}. Stop that process before you start this one. If it is not yours, the key was stolen: ask the members to run ${medoidCommand('members', 'replace', self, 'NEW')}`,
-  DAEMON_RETURNED: ({ step, missed }) =>
-    `This peer takes part again from round ${step} on, with ${missed > 0 ? 'the model of the others' : 'the last model that it has'}.`,
+  DAEMON_RETURNED: ({ step, missed, isEstimate }) =>
+    `This peer takes part again from round ${step} on, with ${missed > 0 ? 'the model of the others' : 'the last model that it has'}.${isEstimate ? ' It could not download their latest model, and approaches it from their updates.' : ''}`,
   DAEMON_ROUNDS_LOST: ({ first, last }) =>
     `After the restart, the model lacks ${first === last ? `1 round (${first})` : `${last - first + 1} rounds (${first} to ${last})`}: the newest model that enough members hold is ${first > 1 ? `that of round ${first - 1}` : 'the initial one'}. After the run, medoid up --rounds adds more rounds.`,
   DAEMON_NEWER_MODEL_UNUSED: ({ member, theirStep, modelStep }) =>

@@ -30,6 +30,16 @@ export interface ReturnService {
    * @param isEnding whether the others are about to end that round, so that it is worth a short wait
    */
   inputsOf(step: Step, signal: AbortSignal, isEnding?: boolean): Promise<RoundInputs | undefined>
+  /**
+   * Waits while the trainers that do not answer are enough to go on by themselves.
+   *
+   * @param onCutOff gets these trainers again and again, once they are overdue
+   */
+  awaitContact(step: Step, signal: AbortSignal, onCutOff: (silent: readonly PeerId[]) => void): Promise<void>
+  /** Whether this member has ended `step` with other inputs than f + 1 others. */
+  hasDivergedIn(step: Step, signal: AbortSignal): Promise<boolean>
+  /** Aborts the protocol, so that this member rejoins with the others' model, unless that would cost them rounds. */
+  onDiverged(): void
   /** Whether this member's update should be relative to the round's model, because another member returns. */
   shouldRebase(question: BaseQuestion): Promise<boolean>
   /** Gets the model after a round that this member has missed, and has computed afterwards. */

@@ -23,8 +23,8 @@ export interface EntryOptions extends Witnesses {
 export interface EntryRequest {
   /** The first round that this member may take. */
   readonly earliest: Step
-  /** Whether it has already let a round pass for the sake of the others' updates. An attacker could demand that for ever. */
-  readonly hasYielded: boolean
+  /** How many rounds it has already let pass for the sake of the others' updates. */
+  readonly yielded: number
   /** Moves this member to a round, and tells the others. */
   readonly enter: (step: Step) => void
   readonly signal: AbortSignal
@@ -34,7 +34,7 @@ type Answers = ReadonlyMap<PeerId, AttestationAnswer>
 
 /** Returns undefined if this member should let the round pass that it has last given to `enter`. */
 export async function chooseEntryRound(
-  { earliest, hasYielded, enter, signal }: EntryRequest,
+  { earliest, yielded, enter, signal }: EntryRequest,
   options: EntryOptions,
 ): Promise<Step | undefined> {
   const { f, steps, quorum, rules } = options
@@ -48,11 +48,13 @@ export async function chooseEntryRound(
     answers = await awaitModelOf(step - 1, options, signal)
   }
   // In round 1, all positions are the first model.
-  const isTooLate = step > 1 && answers.values().some(({ unawareStep = 0 }) => unawareStep >= step)
+  const unaware = [...answers.values()].filter(({ unawareStep = 0 }) => step > 1 && unawareStep >= step)
+  // Attackers could demand a yield for ever, and rounds may be faster than this member's announcements.
+  const mayYield = yielded < (unaware.length > f ? 2 : 1)
   // Among members that resume together, none yields. A liar could otherwise make them skip round after round.
   const underWay = takingPartIn(step - 1, options).filter((peer) => options.firstStepOf(peer) > 0)
   const isNeeded = underWay.length < quorum || !rules.maySkipAlone(step + 1)
-  return isTooLate && !isNeeded && !hasYielded ? undefined : step
+  return unaware.length > 0 && mayYield && !isNeeded ? undefined : step
 }
 
 /** Waits until the others attest the model after `step`, unless they cannot complete that round. */

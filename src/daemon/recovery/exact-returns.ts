@@ -16,7 +16,7 @@ export interface ExactReturns {
   readonly rounds: Pick<RecentRounds, 'attest'>
   readonly base: Pick<CommonBase, 'unawareStep' | 'noteReturn'>
   readonly chooseRound: (request: EntryRequest) => Promise<Step | undefined>
-  readonly service: Omit<ReturnService, 'onReplayed'>
+  readonly service: Omit<ReturnService, 'onReplayed' | 'onDiverged'>
 }
 
 interface ExactReturnsOptions {
@@ -52,6 +52,8 @@ export function openExactReturns(options: ExactReturnsOptions): ExactReturns | u
         served.release((peer) => inputs.senders.includes(peer))
       },
       inputsOf: (step, signal, isEnding) => rounds.ofOthers(step, signal, isEnding),
+      awaitContact: (step, signal, onCutOff) => rounds.awaitContact(step, signal, onCutOff),
+      hasDivergedIn: (step, signal) => rounds.hasDivergedIn(step, signal),
       shouldRebase: (question) => base.shouldRebase(question),
     },
   }

@@ -1,6 +1,6 @@
 /** The inputs of the latest rounds of one roster: this member's own, and those that the others attest. */
 import type { Clock, Milliseconds, PeerId, Step } from '../../mesh/mesh.ts'
-import { callTimeoutMs } from '../../peer/limits.ts'
+import { callTimeoutMs, firstPauseMs } from '../../peer/limits.ts'
 import type { AskForAttestation, AttestedInputs } from '../../peer/services/attestations.ts'
 import type { RoundInputs } from '../../protocols/return-service.ts'
 import { pollMembers } from './poll-members.ts'
@@ -52,6 +52,44 @@ export class RecentRounds {
     if (inputs === undefined) return undefined
     const senders = this.#witnesses.trainers.map((peer) => Number(inputs.senders.includes(peer))).join('')
     return { ...inputs, senders }
+  }
+
+  /** See `ReturnService.awaitContact`. */
+  async awaitContact(
+    step: Step,
+    signal: AbortSignal,
+    onCutOff: (silent: readonly PeerId[]) => void,
+  ): Promise<void> {
+    const { self, trainers, quorum, ask, isConnected, graceMs, clock } = this.#witnesses
+    const peers = trainers.filter((peer) => peer !== self)
+    await pollMembers({
+      peers,
+      ask: async (peer) => {
+        const answer = await ask(peer, { round: { step, changes: this.#changes } })
+        // A dead connection that still looks open gives an empty answer.
+        if (answer !== undefined) return Object.keys(answer).length > 0 || undefined
+        // A member of 0.5.0 or earlier refuses the call, but stays connected.
+        const wasConnected = isConnected(peer)
+        await clock.sleep(firstPauseMs, { signal })
+        return (wasConnected && isConnected(peer)) || undefined
+      },
+      isFinal: () => true,
+      decide(answers, waitedMs) {
+        const silent = peers.filter((peer) => !answers.has(peer))
+        if (silent.length < quorum) return true
+        if (waitedMs >= graceMs) onCutOff(silent)
+        return undefined
+      },
+      clock,
+      signal,
+    })
+  }
+
+  /** See `ReturnService.hasDivergedIn`. */
+  async hasDivergedIn(step: Step, signal: AbortSignal): Promise<boolean> {
+    const own = this.own(step)
+    const theirs = own && (await this.ofOthers(step, signal))
+    return theirs !== undefined && theirs.digest !== own?.digest
   }
 
   /** See `ReturnService.inputsOf`. */

@@ -52,8 +52,9 @@ export interface RecoveryOptions extends RejoinOptions {
    *
    * @param catchUps the number of times that this peer had to catch up with the others while it waited. 0 means that
    *   the peer continues with its own model
+   * @param isOutdated whether its model lacks rounds that the others have completed
    */
-  readonly onLearn: (step: Step, catchUps: number) => void
+  readonly onLearn: (step: Step, catchUps: number, isOutdated: boolean) => void
   /**
    * Called while this peer waits to train. `members` are the absent members. `isStalled` is true if too few members are
    * present to continue.
@@ -69,6 +70,8 @@ export interface RunFrom {
   readonly onAwaiting: (isAwaiting: boolean) => void
   /** Gives recovery the model after a step that the protocol does not report. */
   readonly onReplayed: (model: StepModel) => void
+  /** Tells recovery that this member's model is not the others'. It may then abort `signal`. */
+  readonly onDiverged: () => void
   readonly signal: AbortSignal
 }
 
@@ -101,8 +104,8 @@ class Recovery {
   #catchUps = 0
   /** Whether the last state transfer was complete, but ended too late for its step. */
   #hasJustResumed = false
-  /** Whether this member has let a round pass since it last trained (entry-round.ts). */
-  #hasYielded = false
+  /** How many rounds this member has let pass since it last trained (entry-round.ts). */
+  #yielded = 0
   /** The latest step that the other members completed without this peer. */
   #lastMissedStep: Step | undefined
   /** The mesh's current step, which is the middle of its window. It never decreases. */
@@ -163,7 +166,7 @@ class Recovery {
     this.#moveWindow(firstStep)
     this.#updateAwaited()
     const watch = async () => {
-      while (!finished.signal.aborted && !this.#signal.aborted) {
+      while (!finished.signal.aborted && !signal.aborted) {
         const next = this.#decide()
         if (next.is === 'wait') {
           decision = next
@@ -181,6 +184,11 @@ class Recovery {
       const reports = run(this.#protocolMesh(), {
         start,
         onReplayed: (model) => this.#complete(model),
+        onDiverged() {
+          if (decision !== undefined || !rules.mayYieldStep) return
+          decision = rules.yieldStep()
+          interruption.abort(interrupted)
+        },
         lastStep: rules.lastStep,
         onAwaiting: (isAwaiting) => {
           if (isAwaiting === isAwaitingVectors) return
@@ -231,7 +239,7 @@ class Recovery {
     const request: RejoinRequest = {
       entry: {
         earliest,
-        hasYielded: this.#hasYielded,
+        yielded: this.#yielded,
         enter: (step) => this.#enter(step, interruption),
         signal: AbortSignal.any([this.#signal, interruption]),
       },
@@ -247,8 +255,10 @@ class Recovery {
       signal: this.#signal,
     }
     const found = await rejoin(this.#model, request, this.#options)
-    this.#hasYielded ||= found === undefined
-    if (found === undefined) return void interruption.throwIfAborted()
+    if (found === undefined) {
+      this.#yielded += 1
+      return void interruption.throwIfAborted()
+    }
 
     // Only the end of the protocol makes a model final.
     const model = found.model.step < steps ? found.model : { ...found.model, step: steps - 1 }
@@ -262,11 +272,12 @@ class Recovery {
     await this.#options.saveTransferred?.()
     this.#hasJustResumed = interruption.aborted
     interruption.throwIfAborted()
+    const isOlder = start.isBehind && model.step < start.step - 1
     // With an older model, the protocol must catch up from the others' updates.
-    if (start.isBehind && model.step < start.step - 1) postponed.fetchFrom(1)
+    if (isOlder) postponed.fetchFrom(1)
     // The age of a worker's model says nothing about that of the servers.
     if (role !== 'worker' && this.#model.step < steps) onResume(start)
-    onLearn(start.step, this.#catchUps)
+    onLearn(start.step, this.#catchUps, isOlder || start.isOutdated === true)
     this.#catchUps = 0
     return start
   }
@@ -296,7 +307,7 @@ class Recovery {
   }
 
   #complete(model: StepModel): void {
-    this.#hasYielded = false
+    this.#yielded = 0
     this.#setModel(model)
     this.#options.rules.completed(model.step)
     this.#meshStep = Math.max(this.#meshStep, model.step + 1)

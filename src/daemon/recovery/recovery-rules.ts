@@ -298,7 +298,12 @@ export class RecoveryRules {
     return this.maySkipAlone(step) && this.announceSkippedSteps()
   }
 
-  /** Lets the step pass at which this member was about to resume. */
+  /** Whether a later step follows, and this member can skip to it alone. */
+  get mayYieldStep(): boolean {
+    return this.#at < this.#settings.steps && this.maySkipAlone(this.#at + 1)
+  }
+
+  /** Lets the current step pass. */
   yieldStep(): RecoveryAction {
     return this.#wait(this.#at + 1, 'behind')
   }

@@ -274,7 +274,7 @@ async function receiveModel(
   }
   tracker.enterPhase('loading', 'receiving the latest model')
   return withChildSignal(parent, (signal) => {
-    const entry = { earliest, hasYielded: true, enter() {}, signal }
+    const entry = { earliest, yielded: 0, enter() {}, signal }
     const rejoining = rejoin(first, { ...request, entry, signal }, { steps: training.steps, transfer })
     const received = rejoining.then((start) => start?.model ?? first)
     return membership.changes === undefined ? received : Promise.race([received, giveUp(signal)])

@@ -29,7 +29,8 @@ export function startProtocol(options: TrainOptions, signal: AbortSignal): Async
   const round = roundOptions(options)
   const { wait } = round
   const run = protocolRunner(options, round, heldTensorsWatch(options))
-  if (recovery === undefined) return run(mesh, { lastStep: steps, onAwaiting() {}, onReplayed() {}, signal })
+  if (recovery === undefined)
+    return run(mesh, { lastStep: steps, onAwaiting() {}, onReplayed() {}, onDiverged() {}, signal })
   const { greeter, rules, source, postponed, transfer, chooseRound, saveTransferred, savedStep, onModel } =
     recovery
   return learnWithRecovery({
@@ -85,11 +86,11 @@ function protocolRunner(
   )
   const adaptive = wait.policy === 'synchronous' ? wait.adaptive : undefined
   let trainedStep: Step = 0
-  return (mesh, { start, lastStep, onAwaiting, onReplayed, signal }) =>
+  return (mesh, { start, lastStep, onAwaiting, onReplayed, onDiverged, signal }) =>
     protocol.run(mesh, start?.isBehind || start?.isTransferred ? withoutOldMomentum(learner) : learner, {
       ...round,
       ...startOptions(start),
-      returns: isHonest ? recovery?.returns && { ...recovery.returns, onReplayed } : undefined,
+      returns: isHonest ? recovery?.returns && { ...recovery.returns, onReplayed, onDiverged } : undefined,
       wait: pace.rounds.isInUse ? reportingStalls(wait, onAwaiting) : wait,
       ...(recovery && startModels(recovery)),
       steps: lastStep,
@@ -211,13 +212,14 @@ function recoveryReports(
         from === first ? 'waiting for all to be ready' : `waiting for step ${shown(from)}`,
       )
     },
-    onLearn(step: Step, catchUps: number) {
+    onLearn(step: Step, catchUps: number, isOutdated: boolean) {
       if (wait.policy === 'synchronous') wait.adaptive?.resume(mesh.clock.now())
       pace.patience.resume()
       // A slow state transfer can bring a later model. Under local steps, this peer then goes on from there.
       const next = swarm.protocol.localSteps ? Math.max(step, tracker.step + 1) : step
-      if (step > first)
-        log.info(...logLineOf(daemonError({ code: 'DAEMON_RETURNED', step: shown(next), missed: catchUps })))
+      const isEstimate = isOutdated && swarm.protocol.localSteps !== undefined
+      const returned = { step: shown(next), missed: catchUps, ...(isEstimate && { isEstimate }) }
+      if (step > first) log.info(...logLineOf(daemonError({ code: 'DAEMON_RETURNED', ...returned })))
       tracker.enterPhase('learning', 'starting')
     },
     onMissing(waitingFor: readonly PeerId[], stalled: boolean) {

@@ -148,7 +148,8 @@ export async function trainAcrossRosters(admitted: AdmittedPeer): Promise<Outcom
     asker: PeerId,
   ): Promise<AttestationAnswer> => {
     const { latest, returns } = kept
-    if (round !== undefined) return { inputs: returns?.rounds.attest(round) }
+    if (round !== undefined)
+      return { inputs: returns?.rounds.attest(round), unawareStep: returns?.base.unawareStep }
     if (entering !== undefined) returns?.base.noteReturn(asker, entering)
     const attestation = latest && (await attestationOf(latest))
     if (latest !== kept.latest) return attest({}, asker)

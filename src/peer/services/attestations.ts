@@ -13,7 +13,7 @@
  * A member that has missed a round asks for its inputs instead. Members of 0.6.0 answer as above.
  *
  *     -> {"run":"<32 hex digits>","round":{"step":17,"changes":0}}
- *     <- {"inputs":{"senders":"1101","isOutage":true,"digest":"<64 hex digits>"}}
+ *     <- {"inputs":{"senders":"1101","isOutage":true,"digest":"<64 hex digits>"},"unawareStep":18}
  */
 import { peerIdFromString } from '@libp2p/peer-id'
 import * as z from 'zod'

@@ -4,7 +4,7 @@ import { chooseEntryRound, type EntryOptions } from '../../../src/daemon/recover
 import { VirtualClock } from '../../../src/sim/virtual-clock.ts'
 
 interface Scene extends Partial<EntryOptions> {
-  readonly hasYielded?: boolean
+  readonly yielded?: number
   /** When the member `far` is not connected. */
   readonly awayMs?: readonly [number, number]
   /** When the others complete round 6. */
@@ -12,12 +12,7 @@ interface Scene extends Partial<EntryOptions> {
 }
 
 /** The others have completed round 6, and `fast` says that it has fixed its update of round 7. */
-function choose({
-  hasYielded = false,
-  awayMs: [fromMs, untilMs] = [0, 0],
-  doneMs = 0,
-  ...changes
-}: Scene = {}) {
+function choose({ yielded = 0, awayMs: [fromMs, untilMs] = [0, 0], doneMs = 0, ...changes }: Scene = {}) {
   const virtual = new VirtualClock()
   const clock = virtual.forMember(0)
   const isConnected = (peer: string) => peer !== 'far' || clock.now() < fromMs || clock.now() >= untilMs
@@ -35,12 +30,18 @@ function choose({
     ...changes,
   }
   const { signal } = new AbortController()
-  return virtual.until(chooseEntryRound({ earliest: 7, hasYielded, enter() {}, signal }, options))
+  return virtual.until(chooseEntryRound({ earliest: 7, yielded, enter() {}, signal }, options))
 }
 
 test('a member lets one round pass for an update that is already fixed, and no second one', async () => {
   assert.equal(await choose(), undefined)
-  assert.equal(await choose({ hasYielded: true }), 7)
+  assert.equal(await choose({ yielded: 1 }), 7)
+})
+
+test('a member lets a second round pass if an honest member has fixed its update, and no third one', async () => {
+  const ask = async () => ({ model: { step: 6, digest: 'a' }, unawareStep: 7 })
+  assert.equal(await choose({ ask, yielded: 1 }), undefined)
+  assert.equal(await choose({ ask, yielded: 2 }), 7)
 })
 
 test('a liar cannot make a member yield while all resume together', async () => {

@@ -4,10 +4,13 @@
  * Its own view of such a round is no guide: it has updates that came too late for the others, and does not count itself
  * as absent. So it asks them for the round's inputs. Among f + 1 equal answers, one is an honest member's.
  */
+import { waitingCallback } from '../../../agreement/step-report.ts'
 import type { PeerId, Step } from '../../../mesh/mesh.ts'
 import { withChildSignal } from '../../../util/signal.ts'
 import type { ReturnService, RoundInputs } from '../../return-service.ts'
 import { isCoarse } from '../coarse-positions.ts'
+import { usesCommitments } from '../commitments/commitment-messages.ts'
+import { updateTags } from '../positions.ts'
 import { agreeIfDue, approachOthers, type LocalStepsRun, loadModel } from '../round.ts'
 
 export class MissedRounds {
@@ -17,6 +20,8 @@ export class MissedRounds {
   readonly #unsteady = new Set<PeerId>()
   /** Whether the others may have completed rounds that this member has not seen. */
   #mayBeBehind: boolean
+  /** The trainers whose update this member has lacked in its previous round. */
+  #missing: readonly PeerId[] = []
 
   /** Follows the connections until `signal` aborts. */
   constructor(run: LocalStepsRun, signal: AbortSignal) {
@@ -37,10 +42,12 @@ export class MissedRounds {
     const { mesh, positions, options } = this.#run
     if (this.#returns === undefined) return undefined
     const isLate = positions.trainers.includes(mesh.self) && !positions.entersRule(mesh.self, step)
+    const wasCutOff = await this.#waitIfCutOff(step)
     // Attackers alone cannot raise a doubt, so they cannot delay a member in this way.
-    this.#mayBeBehind = isLate || this.#unsteady.size > options.f
-    this.#unsteady.clear()
+    this.#mayBeBehind = isLate || wasCutOff || this.#unsteady.size > options.f
     const inputs = this.#mayBeBehind ? await this.#ask(step, isLate) : undefined
+    if (inputs !== undefined) await this.#leaveIfDiverged(step - 1)
+    this.#unsteady.clear()
     return inputs && (await this.#gather(step, w, inputs)) ? inputs : undefined
   }
 
@@ -60,6 +67,7 @@ export class MissedRounds {
     const inputsOf = async (step: Step) => (step < options.steps ? this.#ask(step) : undefined)
     let [step, w] = [first, own]
     let inputs = isBehind || this.#mayBeBehind ? await inputsOf(step) : undefined
+    if (inputs !== undefined) await this.#leaveIfDiverged(step - 1)
     while (inputs !== undefined && (await this.#gather(step, w, inputs)) && !isCoarse(run, step)) {
       const round = await approachOthers(run, step, w, { inputs })
       w = await optimiser.apply(step, round, round.after)
@@ -73,6 +81,45 @@ export class MissedRounds {
       mesh.advance(step)
     }
     return { step, w }
+  }
+
+  /**
+   * A link can fail after a quorum of updates has arrived. The others then use more updates than this member has, so it
+   * must not end the round by itself. Returns whether it has had to wait.
+   */
+  async #waitIfCutOff(step: Step): Promise<boolean> {
+    const { positions, timer, options } = this.#run
+    // Rounds without commitments may go on without a quorum.
+    if (!usesCommitments(options)) return false
+    const arrived = positions.movedIn(step).map(({ peer }) => peer)
+    const missing = positions.trainers.filter(
+      (peer) => !arrived.includes(peer) || !positions.entersRule(peer, step),
+    )
+    const hasLostUpdate = missing.some((peer) => !this.#missing.includes(peer))
+    this.#missing = missing
+    // After the last round, the closing agreement removes the difference.
+    if (!hasLostUpdate || step === options.steps) return false
+    const { onWaiting } = waitingCallback(options.onProgress, { ...updateTags, step })
+    let wasCutOff = false
+    await timer.exchange(async () =>
+      this.#returns?.awaitContact(step, options.signal, (silent) => {
+        wasCutOff = true
+        onWaiting?.(silent, true)
+      }),
+    )
+    return wasCutOff
+  }
+
+  /**
+   * A link can also fail during this member's upload. It has then ended `step` with an update that the others never got,
+   * and only a download gives it their model. Call this only if they have gone on, so that they can spare it.
+   */
+  async #leaveIfDiverged(step: Step): Promise<void> {
+    const { timer, options } = this.#run
+    const returns = this.#returns
+    if (returns === undefined || this.#unsteady.size <= options.f) return
+    if (await timer.exchange(() => returns.hasDivergedIn(step, options.signal))) returns.onDiverged()
+    options.signal.throwIfAborted()
   }
 
   async #ask(step: Step, isEnding = false): Promise<RoundInputs | undefined> {
