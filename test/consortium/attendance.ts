@@ -15,6 +15,8 @@ export async function readRecords(log: RunLog, swarm: VirtualSwarm): Promise<voi
 /** Returns a name for each check that applied. */
 export function checkAttendance(log: RunLog): string[] {
   const { f, accidents } = log.consortium
+  // With f = 0, no round ends without a member, so a record states no attendance.
+  if (f === 0) return []
   const late = accidents.flatMap(({ kind, sites }) => (kind === 'lateStart' ? sites : []))
   const { least, most, heard } = countMissing(log)
   const [lowest, highest] = [Math.max(0, f - Math.max(most, late.length)), Math.max(0, f - least)]

@@ -146,6 +146,7 @@ export function featuresOf(consortium: Consortium): string[] {
     consortium: true,
     [`optimiser ${serverOptimiser}`]: true,
     [`attacker ${attackers}`]: attackerCount > 0,
+    'f = 0': consortium.f === 0,
     'several attackers': attackerCount > 1,
     evaluators: sitesWith(consortium, 'evaluator').length > 0,
     'listed members': consortium.isListed,

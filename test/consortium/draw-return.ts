@@ -26,7 +26,7 @@ export function drawReturn(seed: number): Consortium {
       (_, site): Site => ({
         role: site === count - 1 ? role : 'trainer',
         trainingMs: site === 0 ? slowestMs : slowestMs / pick([1, 2]),
-        size: 100,
+        size: pick([100, 100, 300, 3_000]),
         streams: random.below(3) === 0,
       }),
     )
@@ -60,6 +60,7 @@ export function drawReturn(seed: number): Consortium {
   }
   return {
     ...common,
+    f: crashes ? common.f : pick([0, common.f, common.f, common.f]),
     sites: sitesEndingWith(crashes ? 'casualty' : 'trainer'),
     accidents: crashes ? [accident, crash] : [accident],
     rounds: accident.round + (accident.forMs ? maxAbsentRounds : 1) + roundsAfterReturn,

@@ -106,8 +106,10 @@ function observeDaemons({ swarm, log, traffic }: PlayedRun): Disposable {
     senderOf(this).offer(...message)
   }
   Libp2pMesh.prototype.ask = async function (peer, tag, options) {
-    const answer = await ask.call(this, peer, tag, options)
     const [site, origin] = [log.peers.indexOf(this.self), log.peers.indexOf(tag.origin ?? peer)]
+    if (tag.kind === 'position' && swarm.at(site).isHostile)
+      traffic.askedForPositions.push(log.peers.indexOf(peer))
+    const answer = await ask.call(this, peer, tag, options)
     if (tag.kind === 'position') traffic.positions.push({ site, origin, round: tag.step })
     return answer
   }

@@ -150,7 +150,10 @@ function* boundedTraffic({ log, traffic }: PlayedRun) {
       const copies = traffic.copies(direction, site, Number(beginnings.get(1)), Number(beginnings.get(last)))
       const text = `${copies.toFixed(2)} copies go ${direction} m${site}, and ${usual.toFixed(2)} are usual`
       log.note(text)
-      assert.ok(copies <= 2 * usual + spareStates * stateCopiesOf(consortium), text)
+      // Any member can ask for positions, with or without a return. RECOVERY-REFERENCE.md states that limit.
+      const positions =
+        direction === 'from' ? traffic.askedForPositions.filter((one) => one === site).length : 0
+      assert.ok(copies <= 2 * usual + spareStates * stateCopiesOf(consortium) + positions, text)
     }
   yield 'traffic under false returns'
 }

@@ -83,7 +83,8 @@ export class RunLog {
 
   addMessage(site: number, tag: Tag, payload: Uint8Array): void {
     this.#messages.set(`${site} ${formatTag(tag)}`, { atMs: this.clock.now(), payload: payload.slice() })
-    if (tag.kind === 'commit' && this.#haveTrained.delete(site))
+    // With f = 0, a round has no commitments.
+    if (tag.kind === (this.consortium.f > 0 ? 'commit' : 'update') && this.#haveTrained.delete(site))
       this.#trainedUpdates.add(`${site} ${tag.step}`)
     this.#changed(`m${site} signs ${formatTag(tag)}`)
   }

@@ -23,6 +23,8 @@ const endlessStates = 25
 export class Traffic {
   /** The positions that have arrived at a site. */
   readonly positions: { readonly site: number; readonly origin: number; readonly round: Step }[] = []
+  /** The sites that an attacker has asked for a position, once for each request. */
+  readonly askedForPositions: number[] = []
   readonly #transfers: Transfer[] = []
   readonly #listeners = new Set<(transfer: Transfer) => void>()
   readonly #log: RunLog
