@@ -57,10 +57,20 @@ const roundAt = ({ beginnings }: RunLog, timeMs: Milliseconds): Step =>
 const largestGap = (a: Float32Array, b: Float32Array) =>
   a.reduce((gap, value, i) => Math.max(gap, Math.abs(value - Number(b[i]))), 0)
 
-/** A site that fails while it sends can reach only some members, like an attacker. Their models then differ. */
+/**
+ * A site that fails while it sends can reach only some members, like an attacker. Their models then differ. So they may
+ * after more than f sites were cut off together, because each ends that round with the first updates that it gets.
+ */
 function firstSplitRound(log: RunLog): Step {
+  const endsPartition = (round: Step) =>
+    log.absences.some(
+      ({ sites, fromMs, backMs }) =>
+        sites.length > log.consortium.f && roundAt(log, fromMs) - 1 <= round && round <= roundAt(log, backMs),
+    )
   const viewsOf = (round: Step) =>
-    bystandersOf(log).flatMap((site) => log.result(site, round)?.counted.join() ?? [])
+    (endsPartition(round) ? log.trainers : bystandersOf(log)).flatMap(
+      (site) => log.result(site, round)?.arrived.join() ?? [],
+    )
   return Math.min(...[...log.beginnings.keys()].filter((round) => new Set(viewsOf(round)).size > 1))
 }
 
@@ -94,11 +104,13 @@ function* noOldRound({ log, scripts }: PlayedRun) {
 function* oneDownload({ log, traffic }: PlayedRun) {
   const { consortium } = log
   if (hasAttacker(log) || !consortium.isLarge) return
+  // On the slowest links, members pull half of these small updates from a mirror too, even in an undisturbed run.
+  const hedging = consortium.mbitPerSecond === 0.25 && consortium.sites.length > 4 ? 1.5 : 1
   const last = Math.max(...log.beginnings.keys())
   for (const site of log.trainers) {
     const own = log.absences.filter(({ sites }) => sites.includes(site))
     const fromMs = own[0]?.backMs ?? Number(log.beginnings.get(1))
-    const usual = (last - Math.max(1, roundAt(log, fromMs))) * traffic.usualPerRound()
+    const usual = (last - Math.max(1, roundAt(log, fromMs))) * traffic.usualPerRound() * hedging
     const extra = traffic.copies('to', site, fromMs, Number(log.beginnings.get(last))) - usual
     const allowed = Math.max(spareCopies, own.length * (Math.max(2, stateCopiesOf(consortium)) + spareCopies))
     const text = `m${site} downloads ${extra.toFixed(2)} copies beyond the usual updates, for ${own.length} returns`
