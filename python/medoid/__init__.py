@@ -19,6 +19,7 @@ This package needs nothing but Python 3.8, and the libraries of your model. docs
 
 from typing import TYPE_CHECKING as _TYPE_CHECKING
 
+from ._balanced_loss import BalancedLoss, balanced_loss
 from ._config import config
 from ._connection import VERSION, AbortedError
 from ._environment import dataset, evaluates_only, member, name, phase, state_directory
@@ -37,8 +38,10 @@ seed: int
 __all__ = [
     "VERSION",
     "AbortedError",
+    "BalancedLoss",
     "Statistics",
     "Swarm",
+    "balanced_loss",
     "common_statistics",
     "config",
     "dataset",
