@@ -24,6 +24,8 @@ export interface ScriptOptions {
   readonly f: number
   readonly derivesF?: boolean
   readonly rounds: number
+  /** Whether the sites train with `medoid.balanced_loss`. */
+  readonly balanced?: boolean
 }
 
 interface Started {
@@ -51,11 +53,18 @@ export class ScriptTask implements Task {
   }
 
   async run({ method, seed, attack }: Run, data: string): Promise<Outcome> {
-    const { module, folder, n, f } = this.#options
+    const { module, folder, n, f, balanced = false } = this.#options
     if (attack?.poison) throw new Error(`${attack.text} changes the data, which only Python has.`)
     this.#python ??= new PythonSites(module, join(data, folder))
     const python = this.#python
-    const start = { call: 'start', seed, sites: n, honest: n - f, pooled: method.sites === 'pooled' }
+    const start = {
+      call: 'start',
+      seed,
+      sites: n,
+      honest: n - f,
+      pooled: method.sites === 'pooled',
+      balanced,
+    }
     const { fields, vector: first } = await python.call<Started>(start)
     const { sizes, layout, tables, buffers } = fields
     const written = resolveSwarm(this.settings(method, { dimension: first.length, buffers }))
@@ -66,6 +75,10 @@ export class ScriptTask implements Task {
       const { fields } = await python.call<{ score: number }>({ call: 'score' }, model)
       curve.push([round, fields.score])
       return fields.score
+    }
+    const measureFinal = async (model: Float32Array | undefined) => {
+      const { fields } = await python.call<Partial<Outcome>>({ call: 'figures' }, model)
+      return { ...fields, score: await measure(steps, model) }
     }
     const { steps } = swarm.settings.training
     let attackers: readonly AttackerResult[] = []
@@ -86,7 +99,7 @@ export class ScriptTask implements Task {
       onEnd(counts) {
         attackers = counts.attackers ?? []
       },
-    }).then(async ({ models }) => ({ score: await measure(steps, models.get(0)) }), withoutScore)
+    }).then(({ models }) => measureFinal(models.get(0)), withoutScore)
     const { fields: cost } = await python.call<{ seconds: number }>({ call: 'cost' })
     return { ...result, curve, attackers, rounds: observer.rounds, scriptSeconds: cost.seconds }
   }

@@ -6,13 +6,22 @@ const reference = '0.5.0'
 
 const fixed = (value: number | undefined) => value?.toFixed(3) ?? ''
 
+const furtherFigures = [
+  ['auc', 'AUC'],
+  ['calibrationError', 'ECE'],
+  ['siteCalibrationError', 'calibrated ECE'],
+] as const
+
 function describe(cell: Cell | undefined): string {
   if (cell === undefined) return ''
   const { mean, low, high, runs } = cell
-  const auc = meanOf(runs.map(({ auc }) => auc ?? Number.NaN))
+  const figures = furtherFigures.map(([field, name]) => {
+    const value = meanOf(runs.map((run) => run[field] ?? Number.NaN))
+    return Number.isNaN(value) ? '' : `, ${name} ${fixed(value)}`
+  })
   const range = runs.length > 1 ? ` (${fixed(low)} to ${fixed(high)})` : ''
   const flag = runs.some((run) => doubtsAbout(run).length > 0) ? ' **!**' : ''
-  return `${fixed(mean)}${range}${Number.isNaN(auc) ? '' : `, AUC ${fixed(auc)}`}${flag}`
+  return `${fixed(mean)}${range}${figures.join('')}${flag}`
 }
 
 function markdown(title: string, header: readonly string[], lines: readonly (readonly string[])[]): string[] {

@@ -17,8 +17,12 @@ export interface Outcome {
   readonly score: number | null
   /** Why there is no score. */
   readonly failure?: string
-  /** The mean AUC within a site, for two classes. */
+  /** The mean AUC within a site, for two classes. For more, the mean AUC of a class against the rest. */
   readonly auc?: number
+  /** The expected calibration error of the model's own probabilities. */
+  readonly calibrationError?: number
+  /** The same for the probabilities that the balanced loss gives each site. */
+  readonly siteCalibrationError?: number
   /** Pairs of a round and the score after it. */
   readonly curve: readonly (readonly [number, number])[]
   readonly attackers: readonly AttackerResult[]

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { heartRows, writeLetters, writeSite } from '../real-data/rows.ts'
 import { writeScannerSites } from '../real-data/scanners.ts'
 import { BuiltInTask } from './built-in-task.ts'
-import { ScriptTask } from './script-task.ts'
+import { type ScriptOptions, ScriptTask } from './script-task.ts'
 import type { Task } from './task.ts'
 
 const table = ['model=table', 'data.kind=table', 'data.target=outcome']
@@ -58,14 +58,22 @@ const letters = new BuiltInTask({
 const consortium = (folder: string) =>
   new ScriptTask({ module: 'consortium', folder, n: 71, f: 5, derivesF: true, rounds: 20 })
 
+/** Returns a classifying script twice: with the plain loss, and as `NAME-balanced` with `medoid.balanced_loss`. */
+const withBothLosses = (name: string, options: ScriptOptions) => ({
+  [name]: new ScriptTask(options),
+  [`${name}-balanced`]: new ScriptTask({ ...options, balanced: true }),
+})
+
 export const tasks: Readonly<Record<string, Task>> = {
   fashion: fashion(0.1),
   hospitals,
   movielens: new ScriptTask({ module: 'ratings', folder: 'movielens', n: 5, f: 1, rounds: 20 }),
-  words: new ScriptTask({ module: 'embeddings', folder: 'banking', n: 5, f: 1, rounds: 20 }),
-  bert: new ScriptTask({ module: 'pretrained', folder: 'banking', n: 7, f: 2, rounds: 12 }),
+  ...withBothLosses('words', { module: 'embeddings', folder: 'banking', n: 5, f: 1, rounds: 20 }),
+  ...withBothLosses('bert', { module: 'pretrained', folder: 'banking', n: 7, f: 2, rounds: 12 }),
   letters,
-  satellite: new ScriptTask({ module: 'satellite', folder: 'satellite', n: 7, f: 2, rounds: 20 }),
+  ...withBothLosses('satellite', { module: 'satellite', folder: 'satellite', n: 7, f: 2, rounds: 20 }),
+  ...withBothLosses('cifar', { module: 'cifar', folder: 'cifar', n: 7, f: 2, rounds: 20 }),
+  ...withBothLosses('landmine', { module: 'landmine', folder: 'landmine', n: 29, f: 5, rounds: 20 }),
   'fashion-0.5': fashion(0.5),
   'fashion-2': fashion(2),
   scanners,

@@ -18,6 +18,8 @@ INTENTS, WIDTH, TOKENS, RATE = 77, 16, 24, 0.1
 
 class Task(Site):
     tables = ("words",)
+    #: The plain loss. bench/robustness can set the values of `medoid.balanced_loss` instead.
+    class_weights, offsets = numpy.ones(INTENTS, "float32"), numpy.zeros(INTENTS, "float32")
 
     def __init__(self, data: Path, seed: int, index: int) -> None:
         files = [(data / name).read_text("utf-8").splitlines(True) for name in ("train.csv", "test.csv")]
@@ -43,10 +45,11 @@ class Task(Site):
         words, head = self.model.values()
         for rows in batches(self.rows, 32, self.random):
             hidden = self.hidden(rows)
-            logits = hidden @ head
+            logits = hidden @ head + self.offsets
             error = numpy.exp(logits - logits.max(1, keepdims=True))
             error /= error.sum(1, keepdims=True)
             error[range(len(rows)), self.y[rows]] -= 1
+            error *= self.class_weights[self.y[rows], None]
             text, token = self.x[rows].nonzero()
             gradient = self.weights[rows[text], token, None] * (error @ head.T)[text]
             add_rows(words, self.x[rows[text], token], -RATE * gradient)

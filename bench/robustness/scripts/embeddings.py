@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+import medoid
 import numpy
 import words
 from five_sites import add_rows
 from numpy_sites import NumpySites
-from sites import TEMPERATURE
+from sites import TEMPERATURE, Run
 
 
 def log_sum_exp(logits: numpy.ndarray) -> numpy.ndarray:
@@ -15,6 +16,13 @@ def log_sum_exp(logits: numpy.ndarray) -> numpy.ndarray:
 
 class Task(NumpySites):
     site_class = words.Task
+
+    def __init__(self, run: Run) -> None:
+        super().__init__(run)
+        if run.balanced:
+            for site in self.sites:
+                loss = medoid.balanced_loss(numpy.bincount(site.y[site.rows], minlength=words.INTENTS))
+                site.class_weights, site.offsets = numpy.array([loss.weights, loss.offsets], "float32")
 
     def differentiate(
         self, site: words.Task, rows: numpy.ndarray, objective: str, into: dict[str, numpy.ndarray]

@@ -14,7 +14,7 @@ from pathlib import Path
 import torch
 from sites import Run
 from torch import Tensor, nn
-from torch_sites import Samples, TorchSites
+from torch_sites import Samples, TorchSites, dirichlet_shares
 from transformers import AutoModel, AutoTokenizer, logging
 
 MODEL = "google/bert_uncased_L-2_H-128_A-2"
@@ -64,4 +64,4 @@ class Task(TorchSites):
         encoder, train, test = prepare(run.folder)
         torch.manual_seed(run.seed)
         model = Classifier(encoder, train[0].shape[-1], int(train[1].max()) + 1)
-        super().__init__(run, model, train, test, alpha=0.5, rate=3e-3)
+        super().__init__(run, model, train, test, dirichlet_shares(run, train), rate=3e-3)

@@ -11,7 +11,7 @@ import numpy
 import torch
 from sites import Run
 from torch import nn
-from torch_sites import Samples, TorchSites
+from torch_sites import Samples, TorchSites, dirichlet_shares
 
 
 def read(path: Path) -> Samples:
@@ -25,4 +25,5 @@ class Task(TorchSites):
         torch.manual_seed(run.seed)
         features = [nn.Conv2d(4, 32, 2), nn.BatchNorm2d(32), nn.ReLU(), nn.Flatten()]
         model = nn.Sequential(*features, nn.Linear(128, 64), nn.ReLU(), nn.Linear(64, 6))
-        super().__init__(run, model, read(run.folder / "sat.trn"), read(run.folder / "sat.tst"), alpha=0.5, rate=1e-3)
+        train, test = read(run.folder / "sat.trn"), read(run.folder / "sat.tst")
+        super().__init__(run, model, train, test, dirichlet_shares(run, train), rate=1e-3)

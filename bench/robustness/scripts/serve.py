@@ -66,6 +66,8 @@ def serve(module: str, folder: Path) -> None:
         elif call == "score":
             score = sites.score(model)
             fields = {"score": score if math.isfinite(score) else 0}
+        elif call == "figures":
+            fields = {name: value for name, value in sites.figures(model).items() if math.isfinite(value)}
         elif call == "cost":
             fields = {"seconds": time.process_time() - started}
         else:
@@ -78,4 +80,5 @@ def serve(module: str, folder: Path) -> None:
 if __name__ == "__main__":
     # The tasks with embedding tables build on those of the comparison with Flower.
     sys.path.append(str(Path(__file__).resolve().parents[2] / "fedavg/five"))
+    sys.path.insert(0, str(Path(__file__).resolve().parents[3] / "python"))
     serve(sys.argv[1], Path(sys.argv[2]))

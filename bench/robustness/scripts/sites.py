@@ -24,6 +24,8 @@ class Run:
     honest: int
     #: Whether one site has the training samples of all.
     pooled: bool
+    #: Whether the sites train with `medoid.balanced_loss`.
+    balanced: bool = False
 
 
 def deal(
@@ -61,3 +63,7 @@ class Sites(ABC):
     @abstractmethod
     def score(self, model: numpy.ndarray) -> float:
         """Returns the score on the test samples, without those of the sites that may attack."""
+
+    def figures(self, model: numpy.ndarray) -> dict[str, float]:
+        """Returns further measurements of the final model, by their names in `Outcome` of task.ts."""
+        return {}
