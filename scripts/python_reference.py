@@ -57,6 +57,12 @@ def callable_section(title: str, source: Source) -> str:
     return section(title, node, source.signature(title, function))
 
 
+def method_sections(owner: str, node: ast.ClassDef | ast.FunctionDef, source: Source) -> Iterator[str]:
+    for name, method in methods(node).items():
+        if not name.startswith("_"):
+            yield "#" + section(f"{owner}.{name}", method, source.signature(f"{owner}.{name}", method))
+
+
 def paragraphs() -> Iterator[str]:
     core, environment = Source("_swarm"), Source("_environment")
     swarm = core.find("Swarm")
@@ -65,9 +71,7 @@ def paragraphs() -> Iterator[str]:
     yield callable_section("medoid.join", core)
     yield section("medoid.Swarm", swarm)
     yield core.attributes("swarm", swarm.body)
-    for name, method in methods(swarm).items():
-        if not name.startswith("_"):
-            yield "#" + section(f"swarm.{name}", method, core.signature(f"swarm.{name}", method))
+    yield from method_sections("swarm", swarm, core)
     yield "## Known before `join`"
     yield environment.attributes("medoid", environment.body, exported)
     package, config, statistics = Source("__init__"), Source("_config"), Source("_statistics")
@@ -79,6 +83,12 @@ def paragraphs() -> Iterator[str]:
     yield statistics.attributes("statistics", result.body)
     scaler = methods(result)["scaler"]
     yield "#" + section("statistics.scaler", scaler, statistics.signature("statistics.scaler", scaler))
+    balanced = Source("_balanced_loss")
+    loss = balanced.find("BalancedLoss")
+    yield callable_section("medoid.balanced_loss", balanced)
+    yield section("medoid.BalancedLoss", loss)
+    yield balanced.attributes("loss", loss.body)
+    yield from method_sections("loss", loss, balanced)
     yield section("medoid.AbortedError", Source("_connection").find("AbortedError"))
     for module, name in [("lightning", "SwarmCallback"), ("transformers", "SwarmCallback"), ("flower", "run")]:
         yield callable_section(f"medoid.{module}.{name}", Source(module))

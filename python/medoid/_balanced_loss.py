@@ -1,4 +1,4 @@
-"""A loss for sites whose class frequencies differ. src/client/balanced-loss.ts has the same formulas.
+"""A loss for sites whose class frequencies differ. src/client/loss/balanced-loss.ts has the same formulas.
 
 Class weights remove half of a site's imbalance, and logit adjustment (Menon et al., ICLR 2021) removes the rest.
 No message of this file may quote a count or a label, because messages go into the log.
@@ -102,8 +102,7 @@ class BalancedLoss:
         from keras import ops
 
         logits = ops.cast(logits, "float32")
-        is_one_logit = self._is_one_logit(logits.shape[-2:])
-        if is_one_logit:
+        if self._is_one_logit(logits.shape[-2:]):
             logits = logits[..., 0] if len(logits.shape) > 1 else logits
             labels = ops.reshape(ops.cast(labels, "float32"), ops.shape(logits))
             logits, labels = ops.stack([ops.zeros_like(logits), logits], -1), ops.stack([1 - labels, labels], -1)

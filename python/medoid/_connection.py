@@ -79,6 +79,7 @@ class Report(TypedDict, total=False):
     unread: list[str]
     unfrozen: bool
     labelled: object
+    labelCounts: list[int]
     gradients: list[str]
     left: bool
     error: str

@@ -7,15 +7,19 @@ from __future__ import annotations
 
 import itertools
 import math
+import os
 import random
 from collections import Counter
 from typing import Any, Iterable, Iterator, Mapping
 
+from ._balanced_loss import uses_balanced_loss
+from ._environment import evaluates_only
 from ._label_arrays import paired
 from ._metrics import sample_count, single_number
 
 #: These keep a message within the daemon's limit.
 _MAX_CLASSES, _MAX_RECORDS, _MAX_PER_CLASS = 100, 2000, 200
+_MAX_COUNTS = 10_000
 
 
 def take_labelled(metrics: dict[str, Any]) -> dict[str, object] | None:
@@ -29,8 +33,10 @@ def take_labelled(metrics: dict[str, Any]) -> dict[str, object] | None:
     chooser = random.Random(0)
     rows: dict[int, list[Any]] = {}
     arrays: list[Any] = []
+    batches: list[Any] = []
     count, is_mask = 0, False
     for labels, scores in paired(metrics.pop("labels"), metrics.pop("scores")):
+        batches.append(labels)
         is_array = hasattr(labels, "shape")
         if is_array:
             arrays.append(labels)
@@ -47,7 +53,15 @@ def take_labelled(metrics: dict[str, Any]) -> dict[str, object] | None:
     # A script may have flattened its masks.
     if is_mask or 0 < 100 * samples <= count:
         return {**_sample(rows, names, chooser), "masks": True, "maskCounts": _mask_counts(arrays, samples)}
-    return {**_sample(rows, names, chooser), "masks": False}
+    return {**_sample(rows, names, chooser), "masks": False, **_counts_for_advice(batches)}
+
+
+def _counts_for_advice(batches: list[Any]) -> dict[str, list[int]]:
+    """The field from which a rehearsal suggests the balanced loss. The sample has lost the class frequencies."""
+    if "MEDOID_REHEARSAL" not in os.environ or evaluates_only or uses_balanced_loss():
+        return {}
+    counts = Counter(int(label) for labels in batches for label in getattr(labels, "flat", labels))
+    return {"labelCounts": [counts[label] for label in range(min(max(counts) + 1, _MAX_COUNTS))]}
 
 
 def _mask_counts(arrays: list[Any], samples: int) -> list[int]:

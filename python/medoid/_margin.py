@@ -8,6 +8,8 @@ from typing import Any, Iterable, Sequence
 import torch
 from torch.autograd.function import BackwardCFunction
 
+from ._balanced_loss import OFFSETS_KEY
+
 #: In logits. The objective is the same as that of built-in models, in src/model/graph/margin.ts.
 _TEMPERATURE = 2
 
@@ -47,10 +49,13 @@ def error_rates(nodes: Sequence[Node]) -> list[torch.Tensor]:
 
 def _lead_of_wrong_class(node: Node) -> torch.Tensor | None:
     name = node.name()
+    # The model predicts without the offsets of the balanced loss.
+    offsets = node.metadata.get(OFFSETS_KEY, 0)
     if name in ("NllLossBackward0", "NllLoss2DBackward0"):
-        return _lead_among_classes(node._saved_self.float(), node._saved_target, node._saved_ignore_index)
+        scores = torch.atleast_2d(node._saved_self.float()).movedim(1, -1) - offsets
+        return _lead_among_classes(scores, node._saved_target, node._saved_ignore_index)
     if name == "BinaryCrossEntropyWithLogitsBackward0":
-        logits = node._saved_self.float()
+        logits = node._saved_self.float() - offsets
     elif name == "BinaryCrossEntropyBackward0":
         logits = node._saved_self.float().logit(eps=1e-6)
     else:
@@ -60,7 +65,7 @@ def _lead_of_wrong_class(node: Node) -> torch.Tensor | None:
 
 
 def _lead_among_classes(scores: torch.Tensor, labels: torch.Tensor, ignored: int) -> torch.Tensor:
-    rows = torch.atleast_2d(scores).movedim(1, -1).flatten(end_dim=-2)
+    rows = scores.flatten(end_dim=-2)
     labels = labels.flatten().long()
     # PyTorch presents a negative `ignored` as an unsigned number, which no tensor can hold.
     counts = labels >= 0 if ignored >= 2**63 else labels != ignored

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any, Callable, Mapping, Sequence, SupportsFloa
 
 from . import _environment
 from ._arguments import ignores_local, local_names, optimizer_list, positive_count, scheduler_list, tensor_names
+from ._balanced_loss import forbid_balanced_loss
 from ._checkpoints import checkpoint_watch
 from ._config import config
 from ._connection import Report, Request, map_memory, planned_steps, say_alone
@@ -434,7 +435,11 @@ class Swarm:
             raise TypeError(f"{kind} returned a {type(measured).__name__}. Return a dict of metrics.") from error
 
     def __answer(
-        self, kind: str, samples: SupportsFloat, metrics: Mapping[str, SupportsFloat], labelled: object = None
+        self,
+        kind: str,
+        samples: SupportsFloat,
+        metrics: Mapping[str, SupportsFloat],
+        labelled: dict[str, Any] | None = None,
     ) -> None:
         has_nan = self.__model.finish(has_trained=kind == "trained")
         if not self.__is_leader:
@@ -454,6 +459,8 @@ class Swarm:
         if self.__code.is_unfrozen():
             report["unfrozen"] = True
         if labelled is not None:
+            if "labelCounts" in labelled:
+                report["labelCounts"] = labelled.pop("labelCounts")
             report["labelled"] = labelled
         self.__connection.loaded()
         if kind == "trained":
@@ -498,6 +505,7 @@ def _leave_to_own_fallback() -> None:
 
 
 def _private_model(model: object, records: int) -> PrivateModule:
+    forbid_balanced_loss()
     if not is_instance(model, "torch.nn", "Module"):
         raise TypeError(f"A private script cannot train a {type(model).__name__}. Pass a PyTorch module.")
     if rank_and_count()[1] > 1:

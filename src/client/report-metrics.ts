@@ -1,7 +1,9 @@
 /** Turns a script's metrics into single numbers. No message quotes a value, because messages go into the log. */
 import type { TrainerReport } from '../model/trainer/messages.ts'
 import { classSizesOf } from './class-sizes.ts'
+import { evaluatesOnly } from './environment.ts'
 import { clientError } from './errors.ts'
+import { usesBalancedLoss } from './loss/balanced-loss.ts'
 import { warn } from './output.ts'
 import { isPlainObject } from './plain-object.ts'
 import { isTfTensor } from './tf-engine.ts'
@@ -29,7 +31,7 @@ type Entry = readonly [name: string, value: number]
 export function reportOfMetrics(
   given: unknown,
   origin: string,
-): Pick<TrainerReport, 'samples' | 'metrics' | 'perClass' | 'classSizes'> {
+): Pick<TrainerReport, 'samples' | 'metrics' | 'perClass' | 'classSizes' | 'labelCounts'> {
   if (!isPlainObject(given)) {
     const remedy = 'Use a plain object, such as { samples: 600, loss: 0.3 }'
     throw clientError({ code: 'CLIENT_BAD_VALUE', subject: `${origin} is no object of metrics`, remedy })
@@ -60,11 +62,13 @@ export function reportOfMetrics(
   }
   // JSON has no NaN and no infinity.
   const metrics = Array.from(numbers, ([name, value]) => [name, Number.isFinite(value) ? value : null])
+  const mayGetAdvice = 'MEDOID_REHEARSAL' in process.env && !evaluatesOnly && !usesBalancedLoss()
   return {
     samples: sampleCount(samples),
     metrics: Object.fromEntries(metrics),
     ...(perClass.length > 0 && { perClass }),
     ...(classSizes && { classSizes }),
+    ...(classSizes && mayGetAdvice && { labelCounts: classSizes }),
   }
 }
 

@@ -19,6 +19,9 @@ export interface TfEngine {
   runKernel(name: string, inputs: Readonly<Record<string, TfTensor>>, attributes: object): TfTensor
   /** The tensor keeps `values`, without a copy. */
   makeTensor(values: Float32Array, shape: readonly number[], dtype: 'float32'): TfTensor
+  customGrad(
+    forward: () => { value: TfTensor; gradFunc(upstream: TfTensor): TfTensor },
+  ): (input: TfTensor) => TfTensor
   /** Every optimiser gets its gradients from this method. */
   gradients(
     objective: unknown,

@@ -95,6 +95,8 @@ export interface Evaluation {
     readonly perClass?: readonly string[]
     /** The number of samples of each class, from a script without the label check. It must not leave the member. */
     readonly classSizes?: readonly number[]
+    /** The same by class number, from a rehearsed script without the balanced loss. */
+    readonly labelCounts?: readonly number[]
   }
   /**
    * For a private learner: the share of the sampled records so far that counted as 0, because reading or the model failed.

@@ -13,6 +13,10 @@ const measure = (loss) => () => ({ samples: 5, loss, first: model.weight[0], ...
 if (wishes.reads)
   tell('settings', medoid.config.get('lr', 0.5), medoid.config.get('absent', 7), medoid.seed())
 if (wishes.imports) await import(wishes.imports)
+for (const { counts, logits } of wishes.balances ?? []) {
+  const { weights, offsets, probabilities } = medoid.balancedLoss(counts)
+  tell('balanced', weights, offsets, probabilities(logits))
+}
 tell('member', medoid.member, medoid.name, medoid.phase, medoid.dataset ?? null)
 
 const swarm = await medoid.join(model, {
@@ -20,6 +24,7 @@ const swarm = await medoid.join(model, {
   validate: wishes.validates ? measure(0.75) : undefined,
   local: wishes.local,
   tables: wishes.tables,
+  privateRecords: wishes.privateRecords,
 })
 tell('joined')
 try {

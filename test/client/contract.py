@@ -54,6 +54,9 @@ if "reads" in wishes:
 if "imports" in wishes:
     sys.path.append(str(Path(wishes["imports"]).parent))
     import_module(Path(wishes["imports"]).stem)
+for batch in wishes.get("balances", []):
+    balanced = medoid.balanced_loss(batch["counts"])
+    tell("balanced", balanced.weights, balanced.offsets, balanced.probabilities(batch["logits"]))
 tell("member", medoid.member, medoid.name, medoid.phase, medoid.dataset and str(medoid.dataset))
 
 with medoid.join(
@@ -62,6 +65,7 @@ with medoid.join(
     validate=measure(0.75) if "validates" in wishes else None,
     local=wishes.get("local", ()),
     tables=wishes.get("tables", ()),
+    private_records=wishes.get("privateRecords"),
 ) as joined:
     tell("joined")
     try:

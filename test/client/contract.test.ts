@@ -12,6 +12,7 @@ import { editions, hasBehaviour } from '../../src/util/editions/behaviours.ts'
 import { makeTemporaryDirectory } from '../../src/util/temporary-directory.ts'
 import { withPython } from '../model/trainer/line-trainer.ts'
 import { flipped } from '../stored-damage.ts'
+import { lossCases, toSixDigits } from './loss-cases.ts'
 import { metricCases, publish } from './safeguards.ts'
 import { quoted, type StartOptions, startScript } from './scripts.ts'
 
@@ -100,6 +101,38 @@ function contract(client: Client): void {
         }
       }
     })
+
+  test("the balanced loss has weights and offsets, and gives a site's probabilities", async (t) => {
+    const { end, told } = await start(t, { balances: lossCases })
+    await end(model)
+    assert.equal(
+      toSixDigits(told('balanced')),
+      toSixDigits(lossCases.map(({ weights, offsets, probabilities }) => [weights, offsets, probabilities])),
+    )
+  })
+
+  test('the balanced loss refuses wrong counts, and a private script', async (t) => {
+    const withCounts = (...counts: number[]) => start(t, { balances: [{ counts, logits: [[0, 0, 0]] }] })
+    await assert.rejects(withCounts(5, -1, 2), /no list of two or more whole numbers/)
+    await assert.rejects(withCounts(5, 2), /has 2 counts, but the logits have 3/)
+    await assert.rejects(
+      start(t, { balances: lossCases, privateRecords: 9 }),
+      /private script cannot use medoid.balanced_loss|does not support differential privacy/,
+    )
+  })
+
+  test('only a rehearsed script without the balanced loss reports its class frequencies', async (t) => {
+    const labels = [...Array(300).fill(0), 1]
+    const metrics = [{ samples: labels.length, labels, scores: labels }]
+    const countsOf = async (wishes: object, options?: StartOptions) => {
+      const { script } = await start(t, { metrics, ...wishes }, options)
+      return (await script.evaluate(Float32Array.from(model))).labelCounts
+    }
+    const rehearsed = { environment: { MEDOID_REHEARSAL: '1' } }
+    assert.deepEqual(await countsOf({}, rehearsed), [300, 1])
+    assert.equal(await countsOf({ balances: lossCases }, rehearsed), undefined)
+    assert.equal(await countsOf({}), undefined)
+  })
 
   test('the script reads config and seed, and reports what it has not read', async (t) => {
     const run = { config: { lr: 0.125, typo: 1 }, seed: 9 }

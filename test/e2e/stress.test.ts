@@ -12,7 +12,8 @@ assert os.environ["MEDOID_MEMBERS"] == "4" and pathlib.Path("../beside.txt").exi
 checkpoint = pathlib.Path(f"checkpoint-{medoid.member}")
 assert not checkpoint.exists()
 model = {"w": [0.0]}
-with medoid.join(model, lambda: {"w": model["w"][0], "site": medoid.member, "samples": 10}) as swarm:
+labelled = {"labels": [medoid.member % 2] * 10, "scores": [0.5] * 10, "samples": 10}
+with medoid.join(model, lambda: {"w": model["w"][0], "site": medoid.member, **labelled}) as swarm:
     while swarm.receive():
         model["w"][0] += medoid.member
         swarm.send(samples=300 if medoid.member == 1 else 100)
@@ -64,6 +65,9 @@ test('a stress test resumes, isolates its runs, and compares the same sites with
   // A script without PyTorch has no gradient.
   const added = start('--metric', 'max:w', '--attack', 'margin:claim=huge', '--report', 'r.json')
   await added.succeeds()
+  const rehearsed = await readFile(join(project, 'out/medoid-honest/rehearsal.log'), 'utf8')
+  for (const output of [added.output, rehearsed])
+    assert.equal(output.match(/^advice: .*balanced_loss/gm)?.length, 1)
   assert.match(added.output, /The strongest known attack was not tried.* The script gave no gradient/)
   const { summary, runs } = JSON.parse(await readFile(join(project, 'r.json'), 'utf8'))
   assert.deepEqual([summary.strongestAttack.tried, summary.attackerSees], [false, 'earlier rounds'])

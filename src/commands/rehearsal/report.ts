@@ -14,6 +14,8 @@ export interface RehearsalReport {
   readonly spread: number | null
   /** The error that ended training at an honest member before the last step, or of a script at the end; null without one. */
   readonly failure: DaemonReport['failure'] | null
+  /** True if the sites' class frequencies differ, and their script could use the balanced loss. Otherwise absent. */
+  readonly suggestsBalancedLoss?: boolean
   /** The members, in the order of the roster. */
   readonly peers: readonly MemberReport[]
 }

@@ -25,6 +25,7 @@ import { keepScriptFiles } from '../verdict/script-files.ts'
 import { showVerdict } from '../verdict/verdict.ts'
 import { readMeasuredRun, roundLimitAdvice } from '../waiting/suggest-limit.ts'
 import { dominantSiteAdvice } from './dominant-site.ts'
+import { labelSkewAdvice, needsBalancedLoss } from './label-skew.ts'
 import { LocalSwarm } from './local-swarm.ts'
 import { createMembers, type MemberChoices, type RehearsalMember, withMembers } from './members.ts'
 import { demoConclusion, introduction, resultLines } from './output.ts'
@@ -119,6 +120,7 @@ export async function runRehearsal(
     const conclusion = kind === 'demo' ? demoConclusion(report) : undefined
     const claims = endings.find(({ attack }) => attack === undefined)?.members ?? []
     const advice = trainer === undefined ? [] : dominantSiteAdvice(report.swarm.f, report.peers, claims)
+    if (report.suggestsBalancedLoss) advice.push(labelSkewAdvice)
     const [founder] = members
     if (kind === 'rehearsal' && founder !== undefined)
       advice.push(...roundLimitAdvice([await readMeasuredRun(founder.data, endings)]))
@@ -249,6 +251,7 @@ async function reportOf(
     seconds,
     spread: hasDiverged ? null : await modelSpread(honest.flatMap(({ modelPath }) => modelPath ?? [])),
     failure,
+    ...(needsBalancedLoss(honest) && { suggestsBalancedLoss: true }),
     peers,
   }
 }

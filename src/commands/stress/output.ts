@@ -1,6 +1,7 @@
 /** The table and the plot of a stress test. */
 import { drawBars } from '../../lab/report/charts.ts'
 import { printable } from '../../util/coded-error.ts'
+import { labelSkewAdvice } from '../rehearsal/label-skew.ts'
 import { alignColumns } from '../shared/terminal.ts'
 import { isMisbehaviour, isSameCase, type Method, methods } from './cases.ts'
 import type { StressRun } from './report.ts'
@@ -49,6 +50,7 @@ export function summaryLines(summary: Summary, runs: readonly StressRun[]): stri
     ...warnings,
     ...worst,
     ...describeStrongestAttack(summary.strongestAttack),
+    ...(runs[0]?.suggestsBalancedLoss ? [labelSkewAdvice] : []),
     ...methodNotes(summary, runs),
     caution,
   ]

@@ -33,6 +33,8 @@ const runSchema = z.object({
   gradient: z.enum(['loss', 'margin', 'none']).optional(),
   /** True if the attacker's updates often came too late for their round. */
   isLate: z.boolean().optional(),
+  /** As in the report of a rehearsal. */
+  suggestsBalancedLoss: z.boolean().optional(),
   /** The sites that were honest in this run. */
   sites: z.array(siteSchema),
 })

@@ -89,9 +89,9 @@ export async function runStressCase(
 async function measure(
   rehearsal: Rehearsal,
   context: RehearsalContext,
-): Promise<Pick<StressRun, 'outcome' | 'notes' | 'sites' | 'gradient' | 'isLate'>> {
+): Promise<Pick<StressRun, 'outcome' | 'notes' | 'sites' | 'gradient' | 'isLate' | 'suggestsBalancedLoss'>> {
   try {
-    const { failure, peers } = await runRehearsal(rehearsal, context)
+    const { failure, peers, suggestsBalancedLoss } = await runRehearsal(rehearsal, context)
     const [attack = ''] = rehearsal.attacks
     const attacker = peers.find(({ honest }) => !honest)
     const gradient = gradientUsed(attack, attacker)
@@ -104,6 +104,7 @@ async function measure(
       notes: [...doubtsAmong(warnings, rehearsal.attacks), ...(misses ? [misses] : [])],
       gradient,
       ...(misses && { isLate: true }),
+      ...(suggestsBalancedLoss && { suggestsBalancedLoss }),
       sites: peers.flatMap((peer, i) => (peer.honest ? resultOf(peer, siteAt(i, rehearsal.leftOut)) : [])),
     }
   } catch (error) {

@@ -86,6 +86,7 @@ export class StatusTracker {
   /** The step of the last model that this peer loaded, from disk or from other members. */
   #adoptedStep: Step = 0
   #evaluation: DaemonStatus['evaluation']
+  #labelCounts: DaemonStatus['labelCounts']
   #hasMeasured = false
   /** Whether a script can measure the model, although it may have been too busy so far. */
   scriptEvaluates = false
@@ -287,6 +288,7 @@ export class StatusTracker {
       ...(!this.#hasMeasured && !this.scriptEvaluates && { neverEvaluates: true }),
       ...(common && { common: testResultOf(common) }),
     }
+    this.#labelCounts = own.fromScript?.labelCounts
     this.findings.addEvaluation(step, own)
     this.onEvaluation(this.#evaluation, own)
   }
@@ -353,6 +355,7 @@ export class StatusTracker {
       ...this.#waits?.ofSwarm(),
       ...(warnings.length > 0 && { warnings }),
       ...(labelCheck && { labelCheck }),
+      ...(this.#labelCounts && { labelCounts: this.#labelCounts }),
       ...(ending && { ending }),
       times: { ...this.#times },
       ...(this.#quorum === undefined ? {} : { quorum: this.#quorum.status() }),

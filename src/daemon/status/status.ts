@@ -354,6 +354,8 @@ export const statusSchema = currentStatus.extend({
   labelCheck: z
     .enum(['checked', 'not-run', 'no-labels', 'one-class', 'few-samples', 'inconclusive'])
     .optional(),
+  /** The number of test samples of each class. Only a rehearsed script without the balanced loss reports it. */
+  labelCounts: z.array(z.number()).readonly().optional(),
   /** What this peer had counted about the members that have left since it started. */
   formerMembers: z
     .array(currentStatus.shape.members.element.omit({ self: true, connected: true }))

@@ -94,6 +94,8 @@ const scriptMessage = z.discriminatedUnion('kind', [
     labelled: labelledSchema.optional(),
     /** The number of samples of each class. The minimum count needs this or `labelled`. */
     classSizes: z.array(z.int().min(0)).optional(),
+    /** The same by class number, for a rehearsal's advice. A script with the balanced loss leaves it out. */
+    labelCounts: z.array(z.int().min(0)).optional(),
   }),
 ])
 
@@ -106,7 +108,7 @@ export type TrainerReport = Pick<
   Extract<ScriptMessage, { kind: 'trained' }>,
   'samples' | 'metrics' | 'perClass' | 'nanOutput' | 'device' | 'left' | 'gradients' | 'unread' | 'unfrozen'
 > &
-  Pick<Extract<ScriptMessage, { kind: 'evaluated' }>, 'labelled' | 'classSizes'>
+  Pick<Extract<ScriptMessage, { kind: 'evaluated' }>, 'labelled' | 'classSizes' | 'labelCounts'>
 
 /** Why a script was started. Only in the phase `swarm` may it run to its end. */
 export type ScriptPhase = 'swarm' | 'doctor' | 'check' | 'probe' | 'alone' | 'own'

@@ -446,7 +446,7 @@ async function subtractInto(into: Float32Array, a: Float32Array, b: Float32Array
 }
 
 export function evaluationOf(
-  { samples, metrics: all, labelled, perClass, classSizes }: TrainerReport,
+  { samples, metrics: all, labelled, perClass, classSizes, labelCounts }: TrainerReport,
   source: 'evaluation' | 'training',
 ): Evaluation {
   const { loss, accuracy, ...others } = all
@@ -463,6 +463,7 @@ export function evaluationOf(
       ...(source === 'training' && samples > 0 && { trainedSamples: samples }),
       ...(perClass && { perClass }),
       ...(classSizes && { classSizes }),
+      ...(labelCounts && { labelCounts }),
     },
     ...(labelled && { labelChecks: [labelled] }),
   }

@@ -1,0 +1,114 @@
+"""test/client/contract.test.ts has the figures that both clients share."""
+
+import os
+import subprocess
+import sys
+from collections import Counter
+
+import medoid
+import numpy
+import pandas
+import pytest
+import torch
+from medoid._margin import error_rates, nodes_of
+from torch import nn
+from torch.nn import functional
+
+
+@pytest.fixture(autouse=True)
+def new_script(monkeypatch):
+    for name in ("_is_used", "_is_forbidden"):
+        monkeypatch.setattr(f"medoid._balanced_loss.{name}", False)
+    torch.manual_seed(0)
+
+
+@pytest.mark.parametrize(("counts", "width"), [([90, 9, 1], 3), ([97, 3], 1), ([20_000, 1], 1)])
+def test_a_model_without_inputs_learns_the_frequencies_of_its_site_only_after_calibration(counts, width):
+    labels = torch.arange(len(counts)).repeat_interleave(torch.tensor(counts))
+    loss, logits = medoid.balanced_loss(labels.bincount()), torch.randn(1, width).double().requires_grad_()
+    optimizer = torch.optim.LBFGS([logits], max_iter=100, tolerance_change=0, line_search_fn="strong_wolfe")
+
+    def step():
+        optimizer.zero_grad()
+        value = loss(logits.expand(len(labels), -1), labels)
+        value.backward()
+        return value
+
+    optimizer.step(step)
+    shares = [count / len(labels) for count in counts][-width:]
+    for form in (logits, logits.detach().numpy()):
+        assert loss.probabilities(form)[0].tolist() == pytest.approx(shares, rel=1e-3)
+    if min(loss.offsets) > -4:
+        raw = logits.sigmoid() if width == 1 else logits.softmax(1)
+        assert raw[0].tolist() == pytest.approx([1 / len(counts)] * width, rel=1e-3)
+
+
+def test_all_forms_of_a_batch_have_the_same_loss():
+    loss, single, labels = medoid.balanced_loss([50, 3]), torch.randn(6), torch.tensor([0, 1, 0, 0, 1, 0])
+    logits = torch.stack([torch.zeros(6), single], 1)
+    forms = [
+        loss(single, labels.bool()),
+        loss(single[:, None], labels.float()),
+        loss(logits, functional.one_hot(labels).float()),
+        loss(logits.T.reshape(1, 2, 2, 3), labels.reshape(1, 2, 3)),
+        loss(logits.repeat(2, 1), functional.pad(labels, (0, 6), value=-100)),
+        loss(logits.half().repeat(50_000, 1), labels.repeat(50_000)),
+        sum(map(loss, logits.split(1), labels.split(1))) / 6,
+    ]
+    assert [one.item() for one in forms] == pytest.approx([loss(logits, labels).item()] * len(forms), rel=1e-3)
+
+
+def test_counts_and_labels_that_would_mislead_are_refused():
+    labels = [1, 1, 0]
+    for counts in (pandas.Series(labels).value_counts(), Counter(labels), [0.9, 0.1], None):
+        with pytest.raises(ValueError, match="bincount"):
+            medoid.balanced_loss(counts)
+    loss = medoid.balanced_loss(pandas.Series(labels).value_counts().sort_index())
+    with pytest.raises(ValueError, match="0 or 1"):
+        loss(torch.zeros(2), torch.tensor([-1, 1]))
+    with pytest.raises(TypeError, match="and then the labels"):
+        loss(torch.zeros(2), torch.zeros(2, requires_grad=True))
+
+
+@pytest.mark.parametrize("shape", [(5, 2), (5, 2, 3), (5, 2, 3, 4), (5,)])
+def test_a_staged_attack_gets_the_margin_of_the_model_without_the_offsets(shape):
+    logits, labels = torch.randn(shape, requires_grad=True), torch.randint(2, (5, *shape[2:]))
+    is_single = len(shape) == 1
+    plain = functional.binary_cross_entropy_with_logits if is_single else functional.cross_entropy
+    (own,), (expected,) = (
+        error_rates(nodes_of([loss(logits, labels.float() if is_single else labels)]))
+        for loss in (medoid.balanced_loss([100, 1]), plain)
+    )
+    torch.testing.assert_close(own, expected)
+
+
+def test_a_private_script_cannot_build_the_loss_after_join(daemon):
+    daemon("end")
+    with medoid.join(nn.Linear(1, 2), private_records=9), pytest.raises(RuntimeError, match="get no noise"):
+        medoid.balanced_loss([4, 5])
+
+
+def test_a_rehearsal_counts_the_labels_of_all_batches(play, monkeypatch):
+    monkeypatch.setenv("MEDOID_REHEARSAL", "1")
+    labels = torch.tensor([0] * 499 + [-1, 2])
+    metrics = {"labels": labels.split(250), "scores": torch.zeros(501, 3).split(250)}
+    assert play(nn.Linear(1, 3), "evaluate", "end", evaluate=lambda: metrics).reports[0]["labelCounts"] == [499, 0, 1]
+
+
+KERAS = """
+import keras, medoid, numpy
+
+single, labels = numpy.array([[0.5], [-1.0], [2.0]]), numpy.array([0, 1, 1])
+both = numpy.hstack([0 * single, single])
+for x, y in [(single, labels), (both, labels), (both, numpy.eye(2)[labels])]:
+    model = keras.Sequential([keras.layers.Dense(x.shape[1], kernel_initializer="identity")])
+    model.compile("sgd", medoid.balanced_loss([50, 3]).for_keras)
+    print(model.fit(x, y, verbose=0).history["loss"][0])
+"""
+
+
+def test_keras_has_the_same_loss(tmp_path):
+    environment = {**os.environ, "KERAS_BACKEND": "jax", "KERAS_HOME": str(tmp_path)}
+    printed = subprocess.check_output([sys.executable, "-c", KERAS], env=environment, text=True)
+    expected = medoid.balanced_loss([50, 3])(torch.tensor([0.5, -1, 2]), torch.tensor([0, 1, 1])).item()
+    assert numpy.array(printed.split(), float) == pytest.approx([expected] * 3, rel=1e-5)
