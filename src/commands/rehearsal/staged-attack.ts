@@ -9,7 +9,7 @@ import type { MemberReport } from './report.ts'
 
 type Warning = MemberReport['warnings'][number]
 
-const findingsOfAttacks = ['FINDING_ATTACKER', 'FINDING_LEFT_OUT', 'FINDING_UPDATES']
+const findingsOfAttacks = ['FINDING_ATTACKER', 'FINDING_LEFT_OUT', 'FINDING_OVERSIZED', 'FINDING_UPDATES']
 const maxEvidenceLength = 256
 
 const isViolation = (code: string): code is FaultKind =>

@@ -1,6 +1,7 @@
 /** The sentences of findings. Each gives its evidence and the next step. Only a proof accuses anybody. */
 import type { ClassPair } from '../../data/label-check.ts'
 import { createErrorFactory, printable, type Sentences } from '../../util/coded-error.ts'
+import { type OversizedEvidence, oversizedFactor } from './oversized-updates.ts'
 
 interface Evidence {
   FINDING_EXCHANGED: ClassPair
@@ -11,6 +12,7 @@ interface Evidence {
   FINDING_SCALE: { ratio: number }
   FINDING_WORSE: { metric: string; value: number; expected: number }
   FINDING_UPDATES: { member: string | undefined; ratio: number; rounds: number }
+  FINDING_OVERSIZED: { member: string | undefined } & OversizedEvidence
   FINDING_LEFT_OUT: { member: string; ignored: number; steps: number }
   FINDING_REPORTED: { member: string; codes: readonly string[] }
   FINDING_ATTACKER: { member: string; command: string }
@@ -54,6 +56,8 @@ export const findingSentences: Sentences<SiteFinding> = {
     `The swarm's model has the ${metric} ${Number(value.toPrecision(3))} here, which is worse than the ${Number(expected.toPrecision(3))} without this training. Compare labels and units with another member. If all members see this, lower the learning rate. ${orAnAttack}`,
   FINDING_UPDATES: ({ member, ratio, rounds }) =>
     `${member === undefined ? 'This peer' : `The member ${member}`} has sent updates of about ${rounded(ratio)} times the median norm or ${ratio < 1 ? 'less' : 'more'}, in ${rounds} rounds in a row. Compare its learning rate, its optimiser steps per round and the units of its inputs with the others'.`,
+  FINDING_OVERSIZED: ({ member, oversized, steps }) =>
+    `${member === undefined ? 'This peer' : `The member ${member}`} has sent updates over ${oversizedFactor} times as large as its number of samples explains, in ${oversized} of the first ${steps} rounds. An attack can cause this, but so can a mistake or unusual data. Compare its learning rate, its optimiser steps per round, its labels and its units with the others'.`,
   FINDING_LEFT_OUT: ({ member, ignored, steps }) =>
     `The member ${member} differs from the others: the rule gave it little or no weight in ${ignored} of ${steps} rounds. Ask its operator to compare labels and units with yours. ${noAccusation}`,
   FINDING_REPORTED: ({ member, codes }) =>

@@ -11,8 +11,9 @@ import type { CodedError } from '../../util/coded-error.ts'
 import { daemonError } from '../errors.ts'
 import { findingError, publishedFindings } from './errors.ts'
 import { goodFit, isRefuted, judgeModel, labelCheckState, type Others } from './judge-model.ts'
-import { extendStreak, judgedRounds, type Streak } from './judge-updates.ts'
+import { extendStreak, judgedRounds, type MeasuredUpdate, type Streak } from './judge-updates.ts'
 import type { MemberHistories } from './member-history.ts'
+import { OversizedUpdates } from './oversized-updates.ts'
 import type { LabelCheckState } from './status.ts'
 
 export const findingsState = z.object({
@@ -29,6 +30,7 @@ export interface FindingSources {
   readonly histories: MemberHistories
   readonly published: Pick<PublishedMetrics, 'checks' | 'publishCheck'> | undefined
   readonly isHonest: boolean
+  readonly isPrivate: () => boolean
 }
 
 /** A young model orders classes by accident. It is judged after `learnedStep`, or once it works for the others. */
@@ -55,6 +57,7 @@ export class Findings {
   attackers: () => { member: PeerId; command: string }[] = () => []
   readonly #sources: FindingSources
   readonly #streaks = new Map<PeerId, Streak>()
+  readonly #oversized = new OversizedUpdates()
   /** How often each finding was made or withdrawn in the log. */
   readonly #logged = new Map<string, number>()
   readonly #toldLabelChecks = new Set<LabelCheckState>()
@@ -137,19 +140,21 @@ export class Findings {
     published?.publishCheck({ fit: coarse(auc), spread: coarse(spread), isChecked, codes })
   }
 
-  /** @param updates each `length` is a multiple of a typical one, and `size` is 0 if it is unknown */
-  addUpdates(updates: readonly { peer: PeerId; length: number; size: number }[]): void {
-    const untrained = updates.filter(({ peer }) =>
-      this.#sources.histories.of(peer).history?.recent.endsWith('m'),
-    )
+  addUpdates(step: Step, updates: readonly MeasuredUpdate[]): void {
+    const { histories, swarm, isPrivate } = this.#sources
+    const trained = updates.filter(({ peer }) => !histories.of(peer).history?.recent.endsWith('m'))
     // If most members have not trained, the typical update says nothing.
-    if (2 * untrained.length > updates.length) return
-    const typical = updates.map(({ size }) => size).sort((a, b) => a - b)[updates.length >> 1]
-    for (const { peer, length, size } of this.judgesUpdates ? updates : [])
-      this.#streaks.set(
-        peer,
-        extendStreak(this.#streaks.get(peer), length, size && typical ? size / typical : 1),
-      )
+    if (2 * trained.length < updates.length) return
+    // A private update is mostly noise, of which a small site adds more.
+    const judgesOversized = !isPrivate()
+    for (const update of updates) {
+      const { peer } = update
+      const others = trained.filter((other) => other !== update)
+      const comparison = { others, f: swarm().f, isScript: this.judgesUpdates }
+      if (this.judgesUpdates)
+        this.#streaks.set(peer, extendStreak(this.#streaks.get(peer), update, comparison))
+      if (judgesOversized) this.#oversized.add(step, update, comparison)
+    }
   }
 
   /** Judges each member by its updates, and takes note of what it reports about itself. */
@@ -178,6 +183,12 @@ export class Findings {
           'length',
           isSound ? undefined : findingError({ code: 'FINDING_UPDATES', member, ratio, rounds }),
         )
+
+      const { evidence, soundInRow } = this.#oversized.of(peer)
+      if (soundInRow >= refutingSteps) this.#set(peer, 'oversized', undefined)
+      // FINDING_UPDATES says the same, with a larger factor.
+      else if (evidence && !(`${peer} length` in this.state.found))
+        this.#set(peer, 'oversized', findingError({ code: 'FINDING_OVERSIZED', member, ...evidence }))
 
       const told = published?.checks.get(peer)?.codes
       const codes = [...publishedFindings.keys()].filter((code) => told?.includes(code))

@@ -1,4 +1,5 @@
 /** Notices a member whose updates have a far smaller or larger norm than its number of samples explains. */
+import type { PeerId } from '../../mesh/mesh.ts'
 import { quantisationRatio } from '../../page/update-norm.ts'
 
 /** A finding needs this many unusual updates in a row. */
@@ -9,6 +10,21 @@ const maxRatio = 20
 const maxLateRatio = 200
 /** A small site takes few local steps, so its update shrinks with its size. It may be this much smaller still. */
 const smallSiteMargin = 5
+
+export interface MeasuredUpdate {
+  readonly peer: PeerId
+  /** The update's norm, divided by the median member's. */
+  readonly length: number
+  /** The member's number of samples, or 0 if it is unknown. */
+  readonly size: number
+}
+
+export interface UpdateComparison {
+  /** The updates of the other members that have trained in this round. */
+  readonly others: readonly MeasuredUpdate[]
+  readonly f: number
+  readonly isScript: boolean
+}
 
 /** Rounds in a row with updates of one kind. */
 export interface Streak {
@@ -21,12 +37,13 @@ export interface Streak {
   readonly wasUsual: boolean
 }
 
-/**
- * @param ratio the update's norm, divided by the median member's
- * @param size the member's number of samples, divided by the median member's
- */
-export function extendStreak(last: Streak | undefined, ratio: number, size: number): Streak {
-  const kind = kindOfUpdate(ratio, size, last)
+export function extendStreak(
+  last: Streak | undefined,
+  update: MeasuredUpdate,
+  comparison: UpdateComparison,
+): Streak {
+  const ratio = update.length
+  const kind = kindOfUpdate(update, comparison, last)
   if (kind !== last?.kind) return { kind, rounds: 1, ratio, wasUsual: last?.wasUsual ?? false }
   const leastUnusual = kind === 'short' ? Math.max(ratio, last.ratio) : Math.min(ratio, last.ratio)
   const rounds = last.rounds + 1
@@ -34,12 +51,24 @@ export function extendStreak(last: Streak | undefined, ratio: number, size: numb
   return { kind, rounds, ratio: leastUnusual, wasUsual }
 }
 
-function kindOfUpdate(ratio: number, size: number, last: Streak | undefined): Streak['kind'] {
+function kindOfUpdate(
+  { length, size }: MeasuredUpdate,
+  { others, f }: UpdateComparison,
+  last: Streak | undefined,
+): Streak['kind'] {
   const limit = last?.wasUsual ? maxLateRatio : maxRatio
+  const pairs = others.map((other) => ({
+    ratio: length / other.length,
+    sizeRatio: size && other.size ? size / other.size : 1,
+  }))
+  // Attackers can move the median norm and the median size apart. More than f members include an honest one.
+  const enough = Math.max(f + 1, others.length / 2)
   // A site with k times the samples takes k times the steps in an epoch, and may move k times as far.
-  if (ratio > limit * Math.max(1, size)) return 'long'
-  if (ratio < Math.min(1 / maxRatio, size / smallSiteMargin)) return 'short'
-  if (ratio >= quantisationRatio) return 'usual'
+  const longer = pairs.filter(({ ratio, sizeRatio }) => ratio > limit * Math.max(1, sizeRatio))
+  const shorter = pairs.filter(({ ratio, sizeRatio }) => ratio < sizeRatio / smallSiteMargin)
+  if (length > limit && longer.length >= enough) return 'long'
+  if (length < 1 / maxRatio && shorter.length >= enough) return 'short'
+  if (length >= quantisationRatio) return 'usual'
   // Only an update with little quantisation error, such as the first, shows how small the change really is.
   return last?.kind === 'short' ? 'short' : 'unclear'
 }

@@ -105,6 +105,7 @@ export class StatusTracker {
       swarm: () => this.#facts.swarm,
       members: () => [...this.#members.keys()],
       isHonest: facts.attack === undefined,
+      isPrivate: () => sources.privacy?.() !== undefined,
     })
   }
 
@@ -268,6 +269,7 @@ export class StatusTracker {
     this.histories.addStep(report.step, marks, still)
     this.onStep(report.step, influences, marks)
     this.findings.addUpdates(
+      report.step,
       Array.from(influences, ([peer, { length = 1 }]) => ({
         peer,
         length,

@@ -18,6 +18,7 @@ function member(...fits: number[]) {
   const log: string[] = []
   const findings = new Findings({
     ...{ self: 'a', swarm: () => ({ f: 1, steps: 20 }), members: () => peers, histories, isHonest: true },
+    isPrivate: () => false,
     published: { checks, publishCheck: (check) => void sent.push(check) },
   })
   findings.judgesUpdates = true
@@ -33,6 +34,7 @@ function member(...fits: number[]) {
     for (const length of lengths) {
       histories.addStep(++step, new Map(peers.map((one) => [one, one === peer ? mark : 'counted'])))
       findings.addUpdates(
+        step,
         peers.map((one) => (one === peer ? { peer, length, size } : { peer: one, length: 1, size: 100 })),
       )
       findings.review()

@@ -1,0 +1,72 @@
+/**
+ * Notices a member whose updates are several times as large as its number of samples explains, from the start of a run.
+ *
+ * Only the start counts. Once the others have converged, an honest site with unusual data can send ten times their norm.
+ * And the median is no reference, because attackers can lower the median norm while they raise the median size.
+ */
+import type { PeerId, Step } from '../../mesh/mesh.ts'
+import type { MeasuredUpdate, UpdateComparison } from './judge-updates.ts'
+
+/** An update is oversized above this multiple of the explained norm, and clearly sound below `soundFactor`. */
+export const oversizedFactor = 3
+const soundFactor = 1.5
+/** A member can be named after these steps, if this share of all steps so far was oversized. */
+const [firstVerdictStep, lastVerdictStep] = [10, 30]
+const minOversizedShare = 0.9
+
+export interface OversizedEvidence {
+  readonly oversized: number
+  readonly steps: Step
+}
+
+interface Tally {
+  /** A round that this process has not seen does not count. So a restart cannot make late rounds look like the start. */
+  readonly oversized: number
+  readonly soundInRow: number
+  /** Present if the member's last round justifies a finding. */
+  readonly evidence?: OversizedEvidence
+}
+
+export class OversizedUpdates {
+  readonly #tallies = new Map<PeerId, Tally>()
+
+  add(step: Step, update: MeasuredUpdate, comparison: UpdateComparison): void {
+    const factor = unexplainedFactor(update, comparison)
+    if (factor === undefined) return
+    const before = this.of(update.peer)
+    const oversized = before.oversized + (factor > oversizedFactor ? 1 : 0)
+    const soundInRow = factor < soundFactor ? before.soundInRow + 1 : 0
+    const isDue = step >= firstVerdictStep && step <= lastVerdictStep
+    const isNamed = isDue && oversized >= minOversizedShare * step
+    this.#tallies.set(update.peer, {
+      oversized,
+      soundInRow,
+      ...(isNamed && { evidence: { oversized, steps: step } }),
+    })
+  }
+
+  of(peer: PeerId): Tally {
+    return this.#tallies.get(peer) ?? { oversized: 0, soundInRow: 0 }
+  }
+}
+
+/**
+ * Returns the factor by which an update exceeds all others, allowing for size, apart from f - 1 possible accomplices.
+ * Attackers cannot raise it above its value among the honest updates alone. Undefined if too few sizes are known.
+ */
+function unexplainedFactor(
+  { length, size }: MeasuredUpdate,
+  { others, f, isScript }: UpdateComparison,
+): number | undefined {
+  const explained = others
+    .filter((other) => other.size > 0)
+    .map((other) => {
+      const sizeRatio = Math.max(1, size / other.size)
+      // A script with k times the samples takes k times the steps. Built-in learners all take equally many.
+      return other.length * (isScript ? sizeRatio : Math.sqrt(sizeRatio))
+    })
+  const rank = Math.max(1, f)
+  // With fewer updates, attackers could supply the reference.
+  if (size === 0 || explained.length < 2 * rank) return undefined
+  return length / Number(explained.sort((a, b) => b - a)[rank - 1])
+}
