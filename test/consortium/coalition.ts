@@ -21,8 +21,9 @@ const never = () => new Promise<never>(() => {})
 
 /** Returns the methods with which the protocol code of `site` must send. They record, or attack. */
 export function senderFor(log: RunLog, site: number, mesh: Sender): Sender {
-  if (log.consortium.sites[site]?.role === 'attacker' && !hasFalseReturns(log.consortium))
-    return new TimingAttacker(log, site, mesh)
+  const { consortium } = log
+  const playsWithTime = consortium.attackers !== 'framer' && !hasFalseReturns(consortium)
+  if (consortium.sites[site]?.role === 'attacker' && playsWithTime) return new TimingAttacker(log, site, mesh)
   return {
     offer: (tag, payload) => mesh.offer(tag, payload),
     publish(tag, payload, options) {

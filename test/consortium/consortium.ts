@@ -20,6 +20,8 @@ export interface Site {
   readonly trainingMs: Milliseconds
   /** The number of samples that it claims. */
   readonly size: number
+  /** Its learning rate. @default 0.1 */
+  readonly rate?: number
   /** As for `--stream`. */
   readonly streams?: boolean
 }
@@ -51,13 +53,15 @@ export interface Consortium {
   readonly accidents: readonly Accident[]
   /**
    * A `staller` uses up every wait. A `splitter` gets its updates and models to only one member in time. Only an
-   * `equivocator` signs messages that prove its attack. The last two are in false-returns.ts. @default discreet
+   * `equivocator` signs messages that prove its attack. A `framer` is punctual, and lies only by its norm and size.
+   * The last two are in false-returns.ts. @default discreet
    */
   readonly attackers?:
     | 'discreet'
     | 'equivocator'
     | 'staller'
     | 'splitter'
+    | 'framer'
     | 'pretender'
     | 'restarter'
     | undefined
@@ -116,8 +120,8 @@ export function scriptSwarm(consortium: Consortium, peers: readonly PeerId[]): R
 }
 
 /** Each site has another optimum. So two members that aggregate different updates get different models. */
-export function siteLearner({ seed, dimension }: Consortium, site: number): Learner {
+export function siteLearner({ seed, dimension, sites }: Consortium, site: number): Learner {
   const random = seededRandom(seed, 'optimum', site)
   const center = Float32Array.from({ length: dimension }, () => 0.5 + random.uniform())
-  return quadraticLearner({ center, schedule: { kind: 'constant', rate: 0.1 } })
+  return quadraticLearner({ center, schedule: { kind: 'constant', rate: sites[site]?.rate ?? 0.1 } })
 }

@@ -127,8 +127,13 @@ test("a member's own finding stands for the others' lines about it", () => {
 
 test('a finding about a staged attacker gives no advice', () => {
   const member = statusOf(1, 40).peer
-  const evidence = { member, ratio: 34.5, rounds: 5, ignored: 9, steps: 10, command: 'remove' }
-  for (const code of ['FINDING_UPDATES', 'FINDING_LEFT_OUT', 'FINDING_ATTACKER'] as const)
+  const evidence = { member, ratio: 34.5, rounds: 5, ignored: 9, oversized: 9, steps: 10, command: 'remove' }
+  for (const code of [
+    'FINDING_UPDATES',
+    'FINDING_OVERSIZED',
+    'FINDING_LEFT_OUT',
+    'FINDING_ATTACKER',
+  ] as const)
     for (const attack of ['alie', undefined]) {
       const { message } = findingError({ code, ...evidence })
       const warnings = [{ code, message, about: member }]
