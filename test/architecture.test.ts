@@ -144,7 +144,7 @@ const subfolders: Readonly<Record<string, readonly string[]>> = {
 const sharedTypes: Readonly<Record<string, readonly string[]>> = {
   agreement: ['src/model/learner.ts'],
   attack: ['src/model/learner.ts', 'src/model/flatten.ts', 'src/data/sampling/poison.ts'],
-  protocols: ['src/model/learner.ts'],
+  protocols: ['src/model/learner.ts', 'src/model/flatten.ts'],
   page: ['src/daemon/status/status.ts'],
 }
 

@@ -56,6 +56,7 @@ class Request(TypedDict, total=False):
 
     kind: str
     memory: str
+    exact: bool
     step: int
     round: int
     steps: int
@@ -160,7 +161,12 @@ class Daemon:
 
     def greet(self, hello: Mapping[str, object], size: int) -> int:
         self._lines.write({"kind": "hello", "version": VERSION, "aborts": True, **hello})
-        return os.open(self._lines.read()["memory"], os.O_RDWR)
+        welcome, tensors = self._lines.read(), hello.get("tensors")
+        if not welcome.get("exact") and isinstance(tensors, list) and any("exact" in one for one in tensors):
+            raise RuntimeError(
+                "The medoid that has started this script would ignore exact=. Upgrade it to 0.7.0 or later."
+            )
+        return os.open(welcome["memory"], os.O_RDWR)
 
     def ready(self) -> None:
         self._lines.write({"kind": "ready"})

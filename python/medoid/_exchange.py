@@ -45,6 +45,7 @@ class Exchange:
         self.local = {name: use for name, use in kept.items() if name not in self._ties}
         unfrozen = set(_matching(list(tensors), exchange))
         self._chosen = unfrozen
+        self._exact: set[str] = set()
         #: Whether a tensor of `local` gets its values from training.
         self.trains_local = any(use is Use.EXCHANGED or name in unfrozen for name, use in self.local.items())
         self._tied_local = [name for name in kept if name in self._ties]
@@ -117,10 +118,26 @@ class Exchange:
             remedy = "Make the tensors that the script trains parameters, and not buffers."
         return f"The model has nothing to train together, because no parameter is exchanged. {remedy}"
 
+    def make_exact(self, patterns: Sequence[str]) -> None:
+        """A tied tensor is exact if a pattern matches any of its names."""
+        for pattern in patterns:
+            names = {self._ties.get(name, name) for name in _matching(list(self._roles), [pattern])} & self.names
+            if not names:
+                raise ValueError(
+                    f"exact= has {pattern!r}, which matches no exchanged tensor. "
+                    "Name it in exchange= too, and not in local=."
+                )
+            self._exact |= names
+
     def listing(self) -> list[dict[str, object]]:
         """The field `tensors` of `hello`."""
         return [
-            {"name": name, "shape": shape, **({"buffer": True} if self._roles[name].is_buffer else {})}
+            {
+                "name": name,
+                "shape": shape,
+                **({"buffer": True} if self._roles[name].is_buffer else {}),
+                **({"exact": True} if name in self._exact else {}),
+            }
             for name, shape in self._shapes.items()
         ]
 
@@ -149,7 +166,7 @@ class Exchange:
     def store(self, memory: memoryview) -> None:
         tensors = self._current()
         for name, place in self._places.items():
-            tensors[name].store_change(memory[place], self._roles[name].is_buffer)
+            tensors[name].store_change(memory[place], self._roles[name].is_buffer or name in self._exact)
         self._warn_of_changes(tensors)
         for name, first in self._loosened_ties(tensors):
             if tensors[name].checksum() != tensors[first].checksum():

@@ -66,7 +66,7 @@ def run_app(arguments: Sequence[str]) -> None:
     # Many apps save their model in `evaluate_fn`. The verdict needs its metrics, but doctor does not.
     calls_evaluate_fn = not flags.no_evaluate_fn and os.environ.get("MEDOID_PHASE") != "doctor"
     facts = _load(flags.facts, folder) if flags.facts else None
-    with _rounds_of_the_swarm(grid, Options(flags.exchange, flags.local, calls_evaluate_fn, facts)):
+    with _rounds_of_the_swarm(grid, Options(flags.exchange, flags.local, flags.exact, calls_evaluate_fn, facts)):
         server(grid, Context(_RUN_ID, _SERVER_ID, {}, RecordDict(), run_config))
     if not grid.has_run:
         raise RuntimeError("The ServerApp has ended without training. Let it call start of a strategy, such as FedAvg.")
@@ -113,6 +113,7 @@ def _parse(arguments: Sequence[str]) -> argparse.Namespace:
     parser.add_argument("--node-config", action="append", help="as for flower-supernode")
     parser.add_argument("--no-evaluate-fn", action="store_true", help="leave out the ServerApp's own evaluation")
     parser.add_argument("--exchange", action="append", default=[], metavar="NAME", help="as in medoid.join")
+    parser.add_argument("--exact", action="append", default=[], metavar="NAME", help="as in medoid.join")
     parser.add_argument("--local", action="append", default=[], metavar="NAME", help="as in medoid.join")
     parser.add_argument("--facts", metavar="MODULE:NAME", help="a dict of the app, as facts in medoid.join")
     return parser.parse_args(arguments)

@@ -32,6 +32,7 @@ if TYPE_CHECKING:
 class Options(NamedTuple):
     exchange: Sequence[str]
     local: Sequence[str]
+    exact: Sequence[str]
     calls_evaluate_fn: bool
     facts: Mapping[str, object] | None
 
@@ -93,6 +94,7 @@ class _Rounds(ABC):
             validate=(lambda: _with_usual_names(measure(is_validation=True))) if self.validates else None,
             exchange=self.options.exchange,
             local=self.options.local,
+            exact=self.options.exact,
             facts=self.options.facts,
         )
         while swarm.receive():

@@ -61,6 +61,7 @@ def join(
     exchange: Sequence[str] = (),
     local: Sequence[str] = (),
     tables: Sequence[str] = (),
+    exact: Sequence[str] = (),
     check_output: bool = True,
     private_records: int | None = None,
     optimizers: Sequence[Optimizer] = (),
@@ -84,6 +85,8 @@ def join(
     local: names of tensors that each member keeps for itself, in its state directory.
     tables: names of embedding tables, in addition to the PyTorch and Keras embeddings that medoid finds itself. The
         swarm then learns rows that few members use. The founder's script sets this for all members.
+    exact: names of tensors that must keep their signs, zeros or bounds, such as variances and pruned weights. They get
+        no quantisation and no server optimiser. All members must name the same ones.
     check_output: whether to look for NaN in the output of a module.
     private_records: the number of training records. With it, the script promises to train only by
         `Swarm.private_gradient`. A private swarm needs this, and any other swarm refuses it.
@@ -100,6 +103,7 @@ def join(
         exchange=exchange,
         local=local,
         tables=tables,
+        exact=exact,
         check_output=check_output,
         private_records=private_records,
         optimizers=optimizers,
@@ -135,6 +139,7 @@ class Swarm:
         exchange: Sequence[str] = (),
         local: Sequence[str] = (),
         tables: Sequence[str] = (),
+        exact: Sequence[str] = (),
         check_output: bool = True,
         private_records: int | None = None,
         optimizers: Sequence[Optimizer] = (),
@@ -143,6 +148,7 @@ class Swarm:
     ) -> None:
         self.__ignores_local: bool = ignores_local(local)
         exchange, local, tables = tensor_names("exchange", exchange), local_names(local), tensor_names("tables", tables)
+        self.__exact: Sequence[str] = tensor_names("exact", exact)
         optimizers = optimizer_list(optimizers)
         schedules = None if schedules is None else scheduler_list(schedules)
         if private_records is not None:
@@ -151,7 +157,7 @@ class Swarm:
         if validate is not None:
             _check_validate(validate, evaluate, local)
         elif (
-            not any((exchange, local, tables, private_records, optimizers, facts))
+            not any((exchange, local, tables, self.__exact, private_records, optimizers, facts))
             and schedules is None
             and check_output
         ):
@@ -219,6 +225,7 @@ class Swarm:
     def __connect(self) -> None:
         self.__exchange = exchange_of(self.__model, *self.__patterns)
         self.__exchange.check()
+        self.__exchange.make_exact(self.__exact)
         hello: dict[str, object] = {"tensors": self.__exchange.listing(), **statistics_for_hello()}
         hello["evaluates"] = self.__measures["evaluate"] is not None
         if self.__measures["validate"] is not None:

@@ -52,6 +52,7 @@ def run(
     validate: Callable[[list[Array]], Mapping[str, SupportsFloat]] | None = None,
     exchange: Sequence[str] = (),
     local: Sequence[str] = (),
+    exact: Sequence[str] = (),
     facts: Mapping[str, object] | None = None,
 ) -> list[Array]:
     """Calls the client's `fit` in each round, and its `evaluate` when medoid asks. Returns the final arrays.
@@ -61,7 +62,7 @@ def run(
         `server_round` and `current_round` are always set.
     parameters: the initial model, for a client without `get_parameters`.
     validate: as in `medoid.join`, but it gets the arrays to measure.
-    exchange, local, facts: as in `medoid.join`.
+    exchange, local, exact, facts: as in `medoid.join`.
     """
     if is_instance(client, "flwr.clientapp", "ClientApp"):
         raise TypeError(f"flower.run takes a NumPyClient. {_FOR_AN_APP}")
@@ -84,7 +85,13 @@ def run(
     evaluates = hasattr(client, "evaluate") and not client.evaluate.__module__.endswith(".numpy_client")
     held_out = None if validate is None else lambda: validate(copies(model.arrays))
     swarm = Swarm(
-        model, evaluate if evaluates else None, validate=held_out, exchange=exchange, local=local, facts=facts
+        model,
+        evaluate if evaluates else None,
+        validate=held_out,
+        exchange=exchange,
+        local=local,
+        exact=exact,
+        facts=facts,
     )
     while swarm.receive():
         arrays, samples, metrics = client.fit(copies(model.arrays), configuration())

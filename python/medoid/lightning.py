@@ -56,6 +56,7 @@ class SwarmCallback(Callback):
         epochs: int = 1,
         exchange: Sequence[str] = (),
         local: Sequence[str] = (),
+        exact: Sequence[str] = (),
         facts: Mapping[str, object] | None = None,
     ) -> None:
         if epochs < 1:
@@ -63,6 +64,7 @@ class SwarmCallback(Callback):
         #: The connection to the swarm, once training has started.
         self.swarm: Swarm | None = None
         self._evaluate, self._epochs, self._exchange, self._local = evaluate, epochs, exchange, local
+        self.__exact: Sequence[str] = exact
         self._validate = validate
         self.__facts = facts
         self._is_training = False
@@ -110,6 +112,7 @@ class SwarmCallback(Callback):
             validate=validate,
             exchange=self._exchange,
             local=self._local,
+            exact=self.__exact,
             schedules=schedules,
             facts=self.__facts,
         )

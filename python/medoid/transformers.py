@@ -55,6 +55,7 @@ class SwarmCallback(TrainerCallback):
         samples: int | None = None,
         exchange: Sequence[str] = (),
         local: Sequence[str] = (),
+        exact: Sequence[str] = (),
         facts: Mapping[str, object] | None = None,
     ) -> None:
         if epochs is not None and steps is not None:
@@ -64,6 +65,7 @@ class SwarmCallback(TrainerCallback):
         #: The connection to the swarm, once training has started.
         self.swarm: Swarm | None = None
         self._evaluate, self._validate, self._exchange, self._local = evaluate, validate, exchange, local
+        self.__exact: Sequence[str] = exact
         self._epochs, self._steps, self._size = epochs, steps, samples
         self.__facts = facts
         self._trainer: Trainer = None
@@ -143,6 +145,7 @@ class SwarmCallback(TrainerCallback):
                 validate=validate,
                 exchange=self._exchange,
                 local=self._local,
+                exact=self.__exact,
                 schedules=[],
                 facts=self.__facts,
             )

@@ -29,6 +29,8 @@ export interface ClientOptions {
   readonly local?: readonly string[] | undefined
   /** Embedding tables, in addition to the weights of `tf.layers.embedding`. */
   readonly tables?: readonly string[] | undefined
+  /** Tensors that must keep their signs, zeros or bounds. They get no quantisation and no server optimiser. */
+  readonly exact?: readonly string[] | undefined
 }
 
 /** This member's connection to the swarm. */

@@ -59,7 +59,11 @@ export class DaemonLink implements ScriptLink {
 
   async greet(greeting: ScriptGreeting): Promise<ModelMemory> {
     this.#socket.write(`${JSON.stringify({ kind: 'hello', version, aborts: true, ...greeting })}\n`)
-    const { memory } = (await this.read()) as Extract<ScriptRequest, { kind: 'welcome' }>
+    const { memory, exact } = (await this.read()) as Extract<ScriptRequest, { kind: 'welcome' }>
+    if (!exact && greeting.tensors?.some((tensor) => tensor.exact)) {
+      const subject = 'The medoid that has started this script would ignore the option exact'
+      throw clientError({ code: 'CLIENT_BAD_VALUE', subject, remedy: 'Upgrade it to 0.7.0 or later' })
+    }
     return new ModelMemory(memory)
   }
 

@@ -25,7 +25,7 @@ export class TensorExchange {
   #frozen: Fingerprints
 
   /** @throws CLIENT_BAD_MODEL, CLIENT_BAD_VALUE */
-  constructor(model: unknown, { exchange = [], local = [], tables = [] }: ClientOptions) {
+  constructor(model: unknown, { exchange = [], local = [], tables = [], exact = [] }: ClientOptions) {
     const tensors = listTensors(model)
     const [unfrozen, kept] = [matching(tensors, exchange), matching(tensors, local)]
     const namedTables = matching(tensors, tables)
@@ -34,12 +34,14 @@ export class TensorExchange {
     const frozen = tensors.filter((tensor) => !isTrained(tensor) && !kept.has(tensor))
     const parameters = exchanged.filter(({ role }) => role !== 'buffer')
     if (!parameters.some(({ shape }) => sizeOfShape(shape) > 0)) throw nothingToTrain(tensors, kept)
+    const exactNames = new Set(exact.flatMap((pattern) => exactMatches(tensors, exchanged, pattern)))
     const tableNames = parameters.filter((one) => one.isTable || namedTables.has(one)).map(({ name }) => name)
     this.description = {
       tensors: exchanged.map(({ name, shape, role }) => ({
         name,
         shape: [...shape],
         buffer: role === 'buffer',
+        ...(exactNames.has(name) && { exact: true }),
       })),
       ...(tableNames.length > 0 && { tables: tableNames }),
       ...(frozen.length > 0 && { frozen: frozenDigest(frozen) }),
@@ -148,6 +150,22 @@ function matching(tensors: readonly ScriptTensor[], patterns: readonly string[])
     throw clientError({ code: 'CLIENT_BAD_VALUE', subject, remedy: 'A * matches any text' })
   })
   return new Set(found)
+}
+
+/** @throws CLIENT_BAD_VALUE if the pattern matches no exchanged tensor */
+function exactMatches(
+  tensors: readonly ScriptTensor[],
+  exchanged: readonly ScriptTensor[],
+  pattern: string,
+): string[] {
+  const matches = matching(tensors, [pattern])
+  const names = exchanged.filter((tensor) => matches.has(tensor)).map(({ name }) => name)
+  if (names.length > 0) return names
+  throw clientError({
+    code: 'CLIENT_BAD_VALUE',
+    subject: `The option exact has ${JSON.stringify(pattern)}, which matches no exchanged tensor`,
+    remedy: 'Name it in the option exchange too, and not in local',
+  })
 }
 
 function nothingToTrain(tensors: readonly ScriptTensor[], kept: ReadonlySet<ScriptTensor>) {

@@ -10,7 +10,7 @@ import { isPlainObject } from './plain-object.ts'
 import { SwarmLoop } from './swarm-loop.ts'
 
 const functionOptions = ['evaluate', 'validate']
-const listOptions = ['exchange', 'local', 'tables']
+const listOptions = ['exchange', 'local', 'tables', 'exact']
 
 /** The features of the Python client that this one lacks, by the names of their options. */
 const unsupported = [

@@ -39,7 +39,7 @@ import { admissionFault, openPeer, type PeerContext } from './start/open-peer.ts
 import { openPrivacy } from './start/open-privacy.ts'
 import { type CompleteOptions, completeOptions, type DaemonOptions } from './start/options.ts'
 import { checkBeforeStart, checkMachineBeforeStart } from './start/preflight.ts'
-import { checkLocalTensorsStay, checkScriptStatistics } from './start/script-fit.ts'
+import { canBreakConstraints, checkLocalTensorsStay, checkScriptStatistics } from './start/script-fit.ts'
 import { warnOfOpenSwarm } from './start/warn-of-open-swarm.ts'
 import { openBestRound, parseBestMetric } from './state/best-round.ts'
 import { settleReadingOfRun } from './state/isolated-records.ts'
@@ -112,6 +112,7 @@ async function prepare(given: CompleteOptions, cleanup: Cleanup, { isDry = false
   const options = { ...opened.options, name, learner: given.learner ?? (await given.learnerFor?.(found)) }
   // Other columns also change the facts and the model's size, whose errors would hide the cause.
   if (options.learner instanceof Trainer) checkScriptStatistics(found, options.learner)
+  if (options.learner instanceof Trainer && canBreakConstraints(found)) options.learner.watchConstraints()
   if (options.learner instanceof Trainer) checkLocalTensorsStay(found, opened.identity.peer, options.learner)
   if (options.learner === undefined && found.settings.config !== undefined)
     log.warn('the setting config has no effect, because only a script of --trainer reads it')

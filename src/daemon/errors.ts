@@ -163,6 +163,11 @@ export type DaemonProblem =
     }
   | { readonly code: 'DAEMON_UNFIT_STATISTICS'; readonly sentence: string }
   | { readonly code: 'DAEMON_OTHER_SOURCE_MODEL'; readonly number: number; readonly reason: string }
+  | {
+      readonly code: 'DAEMON_OTHER_EXACT_TENSORS'
+      readonly own: string | undefined
+      readonly signed: string | undefined
+    }
   | { readonly code: 'DAEMON_UNFIT_SCRIPT'; readonly reason: string }
   | { readonly code: 'DAEMON_CANNOT_EVALUATE'; readonly peer: string; readonly isListed: boolean }
   | { readonly code: 'DAEMON_OTHER_FROZEN_WEIGHTS'; readonly found: string; readonly frozen: string }
@@ -352,6 +357,8 @@ export const daemonSentences: Sentences<DaemonProblem> = {
   DAEMON_UNFIT_STATISTICS: ({ sentence }) => sentence,
   DAEMON_OTHER_SOURCE_MODEL: ({ number, reason }) =>
     `This site cannot confirm that the first model is the final model of run ${number}: ${reason}. Compare the sites' copies with medoid verify, and queue the run again.`,
+  DAEMON_OTHER_EXACT_TENSORS: ({ own = '', signed = '' }) =>
+    `This script's exact tensors are [${printable(own, 256)}], but the swarm's are [${printable(signed, 256)}]. Give medoid.join the same argument exact at every site. To change it, start a new swarm.`,
   DAEMON_UNFIT_SCRIPT: ({ reason }) => `The script does not fit this swarm: ${reason}.`,
   DAEMON_CANNOT_EVALUATE: ({ peer, isListed }) =>
     isListed

@@ -55,6 +55,11 @@ export type ModelProblem =
   | { readonly code: 'MODEL_TRAINER_LOST_ROUND'; readonly round: number }
   | { readonly code: 'MODEL_TRAINER_REPLACED'; readonly text: string }
   | { readonly code: 'MODEL_TRAINER_IGNORES_MODEL'; readonly round: number }
+  | {
+      readonly code: 'MODEL_TRAINER_LOST_CONSTRAINT'
+      readonly tensors: readonly { readonly name: string; readonly lost: string }[]
+      readonly endangered: readonly string[]
+    }
   | { readonly code: 'MODEL_TRAINER_NO_MARGIN' }
   | { readonly code: 'MODEL_TRAINER_WASTES_BUDGET'; readonly steps: number; readonly reason: string }
   | {
@@ -166,6 +171,16 @@ export const modelSentences: Sentences<ModelProblem> = {
   MODEL_TRAINER_REPLACED: (p) => printable(p.text, 1024),
   MODEL_TRAINER_IGNORES_MODEL: (p) =>
     `In several rounds up to round ${p.round}, the trainer's results did not depend on the swarm's model, so this member trains alone. Check that the script does not replace that model after receive, for example with a checkpoint or a copy of its own. If it trains until it converges, train less in a round.`,
+  MODEL_TRAINER_LOST_CONSTRAINT: ({ tensors, endangered }) => {
+    const losses = tensors.slice(0, 3).map(({ name, lost }) => `the ${lost} of ${printable(name)}`)
+    const all = [...tensors.map(({ name }) => name), ...endangered]
+    const names = all.slice(0, 8).map((name) => `'${printable(name)}'`)
+    const rest =
+      all.length > names.length
+        ? ` Add the ${all.length - names.length} further tensors of these kinds; a * matches any text.`
+        : ''
+    return `The swarm's model has lost ${losses.join(' and ')}, which the script had sent. Quantisation and the server optimiser can break constraints. To keep those that all sites share, start a new swarm with [${names.join(', ')}] in the argument exact of medoid.join at every site.${rest}`
+  },
   MODEL_TRAINER_NO_MARGIN: () =>
     "The attack asked for the gradient of the margin, and got that of the script's loss. The margin needs PyTorch and a cross-entropy loss, without torch.compile or other custom autograd functions.",
   MODEL_TRAINER_LOST_ROUND: (p) =>

@@ -201,7 +201,19 @@ export interface ScriptModel {
   readonly buffers: number
   /** The SHA-256 digest of the weights that are not exchanged, or `none`. */
   readonly frozen: string
+  /** The tensors of `exact=`. They count as the first buffers. */
+  readonly exact?: ExactTensors | undefined
 }
+
+export interface ExactTensors {
+  readonly values: number
+  /** Their names. A long list ends with a digest, so different lists always give different texts. */
+  readonly names: string
+}
+
+/** Returns how many of the last coordinates are buffers, without the exact tensors. */
+export const untrainedLength = (script: ScriptModel | undefined): number =>
+  (script?.buffers ?? 0) - (script?.exact?.values ?? 0)
 
 export function isExternal(learner: Learner): learner is ExternalLearner {
   return 'firstModel' in learner

@@ -13,6 +13,7 @@ import type { TensorRange } from '../gar/leeway.ts'
 import type { RuleState, RuleTensor } from '../gar/rule-state.ts'
 import type { DescribeTag, Member, Mesh, PeerId, Step, Tag } from '../mesh/mesh.ts'
 import type { UpdateControl } from '../mesh/update-control.ts'
+import type { Layout } from '../model/flatten.ts'
 import type { Learner } from '../model/learner.ts'
 import type { Edition } from '../util/editions/behaviours.ts'
 import type { ParameterInputs, ParameterSet, ParameterValues } from '../util/parameter.ts'
@@ -27,6 +28,8 @@ export interface ProtocolPlan extends AgreementPlan {
   readonly dimension: number
   /** How many of the last coordinates of a vector are buffers (agreement/combine-buffers.ts). @default 0 */
   readonly buffers?: number | undefined
+  /** How many of the first buffers are a script's exact tensors (agreement/exact-mean.ts). @default 0 */
+  readonly exact?: number | undefined
   /** The look-up tables, in which the clamp has leeway (gar/leeway.ts). Empty until the founder has found them. */
   readonly tables?: readonly TensorRange[] | undefined
   /** For a rule that weighs sizes: the sizes that the settings fix. Members then claim none. */
@@ -73,6 +76,8 @@ export type RunOptions = ProtocolPlan &
     readonly allocateModel?: ((byteLength: number) => ArrayBufferLike) | undefined
     /** An attacker's `AttackedVectors.onStart`. */
     readonly onStart?: ((start: ProtocolStart) => void) | undefined
+    /** The model's tensors. With them, server momentum keeps the constraints of a script's model. */
+    readonly layout?: Layout | undefined
     /** Under local steps, `onHeld` gets the tensors in which the clamp keeps removing most of this member's change. */
     readonly heldTensors?:
       | { readonly layout: readonly TensorRange[]; onHeld(names: string[]): void }

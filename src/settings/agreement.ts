@@ -144,7 +144,9 @@ export interface PlanSettings {
   }
   readonly edition?: Edition | undefined
   readonly lookupTables?: unknown
-  readonly scriptModel?: { readonly buffers: number } | undefined
+  readonly scriptModel?:
+    | { readonly buffers: number; readonly exact?: { readonly values: number } | undefined }
+    | undefined
 }
 
 /**
@@ -164,6 +166,7 @@ export function resolvePlan(settings: PlanSettings, dimension: number): Protocol
     dimension,
     ...(edition && { edition }),
     ...(scriptModel && { buffers: scriptModel.buffers }),
+    ...(scriptModel?.exact && { exact: scriptModel.exact.values }),
     ...(lookupTables !== 'none' && { tables: signedTables(lookupTables) ?? [] }),
     ...(membership?.sizes && { sizes: new Map(Object.entries(membership.sizes)) }),
     ...(membership?.evaluators && { evaluators: new Set(membership.evaluators) }),

@@ -14,7 +14,10 @@ export interface BlockPass<Input, Output> {
 
 /** Runs a pass without a pause. */
 export function finishPass<Input, Output>(pass: BlockPass<Input, Output>, input: Input): Output {
-  const blocks = pass.run(input)
+  return withoutPauses(pass.run(input))
+}
+
+export function withoutPauses<Output>(blocks: Iterator<void, Output, void>): Output {
   for (;;) {
     const { done, value } = blocks.next()
     if (done) return value

@@ -47,3 +47,30 @@ test('a model that has only buffers needs no rule', async () => {
   )
   assert.deepEqual(result, Float32Array.of(0.5, 2.5, 0.1))
 })
+
+test('exact tensors are averaged by size, and an attacker cannot take them out of the honest range', async (t) => {
+  const rule = parseAgreementRule('lenient>clamp')
+  // The exact tensor spans several blocks, and a buffer follows it.
+  const length = 40_000
+  const all = combineBuffersApart(combineOnThisThread, {
+    dimension: length + 1,
+    buffers: length + 1,
+    exact: length,
+  })
+  const repeated = (values: number[]) =>
+    Float32Array.from({ length: length + 1 }, (_, k) => Number(values[k % 4]))
+  const honest = [1, 2, 9].map((first) => repeated([first, 0, 1e-30, 0.1]))
+  const attacked = [...honest, repeated([1e30, -5, -1, 1e30])]
+  const scratch = scratchFor(t)
+  for (const [inputs, f, sizes, mean, buffer] of [
+    [honest, 0, [6, 1, 1], 17 / 8, 4],
+    // The claimed size buys a third of the weight, for the largest honest value.
+    [attacked, 1, [1, 1, 1, 1e9], (2 / 9) * (2 + 2 + 9) + 9 / 3, 5.5],
+    [attacked, 1, undefined, 5.5, 5.5],
+  ] as const) {
+    const expected = repeated([mean, 0, 1e-30, 0.1]).fill(buffer, length)
+    assert.deepEqual(await all(rule, inputs, f, { sizes }), expected)
+    const stored = inputs.map((vector) => storedVector(storeBytes(scratch, bytesOf(vector))))
+    assert.deepEqual(await all.stored?.(rule, stored, f, { sizes }), expected)
+  }
+})

@@ -6,6 +6,7 @@ const model = {
   weight: Float32Array.of(1, 2),
   'norm.running_var': Float32Array.of(3),
   head: Float64Array.of(0.1),
+  ...(wishes.prunes && { pruned: new Float32Array(8).fill(1) }),
 }
 const tell = (event, ...values) => console.log(event, JSON.stringify(values))
 const measure = (loss) => () => ({ samples: 5, loss, first: model.weight[0], ...wishes.metrics?.shift() })
@@ -25,6 +26,7 @@ const swarm = await medoid.join(model, {
   local: wishes.local,
   tables: wishes.tables,
   privateRecords: wishes.privateRecords,
+  exact: wishes.exact,
 })
 tell('joined')
 try {
@@ -35,6 +37,7 @@ try {
     if (swarm.round === wishes.failsAt) throw new TypeError('the data are gone')
     if (swarm.round === wishes.skipsSendAt) continue
     for (const values of Object.values(model)) values.set(values.map((value) => value + 1))
+    model.pruned?.fill(0)
     const odd = wishes.oddMetrics && { f1: [0.5, 0.75], auc: Number.NaN, note: 'text', accuracy: [0.5] }
     await swarm.send({ samples: 8, loss: 0.123456, ...odd })
     tell('sent')

@@ -18,6 +18,8 @@ model: dict[str, array[float]] = {
     "norm.running_var": array("f", [3]),
     "head": array("d", [0.1]),
 }
+if "prunes" in wishes:
+    model["pruned"] = array("f", [1] * 8)
 further_metrics: Iterator[dict[str, Any]] = iter(wishes.get("metrics", []))
 
 
@@ -42,6 +44,8 @@ def train(swarm: medoid.Swarm) -> None:
             continue
         for values in model.values():
             values[:] = array(values.typecode, [value + 1 for value in values])
+        if "prunes" in wishes:
+            model["pruned"][:] = array("f", [0] * 8)
         odd = {"f1": [0.5, 0.75], "auc": math.nan, "note": "text", "accuracy": [0.5]} if "oddMetrics" in wishes else {}
         swarm.send(samples=8, loss=0.123456, **odd)
         tell("sent")
@@ -66,6 +70,7 @@ with medoid.join(
     local=wishes.get("local", ()),
     tables=wishes.get("tables", ()),
     private_records=wishes.get("privateRecords"),
+    exact=wishes.get("exact", ()),
 ) as joined:
     tell("joined")
     try:

@@ -1,14 +1,22 @@
 /** What a script may expect of either client, and what medoid expects of both. */
 import assert from 'node:assert/strict'
-import { spawnSync } from 'node:child_process'
+import { exec, spawnSync } from 'node:child_process'
+import { once } from 'node:events'
 import { readdir, readFile, writeFile } from 'node:fs/promises'
+import { createServer } from 'node:net'
 import { join } from 'node:path'
 import { describe, type TestContext, test } from 'node:test'
+import { promisify } from 'node:util'
+import { checkLearner } from '../../src/daemon/learner/open-learner.ts'
 import { checkLocalTensorsStay } from '../../src/daemon/start/script-fit.ts'
+import { resolveSwarm } from '../../src/daemon/swarm/resolve-swarm.ts'
+import { parseSwarmFile } from '../../src/daemon/swarm/swarm-file.ts'
 import { decodeSafetensors } from '../../src/model/files/safetensors.ts'
 import { verifyTensorFile } from '../../src/model/files/tensor-checksum.ts'
 import { pythonFolder } from '../../src/model/trainer/script-environment.ts'
+import { startTrainer } from '../../src/model/trainer/trainer.ts'
 import { editions, hasBehaviour } from '../../src/util/editions/behaviours.ts'
+import { silentLog } from '../../src/util/log.ts'
 import { makeTemporaryDirectory } from '../../src/util/temporary-directory.ts'
 import { withPython } from '../model/trainer/line-trainer.ts'
 import { flipped } from '../stored-damage.ts'
@@ -66,6 +74,61 @@ function contract(client: Client): void {
     assert.deepEqual(told('round'), [[2, 6, 12, 30]])
     assert.deepEqual(told('final'), [[5, 6, 8, 7]])
     assert.equal(warnings(), '')
+  })
+
+  test('exact tensors lie between the parameters and the buffers', async (t) => {
+    const { script, end, told } = await start(t, { exact: ['wei*'] })
+    assert.deepEqual(script.tensors.script, {
+      buffers: 3,
+      frozen: 'none',
+      exact: { values: 2, names: 'weight' },
+    })
+    await end([5, 6, 7, 8])
+    assert.deepEqual(told('final'), [[6, 7, 8, 5]])
+    await assert.rejects(start(t, { ...keepsHead, exact: ['head'] }), /matches no exchanged tensor/)
+    await assert.rejects(start(t, { exact: ['head'] }, { isPlain: true }), /exact tensors need a swarm with/)
+  })
+
+  test('a medoid that would ignore exact tensors is refused', async (t) => {
+    const path = join(await folderFor(t), 'socket')
+    const server = createServer((socket) => socket.resume().write('{"kind": "welcome", "version": 1}\n'))
+    await once(server.listen(path), 'listening')
+    t.after(() => server.close())
+    const env = { ...process.env, PYTHONPATH: pythonFolder, MEDOID_SOCKET: path }
+    await assert.rejects(
+      promisify(exec)(commandOf(client, { exact: ['head'] }), { env }),
+      /would ignore .*exact.*Upgrade it/,
+    )
+  })
+
+  test('lost zeros get one warning, and a site that follows its advice alone is refused', async (t) => {
+    const trainerWith = async (exact: string[]) => {
+      const command = commandOf(client, { prunes: true, exact })
+      const trainer = await startTrainer({
+        command,
+        timeoutMs: undefined,
+        log: silentLog,
+        signal: new AbortController().signal,
+      })
+      t.after(() => trainer.abort())
+      trainer.watchConstraints()
+      await trainer.gradient({ step: 1 })
+      await trainer.load(new Float32Array(trainer.dimension).fill(0.01))
+      await trainer.finish()
+      return trainer
+    }
+    const [plain, exact] = [await trainerWith([]), await trainerWith(['pruned'])]
+    assert.deepEqual([plain.warnings.all.length, exact.warnings.all], [1, []])
+    assert.match(`${plain.warnings.all}`, /lost the zeros of pruned.*\['pruned'\] in the argument exact/)
+    const { settings } = parseSwarmFile(`{n: 4, f: 1, model: ${plain.dimension}}`)
+    for (const [founder, joiner] of [
+      [plain, exact],
+      [exact, plain],
+    ] as const) {
+      const swarm = resolveSwarm({ ...settings, scriptModel: founder.script })
+      checkLearner(swarm, founder)
+      assert.throws(() => checkLearner(swarm, joiner), /DAEMON_OTHER_EXACT_TENSORS.*\[pruned\]/)
+    }
   })
 
   test('lists become metrics of classes, and an unusable metric gets one warning', async (t) => {

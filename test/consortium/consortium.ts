@@ -7,7 +7,7 @@ import { type ResolvedSwarm, resolveSwarm } from '../../src/daemon/swarm/resolve
 import { formatScriptSwarmFile } from '../../src/daemon/swarm/script-swarm-file.ts'
 import { parseSwarmFile } from '../../src/daemon/swarm/swarm-file.ts'
 import type { Milliseconds, PeerId, Step } from '../../src/mesh/mesh.ts'
-import type { Learner } from '../../src/model/learner.ts'
+import type { Learner, ScriptModel } from '../../src/model/learner.ts'
 import { quadraticLearner } from '../../src/model/quadratic-learner.ts'
 import { seededRandom } from '../../src/util/prng.ts'
 
@@ -68,6 +68,8 @@ export interface Consortium {
   readonly isListed?: boolean | undefined
   readonly roundLimitMs?: Milliseconds | undefined
   readonly serverOptimiser?: 'none' | 'adam' | undefined
+  /** How many of the model's last values are an exact tensor. */
+  readonly exact?: number | undefined
   readonly every?: number | undefined
   /** The bandwidth that the swarm file assumes, and that each site has. @default unlimited links */
   readonly mbitPerSecond?: number | undefined
@@ -94,6 +96,12 @@ export const bytesPerMsOf = ({ mbitPerSecond = Number.POSITIVE_INFINITY }: Conso
 
 export const firstModel = 'a'.repeat(64)
 
+export const scriptModelOf = ({ exact = 0 }: Consortium): ScriptModel => ({
+  buffers: exact,
+  frozen: 'none',
+  ...(exact > 0 && { exact: { values: exact, names: 'exact' } }),
+})
+
 /** Returns the swarm that `medoid up --trainer` founds from the file of `medoid init --script`. */
 export function scriptSwarm(consortium: Consortium, peers: readonly PeerId[]): ResolvedSwarm {
   const { f, rounds, dimension, isListed, roundLimitMs, serverOptimiser, every, mbitPerSecond } = consortium
@@ -116,7 +124,14 @@ export function scriptSwarm(consortium: Consortium, peers: readonly PeerId[]): R
   const file = formatScriptSwarmFile(withDirectory(newSwarm(assignments)), stated)
   const { settings } = parseSwarmFile(withFormat(file, 'script-1'))
   const agreement = { ...settings.agreement, protocol: scriptProtocol(settings) }
-  return resolveSwarm({ ...settings, agreement, model: dimension, firstModel, lookupTables: undefined })
+  return resolveSwarm({
+    ...settings,
+    agreement,
+    model: dimension,
+    firstModel,
+    scriptModel: scriptModelOf(consortium),
+    lookupTables: undefined,
+  })
 }
 
 /** Each site has another optimum. So two members that aggregate different updates get different models. */

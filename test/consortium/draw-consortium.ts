@@ -70,6 +70,7 @@ export function drawConsortium(seed: number, level: Level): Consortium {
     serverOptimiser: pick([...times(6, undefined), 'none', 'adam'] as const),
     every: pick([...times(8, undefined), 1, 2]),
     mbitPerSecond: hasSlowLinks ? pick([1, 1, 0.25]) : undefined,
+    exact: pick([...times(4, undefined), 8, 24]),
   }
 }
 
@@ -152,6 +153,7 @@ export function featuresOf(consortium: Consortium): string[] {
     'listed members': consortium.isListed,
     'round limit': consortium.roundLimitMs,
     every: consortium.every,
+    'exact tensors': consortium.exact,
     'slow links': consortium.mbitPerSecond,
     'large model': consortium.isLarge,
     streaming: sites.some(({ streams }) => streams),

@@ -39,6 +39,7 @@ export function drawReturn(seed: number): Consortium {
     serverOptimiser: pick([undefined, undefined, undefined, undefined, 'none', 'adam'] as const),
     mbitPerSecond: pick(count > 5 ? [undefined] : [undefined, 1, 1, 0.25]),
     saveEverySteps: pick([undefined, 1, 1]),
+    exact: pickFrom(seededRandom(seed, 'exact'), [undefined, undefined, 100]),
   }
   if (plot === 'pretender' || plot === 'restarter')
     return { ...common, sites: sitesEndingWith('attacker'), attackers: plot, accidents: [], rounds: 8 }

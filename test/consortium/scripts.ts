@@ -1,6 +1,7 @@
 /** The training scripts of a consortium's daemons. They record every model that they get. */
 import { setTimeout } from 'node:timers/promises'
 import type { Milliseconds, Step } from '../../src/mesh/mesh.ts'
+import { layoutOf } from '../../src/model/flatten.ts'
 import {
   type ExternalLearner,
   type Learner,
@@ -8,7 +9,7 @@ import {
   wrapLearner,
 } from '../../src/model/learner.ts'
 import { trainingMsOf } from './accidents.ts'
-import { firstModel, siteLearner } from './consortium.ts'
+import { firstModel, scriptModelOf, siteLearner } from './consortium.ts'
 import type { RunLog } from './run-log.ts'
 
 export interface Training {
@@ -59,7 +60,12 @@ export class Scripts {
         return gradient
       },
     })
-    const layout = [{ name: 'weights', shape: [dimension], start: 0, end: dimension }]
-    return { ...timed, firstModel, layout, health: () => health }
+    const script = scriptModelOf(consortium)
+    const tensors = [
+      { name: 'weights', shape: [dimension - script.buffers] },
+      { name: 'exact', shape: [script.buffers] },
+    ]
+    const layout = layoutOf(tensors).filter(({ start, end }) => start < end)
+    return { ...timed, firstModel, layout, script, health: () => health }
   }
 }

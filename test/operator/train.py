@@ -94,11 +94,15 @@ def train(swarm: medoid.Swarm) -> None:
 classes = ["well", "ill"] if "other-classes" in habits else ["ill", "well"]
 # The last digits differ at each start, as between machines. Releases before 0.4.0 take no facts.
 stated: dict[str, Any] = {"facts": {"classes": classes, "sample": [0.5 + start * 1e-7]}}
+# Releases before 0.7.0 take no exact tensors.
+parameters = medoid.join.__code__.co_varnames
+exact: dict[str, Any] = {"exact": ["w"]} if "exact-tensor" in habits and "exact" in parameters else {}
 joined = medoid.join(
     model,
     None if "never-evaluates" in habits else evaluate,
     validate=validate if "validates" in habits else None,
     local=["head"] if "local" in habits else [],
+    **exact,
     **(stated if "facts" in habits and hasattr(medoid.Swarm, "__enter__") else {}),
 )
 # Releases before 0.4.0 have no `with`.

@@ -8,6 +8,8 @@ import numpy
 import peft
 import pytest
 import torch
+from medoid._exchange import Exchange
+from medoid._kinds import model_of
 from test_facts import bert
 from test_modules import tied
 from torch import nn
@@ -66,3 +68,9 @@ def test_wrapped_embeddings_are_tables_from_edition_2_on(play, monkeypatch, make
     monkeypatch.setenv("MEDOID_EDITION", "2")
     tables = play(make()).hello["tables"]
     assert len(tables) == len(ends) and all(map(str.endswith, tables, ends))
+
+
+def test_a_tied_weight_is_exact_under_any_name():
+    exchange = Exchange(model_of(tied(), False), (), ())
+    exchange.make_exact(["head.weight"])
+    assert [one["name"] for one in exchange.listing() if one.get("exact")] == ["embed.weight"]

@@ -11,7 +11,7 @@ import type { SwarmSettings } from '../../daemon/swarm/swarm-schema.ts'
 import type { PeerId } from '../../mesh/mesh.ts'
 import { readScriptWeights } from '../../model/files/state-dict.ts'
 import { readWeights } from '../../model/files/weight-files.ts'
-import type { ExternalLearner } from '../../model/learner.ts'
+import { type ExternalLearner, untrainedLength } from '../../model/learner.ts'
 import {
   decodeFeatureStatistics,
   digestOfColumns,
@@ -70,7 +70,7 @@ export async function foundingModel(
   if (weights !== 'none') {
     const inherited = await statisticsOfWeights(weights, statistics, log)
     const model = await learner.parameters()
-    const unused = await readScriptWeights(weights, layout, model, script?.buffers ?? 0)
+    const unused = await readScriptWeights(weights, layout, model, untrainedLength(script))
     if (unused.length > 0)
       log?.warn('the script keeps its own values of the tensors in weights that it does not exchange', {
         tensors: printable(unused.join(', ')),

@@ -212,6 +212,7 @@ function storeParameters(learner: Learner, shape: ModelShape): Pick<OpenedLearne
  * @throws DAEMON_WRONG_DIMENSION if the learner has the wrong number of parameters
  * @throws DAEMON_OTHER_FIRST_MODEL if a training script's initial model differs from the swarm's, and cannot be replaced
  * @throws SWARM_BAD_VALUE if the swarm has `weights` for a learner that is no script
+ * @throws DAEMON_OTHER_EXACT_TENSORS if a script names other tensors in `exact=` than the founder's
  * @throws DAEMON_OTHER_FROZEN_WEIGHTS if the weights that it does not exchange differ
  */
 export function checkLearner(swarm: ResolvedSwarm, learner: Learner | undefined): void {
@@ -228,6 +229,8 @@ export function checkLearner(swarm: ResolvedSwarm, learner: Learner | undefined)
     const allowed = 'none for members that bring their own learner'
     throw daemonError({ code: 'SWARM_BAD_VALUE', field: 'weights', value: weights, allowed })
   }
+  const [own, signed] = [learner.script?.exact?.names, scriptModel?.exact?.names]
+  if (own !== signed) throw daemonError({ code: 'DAEMON_OTHER_EXACT_TENSORS', own, signed })
   checkScriptModel(swarm, learner)
   const found = learner.script?.frozen ?? 'none'
   if (scriptModel !== undefined && scriptModel.frozen !== found)

@@ -3,6 +3,7 @@ import { resolve } from 'node:path'
 import * as z from 'zod'
 import { readScriptWeights } from '../../model/files/state-dict.ts'
 import { unflatten } from '../../model/flatten.ts'
+import { untrainedLength } from '../../model/learner.ts'
 import { decodeFeatureStatistics, encodeFeatureStatistics } from '../../model/trainer/feature-statistics.ts'
 import type { Trainer } from '../../model/trainer/trainer.ts'
 import type { RunLink } from '../../record/lineage.ts'
@@ -83,7 +84,7 @@ async function isPartOfFile(
 ): Promise<boolean> {
   const stored = first.slice()
   try {
-    await readScriptWeights(path, layout, stored, script?.buffers ?? 0)
+    await readScriptWeights(path, layout, stored, untrainedLength(script))
   } catch (error) {
     if (isCodedError(error, 'MODEL_OTHER_WEIGHTS')) return false
     throw error

@@ -1,7 +1,9 @@
 /** Finds scripts that would run in a swarm without an error, but whose result would not be a model trained together. */
 import type { PeerId } from '../../mesh/mesh.ts'
+import { untrainedLength } from '../../model/learner.ts'
 import { digestOfColumns } from '../../model/trainer/feature-statistics.ts'
 import type { Trainer } from '../../model/trainer/trainer.ts'
+import { sendsExactParameters } from '../../protocols/local-steps/updates.ts'
 import { printable } from '../../util/coded-error.ts'
 import { hasBehaviour } from '../../util/editions/behaviours.ts'
 import { daemonError } from '../errors.ts'
@@ -14,6 +16,13 @@ export function checkScriptFit(swarm: ResolvedSwarm, peer: PeerId, trainer: Trai
   const error = daemonError({ code: 'DAEMON_UNFIT_SCRIPT', reason })
   if (hasBehaviour(swarm.settings, 'strictScriptTensors')) throw error
   trainer.warnings.add(error)
+}
+
+/** Whether `exact=` could help. Otherwise a tensor loses a constraint only because the sites disagree. */
+export function canBreakConstraints({ protocol, plan, settings }: ResolvedSwarm): boolean {
+  if (protocol.localSteps === undefined)
+    return (settings.training.scriptMomentum ?? settings.training.momentum) > 0
+  return !sendsExactParameters(plan) || plan.serverOptimiser?.kind === 'adam'
 }
 
 interface Admission {
@@ -64,7 +73,7 @@ export function checkScriptStatistics({ settings }: ResolvedSwarm, { ownStatisti
 }
 
 function misfitOf({ settings, protocol }: ResolvedSwarm, peer: PeerId, trainer: Trainer): string | undefined {
-  if (trainer.script?.buffers === trainer.dimension)
+  if (untrainedLength(trainer.script) === trainer.dimension)
     return 'it exchanges only buffers, so each member trains alone. Unfreeze some parameters before it joins'
   if (!trainer.trainsLocal) return undefined
   if (settings.membership.evaluators?.includes(peer))

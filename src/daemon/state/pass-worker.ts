@@ -6,6 +6,7 @@ import { combineStoredInto, reduceStored, subtractFrom } from '../../gar/threads
 import { keepsOwnModelPass } from '../../protocols/local-steps/coarse-positions.ts'
 import { encodeUpdatePass } from '../../protocols/local-steps/encode-pass.ts'
 import { heldSharesPass } from '../../protocols/local-steps/held-tensors.ts'
+import { constrainedTensorsPass } from '../../protocols/local-steps/optimiser/constraint-guard.ts'
 import { distancePass } from '../../protocols/local-steps/optimiser/gap-guard.ts'
 import { idleUpdatePass } from '../../protocols/local-steps/optimiser/idle-rounds.ts'
 import {
@@ -26,6 +27,7 @@ import { type FileReference, type PassReply, type PassRequest, replaceObjects } 
 const passes: readonly BlockPass<unknown, unknown>[] = [
   applyUpdatePass,
   combineStoredInto,
+  constrainedTensorsPass,
   digestPass,
   distancePass,
   dropLeadPass,

@@ -221,8 +221,12 @@ const badEvaluators = (allowed: string) =>
 
 function checkBuffers({ model, scriptModel }: SwarmSettings): void {
   const most = typeof model === 'number' ? model : 0
-  if (scriptModel === undefined || scriptModel.buffers <= most) return
-  const allowed = `at most ${most}, the size of the script's model`
+  const least = scriptModel?.exact?.values ?? 0
+  if (scriptModel === undefined || (least <= scriptModel.buffers && scriptModel.buffers <= most)) return
+  const allowed =
+    scriptModel.buffers < least
+      ? `at least ${least}, the size of the exact tensors`
+      : `at most ${most}, the size of the script's model`
   throw daemonError({
     code: 'SWARM_BAD_VALUE',
     field: 'scriptModel.buffers',

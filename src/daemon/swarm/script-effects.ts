@@ -98,6 +98,8 @@ export const scriptEffects: Readonly<Record<string, Effect>> = {
   'modelFile.facts': always,
   firstModel: always,
   'scriptModel.buffers': always,
+  'scriptModel.exact.values': always,
+  'scriptModel.exact.names': always,
   'scriptModel.frozen': always,
   'scriptModel.facts': always,
   'scriptModel.statistics': always,

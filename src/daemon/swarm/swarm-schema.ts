@@ -141,8 +141,18 @@ const modelFile = z
 const scriptModel = z
   .strictObject({
     buffers: setting(
-      'How many of its values are buffers, such as running variances.',
+      'How many of its values are exact tensors or buffers, such as running variances.',
       wholeSetting(0, 1_000_000_000).default(0),
+    ),
+    exact: setting(
+      'The tensors that the script names in `exact=`. A script that names others is refused.',
+      z
+        .strictObject({
+          values: setting('How many values they have.', wholeSetting(0, 1_000_000_000), '0.7.0'),
+          names: setting('Their names.', textSetting('1 to 256 characters', /^.{1,256}$/s), '0.7.0'),
+        })
+        .optional(),
+      '0.7.0',
     ),
     frozen: setting(
       'The SHA-256 digest of its frozen weights, which are not sent.',

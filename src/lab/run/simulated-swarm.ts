@@ -214,7 +214,14 @@ export async function runSimulatedSwarm(options: SimulatedSwarmOptions): Promise
     const onStart = played.onStart(position)
     const observer = position === honest[0] ? options.observer : undefined
     const services = { rounds, ...(observer && { aggregator: observer.aggregator }) }
-    const run = { ...runOptions(settings, services), firstStep, ruleContext, onStart, signal: over.signal }
+    const run = {
+      ...runOptions(settings, services),
+      layout: options.layout,
+      firstStep,
+      ruleContext,
+      onStart,
+      signal: over.signal,
+    }
     // A script sees the intents of a plain member, which keeps to its deadline whatever the script withholds from it.
     if (options.adversary?.attackers.includes(position)) run.wait = withoutPacemaker(run.wait)
     if (run.wait.policy === 'synchronous') run.wait.adaptive?.resume(mesh.clock.now())
@@ -322,6 +329,7 @@ function planOf(options: SimulatedSwarmOptions, dimension: number): ProtocolPlan
     modelRounds: options.modelRounds,
     edition: options.edition,
     buffers: options.buffers,
+    exact: options.exact,
     tables: options.tables,
     sizes: options.sizes,
     evaluators: options.evaluators,

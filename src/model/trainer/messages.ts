@@ -21,6 +21,8 @@ const tensor = z.object({
   shape: z.array(z.int().min(0).max(maxTrainerParameters)).max(16),
   /** Whether no gradient moves this tensor, as with a running variance. */
   buffer: z.boolean().optional(),
+  /** Whether it must travel without quantisation, and get no server optimiser. */
+  exact: z.boolean().optional(),
 })
 
 const report = {
@@ -159,7 +161,14 @@ export interface ScriptPrivacy {
 /** A message from medoid to the script. */
 export type TrainerRequest =
   /** Map the file `memory` into your memory, write the first model to it, and answer `ready`. */
-  | { readonly kind: 'welcome'; readonly version: number; readonly memory: string; readonly bytes: number }
+  | {
+      readonly kind: 'welcome'
+      readonly version: number
+      readonly memory: string
+      readonly bytes: number
+      /** Confirms the exact tensors of `hello`, which 0.6.0 and earlier ignore. */
+      readonly exact?: true
+    }
   /** Train the model in the shared memory, and write the result back there. */
   | ({
       readonly kind: 'train'

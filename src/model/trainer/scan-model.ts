@@ -1,5 +1,7 @@
 /** One pass over a script's model, a block at a time, so that a large one is not copied. */
 import { blockMemory } from '../../gar/kernels/block-memory.ts'
+import { untrainedLength } from '../learner.ts'
+import type { ConstraintWatch } from './constraint-watch.ts'
 import { watchedLength } from './discard-watch.ts'
 import type { ScriptTensors } from './script-tensors.ts'
 
@@ -17,8 +19,12 @@ export interface ModelScan {
 
 export function modelScanner(read: (from: number, into: Float32Array) => Promise<Float32Array>) {
   let memory: Float32Array | undefined
-  return async ({ dimension, layout, script }: ScriptTensors, before?: Float32Array): Promise<ModelScan> => {
-    const parameters = dimension - (script?.buffers ?? 0) || dimension
+  return async (
+    { dimension, layout, script }: ScriptTensors,
+    before?: Float32Array,
+    constraints?: ConstraintWatch,
+  ): Promise<ModelScan> => {
+    const parameters = dimension - untrainedLength(script) || dimension
     const found: ModelScan = { hasMoved: false, start: [], result: [] }
     // An even stride would stay in a few columns of most matrices.
     const stride = Math.ceil(parameters / watchedLength) | 1
@@ -29,6 +35,7 @@ export function modelScanner(read: (from: number, into: Float32Array) => Promise
         const at = from + block.findIndex((x) => !Number.isFinite(x))
         return { ...found, notFinite: layout.find(({ end }) => at < end)?.name ?? '' }
       }
+      constraints?.send(from, block)
       const end = before === undefined ? 0 : Math.min(block.length, parameters - from)
       for (let k = 0; k < end && !found.hasMoved; k++) found.hasMoved = block[k] !== before?.[from + k]
       for (let k = found.start.length * stride - from; k < end; k += stride) {

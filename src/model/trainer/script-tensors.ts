@@ -1,7 +1,7 @@
-/** Places the tensors that a training script lists in medoid's flat vector: the parameters first, then the buffers. */
+/** Places the tensors that a training script lists in medoid's flat vector: parameters, exact tensors, and then buffers. */
 import { createHash } from 'node:crypto'
 import { type Layout, layoutOf } from '../flatten.ts'
-import type { ScriptModel } from '../learner.ts'
+import type { ExactTensors, ScriptModel } from '../learner.ts'
 import { type Hello, maxTrainerParameters } from './messages.ts'
 
 export interface ScriptTensors {
@@ -44,9 +44,15 @@ export function placeTensors(
   if (!(dimension > 0 && dimension <= maxTrainerParameters))
     return `the model has ${dimension} parameters, not 1 to ${maxTrainerParameters}`
 
-  const areBuffers = tensors.map((tensor) => !isPlain && isBuffer(tensor))
-  const buffers = shared.filter((_, i) => areBuffers[i])
-  const ordered = [...shared.filter((_, i) => !areBuffers[i]), ...buffers]
+  const roles = tensors.map((one) =>
+    one.exact ? 'exact' : !isPlain && isBuffer(one) ? 'buffer' : 'parameter',
+  )
+  const withRole = (role: (typeof roles)[number]) => shared.filter((_, i) => roles[i] === role)
+  const exact = withRole('exact')
+  if (isPlain && exact.length > 0)
+    return 'exact tensors need a swarm with scriptModel. Found one with a new file from medoid init --script'
+  const buffers = [...exact, ...withRole('buffer')]
+  const ordered = [...withRole('parameter'), ...buffers]
   const stretches: Stretch[] = []
   for (const slot of ordered) {
     const last = stretches.at(-1)
@@ -56,13 +62,28 @@ export function placeTensors(
       stretches[stretches.length - 1] = { ...last, end }
     else stretches.push({ start, end, shared: slot.start })
   }
-  const script = isPlain ? undefined : { buffers: layoutOf(buffers).at(-1)?.end ?? 0, frozen }
+  const script = isPlain
+    ? undefined
+    : { buffers: lengthOf(buffers), frozen, ...(exact.length > 0 && { exact: describeExact(exact) }) }
   return { layout: layoutOf(ordered), ...(tables && { tables }), dimension, script, stretches }
+}
+
+const lengthOf = (tensors: Layout) => layoutOf(tensors).at(-1)?.end ?? 0
+
+/** The names are part of the signed settings, whose size is limited. */
+const maxNamesLength = 200
+
+function describeExact(tensors: Layout): ExactTensors {
+  const all = tensors.map(({ name }) => name).join(', ')
+  const digest = createHash('sha256').update(all).digest('hex').slice(0, 16)
+  const shortened = `${all.slice(0, maxNamesLength)}... (${tensors.length} tensors, digest ${digest})`
+  return { values: lengthOf(tensors), names: all.length > maxNamesLength ? shortened : all }
 }
 
 /** Returns a text that differs between models with other tensors, or with other buffers. */
 export function describeTensors({ layout, script }: Pick<ScriptTensors, 'layout' | 'script'>): string {
-  return JSON.stringify(layout.map(({ name, shape }) => [name, shape])) + (script?.buffers || '')
+  const exact = script?.exact ? ` ${script.exact.values}` : ''
+  return JSON.stringify(layout.map(({ name, shape }) => [name, shape])) + (script?.buffers || '') + exact
 }
 
 export function firstModelDigest(tensors: ScriptTensors, model: Float32Array): string {

@@ -18,6 +18,7 @@ import type { StoredBytes } from '../../util/stored-data.ts'
 import { makeSocketDirectory } from '../../util/temporary-directory.ts'
 import { allFinite } from '../../util/typed-array.ts'
 import { modelError } from '../errors.ts'
+import type { ConstraintWatch } from './constraint-watch.ts'
 import { DiscardWatch } from './discard-watch.ts'
 import type { FeatureStatistics } from './feature-statistics.ts'
 import {
@@ -194,16 +195,18 @@ export class TrainerScript {
     model: Float32Array,
     request: Omit<Extract<TrainerRequest, { kind: 'train' }>, 'kind'>,
     take: (training: Training) => Promise<T>,
+    constraints?: ConstraintWatch,
   ): Promise<T> {
     return this.#inTurn(async () => {
       const { run } = this.#options
       const facts = run && { steps: run.steps, member: run.member, name: run.name, seed: run.seed }
       // After a restart, the last round may have a later number. A script's schedule ends with the planned rounds.
       const round = Math.min(request.round, run?.steps ?? request.round)
+      constraints?.receive(model)
       const startedAt = performance.now()
       const report = await this.#ask(model, { kind: 'train', ...request, ...facts, round }, 'trained')
       this.#longestTrainingMs = Math.max(this.#longestTrainingMs ?? 0, performance.now() - startedAt)
-      const { hasMoved, start, result } = await this.#checkModel(model)
+      const { hasMoved, start, result } = await this.#checkModel(model, constraints)
       const ignoresModel = hasMoved && this.#discardWatch.add(start, result, request.round)
       const bytes = (this.#memory as SharedModel).inPlace(this.tensors.stretches)
       const read = (into: Float32Array) => this.#read(0, into)
@@ -368,7 +371,13 @@ export class TrainerScript {
       throw this.#fail(modelError({ code: 'MODEL_TRAINER_NO_MEMORY', bytes, reason: error.message }))
     })
     this.#memory = memory
-    this.#send({ kind: 'welcome', version: trainerVersion, memory: memory.path, bytes })
+    this.#send({
+      kind: 'welcome',
+      version: trainerVersion,
+      memory: memory.path,
+      bytes,
+      ...(tensors.script?.exact && { exact: true }),
+    })
     await this.#receive('ready')
     await memory.unlink()
     await this.#checkModel()
@@ -426,8 +435,8 @@ export class TrainerScript {
   }
 
   /** Throws unless the model in the shared memory is finite. */
-  async #checkModel(before?: Float32Array): Promise<ModelScan> {
-    const scan = await this.#scan(this.tensors, before)
+  async #checkModel(before?: Float32Array, constraints?: ConstraintWatch): Promise<ModelScan> {
+    const scan = await this.#scan(this.tensors, before, constraints)
     const tensor = scan.notFinite
     if (tensor !== undefined) throw this.#fail(modelError({ code: 'MODEL_TRAINER_NOT_FINITE', tensor }))
     return scan

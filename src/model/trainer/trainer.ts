@@ -24,6 +24,7 @@ import type {
   ScriptHealth,
   ScriptModel,
 } from '../learner.ts'
+import { ConstraintWatch } from './constraint-watch.ts'
 import { CurrentModel } from './current-model.ts'
 import type { FeatureStatistics } from './feature-statistics.ts'
 import type { ScriptPrivacy, TrainerReport } from './messages.ts'
@@ -112,6 +113,7 @@ export class Trainer implements ExternalLearner {
   #privacy: ScriptPrivacy | undefined
   /** Undefined unless this member stages an attack that may ask for gradients. */
   #gradients: ScriptGradients | undefined
+  #constraints: ConstraintWatch | undefined
   #lostSteps = 0
   #answersInRow = 0
   /** The script's result for the last `gradient`, until the model changes. */
@@ -178,6 +180,14 @@ export class Trainer implements ExternalLearner {
 
   async keepPrivate(choose: (records: number) => ScriptPrivacy): Promise<void> {
     this.#privacy = choose((await this.#supervisor.running)?.privateRecords ?? this.privateRecords ?? 0)
+  }
+
+  /** From now on, warns of parameters that come back without their signs, zeros or bounds. */
+  watchConstraints(): void {
+    const parameters = this.layout.filter(({ end }) => end <= this.dimension - (this.script?.buffers ?? 0))
+    this.#constraints ??= new ConstraintWatch(parameters, (tensors, endangered) =>
+      this.warnings.add(modelError({ code: 'MODEL_TRAINER_LOST_CONSTRAINT', tensors, endangered })),
+    )
   }
 
   /** Lets `probe` answer after the next training. A private script is never asked, because a raw gradient has no noise. */
@@ -265,19 +275,25 @@ export class Trainer implements ExternalLearner {
       const { version } = this.#model
       try {
         return await this.#ask((before, release) =>
-          script.train(before, request, async (training) => {
-            const { left = false } = training.report
-            supervisor.onTrained(script, left)
-            if (left) return undefined
-            gradients?.keep(round, await training.readGradients())
-            this.#record(training, step, round)
-            return take(training, { before, version, release })
-          }),
+          script.train(
+            before,
+            request,
+            async (training) => {
+              const { left = false } = training.report
+              supervisor.onTrained(script, left)
+              if (left) return undefined
+              gradients?.keep(round, await training.readGradients())
+              this.#record(training, step, round)
+              return take(training, { before, version, release })
+            },
+            this.#constraints,
+          ),
         )
       } catch (error) {
         // If the script has failed, the supervisor starts a new one, so try again. Pass all other errors on.
         if (signal.aborted || !isCodedError(error)) throw error
         hasFailed ||= error.code !== 'MODEL_TRAINER_LEFT'
+        if (hasFailed) this.#constraints?.fail()
         if (privacy === undefined || !supervisor.trains) continue
         this.#answersInRow = 0
         if (++this.#lostSteps < maxLostSteps) return giveUp()
@@ -410,7 +426,10 @@ export class Trainer implements ExternalLearner {
   async finish(): Promise<CodedError | undefined> {
     await this.endRounds()
     const failure = await this.#supervisor.end(async (script) => {
-      const error = await this.#model.read((model) => script.end(model, false))
+      const error = await this.#model.read((model) => {
+        this.#constraints?.receive(model)
+        return script.end(model, false)
+      })
       if (error !== undefined) this.#supervisor.signal.throwIfAborted()
       return error
     }, true)

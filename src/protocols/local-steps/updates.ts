@@ -88,16 +88,17 @@ export function updateBytes(dimension: number, format: UpdateFormat): number {
   )
 }
 
+export const sendsExactParameters = (plan: ProtocolPlan): boolean =>
+  hasBehaviour(plan, 'exactSmallModels') && plan.dimension - (plan.buffers ?? 0) <= maxExactParameters
+
 /** Returns the format of the updates of a swarm. */
 export function updateFormatOf(bits: UpdateFormat['bits'], plan: ProtocolPlan | undefined): UpdateFormat {
   if (plan === undefined) return { bits }
-  const { dimension, buffers = 0 } = plan
-  const isExact = hasBehaviour(plan, 'exactSmallModels') && dimension - buffers <= maxExactParameters
   return {
     bits,
-    buffers,
+    buffers: plan.buffers ?? 0,
     hasSize: claimsSizes(plan),
-    isExact,
+    isExact: sendsExactParameters(plan),
     ...(guardsMomentum(plan) && { hasTrainedNorm: true }),
   }
 }

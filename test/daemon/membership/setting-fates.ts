@@ -78,6 +78,8 @@ export const fates: Readonly<Record<string, Fate | readonly Fate[]>> = {
   'modelFile.facts': readAgain(digest('2')),
   firstModel: readAgain(digest('3'), 'private script'),
   'scriptModel.buffers': readAgain(4, 'private script'),
+  'scriptModel.exact.values': readAgain(2, 'private script'),
+  'scriptModel.exact.names': readAgain('variance', 'private script'),
   'scriptModel.frozen': readAgain(digest('4'), 'private script'),
   'scriptModel.facts': readAgain({}, 'private script'),
   'scriptModel.statistics': readAgain(digest('5'), 'private script'),

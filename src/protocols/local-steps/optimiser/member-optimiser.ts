@@ -4,16 +4,24 @@
  */
 import type { AgreementReport } from '../../../agreement/step-report.ts'
 import type { Step } from '../../../mesh/mesh.ts'
+import type { Slot } from '../../../model/flatten.ts'
 import { contentOf, readInto, type StoredBytes } from '../../../util/stored-data.ts'
 import { bytesOf } from '../../../util/typed-array.ts'
 import type { RunOptions } from '../../protocol.ts'
 import type { PublishedPositions } from '../positions.ts'
 import type { RoundStore } from '../round-store.ts'
 import { trainedNormIn, withTrainedNorm } from '../updates.ts'
+import { constrainedTensorsPass } from './constraint-guard.ts'
 import { distancePass, maxResultNorm } from './gap-guard.ts'
 import { dropLeadPass, nesterovPass, serverAdamPass } from './optimiser-passes.ts'
 import { agreedStatePhases, stateVectorCount } from './parse-optimiser.ts'
-import { correctedAdamRate, nesterovCoefficients, type OptimisedRounds, roundIn } from './schedule.ts'
+import {
+  correctedAdamRate,
+  type NesterovCoefficients,
+  nesterovCoefficients,
+  type OptimisedRounds,
+  roundIn,
+} from './schedule.ts'
 import { StoredOptimiserState } from './stored-state.ts'
 
 type Options = Pick<
@@ -26,6 +34,7 @@ type Options = Pick<
   | 'steps'
   | 'f'
   | 'buffers'
+  | 'layout'
 >
 
 type Round = Pick<AgreementReport, 'before' | 'received' | 'isIdle'>
@@ -101,7 +110,11 @@ export class MemberOptimiser {
     let norm = 0
     if (optimiser.kind === 'adam')
       await store.run(serverAdamPass, { ...input, ...optimiser, rate: correctedAdamRate(optimiser, t) })
-    else norm = await store.run(nesterovPass, { ...input, ...nesterovCoefficients(optimiser, t, rounds) })
+    else {
+      const coefficients = nesterovCoefficients(optimiser, t, rounds)
+      const exempt = await this.#constrainedTensors(round.before, aggregate, coefficients)
+      norm = await store.run(nesterovPass, { ...input, ...coefficients, exempt })
+    }
     this.#setState(nextState.length > 0 ? new StoredOptimiserState(nextState, store) : undefined)
     const [lead] = nextState
     // A member without a lead finds that of the others in its result. Otherwise it would never regain its own.
@@ -160,6 +173,24 @@ export class MemberOptimiser {
   /** Call this when the protocol ends. */
   close(): void {
     this.#reported?.detach()
+  }
+
+  async #constrainedTensors(
+    start: Float32Array,
+    aggregate: Float32Array,
+    coefficients: NesterovCoefficients,
+  ): Promise<Slot[]> {
+    const { layout, buffers } = this.#options
+    // Only a script's plan has `buffers`. A built-in model has no constraints.
+    if (layout === undefined || buffers === undefined) return []
+    return this.#store.run(constrainedTensorsPass, {
+      ...coefficients,
+      layout: layout.filter(({ end }) => end <= start.length - buffers),
+      start,
+      aggregate,
+      lead: this.#state?.vectors[0],
+      isQuantised: !this.#store.format.isExact,
+    })
   }
 
   /** @param norm that of the rule's result */

@@ -26,6 +26,8 @@ export interface ServerOptimiserInput {
   readonly into: Float32Array
   /** The last coordinates, which keep the values of `aggregate`. Their state is 0. */
   readonly buffers: number
+  /** Further coordinates that are treated so in this round. */
+  readonly exempt?: readonly { readonly start: number; readonly end: number }[]
   /** A missing vector counts as zeros. */
   readonly state: readonly BytesOrFile[]
   /** Receives the new state. A vector without a place is dropped. */
@@ -167,6 +169,12 @@ function* inBlocks(
     const start = memory.read(bytesOf(input.start), range, rows.start).subarray(0, parameters)
     const model = memory.read(bytesOf(input.aggregate), range, rows.model)
     update({ start, model, state, nextState }, memory)
+    for (const tensor of input.exempt ?? []) {
+      const [first, end] = [Math.max(from, tensor.start), Math.min(from + range.length, tensor.end)]
+      if (first >= end) continue
+      model.set(input.aggregate.subarray(first, end), first - from)
+      for (const vector of nextState) vector.fill(0, first - from, end - from)
+    }
     memory.write(model, range, bytesOf(input.into))
     for (const [row, place] of input.nextState.entries())
       memory.write((nextState[row] as Float32Array).fill(0, parameters), range, place)
