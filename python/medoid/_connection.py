@@ -79,6 +79,7 @@ class Report(TypedDict, total=False):
     nanOutput: bool
     unread: list[str]
     unfrozen: bool
+    keepsWeights: bool
     labelled: object
     labelCounts: list[int]
     gradients: list[str]

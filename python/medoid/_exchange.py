@@ -29,6 +29,7 @@ class Exchange:
             for name in _matching(list(tensors), patterns):
                 roles[name] = roles[name]._replace(use=use)
         self._roles = roles
+        own = [name for name, role in roles.items() if role.use is Use.LOCAL and (name in kept or not role.is_buffer)]
 
         #: For each further name of an exchanged tensor, the name under which it travels.
         self._ties: dict[str, str] = {}
@@ -48,6 +49,8 @@ class Exchange:
         self._exact: set[str] = set()
         #: Whether a tensor of `local` gets its values from training.
         self.trains_local = any(use is Use.EXCHANGED or name in unfrozen for name, use in self.local.items())
+        #: Whether the model has weights that may differ between members.
+        self.keeps_weights = any(name not in self._ties for name in own)
         self._tied_local = [name for name in kept if name in self._ties]
         self._shapes = {name: tensor.shape for name, tensor in tensors.items() if roles[name].use is Use.EXCHANGED}
         self._places: dict[str, slice] = {}
@@ -203,6 +206,7 @@ class Exchange:
                     changed.append(name)
                     del self._checksums[name]
         if changed:
+            self.keeps_weights = True
             parameters = {name for name, role in self._roles.items() if not role.is_buffer}
             patterns = patterns_for(changed, parameters.difference(changed))
             keep = f"pass local={patterns}"

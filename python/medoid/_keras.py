@@ -35,9 +35,10 @@ def keras_model(layer: Layer, check_output: bool, exchange: Sequence[str], local
         def roles(self) -> dict[str, Role]:
             roles = super().roles()
             for name, entry in entries_of(layer):
+                is_chosen = any(fnmatchcase(name, one) for one in patterns)
                 if id(entry.value) in states:
-                    roles[name] = Role(Use.LOCAL)
-                elif id(entry.value) in statistics and not any(fnmatchcase(name, one) for one in patterns):
+                    roles[name] = Role(Use.LOCAL, is_buffer=not is_chosen)
+                elif id(entry.value) in statistics and not is_chosen:
                     roles[name] = Role(Use.EXCHANGED, is_buffer=True)
                 elif id(entry.value) in tables:
                     roles[name] = roles[name]._replace(is_table=True)

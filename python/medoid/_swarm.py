@@ -43,6 +43,7 @@ if TYPE_CHECKING:
     from torch.optim.lr_scheduler import LRScheduler
 
     from ._gradients import Batch
+    from ._outside import OutsideWeights
     from ._private import PrivateModule
     from ._probe import Probe
     from ._records import Records
@@ -259,6 +260,7 @@ class Swarm:
         constants = self.__exchange.possible_constants if self.__is_leader else {}
         self.__replaced = ReplacedConstants(self.__memory, constants, self.__exchange.names)
         self.__watch = self.__round_watch()
+        self.__outside = self.__outside_weights()
         self.__checkpoints = checkpoint_watch(self.__model, self.__exchange.parameters) if self.__is_leader else None
         self.__connection.ready()
         if _environment.is_disposable and _environment.phase in ("check", "probe"):
@@ -273,6 +275,14 @@ class Swarm:
             model = self.__given if self.__is_leader else None
             return StepWatch(model, parameters, self.__schedules, self.__optimizers)
         return FileWatch(self.__model, parameters) if self.__may_inspect and "MEDOID_SOCKET" in os.environ else None
+
+    def __outside_weights(self) -> OutsideWeights | None:
+        # The optimiser of a sharded model holds other tensors than the model lists.
+        if "torch" not in sys.modules or not self.__is_leader or self.__model.is_sharded:
+            return None
+        from ._outside import OutsideWeights
+
+        return OutsideWeights(self.__given, self.__model, self.__optimizers)
 
     def __frozen_digest(self) -> str | None:
         digest, known = self.__exchange.frozen_digest(), os.environ.get("MEDOID_FROZEN", "").split()
@@ -339,6 +349,8 @@ class Swarm:
             self.__private.allow(request["privacy"])
         if self.__watch is not None:
             self.__watch.begin(self.__facts.round)
+        if self.__outside is not None:
+            self.__outside.begin_round()
         if self.__checkpoints is not None:
             self.__checkpoints.begin_pass()
         if request.get("probe"):
@@ -386,6 +398,8 @@ class Swarm:
             self.__farewell.end_round()
             if self.__watch is not None:
                 self.__watch.finish()
+            if self.__outside is not None:
+                self.__outside.end_round({*self.__exchange.parameters, *self.__exchange.local})
             self.__answer("trained", samples, metrics)
             if self.__is_last:
                 # This answers evaluations until medoid kills the script. A loop that counts would go on to save.
@@ -473,6 +487,8 @@ class Swarm:
         if kind == "trained":
             self.__store()
             report = with_device(report, self.__model)
+            if self.__exchange.keeps_weights or (self.__outside is not None and self.__outside.has_found):
+                report["keepsWeights"] = True
         if (probe := self.__end_probe()) is not None:
             report["gradients"] = probe.write(self.__memory_file)
         self.__connection.answer(report)

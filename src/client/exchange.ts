@@ -6,7 +6,7 @@ import { bytesOf } from '../util/typed-array.ts'
 import type { ClientOptions } from './api.ts'
 import { clientError, someOf } from './errors.ts'
 import type { ModelMemory } from './model-memory.ts'
-import { listTensors, type ScriptTensor, sizeOfShape } from './model-tensors.ts'
+import { downloadValues, listTensors, type ScriptTensor, sizeOfShape } from './model-tensors.ts'
 import { warn } from './output.ts'
 
 /** The values of some tensors at one time. */
@@ -23,6 +23,7 @@ export class TensorExchange {
   readonly #shapes: ReadonlyMap<string, string>
   readonly #local: ReadonlySet<string>
   #frozen: Fingerprints
+  #hasChangedFrozen = false
 
   /** @throws CLIENT_BAD_MODEL, CLIENT_BAD_VALUE */
   constructor(model: unknown, { exchange = [], local = [], tables = [], exact = [] }: ClientOptions) {
@@ -57,6 +58,16 @@ export class TensorExchange {
     this.#frozen = fingerprintsOf(frozen)
   }
 
+  /** Whether the model has tensors that may differ between members. */
+  get keepsWeights(): boolean {
+    return this.#local.size > 0 || this.#hasChangedFrozen
+  }
+
+  /** @throws CLIENT_BAD_MODEL */
+  allTensors(): ScriptTensor[] {
+    return this.#current()
+  }
+
   /** @throws CLIENT_BAD_MODEL */
   exchangedTensors(): ScriptTensor[] {
     return this.#current().filter(({ name }) => this.offsets.has(name))
@@ -77,9 +88,17 @@ export class TensorExchange {
       borrow((values) => memory.write(this.offsets.get(name) as number, values))
   }
 
+  /** Lets `store` and `warnOfChangedFrozen` read their tensors. A frozen base stays on the GPU. */
+  download(): Promise<void> {
+    return downloadValues(
+      this.#current().filter(({ name, version }) => version !== this.#frozen.get(name)?.version),
+    )
+  }
+
   warnOfChangedFrozen(): void {
     const changed = this.#changedSince(this.#frozen)
     if (changed.length === 0) return
+    this.#hasChangedFrozen = true
     this.#frozen = new Map([...this.#frozen].filter(([name]) => !changed.includes(name)))
     warn(
       `The script changes ${someOf(changed)}, which medoid took as frozen. The other members do not get the change. To share it, start a new swarm with these tensors in the option exchange of medoid.join. To keep it at this member, name them in the option local.`,

@@ -7,10 +7,12 @@ import { allFinite } from '../util/typed-array.ts'
 import type { TensorExchange } from './exchange.ts'
 import type { ModelMemory } from './model-memory.ts'
 import { warn } from './output.ts'
-import type { TfEngine, TfTensor } from './tf-engine.ts'
+import { downloadTensors, needsDownload, type TfEngine, type TfTensor } from './tf-engine.ts'
 
 /** The protocol asks for about 200 samples, and the engine does not know the size of a batch. */
 const maxBatches = 8
+
+type Gradients = readonly (TfTensor | null | undefined)[]
 
 /** Watches the engine from its construction until `close`. */
 export class GradientRecorder {
@@ -19,6 +21,8 @@ export class GradientRecorder {
   readonly #offsets: ReadonlyMap<object, number | undefined>
   readonly #sum: Float32Array
   #batches = 0
+  /** The batches that wait for `download`. */
+  readonly #held: { readonly variables: readonly object[]; readonly gradients: Gradients }[] = []
 
   constructor(engine: TfEngine, exchange: TensorExchange) {
     const parameters = exchange.exchangedTensors().filter(({ role }) => role !== 'buffer')
@@ -27,11 +31,24 @@ export class GradientRecorder {
     const { gradients } = engine
     engine.gradients = (objective, variables, ...rest) => {
       const result = gradients.call(engine, objective, variables, ...rest)
-      if (this.#batches < maxBatches) this.#add(variables, result.grads)
+      if (this.#batches + this.#held.length >= maxBatches) return result
+      if (needsDownload()) {
+        const kept = result.grads.map((x) => x && engine.keep(engine.runKernel('Identity', { x }, {})))
+        this.#held.push({ variables, gradients: kept })
+      } else this.#add(variables, result.grads)
       return result
     }
     this.close = () => {
       engine.gradients = gradients
+    }
+  }
+
+  /** Adds the gradients that could not be read within their step. */
+  async download(): Promise<void> {
+    for (const { variables, gradients } of this.#held.splice(0)) {
+      await downloadTensors(gradients)
+      this.#add(variables, gradients)
+      for (const gradient of gradients) gradient?.dispose()
     }
   }
 
@@ -48,7 +65,7 @@ export class GradientRecorder {
     }
   }
 
-  #add(variables: readonly object[], gradients: readonly (TfTensor | null | undefined)[]): void {
+  #add(variables: readonly object[], gradients: Gradients): void {
     const found = variables.flatMap((variable, i) => {
       const [offset, gradient] = [this.#offsets.get(variable), gradients[i]]
       return offset === undefined || !gradient ? [] : { offset, values: gradient.dataSync() as Float32Array }

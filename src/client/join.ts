@@ -5,6 +5,7 @@ import { DaemonLink } from './daemon-link.ts'
 import { phase } from './environment.ts'
 import { clientError } from './errors.ts'
 import { TensorExchange } from './exchange.ts'
+import { downloadValues, listTensors } from './model-tensors.ts'
 import type { Model } from './model-types.ts'
 import { isPlainObject } from './plain-object.ts'
 import { SwarmLoop } from './swarm-loop.ts'
@@ -41,6 +42,7 @@ const unsupported = [
 export async function joinSwarm(model: Model, options: ClientOptions = {}): Promise<Swarm> {
   checkOptions(options)
   const { evaluate, validate } = options
+  await downloadValues(listTensors(model))
   const exchange = new TensorExchange(model, options)
   const socket = process.env.MEDOID_SOCKET
   const link = socket ? await DaemonLink.open(socket) : new AloneLink()

@@ -14,7 +14,7 @@ import { allFinite, bytesOf } from '../util/typed-array.ts'
 import { writeFileAtomic } from '../util/write-file.ts'
 import { stateDirectory } from './environment.ts'
 import { someOf } from './errors.ts'
-import type { FloatArray, ScriptTensor } from './model-tensors.ts'
+import { downloadValues, type FloatArray, type ScriptTensor } from './model-tensors.ts'
 import { say, warn } from './output.ts'
 
 /** A script may have a file of its own under the usual name. medoid then takes the spare name, and stays with it. */
@@ -91,6 +91,7 @@ export class LocalFile {
       ({ name, version }) => version === undefined || version !== this.#frozenVersions.get(name),
     )
     if (changed.length === 0) return
+    await downloadValues(changed)
     const tensors = new Map(changed.map(({ name, shape, read }) => [name, { shape, values: read() }]))
     await this.#write(tensors, swarm).catch((error: NodeJS.ErrnoException) => {
       const names = someOf([...tensors.keys()])

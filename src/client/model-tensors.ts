@@ -3,7 +3,7 @@ import { clientError } from './errors.ts'
 import type { ShapedArray, TfLayer, TfLayersModel, TfVariable } from './model-types.ts'
 import { filledTensor, withValues } from './native-tensors.ts'
 import { isPlainObject } from './plain-object.ts'
-import { isTfTensor } from './tf-engine.ts'
+import { downloadTensors, isTfTensor } from './tf-engine.ts'
 
 export type FloatArray = Float32Array | Float64Array
 
@@ -45,9 +45,13 @@ export function listTensors(model: unknown): ScriptTensor[] {
   return [...bySource.values()]
 }
 
+/** Lets the tensors be read, on a backend that needs it. */
+export const downloadValues = (tensors: readonly ScriptTensor[]): Promise<void> =>
+  downloadTensors(tensors.map(({ source }) => source))
+
 function tensorsIn(part: unknown, path: readonly string[]): ScriptTensor[] {
   const name = path.join('.')
-  if (isLayersModel(part))
+  if (isLayersModel(part) || isBuiltLayer(part))
     return layerTensors(part, path, [], new Set(part.trainableWeights.map((weight) => weight.read())))
   if (isVariable(part) && part.dtype === 'float32')
     return [variableTensor(part, name, [part.name], part.trainable)]
@@ -141,7 +145,7 @@ function unknownPart(subject: string, part: unknown) {
   const remedy =
     part instanceof Promise
       ? 'Await it first'
-      : 'Pass a tf.LayersModel, or a list or a plain object of such models, tf.Variables of float32, Float32Arrays and Float64Arrays'
+      : 'Pass a tf.LayersModel, or a list or a plain object of such models, built layers, tf.Variables of float32, Float32Arrays and Float64Arrays'
   return clientError({ code: 'CLIENT_BAD_MODEL', reason: `${subject} has the type ${kind}`, remedy })
 }
 
@@ -156,7 +160,12 @@ function isShapedArray(part: unknown): part is ShapedArray {
   return isFloatArray(data) && Array.isArray(shape)
 }
 
-const isVariable = (part: unknown): part is TfVariable => isTfTensor(part) && 'assign' in part
+export const isVariable = (part: unknown): part is TfVariable => isTfTensor(part) && 'assign' in part
+
+function isBuiltLayer(part: unknown): part is Omit<TfLayersModel, 'layers'> {
+  const { getWeights, weights } = Object(part)
+  return typeof getWeights === 'function' && Array.isArray(weights) && weights.length > 0
+}
 
 function isLayersModel(part: unknown): part is TfLayersModel {
   const { layers, getWeights } = Object(part)

@@ -38,7 +38,7 @@ export interface ShapedArray {
   readonly shape: readonly number[]
 }
 
-type ModelPart = Model | TfVariable | Float32Array | Float64Array | ShapedArray
+type ModelPart = Model | TfLayer | TfVariable | Float32Array | Float64Array | ShapedArray
 
-/** A `tf.LayersModel`, or a list or an object of models, `tf.Variable`s and typed arrays. It is changed in place. */
+/** A `tf.LayersModel`, or a list or an object of models, layers, `tf.Variable`s and typed arrays. It is changed in place. */
 export type Model = TfLayersModel | readonly ModelPart[] | { readonly [name: string]: ModelPart }

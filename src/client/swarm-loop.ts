@@ -10,9 +10,10 @@ import { GradientRecorder } from './gradient-recorder.ts'
 import { LocalFile } from './local-file.ts'
 import type { ModelMemory } from './model-memory.ts'
 import { say, warn } from './output.ts'
+import { OutsideVariables } from './outside-variables.ts'
 import { disposeMetrics, reportOfMetrics } from './report-metrics.ts'
 import { unreadSettings, warnOfUnreadSettings } from './settings.ts'
-import { findTfEngine, tfDevice } from './tf-engine.ts'
+import { downloadTensors, findTfEngine, needsDownload, tfDevice } from './tf-engine.ts'
 
 /** medoid refuses a longer error in `exit`. */
 const maxErrorLength = 4096
@@ -31,6 +32,7 @@ export class SwarmLoop implements Swarm {
   readonly steps: number
   readonly #parts: LoopParts
   readonly #local: LocalFile
+  readonly #outside = new OutsideVariables()
   /** Searching the loaded code is slow, so it happens once for each kind of request. */
   readonly #isUnfrozenAfter = new Map<string, boolean>()
   #state: 'idle' | 'receiving' | 'training' | 'ended' = 'idle'
@@ -106,8 +108,9 @@ export class SwarmLoop implements Swarm {
     this.round = round
     this.rounds = steps
     this.#local.warnOfMissing(round === 1)
-    const engine = probe && findTfEngine()
-    if (engine) this.#recorder = new GradientRecorder(engine, this.#parts.exchange)
+    const engine = findTfEngine()
+    if (engine) this.#outside.beginRound(engine)
+    if (engine && probe) this.#recorder = new GradientRecorder(engine, this.#parts.exchange)
     this.#isLast = last
     this.#state = 'training'
   }
@@ -115,12 +118,23 @@ export class SwarmLoop implements Swarm {
   async #sendTrained(metrics: Metrics): Promise<void> {
     const { link, memory, exchange } = this.#parts
     const recorder = this.#endRecording()
+    // Other backends are read at once, because a script that does not await `send` may go on to free its tensors.
+    if (needsDownload())
+      await Promise.all([exchange.download(), downloadTensors(metrics), recorder?.download()])
     const report = this.#reportOf('train', metrics, 'The argument of send')
     if (memory !== undefined) exchange.store(memory)
     exchange.warnOfChangedFrozen()
+    this.#outside.report(exchange.allTensors())
+    const keepsWeights = exchange.keepsWeights || this.#outside.hasFound
     await this.#local.save()
     const device = phase === 'doctor' ? tfDevice() : undefined
-    link.write({ kind: 'trained', ...report, device, gradients: memory && recorder?.write(memory) })
+    link.write({
+      kind: 'trained',
+      ...report,
+      device,
+      keepsWeights,
+      gradients: memory && recorder?.write(memory),
+    })
     // This answers evaluations until medoid kills the script. A loop that counts its rounds would go on to save.
     if (this.#isLast) await this.#awaitRound()
   }
@@ -128,6 +142,7 @@ export class SwarmLoop implements Swarm {
   async #measure(kind: 'evaluate' | 'validate'): Promise<void> {
     const { link, measures } = this.#parts
     const metrics = await measures[kind]?.()
+    await downloadTensors(metrics)
     link.write({ kind: 'evaluated', ...this.#reportOf(kind, metrics, `The result of ${kind}`) })
     disposeMetrics(metrics)
   }
@@ -142,6 +157,7 @@ export class SwarmLoop implements Swarm {
     const recorder = this.#recorder
     this.#recorder = undefined
     recorder?.close()
+    this.#outside.endRound()
     return recorder
   }
 

@@ -3,8 +3,11 @@
  * find it under one global name, and so does the client. Importing a copy would register a second set of backends.
  */
 import { clientError } from './errors.ts'
+import type { TfVariable } from './model-types.ts'
+import { isPlainObject } from './plain-object.ts'
 
 export interface TfTensor {
+  data(): Promise<ArrayLike<number>>
   dataSync(): ArrayLike<number>
   dispose(): void
 }
@@ -16,6 +19,13 @@ export interface TfEngine {
     /** Private to the native backend. `values` is null once TensorFlow holds the tensor. */
     readonly tensorMap?: { get(dataId: object): { readonly values?: unknown } | undefined }
   }
+  readonly state: {
+    readonly registeredVariables: Readonly<Record<string, TfVariable>>
+    /** The operations of the objective that `gradients` is running. */
+    readonly activeTape?: readonly { readonly inputs: object }[] | null
+  }
+  /** Keeps the tensor beyond the enclosing `tidy`. */
+  keep(tensor: TfTensor): TfTensor
   runKernel(name: string, inputs: Readonly<Record<string, TfTensor>>, attributes: object): TfTensor
   /** The tensor keeps `values`, without a copy. */
   makeTensor(values: Float32Array, shape: readonly number[], dtype: 'float32'): TfTensor
@@ -24,7 +34,7 @@ export interface TfEngine {
   ): (input: TfTensor) => TfTensor
   /** Every optimiser gets its gradients from this method. */
   gradients(
-    objective: unknown,
+    objective: () => unknown,
     variables: readonly object[],
     ...rest: readonly unknown[]
   ): { readonly grads: readonly (TfTensor | null | undefined)[] }
@@ -49,6 +59,17 @@ export function tfDevice(): string | undefined {
   if (engine === undefined) return undefined
   if (engine.backendName === 'tensorflow') return engine.backend.isUsingGpuDevice ? 'gpu:0' : 'cpu'
   return engine.backendName === 'wasm' ? 'cpu' : engine.backendName
+}
+
+/** In Node.js, `dataSync` of the WebGPU backend fails unless `data` has already fetched the values. */
+export const needsDownload = (): boolean => findTfEngine()?.backendName === 'webgpu'
+
+/** Makes `dataSync` work on the tensors in `value`, until the GPU uses them again. */
+export async function downloadTensors(value: unknown): Promise<void> {
+  if (!needsDownload()) return
+  if (isTfTensor(value)) await value.data()
+  else if (Array.isArray(value) || isPlainObject(value))
+    await Promise.all(Object.values(value).map(downloadTensors))
 }
 
 export const isTfTensor = (value: unknown): value is TfTensor =>

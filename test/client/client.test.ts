@@ -45,7 +45,7 @@ test('a send that is not awaited still delivers the trained model, and doctor le
 
 test('a frozen variable gets a warning once its values change', async (t) => {
   const { train, end, warnings } = await startLine(t, 'thaw')
-  for (const round of [1, 2, 3]) await train([2], round)
+  for (const round of [1, 2, 3]) assert.equal((await train([2], round)).report.keepsWeights, round > 1)
   await end([2])
   assert.match(warnings(), /^medoid: warning: The script changes 1, which medoid took as frozen[^\n]*$/)
 })

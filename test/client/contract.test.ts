@@ -237,6 +237,12 @@ function contract(client: Client): void {
     assert.match((await roundAfterStart(['other'])).warnings, /local\.safetensors is damaged/)
   })
 
+  test('medoid learns whether weights stay at the site, so that it does not call the models equal', async (t) => {
+    const run = { state: await folderFor(t) }
+    assert.ok((await (await start(t, keepsHead, { run })).train(withoutHead)).report.keepsWeights)
+    assert.ok(!(await (await start(t)).train(model)).report.keepsWeights)
+  })
+
   test("a script's own local.safetensors stays", async (t) => {
     const state = await folderFor(t)
     await writeFile(join(state, 'local.safetensors'), 'mine')

@@ -144,7 +144,11 @@ export function resultSentence(report: RehearsalReport, samples = 'their test sa
   if (report.spread === null)
     return `${who}; ${rules}, learning diverged after ${took}; when last measured, the ${got}.`
   if (report.peers.length === 1) return `The ${got} after ${took}.`
-  return `${who}; ${rules}, the ${got} after ${took}, and their models ${describeSpread(report.spread)}.`
+  const spread = describeSpread(report.spread)
+  const comparison = report.peers.some(({ honest, keepsWeights }) => honest && keepsWeights)
+    ? `their exchanged weights ${spread}; the weights that stay at each site were not compared`
+    : `their models ${spread}`
+  return `${who}; ${rules}, the ${got} after ${took}, and ${comparison}.`
 }
 
 /** Returns the result of the demo in short lines, and the commands to try next. */

@@ -48,6 +48,8 @@ export interface MemberReport {
   readonly fromScript: TestResult['fromScript'] | null
   /** What seemed wrong with the script, such as a model that never changed. */
   readonly warnings: NonNullable<DaemonReport['warnings']>
+  /** True if the script has weights that stay at this member. `spread` does not cover them. */
+  readonly keepsWeights?: true
   /** The faults of other members that this member saw. Absent if there were none. */
   readonly faults?: readonly Pick<DaemonStatus['faults'][number], 'peer' | 'code' | 'count'>[]
   /** Whether the member's labels were checked, or why not. Absent for an attacker. */
@@ -75,7 +77,7 @@ export interface MemberReport {
 
 /** A member's report, or its last status if the member was stopped before it wrote a report. */
 export type FinalStatus = DaemonStatus &
-  Partial<Pick<DaemonReport, 'stepMs' | 'modelPath' | 'failure' | 'warnings' | 'validates'>>
+  Partial<Pick<DaemonReport, 'stepMs' | 'modelPath' | 'failure' | 'warnings' | 'validates' | 'keepsWeights'>>
 
 export function reportMember(
   { attack, role, dataset }: RehearsalMember,
@@ -103,6 +105,7 @@ export function reportMember(
     metrics: evaluation?.metrics ?? {},
     fromScript: evaluation?.fromScript ?? null,
     warnings: ending.warnings ?? [],
+    ...(ending.keepsWeights && { keepsWeights: true }),
     ...(faults.length > 0 && { faults }),
     ...(ending.labelCheck && { labelCheck: ending.labelCheck }),
     epsilon: ending.privacy?.epsilon ?? null,

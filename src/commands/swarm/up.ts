@@ -305,6 +305,7 @@ async function conclude(
     ...(failure && { failure }),
     ...(warnings && { warnings }),
     ...(trainer?.validates && { validates: true }),
+    ...(trainer?.keepsWeights && { keepsWeights: true }),
     ...(trainer && { scriptUsage: trainer.usage }),
   }
   for (const line of conclusionLines(report)) say(line)

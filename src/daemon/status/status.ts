@@ -425,6 +425,8 @@ export interface DaemonReport extends DaemonStatus {
     | undefined
   /** True if the script of `medoid up --trainer` asks for a model of its own. */
   readonly validates?: boolean
+  /** True if that script has weights that are not exchanged, and may differ between members. */
+  readonly keepsWeights?: boolean
   /** For `medoid up --trainer`: the settings that the script has never read, and whether it left a study's frozen code. */
   readonly scriptUsage?: ScriptUsage
   /** The duration of the whole run, in seconds, from the call of `runDaemon`. */

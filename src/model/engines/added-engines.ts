@@ -11,10 +11,10 @@ export type AddedEngine = keyof typeof addedEngines
 
 const root = fileURLToPath(new URL('../../..', import.meta.url))
 
-/** Returns the version of the engine's package that medoid's package.json names. */
+/** Returns the version of the engine's package that medoid needs. TensorFlow's binding must match medoid's tfjs-core. */
 export function versionOf(engine: AddedEngine): string {
-  const { dependencies, peerDependencies } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
-  return { ...dependencies, ...peerDependencies }[addedEngines[engine]]
+  const { dependencies } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
+  return dependencies[engine === 'tensorflow' ? '@tensorflow/tfjs-core' : addedEngines[engine]]
 }
 
 /** Returns the directory of an added engine. It is outside medoid's node_modules, which `npm ci` deletes. */

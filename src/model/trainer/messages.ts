@@ -81,6 +81,8 @@ const scriptMessage = z.discriminatedUnion('kind', [
     kind: z.literal('trained'),
     ...report,
     device: z.string().max(256).optional(),
+    /** Whether the script has weights that are neither exchanged nor known to be equal at all members. */
+    keepsWeights: z.boolean().optional(),
     /** Whether the script has left its loop. It has not trained, and waits for the final model. */
     left: z.boolean().optional(),
     /** The objectives whose gradients follow the model in the shared memory's file, if medoid has asked for them. */
@@ -108,7 +110,16 @@ export type Hello = Extract<ScriptMessage, { kind: 'hello' }>
 /** The results that a script reports after training or an evaluation. */
 export type TrainerReport = Pick<
   Extract<ScriptMessage, { kind: 'trained' }>,
-  'samples' | 'metrics' | 'perClass' | 'nanOutput' | 'device' | 'left' | 'gradients' | 'unread' | 'unfrozen'
+  | 'samples'
+  | 'metrics'
+  | 'perClass'
+  | 'nanOutput'
+  | 'device'
+  | 'left'
+  | 'gradients'
+  | 'unread'
+  | 'unfrozen'
+  | 'keepsWeights'
 > &
   Pick<Extract<ScriptMessage, { kind: 'evaluated' }>, 'labelled' | 'classSizes' | 'labelCounts'>
 

@@ -96,6 +96,8 @@ export class Trainer implements ExternalLearner {
   readonly sendsLocal?: boolean
   /** Whether the script is written for plain FedAvg, as a Flower app is. */
   readonly expectsFedAvg?: boolean
+  /** Whether the script has reported weights that may differ between members. */
+  keepsWeights?: boolean
   readonly #validates: boolean
   readonly #model: CurrentModel
   readonly #usage = new ScriptUsageTracker()
@@ -327,6 +329,7 @@ export class Trainer implements ExternalLearner {
     this.warnings.addStep(hasMoved, round)
     this.warnings.addReport(report, round)
     this.#usage.add(report, 'training')
+    if (report.keepsWeights || this.trainsLocal) this.keepsWeights = true
     if (ignoresModel) this.warnings.add(modelError({ code: 'MODEL_TRAINER_IGNORES_MODEL', round }))
   }
 

@@ -72,6 +72,10 @@ test('the summary is one sentence with the figures of the run', () => {
     resultSentence(honest),
     /^All 2 peers were honest; .* got 0\.9500 of .* and their models are equal\.$/,
   )
+  assert.match(
+    resultSentence({ ...honest, peers: honest.peers.map((one) => ({ ...one, keepsWeights: true })) }),
+    /and their exchanged weights are equal; the weights that stay at each site were not compared\.$/,
+  )
   const diverged = resultSentence({ ...report, spread: null })
   assert.match(
     diverged,
