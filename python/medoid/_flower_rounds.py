@@ -11,11 +11,12 @@ from flwr import common, server
 from flwr.app import Array as Stored
 from flwr.app import ArrayRecord, ConfigRecord, Message, MetricRecord
 from flwr.server.client_proxy import ClientProxy
-from flwr.serverapp.strategy import FedAvg, Result, Strategy
+from flwr.serverapp.strategy import Result, Strategy
 
 from ._connection import planned_steps
 from ._environment import say, some_of, warn
 from ._flower_arrays import ClientArrays, guess_roles, numbers_in
+from ._flower_strategy import aggregation_warning
 from ._model import Role, Use
 from ._swarm import Swarm
 
@@ -139,7 +140,7 @@ def _with_usual_names(metrics: Metrics, stage: str = "eval|test|val|valid|valida
     return {**usual, **metrics}
 
 
-def _check_aggregation(strategy: object, plain: type, training: str, *functions: str) -> None:
+def _check_aggregation(strategy: object, training: str, *functions: str) -> None:
     """`training` is the method that combines models. `functions` are the attributes that combine metrics."""
     name = type(strategy).__name__
     if any(kind.__name__.startswith(("DifferentialPrivacy", "DPFedAvg")) for kind in type(strategy).__mro__):
@@ -147,8 +148,8 @@ def _check_aggregation(strategy: object, plain: type, training: str, *functions:
             f"{name} adds its noise at a server, and a swarm has none. Write a private script: see "
             "docs/guides/PRIVACY.md."
         )
-    if getattr(type(strategy), training) is not getattr(plain, training):
-        warn(f"The swarm's rule combines the models, so the code in {name}.{training} does not run.")
+    if warning := aggregation_warning(strategy, training):
+        warn(warning)
     for attribute in ("aggregate_evaluate", *functions):
         function = getattr(strategy, attribute, None)
         if function is not None and not str(getattr(function, "__module__", "")).startswith("flwr."):
@@ -169,7 +170,7 @@ class MessageRounds(_Rounds):
     ) -> Result:
         """Replaces `Strategy.start`, and has its parameters but `grid`."""
         functions = ("train_metrics_aggr_fn", "evaluate_metrics_aggr_fn")
-        _check_aggregation(self.strategy, FedAvg, "aggregate_train", *functions)
+        _check_aggregation(self.strategy, "aggregate_train", *functions)
         self.check_rounds(num_rounds)
         self._result = Result()
         self._train_config = ConfigRecord() if train_config is None else train_config
@@ -231,7 +232,7 @@ class ProxyRounds(_Rounds):
     def fit(self, flower: server.Server, num_rounds: int) -> tuple[server.History, float]:
         """Replaces `Server.fit`."""
         functions = ("fit_metrics_aggregation_fn", "evaluate_metrics_aggregation_fn")
-        _check_aggregation(self.strategy, server.strategy.FedAvg, "aggregate_fit", *functions)
+        _check_aggregation(self.strategy, "aggregate_fit", *functions)
         self.check_rounds(num_rounds)
         self._proxies, started = flower.client_manager(), time.monotonic()
         with self.grid.opened_for(self.strategy):

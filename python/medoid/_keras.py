@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 from fnmatch import fnmatchcase
 from typing import Sequence
 
@@ -11,6 +12,7 @@ from keras import Layer, Variable, layers
 from ._exchange import Exchange
 from ._model import Model, Role, Use, is_instance
 from ._numpy import ReplacedTensor
+from ._renamed import Renamed
 from ._tensors import Tensor
 
 
@@ -45,6 +47,21 @@ def keras_model(layer: Layer, check_output: bool, exchange: Sequence[str], local
             return roles
 
     return KerasModule(layer, check_output)
+
+
+def with_stable_names(layer: Layer, model: Model) -> Model:
+    """Names each weight by its position and kind, as in `w0.kernel`, on every backend and as medoid/client does."""
+    # Keras numbers unnamed weights through the whole process.
+    names = [f"w{i}.{re.sub(r'^variable_[0-9]+$', 'variable', one.name)}" for i, one in enumerate(layer.weights)]
+    if isinstance(model, KerasModel):
+        return Renamed(model, dict(zip(model.tensors(), names)))
+    from ._modules import entries_of
+
+    paths: dict[int, list[str]] = {}
+    for path, entry in entries_of(layer):
+        paths.setdefault(id(entry.value), []).append(path)
+    weights = zip(names, layer.weights)
+    return Renamed(model, {path: name for name, one in weights for path in paths.get(id(one.value), ())})
 
 
 class KerasModel(Model):

@@ -52,6 +52,10 @@ class Model(ABC):
     def identities(self) -> dict[str, Hashable]:
         return {name: tensor.identity() for name, tensor in self.tensors().items()}
 
+    def names_in_module(self, names: set[str]) -> set[str]:
+        """The names that these tensors have in the script's PyTorch module."""
+        return names
+
     def description(self) -> str:
         """Facts beside the tensors that must be equal for all members."""
         return ""

@@ -68,6 +68,7 @@ def join(
     optimizers: Sequence[Optimizer] = (),
     schedules: Sequence[LRScheduler] | None = None,
     facts: Mapping[str, object] | None = None,
+    stable_names: bool = False,
 ) -> Swarm:
     """Connects the script to medoid and registers its initial model. Under torchrun, every rank must call it.
 
@@ -96,6 +97,8 @@ def join(
     schedules: PyTorch learning-rate schedulers, which medoid advances to the current round after a restart.
     facts: values that must be equal at all members, by name. They are not secret. A fact whose value is None is left
         out, also one that medoid would add.
+    stable_names: whether to name a Keras model's weights `w0.kernel`, `w1.bias` and so on, however it was built or
+        loaded, and on every backend. All members must agree on it. Other models keep their names.
     """
     return Swarm(
         model,
@@ -110,6 +113,7 @@ def join(
         optimizers=optimizers,
         schedules=schedules,
         facts=facts,
+        stable_names=stable_names,
     )
 
 
@@ -146,6 +150,7 @@ class Swarm:
         optimizers: Sequence[Optimizer] = (),
         schedules: Sequence[LRScheduler] | None = None,
         facts: Mapping[str, object] | None = None,
+        stable_names: bool = False,
     ) -> None:
         self.__ignores_local: bool = ignores_local(local)
         exchange, local, tables = tensor_names("exchange", exchange), local_names(local), tensor_names("tables", tables)
@@ -175,6 +180,10 @@ class Swarm:
         self.__records = private_records
         self.__private = None if private_records is None else _private_model(model, private_records)
         self.__model = self.__private or model_of(model, check_output, exchange, local)
+        if stable_names and is_instance(model, "keras", "Layer"):
+            from ._keras import with_stable_names
+
+            self.__model = with_stable_names(model, self.__model)
         self.__measures = {"evaluate": evaluate, "validate": validate}
         self.__patterns = exchange, local
         self.__tables = tables
@@ -273,7 +282,7 @@ class Swarm:
             from ._steps import StepWatch
 
             model = self.__given if self.__is_leader else None
-            return StepWatch(model, parameters, self.__schedules, self.__optimizers)
+            return StepWatch(model, self.__model.names_in_module(parameters), self.__schedules, self.__optimizers)
         return FileWatch(self.__model, parameters) if self.__may_inspect and "MEDOID_SOCKET" in os.environ else None
 
     def __outside_weights(self) -> OutsideWeights | None:
@@ -445,7 +454,8 @@ class Swarm:
         self.__watch = None
         if self.__is_leader and not self.__model.is_sharded and os.environ.get("MEDOID_PHASE") == "swarm":
             module = self.__given if is_instance(self.__given, "torch.nn", "Module") else None
-            watch_final(self.__model, module, self.__exchange.names)
+            names = self.__model.names_in_module(self.__exchange.names)
+            watch_final(self.__model, module, self.__exchange.names if module is None else names)
 
     def __measure(self, kind: str) -> dict[str, SupportsFloat]:
         measure = self.__measures.get(kind)

@@ -31,6 +31,12 @@ export interface ClientOptions {
   readonly tables?: readonly string[] | undefined
   /** Tensors that must keep their signs, zeros or bounds. They get no quantisation and no server optimiser. */
   readonly exact?: readonly string[] | undefined
+  /**
+   * Names a model's weights `w0.kernel`, `w1.bias` and so on, whether it is sequential, functional or nested. All members
+   * must agree on it.
+   * @default false
+   */
+  readonly stableNames?: boolean | undefined
 }
 
 /** This member's connection to the swarm. */

@@ -19,15 +19,18 @@ export class TensorExchange {
   readonly offsets = new Map<string, number>()
   /** The number of exchanged numbers. */
   readonly dimension: number = 0
-  readonly #model: unknown
+  readonly #list: () => ScriptTensor[]
   readonly #shapes: ReadonlyMap<string, string>
   readonly #local: ReadonlySet<string>
   #frozen: Fingerprints
   #hasChangedFrozen = false
 
   /** @throws CLIENT_BAD_MODEL, CLIENT_BAD_VALUE */
-  constructor(model: unknown, { exchange = [], local = [], tables = [], exact = [] }: ClientOptions) {
-    const tensors = listTensors(model)
+  constructor(
+    model: unknown,
+    { exchange = [], local = [], tables = [], exact = [], stableNames = false }: ClientOptions,
+  ) {
+    const tensors = listTensors(model, stableNames)
     const [unfrozen, kept] = [matching(tensors, exchange), matching(tensors, local)]
     const namedTables = matching(tensors, tables)
     const isTrained = (tensor: ScriptTensor) => tensor.role !== 'frozen' || unfrozen.has(tensor)
@@ -52,7 +55,7 @@ export class TensorExchange {
       this.offsets.set(name, this.dimension)
       this.dimension += sizeOfShape(shape)
     }
-    this.#model = model
+    this.#list = () => listTensors(model, stableNames)
     this.#shapes = shapesOf(tensors)
     this.#local = new Set(Array.from(kept, ({ name }) => name))
     this.#frozen = fingerprintsOf(frozen)
@@ -121,7 +124,7 @@ export class TensorExchange {
   }
 
   #current(): ScriptTensor[] {
-    const tensors = listTensors(this.#model)
+    const tensors = this.#list()
     const shapes = shapesOf(tensors)
     const names = new Set([...shapes.keys(), ...this.#shapes.keys()])
     const others = [...names].filter((name) => shapes.get(name) !== this.#shapes.get(name))

@@ -10,6 +10,7 @@ import type { Model } from './model-types.ts'
 import { isPlainObject } from './plain-object.ts'
 import { SwarmLoop } from './swarm-loop.ts'
 
+const flagOptions = ['stableNames']
 const functionOptions = ['evaluate', 'validate']
 const listOptions = ['exchange', 'local', 'tables', 'exact']
 
@@ -72,8 +73,13 @@ function checkOptions(options: unknown): void {
     if (functionOptions.includes(name)) {
       if (typeof value !== 'function')
         throw refuse(`The option ${name} is no function`, 'Pass it without calling it')
+    } else if (flagOptions.includes(name)) {
+      if (typeof value !== 'boolean') throw refuse(`The option ${name} is no boolean`, 'Pass true or false')
     } else if (!listOptions.includes(name))
-      throw refuse(`join has no option ${name}`, `It has ${[...functionOptions, ...listOptions].join(', ')}`)
+      throw refuse(
+        `join has no option ${name}`,
+        `It has ${[...functionOptions, ...listOptions, ...flagOptions].join(', ')}`,
+      )
     else if (!Array.isArray(value) || !value.every((pattern) => typeof pattern === 'string'))
       throw refuse(`The option ${name} is no list of names`, "Pass a list such as ['head/*']")
   }

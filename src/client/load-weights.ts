@@ -17,7 +17,9 @@ import type { Model } from './model-types.ts'
 export async function loadWeights(model: Model, ...paths: readonly string[]): Promise<void> {
   const files = await Promise.all(paths.map(readTensors))
   const stored = new Map(files.flat().map((tensor) => [tensor.name, tensor]))
-  const tensors = new Map(listTensors(model).map((tensor) => [tensor.name, tensor]))
+  const [usual, stable] = [listTensors(model), listTensors(model, true)]
+  const hasStableNames = stable.some(({ name }, i) => stored.has(name) && name !== usual[i]?.name)
+  const tensors = new Map((hasStableNames ? stable : usual).map((tensor) => [tensor.name, tensor]))
   const refuse = (reason: string, remedy: string) => clientError({ code: 'CLIENT_BAD_MODEL', reason, remedy })
 
   const unfit = [...stored.values()].filter(

@@ -34,10 +34,10 @@ const statisticsPattern = /(?:^|[./_])(?:moving_?(?:mean|variance)|running_?(?:m
 const maxDepth = 16
 
 /** Returns the tensors as they are now, because a script may replace them. @throws CLIENT_BAD_MODEL */
-export function listTensors(model: unknown): ScriptTensor[] {
+export function listTensors(model: unknown, stableNames = false): ScriptTensor[] {
   if (!isLayersModel(model) && entriesOf(model) === undefined) throw unknownPart('The model', model)
   const bySource = new Map<object, ScriptTensor>()
-  for (const tensor of tensorsIn(model, [])) {
+  for (const tensor of tensorsIn(model, [], stableNames)) {
     const first = bySource.get(tensor.source)
     if (first === undefined) bySource.set(tensor.source, tensor)
     else first.aliases.push(tensor.name, ...tensor.aliases)
@@ -49,17 +49,37 @@ export function listTensors(model: unknown): ScriptTensor[] {
 export const downloadValues = (tensors: readonly ScriptTensor[]): Promise<void> =>
   downloadTensors(tensors.map(({ source }) => source))
 
-function tensorsIn(part: unknown, path: readonly string[]): ScriptTensor[] {
+function tensorsIn(part: unknown, path: readonly string[], stableNames: boolean): ScriptTensor[] {
   const name = path.join('.')
-  if (isLayersModel(part) || isBuiltLayer(part))
-    return layerTensors(part, path, [], new Set(part.trainableWeights.map((weight) => weight.read())))
+  if (isLayersModel(part) || isBuiltLayer(part)) {
+    const tensors = layerTensors(
+      part,
+      path,
+      [],
+      new Set(part.trainableWeights.map((weight) => weight.read())),
+    )
+    return stableNames ? numbered(tensors, path) : tensors
+  }
   if (isVariable(part) && part.dtype === 'float32')
     return [variableTensor(part, name, [part.name], part.trainable)]
   if (isFloatArray(part)) return [arrayTensor({ data: part, shape: [part.length] }, name)]
   if (isShapedArray(part)) return [arrayTensor(part, name)]
   const entries = path.length < maxDepth ? entriesOf(part) : undefined
   if (entries === undefined) throw unknownPart(`The model's entry ${name}`, part)
-  return entries.flatMap(([key, entry]) => tensorsIn(entry, [...path, key]))
+  return entries.flatMap(([key, entry]) => tensorsIn(entry, [...path, key], stableNames))
+}
+
+/** `kind` is a weight's name within its layer, such as `kernel`. */
+type LayerTensor = ScriptTensor & { readonly kind: string }
+
+/** Counts weights and not layers, because only some ways to build a model list its input layer or nest its parts. */
+function numbered(tensors: readonly LayerTensor[], path: readonly string[]): ScriptTensor[] {
+  const numbers = new Map<object, number>()
+  return tensors.map((tensor) => {
+    const number = numbers.get(tensor.source) ?? numbers.size
+    numbers.set(tensor.source, number)
+    return { ...tensor, name: [...path, `w${number}`, tensor.kind].join('.') }
+  })
 }
 
 /** @param owners the names of the layers on the way to `layer`, and its own */
@@ -68,7 +88,7 @@ function layerTensors(
   path: readonly string[],
   owners: readonly string[],
   trainable: ReadonlySet<unknown>,
-): ScriptTensor[] {
+): LayerTensor[] {
   if (isLayersModel(layer))
     return layer.layers.flatMap((inner, i) =>
       layerTensors(inner, [...path, `${i}`], [...owners, inner.name], trainable),
@@ -87,7 +107,7 @@ function layerTensors(
     const aliases = owners.map((_, i) => [...owners.slice(i), ownName].join('/'))
     const isTrainable = trainable.has(variable) && variable.trainable
     const tensor = variableTensor(variable, [...path, ownName].join('.'), aliases, isTrainable)
-    return { ...tensor, isTable: kind === 'embeddings' }
+    return { ...tensor, kind, isTable: kind === 'embeddings' }
   })
 }
 

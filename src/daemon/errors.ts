@@ -227,7 +227,7 @@ const seedIt =
 
 const firstModelRemedies = {
   shapes:
-    "Its tensors have other names or shapes, or another order. Run the founder's script, with the same versions of its libraries.",
+    "Its tensors have other names or shapes, or another order. Run the founder's script, with the same versions of its libraries. If sites build or load a model of Keras or TensorFlow.js in different ways, all must pass stable_names=True or stableNames: true to join.",
   values: `This swarm was founded by or for an earlier release, so nobody sends that model. ${seedIt}`,
   private: `A private swarm does not send a script's model, which may have seen records. ${seedIt} Outside a study, the founder can instead name public weights in the setting weights.`,
   evaluators: `This swarm does not send a script's model, which may have seen the samples of a member that only evaluates. ${seedIt} The model must not depend on data or on a checkpoint.`,

@@ -28,6 +28,8 @@ export interface RunSettings {
 
 /** The parts of a daemon that a simulated member lacks. They do not change the result of a round. */
 export interface MemberServices {
+  /** Whether a round waits for n - f updates. @default as the edition says */
+  readonly pauses?: boolean
   /** Computes the rule on other threads, and records each member's influence. @default the calling thread */
   readonly aggregator?: {
     readonly combine: Combine
@@ -57,7 +59,7 @@ export function combineFor(plan: ProtocolPlan, aggregator?: MemberServices['aggr
   return combineBuffersApart(aggregator.combine, { ...plan, onResult: aggregator.influences.extend })
 }
 
-function waitPolicy(settings: RunSettings, { patience, rounds }: MemberServices): AgreementWait {
+function waitPolicy(settings: RunSettings, { patience, rounds, pauses }: MemberServices): AgreementWait {
   const { plan } = settings
   const { policy, f } = plan
   if (policy !== 'synchronous') return { policy }
@@ -66,7 +68,7 @@ function waitPolicy(settings: RunSettings, { patience, rounds }: MemberServices)
     ...wait,
     ...(patience && { patience }),
     ...(rounds && { rounds }),
-    pauses: hasBehaviour(plan, 'pauseInOutage'),
+    pauses: pauses ?? hasBehaviour(plan, 'pauseInOutage'),
   }
 }
 

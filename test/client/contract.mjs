@@ -27,6 +27,7 @@ const swarm = await medoid.join(model, {
   tables: wishes.tables,
   privateRecords: wishes.privateRecords,
   exact: wishes.exact,
+  stableNames: wishes.stableNames,
 })
 tell('joined')
 try {

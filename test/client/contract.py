@@ -71,6 +71,7 @@ with medoid.join(
     tables=wishes.get("tables", ()),
     private_records=wishes.get("privateRecords"),
     exact=wishes.get("exact", ()),
+    stable_names="stableNames" in wishes,
 ) as joined:
     tell("joined")
     try:

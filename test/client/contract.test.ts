@@ -237,6 +237,11 @@ function contract(client: Client): void {
     assert.match((await roundAfterStart(['other'])).warnings, /local\.safetensors is damaged/)
   })
 
+  test('stable names leave the names that the script has chosen', async (t) => {
+    const { layout } = (await start(t, { stableNames: true })).script.tensors
+    assert.equal(layout.map(({ name }) => name).join(), 'weight,head,norm.running_var')
+  })
+
   test('medoid learns whether weights stay at the site, so that it does not call the models equal', async (t) => {
     const run = { state: await folderFor(t) }
     assert.ok((await (await start(t, keepsHead, { run })).train(withoutHead)).report.keepsWeights)

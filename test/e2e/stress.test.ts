@@ -11,6 +11,7 @@ import medoid, os, pathlib
 assert os.environ["MEDOID_MEMBERS"] == "4" and pathlib.Path("../beside.txt").exists()
 checkpoint = pathlib.Path(f"checkpoint-{medoid.member}")
 assert not checkpoint.exists()
+medoid.common_statistics([[float(i)] for i in range(12)])
 model = {"w": [0.0]}
 labelled = {"labels": [medoid.member % 2] * 10, "scores": [0.5] * 10, "samples": 10}
 with medoid.join(model, lambda: {"w": model["w"][0], "site": medoid.member, **labelled}) as swarm:

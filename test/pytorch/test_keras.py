@@ -32,6 +32,25 @@ text = keras.Sequential([keras.Input([2]), layers.Embedding(5, 2), layers.Dense(
 assert table.endswith("embeddings")
 """
 
+HAS_STABLE_NAMES = """
+from medoid._keras import with_stable_names
+
+class Scale(layers.Layer):
+    def build(self, _):
+        self.factor = self.add_weight([1])
+
+    def call(self, x):
+        return x * self.factor
+
+given = keras.Input([2])
+built = keras.Model(given, Scale()(layers.Dense(1)(given)))
+nested = keras.Sequential([keras.Input([2]), keras.Sequential([layers.Dense(1), layers.Dropout(0.1)]), Scale()])
+for one in (built, nested, keras.models.clone_model(built)):
+    exchange = Exchange(with_stable_names(one, keras_model(one, False, (), ())), (), ())
+    assert [tensor["name"] for tensor in exchange.listing()] == ["w0.kernel", "w1.bias", "w2.variable"]
+    assert not exchange.keeps_weights
+"""
+
 
 @pytest.fixture(autouse=True)
 def own_settings(monkeypatch, tmp_path):
@@ -41,11 +60,11 @@ def own_settings(monkeypatch, tmp_path):
 def test_two_members_without_a_seed_end_with_one_model_on_jax(monkeypatch, tmp_path):
     monkeypatch.setenv("KERAS_BACKEND", "jax")
     end = """
-train(medoid.join(model))
+train(medoid.join(model, stable_names=True, exchange=["w7.bias"]))
 error = float(numpy.mean((model(x)[:, 0] - model(x)[:, 0].mean() - x[:, 0] + x[:, 0].mean()) ** 2))
 print("final", json.dumps([error, [one.tolist() for one in model.get_weights()]]))
 """
-    (tmp_path / "train.py").write_text(MODEL + FINDS_TABLE + end)
+    (tmp_path / "train.py").write_text(MODEL + FINDS_TABLE + HAS_STABLE_NAMES + end)
     medoid(tmp_path, "init", "swarm.yaml", "--set=n=2", "--set=f=0", "--set=training.steps=3")
     done = medoid(tmp_path, "rehearse", "--swarm=swarm.yaml", "--no-page", f"--trainer='{sys.executable}' train.py")
     output = done.stdout + done.stderr
@@ -69,7 +88,7 @@ for socket in sys.argv[1:]:
     os.environ["MEDOID_FROZEN"] = Exchange(Module(model, False), (), ()).frozen_digest()
 """
     new, earlier = daemon(("train", numpy.ones_like), "end"), daemon()
-    command = [sys.executable, "-c", MODEL + script + FINDS_TABLE, new.path, earlier.path]
+    command = [sys.executable, "-c", MODEL + script + FINDS_TABLE + HAS_STABLE_NAMES, new.path, earlier.path]
     done = subprocess.run(command, env={**os.environ, "KERAS_BACKEND": "torch"}, capture_output=True, text=True)
     assert done.returncode == 0, done.stderr
     assert [name.split("/")[-1] for name in new.names] == [

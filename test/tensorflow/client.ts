@@ -5,6 +5,7 @@ import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { promisify } from 'node:util'
+import { encodeSafetensors } from '../../src/model/files/safetensors.ts'
 import { startScript } from '../client/scripts.ts'
 import { makeProject, nodeCommand } from './project.ts'
 
@@ -46,6 +47,24 @@ test('model.fit trains every kind of weight, under names that are equal at all m
   )
   assert.match(parts?.frozen ?? '', /^[0-9a-f]{64}$/)
   assert.equal(other.script.tensors.script?.frozen, parts?.frozen)
+})
+
+test('stable names and files fit a model however it was built, and a hidden layer is named until it joins', async () => {
+  await writeFile(
+    join(project, 'stable.safetensors'),
+    encodeSafetensors({
+      metadata: {},
+      tensors: [
+        { name: 'w0.kernel', shape: [1, 1], values: Float32Array.of(2) },
+        { name: 'w1.kernel', shape: [1, 1], values: Float32Array.of(3) },
+      ],
+    }),
+  )
+  const { stdout, stderr } = await run(process.execPath, ['builds.mjs'], { cwd: project })
+  assert.deepEqual(stdout.trim().split('\n'), Array(4).fill('2,3'))
+  assert.deepEqual(stderr.match(/warning: The script \w+ \S+/g), [
+    'warning: The script uses forgotten/kernel',
+  ])
 })
 
 test('arrays and clones that a script keeps are neither overwritten nor freed', async (t) => {

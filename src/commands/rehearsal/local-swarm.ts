@@ -25,6 +25,7 @@ export interface LocalSwarmOptions {
   readonly options: readonly string[]
   readonly threads: number
   readonly screen: Screen
+  readonly neverPauses?: boolean | undefined
 }
 
 const tickMs = 1_000
@@ -107,7 +108,7 @@ export class LocalSwarm implements AsyncDisposable {
   }
 
   async #start(member: RehearsalMember, origin: readonly string[]): Promise<void> {
-    const { members, options, threads } = this.#options
+    const { members, options, threads, neverPauses } = this.#options
     const colluders = members.flatMap(({ peer, attack }) => (attack === undefined ? [] : [peer]))
     const started = await startMember(member, {
       options: [
@@ -116,6 +117,7 @@ export class LocalSwarm implements AsyncDisposable {
         ...(member.attack === undefined ? [] : ['--colluders', colluders.join()]),
       ],
       threads,
+      neverPauses,
       members: members.length,
       gpuVariables: this.#gpuVariablesOf(member.number),
       onLine: (line) => {

@@ -37,6 +37,7 @@ export interface StartMemberOptions {
   readonly members: number
   /** The variables that give the member its share of the GPUs. */
   readonly gpuVariables: NodeJS.ProcessEnv
+  readonly neverPauses?: boolean | undefined
   /** Called with each line that the daemon writes to stderr: its log as JSON, and a final error as plain text. */
   readonly onLine: (line: string) => void
 }
@@ -47,7 +48,7 @@ export interface StartMemberOptions {
  */
 export async function startMember(
   member: RehearsalMember,
-  { options, threads, members, gpuVariables, onLine }: StartMemberOptions,
+  { options, threads, members, gpuVariables, neverPauses, onLine }: StartMemberOptions,
 ): Promise<MemberProcess> {
   const { data, dataset, ledger, attack, number, name } = member
   const child = spawn(
@@ -83,6 +84,7 @@ export async function startMember(
         MEDOID_NAME: name,
         MEDOID_REHEARSAL: '1',
         MEDOID_REHEARSAL_MEMBERS: `${members}`,
+        MEDOID_REHEARSAL_NO_PAUSE: neverPauses ? '1' : undefined,
         // Nothing leaves this machine, so the real ledgers are neither read nor charged.
         MEDOID_LEDGERS: `${data}-ledgers`,
       },

@@ -55,6 +55,8 @@ export interface Rehearsal extends RehearsalFlags, MemberChoices {
   /** The file with the user's own rule, if the swarm uses one. */
   readonly ruleFile?: string | undefined
   readonly outsideProof?: boolean
+  /** Whether a round goes on with fewer than n - f valid updates, as at a server of FedAvg. */
+  readonly neverPauses?: boolean
   /** Whether members with their own data or script also train alone, for comparison. @default unless a script without `validate` trains */
   readonly baseline?: boolean
   /** Whether those members also make models of their own. @default true */
@@ -175,7 +177,8 @@ async function runMembers(
 ): Promise<Pick<EndedRun, 'endings' | 'seconds' | 'verdicts'>> {
   const startedAt = performance.now()
   const { threads = Math.max(1, Math.floor(availableParallelism() / members.length)) } = rehearsal
-  await using swarm = new LocalSwarm({ members, options: upOptions(rehearsal), threads, screen })
+  const { neverPauses } = rehearsal
+  await using swarm = new LocalSwarm({ members, options: upOptions(rehearsal), threads, screen, neverPauses })
   const directory = join(stateRoot, rehearsal.kind)
   const warn = (message: string) => screen.print(message)
   await using page = await watchRun(swarm.source, { directory, page: rehearsal.page, warn })

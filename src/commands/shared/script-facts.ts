@@ -5,7 +5,9 @@ import type { StoredMembership } from '../../daemon/state/state-directory.ts'
 import type { SwarmSettings } from '../../daemon/swarm/swarm-schema.ts'
 import type { ScriptPhase, ScriptRunFacts } from '../../model/trainer/messages.ts'
 import { chosenIdentity } from '../../model/trainer/script-environment.ts'
+import { parseServerOptimiser } from '../../protocols/local-steps/optimiser/parse-optimiser.ts'
 import { parseProtocol, withTrainerDefaults } from '../../protocols/protocol-table.ts'
+import { replaceAutoOptimiser } from '../../settings/defences.ts'
 import { editionOf } from '../../settings/edition.ts'
 import { makeConfidentialDirectory } from '../../util/temporary-directory.ts'
 
@@ -32,6 +34,7 @@ export function scriptFacts(
     ...chosenIdentity(),
     edition: editionOf(settings),
     config: settings.config,
+    aggregation: aggregationOf(settings),
     seed: settings.seed,
     members: settings.n,
     shares: sharesVariable(settings, membership).MEDOID_SHARES,
@@ -40,6 +43,17 @@ export function scriptFacts(
     frozen: runs.flatMap(({ scriptModel }) => scriptModel?.frozen ?? []),
     oldestMember: oldestMember === '0.4.0' ? undefined : oldestMember,
     dataset: dataset && resolve(dataset),
+  }
+}
+
+/** For a Flower app, `auto` means no server optimiser. */
+function aggregationOf({ n, f, agreement, membership }: SwarmSettings): Record<string, string | number> {
+  const { serverOptimiser = 'none' } = replaceAutoOptimiser(agreement, 'none')
+  return {
+    n: n - (membership.evaluators?.length ?? 0),
+    f,
+    'agreement.rule': agreement.rule,
+    'agreement.serverOptimiser': parseServerOptimiser(serverOptimiser)?.text ?? 'none',
   }
 }
 

@@ -74,7 +74,7 @@ export function planCases({ settings }: ResolvedSwarm, attacks: readonly string[
 }
 
 export function swarmOfCase(swarm: ResolvedSwarm, { method, behaviour }: StressCase): ResolvedSwarm {
-  const whole = method === 'FedAvg' ? asFedAvg(swarm, isMisbehaviour(behaviour)) : swarm
+  const whole = method === 'FedAvg' ? asFedAvg(swarm) : swarm
   return behaviour === 'left-out' ? resizeSwarm(whole, whole.settings.n - 1) : whole
 }
 
@@ -102,7 +102,7 @@ export function withTimeToSearch(swarm: ResolvedSwarm, honestSeconds: number): R
 /** Beside LEARN, FedAvg trains as much in a round, and quantises as little as it can. */
 const averagedSteps = 'local-steps:local=1,bits=8'
 
-function asFedAvg(swarm: ResolvedSwarm, isAttacked: boolean): ResolvedSwarm {
+function asFedAvg(swarm: ResolvedSwarm): ResolvedSwarm {
   const { settings } = swarm
   // With f = 0, `lenient` is the mean by size. Sizes are secret in a private swarm.
   const rule = settings.privacy ? 'average' : 'lenient'
@@ -110,9 +110,6 @@ function asFedAvg(swarm: ResolvedSwarm, isAttacked: boolean): ResolvedSwarm {
   const { commitReveal, serverOptimiser, ...plain } = settings.agreement
   const averaging = resolveUncheckedSwarm({
     ...settings,
-    // Like a server of FedAvg, this edition goes on without an update that is invalid or missing.
-    // Without an attack, the edition stays, so that both methods quantise alike.
-    ...(isAttacked && { edition: 1 }),
     f: 0,
     lookupTables: 'none',
     agreement: { ...plain, rule, ...(isLearn && { protocol: averagedSteps }) },

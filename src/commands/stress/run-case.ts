@@ -68,6 +68,7 @@ export async function runStressCase(
     report: join(out, 'report.json'),
     attacks: isMisbehaviour(one.behaviour) ? [await attackOf(one, swarm.settings.training.steps)] : [],
     heldOutKey,
+    neverPauses: one.method === 'FedAvg' && isMisbehaviour(one.behaviour),
     firstAttacker: attacker,
     leftOut: one.behaviour === 'left-out' ? attacker : undefined,
     ruleFile: one.method === 'FedAvg' ? undefined : setup.ruleFile,

@@ -1,4 +1,5 @@
 /** Starts the protocol with the swarm's settings, and under recovery if the protocol lets members return. */
+
 import type { AgreementWait } from '../../agreement/averaging-agreement.ts'
 import type { StepReport } from '../../agreement/step-report.ts'
 import type { Mesh, PeerId, Step } from '../../mesh/mesh.ts'
@@ -18,6 +19,7 @@ import { learnWithRecovery, type RunFrom } from '../recovery/recover.ts'
 import type { WaitReason } from '../recovery/recovery-rules.ts'
 import type { Start } from '../recovery/rejoin.ts'
 import { stallLogger } from '../status/stall-log.ts'
+import { pausesInOutage } from '../swarm/pausing.ts'
 import type { Recovery } from './open-recovery.ts'
 import { reportResumption } from './report-resumption.ts'
 import type { TrainOptions } from './train-options.ts'
@@ -261,7 +263,7 @@ function roundOptions(options: TrainOptions): MemberRunOptions {
   const { patience } = pace
   const round = runOptions(
     { ...swarm, ...scheduleOf(swarm.settings) },
-    { aggregator, patience, rounds: beginWaiting(options) },
+    { aggregator, patience, rounds: beginWaiting(options), pauses: pausesInOutage(swarm.settings) },
   )
   const { wait } = round
   if (wait.policy === 'synchronous') {

@@ -3,7 +3,9 @@ import { hasBehaviour } from '../../util/editions/behaviours.ts'
 import type { ResolvedSwarm } from './resolve-swarm.ts'
 import type { SwarmSettings } from './swarm-schema.ts'
 
-export const pausesInOutage = (settings: SwarmSettings): boolean => hasBehaviour(settings, 'pauseInOutage')
+/** A stress test sets the variable for FedAvg, whose server goes on without an update that is invalid or missing. */
+export const pausesInOutage = (settings: SwarmSettings): boolean =>
+  hasBehaviour(settings, 'pauseInOutage') && process.env.MEDOID_REHEARSAL_NO_PAUSE === undefined
 
 /** Returns a sentence with the settings that make a swarm pause; undefined if they would change nothing. */
 export function howToPause({ settings, protocol }: ResolvedSwarm): string | undefined {

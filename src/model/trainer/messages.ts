@@ -146,6 +146,8 @@ export interface ScriptRunFacts {
   readonly edition?: number
   /** The swarm's setting `config`. */
   readonly config?: Readonly<Record<string, unknown>> | undefined
+  /** The settings that decide how updates are combined, by their paths. A Flower app compares its strategy with them. */
+  readonly aggregation?: Readonly<Record<string, string | number>>
   /** The swarm's setting `seed`. It is public, so nothing private may depend on it. */
   readonly seed?: number | undefined
   /** Whether the swarm lists this member under `membership.evaluators`. */

@@ -43,6 +43,7 @@ export function scriptEnvironment(
     MEDOID_EDITION: run?.edition?.toString(),
     MEDOID_SEED: run?.seed?.toString(),
     MEDOID_CONFIG: run?.config && asciiJson(run.config),
+    MEDOID_AGGREGATION: run?.aggregation && asciiJson(run.aggregation),
     MEDOID_EVALUATES_ONLY: run?.evaluatesOnly ? '1' : undefined,
     MEDOID_NAME: run?.name,
     MEDOID_STEPS: run && `${run.steps * run.local}`,
