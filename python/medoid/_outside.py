@@ -25,12 +25,15 @@ _MAX_ENTRIES = 1000
 
 
 class OutsideWeights:
-    """`model` describes `given`. If the script names its `optimizers`, no other one counts."""
+    """`model` describes `given`."""
 
-    def __init__(self, given: object, model: Model, optimizers: Collection[Optimizer]) -> None:
-        self._model, self._optimizers = model, optimizers
+    def __init__(self, given: object, model: Model) -> None:
+        self._given, self._model = given, model
         #: The tensors that had a gradient at a step of this round, by `id`. Temporary ones drop out.
         self._trained: weakref.WeakValueDictionary[int, torch.Tensor] = weakref.WeakValueDictionary()
+        #: The same for the module's parameters. A weak reference would keep PyTorch from swapping their contents.
+        self._trained_own: dict[int, torch.Tensor] = {}
+        self._own: set[int] = set()
         self._has_warned = False
         self._hidden = _unregistered_in(given) if isinstance(given, nn.Module) else {}
         #: Whether the script has weights that are neither exchanged nor compared.
@@ -43,23 +46,25 @@ class OutsideWeights:
             )
 
     def begin_round(self) -> None:
-        self._trained.clear()
+        self._own = set(map(id, self._given.parameters())) if isinstance(self._given, nn.Module) else set()
         _in_round.clear()
         if not self._has_warned:
             _in_round.add(self)
 
     def after_step(self, optimizer: Optimizer) -> None:
-        if self._optimizers and optimizer not in self._optimizers:
-            return
         for group in optimizer.param_groups:
             for value in group["params"]:
-                if id(value) not in self._trained and value.grad is not None:
-                    self._trained[id(value)] = value
+                trained = self._trained_own if id(value) in self._own else self._trained
+                # Subclasses, such as shards and quantised weights, may have no memory of their own.
+                if id(value) not in trained and type(value) in (nn.Parameter, torch.Tensor) and value.grad is not None:
+                    trained[id(value)] = value
 
     def end_round(self, parameters: Collection[str]) -> None:
         """`parameters` names the model's tensors that the script may train."""
         _in_round.clear()
         outside = self._trained_outside(parameters) if self._trained else []
+        self._trained.clear()
+        self._trained_own.clear()
         if not outside:
             return
         self.has_found = self._has_warned = True
@@ -72,9 +77,8 @@ class OutsideWeights:
         )
 
     def _trained_outside(self, parameters: Collection[str]) -> list[torch.Tensor]:
-        # Subclasses, such as shards and quantised weights, may have no memory of their own.
-        plain = [value for value in self._trained.values() if type(value) in (nn.Parameter, torch.Tensor)]
-        trained = {TorchTensor(value).identity(): value for value in plain}
+        values = [*self._trained_own.values(), *self._trained.values()]
+        trained = {TorchTensor(value).identity(): value for value in values}
         trained.pop(None, None)
         tensors = self._model.tensors()
         listed = {tensor.identity() for tensor in tensors.values()}
@@ -85,7 +89,7 @@ class OutsideWeights:
         # The model has them in another form, as with DeepSpeed's flat vectors.
         if len(others) == len(trained):
             return []
-        return [value for value in others if id(value) not in self._hidden]
+        return [value for value in others if id(value) not in self._hidden and id(value) not in self._own]
 
 
 def _unregistered_in(root: nn.Module) -> dict[int, str]:
@@ -125,7 +129,8 @@ def _tensors_in(name: str, value: object, depth: int = 2) -> Iterator[tuple[str,
     elif isinstance(value, (list, tuple, dict)) and depth > 0 and len(value) <= _MAX_ENTRIES:
         entries: Iterable[tuple[object, object]] = value.items() if isinstance(value, dict) else enumerate(value)
         for key, entry in list(entries):
-            yield from _tensors_in(f"{name}.{key}", entry, depth - 1)
+            if isinstance(key, (str, int)):
+                yield from _tensors_in(f"{name}.{key}", entry, depth - 1)
 
 
 def _after_step(optimizer: Optimizer, *_: object) -> None:

@@ -50,11 +50,9 @@ def test_a_frozen_weight_that_changes_stays_at_the_site(outcome):
     assert outcome(model, lambda: model.bias.add_(1))[1]
 
 
-def test_copies_temporary_tensors_and_optimisers_that_the_script_leaves_out_get_no_warning(outcome):
+def test_copies_and_temporary_tensors_get_no_warning(outcome):
     model = nn.Linear(2, 2)
     master, flat = copy.deepcopy(model), torch.ones(6, requires_grad=True)
     for trained in ([model.weight, master.bias], [flat]):
         assert outcome(model, lambda trained=trained: step(trained)) == ([], False)
     assert outcome(model, lambda: step([*model.parameters(), torch.ones(5, requires_grad=True)])) == ([], False)
-    named = [torch.optim.SGD(model.parameters(), 0.1)]
-    assert outcome(model, lambda: step([*model.parameters(), flat]), optimizers=named) == ([], False)
