@@ -9,6 +9,7 @@ import { parseServerOptimiser } from '../../protocols/local-steps/optimiser/pars
 import { parseProtocol, withTrainerDefaults } from '../../protocols/protocol-table.ts'
 import { replaceAutoOptimiser } from '../../settings/defences.ts'
 import { editionOf } from '../../settings/edition.ts'
+import { splitName } from '../../util/parameter.ts'
 import { makeConfidentialDirectory } from '../../util/temporary-directory.ts'
 
 export interface ScriptSwarm {
@@ -46,11 +47,13 @@ export function scriptFacts(
   }
 }
 
-/** For a Flower app, `auto` means no server optimiser. */
+/** Only the default protocol can reproduce a strategy of Flower. For a Flower app, `auto` means no server optimiser. */
 function aggregationOf({ n, f, agreement, membership }: SwarmSettings): Record<string, string | number> {
+  const trainers = n - (membership.evaluators?.length ?? 0)
+  if (splitName(agreement.protocol).name !== 'local-steps') return { n: trainers }
   const { serverOptimiser = 'none' } = replaceAutoOptimiser(agreement, 'none')
   return {
-    n: n - (membership.evaluators?.length ?? 0),
+    n: trainers,
     f,
     'agreement.rule': agreement.rule,
     'agreement.serverOptimiser': parseServerOptimiser(serverOptimiser)?.text ?? 'none',
