@@ -173,13 +173,14 @@ export const modelSentences: Sentences<ModelProblem> = {
     `In several rounds up to round ${p.round}, the trainer's results did not depend on the swarm's model, so this member trains alone. Check that the script does not replace that model after receive, for example with a checkpoint or a copy of its own. If it trains until it converges, train less in a round.`,
   MODEL_TRAINER_LOST_CONSTRAINT: ({ tensors, endangered }) => {
     const losses = tensors.slice(0, 3).map(({ name, lost }) => `the ${lost} of ${printable(name)}`)
-    const all = [...tensors.map(({ name }) => name), ...endangered]
-    const names = all.slice(0, 8).map((name) => `'${printable(name)}'`)
+    const found = [...tensors.map(({ name }) => name), ...endangered]
+    const all = found.length > 8 ? [...new Set(found.map((name) => name.replace(/\d+/g, '*')))] : found
+    const names = all.slice(0, 16).map((name) => `'${printable(name)}'`)
     const rest =
       all.length > names.length
         ? ` Add the ${all.length - names.length} further tensors of these kinds; a * matches any text.`
         : ''
-    return `The swarm's model has lost ${losses.join(' and ')}, which the script had sent. Quantisation and the server optimiser can break constraints. To keep those that all sites share, start a new swarm with [${names.join(', ')}] in the argument exact of medoid.join at every site.${rest}`
+    return `The swarm's model has lost ${losses.join(' and ')}, which the script had sent. Quantisation and the server optimiser can break constraints. To keep those that all sites share, start a new swarm with [${names.join(', ')}] in the argument exact of medoid.join at every site.${rest} Do not start it from this run's model, whose values stay wrong.`
   },
   MODEL_TRAINER_NO_MARGIN: () =>
     "The attack asked for the gradient of the margin, and got that of the script's loss. The margin needs PyTorch and a cross-entropy loss, without torch.compile or other custom autograd functions.",

@@ -7,8 +7,8 @@ import { createServer } from 'node:net'
 import { join } from 'node:path'
 import { describe, type TestContext, test } from 'node:test'
 import { promisify } from 'node:util'
-import { checkLearner } from '../../src/daemon/learner/open-learner.ts'
-import { checkLocalTensorsStay } from '../../src/daemon/start/script-fit.ts'
+import { checkScriptModel } from '../../src/daemon/learner/script-model.ts'
+import { checkLocalTensorsStay, checkScriptFit } from '../../src/daemon/start/script-fit.ts'
 import { resolveSwarm } from '../../src/daemon/swarm/resolve-swarm.ts'
 import { parseSwarmFile } from '../../src/daemon/swarm/swarm-file.ts'
 import { decodeSafetensors } from '../../src/model/files/safetensors.ts'
@@ -103,7 +103,7 @@ function contract(client: Client): void {
 
   test('lost zeros get one warning, and a site that follows its advice alone is refused', async (t) => {
     const trainerWith = async (exact: string[]) => {
-      const command = commandOf(client, { prunes: true, exact })
+      const command = commandOf(client, { prunes: true, tables: ['pruned'], exact })
       const trainer = await startTrainer({
         command,
         timeoutMs: undefined,
@@ -125,9 +125,11 @@ function contract(client: Client): void {
       [plain, exact],
       [exact, plain],
     ] as const) {
-      const swarm = resolveSwarm({ ...settings, scriptModel: founder.script })
-      checkLearner(swarm, founder)
-      assert.throws(() => checkLearner(swarm, joiner), /DAEMON_OTHER_EXACT_TENSORS.*\[pruned\]/)
+      const swarm = resolveSwarm({ ...settings, scriptModel: founder.script, firstModel: founder.firstModel })
+      checkScriptModel(swarm, founder)
+      checkScriptFit(swarm, 'founder', founder)
+      assert.equal(`${founder.warnings.all}`.includes('table pruned is exact'), founder === exact)
+      assert.throws(() => checkScriptModel(swarm, joiner), /DAEMON_OTHER_EXACT_TENSORS.*\[pruned\]/)
     }
   })
 

@@ -229,8 +229,6 @@ export function checkLearner(swarm: ResolvedSwarm, learner: Learner | undefined)
     const allowed = 'none for members that bring their own learner'
     throw daemonError({ code: 'SWARM_BAD_VALUE', field: 'weights', value: weights, allowed })
   }
-  const [own, signed] = [learner.script?.exact?.names, scriptModel?.exact?.names]
-  if (own !== signed) throw daemonError({ code: 'DAEMON_OTHER_EXACT_TENSORS', own, signed })
   checkScriptModel(swarm, learner)
   const found = learner.script?.frozen ?? 'none'
   if (scriptModel !== undefined && scriptModel.frozen !== found)

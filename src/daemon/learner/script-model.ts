@@ -112,14 +112,17 @@ export async function restoreScriptModel<Swarm extends KnownSwarm>(
  * Checks that a script has the swarm's first model, or can receive it.
  *
  * @param isAlone whether no other member can have it
- * @throws DAEMON_OTHER_FIRST_MODEL
+ * @throws DAEMON_OTHER_EXACT_TENSORS, DAEMON_OTHER_FIRST_MODEL
  */
 export function checkScriptModel(
   { settings, hasFirstModel }: ResolvedSwarm,
   script: ExternalLearner,
   isAlone = false,
 ): void {
-  const { firstModel, modelFile, privacy } = settings
+  const { firstModel, modelFile, privacy, scriptModel } = settings
+  // Other exact tensors also change the first model's digest, whose error would hide the cause.
+  const [own, signed] = [script.script?.exact?.names, scriptModel?.exact?.names]
+  if (own !== signed) throw daemonError({ code: 'DAEMON_OTHER_EXACT_TENSORS', own, signed })
   if (firstModel === 'any' || hasFirstModel || firstModel === script.firstModel) return
   const refuse = (cause: 'shapes' | 'private' | 'evaluators' | 'values' | 'lost') =>
     daemonError({ code: 'DAEMON_OTHER_FIRST_MODEL', found: script.firstModel, firstModel, cause })

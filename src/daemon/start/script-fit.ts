@@ -1,5 +1,6 @@
 /** Finds scripts that would run in a swarm without an error, but whose result would not be a model trained together. */
 import type { PeerId } from '../../mesh/mesh.ts'
+import { modelError } from '../../model/errors.ts'
 import { untrainedLength } from '../../model/learner.ts'
 import { digestOfColumns } from '../../model/trainer/feature-statistics.ts'
 import type { Trainer } from '../../model/trainer/trainer.ts'
@@ -11,11 +12,21 @@ import type { ResolvedSwarm } from '../swarm/resolve-swarm.ts'
 
 /** In edition 1 it only warns. @throws DAEMON_UNFIT_SCRIPT */
 export function checkScriptFit(swarm: ResolvedSwarm, peer: PeerId, trainer: Trainer): void {
+  if (swarm.plan.f > 0) warnOfExactTables(trainer)
   const reason = misfitOf(swarm, peer, trainer)
   if (reason === undefined) return
   const error = daemonError({ code: 'DAEMON_UNFIT_SCRIPT', reason })
   if (hasBehaviour(swarm.settings, 'strictScriptTensors')) throw error
   trainer.warnings.add(error)
+}
+
+/** The leeway of embedding tables would leave the honest range, so exact tensors get none. */
+function warnOfExactTables({ layout, dimension, script, tables, warnings }: Trainer): void {
+  if (script?.exact === undefined) return
+  const table = layout.find(({ name, end }) => end > dimension - script.buffers && tables?.includes(name))
+  if (table === undefined) return
+  const text = `The embedding table ${table.name} is exact, so the swarm cannot learn a row that at most f sites use. If it has such rows, leave it out of the argument exact, and restore its constraint after each receive.`
+  warnings.add(modelError({ code: 'MODEL_TRAINER_WARNING', text }), text)
 }
 
 /** Whether `exact=` could help. Otherwise a tensor loses a constraint only because the sites disagree. */

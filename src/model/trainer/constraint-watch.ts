@@ -4,7 +4,7 @@
  * A free weight also changes its sign, and other sites move a weight that this one leaves at 0. So each finding needs
  * evidence that the script itself maintains the property.
  */
-import { isBiasName } from '../../util/bias-name.ts'
+import { isBias } from '../../util/is-bias.ts'
 import type { Layout, Slot } from '../flatten.ts'
 
 export interface LostConstraint {
@@ -19,7 +19,7 @@ type OnLost = (all: readonly LostConstraint[], endangered: readonly string[]) =>
 const sampleLength = 512
 /** Fewer values can be 0, negative or equal by chance. */
 const leastValues = 4
-/** A shorter tensor can be non-negative by chance. */
+/** A shorter tensor can have one sign by chance. */
 const leastSignedLength = 16
 /** Quantisation errors stay below this share of a tensor's largest value. Disagreement between sites does not. */
 const maxErrorShare = 1 / 4
@@ -80,15 +80,17 @@ class TensorWatch {
   readonly #sent: Float32Array
   readonly #received: Float32Array
   #hasSent = false
-  /** Whether the script has never sent a negative value. */
-  #isNonNegative: boolean
+  /** The sign of the first value other than 0 that the script has sent. */
+  #sign = 0
+  /** Whether it has never sent the other sign. */
+  #hasOneSign: boolean
   /** Whether it has never sent 0 either. A received 0 is then a lost sign too. */
-  #isPositive = true
+  #isNeverZero = true
   #lostSigns = 0
   #signRepairs = 0
   #makesZeros = false
-  /** The largest absolute value of the latest training, if several values have it. */
-  #bound: number | undefined
+  /** The latest training's extreme in each direction, if several values have it. */
+  readonly #bounds = new Map<number, number>()
 
   constructor(slot: Slot) {
     const length = slot.end - slot.start
@@ -97,13 +99,13 @@ class TensorWatch {
     this.#stride = Math.ceil(length / sampleLength) | 1
     this.#sent = new Float32Array(Math.ceil(length / this.#stride))
     this.#received = this.#sent.slice()
-    this.#isNonNegative = !isBiasName(slot.name)
+    this.#hasOneSign = !isBias(slot)
   }
 
-  /** Whether it is non-negative so far, with values that a quantisation error could take below 0. */
+  /** Whether it has one sign so far, with values that a quantisation error could take past 0. */
   get isEndangered(): boolean {
-    if (this.lost || !this.#isNonNegative || this.#sent.length < leastSignedLength) return false
-    return Math.min(...this.#sent) < maxErrorShare * largestOf(this.#sent)
+    if (this.lost || !this.#hasOneSign || this.#sent.length < leastSignedLength) return false
+    return -largestOf(this.#sent, -this.#sign) < maxErrorShare * largestOf(this.#sent, this.#sign)
   }
 
   receive(values: Float32Array): void {
@@ -111,38 +113,46 @@ class TensorWatch {
     this.#sample(0, values, this.#received)
     if (!this.#hasSent) return
     if (this.#hasLostZeros()) this.lost = 'zeros'
-    else if (this.#isNonNegative) this.#judgeSigns(values)
+    else if (this.#hasOneSign) this.#judgeSigns(values)
   }
 
   /** @param offset the position of `values` in the tensor */
   send(offset: number, values: Float32Array): void {
     if (this.lost) return
     this.#sample(offset, values, this.#sent)
-    for (let k = 0; k < values.length && this.#isNonNegative; k++) {
-      if ((values[k] as number) <= 0) this.#isPositive = false
-      if ((values[k] as number) < 0) this.#isNonNegative = false
+    for (let k = 0; k < values.length && this.#hasOneSign; k++) {
+      const value = values[k] as number
+      this.#sign ||= Math.sign(value)
+      if (value === 0) this.#isNeverZero = false
+      if (this.#sign * value < 0) this.#hasOneSign = false
     }
     if (this.slot.start + offset + values.length === this.slot.end) this.#judgeTraining()
   }
 
   fail(): void {
-    if (this.#isNonNegative && this.#lostSigns > 0) this.lost ??= 'signs'
+    if (this.#hasOneSign && this.#lostSigns > 0) this.lost ??= 'signs'
   }
 
   #judgeTraining(): void {
     const [sent, received] = [this.#sent, this.#received]
-    const largest = largestOf(sent)
-    let [newZeros, atLargest] = [0, 0]
-    for (let i = 0; i < sent.length; i++) {
-      if (sent[i] === 0 && received[i] !== 0) newZeros++
-      if (Math.abs(sent[i] as number) === largest) atLargest++
-    }
+    let newZeros = 0
+    for (let i = 0; i < sent.length; i++) if (sent[i] === 0 && received[i] !== 0) newZeros++
     this.#hasSent = true
     this.#makesZeros ||= newZeros >= leastValues
     if (this.#lostSigns > 0) this.#signRepairs++
+    for (const direction of [1, -1]) this.#judgeBound(direction)
+  }
+
+  #judgeBound(direction: number): void {
+    const sent = this.#sent
+    const extreme = largestOf(sent, direction)
+    const excess = largestOf(this.#received, direction) - extreme
     // The script has clipped the received values back to its earlier bound. The margin is for rounding.
-    if (largest === this.#bound && largestOf(received) > 1.0001 * largest) this.lost = 'bounds'
-    this.#bound = atLargest >= leastValues && atLargest < sent.length ? largest : undefined
+    if (extreme === this.#bounds.get(direction) && excess > 1e-4 * Math.abs(extreme)) this.lost = 'bounds'
+    let count = 0
+    for (let i = 0; i < sent.length; i++) if (sent[i] === direction * extreme) count++
+    if (count >= leastValues && count < sent.length) this.#bounds.set(direction, extreme)
+    else this.#bounds.delete(direction)
   }
 
   #hasLostZeros(): boolean {
@@ -154,8 +164,8 @@ class TensorWatch {
   #judgeSigns(values: Float32Array): void {
     let [lost, least, most] = [0, 0, 0]
     for (let k = 0; k < values.length; k++) {
-      const value = values[k] as number
-      if (value < 0 || (value === 0 && this.#isPositive)) lost++
+      const value = this.#sign * (values[k] as number)
+      if (value < 0 || (value === 0 && this.#isNeverZero)) lost++
       if (value < least) least = value
       if (value > most) most = value
     }
@@ -172,8 +182,9 @@ class TensorWatch {
   }
 }
 
-function largestOf(values: Float32Array): number {
-  let largest = 0
-  for (let i = 0; i < values.length; i++) largest = Math.max(largest, Math.abs(values[i] as number))
+/** Returns the largest of `direction * value`. */
+function largestOf(values: Float32Array, direction: number): number {
+  let largest = -Infinity
+  for (let i = 0; i < values.length; i++) largest = Math.max(largest, direction * (values[i] as number))
   return largest
 }

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { modelError } from '../../../src/model/errors.ts'
 import { layoutOf } from '../../../src/model/flatten.ts'
 import { ConstraintWatch } from '../../../src/model/trainer/constraint-watch.ts'
 import { seededRandom } from '../../../src/util/prng.ts'
@@ -40,6 +41,31 @@ test('lost zeros, signs and bounds are each reported once, and only if they are 
   }
   for (const [lost, [first, train]] of Object.entries(scripts))
     assert.deepEqual([findings(first, train, noisy), findings(first, train, (w) => w)], [lost, ''])
+})
+
+test('negative signs and a floor are watched too', () => {
+  assert.equal(
+    findings(
+      () => -(random.uniform() ** 4),
+      (w) => 0.9 * w,
+      noisy,
+    ),
+    'signs',
+  )
+  assert.equal(
+    findings(
+      () => random.uniform(),
+      (w) => Math.max(0.5, w),
+      noisy,
+    ),
+    'bounds',
+  )
+})
+
+test('the advice covers many layers by a pattern', () => {
+  const tensors = Array.from({ length: 20 }, (_, i) => ({ name: `layers.${i}.weight`, lost: 'zeros' }))
+  const { message } = modelError({ code: 'MODEL_TRAINER_LOST_CONSTRAINT', tensors, endangered: ['scale'] })
+  assert.ok(message.includes("['layers.*.weight', 'scale']"), message)
 })
 
 test('a positive value that is rounded to 0 has lost its sign', () => {

@@ -45,11 +45,14 @@ async function run({ name = 'tensor', first, shape = [first.length], train }: Ca
 
 const constrained: Record<string, Case & { holds(values: number[], round: number): boolean }> = {
   'a variance stays positive': {
+    name: 'bias_variance',
     first: [1],
     train: (w) => Math.sqrt(0.001 * Math.abs(w)),
     holds: ([variance = 0]) => variance > 0.0005,
   },
   'a large factor stays non-negative in its last block': {
+    name: 'b',
+    shape: [100, 700],
     first: new Array(70_000).fill(2),
     train: (w, k) => (k === 69_999 ? w / 10 : w),
     holds: (values) => values.every((w) => w >= 0),

@@ -7,8 +7,8 @@
  */
 
 import type { Layout, Slot } from '../../../model/flatten.ts'
-import { isBiasName } from '../../../util/bias-name.ts'
 import type { BlockPass } from '../../../util/block-pass.ts'
+import { isBias } from '../../../util/is-bias.ts'
 import { type BytesOrFile, readInto } from '../../../util/stored-data.ts'
 import { bytesOf } from '../../../util/typed-array.ts'
 import type { NesterovCoefficients } from './schedule.ts'
@@ -42,7 +42,7 @@ export const constrainedTensorsPass: BlockPass<GuardedRound, Slot[]> = {
   *run(round) {
     const found: Slot[] = []
     for (const tensor of round.layout) {
-      const losesSign = !isBiasName(tensor.name) && (yield* approachesLimit(round, tensor))
+      const losesSign = !isBias(tensor) && (yield* approachesLimit(round, tensor))
       if (losesSign || (!round.isQuantised && losesStructure(round, tensor))) found.push(tensor)
     }
     return found
