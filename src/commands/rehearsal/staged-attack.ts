@@ -31,8 +31,12 @@ export function reportAttacks(peers: readonly MemberReport[]): { lines: string[]
       .flatMap((fault) => (fault.peer === peer && isViolation(fault.code) ? fault.code : []))
     // An attacker can also miss rounds because its script is slow, which the user must learn.
     const causedMisses = violations.length > 0 || (attackCounts?.withheld ?? 0) > 0
+    // The built-in equivocator is left out because it was caught, so it needs no advice on its timing.
+    const isShutOut = violations.length > 0 && attacker.attack?.startsWith('equivocate:') === true
     const isExpected = ({ code }: Warning) =>
-      isDetection(code) || (code === 'DAEMON_MISSED_STEPS' && causedMisses)
+      isDetection(code) ||
+      (code === 'DAEMON_MISSED_STEPS' && causedMisses) ||
+      (code === 'ATTACK_LATE' && isShutOut)
     const warningsOf = (observer: MemberReport) =>
       observer.warnings.filter((one) => isExpected(one) && subjectOf(one, observer, peers) === peer)
     for (const warning of peers.flatMap(warningsOf)) explained.add(warning)

@@ -202,6 +202,18 @@ test("an attacker's missed rounds are a warning, unless its attack explains them
   ])
 })
 
+test("the demo's equivocator gets no warning that it is late, once it is caught", () => {
+  const warnsOf = (attack: string, code: string) => {
+    const late = { attack, warnings: [{ code: 'ATTACK_LATE', message: 'It missed the commitments.' }] }
+    const seen = { faults: [{ peer: 'p3', code, count: 9 }] }
+    const peers = report.peers.map((one) => ({ ...one, ...(one.honest ? seen : late) }))
+    return resultLines({ ...report, peers }).some((line) => line.includes('missed the commitments'))
+  }
+  assert.equal(warnsOf('equivocate:scale=10', 'MESH_EQUIVOCATION'), false)
+  assert.equal(warnsOf('equivocate:scale=10', 'MESH_STALE'), true)
+  assert.equal(warnsOf('own-script', 'MESH_EQUIVOCATION'), true)
+})
+
 test('beside a staged attack, the fault of an honest member and other trouble with the attacker still show', () => {
   const honest = { peer: 'p1', number: 1, name: 'peer 1' }
   const logs = new MemberLogs([honest, { peer: 'p2', number: 2, name: 'peer 2', attack: 'nan' }])
