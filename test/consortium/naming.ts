@@ -17,7 +17,7 @@ export function drawFraming(seed: number): Consortium {
   )
   const lie = pickFrom(random, [
     { size: 2 ** 31, rate: ratePerSample },
-    { size: 1, rate: 7 * largest * ratePerSample },
+    { size: 1, rate: 10 * largest * ratePerSample },
   ])
   const sites: Site[] = [...honest, { role: 'attacker', trainingMs: 200, ...lie }]
   return { seed, sites, f: 1, rounds: 11, dimension: 24, accidents: [], attackers: 'framer' }

@@ -13,6 +13,8 @@ const soundFactor = 1.5
 /** A member can be named after these steps, if this share of all steps so far was oversized. */
 const [firstVerdictStep, lastVerdictStep] = [10, 30]
 const minOversizedShare = 0.9
+/** The most that a member gains by claiming a small size. */
+const maxSmallSiteAllowance = 2
 
 export interface OversizedEvidence {
   readonly oversized: number
@@ -60,13 +62,17 @@ function unexplainedFactor(
 ): number | undefined {
   const explained = others
     .filter((other) => other.size > 0)
-    .map((other) => {
-      const sizeRatio = Math.max(1, size / other.size)
-      // A script with k times the samples takes k times the steps. Built-in learners all take equally many.
-      return other.length * (isScript ? sizeRatio : Math.sqrt(sizeRatio))
-    })
+    .map((other) => other.length * allowanceFor(size / other.size, isScript))
   const rank = Math.max(1, f)
   // With fewer updates, attackers could supply the reference.
   if (size === 0 || explained.length < 2 * rank) return undefined
   return length / Number(explained.sort((a, b) => b - a)[rank - 1])
+}
+
+/** Returns the ratio of two honest norms that the ratio of their sites' sizes explains. */
+function allowanceFor(sizeRatio: number, isScript: boolean): number {
+  // Few samples are less typical, and may all have one class.
+  if (sizeRatio < 1) return Math.min(maxSmallSiteAllowance, 1 / Math.sqrt(sizeRatio))
+  // A script with k times the samples takes k times the steps. Built-in learners all take equally many.
+  return isScript ? sizeRatio : Math.sqrt(sizeRatio)
 }

@@ -54,6 +54,12 @@ test('size explains a norm, and more so for a script', () => {
   assert.deepEqual([after(11, false), after(13, false)], ['', '3 OVERSIZED'])
 })
 
+test('a small site may move up to twice as far', () => {
+  // Four real hospitals: all of the third one's patients have one class, and the fourth one stands still.
+  assert.equal(swarmOf([199, 172, 30, 85]).play(10, [0.9, 1, 5.3, 0.001]), '3 UPDATES')
+  assert.equal(swarmOf([100, 100, 100, 1]).play(10, lastAt(6.1)), '3 OVERSIZED')
+})
+
 test('f attackers do not cover for each other, and f = 0 names a member too', () => {
   assert.equal(
     swarmOf(Array(7).fill(100), { f: 2 }).play(10, [1, 1, 1, 1, 1, 7, 7]),
