@@ -1,6 +1,7 @@
 /** Checks what whole daemons promise a site that returns, and what its return may cost (docs/reference/TESTING.md). */
 import assert from 'node:assert/strict'
 import type { Milliseconds, Step } from '../../src/mesh/mesh.ts'
+import { fileFrameBytes } from '../../src/peer/limits.ts'
 import { checkpointName, hasFalseReturns, lastTrainedRound, sitesWith } from './consortium.ts'
 import type { PlayedRun } from './on-daemons.ts'
 import type { Absence, RunLog } from './run-log.ts'
@@ -106,13 +107,18 @@ function* oneDownload({ log, traffic }: PlayedRun) {
   if (hasAttacker(log) || !consortium.isLarge) return
   // On the slowest links, members pull half of these small updates from a mirror too, even in an undisturbed run.
   const hedging = consortium.mbitPerSecond === 0.25 && consortium.sites.length > 4 ? 1.5 : 1
+  // A break costs a frame, which is half of this small model. FedAdam's longer download may then change its sender too.
+  const isResumed =
+    consortium.serverOptimiser === 'adam' && consortium.accidents.some(({ dropsAt }) => dropsAt)
+  const lostCopies = isResumed ? (2 * fileFrameBytes) / (4 * consortium.dimension) : 0
+  const perReturn = Math.max(2, stateCopiesOf(consortium)) + spareCopies + lostCopies
   const last = Math.max(...log.beginnings.keys())
   for (const site of log.trainers) {
     const own = log.absences.filter(({ sites }) => sites.includes(site))
     const fromMs = own[0]?.backMs ?? Number(log.beginnings.get(1))
     const usual = (last - Math.max(1, roundAt(log, fromMs))) * traffic.usualPerRound() * hedging
     const extra = traffic.copies('to', site, fromMs, Number(log.beginnings.get(last))) - usual
-    const allowed = Math.max(spareCopies, own.length * (Math.max(2, stateCopiesOf(consortium)) + spareCopies))
+    const allowed = Math.max(spareCopies, own.length * perReturn)
     const text = `m${site} downloads ${extra.toFixed(2)} copies beyond the usual updates, for ${own.length} returns`
     log.note(text)
     assert.ok(extra <= allowed, text)
