@@ -21,6 +21,7 @@ _IGNORED = -100
 OFFSETS_KEY = "medoid.offsets"
 
 _COUNTING = "Pass the number of training samples of each class, such as numpy.bincount(labels, minlength=classes)."
+_NO_LOGITS = "The balanced loss needs logits, and got probabilities. Remove the last layer's softmax."
 _NOT_PRIVATE = (
     "A private script cannot use medoid.balanced_loss, because its counts depend on all records and get no noise. "
     "Use a plain loss, such as cross_entropy."
@@ -97,19 +98,26 @@ class BalancedLoss:
     def for_keras(self, labels: Any, logits: Any) -> Any:
         """The loss for Keras 3: `model.compile(loss=loss.for_keras)`. The last layer must have no activation.
 
-        Here the classes are on the last axis. Labels are class numbers or one-hot rows.
+        Here the classes are on the last axis. Labels are class numbers or one-hot rows. A softmax or an unknown
+        label raises an error, or gives NaN on TensorFlow. A sigmoid goes unnoticed.
         """
         from keras import ops
 
-        logits = ops.cast(logits, "float32")
+        from ._keras_checks import are_probabilities, refused_if
+
+        logits, labels, last = ops.cast(logits, "float32"), ops.cast(labels, "float32"), len(self.weights) - 1
+        is_unknown = ops.any(ops.logical_or(labels < 0, labels > last))
+        logits = refused_if(is_unknown, logits, f"A label has no logit. Number the classes from 0 to {last}.")
+        if logits.shape[-1] == len(self.weights):
+            logits = refused_if(are_probabilities(logits), logits, _NO_LOGITS)
         if self._is_one_logit(logits.shape[-2:]):
             logits = logits[..., 0] if len(logits.shape) > 1 else logits
-            labels = ops.reshape(ops.cast(labels, "float32"), ops.shape(logits))
+            labels = ops.reshape(labels, ops.shape(logits))
             logits, labels = ops.stack([ops.zeros_like(logits), logits], -1), ops.stack([1 - labels, labels], -1)
         elif tuple(labels.shape[1:]) != tuple(logits.shape[1:]):
             labels = ops.one_hot(ops.reshape(ops.cast(labels, "int32"), ops.shape(logits)[:-1]), len(self.weights))
         logarithms = ops.log_softmax(logits + ops.convert_to_tensor(self.offsets))
-        return -ops.sum(ops.cast(labels, "float32") * ops.convert_to_tensor(self.weights) * logarithms, -1)
+        return -ops.sum(labels * ops.convert_to_tensor(self.weights) * logarithms, -1)
 
     def probabilities(self, logits: Any) -> Any:
         """Returns probabilities for this site's class frequencies, in the shape of `logits`.
@@ -149,7 +157,7 @@ class BalancedLoss:
         if max(width, 2) != len(self.weights):
             raise ValueError(
                 f"balanced_loss has {len(self.weights)} counts, but the logits have {width} for each sample. "
-                f"{_COUNTING} One logit needs two counts."
+                f"{_COUNTING} One logit needs two counts, and a single sample needs a batch axis."
             )
         return width == 1
 

@@ -47,3 +47,9 @@ test('a softmax, swapped arguments and unknown classes are refused', () => {
   assert.throws(() => loss(logits, tf.oneHot(labels, 2)), /loss\(labels, logits\)/)
   for (const output of [single, logits]) assert.throws(() => loss(tf.add(labels, 1), output), /from 0 to 1/)
 })
+
+test('on WebGPU, tensors are refused and lists still work', (t) => {
+  t.mock.property(tf.engine(), 'backendName', 'webgpu')
+  assert.throws(() => loss(labels, single), { code: 'CLIENT_UNSUPPORTED' })
+  assert.deepEqual(balancedLoss([1, 1]).probabilities([0]), [0.5])
+})

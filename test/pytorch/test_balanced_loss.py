@@ -96,7 +96,7 @@ def test_a_rehearsal_counts_the_labels_of_all_batches(play, monkeypatch):
 
 
 KERAS = """
-import keras, medoid, numpy
+import keras, medoid, numpy, pytest
 
 single, labels = numpy.array([[0.5], [-1.0], [2.0]]), numpy.array([0, 1, 1])
 both = numpy.hstack([0 * single, single])
@@ -104,10 +104,15 @@ for x, y in [(single, labels), (both, labels), (both, numpy.eye(2)[labels])]:
     model = keras.Sequential([keras.layers.Dense(x.shape[1], kernel_initializer="identity")])
     model.compile("sgd", medoid.balanced_loss([50, 3]).for_keras)
     print(model.fit(x, y, verbose=0).history["loss"][0])
+for activation, label, remedy in [("softmax", 1, "Remove the last"), (None, 2, "from 0 to 1")]:
+    model = keras.Sequential([keras.layers.Dense(2, activation)])
+    model.compile("sgd", medoid.balanced_loss([50, 3]).for_keras)
+    with pytest.raises(Exception, match=remedy):
+        model.fit(numpy.ones((4, 2)), numpy.full(4, label), verbose=0)
 """
 
 
-def test_keras_has_the_same_loss(tmp_path):
+def test_keras_has_the_same_loss_and_refuses_a_softmax(tmp_path):
     environment = {**os.environ, "KERAS_BACKEND": "jax", "KERAS_HOME": str(tmp_path)}
     printed = subprocess.check_output([sys.executable, "-c", KERAS], env=environment, text=True)
     expected = medoid.balanced_loss([50, 3])(torch.tensor([0.5, -1, 2]), torch.tensor([0, 1, 1])).item()

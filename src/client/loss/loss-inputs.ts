@@ -1,6 +1,6 @@
 /** Checks the inputs of the balanced loss. No message quotes a count or a label, because messages go into the log. */
 import { clientError } from '../errors.ts'
-import { isTfTensor, type TfTensor } from '../tf-engine.ts'
+import { isTfTensor, needsDownload, type TfTensor } from '../tf-engine.ts'
 
 export type BatchValues = TfTensor | ArrayLike<number> | readonly ArrayLike<number>[]
 
@@ -18,7 +18,7 @@ const isList = (value: unknown): value is ArrayLike<unknown> =>
   Array.isArray(value) || ArrayBuffer.isView(value)
 
 export function checkedCounts(counts: ArrayLike<number> | TfTensor): number[] {
-  const list = isTfTensor(counts) ? counts.dataSync() : counts
+  const list = isTfTensor(counts) ? valuesOf(counts) : counts
   const sizes = isList(list) ? Array.from(list) : []
   if (sizes.length < 2 || !sizes.every((size) => Number.isInteger(size) && size >= 0))
     throw refuse('The counts of balancedLoss are no list of two or more whole numbers from 0', counting)
@@ -57,10 +57,10 @@ export function targetRows(labels: TfTensor, logits: TfTensor, classes: number):
       'Without TensorFlow.js, apply its weights and offsets',
     )
   const width = widthOf(logits, classes)
-  const samples = logits.dataSync().length / width
+  const samples = valuesOf(logits).length / width
   const rowOf = (label: number) =>
     width === 1 ? [1 - label, label] : Array.from({ length: classes }, (_, i) => Number(i === label))
-  const values = labels.dataSync()
+  const values = valuesOf(labels)
   const rows = values.length === samples ? Array.from(values, rowOf) : inRows(labels, width)
   if (rows.length !== samples || !rows.every((row) => row.length === classes && isDistribution(row)))
     throw refuse(
@@ -75,12 +75,12 @@ function widthOf(logits: BatchValues, classes: number): number {
   if (Math.max(width, 2) === classes) return width
   throw refuse(
     `balancedLoss has ${classes} counts, but the logits have ${width} for each sample`,
-    `${counting}. One logit needs two counts. The loss takes the labels first`,
+    `${counting}. One logit needs two counts, and a single sample needs a batch axis. The loss takes the labels first`,
   )
 }
 
 function inRows(tensor: TfTensor, width: number): number[][] {
-  const values = Array.from(tensor.dataSync())
+  const values = Array.from(valuesOf(tensor))
   return Array.from({ length: Math.ceil(values.length / width) }, (_, i) =>
     values.slice(i * width, (i + 1) * width),
   )
@@ -89,4 +89,14 @@ function inRows(tensor: TfTensor, width: number): number[][] {
 function isDistribution(row: readonly number[]): boolean {
   const total = row.reduce((sum, value) => sum + value, 0)
   return row.every((value) => value >= 0) && Math.abs(total - 1) < sumTolerance
+}
+
+function valuesOf(tensor: TfTensor): ArrayLike<number> {
+  if (!needsDownload()) return tensor.dataSync()
+  throw clientError({
+    code: 'CLIENT_UNSUPPORTED',
+    feature: 'tensors in the balanced loss on WebGPU',
+    remedy:
+      'Pass lists to balancedLoss and probabilities, and apply its weights and offsets in a loss of your own',
+  })
 }
