@@ -143,9 +143,9 @@ function* backInTime({ log }: PlayedRun) {
     const disturbs = ({ fromMs, untilMs }: Absence) =>
       untilMs > absence.untilMs && roundAt(log, fromMs) <= due + 1
     if (due > lastTrainedRound(log.consortium) || log.absences.some(disturbs)) continue
-    // While more than f sites are out, all skip to the next block of rounds.
-    const out = absence.sites.length + sitesWith(log.consortium, 'casualty').length
-    if (out > log.consortium.f && !log.beginnings.has(due)) continue
+    // While more than f sites are out or silent, all skip to the next block of rounds.
+    const out = absence.sites.length + sitesWith(log.consortium, 'casualty', 'attacker').length
+    if (out > log.consortium.f && !log.trainers.some((site) => log.result(site, due))) continue
     for (const site of absence.sites.filter((one) => log.trainers.includes(one))) {
       assert.ok(
         counts(site, due),
