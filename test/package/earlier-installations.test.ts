@@ -50,3 +50,23 @@ test("a project's own runtime with CUDA's provider goes before the bundled one, 
   install(own, versionOf('cuda'))
   assert.equal(found(), own)
 })
+
+test("a project's own binding of TensorFlow is used only if it matches medoid's tfjs-core", async () => {
+  await using project = await mkdtempDisposable(join(tmpdir(), 'medoid-engines-'))
+  const file = 'src/model/engines/added-engines.ts'
+  copy(project.path, 'package.json', file)
+  const binding = join(project.path, 'node_modules/@tensorflow/tfjs-node-gpu')
+  mkdirSync(binding, { recursive: true })
+  writeFileSync(join(binding, 'index.js'), "process.stdout.write('loaded')")
+  const load = (version: string) => {
+    writeFileSync(join(binding, 'package.json'), JSON.stringify({ version }))
+    const program = `require('./${file}').loadPackage('tensorflow')`
+    return spawnSync(process.execPath, ['--input-type=commonjs', '-e', program], {
+      cwd: project.path,
+      env: { ...process.env, MEDOID_ENGINES: '' },
+      encoding: 'utf8',
+    })
+  }
+  assert.match(load('3.21.0').stderr, /MODULE_NOT_FOUND/)
+  assert.equal(load(versionOf('tensorflow')).stdout, 'loaded')
+})

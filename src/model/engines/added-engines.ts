@@ -21,15 +21,19 @@ export function versionOf(engine: AddedEngine): string {
 export const engineDirectory = (engine: AddedEngine): string =>
   resolve(process.env.MEDOID_ENGINES || join(root, 'engines'), `${engine}-${versionOf(engine)}`)
 
+const addedPackage = (engine: AddedEngine): string =>
+  join(engineDirectory(engine), 'node_modules', addedEngines[engine])
+
 /** Returns the directory of the engine's package: the added one, or else one that npm installed beside medoid. */
 export function findPackage(engine: AddedEngine): string | undefined {
-  const added = join(engineDirectory(engine), 'node_modules', addedEngines[engine])
+  const added = addedPackage(engine)
   if (existsSync(added)) return added
   const copies = copiesOf(addedEngines[engine])
-  // The bundled runtime has no provider for CUDA, and hides a copy with one that the user has installed.
-  const hasCuda = (path: string) =>
-    existsSync(cudaProviderOf(path)) &&
+  const hasVersion = (path: string) =>
     JSON.parse(readFileSync(join(path, 'package.json'), 'utf8')).version === versionOf(engine)
+  if (engine === 'tensorflow') return copies.find(hasVersion)
+  // The bundled runtime has no provider for CUDA, and hides a copy with one that the user has installed.
+  const hasCuda = (path: string) => existsSync(cudaProviderOf(path)) && hasVersion(path)
   return copies.find(hasCuda) ?? copies[0]
 }
 
@@ -45,7 +49,7 @@ function copiesOf(name: string, importer: string = import.meta.url): string[] {
 
 /** Loads the package that `findPackage` finds. */
 export const loadPackage = (engine: AddedEngine): unknown =>
-  createRequire(import.meta.url)(findPackage(engine) ?? addedEngines[engine])
+  createRequire(import.meta.url)(findPackage(engine) ?? addedPackage(engine))
 
 /** Returns the directory with the native libraries for this platform, within a copy of onnxruntime-node. */
 export const binariesOf = (onnxruntime: string): string =>
