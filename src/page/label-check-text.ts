@@ -6,7 +6,7 @@ const texts: Record<LabelCheckState, string> = {
   checked: "checked against the swarm's model",
   'not-run': 'not checked: that needs an evaluation of the model after round 3 or later',
   'no-labels':
-    "not checked: the evaluation has no class labels and scores. A classifier's script can return them from evaluate (docs/guides/FINDINGS.md)",
+    "not checked: the evaluation has no class labels and scores. A classifier's Python script can return them from evaluate (docs/guides/FINDINGS.md). The JavaScript client has no label check",
   'one-class':
     'not checked: all evaluated samples have the same label. If that is not intended, check how the labels are read',
   'few-samples': 'not checked: that needs at least 30 samples, and two classes with at least 5 each',
