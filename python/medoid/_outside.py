@@ -5,11 +5,12 @@ src/client/outside-variables.ts does the same for TensorFlow.js.
 
 from __future__ import annotations
 
+import array
 import contextlib
 import math
 import traceback
 import weakref
-from typing import Collection, Iterable, Iterator
+from typing import Collection, Iterable, Iterator, Sequence
 
 import torch
 from torch import nn
@@ -18,18 +19,24 @@ from torch.optim import Optimizer
 from ._environment import may_inspect, some_of, warn
 from ._model import Model
 from ._nan import is_traced
+from ._tensors import Tensor
 from ._torch import TorchTensor
 
 #: A longer list holds data, and no layers.
 _MAX_ENTRIES = 1000
+#: A copy is recognised by this many of its first values.
+_COMPARED_VALUES = 256
+#: The relative distance of a copy. It allows for the rounding to bfloat16.
+_COPY_TOLERANCE = 0.01
 
 
 class OutsideWeights:
-    """`model` describes `given`."""
+    """`model` describes `given`. With `is_private`, gradients and values play no part: they depend on records."""
 
-    def __init__(self, given: object, model: Model) -> None:
+    def __init__(self, given: object, model: Model, is_private: bool) -> None:
         self._given, self._model = given, model
-        #: The tensors that had a gradient at a step of this round, by `id`. Temporary ones drop out.
+        self._is_private = is_private
+        #: The tensors that an optimiser was to train in this round, by `id`. Temporary ones drop out.
         self._trained: weakref.WeakValueDictionary[int, torch.Tensor] = weakref.WeakValueDictionary()
         #: The same for the module's parameters. A weak reference would keep PyTorch from swapping their contents.
         self._trained_own: dict[int, torch.Tensor] = {}
@@ -56,8 +63,10 @@ class OutsideWeights:
             for value in group["params"]:
                 trained = self._trained_own if id(value) in self._own else self._trained
                 # Subclasses, such as shards and quantised weights, may have no memory of their own.
-                if id(value) not in trained and type(value) in (nn.Parameter, torch.Tensor) and value.grad is not None:
-                    trained[id(value)] = value
+                if id(value) not in trained and type(value) in (nn.Parameter, torch.Tensor):
+                    is_trained = value.requires_grad if self._is_private else value.grad is not None
+                    if is_trained:
+                        trained[id(value)] = value
 
     def end_round(self, parameters: Collection[str]) -> None:
         """`parameters` names the model's tensors that the script may train."""
@@ -70,6 +79,13 @@ class OutsideWeights:
         self.has_found = self._has_warned = True
         known = _names_in_script() if may_inspect() else {}
         names = [f"{known.get(id(value), 'a tensor')} {list(value.shape)}" for value in outside]
+        if self._is_private:
+            warn(
+                f"The optimiser holds {some_of(names)}, which the joined model does not list. These weights get no "
+                "gradient from private_gradient, and are neither exchanged nor saved. Start a new swarm with them in "
+                "the model."
+            )
+            return
         warn(
             f"The script trains {some_of(names)}, which the joined model does not list. These weights are neither "
             "exchanged nor saved, so the members' models differ. Start a new swarm with them in the model, as in "
@@ -84,12 +100,37 @@ class OutsideWeights:
         listed = {tensor.identity() for tensor in tensors.values()}
         # A script may train copies, such as master weights in float32, and write them into the model.
         copies = [tensor for name, tensor in tensors.items() if name in parameters and tensor.identity() not in trained]
-        sizes = {math.prod(tensor.shape) for tensor in copies}
-        others = [value for key, value in trained.items() if key not in listed and value.numel() not in sizes]
+        unlisted = [value for key, value in trained.items() if key not in listed]
+        # A model that no optimiser touches may be derived from the trained tensors, as their moving average is.
+        by_values = not self._is_private and len(unlisted) < len(trained)
+        others = _without_copies(unlisted, copies, by_values)
         # The model has them in another form, as with DeepSpeed's flat vectors.
         if len(others) == len(trained):
             return []
         return [value for value in others if id(value) not in self._hidden and id(value) not in self._own]
+
+
+def _without_copies(values: list[torch.Tensor], copies: list[Tensor], by_values: bool) -> list[torch.Tensor]:
+    """Drops those of `values` that match one of `copies` in size and, with `by_values`, in their first values."""
+    sizes = {value.numel() for value in values}
+    starts: dict[int, list[Sequence[float]]] = {}
+    for tensor in copies:
+        if (size := math.prod(tensor.shape)) in sizes:
+            starts.setdefault(size, []).append(_start_of(tensor) if by_values else [])
+
+    def is_copy(value: torch.Tensor) -> bool:
+        candidates = starts.get(value.numel(), [])
+        if not by_values or not candidates:
+            return bool(candidates)
+        start = _start_of(TorchTensor(value))
+        limit = _COPY_TOLERANCE * math.hypot(*start)
+        return any(len(other) == len(start) and math.dist(start, other) <= limit for other in candidates)
+
+    return [value for value in values if not is_copy(value)]
+
+
+def _start_of(tensor: Tensor) -> Sequence[float]:
+    return array.array("f", next(tensor.pieces(), b"")[: 4 * _COMPARED_VALUES])
 
 
 def _unregistered_in(root: nn.Module) -> dict[int, str]:

@@ -291,7 +291,7 @@ class Swarm:
             return None
         from ._outside import OutsideWeights
 
-        return OutsideWeights(self.__given, self.__model)
+        return OutsideWeights(self.__given, self.__model, is_private=self.__private is not None)
 
     def __frozen_digest(self) -> str | None:
         digest, known = self.__exchange.frozen_digest(), os.environ.get("MEDOID_FROZEN", "").split()

@@ -5,11 +5,15 @@
 import { someOf } from './errors.ts'
 import { isVariable, type ScriptTensor, sizeOfShape } from './model-tensors.ts'
 import type { TfVariable } from './model-types.ts'
+import { withValues } from './native-tensors.ts'
 import { warn } from './output.ts'
-import type { TfEngine } from './tf-engine.ts'
+import { needsDownload, type TfEngine } from './tf-engine.ts'
 
 const remedy =
   "Start a new swarm with them in the model, as in medoid.join({ model, extra }), where extra is a layer or a variable. To keep them at this member, also pass local: ['extra*']."
+
+/** A copy is recognised by this many of its first values, and may have this relative distance. */
+const [comparedValues, copyTolerance] = [256, 0.01]
 
 export class OutsideVariables {
   /** A script may make new variables in every round, so each kind gets one warning. */
@@ -63,12 +67,19 @@ export class OutsideVariables {
   /** A script may train copies, and write them into the model. Its loss then does not read the model's own tensors. */
   #outsideOf(tensors: readonly ScriptTensor[]): TfVariable[] {
     const sources = new Set(tensors.map(({ source }) => source))
-    const copies = tensors.filter(({ source }) => !this.#read.has(source as TfVariable))
-    const sizes = new Set(copies.flatMap(({ role, shape }) => (role === 'buffer' ? [] : sizeOfShape(shape))))
-    const others = [...this.#read].filter((one) => !sources.has(one) && !sizes.has(sizeOfShape(one.shape)))
+    const copies = tensors.filter(
+      ({ source, role }) => role !== 'buffer' && !this.#read.has(source as TfVariable),
+    )
+    const unlisted = [...this.#read].filter((one) => !sources.has(one))
+    // A model that the loss never reads may be derived from the variables, as their moving average is.
+    const byValues = unlisted.length < this.#read.size && !needsDownload()
+    const others = unlisted.filter((one) => {
+      const sameSize = copies.filter(({ shape }) => sizeOfShape(shape) === sizeOfShape(one.shape))
+      return sameSize.length === 0 || (byValues && isLiveFloat(one) && !isCloseToAny(one, sameSize))
+    })
     // The model has them in another form, such as one flat array.
     if (others.length === this.#read.size) return []
-    return others.filter((one) => one.dtype === 'float32' && !Reflect.get(one, 'isDisposed'))
+    return others.filter(isLiveFloat)
   }
 
   #warnOnce(kind: 'trained' | 'constant', variables: readonly TfVariable[]): void {
@@ -81,4 +92,14 @@ export class OutsideVariables {
         : `The script uses ${names}, which the joined model does not list. These weights are neither exchanged nor compared, so the members' models may differ.`
     warn(`${problem} ${remedy}`)
   }
+}
+
+const isLiveFloat = (one: TfVariable): boolean => one.dtype === 'float32' && !Reflect.get(one, 'isDisposed')
+
+function isCloseToAny(variable: TfVariable, tensors: readonly ScriptTensor[]): boolean {
+  const start = withValues(variable, (values) => [...values.subarray(0, comparedValues)])
+  const limit = copyTolerance * Math.hypot(...start)
+  return tensors.some((tensor) =>
+    tensor.borrow((values) => Math.hypot(...start.map((value, i) => value - Number(values[i]))) <= limit),
+  )
 }

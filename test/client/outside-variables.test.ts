@@ -37,12 +37,20 @@ test('variables outside the model are named once, whether they are trained or on
 
 test('copies of the model, and temporary or unused variables, get no warning', async (t) => {
   const [body, anchor, master] = [variable(2), variable(2), variable(3)]
+  const copy = new Float32Array(3)
   const train = () => {
     const perturbation = variable(5)
     anchor.assign(body)
     step([body, anchor, master, perturbation], [body, master, perturbation])
+    copy.set(master.dataSync())
     perturbation.dispose()
   }
-  assert.deepEqual(await warningsOf(t, { body, copy: new Float32Array(3) }, train), [])
+  assert.deepEqual(await warningsOf(t, { body, copy }, train), [])
   assert.deepEqual(await warningsOf(t, { flat: new Float32Array(5) }, () => step([body, master])), [])
+})
+
+test('an unused variable of the model hides no outside one of its size', async (t) => {
+  const [body, unused, classifier] = [variable(2), tf.variable(tf.zeros([3])), variable(3, 'classifier')]
+  const warnings = await warningsOf(t, { body, unused }, () => step([body, classifier]))
+  assert.match(warnings.join(), /The script trains classifier \[3\]/)
 })

@@ -2,6 +2,7 @@
 
 import copy
 
+import medoid
 import pytest
 import torch
 from torch import nn
@@ -53,6 +54,31 @@ def test_a_frozen_weight_that_changes_stays_at_the_site(outcome):
 def test_copies_and_temporary_tensors_get_no_warning(outcome):
     model = nn.Linear(2, 2)
     master, flat = copy.deepcopy(model), torch.ones(6, requires_grad=True)
-    for trained in ([model.weight, master.bias], [flat]):
-        assert outcome(model, lambda trained=trained: step(trained)) == ([], False)
+
+    def train_a_copy():
+        step([model.weight, master.bias])
+        model.bias.data.copy_(master.bias.detach().bfloat16())
+
+    assert outcome(model, train_a_copy) == ([], False)
+    assert outcome(model, lambda: step([flat])) == ([], False)
     assert outcome(model, lambda: step([*model.parameters(), torch.ones(5, requires_grad=True)])) == ([], False)
+
+
+def test_an_unused_layer_hides_no_outside_one_of_its_size(outcome):
+    model, head = nn.ModuleDict({"body": nn.Linear(3, 8), "fc": nn.Linear(8, 2)}), nn.Linear(8, 2)
+    [warning], keeps = outcome(model, lambda: step([*model.body.parameters(), *head.parameters()]))
+    assert "trains head.weight [2, 8], head.bias [2], which" in warning and keeps
+
+
+@pytest.mark.parametrize("record", [-1.0, 1.0])
+def test_a_private_script_is_warned_whether_or_not_a_record_reaches_the_weight(daemon, capsys, record):
+    model, scale, frozen = nn.Linear(1, 1), nn.Parameter(torch.ones(1)), torch.ones(3)
+    optimizer = torch.optim.SGD([*model.parameters(), scale, frozen], 0.1)
+    daemon({"kind": "train", "step": 1, "privacy": {"sampling": 1, "noise": 0, "clip": 1, "records": 1, "steps": 1}})
+    swarm = medoid.join(model, private_records=1)
+    assert swarm.receive()
+    records = torch.utils.data.TensorDataset(torch.tensor([[record]]))
+    swarm.private_gradient(lambda batch: (model(batch[0]) * (scale if batch[0] > 0 else 1)).sum(), records)
+    optimizer.step()
+    swarm.send()
+    assert "The optimiser holds scale [1], which the joined model does not list" in capsys.readouterr().err
