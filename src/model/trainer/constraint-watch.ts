@@ -86,6 +86,8 @@ class TensorWatch {
   #hasOneSign: boolean
   /** Whether it has never sent 0 either. A received 0 is then a lost sign too. */
   #isNeverZero = true
+  /** Whether the first model had that sign throughout. One site's gradients can give a sign to a tensor of zeros. */
+  #beganWithSign = false
   #lostSigns = 0
   #signRepairs = 0
   #makesZeros = false
@@ -137,6 +139,7 @@ class TensorWatch {
     const [sent, received] = [this.#sent, this.#received]
     let newZeros = 0
     for (let i = 0; i < sent.length; i++) if (sent[i] === 0 && received[i] !== 0) newZeros++
+    if (!this.#hasSent) this.#beganWithSign = received.every((value) => this.#sign * value > 0)
     this.#hasSent = true
     this.#makesZeros ||= newZeros >= leastValues
     if (this.#lostSigns > 0) this.#signRepairs++
@@ -170,8 +173,8 @@ class TensorWatch {
       if (value > most) most = value
     }
     this.#lostSigns = lost
-    const isNoise = lost >= leastValues && -least <= maxErrorShare * most
-    if (values.length >= leastSignedLength && (isNoise || this.#signRepairs >= leastRepairs))
+    const isEvident = lost >= leastValues && (this.#beganWithSign || -least <= maxErrorShare * most)
+    if (values.length >= leastSignedLength && (isEvident || this.#signRepairs >= leastRepairs))
       this.lost = 'signs'
   }
 

@@ -68,6 +68,17 @@ test('the advice covers many layers by a pattern', () => {
   assert.ok(message.includes("['layers.*.weight', 'scale']"), message)
 })
 
+test('a tensor whose signs all flip at once is reported', () => {
+  assert.equal(
+    findings(
+      () => 1,
+      (w) => w / 2,
+      (w) => w - 1,
+    ),
+    'signs',
+  )
+})
+
 test('a positive value that is rounded to 0 has lost its sign', () => {
   assert.equal(
     findings(
