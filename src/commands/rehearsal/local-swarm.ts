@@ -6,6 +6,7 @@ import { abortable } from '../../util/signal.ts'
 import { commandError } from '../shared/errors.ts'
 import { swarmLine } from '../shared/progress-line.ts'
 import type { Screen } from '../shared/terminal.ts'
+import { endlessStallReason, isStalledForGood } from './endless-stall.ts'
 import { shareGpus } from './gpu-sharing.ts'
 import { MemberLogs, maxScriptFailures } from './member-logs.ts'
 import {
@@ -160,6 +161,15 @@ export class LocalSwarm implements AsyncDisposable {
     this.#failed.abort(failureOf(member, `Its script ${often}. ${failures.at(-1)}`))
   }
 
+  /** Fails the run if an honest member waits in vain for an attacker. */
+  #checkStall(statuses: readonly (DaemonStatus | undefined)[]): void {
+    const { members, neverPauses } = this.#options
+    if (neverPauses) return
+    const honest = statuses.flatMap((status) => (status && status.attack === undefined ? status : []))
+    const cause = members.find(({ peer }) => honest.some((status) => isStalledForGood(status, peer)))
+    if (cause?.attack !== undefined) this.#failed.abort(failureOf(cause, endlessStallReason))
+  }
+
   async #show(tick: number): Promise<void> {
     const { members, screen } = this.#options
     const statuses = await Promise.all(members.map(currentStatus))
@@ -167,6 +177,7 @@ export class LocalSwarm implements AsyncDisposable {
     for (const [i, member] of members.entries())
       if (statuses[i] !== undefined) this.#record(member, statuses[i])
     this.#printLogs()
+    this.#checkStall(statuses)
     const names = Object.fromEntries(members.map(({ peer, name }) => [peer, name]))
     const named = statuses.map((status) => status && { ...status, names })
     if (screen.isLive) screen.show(statusTable(members, named))
