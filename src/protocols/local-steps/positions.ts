@@ -454,6 +454,7 @@ export class PublishedPositions {
     if (waiting.length === 0) return
     // A sender whose first update was late sends another one relative to the model.
     const isCurrent = !canContinue || this.#updates.get(peer)?.byStep.has(step) === true
+    if (!isCurrent && waiting.every(isRebased)) return
     const hasRestarted = isCurrent && (waiting.some(isRebased) || this.#lacksHistory(peer))
     const gap = { step, knownStep: this.#positionOf(peer).step, hasRestarted, canContinue }
     if (!this.#requests.isDue(peer, gap)) return
