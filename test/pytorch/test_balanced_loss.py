@@ -84,8 +84,10 @@ def test_a_staged_attack_gets_the_margin_of_the_model_without_the_offsets(shape)
 
 def test_a_private_script_cannot_build_the_loss_after_join(daemon):
     daemon("end")
-    with medoid.join(nn.Linear(1, 2), private_records=9), pytest.raises(RuntimeError, match="get no noise"):
-        medoid.balanced_loss([4, 5])
+    with medoid.join(nn.Linear(1, 2), private_records=9) as swarm:
+        with pytest.raises(RuntimeError, match="get no noise"):
+            medoid.balanced_loss([4, 5])
+        assert not swarm.receive()
 
 
 def test_a_rehearsal_counts_the_labels_of_all_batches(play, monkeypatch):

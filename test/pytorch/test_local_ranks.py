@@ -5,6 +5,8 @@ from safetensors.numpy import load_file, save_file
 from test_torchrun import machines
 
 SCRIPT = """
+import os
+
 import medoid
 from torch import distributed, nn
 from torch.distributed.fsdp import fully_shard
@@ -19,6 +21,8 @@ with medoid.join(model, local=["bias"]) as swarm:
         model.bias.detach().mul_(2)
         swarm.send()
 distributed.destroy_process_group()
+# The sharded model keeps gloo's threads alive, and they can abort the interpreter while it shuts down.
+os._exit(0)
 """
 
 
