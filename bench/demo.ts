@@ -11,7 +11,7 @@ import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { parseArgs } from 'node:util'
 import type { RehearsalReport } from '../src/commands/rehearsal/report.ts'
-import { alignColumns } from '../src/commands/shared/terminal.ts'
+import { alignColumns } from '../src/util/format.ts'
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,

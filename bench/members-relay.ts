@@ -4,11 +4,12 @@
  *
  *     npx node bench/members-relay.ts
  */
-import { alignColumns } from '../src/commands/shared/terminal.ts'
+
 import { bytes } from '../src/mesh/codec.ts'
 import type { Mesh } from '../src/mesh/mesh.ts'
 import { constant } from '../src/sim/links.ts'
 import { simulate } from '../src/sim/world.ts'
+import { alignColumns } from '../src/util/format.ts'
 
 const seeds = 100
 const tag = { step: 1, phase: 'gradient', kind: 'value', round: 0 }

@@ -6,7 +6,7 @@
  * One member runs the protocol and the rule in the simulator, on vectors of the built-in MLP's size. The others replay
  * the updates of a recorded swarm of eight. The figures leave out training, sockets, ciphers and signatures.
  */
-import { alignColumns } from '../src/commands/shared/terminal.ts'
+
 import { newSwarm } from '../src/commands/swarm/init.ts'
 import { runSimulatedSwarm } from '../src/lab/run/simulated-swarm.ts'
 import { synchronousWait } from '../src/mesh/exchange.ts'
@@ -16,6 +16,7 @@ import type { Learner } from '../src/model/learner.ts'
 import { quadraticLearner } from '../src/model/quadratic-learner.ts'
 import type { Protocol } from '../src/protocols/protocol.ts'
 import { memberName, simLimits, simulate } from '../src/sim/world.ts'
+import { alignColumns } from '../src/util/format.ts'
 import { seededRandom } from '../src/util/prng.ts'
 
 const sizes = process.argv.length > 2 ? process.argv.slice(2).map(Number) : [8, 32, 100, 256]

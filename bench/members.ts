@@ -12,10 +12,10 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { parseArgs } from 'node:util'
-import { alignColumns } from '../src/commands/shared/terminal.ts'
 import { askStatus } from '../src/daemon/status/control-socket.ts'
-import { readSwarmFile } from '../src/daemon/swarm/swarm-file.ts'
 import { commitmentLengths } from '../src/protocols/local-steps/commitments/commitment-messages.ts'
+import { readSwarmFile } from '../src/swarm/swarm-file.ts'
+import { alignColumns } from '../src/util/format.ts'
 import { builtCli, killAll, Medoid, onLoopback, setFlags } from '../test/medoid-process.ts'
 
 const { values, positionals } = parseArgs({

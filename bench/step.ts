@@ -12,7 +12,7 @@ import type { Profiler } from 'node:inspector'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { RehearsalReport } from '../src/commands/rehearsal/report.ts'
-import { alignColumns } from '../src/commands/shared/terminal.ts'
+import { alignColumns } from '../src/util/format.ts'
 
 const cli = process.argv[2] ?? join(import.meta.dirname, '../src/cli.ts')
 const fewSteps = 10

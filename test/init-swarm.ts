@@ -1,7 +1,7 @@
 /** The swarm that users get, for tests that call `runDaemon`. It follows every change of the defaults. */
 import { newSwarm } from '../src/commands/swarm/init.ts'
-import type { ResolvedSwarm } from '../src/daemon/swarm/resolve-swarm.ts'
-import type { SwarmInput } from '../src/daemon/swarm/swarm-schema.ts'
+import type { ResolvedSwarm } from '../src/swarm/resolve-swarm.ts'
+import type { SwarmInput } from '../src/swarm/swarm-schema.ts'
 
 /** Returns what `medoid init` writes with a `--set` for each value of `changes`. Later ones win. */
 export const initSwarm = (...changes: readonly SwarmInput[]): ResolvedSwarm =>

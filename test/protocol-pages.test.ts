@@ -8,8 +8,8 @@ import { test } from 'node:test'
 import { learnRules } from '../src/commands/shared/choices.ts'
 import { check } from '../src/commands/swarm/check.ts'
 import { init } from '../src/commands/swarm/init.ts'
-import { readSwarmFile } from '../src/daemon/swarm/swarm-file.ts'
 import { protocolTable } from '../src/protocols/protocol-table.ts'
+import { readSwarmFile } from '../src/swarm/swarm-file.ts'
 import { pageOf, root, section, shellCommands } from './markdown.ts'
 
 const quiet = () => {}

@@ -1,9 +1,9 @@
 /** The parts of a simulated swarm whose sites train in Python. */
 import { newSwarm } from '../../src/commands/swarm/init.ts'
-import { chooseTables } from '../../src/daemon/swarm/choose-tables.ts'
-import { type ResolvedSwarm, resolveSwarm } from '../../src/daemon/swarm/resolve-swarm.ts'
 import type { TensorRange } from '../../src/gar/leeway.ts'
 import type { Learner } from '../../src/model/learner.ts'
+import { chooseTables } from '../../src/swarm/choose-tables.ts'
+import { type ResolvedSwarm, resolveSwarm } from '../../src/swarm/resolve-swarm.ts'
 
 export interface ScriptShape {
   readonly dimension: number

@@ -10,8 +10,8 @@
  */
 import { join, resolve } from 'node:path'
 import { parseArgs } from 'node:util'
-import { keyPath, makeStateDirectory } from '../../src/daemon/state/state-directory.ts'
 import { readOrCreateIdentity } from '../../src/peer/identity.ts'
+import { keyPath, makeStateDirectory } from '../../src/state/state-directory.ts'
 import { setFlags } from '../../test/medoid-process.ts'
 import { RestartableSwarm } from '../../test/restartable-swarm.ts'
 import { describeSeeds, inTemporaryFolder } from '../real-data/run.ts'

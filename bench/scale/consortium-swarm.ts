@@ -4,9 +4,9 @@ import { readFile } from 'node:fs/promises'
 import { getPriority, setPriority } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
-import { keyPath, makeStateDirectory } from '../../src/daemon/state/state-directory.ts'
-import type { DaemonReport } from '../../src/daemon/status/status.ts'
 import { readOrCreateIdentity } from '../../src/peer/identity.ts'
+import { keyPath, makeStateDirectory } from '../../src/state/state-directory.ts'
+import type { DaemonReport } from '../../src/status/status.ts'
 import { builtCli, killAll, Medoid, onLoopback, setFlags } from '../../test/medoid-process.ts'
 
 export interface ConsortiumPlan {

@@ -13,6 +13,18 @@ import { Trainer } from '../model/trainer/trainer.ts'
 import { watchDuplicateKeys } from '../peer/membership/duplicate-key.ts'
 import { openPublishedMetrics } from '../peer/services/published-metrics.ts'
 import { usesCommitments } from '../protocols/local-steps/commitments/commitment-messages.ts'
+import { openBestRound, parseBestMetric } from '../state/best-round.ts'
+import { stateError } from '../state/errors.ts'
+import { settleReadingOfRun } from '../state/isolated-records.ts'
+import { readMembership, writeChanges } from '../state/state-directory.ts'
+import type { DaemonReport } from '../status/status.ts'
+import { allowsAbsence } from '../swarm/absent-members.ts'
+import { describeEarlierMembers } from '../swarm/earlier-members.ts'
+import { idleLimitWarnings } from '../swarm/idle-settings.ts'
+import { howToPause } from '../swarm/pausing.ts'
+import { canChangeRoster } from '../swarm/resize-swarm.ts'
+import { withOwnRule } from '../swarm/resolve-swarm.ts'
+import { withStoredReading } from '../swarm/swarm-file.ts'
 import { Cleanup } from '../util/cleanup.ts'
 import type { CodedError } from '../util/coded-error.ts'
 import { withoutCredentials } from '../util/credentials.ts'
@@ -41,20 +53,9 @@ import { type CompleteOptions, completeOptions, type DaemonOptions } from './sta
 import { checkBeforeStart, checkMachineBeforeStart } from './start/preflight.ts'
 import { canBreakConstraints, checkLocalTensorsStay, checkScriptStatistics } from './start/script-fit.ts'
 import { warnOfOpenSwarm } from './start/warn-of-open-swarm.ts'
-import { openBestRound, parseBestMetric } from './state/best-round.ts'
-import { settleReadingOfRun } from './state/isolated-records.ts'
-import { readMembership, writeChanges } from './state/state-directory.ts'
 import { type RosterControl, serveControl } from './status/control-socket.ts'
 import { MetricMinimum } from './status/metric-minimum.ts'
-import type { DaemonReport } from './status/status.ts'
 import { type RunFacts, StatusTracker } from './status/status-tracker.ts'
-import { allowsAbsence } from './swarm/absent-members.ts'
-import { describeEarlierMembers } from './swarm/earlier-members.ts'
-import { idleLimitWarnings } from './swarm/idle-settings.ts'
-import { howToPause } from './swarm/pausing.ts'
-import { canChangeRoster } from './swarm/resize-swarm.ts'
-import { withOwnRule } from './swarm/resolve-swarm.ts'
-import { withStoredReading } from './swarm/swarm-file.ts'
 
 /**
  * Runs a peer until its model is trained and no other member needs this peer any more. If training diverges,
@@ -130,7 +131,7 @@ async function prepare(given: CompleteOptions, cleanup: Cleanup, { isDry = false
   if (metric !== undefined && swarm.settings.evaluation.everySteps === 0) {
     const reason =
       'the swarm has evaluation.everySteps: 0, so only its last round is measured. Leave out --best'
-    throw daemonError({ code: 'DAEMON_BAD_METRIC', metric: metric.name, reason })
+    throw stateError({ code: 'DAEMON_BAD_METRIC', metric: metric.name, reason })
   }
   if (metric !== undefined && swarm.settings.privacy !== undefined)
     log.warn(

@@ -1,4 +1,4 @@
-/** The errors of swarm files and daemons. */
+/** The errors of daemons. */
 
 import { dirname } from 'node:path'
 import { createErrorFactory, printable, type Sentences } from '../util/coded-error.ts'
@@ -6,45 +6,12 @@ import { describeMisses, formatDuration, type MissCause } from '../util/format.t
 import { medoidCommand } from '../util/shell-command.ts'
 
 export type DaemonProblem =
-  | { readonly code: 'SWARM_UNREADABLE'; readonly path: string; readonly reason: string }
   | { readonly code: 'SWARM_FILE_EXISTS'; readonly path: string }
   | { readonly code: 'DAEMON_EMPTY_SWARM_FILE' }
-  | { readonly code: 'SWARM_NOT_YAML'; readonly reason: string }
-  | { readonly code: 'SWARM_UNKNOWN_FIELD'; readonly field: string; readonly known: readonly string[] }
-  | {
-      readonly code: 'SWARM_BAD_VALUE'
-      readonly field: string
-      readonly value: string
-      readonly allowed: string
-    }
-  | { readonly code: 'SWARM_LIST_TOO_SHORT'; readonly members: number; readonly listed: number }
-  | {
-      readonly code: 'SWARM_NO_EFFECT'
-      readonly paths: readonly string[]
-      readonly reason: string
-      readonly remedy: string
-      readonly isVaried?: boolean
-    }
-  | { readonly code: 'SWARM_BAD_ROLES'; readonly reason: string }
-  | { readonly code: 'DAEMON_CANNOT_CONTINUE'; readonly data: string; readonly reason: string }
   | { readonly code: 'DAEMON_CANNOT_END'; readonly reason: string }
   | { readonly code: 'DAEMON_NO_ROUND_LIMIT' }
-  | { readonly code: 'DAEMON_BAD_METRIC'; readonly metric: string; readonly reason: string }
   | { readonly code: 'DAEMON_NOTHING_TO_RUN'; readonly data: string }
-  | {
-      readonly code: 'DAEMON_DATA_IN_USE'
-      readonly data: string
-      /**
-       * The id and the host of the process that uses the directory. Absent if the process has only just
-       * started.
-       */
-      readonly pid?: number
-      readonly host?: string
-    }
-  | { readonly code: 'DAEMON_FILE_SET_ASIDE'; readonly path: string; readonly aside: string }
-  | { readonly code: 'DAEMON_FILE_DAMAGED'; readonly path: string }
   | { readonly code: 'DAEMON_NO_SOUND_MODEL'; readonly path: string }
-  | { readonly code: 'DAEMON_BAD_STATE'; readonly path: string; readonly reason: string }
   | {
       readonly code: 'DAEMON_ANOTHER_SWARM'
       readonly data: string
@@ -74,17 +41,7 @@ export type DaemonProblem =
       readonly reason: string
     }
   | { readonly code: 'DAEMON_LOST_MESSAGES'; readonly path: string; readonly reason: string }
-  | { readonly code: 'DAEMON_NO_STATE_DIRECTORY'; readonly data: string; readonly reason: string }
-  | { readonly code: 'DAEMON_EARLIER_RELEASE'; readonly data: string; readonly model: string }
-  | {
-      readonly code: 'DAEMON_UNKNOWN_FORMAT'
-      readonly data: string
-      /** Absent if format.json is damaged. */
-      readonly stored: { readonly format: number; readonly medoid: string } | undefined
-      readonly newest: number
-    }
   | { readonly code: 'DAEMON_NEW_KEY'; readonly data: string; readonly directories: readonly string[] }
-  | { readonly code: 'DAEMON_CANNOT_STREAM'; readonly data: string; readonly reason: string }
   | { readonly code: 'DAEMON_OLD_STATE'; readonly data: string; readonly from: number }
   | { readonly code: 'DAEMON_BAD_CHANGE'; readonly reason: string }
   | {
@@ -135,7 +92,6 @@ export type DaemonProblem =
   | { readonly code: 'DAEMON_MODEL_WITHHELD'; readonly founder: string; readonly seconds: number }
   | { readonly code: 'DAEMON_NO_DATASET' }
   | { readonly code: 'DAEMON_TRAINS_ON_TEST_DATA'; readonly text: string }
-  | { readonly code: 'DAEMON_WRONG_RULE'; readonly setting: string; readonly given?: string | undefined }
   | { readonly code: 'DAEMON_UNFIT_DATA'; readonly path: string; readonly reason: string }
   | { readonly code: 'DAEMON_TOO_LITTLE_MEMORY'; readonly needed: string; readonly found: string }
   | {
@@ -145,7 +101,6 @@ export type DaemonProblem =
       readonly found: string
     }
   | { readonly code: 'DAEMON_WRONG_DIMENSION'; readonly found: number; readonly dimension: number }
-  | { readonly code: 'DAEMON_MODEL_NOT_SAVED'; readonly step: number; readonly reason: string }
   | { readonly code: 'DAEMON_NOT_RUNNING'; readonly data: string }
   | { readonly code: 'DAEMON_NO_ANSWER'; readonly data: string; readonly reason: string }
   | {
@@ -183,13 +138,6 @@ export type DaemonProblem =
       readonly advice?: string | undefined
     }
   | { readonly code: 'DAEMON_SCRIPT_MOMENTUM'; readonly momentum: number }
-  | { readonly code: 'DAEMON_HARD_MASK' }
-  | {
-      readonly code: 'DAEMON_FEW_ROUNDS'
-      readonly rounds: number
-      readonly bits: number
-      readonly maxExactParameters: number
-    }
   | { readonly code: 'DAEMON_OVERTAKEN'; readonly step: number; readonly hasRoundLimit?: boolean }
   | { readonly code: 'DAEMON_OVERDUE'; readonly ms: number }
   | {
@@ -235,42 +183,16 @@ const firstModelRemedies = {
 }
 
 export const daemonSentences: Sentences<DaemonProblem> = {
-  SWARM_UNREADABLE: ({ path, reason }) =>
-    reason.startsWith('EISDIR')
-      ? `Cannot read the swarm file ${path}: it is a directory. Give the path of a YAML file, such as the swarm.yaml that medoid init writes.`
-      : `Cannot read the swarm file ${path}: ${reason}. To create one, run: ${medoidCommand('init', path)}`,
   SWARM_FILE_EXISTS: ({ path }) => `${path} already exists. Remove it, or choose another name.`,
   DAEMON_EMPTY_SWARM_FILE: () => 'The swarm file is empty. Remove it, and write one with medoid init.',
-  SWARM_NOT_YAML: ({ reason }) =>
-    `The swarm file is not a valid YAML mapping: ${printable(reason)}. Correct it there.`,
-  SWARM_UNKNOWN_FIELD: ({ field, known }) =>
-    `There is no setting ${printable(field)}. Settings here: ${known.join(', ')}.`,
-  SWARM_BAD_VALUE: ({ field, value, allowed }) => `${field} is ${printable(value)} and must be ${allowed}.`,
-  SWARM_LIST_TOO_SHORT: ({ members, listed }) =>
-    `The list membership.peers has ${listed} peers, and the swarm has ${members} members with its founder. List at least ${members - 1} others, or set membership.policy to open.`,
-  SWARM_NO_EFFECT: ({ paths, reason, remedy, isVaried }) =>
-    `${isVaried ? 'Varying ' : ''}${paths.join(', ')} ${paths.length > 1 ? 'have' : 'has'} no effect, because ${reason}. ${remedy}.`,
-  SWARM_BAD_ROLES: ({ reason }) =>
-    `The setting membership.roles cannot be fulfilled: ${reason}. Reserve fewer roles, or none: members then get them in the order in which they join.`,
   DAEMON_NOTHING_TO_RUN: ({ data }) =>
     `${data} has no swarm to continue, because swarm.json is missing. Found one with --swarm FILE, or join one: ${medoidCommand('up', '--data', data, '--join', 'ADDRESS')}`,
-  DAEMON_CANNOT_CONTINUE: ({ data, reason }) =>
-    `Cannot continue the run in ${data}: ${printable(reason, 4096)}`,
   DAEMON_CANNOT_END: ({ reason }) =>
     `The vote on the end of the run has no effect: ${printable(reason, 4096)}.`,
   DAEMON_NO_ROUND_LIMIT: () =>
     `This swarm has no commitments, so its rounds have no limit. To give slow members more time, run: ${medoidCommand('members', 'patience', 'TIME')}`,
-  DAEMON_BAD_METRIC: ({ metric, reason }) => `Cannot compare rounds by "${printable(metric)}": ${reason}.`,
-  DAEMON_DATA_IN_USE: ({ data, pid, host }) =>
-    `${pid === undefined ? 'Another process' : `Process ${pid} on ${host}`} runs a peer in ${data}. Stop it, or choose another directory with --data.`,
-  DAEMON_FILE_SET_ASIDE: ({ path, aside }) =>
-    `${path} is damaged, and is now ${aside}. This peer goes on as if the file were missing. Check the disk.`,
-  DAEMON_FILE_DAMAGED: ({ path }) =>
-    `${path} is damaged. Restore it from a backup, or use the directory of another member.`,
   DAEMON_NO_SOUND_MODEL: ({ path }) =>
     `The checkpoint ${path} is damaged, and too few other members have a trained model. Restore checkpoint.safetensors from a backup, or move the damaged file out of its directory to train on from the initial model. To start a new swarm from model.safetensors: ${medoidCommand('init', 'next.yaml', '--from', dirname(path))}`,
-  DAEMON_BAD_STATE: ({ path, reason }) =>
-    `Cannot use ${path}: ${reason}. Move the file away, and get it again from a member that runs: ${medoidCommand('up', '--data', dirname(path), '--join', 'ADDRESS')}`,
   DAEMON_ANOTHER_SWARM: ({ data, stored, given }) =>
     `The peer in ${data} is a member of swarm ${stored}, not of ${given}. Choose another directory with --data. To add rounds to its run: ${medoidCommand('up', '--data', data, '--rounds', 'N')}`,
   DAEMON_ALREADY_BEGAN: ({ data, swarm, run, protocol }) =>
@@ -285,20 +207,10 @@ export const daemonSentences: Sentences<DaemonProblem> = {
     `${data}/floor.json is missing or damaged, so this peer does not know which rounds it took part in. It listens, and takes part again when another member shows it one of its own messages. If none can, join from a new directory and ask the members to run: ${medoidCommand('members', 'replace', 'OLD', 'NEW')}`,
   DAEMON_LOST_MESSAGES: ({ path, reason }) =>
     `Cannot read ${path}: ${printable(reason)}. Without it this peer could contradict its earlier messages, and the others would blame it. Make the file readable or restore it. If it is lost, join from a new directory and ask the members to run: ${medoidCommand('members', 'replace', 'OLD', 'NEW')}`,
-  DAEMON_NO_STATE_DIRECTORY: ({ data, reason }) =>
-    `Cannot create or write the state directory ${data}: ${printable(reason)}. Choose a directory that this user may write to, with --data.`,
-  DAEMON_EARLIER_RELEASE: ({ data, model }) =>
-    `${data} was written by medoid 0.1.0 (commit 8ddb182), whose runs cannot be resumed. It holds ${model}. To join a new run with the same peer id, copy identity.key to a new directory and name that with --data. To found a new run with this key, these settings and this model, run: ${medoidCommand('init', 'next.yaml', '--from', data)}`,
-  DAEMON_UNKNOWN_FORMAT: ({ data, stored, newest }) =>
-    stored === undefined
-      ? `${data}/format.json is damaged. Delete this file if no newer medoid has used the directory.`
-      : `${data} has format ${stored.format}, from medoid ${printable(String(stored.medoid))}, and this medoid reads formats up to ${newest}. Upgrade medoid, or choose another directory with --data. The number is in format.json.`,
   DAEMON_NEW_KEY: ({ data, directories }) =>
     `This peer gets a new key in ${data}, because the runs in ${directories.join(', ')} are other runs. To resume one, name its directory with --data. To keep its peer id in a new run, copy its identity.key to a new directory and name that with --data.`,
   DAEMON_CANNOT_RECORD: ({ data, file = 'floor.json', reason }) =>
     `Cannot write ${data}/${file}: ${printable(reason)}. The peer has published nothing that is not recorded there. Make room on the disk, and start the peer again with the same command.`,
-  DAEMON_CANNOT_STREAM: ({ data, reason }) =>
-    `Cannot keep the vectors of members in ${data}: ${printable(reason)}. Make room on the disk and start the peer again, or start it with --no-stream.`,
   DAEMON_OLD_STATE: ({ data, from }) =>
     `${data} is older than the messages that other members have from this peer. It was probably restored from a copy, or has lost files. This peer publishes nothing before round ${from}.`,
   DAEMON_BAD_CHANGE: ({ reason }) =>
@@ -336,10 +248,6 @@ export const daemonSentences: Sentences<DaemonProblem> = {
   DAEMON_TRAINS_ON_TEST_DATA: ({ text }) => text,
   DAEMON_NO_DATASET: () =>
     "This swarm trains on the members' own data. Name the file or directory with yours: --dataset PATH.",
-  DAEMON_WRONG_RULE: ({ setting, given }) =>
-    setting.startsWith('own:')
-      ? `This swarm aggregates by its own rule ${printable(setting)}, and this peer has ${given === undefined ? 'no copy of it' : `the rule ${printable(given)}`}. Find the file with which the swarm was created, and pass it with --rule FILE.`
-      : `This swarm aggregates by the built-in rule ${printable(setting)}. Leave out --rule, or create a new swarm file with medoid init --rule FILE.`,
   DAEMON_UNFIT_DATA: ({ path, reason }) =>
     `The data in ${printable(path)} cannot be used for training. ${printable(reason, 400)}`,
   DAEMON_TOO_LITTLE_MEMORY: ({ needed, found }) =>
@@ -376,16 +284,10 @@ export const daemonSentences: Sentences<DaemonProblem> = {
     `${member === undefined ? 'This peer' : `The member ${member}`} missed ${missed} of ${steps} rounds: ${describeMisses(missedBy)}.${advice ? ` ${advice}` : ''}`,
   DAEMON_SCRIPT_MOMENTUM: ({ momentum }) =>
     `The swarm adds a momentum of ${momentum} to the optimiser of a training script, which can ruin the model. Set training.scriptMomentum to 0 in the swarm file and start a new run, or set it to ${momentum} if that is intended.`,
-  DAEMON_HARD_MASK: () =>
-    'The swarm has server momentum and balanced batches, but no soft mask. That helps attackers. Set training.softMask to 4, or agreement.serverOptimiser to none, and start a new run.',
-  DAEMON_FEW_ROUNDS: ({ rounds, bits, maxExactParameters }) =>
-    `The run ends after round ${rounds}, and its updates are quantised (bits=${bits}), so a small change beside a large one can be lost. Train for more rounds${bits < 8 ? ', or set bits=8 in agreement.protocol' : ''}. In edition 2, a model of up to ${maxExactParameters} parameters is sent exactly.`,
   DAEMON_OVERDUE: ({ ms }) =>
     `This member has trained for more than ${formatDuration(ms)} in one round, so the others wait for it only if they lack a quorum. Check whether the training hangs. If it needs that long, members can vote to wait longer: ${voteToWaitLonger(true)}`,
   DAEMON_OVERTAKEN: ({ step, hasRoundLimit = false }) =>
     `The others finished round ${step} while the trainer was still working or restarting. Until it answers, this peer goes on with the others and adds nothing to their rounds. Members can vote to wait longer: ${voteToWaitLonger(hasRoundLimit)}`,
-  DAEMON_MODEL_NOT_SAVED: ({ step, reason }) =>
-    `The model of round ${step} could not be saved, and the peer goes on. Make room on the disk: the final model is kept in memory until it can be written. ${printable(reason, 400)}`,
   DAEMON_NOT_RUNNING: ({ data }) =>
     `No peer runs in ${data}. A peer ends when its model is trained: medoid open shows finished runs. medoid up continues a stopped run, and --data names another directory.`,
   DAEMON_NO_ANSWER: ({ data, reason }) => `The peer in ${data} does not answer: ${reason}. See its log.`,

@@ -1,5 +1,5 @@
 /** Says who was absent from a run, for the terminal, the dashboard and `medoid verify`. */
-import type { DaemonStatus } from '../daemon/status/status.ts'
+import type { DaemonStatus } from '../status/status.ts'
 
 /**
  * Returns a text without a full stop, or undefined if nobody was ever missing.

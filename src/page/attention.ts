@@ -1,5 +1,5 @@
 /** Says which members of a large swarm need an operator's attention, and why. The terminal and the page share it. */
-import type { DaemonStatus } from '../daemon/status/status.ts'
+import type { DaemonStatus } from '../status/status.ts'
 import { isMany } from '../util/format.ts'
 import { listMembers } from './large-swarm.ts'
 import { hasLeft, type MemberView, namesIn, viewMember } from './member-view.ts'

@@ -1,5 +1,5 @@
 /** Merges, averages and formats measurements such as loss and accuracy, for the page and its server. */
-import type { TestResult } from '../daemon/status/status.ts'
+import type { TestResult } from '../status/status.ts'
 import { joinCsv, metricTitles, spreadsheetText } from './csv.ts'
 import type { FiguresByName, PlottedPoint } from './page-state.ts'
 

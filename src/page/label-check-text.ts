@@ -1,5 +1,5 @@
 /** Tells a member whether its labels were checked, in the log, `medoid up`, `medoid status` and the dashboard. */
-import type { LabelCheckState } from '../daemon/status/status.ts'
+import type { LabelCheckState } from '../status/status.ts'
 import { maxListedMembers } from './large-swarm.ts'
 
 const texts: Record<LabelCheckState, string> = {

@@ -1,5 +1,5 @@
 /** Decides when a swarm has too many members for a line about each. */
-import type { DaemonStatus } from '../daemon/status/status.ts'
+import type { DaemonStatus } from '../status/status.ts'
 import { hasBehaviour } from '../util/editions/behaviours.ts'
 
 /** The largest number of members that a table or a sentence lists before it is summarised. */

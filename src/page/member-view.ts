@@ -1,5 +1,5 @@
 /** One member, as the page and `medoid status` describe it. */
-import type { DaemonStatus } from '../daemon/status/status.ts'
+import type { DaemonStatus } from '../status/status.ts'
 import { formatDuration } from '../util/format.ts'
 import { figuresOf, type StepEvaluation } from './figures.ts'
 import type { FiguresByName, RunState } from './page-state.ts'

@@ -1,6 +1,6 @@
 /** The metrics of a peer for Prometheus. Names and units follow Prometheus' conventions. */
 import { Counter, Gauge, Registry } from 'prom-client'
-import type { DaemonStatus } from '../daemon/status/status.ts'
+import type { DaemonStatus } from '../status/status.ts'
 import type { WatchedPeer } from './page-state.ts'
 
 interface Metric {

@@ -1,5 +1,5 @@
 /** What the server sends to the page in the browser. */
-import type { DaemonStatus } from '../daemon/status/status.ts'
+import type { DaemonStatus } from '../status/status.ts'
 
 /** A peer whose status the page shows. */
 export interface WatchedPeer {

@@ -1,4 +1,4 @@
-import type { DaemonStatus } from '../daemon/status/status.ts'
+import type { DaemonStatus } from '../status/status.ts'
 import { formatEpsilon } from '../util/format.ts'
 
 export const roomText = (runs: number): string => `room for ${runs || 'no'} more run${runs === 1 ? '' : 's'}`

@@ -1,5 +1,5 @@
 /** The table of the members' results, for the end of a run, `medoid status`, the page and the model card. */
-import type { DaemonReport, DaemonStatus, ResultSummary } from '../daemon/status/status.ts'
+import type { DaemonReport, DaemonStatus, ResultSummary } from '../status/status.ts'
 import { printable } from '../util/coded-error.ts'
 import { figuresOf, finiteFigures, type StepEvaluation } from './figures.ts'
 import { listNames, namesIn } from './member-view.ts'

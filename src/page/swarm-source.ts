@@ -1,5 +1,5 @@
 /** Collects the data that the page shows: the peers' current status, and new points for the charts. */
-import type { DaemonStatus } from '../daemon/status/status.ts'
+import type { DaemonStatus } from '../status/status.ts'
 import { describeModel } from '../util/format.ts'
 import { figuresOf, finiteFigures, type StepEvaluation } from './figures.ts'
 import { shortPeer } from './member-view.ts'

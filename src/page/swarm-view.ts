@@ -1,5 +1,5 @@
 /** The content of the page: a view of the swarm, computed from the status of the peers that the page can see. */
-import type { DaemonStatus } from '../daemon/status/status.ts'
+import type { DaemonStatus } from '../status/status.ts'
 import { asStaged, describeMisses, isMany } from '../util/format.ts'
 import { attendanceText } from './attendance-text.ts'
 import { type Concern, findConcerns } from './attention.ts'

@@ -1,9 +1,9 @@
 /** Binds a directory to the study and the code that its operator has accepted by starting `study up`. */
 import { existsSync } from 'node:fs'
 import { isAbsolute } from 'node:path'
-import { writeWithChecksumFile } from '../daemon/state/damage/checksum-file.ts'
-import { keyPath, readMembership, writingDirectory } from '../daemon/state/state-directory.ts'
 import { type Identity, readIdentity } from '../peer/identity.ts'
+import { writeWithChecksumFile } from '../state/damage/checksum-file.ts'
+import { keyPath, readMembership, writingDirectory } from '../state/state-directory.ts'
 import { formatBytes } from '../util/format.ts'
 import { firstDifference } from './difference.ts'
 import { requireStudyRoom } from './disk.ts'

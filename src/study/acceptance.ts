@@ -1,10 +1,11 @@
 /** Decides whether a run is within the study that this site has accepted. It trusts nothing that the founder sends. */
-import type { ResolvedSwarm } from '../daemon/swarm/resolve-swarm.ts'
-import { parseSwarmDescription } from '../daemon/swarm/swarm-file.ts'
-import type { SwarmSettings } from '../daemon/swarm/swarm-schema.ts'
+
 import type { SwarmDocument } from '../peer/membership/swarm-document.ts'
 import { withTrainerDefaults } from '../protocols/protocol-table.ts'
 import { replaceAutoOptimiser } from '../settings/defences.ts'
+import type { ResolvedSwarm } from '../swarm/resolve-swarm.ts'
+import { parseSwarmDescription } from '../swarm/swarm-file.ts'
+import type { SwarmSettings } from '../swarm/swarm-schema.ts'
 import { firstDifference } from './difference.ts'
 import { hasEnded, type StudyRequest, type StudyRun } from './history.ts'
 import { outsideStudy, type ProposedRun, quoteValue, swarmOfRun } from './run-settings.ts'

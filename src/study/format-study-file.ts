@@ -1,8 +1,8 @@
 /** Writes the commented study file of `medoid init --study`. */
 import { stringify } from 'yaml'
-import { withFormat } from '../daemon/swarm/file-format.ts'
-import { formatScriptSwarmFile } from '../daemon/swarm/script-swarm-file.ts'
-import type { SwarmSettings } from '../daemon/swarm/swarm-schema.ts'
+import { withFormat } from '../swarm/file-format.ts'
+import { formatScriptSwarmFile } from '../swarm/script-swarm-file.ts'
+import type { SwarmSettings } from '../swarm/swarm-schema.ts'
 import { rowsOf } from '../util/settings-table.ts'
 import { type StudyTerms, termsSchema } from './terms.ts'
 

@@ -17,8 +17,8 @@ import {
   symlink,
 } from 'node:fs/promises'
 import { basename, dirname, join, relative, resolve, sep } from 'node:path'
-import { keyPath } from '../daemon/state/state-directory.ts'
 import { digestOfFile } from '../record/weights.ts'
+import { keyPath } from '../state/state-directory.ts'
 import { sha256, toHex } from '../util/digest.ts'
 import { writeFileAtomic } from '../util/write-file.ts'
 import { studyError } from './errors.ts'

@@ -1,8 +1,8 @@
 /** The supervisor of a site that is not the founder. It polls the founder, and checks each offered run itself. */
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { SwarmSettings } from '../daemon/swarm/swarm-schema.ts'
 import { swarmIdOf } from '../peer/membership/swarm-document.ts'
 import { type FounderChannel, unlistedReason } from '../peer/services/study-channel.ts'
+import type { SwarmSettings } from '../swarm/swarm-schema.ts'
 import { printable, reasonOf } from '../util/coded-error.ts'
 import { hasBehaviour } from '../util/editions/behaviours.ts'
 import { acceptRun } from './acceptance.ts'

@@ -1,7 +1,8 @@
 /** Derives the settings of a run from the study file. Every site does this itself, from its own copy of the file. */
-import { type ResolvedSwarm, resolveUncheckedSwarm } from '../daemon/swarm/resolve-swarm.ts'
-import type { SwarmSettings } from '../daemon/swarm/swarm-schema.ts'
+
 import type { ConfigValue } from '../settings/config.ts'
+import { type ResolvedSwarm, resolveUncheckedSwarm } from '../swarm/resolve-swarm.ts'
+import type { SwarmSettings } from '../swarm/swarm-schema.ts'
 import type { CodedError } from '../util/coded-error.ts'
 import { valueAt } from '../util/settings-table.ts'
 import { studyError } from './errors.ts'

@@ -2,13 +2,13 @@
 
 import { readFile } from 'node:fs/promises'
 import * as z from 'zod'
-import { daemonError } from '../daemon/errors.ts'
-import { withoutFormat } from '../daemon/swarm/file-format.ts'
-import { isOwnRuleSetting } from '../daemon/swarm/own-rule-setting.ts'
-import { checkSettings, type ResolvedSwarm } from '../daemon/swarm/resolve-swarm.ts'
-import { parseSettingsYaml, resolveOwnSwarm } from '../daemon/swarm/swarm-file.ts'
-import { type SwarmSettings, settingRows } from '../daemon/swarm/swarm-schema.ts'
 import type { PeerId } from '../mesh/mesh.ts'
+import { swarmError } from '../swarm/errors.ts'
+import { withoutFormat } from '../swarm/file-format.ts'
+import { isOwnRuleSetting } from '../swarm/own-rule-setting.ts'
+import { checkSettings, type ResolvedSwarm } from '../swarm/resolve-swarm.ts'
+import { parseSettingsYaml, resolveOwnSwarm } from '../swarm/swarm-file.ts'
+import { type SwarmSettings, settingRows } from '../swarm/swarm-schema.ts'
 import { isCodedError } from '../util/coded-error.ts'
 import { canonicalJson, type Json, sha256, toHex } from '../util/digest.ts'
 import { hasBehaviour } from '../util/editions/behaviours.ts'
@@ -39,7 +39,7 @@ const fileSchema = z.looseObject({
 /** @throws SWARM_* */
 export async function readStudyFile(path: string): Promise<Study> {
   const text = await readFile(path, 'utf8').catch((cause: Error) => {
-    throw daemonError({ code: 'SWARM_UNREADABLE', path, reason: cause.message }, { cause })
+    throw swarmError({ code: 'SWARM_UNREADABLE', path, reason: cause.message }, { cause })
   })
   return parseStudyFile(text)
 }
@@ -67,7 +67,7 @@ function resolveStudySwarm(input: unknown): ResolvedSwarm {
     if (!isCodedError(cause, 'SWARM_LIST_TOO_SHORT')) throw cause
     const value = `${valueAt(cause.problem, ['members'])}`
     const allowed = 'the number of sites. Lower it, or add the missing ids to membership.peers'
-    throw daemonError({ code: 'SWARM_BAD_VALUE', field: 'n', value, allowed }, { cause })
+    throw swarmError({ code: 'SWARM_BAD_VALUE', field: 'n', value, allowed }, { cause })
   }
 }
 
@@ -87,7 +87,7 @@ export function siteNames(study: Study, peers: readonly PeerId[]): string {
 
 function checkSwarm({ settings, roles, dataset }: ResolvedSwarm, sites: readonly PeerId[]): void {
   const refuse = (field: string, allowed: string, given = valueAt(settings, field.split('.'))) =>
-    daemonError({ code: 'SWARM_BAD_VALUE', field, value: JSON.stringify(given) ?? 'absent', allowed })
+    swarmError({ code: 'SWARM_BAD_VALUE', field, value: JSON.stringify(given) ?? 'absent', allowed })
   if (!hasBehaviour(settings, 'studies')) throw refuse('edition', '2 or later in a study')
   if (settings.membership.policy !== 'listed')
     throw refuse('membership.policy', 'listed, because a study names its members')
@@ -109,7 +109,7 @@ const variable = /^(?:f$|seed$|saveEverySteps$|(?:training|privacy|agreement|syn
 
 function checkVaried(path: string, { config = {}, privacy }: SwarmSettings): void {
   const refuse = (allowed: string) =>
-    daemonError({ code: 'SWARM_BAD_VALUE', field: 'a name under study.vary', value: path, allowed })
+    swarmError({ code: 'SWARM_BAD_VALUE', field: 'a name under study.vary', value: path, allowed })
   if (path.startsWith('config.')) {
     if (Object.hasOwn(config, path.slice('config.'.length))) return
     throw refuse('a key that has its default under config. Give it one, as with --set config.lr=0.1')
@@ -131,7 +131,7 @@ function checkVaried(path: string, { config = {}, privacy }: SwarmSettings): voi
 function checkLists(path: string, choices: Choices, settings: SwarmSettings): void {
   const takesLists = path.startsWith('config.') && Array.isArray(valueAt(settings, path.split('.')))
   if (listedValues(choices).every((value) => Array.isArray(value) === takesLists)) return
-  throw daemonError({
+  throw swarmError({
     code: 'SWARM_BAD_VALUE',
     field: `${path} under study.vary`,
     value: JSON.stringify(choices),

@@ -65,3 +65,19 @@ export function describeMisses(missedBy: Readonly<Partial<Record<MissCause, numb
 /** Whether the end of a run names a member that has missed so many steps. A single step must be half of them. */
 export const isMany = (missed: number, steps: number): boolean =>
   missed > 0 && missed >= Math.max(steps / 10, Math.min(2, steps / 2))
+
+/**
+ * Formats rows as columns, each as wide as its widest cell. The first row is the header. Empty columns are left out.
+ */
+export function alignColumns(rows: readonly (readonly string[])[]): string[] {
+  const [head = [], ...body] = rows
+  const shown = head.map((_, column) => body.length === 0 || body.some((row) => row[column] !== ''))
+  const widths = head.map((_, column) => Math.max(...rows.map((row) => row[column]?.length ?? 0)))
+  return rows.map((row) =>
+    row
+      .map((cell, column) => cell.padEnd(widths[column] ?? 0))
+      .filter((_, column) => shown[column])
+      .join('  ')
+      .trimEnd(),
+  )
+}

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { chooseCandidate, type MeasuredCandidate } from '../../src/commands/verdict/own-model.ts'
-import { isBaselineCheap } from '../../src/commands/verdict/own-verdict.ts'
-import { compareWithBaseline, verdictLines, wilsonInterval } from '../../src/commands/verdict/verdict.ts'
 import { holdOutForValidation } from '../../src/data/parts/held-out.ts'
 import { type Dataset, memoryDataset } from '../../src/data/samples.ts'
+import { chooseCandidate, type MeasuredCandidate } from '../../src/verdict/own-model.ts'
+import { isBaselineCheap } from '../../src/verdict/own-verdict.ts'
+import { compareWithBaseline, verdictLines, wilsonInterval } from '../../src/verdict/verdict.ts'
 import { statusOf } from '../page/sample-swarm.ts'
 
 /** The verdict for numbers of correct answers among `samples`. */

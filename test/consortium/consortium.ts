@@ -1,14 +1,15 @@
 /** Describes a run of sites that train a script. Both the simulator and whole daemons can play it. */
-import { scriptProtocol } from '../../src/commands/shared/script-facts.ts'
+
 import { admitOnly, newSwarm } from '../../src/commands/swarm/init.ts'
-import { withDirectory } from '../../src/daemon/swarm/data-directory.ts'
-import { withFormat } from '../../src/daemon/swarm/file-format.ts'
-import { type ResolvedSwarm, resolveSwarm } from '../../src/daemon/swarm/resolve-swarm.ts'
-import { formatScriptSwarmFile } from '../../src/daemon/swarm/script-swarm-file.ts'
-import { parseSwarmFile } from '../../src/daemon/swarm/swarm-file.ts'
+import { scriptProtocol } from '../../src/daemon/learner/script-facts.ts'
 import type { Milliseconds, PeerId, Step } from '../../src/mesh/mesh.ts'
 import type { Learner, ScriptModel } from '../../src/model/learner.ts'
 import { quadraticLearner } from '../../src/model/quadratic-learner.ts'
+import { withDirectory } from '../../src/swarm/data-directory.ts'
+import { withFormat } from '../../src/swarm/file-format.ts'
+import { type ResolvedSwarm, resolveSwarm } from '../../src/swarm/resolve-swarm.ts'
+import { formatScriptSwarmFile } from '../../src/swarm/script-swarm-file.ts'
+import { parseSwarmFile } from '../../src/swarm/swarm-file.ts'
 import { seededRandom } from '../../src/util/prng.ts'
 
 export const minute: Milliseconds = 60_000

@@ -7,11 +7,11 @@ import { after, test } from 'node:test'
 import { newSwarm } from '../../src/commands/swarm/init.ts'
 import { makeFirstModel } from '../../src/daemon/learner/first-model.ts'
 import { checkLearner } from '../../src/daemon/learner/open-learner.ts'
-import { firstModelPath } from '../../src/daemon/state/state-directory.ts'
-import { resolveSwarm } from '../../src/daemon/swarm/resolve-swarm.ts'
 import { writeTrainedModel } from '../../src/model/files/trained-model.ts'
 import { quadraticLearner } from '../../src/model/quadratic-learner.ts'
 import { openModel } from '../../src/model/training/open-model.ts'
+import { firstModelPath } from '../../src/state/state-directory.ts'
+import { resolveSwarm } from '../../src/swarm/resolve-swarm.ts'
 
 const data = await mkdtemp(join(tmpdir(), 'medoid-first-'))
 after(() => rm(data, { recursive: true }))

@@ -5,9 +5,9 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { makeFirstModel } from '../../src/daemon/learner/first-model.ts'
-import { resolveSwarm } from '../../src/daemon/swarm/resolve-swarm.ts'
 import { writeGraph } from '../../src/model/graph/write.ts'
 import { openModel } from '../../src/model/training/open-model.ts'
+import { resolveSwarm } from '../../src/swarm/resolve-swarm.ts'
 
 test('a founder is refused if the pictures have another size than the model declares', async (t) => {
   const data = await mkdtemp(join(tmpdir(), 'medoid-size-'))

@@ -5,8 +5,8 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { runDaemon } from '../../src/daemon/daemon.ts'
 import type { SwarmOrigin } from '../../src/daemon/membership/find-swarm.ts'
-import { resolveSwarm } from '../../src/daemon/swarm/resolve-swarm.ts'
 import { quadraticLearner } from '../../src/model/quadratic-learner.ts'
+import { resolveSwarm } from '../../src/swarm/resolve-swarm.ts'
 import { createLog } from '../../src/util/log.ts'
 
 const dimension = 8

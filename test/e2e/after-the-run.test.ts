@@ -6,10 +6,10 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { evaluate } from '../../src/commands/models/evaluate.ts'
-import { measureBaseline } from '../../src/commands/verdict/baseline.ts'
-import type { Outcome } from '../../src/commands/verdict/outcome.ts'
-import type { DaemonReport } from '../../src/daemon/status/status.ts'
 import { readTensorFile } from '../../src/model/files/model-file.ts'
+import type { DaemonReport } from '../../src/status/status.ts'
+import { measureBaseline } from '../../src/verdict/baseline.ts'
+import type { Outcome } from '../../src/verdict/outcome.ts'
 import { startSwarm, temporaryDirectory } from './daemons.ts'
 
 const { signal } = new AbortController()

@@ -8,7 +8,7 @@ import { doctor } from '../../src/commands/doctor/doctor.ts'
 import { readNextOrigin } from '../../src/commands/swarm/continue-run.ts'
 import { init } from '../../src/commands/swarm/init.ts'
 import { key } from '../../src/commands/swarm/key.ts'
-import { rowOf } from '../../src/daemon/state/state-files.ts'
+import { rowOf } from '../../src/state/state-files.ts'
 import { normalisedTrainer } from '../model/trainer/line-trainer.ts'
 import { MedoidProcess, temporaryDirectory } from './daemons.ts'
 

@@ -4,11 +4,11 @@ import { mkdtemp, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after } from 'node:test'
-import { keyPath, makeStateDirectory } from '../../src/daemon/state/state-directory.ts'
 import { askStatus } from '../../src/daemon/status/control-socket.ts'
-import type { DaemonReport, DaemonStatus } from '../../src/daemon/status/status.ts'
 import type { PeerId } from '../../src/mesh/mesh.ts'
 import { createIdentity } from '../../src/peer/identity.ts'
+import { keyPath, makeStateDirectory } from '../../src/state/state-directory.ts'
+import type { DaemonReport, DaemonStatus } from '../../src/status/status.ts'
 import { killAll, Medoid, onLoopback, setFlags } from '../medoid-process.ts'
 
 /** All processes that were started, by their working directory. */

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { askEnd, askStatus } from '../../src/daemon/status/control-socket.ts'
-import type { DaemonStatus } from '../../src/daemon/status/status.ts'
 import { updateWindow } from '../../src/protocols/local-steps/positions.ts'
+import type { DaemonStatus } from '../../src/status/status.ts'
 import { assertNoFaults, readReport, startSwarm, waitForStatus } from './daemons.ts'
 
 test('processes that are halted, as in a laptop whose lid is closed', async (t) => {

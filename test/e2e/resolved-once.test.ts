@@ -6,9 +6,9 @@ import assert from 'node:assert/strict'
 import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
-import { resolveUncheckedSwarm } from '../../src/daemon/swarm/resolve-swarm.ts'
-import { readSwarmFile } from '../../src/daemon/swarm/swarm-file.ts'
 import { parseProtocol } from '../../src/protocols/protocol-table.ts'
+import { resolveUncheckedSwarm } from '../../src/swarm/resolve-swarm.ts'
+import { readSwarmFile } from '../../src/swarm/swarm-file.ts'
 import { MedoidProcess, startSwarm, temporaryDirectory, waitForStatus } from './daemons.ts'
 
 const coverageDirectory = await temporaryDirectory()

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { makeFirstModel } from '../../src/daemon/learner/first-model.ts'
-import { formatSwarmDescription, readSwarmFile } from '../../src/daemon/swarm/swarm-file.ts'
+import { formatSwarmDescription, readSwarmFile } from '../../src/swarm/swarm-file.ts'
 
 async function copyOfRun(t: TestContext): Promise<string> {
   const folder = await mkdtemp(join(tmpdir(), 'medoid-exports-'))

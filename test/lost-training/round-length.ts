@@ -1,6 +1,7 @@
 /** How far a round moves a counter of speed 1. A server optimiser changes that, and with it what one lost round costs. */
-import type { ResolvedSwarm } from '../../src/daemon/swarm/resolve-swarm.ts'
+
 import { nesterovCoefficients } from '../../src/protocols/local-steps/optimiser/schedule.ts'
+import type { ResolvedSwarm } from '../../src/swarm/resolve-swarm.ts'
 
 export type RoundLength = (round: number) => number
 

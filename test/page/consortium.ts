@@ -5,8 +5,8 @@
 import { daemonError } from '../../src/daemon/errors.ts'
 import { withNames } from '../../src/daemon/membership/member-names.ts'
 import { findingError } from '../../src/daemon/status/errors.ts'
-import type { DaemonReport, DaemonStatus } from '../../src/daemon/status/status.ts'
 import type { MemberStatus } from '../../src/page/member-view.ts'
+import type { DaemonReport, DaemonStatus } from '../../src/status/status.ts'
 import { statusOf } from './sample-swarm.ts'
 
 const cities = [

@@ -1,6 +1,7 @@
 /** A made-up swarm for tests of the page: seven peers, of which the last two attack. */
-import type { DaemonStatus } from '../../src/daemon/status/status.ts'
+
 import type { WatchedPeer } from '../../src/page/page-state.ts'
+import type { DaemonStatus } from '../../src/status/status.ts'
 
 const ids = Array.from({ length: 7 }, (_, i) => `12D3KooWSample${i + 1}`)
 const attacks = new Map([

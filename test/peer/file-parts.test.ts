@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { fetchFirstModel } from '../../src/daemon/learner/first-model.ts'
-import { resolveSwarm } from '../../src/daemon/swarm/resolve-swarm.ts'
 import type { FetchFile } from '../../src/peer/services/member-files.ts'
 import { simulate } from '../../src/sim/world.ts'
+import { resolveSwarm } from '../../src/swarm/resolve-swarm.ts'
 import { sha256, toHex } from '../../src/util/digest.ts'
 
 const megabyte = 2 ** 20

@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { parseAttack } from '../../src/attack/parse-attack.ts'
-import { resolveSwarm } from '../../src/daemon/swarm/resolve-swarm.ts'
 import { runSimulatedSwarm } from '../../src/lab/run/simulated-swarm.ts'
 import type { Clock, Mesh } from '../../src/mesh/mesh.ts'
 import { wrapMesh } from '../../src/mesh/wrap-mesh.ts'
@@ -10,6 +9,7 @@ import { wrapLearner } from '../../src/model/learner.ts'
 import { quadraticLearner } from '../../src/model/quadratic-learner.ts'
 import type { Protocol } from '../../src/protocols/protocol.ts'
 import { parseProtocol, protocolTable } from '../../src/protocols/protocol-table.ts'
+import { resolveSwarm } from '../../src/swarm/resolve-swarm.ts'
 
 const hour = 3_600_000
 const n = 6

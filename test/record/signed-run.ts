@@ -1,8 +1,5 @@
 /** The keys and statements of a finished run, from which a test or a benchmark makes honest and forged records. */
 import { setTimeout } from 'node:timers/promises'
-import { resolveSwarm } from '../../src/daemon/swarm/resolve-swarm.ts'
-import { formatSwarmDescription } from '../../src/daemon/swarm/swarm-file.ts'
-import type { SwarmInput } from '../../src/daemon/swarm/swarm-schema.ts'
 import { createHost, type Host } from '../../src/peer/host/host.ts'
 import { createSigner, type Identity, newIdentity } from '../../src/peer/identity.ts'
 import { assignRoles, rosterOf, signRoster } from '../../src/peer/membership/roster.ts'
@@ -10,6 +7,9 @@ import { signDocument, swarmIdOf } from '../../src/peer/membership/swarm-documen
 import { sealEnvelope } from '../../src/record/envelope.ts'
 import { runIdOf, type Statement, statementTypes } from '../../src/record/statement.ts'
 import { digestOfMeaning } from '../../src/record/weights.ts'
+import { resolveSwarm } from '../../src/swarm/resolve-swarm.ts'
+import { formatSwarmDescription } from '../../src/swarm/swarm-file.ts'
+import type { SwarmInput } from '../../src/swarm/swarm-schema.ts'
 
 export async function signedRun(n: number, settings: SwarmInput = {}, founder?: Identity) {
   const members = await Promise.all(

@@ -8,12 +8,12 @@ import { checkRecord } from '../../src/commands/verify/check-record.ts'
 import { describeRecord, recordLines } from '../../src/commands/verify/describe-record.ts'
 import type { SwarmOrigin } from '../../src/daemon/membership/find-swarm.ts'
 import { planNextRun } from '../../src/daemon/membership/next-run.ts'
-import { keyPath, readMembership } from '../../src/daemon/state/state-directory.ts'
-import { formatSwarmDescription } from '../../src/daemon/swarm/swarm-file.ts'
 import { decodeSafetensors } from '../../src/model/files/safetensors.ts'
 import { readIdentity } from '../../src/peer/identity.ts'
 import { rosterOf, signRoster } from '../../src/peer/membership/roster.ts'
 import { swarmIdOf } from '../../src/peer/membership/swarm-document.ts'
+import { keyPath, readMembership } from '../../src/state/state-directory.ts'
+import { formatSwarmDescription } from '../../src/swarm/swarm-file.ts'
 import {
   firstTrainingMs,
   listMachines,

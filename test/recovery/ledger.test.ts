@@ -1,9 +1,9 @@
 /** A private member that is killed, or loses power, between any two writes never spends more than its ledger says. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { SwarmInput } from '../../src/daemon/swarm/swarm-schema.ts'
 import type { PrivateLearner } from '../../src/model/private/own-learner.ts'
 import { journalSchema } from '../../src/record/journal.ts'
+import type { SwarmInput } from '../../src/swarm/swarm-schema.ts'
 import { listMachines, recordOf, startFirst } from '../virtual/listed-swarm.ts'
 import type { Machine } from '../virtual/machine.ts'
 import { crashInWrite } from '../virtual/schedule.ts'

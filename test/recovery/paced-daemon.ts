@@ -1,8 +1,8 @@
 /** A real daemon with a tiny model and slow gradients. It sends its status to the parent process, and ends with it. */
 import { setTimeout } from 'node:timers/promises'
 import { runDaemon } from '../../src/daemon/daemon.ts'
-import type { SwarmInput } from '../../src/daemon/swarm/swarm-schema.ts'
 import { wrapLearner } from '../../src/model/learner.ts'
+import type { SwarmInput } from '../../src/swarm/swarm-schema.ts'
 import { createLog } from '../../src/util/log.ts'
 import { initSwarm } from '../init-swarm.ts'
 import { classifier } from './classifier.ts'

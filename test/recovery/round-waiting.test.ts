@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setTimeout } from 'node:timers/promises'
 import { formatStatus } from '../../src/commands/swarm/status.ts'
-import type { SwarmInput } from '../../src/daemon/swarm/swarm-schema.ts'
+import type { SwarmInput } from '../../src/swarm/swarm-schema.ts'
 import type { Machine } from '../virtual/machine.ts'
 import { founding, simulateDaemons, type VirtualSwarm } from '../virtual/swarm.ts'
 

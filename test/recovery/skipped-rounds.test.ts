@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { conclusionLines } from '../../src/commands/shared/peer-lines.ts'
-import type { SwarmInput } from '../../src/daemon/swarm/swarm-schema.ts'
 import { wrapLearner } from '../../src/model/learner.ts'
 import { quadraticLearner } from '../../src/model/quadratic-learner.ts'
 import { maxExactParameters } from '../../src/protocols/local-steps/updates.ts'
+import type { SwarmInput } from '../../src/swarm/swarm-schema.ts'
 import { simulateDaemons, type VirtualSwarm } from '../virtual/swarm.ts'
 
 const steps = 8

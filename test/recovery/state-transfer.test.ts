@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { conclusionLines } from '../../src/commands/shared/peer-lines.ts'
-import type { SwarmInput } from '../../src/daemon/swarm/swarm-schema.ts'
+import type { SwarmInput } from '../../src/swarm/swarm-schema.ts'
 import { countersOf, countingLearner, encodings, speeds } from '../virtual/counting-learner.ts'
 import { watchForLostTraining } from '../virtual/lost-training.ts'
 import type { Machine } from '../virtual/machine.ts'

@@ -64,7 +64,7 @@ function moduleFor(file: string): string {
   const [found] =
     file === 'cli.ts'
       ? [join(installed, 'bin/medoid.js')]
-      : globSync(join(clone, 'src', dirname(file), '**', basename(file)))
+      : [dirname(file), '.'].flatMap((folder) => globSync(join(clone, 'src', folder, '**', basename(file))))
   if (found === undefined) throw new Error(`src/${file} has no successor of that name`)
   return pathToFileURL(found).href
 }

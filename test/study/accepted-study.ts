@@ -4,11 +4,11 @@ import { generateKeyPairFromSeed } from '@libp2p/crypto/keys'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import { stringify } from 'yaml'
 import { applyAssignments } from '../../src/commands/shared/options.ts'
-import { scriptProtocol } from '../../src/commands/shared/script-facts.ts'
 import { admitOnly, newSwarm } from '../../src/commands/swarm/init.ts'
-import type { SwarmSettings } from '../../src/daemon/swarm/swarm-schema.ts'
+import { scriptProtocol } from '../../src/daemon/learner/script-facts.ts'
 import type { Identity } from '../../src/peer/identity.ts'
 import { parseStudyFile, type Study } from '../../src/study/study-file.ts'
+import type { SwarmSettings } from '../../src/swarm/swarm-schema.ts'
 
 /** The fuzzer's corpus names these keys, so they must not change. */
 async function fixedIdentity(seed: number): Promise<Identity> {

@@ -6,8 +6,6 @@ import { basename, join } from 'node:path'
 import type { TestContext } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { privateKeyToProtobuf } from '@libp2p/crypto/keys'
-import { keyPath, writeMembership } from '../../src/daemon/state/state-directory.ts'
-import { readSwarmFile } from '../../src/daemon/swarm/swarm-file.ts'
 import { rosterOf, signRoster } from '../../src/peer/membership/roster.ts'
 import { signDocument, swarmIdOf } from '../../src/peer/membership/swarm-document.ts'
 import {
@@ -15,6 +13,7 @@ import {
   type FounderChannel,
   unlistedReason,
 } from '../../src/peer/services/study-channel.ts'
+import { keyPath, writeMembership } from '../../src/state/state-directory.ts'
 import { acceptStudy } from '../../src/study/accept-study.ts'
 import { StudyFounder } from '../../src/study/founder.ts'
 import { listCode } from '../../src/study/frozen-code.ts'
@@ -25,6 +24,7 @@ import { decodePoll, encodePoll, type StudyPoll } from '../../src/study/messages
 import type { RunExit, RunLaunch, RunProcess } from '../../src/study/run-process.ts'
 import { type SiteOptions, StudySite } from '../../src/study/site.ts'
 import type { Study } from '../../src/study/study-file.ts'
+import { readSwarmFile } from '../../src/swarm/swarm-file.ts'
 import { isCodedError } from '../../src/util/coded-error.ts'
 import { silentLog } from '../../src/util/log.ts'
 import { acceptedStudy, keys, newKeys, signedDescription } from './accepted-study.ts'

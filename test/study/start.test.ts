@@ -15,13 +15,13 @@ import {
   type StudyUpFlags,
 } from '../../src/commands/study/up-options.ts'
 import { check } from '../../src/commands/swarm/check.ts'
-import { parseSwarmFile } from '../../src/daemon/swarm/swarm-file.ts'
 import { Ledger } from '../../src/privacy/ledger.ts'
 import { planRun } from '../../src/privacy/spending.ts'
 import { formatStudyFile } from '../../src/study/format-study-file.ts'
 import { checkFeasible } from '../../src/study/preview/feasibility.ts'
 import { describeVaried } from '../../src/study/run-settings.ts'
 import { parseStudyFile } from '../../src/study/study-file.ts'
+import { parseSwarmFile } from '../../src/swarm/swarm-file.ts'
 import { makeTemporaryDirectory } from '../../src/util/temporary-directory.ts'
 import { acceptedStudy, keys } from './accepted-study.ts'
 

@@ -70,14 +70,14 @@ export const table: readonly Row[] = [
     'test/commands/shared/stop-requests.test.ts': 4,
     'test/commands/shared/terminal.test.ts': 15,
     'test/commands/swarm/{check,choose-state-directory,defences,private,remembered-flags,run-state}.test.ts': 4,
-    'test/commands/verdict/script-files.test.ts': 4,
+    'test/verdict/script-files.test.ts': 4,
     'test/daemon/{damaged-state,names,record,return}.test.ts': 15,
     'test/daemon/roster-changes.test.ts': 40,
     'test/daemon/membership/{absent-members,dishonest-founder,large-swarm-log,moved-members}.test.ts': 4,
     'test/daemon/start/{open-peer,preflight,warn-of-open-swarm}.test.ts': 4,
-    'test/daemon/state/{format,member-ips,state-directory}.test.ts': 4,
+    'test/state/{format,member-ips,state-directory}.test.ts': 4,
     'test/daemon/status/control-socket.test.ts': 4,
-    'test/daemon/swarm/streaming.test.ts': 15,
+    'test/swarm/streaming.test.ts': 15,
     'test/data/kinds/picture-source.test.ts': 4,
     'test/gar/kernels/simd-missing.test.ts': 4,
     'test/lab/own-model.test.ts': 4,
@@ -123,7 +123,7 @@ export const table: readonly Row[] = [
   }),
   row('rest', 'recovery', sealed, {
     'test/recovery/*.test.ts': 25,
-    'test/daemon/swarm/effects/*.test.ts': 35,
+    'test/swarm/effects/*.test.ts': 35,
   }),
   // These train or search for seconds.
   row('rest', 'unit', sealed, {
@@ -148,7 +148,7 @@ export const table: readonly Row[] = [
   row('quick', 'fast', shared, {
     'test/{architecture,bench-average,bench-robustness,index,protocol-pages}.test.ts': 1,
     'test/{agreement,attack,chaos,commands,daemon,data,exports,gar,gossip,lab,lost-training,mesh}/**/*.test.ts': 1,
-    'test/{model,package,page,peer,privacy,protocols,record,releases,sim,study,util}/**/*.test.ts': 1,
+    'test/{model,package,page,peer,privacy,protocols,record,releases,sim,state,study,swarm,util}/**/*.test.ts': 1,
   }),
 
   row('rest', 'pytorch', pytest, {

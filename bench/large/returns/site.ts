@@ -1,7 +1,7 @@
 /** One member of the benchmark: its host, its daemon across restarts, and what that has used. */
 import { appendFileSync, readFileSync } from 'node:fs'
 import { askStatus } from '../../../src/daemon/status/control-socket.ts'
-import type { DaemonStatus } from '../../../src/daemon/status/status.ts'
+import type { DaemonStatus } from '../../../src/status/status.ts'
 import type { Host } from '../../../test/hosts/namespaces.ts'
 import { killAll, Medoid, type ProcessOptions } from '../../../test/medoid-process.ts'
 import { peakMemory, usedDisk } from './usage.ts'

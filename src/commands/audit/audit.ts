@@ -1,11 +1,11 @@
 /** `medoid audit`: three tests that can refute the epsilon of a private swarm, but never prove it. */
 import { founderLearnerOptions } from '../../daemon/learner/try-model.ts'
 import { requireEpsilon } from '../../daemon/start/privacy-choices.ts'
-import { privacyTarget } from '../../daemon/swarm/private-swarm.ts'
-import { readSwarmFile } from '../../daemon/swarm/swarm-file.ts'
 import type { BackendChoice } from '../../model/learner-options.ts'
 import { calibrateNoise } from '../../privacy/accountant.ts'
 import { privacyError } from '../../privacy/errors.ts'
+import { privacyTarget } from '../../swarm/private-swarm.ts'
+import { readSwarmFile } from '../../swarm/swarm-file.ts'
 import { makeTemporaryDirectory } from '../../util/temporary-directory.ts'
 import type { CommandContext } from '../shared/declaration.ts'
 import { testCanaries } from './canaries.ts'

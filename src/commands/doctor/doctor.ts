@@ -3,19 +3,19 @@
 import { baseCost, predictCost } from '../../daemon/cost/predict-cost.ts'
 import { withKindOfData } from '../../daemon/learner/founder-data.ts'
 import { readMachine } from '../../daemon/start/machine.ts'
-import { withReadingOfRun } from '../../daemon/state/isolated-records.ts'
-import { isInUse, writingDirectory } from '../../daemon/state/state-directory.ts'
 import { hasRoster } from '../../peer/membership/admission-client.ts'
 import { memberCount } from '../../peer/membership/roster.ts'
+import { withReadingOfRun } from '../../state/isolated-records.ts'
+import { isInUse, writingDirectory } from '../../state/state-directory.ts'
 import { Cleanup } from '../../util/cleanup.ts'
 import { isCodedError } from '../../util/coded-error.ts'
 import { makeTemporaryDirectory } from '../../util/temporary-directory.ts'
 import { existingParent } from '../../util/write-file.ts'
+import { keepScriptFiles } from '../../verdict/script-files.ts'
 import { founderDirectory } from '../shared/choices.ts'
 import { type ExitCode, exitCodes } from '../shared/exit-codes.ts'
 import { withRunToContinue } from '../swarm/continue-run.ts'
 import { readNetwork } from '../swarm/network-options.ts'
-import { keepScriptFiles } from '../verdict/script-files.ts'
 import {
   checkClock,
   checkDataset,

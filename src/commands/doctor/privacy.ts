@@ -5,9 +5,6 @@ import {
   readPrivacyChoices,
   requireNoPromise,
 } from '../../daemon/start/privacy-choices.ts'
-import { readMembership } from '../../daemon/state/state-directory.ts'
-import { privacyTarget, protectedUnit } from '../../daemon/swarm/private-swarm.ts'
-import type { ResolvedSwarm } from '../../daemon/swarm/resolve-swarm.ts'
 import { recordsOf } from '../../model/private/records.ts'
 import type { Trainer } from '../../model/trainer/trainer.ts'
 import { openSamples } from '../../model/training/open-training.ts'
@@ -15,6 +12,9 @@ import { swarmIdOf } from '../../peer/membership/swarm-document.ts'
 import { Ledger } from '../../privacy/ledger.ts'
 import { locateLedger } from '../../privacy/open-ledger.ts'
 import { planRun } from '../../privacy/spending.ts'
+import { readMembership } from '../../state/state-directory.ts'
+import { privacyTarget, protectedUnit } from '../../swarm/private-swarm.ts'
+import type { ResolvedSwarm } from '../../swarm/resolve-swarm.ts'
 import type { PrivacyFlags } from '../shared/options.ts'
 import {
   budgetLine,

@@ -8,20 +8,21 @@ import { type CheckedStart, checkStart } from '../../daemon/daemon.ts'
 import { daemonError } from '../../daemon/errors.ts'
 import { describeOthers } from '../../daemon/membership/show-members.ts'
 import type { DaemonOptions } from '../../daemon/start/options.ts'
-import { findDamagedFiles } from '../../daemon/state/damage/damaged-files.ts'
-import { readRunState } from '../../daemon/state/run-state.ts'
+import { Trainer } from '../../model/trainer/trainer.ts'
+import { peerError } from '../../peer/errors.ts'
+import { findDamagedFiles } from '../../state/damage/damaged-files.ts'
+import { stateError } from '../../state/errors.ts'
+import { readRunState } from '../../state/run-state.ts'
 import {
   isInUse,
   keyPath,
   readLockHolder,
   readMembership,
   writingDirectory,
-} from '../../daemon/state/state-directory.ts'
-import { filesFor, rowOf } from '../../daemon/state/state-files.ts'
-import { canChangeRoster } from '../../daemon/swarm/resize-swarm.ts'
-import { decodeSwarmDescription } from '../../daemon/swarm/swarm-file.ts'
-import { Trainer } from '../../model/trainer/trainer.ts'
-import { peerError } from '../../peer/errors.ts'
+} from '../../state/state-directory.ts'
+import { filesFor, rowOf } from '../../state/state-files.ts'
+import { canChangeRoster } from '../../swarm/resize-swarm.ts'
+import { decodeSwarmDescription } from '../../swarm/swarm-file.ts'
 import { silentLog } from '../../util/log.ts'
 import { valueAt } from '../../util/settings-table.ts'
 import { medoidCommand } from '../../util/shell-command.ts'
@@ -84,7 +85,7 @@ export async function tryStart(flags: DoctorFlags, data: string, signal: AbortSi
   if (flags.data !== undefined && flags.dataset === undefined && flags.trainer === undefined)
     await rejectDatasetAsStateDirectory(data)
   if (await writingDirectory(data, () => isInUse(data)))
-    throw daemonError({ code: 'DAEMON_DATA_IN_USE', data, ...(await readLockHolder(data)) })
+    throw stateError({ code: 'DAEMON_DATA_IN_USE', data, ...(await readLockHolder(data)) })
   // Only the script's model tells whether a swarm file describes the stored swarm.
   const stored = flags.swarm && flags.trainer === undefined && (await readMembership(data))
   const dimension = stored && valueAt(decodeSwarmDescription(stored.document.description), ['model'])

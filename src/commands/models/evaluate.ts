@@ -7,7 +7,7 @@ import { type Dataset, type TargetSpec, takeRows } from '../../data/samples.ts'
 import { graphError } from '../../model/graph/errors.ts'
 import { chooseLoss, layoutFor } from '../../model/training/choose-loss.ts'
 import { type PredictedBatch, type PredictOptions, unusableRows } from '../../model/use/predictions.ts'
-import { alignColumns } from '../shared/terminal.ts'
+import { alignColumns } from '../../util/format.ts'
 import { openTrained, type TrainedFlags, type TrainedModel } from './open-trained.ts'
 
 /**

@@ -4,9 +4,8 @@ import type { EngineChoice, EngineResult } from '../../model/engines/choose-engi
 import type { Loss } from '../../model/graph/losses.ts'
 import { openModel } from '../../model/training/open-model.ts'
 import type { Inspection } from '../../model/use/inspect-model.ts'
-import { formatBytes } from '../../util/format.ts'
+import { alignColumns, formatBytes } from '../../util/format.ts'
 import { commandError } from '../shared/errors.ts'
-import { alignColumns } from '../shared/terminal.ts'
 
 export interface ModelFlags {
   readonly train: readonly string[]

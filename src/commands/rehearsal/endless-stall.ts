@@ -1,5 +1,5 @@
 /** Recognises a stall that no waiting can end, so that a rehearsal does not hang. */
-import type { DaemonStatus } from '../../daemon/status/status.ts'
+import type { DaemonStatus } from '../../status/status.ts'
 
 type Stall = Pick<DaemonStatus, 'stalled' | 'waitingFor' | 'faults'> & {
   readonly swarm: { readonly f: number }

@@ -1,13 +1,13 @@
 /** The output of a rehearsal: its first line, a live table of the members, and the result. */
-import type { DaemonStatus } from '../../daemon/status/status.ts'
+
 import { uncheckedLabelLines } from '../../page/label-check-text.ts'
 import { maxListedMembers } from '../../page/large-swarm.ts'
+import type { DaemonStatus } from '../../status/status.ts'
 import { printable } from '../../util/coded-error.ts'
-import { asStaged, formatEpsilon, shownStep } from '../../util/format.ts'
+import { alignColumns, asStaged, formatEpsilon, shownStep } from '../../util/format.ts'
 import { medoidCommand } from '../../util/shell-command.ts'
+import { outcomeLines } from '../../verdict/outcome.ts'
 import { describeActivity } from '../shared/progress-line.ts'
-import { alignColumns } from '../shared/terminal.ts'
-import { outcomeLines } from '../verdict/outcome.ts'
 import type { RehearsalMember } from './members.ts'
 import type { MemberReport, RehearsalReport } from './report.ts'
 import { clearHonest, reportAttacks } from './staged-attack.ts'

@@ -2,14 +2,14 @@
 import { existsSync } from 'node:fs'
 import { cp } from 'node:fs/promises'
 import { basename, join, relative } from 'node:path'
-import { modelPath } from '../../daemon/state/state-directory.ts'
-import { rowOf } from '../../daemon/state/state-files.ts'
 import { readTensorFile } from '../../model/files/model-file.ts'
 import type { TensorFile } from '../../model/files/safetensors.ts'
 import { onnxName } from '../../model/files/trained-model.ts'
 import { measureBackdoor } from '../../model/use/backdoor-success.ts'
+import { modelPath } from '../../state/state-directory.ts'
+import { rowOf } from '../../state/state-files.ts'
+import { readStoredLearner } from '../../verdict/stored-learner.ts'
 import { commandError } from '../shared/errors.ts'
-import { readStoredLearner } from '../verdict/stored-learner.ts'
 import type { RehearsalMember } from './members.ts'
 
 /**

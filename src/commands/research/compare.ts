@@ -9,8 +9,7 @@ import {
 } from '../../lab/report/comparison.ts'
 import { drawComparison } from '../../lab/report/comparison-pictures.ts'
 import { curvesCsv, summarise, summaryCsv, tableNotes } from '../../lab/report/summary.ts'
-import { formatBytes } from '../../util/format.ts'
-import { alignColumns } from '../shared/terminal.ts'
+import { alignColumns, formatBytes } from '../../util/format.ts'
 import { readScenarioFile } from './scenario-file.ts'
 import { type Presentation, type SimulateContext, type SimulateFlags, simulateScenario } from './simulate.ts'
 

@@ -3,7 +3,8 @@
 import type { Run } from '../../lab/report/runs.ts'
 import type { ArmSummary, MeanMinMax } from '../../lab/report/summary.ts'
 import type { MeasuredContraction } from '../../lab/run-measurements.ts'
-import { alignColumns, type Screen } from '../shared/terminal.ts'
+import { alignColumns } from '../../util/format.ts'
+import type { Screen } from '../shared/terminal.ts'
 import type { RunEnding } from './run-pool.ts'
 
 export class SweepProgress {

@@ -1,7 +1,7 @@
 /** Lets `status` and `open` show the runs of the release 8ddb182, which recorded no page. */
 import { existsSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
-import { describeFirstReleaseRun, readFirstReleaseRun } from '../../daemon/state/first-release.ts'
+import { describeFirstReleaseRun, readFirstReleaseRun } from '../../state/first-release.ts'
 import { stateRoot } from './choices.ts'
 
 /**

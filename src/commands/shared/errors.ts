@@ -59,8 +59,6 @@ export type CommandProblem =
     }
   | { readonly code: 'COMMAND_OUT_IN_USE'; readonly out: string }
   | { readonly code: 'COMMAND_NOT_WRITTEN'; readonly file: string; readonly reason: string }
-  | { readonly code: 'COMMAND_NO_OWN_MODEL' }
-  | { readonly code: 'COMMAND_NO_RUNS'; readonly data: string }
   | { readonly code: 'COMMAND_PEER_FAILED'; readonly peer: string; readonly reason: string }
 
 export const commandSentences: Sentences<CommandProblem> = {
@@ -99,10 +97,6 @@ export const commandSentences: Sentences<CommandProblem> = {
     `Another process writes to ${out}. Wait for it, or choose another directory with --out.`,
   COMMAND_NOT_WRITTEN: ({ file, reason }) =>
     `Cannot write ${file}: ${printable(reason, 200)}. Choose another file, or make room if the disk is full.`,
-  COMMAND_NO_OWN_MODEL: () =>
-    'The function validate of the script returned no finite accuracy or loss, so no personalised model can be chosen. Return one of them, such as {"loss": 1 - dice}.',
-  COMMAND_NO_RUNS: ({ data }) =>
-    `No peer has run in ${data}. Start one with medoid up, or name another state directory with --data.`,
   COMMAND_PEER_FAILED: ({ peer, reason }) => `The run ended because ${peer} failed. ${reason}`,
 }
 

@@ -1,7 +1,7 @@
 /** The log in a state directory. When the file is full, it replaces the previous one, and a new file begins. */
 import { appendFileSync, renameSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { medoidVersion } from '../../daemon/state/format.ts'
+import { medoidVersion } from '../../state/format.ts'
 
 /** The size at which a log file is full. */
 export const maxLogBytes = 2_000_000

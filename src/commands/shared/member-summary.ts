@@ -1,8 +1,9 @@
 /** The lines that stand for the members of a large swarm in `medoid up`, `status` and `members`. */
-import type { DaemonStatus } from '../../daemon/status/status.ts'
+
 import { findConcerns, viewMembers } from '../../page/attention.ts'
 import { listMembers, maxListedMembers } from '../../page/large-swarm.ts'
 import { namesIn, viewFormerMembers } from '../../page/member-view.ts'
+import type { DaemonStatus } from '../../status/status.ts'
 
 type Warning = NonNullable<DaemonStatus['warnings']>[number]
 

@@ -2,9 +2,9 @@
 import { parse } from 'yaml'
 import type { SwarmOrigin } from '../../daemon/membership/find-swarm.ts'
 import type { DaemonOptions } from '../../daemon/start/options.ts'
-import type { EarlierRelease } from '../../daemon/swarm/earlier-members.ts'
-import { readSwarmFile } from '../../daemon/swarm/swarm-file.ts'
 import { parseInvitation } from '../../peer/network/invitation.ts'
+import type { EarlierRelease } from '../../swarm/earlier-members.ts'
+import { readSwarmFile } from '../../swarm/swarm-file.ts'
 import { commandError } from './errors.ts'
 
 export interface OriginFlags {

@@ -1,6 +1,6 @@
 /** The files to which commands write their results, such as the file of `--report`. */
 import { access, constants, lstat, open, rm, stat, writeFile } from 'node:fs/promises'
-import { isStateFile } from '../../daemon/state/state-files.ts'
+import { isStateFile } from '../../state/state-files.ts'
 import { isCodedError } from '../../util/coded-error.ts'
 import { writeFileAtomic } from '../../util/write-file.ts'
 import { commandError } from './errors.ts'

@@ -1,6 +1,7 @@
 /** The option `--rule FILE` of `init`, `up` and `demo`. */
-import type { OwnRuleCopy } from '../../daemon/swarm/own-rule-setting.ts'
+
 import { isScriptPath, readRuleFile } from '../../settings/script-file.ts'
+import type { OwnRuleCopy } from '../../swarm/own-rule-setting.ts'
 import { sha256, toHex } from '../../util/digest.ts'
 import { commandError } from './errors.ts'
 

@@ -5,16 +5,16 @@ import { existsSync, readdirSync, statSync } from 'node:fs'
 import { mkdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import * as z from 'zod'
-import { keepForeignJson } from '../../daemon/state/foreign-files.ts'
-import { checkStateFormat } from '../../daemon/state/format.ts'
 import type { PageServer } from '../../page/page-server.ts'
 import { RunRecord } from '../../page/run-record.ts'
 import { type RunSource, RunWatcher } from '../../page/run-watcher.ts'
+import { keepForeignJson } from '../../state/foreign-files.ts'
+import { checkStateFormat } from '../../state/format.ts'
 import { isStudyDirectory, studyPaths } from '../../study/study-directory.ts'
 import { writeFileAtomic } from '../../util/write-file.ts'
+import { verdictError } from '../../verdict/errors.ts'
 import { stateRoot } from './choices.ts'
 import { printEarlierRuns } from './earlier-runs.ts'
-import { commandError } from './errors.ts'
 
 export const recordPath = (directory: string) => join(directory, 'runs.sqlite')
 const addressPath = (directory: string) => join(directory, 'page.json')
@@ -124,7 +124,7 @@ export async function open(
   const directory = directories.find((directory) => existsSync(activityPath(directory)))
   if (directory === undefined) {
     if (await printEarlierRuns(data, print)) return
-    throw commandError({ code: 'COMMAND_NO_RUNS', data: data ?? stateRoot })
+    throw verdictError({ code: 'COMMAND_NO_RUNS', data: data ?? stateRoot })
   }
   if (isStudyDirectory(directory)) {
     const { serveStudyDashboard } = await import('../../study/results/dashboard.ts')

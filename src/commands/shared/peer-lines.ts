@@ -1,8 +1,6 @@
 /** The lines that `medoid up` prints at the start and at the end of a run. */
 
 import { describeCounts } from '../../attack/attack-log.ts'
-import type { DaemonReport, DaemonStatus } from '../../daemon/status/status.ts'
-import { groupOfUnit } from '../../daemon/swarm/private-swarm.ts'
 import { attendanceText } from '../../page/attendance-text.ts'
 import { labelCheckText } from '../../page/label-check-text.ts'
 import { isSummarised, listMembers } from '../../page/large-swarm.ts'
@@ -10,11 +8,13 @@ import { namesIn, vouchText } from '../../page/member-view.ts'
 import { privacyText } from '../../page/privacy-text.ts'
 import { resultsTable, sitesIn } from '../../page/site-results.ts'
 import { formatAddresses } from '../../peer/network/invitation.ts'
-import { shortStanding, shownStep } from '../../util/format.ts'
+import type { DaemonReport, DaemonStatus } from '../../status/status.ts'
+import { groupOfUnit } from '../../swarm/private-swarm.ts'
+import { alignColumns, shortStanding, shownStep } from '../../util/format.ts'
 import { medoidCommand } from '../../util/shell-command.ts'
 import { concernLines, countMembers, foldWarnings } from './member-summary.ts'
 import { evaluationText, swarmLine } from './progress-line.ts'
-import { alignColumns, underLabel } from './terminal.ts'
+import { underLabel } from './terminal.ts'
 
 /**
  * Returns the lines that are printed at the start. If this peer accepts connections, they end with the command that

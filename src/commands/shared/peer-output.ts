@@ -1,5 +1,5 @@
 /** Decides which of a running peer's lines go to the terminal, and copies them to the log file. */
-import type { DaemonStatus } from '../../daemon/status/status.ts'
+import type { DaemonStatus } from '../../status/status.ts'
 import { isCodedError, reasonOf } from '../../util/coded-error.ts'
 import {
   createLog,

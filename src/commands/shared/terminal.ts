@@ -50,22 +50,6 @@ export class Screen {
   }
 }
 
-/**
- * Formats rows as columns, each as wide as its widest cell. The first row is the header. Empty columns are left out.
- */
-export function alignColumns(rows: readonly (readonly string[])[]): string[] {
-  const [head = [], ...body] = rows
-  const shown = head.map((_, column) => body.length === 0 || body.some((row) => row[column] !== ''))
-  const widths = head.map((_, column) => Math.max(...rows.map((row) => row[column]?.length ?? 0)))
-  return rows.map((row) =>
-    row
-      .map((cell, column) => cell.padEnd(widths[column] ?? 0))
-      .filter((_, column) => shown[column])
-      .join('  ')
-      .trimEnd(),
-  )
-}
-
 /** Begins the first line with `label`, and indents the others as far. */
 export function underLabel(label: string, lines: readonly string[]): string[] {
   return lines.map((line, i) => (i === 0 ? label : ' '.repeat(label.length)) + line)

@@ -1,11 +1,11 @@
 /** The runs of a stress test: what the chosen site does, and under which rule. */
 import { attackTable } from '../../attack/attack-table.ts'
 import { splitAttacks } from '../../attack/parse-attack.ts'
-import { resizeSwarm } from '../../daemon/swarm/resize-swarm.ts'
-import { type ResolvedSwarm, resolveUncheckedSwarm } from '../../daemon/swarm/resolve-swarm.ts'
 import { predictsClass } from '../../data/data-settings.ts'
 import { fixedDeadlineMs } from '../../mesh/adaptive-deadline.ts'
 import { asksForCommitments, canWaitForSlow } from '../../settings/defences.ts'
+import { resizeSwarm } from '../../swarm/resize-swarm.ts'
+import { type ResolvedSwarm, resolveUncheckedSwarm } from '../../swarm/resolve-swarm.ts'
 
 export const methods = ['medoid', 'FedAvg'] as const
 export type Method = (typeof methods)[number]

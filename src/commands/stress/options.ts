@@ -1,7 +1,7 @@
 /** The options of a stress test. They are checked before the first run, which may take hours. */
 import { requireGuarantee } from '../../daemon/start/preflight.ts'
-import { parseBestMetric } from '../../daemon/state/best-round.ts'
 import { claimsSizes } from '../../protocols/protocol.ts'
+import { parseBestMetric } from '../../state/best-round.ts'
 import { poisonsOf, type Rehearsal } from '../rehearsal/run-rehearsal.ts'
 import { commandError } from '../shared/errors.ts'
 import { checkOutputFile } from '../shared/output-file.ts'

@@ -1,8 +1,8 @@
 /** The table and the plot of a stress test. */
 import { drawBars } from '../../lab/report/charts.ts'
 import { printable } from '../../util/coded-error.ts'
+import { alignColumns } from '../../util/format.ts'
 import { labelSkewAdvice } from '../rehearsal/label-skew.ts'
-import { alignColumns } from '../shared/terminal.ts'
 import { isMisbehaviour, isSameCase, type Method, methods } from './cases.ts'
 import type { StressRun } from './report.ts'
 import { describeStrongestAttack } from './strongest-attack.ts'

@@ -2,7 +2,7 @@
 import { constants, existsSync, realpathSync } from 'node:fs'
 import { cp, lstat, mkdir, readdir, statfs, symlink } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
-import { keyPath } from '../../daemon/state/state-directory.ts'
+import { keyPath } from '../../state/state-directory.ts'
 import { formatBytes } from '../../util/format.ts'
 import { freeBytes } from '../../util/machine/disk-space.ts'
 import { stateRoot } from '../shared/choices.ts'

@@ -1,7 +1,7 @@
 /** The results of a stress test. The file is rewritten after each run, and a resumed test goes on from it. */
 import { join } from 'node:path'
 import * as z from 'zod'
-import { parseJson, readIfExists } from '../../daemon/state/stored-file.ts'
+import { parseJson, readIfExists } from '../../state/stored-file.ts'
 import { commandError } from '../shared/errors.ts'
 import { methods } from './cases.ts'
 

@@ -1,10 +1,10 @@
 /** `medoid rehearse --stress`: measures how much one site can hurt the model, under the swarm's rule and FedAvg. */
 import { join } from 'node:path'
-import { parseBestMetric } from '../../daemon/state/best-round.ts'
-import { formatSwarmDescription } from '../../daemon/swarm/swarm-file.ts'
 import { usesCommitments } from '../../protocols/local-steps/commitments/commitment-messages.ts'
 import { claimsSizes } from '../../protocols/protocol.ts'
 import { isScriptPath } from '../../settings/script-file.ts'
+import { parseBestMetric } from '../../state/best-round.ts'
+import { formatSwarmDescription } from '../../swarm/swarm-file.ts'
 import { lockFile } from '../../util/file-lock.ts'
 import { formatDuration } from '../../util/format.ts'
 import { quoteWord } from '../../util/shell-command.ts'

@@ -1,5 +1,5 @@
 /** Compares the runs of a stress test by one metric, always at the same honest sites. */
-import { type BestMetric, parseBestMetric } from '../../daemon/state/best-round.ts'
+import { type BestMetric, parseBestMetric } from '../../state/best-round.ts'
 import { commandError } from '../shared/errors.ts'
 import { isSameCase, type Method, type StressCase } from './cases.ts'
 import type { StressRun, StressSite } from './report.ts'

@@ -10,9 +10,9 @@ import { foldTable, metricTable, runsTable, summariseStudy } from '../../page/st
 import { drawFoldPlot } from '../../study/results/fold-plot.ts'
 import { readStudyResults } from '../../study/results/read-results.ts'
 import { printable } from '../../util/coded-error.ts'
+import { alignColumns } from '../../util/format.ts'
 import { commandError } from '../shared/errors.ts'
 import { writeOutputFile } from '../shared/output-file.ts'
-import { alignColumns } from '../shared/terminal.ts'
 
 export interface StudyListFlags {
   readonly data: string

@@ -26,8 +26,8 @@ import { readOpenVotes, readOwnVote } from '../../study/membership/vote-files.ts
 import { majorityOf, missingVotes, requiredVoters } from '../../study/membership/vote-rules.ts'
 import { type Study, siteNames } from '../../study/study-file.ts'
 import { hasBehaviour } from '../../util/editions/behaviours.ts'
+import { alignColumns } from '../../util/format.ts'
 import { medoidCommand } from '../../util/shell-command.ts'
-import { alignColumns } from '../shared/terminal.ts'
 import { isAboutSite, type NewSiteFlags, parseSiteChange } from './parse-site-change.ts'
 
 export interface StudyMembersFlags extends NewSiteFlags {

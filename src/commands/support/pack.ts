@@ -3,14 +3,15 @@ import { existsSync } from 'node:fs'
 import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { zipSync } from 'fflate'
-import { readMembership } from '../../daemon/state/state-directory.ts'
-import { readIfExists } from '../../daemon/state/stored-file.ts'
-import { decodeSwarmDescription } from '../../daemon/swarm/swarm-file.ts'
 import { formatCsv } from '../../page/figures.ts'
 import { curveNames } from '../../page/member-view.ts'
+import { readMembership } from '../../state/state-directory.ts'
+import { readIfExists } from '../../state/stored-file.ts'
+import { decodeSwarmDescription } from '../../swarm/swarm-file.ts'
 import { reasonOf } from '../../util/coded-error.ts'
 import { credentialFilter, withoutCredentials } from '../../util/credentials.ts'
 import { formatBytes } from '../../util/format.ts'
+import { verdictError } from '../../verdict/errors.ts'
 import { stateRoot } from '../shared/choices.ts'
 import { commandError } from '../shared/errors.ts'
 import { readRecordedRun } from '../shared/last-run.ts'
@@ -39,7 +40,7 @@ export async function curves({ data, run, out }: CurvesFlags, print: (line: stri
     const allowed = `the number of a run in ${directory}, as medoid open lists them`
     throw commandError({ code: 'COMMAND_BAD_OPTION', option: '--run', value: `${run}`, allowed })
   }
-  if (csv === undefined) throw commandError({ code: 'COMMAND_NO_RUNS', data: directory })
+  if (csv === undefined) throw verdictError({ code: 'COMMAND_NO_RUNS', data: directory })
   await refuseStateFile(out, directory)
   if (out === undefined) print(csv.trimEnd())
   else await writeOutputFile(out, csv)
@@ -70,7 +71,7 @@ export async function pack(flags: PackFlags, print: (line: string) => void): Pro
   const data =
     flags.data ?? recentDirectories((one) => logPaths(one)[1])[0] ?? recentDirectories()[0] ?? stateRoot
   if (![recordPath(data), ...logPaths(data)].some(existsSync))
-    throw commandError({ code: 'COMMAND_NO_RUNS', data })
+    throw verdictError({ code: 'COMMAND_NO_RUNS', data })
   await refuseStateFile(out, data)
   const json = (value: unknown) =>
     JSON.stringify(value, (_, one) => (typeof one === 'string' ? withoutCredentials(one) : one), 2)

@@ -3,30 +3,26 @@ import { existsSync, readdirSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { daemonError } from '../../daemon/errors.ts'
 import type { SwarmOrigin } from '../../daemon/membership/find-swarm.ts'
-import {
-  type FirstReleaseRun,
-  readFirstReleaseRun,
-  refuseFirstRelease,
-} from '../../daemon/state/first-release.ts'
-import {
-  isInUse,
-  keyPath,
-  readMembership,
-  reserveDirectory,
-  type StoredMembership,
-} from '../../daemon/state/state-directory.ts'
-import { storedTables } from '../../daemon/swarm/choose-tables.ts'
-import { withoutUpgradeNotice } from '../../daemon/swarm/earlier-members.ts'
-import type { ResolvedSwarm } from '../../daemon/swarm/resolve-swarm.ts'
-import { withReadingOf } from '../../daemon/swarm/signed-reading.ts'
-import { decodeSwarmDescription, formatSwarmDescription } from '../../daemon/swarm/swarm-file.ts'
-import type { SwarmSettings } from '../../daemon/swarm/swarm-schema.ts'
 import { arrayPattern, findFiles, picturePattern } from '../../data/parts/find-files.ts'
 import { tablePattern } from '../../data/tables/table-formats.ts'
 import { createHost } from '../../peer/host/host.ts'
 import { newIdentity, readIdentity } from '../../peer/identity.ts'
 import { fetchDocument } from '../../peer/membership/admission-client.ts'
 import { swarmIdOf } from '../../peer/membership/swarm-document.ts'
+import { type FirstReleaseRun, readFirstReleaseRun, refuseFirstRelease } from '../../state/first-release.ts'
+import {
+  isInUse,
+  keyPath,
+  readMembership,
+  reserveDirectory,
+  type StoredMembership,
+} from '../../state/state-directory.ts'
+import { storedTables } from '../../swarm/choose-tables.ts'
+import { withoutUpgradeNotice } from '../../swarm/earlier-members.ts'
+import type { ResolvedSwarm } from '../../swarm/resolve-swarm.ts'
+import { withReadingOf } from '../../swarm/signed-reading.ts'
+import { decodeSwarmDescription, formatSwarmDescription } from '../../swarm/swarm-file.ts'
+import type { SwarmSettings } from '../../swarm/swarm-schema.ts'
 import type { CodedError } from '../../util/coded-error.ts'
 import { type Log, logLineOf } from '../../util/log.ts'
 import { valueAt } from '../../util/settings-table.ts'

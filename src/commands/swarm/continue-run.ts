@@ -6,16 +6,17 @@ import { daemonError } from '../../daemon/errors.ts'
 import type { SwarmOrigin } from '../../daemon/membership/find-swarm.ts'
 import { storedAddresses } from '../../daemon/membership/member-addresses.ts'
 import { beganWith, type NextRunChoice, planNextRun } from '../../daemon/membership/next-run.ts'
-import { requireUndamaged } from '../../daemon/state/damage/damaged-files.ts'
-import { firstReleaseError } from '../../daemon/state/first-release.ts'
-import { keepFinishedRun } from '../../daemon/state/kept-results.ts'
-import { openKey } from '../../daemon/state/key.ts'
-import { type AdmittedRun, readRunState, type StoredRunState } from '../../daemon/state/run-state.ts'
-import { takeLock, writingDirectory } from '../../daemon/state/state-directory.ts'
-import type { DaemonStatus } from '../../daemon/status/status.ts'
-import { decodeSwarmDescription, formatSwarmDescription } from '../../daemon/swarm/swarm-file.ts'
 import { RunRecord } from '../../page/run-record.ts'
 import { swarmIdOf } from '../../peer/membership/swarm-document.ts'
+import { requireUndamaged } from '../../state/damage/damaged-files.ts'
+import { stateError } from '../../state/errors.ts'
+import { firstReleaseError } from '../../state/first-release.ts'
+import { keepFinishedRun } from '../../state/kept-results.ts'
+import { openKey } from '../../state/key.ts'
+import { type AdmittedRun, readRunState, type StoredRunState } from '../../state/run-state.ts'
+import { takeLock, writingDirectory } from '../../state/state-directory.ts'
+import type { DaemonStatus } from '../../status/status.ts'
+import { decodeSwarmDescription, formatSwarmDescription } from '../../swarm/swarm-file.ts'
 import { silentLog } from '../../util/log.ts'
 import { valueAt } from '../../util/settings-table.ts'
 import { medoidCommand } from '../../util/shell-command.ts'
@@ -105,7 +106,7 @@ function refuseStudyRun(data: string, { membership }: AdmittedRun): void {
   if (number === undefined) return
   const command = medoidCommand('study', 'add', '--from', `${number}`)
   const reason = `it is run ${number} of a study, whose results must not change. To train its model further, the founder runs: ${command}`
-  throw daemonError({ code: 'DAEMON_CANNOT_CONTINUE', data, reason })
+  throw stateError({ code: 'DAEMON_CANNOT_CONTINUE', data, reason })
 }
 
 type MemberState = Extract<StoredRunState, { run: AdmittedRun }>
@@ -140,7 +141,7 @@ async function findNextSwarm(
   const { swarm, founder } = await planNextRun(data, run.membership, flags)
   const swarmId = swarmIdOf({ description: formatSwarmDescription(swarm.settings), founder })
   const { peers } = swarm.settings.membership
-  const refuse = (reason: string) => daemonError({ code: 'DAEMON_CANNOT_CONTINUE', data, reason })
+  const refuse = (reason: string) => stateError({ code: 'DAEMON_CANNOT_CONTINUE', data, reason })
   if (!peers.includes(peer)) throw refuse('this peer is not a member of the next run')
 
   if (peer === founder) {

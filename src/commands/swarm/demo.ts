@@ -1,9 +1,9 @@
 /** `medoid demo`: a rehearsal of a built-in swarm, which learns MNIST while some of its peers attack. */
 import { parseAgreementRule } from '../../agreement/rule.ts'
-import { type OwnRuleCopy, ownRuleSetting } from '../../daemon/swarm/own-rule-setting.ts'
-import { type ResolvedSwarm, withOwnRule } from '../../daemon/swarm/resolve-swarm.ts'
 import { isScriptPath } from '../../settings/script-file.ts'
 import type { ModelName } from '../../settings/training.ts'
+import { type OwnRuleCopy, ownRuleSetting } from '../../swarm/own-rule-setting.ts'
+import { type ResolvedSwarm, withOwnRule } from '../../swarm/resolve-swarm.ts'
 import { attacksOfMembers } from '../rehearsal/members.ts'
 import type { RehearsalReport } from '../rehearsal/report.ts'
 import { type RehearsalContext, type RehearsalFlags, runRehearsal } from '../rehearsal/run-rehearsal.ts'

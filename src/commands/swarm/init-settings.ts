@@ -1,5 +1,5 @@
 /** The settings of `medoid init`, for scenarios. Every simulated figure of the defaults comes through here. */
-import type { SwarmSettings } from '../../daemon/swarm/swarm-schema.ts'
+import type { SwarmSettings } from '../../swarm/swarm-schema.ts'
 import { hasBehaviour } from '../../util/editions/behaviours.ts'
 import { newSwarm } from './init.ts'
 

@@ -1,7 +1,7 @@
 /** `medoid key`: creates a joiner's key before there is a swarm, so that the founder can list its id. */
 import { resolve } from 'node:path'
-import { openKey } from '../../daemon/state/key.ts'
-import { keyPath, makeStateDirectory } from '../../daemon/state/state-directory.ts'
+import { openKey } from '../../state/key.ts'
+import { keyPath, makeStateDirectory } from '../../state/state-directory.ts'
 import { silentLog } from '../../util/log.ts'
 import { medoidCommand } from '../../util/shell-command.ts'
 import { studyDirectory } from '../shared/choices.ts'

@@ -13,13 +13,13 @@ import {
   askWithdrawal,
   type ChangeAnswer,
 } from '../../daemon/status/control-socket.ts'
-import type { DaemonStatus } from '../../daemon/status/status.ts'
 import { findConcerns, viewMembers } from '../../page/attention.ts'
 import { isSummarised, maxListedMembers } from '../../page/large-swarm.ts'
 import { type MemberStatus, shortPeer } from '../../page/member-view.ts'
 import { isPeerId } from '../../peer/identity.ts'
 import { maxPatienceMs } from '../../peer/limits.ts'
 import type { Proposal } from '../../peer/membership/roster-change.ts'
+import type { DaemonStatus } from '../../status/status.ts'
 import { isStudyDirectory } from '../../study/study-directory.ts'
 import { CodedError } from '../../util/coded-error.ts'
 import { formatDuration, shortStanding } from '../../util/format.ts'

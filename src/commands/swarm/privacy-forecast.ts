@@ -1,8 +1,6 @@
 /** Says before a run what its privacy will cost, for `check` and `doctor`. */
 import { completeDataSettings } from '../../daemon/learner/data-facts.ts'
 import { taskOf } from '../../daemon/learner/first-model.ts'
-import { privacyTarget, protectedUnit } from '../../daemon/swarm/private-swarm.ts'
-import type { ResolvedSwarm } from '../../daemon/swarm/resolve-swarm.ts'
 import { type DataSettings, mnistSettings } from '../../data/data-settings.ts'
 import { declaredFacts } from '../../data/declared-facts.ts'
 import { tableDataset, tableLayout } from '../../data/kinds/table-dataset.ts'
@@ -19,6 +17,8 @@ import {
 } from '../../privacy/accountant.ts'
 import type { Ledger } from '../../privacy/ledger.ts'
 import { budgetForRuns, noiseWarning, planRun } from '../../privacy/spending.ts'
+import { privacyTarget, protectedUnit } from '../../swarm/private-swarm.ts'
+import type { ResolvedSwarm } from '../../swarm/resolve-swarm.ts'
 import { printable } from '../../util/coded-error.ts'
 import { formatEpsilon } from '../../util/format.ts'
 

@@ -2,9 +2,9 @@
 import { existsSync } from 'node:fs'
 import { mkdir, readdir, rmdir } from 'node:fs/promises'
 import { join } from 'node:path'
-import { type ResolvedSwarm, withOwnRule } from '../../daemon/swarm/resolve-swarm.ts'
-import { readSwarmFile } from '../../daemon/swarm/swarm-file.ts'
 import { memberCount } from '../../peer/membership/roster.ts'
+import { type ResolvedSwarm, withOwnRule } from '../../swarm/resolve-swarm.ts'
+import { readSwarmFile } from '../../swarm/swarm-file.ts'
 import { type AttackFlags, attacksOfMembers } from '../rehearsal/members.ts'
 import type { RehearsalReport } from '../rehearsal/report.ts'
 import {

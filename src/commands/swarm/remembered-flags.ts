@@ -1,13 +1,13 @@
 /** Completes the command line of `up` and `doctor` with the options that the state directory remembers. */
 import { resolve } from 'node:path'
 import type { SwarmOrigin } from '../../daemon/membership/find-swarm.ts'
-import type { StoredRunState } from '../../daemon/state/run-state.ts'
+import type { StoredRunState } from '../../state/run-state.ts'
 import {
   inheritedMinimum,
   type RememberedFlags,
   type RememberedOptions,
   writeOptions,
-} from '../../daemon/state/stored-options.ts'
+} from '../../state/stored-options.ts'
 import { reasonOf } from '../../util/coded-error.ts'
 import { hasBehaviour } from '../../util/editions/behaviours.ts'
 import type { Log } from '../../util/log.ts'

@@ -1,33 +1,34 @@
 /** Starts the training script of `medoid up --trainer`, and completes a founder's settings with the script's model. */
 import { basename, resolve } from 'node:path'
+import {
+  type ScriptSwarm,
+  scriptFacts,
+  scriptProtocol,
+  withTemporaryScript,
+} from '../../daemon/learner/script-facts.ts'
 import { keepInheritedStatistics } from '../../daemon/learner/script-statistics.ts'
 import type { SwarmOrigin } from '../../daemon/membership/find-swarm.ts'
 import { ownName } from '../../daemon/membership/member-names.ts'
 import { expectedNumber, memberNumber } from '../../daemon/membership/member-number.ts'
 import type { DaemonOptions } from '../../daemon/start/options.ts'
-import { openKey } from '../../daemon/state/key.ts'
-import { storedSwarms } from '../../daemon/state/local-tensors.ts'
-import {
-  readMembership,
-  type StoredMembership,
-  writingDirectory,
-} from '../../daemon/state/state-directory.ts'
-import { storedTables } from '../../daemon/swarm/choose-tables.ts'
-import { oldestAdmitted } from '../../daemon/swarm/features.ts'
-import { idleSettingWarnings } from '../../daemon/swarm/idle-settings.ts'
-import { type ResolvedSwarm, resolveSwarm } from '../../daemon/swarm/resolve-swarm.ts'
-import { formatSwarmDescription, parseSwarmDescription } from '../../daemon/swarm/swarm-file.ts'
-import type { SwarmSettings } from '../../daemon/swarm/swarm-schema.ts'
 import { turnTf32Off } from '../../model/engines/cuda/tf32.ts'
 import { exampleTrainer } from '../../model/trainer/script-language.ts'
 import { startTrainer, type Trainer, type TrainerOptions } from '../../model/trainer/trainer.ts'
 import { replaceAutoOptimiser } from '../../settings/defences.ts'
+import { openKey } from '../../state/key.ts'
+import { storedSwarms } from '../../state/local-tensors.ts'
+import { readMembership, type StoredMembership, writingDirectory } from '../../state/state-directory.ts'
+import { storedTables } from '../../swarm/choose-tables.ts'
+import { oldestAdmitted } from '../../swarm/features.ts'
+import { idleSettingWarnings } from '../../swarm/idle-settings.ts'
+import { type ResolvedSwarm, resolveSwarm } from '../../swarm/resolve-swarm.ts'
+import { formatSwarmDescription, parseSwarmDescription } from '../../swarm/swarm-file.ts'
+import type { SwarmSettings } from '../../swarm/swarm-schema.ts'
 import type { CodedError } from '../../util/coded-error.ts'
 import { logLineOf } from '../../util/log.ts'
+import { settleAbandonedBackups } from '../../verdict/file-backup.ts'
+import { noteFirstStart } from '../../verdict/script-notes.ts'
 import { commandError } from '../shared/errors.ts'
-import { type ScriptSwarm, scriptFacts, scriptProtocol, withTemporaryScript } from '../shared/script-facts.ts'
-import { settleAbandonedBackups } from '../verdict/file-backup.ts'
-import { noteFirstStart } from '../verdict/script-notes.ts'
 import { type ChoiceOptions, chooseStateDirectory, readFoundedRuns } from './choose-state-directory.ts'
 import { awaitsScript, type FoundingModel, foundingModel } from './founding-model.ts'
 

@@ -1,20 +1,20 @@
 /** Shows the peer of `medoid up` on the terminal and the page, and records it for `medoid status`. */
 import { spawn } from 'node:child_process'
 import { lstatSync } from 'node:fs'
-import type { StoredRunState } from '../../daemon/state/run-state.ts'
-import type { DaemonStatus } from '../../daemon/status/status.ts'
 import type { StepEvaluation } from '../../page/figures.ts'
 import type { WatchedPeer } from '../../page/page-state.ts'
 import { SwarmSource } from '../../page/swarm-source.ts'
+import type { StoredRunState } from '../../state/run-state.ts'
+import type { DaemonStatus } from '../../status/status.ts'
 import { isCodedError } from '../../util/coded-error.ts'
 import { withoutCredentials } from '../../util/credentials.ts'
+import type { Outcome } from '../../verdict/outcome.ts'
+import { showVerdict } from '../../verdict/verdict.ts'
 import { type WatchedRun, watchRun } from '../shared/page.ts'
 import { startupLines } from '../shared/peer-lines.ts'
 import type { PeerOutput } from '../shared/peer-output.ts'
 import { swarmLine } from '../shared/progress-line.ts'
 import type { Screen } from '../shared/terminal.ts'
-import type { Outcome } from '../verdict/outcome.ts'
-import { showVerdict } from '../verdict/verdict.ts'
 
 /** How often the status line is redrawn on a terminal. */
 const liveMs = 200

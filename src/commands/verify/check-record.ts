@@ -1,7 +1,5 @@
 /** Finds out what a record proves, and what its signers merely observed. It trusts no single statement. */
-import { canChangeRoster, historyOf, recordF } from '../../daemon/swarm/resize-swarm.ts'
-import { parseSwarmDescription } from '../../daemon/swarm/swarm-file.ts'
-import type { SwarmSettings } from '../../daemon/swarm/swarm-schema.ts'
+
 import type { Member, PeerId } from '../../mesh/mesh.ts'
 import { formatTag } from '../../mesh/tag.ts'
 import { isModelFile } from '../../model/training/open-model.ts'
@@ -28,6 +26,9 @@ import {
 } from '../../record/statement.ts'
 import { lackingRounds, summariseRun, trainedRounds, unobservedRounds } from '../../record/summarise-run.ts'
 import { agreed, safeMedian } from '../../record/witnesses.ts'
+import { canChangeRoster, historyOf, recordF } from '../../swarm/resize-swarm.ts'
+import { parseSwarmDescription } from '../../swarm/swarm-file.ts'
+import type { SwarmSettings } from '../../swarm/swarm-schema.ts'
 
 export type RecordFindings = Awaited<ReturnType<typeof checkRecord>>
 

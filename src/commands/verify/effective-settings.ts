@@ -1,7 +1,5 @@
 /** The settings that had an effect on a run. A signed swarm also has the defaults of all others. */
-import { masksClasses } from '../../daemon/swarm/class-mask.ts'
-import { resolveSwarm } from '../../daemon/swarm/resolve-swarm.ts'
-import type { SwarmSettings } from '../../daemon/swarm/swarm-schema.ts'
+
 import { predictsClass } from '../../data/data-settings.ts'
 import {
   canWaitForSlow,
@@ -11,6 +9,9 @@ import {
   replaceAutoOptimiser,
   waitsByBandwidth,
 } from '../../settings/defences.ts'
+import { masksClasses } from '../../swarm/class-mask.ts'
+import { resolveSwarm } from '../../swarm/resolve-swarm.ts'
+import type { SwarmSettings } from '../../swarm/swarm-schema.ts'
 import { valueAt } from '../../util/settings-table.ts'
 
 /** Returns settings and sections, separated by spaces, with the condition under which they count. All others always do. */

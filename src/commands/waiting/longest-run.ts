@@ -1,7 +1,8 @@
 /** How long f attackers can make a run with commitments take. It assumes sound links, and no vote on the limit. */
-import type { ResolvedSwarm } from '../../daemon/swarm/resolve-swarm.ts'
+
 import { maxStretch } from '../../mesh/patience.ts'
 import { noWishes, trainingLimitMs, type WaitTimes } from '../../mesh/waiting/wait-times.ts'
+import type { ResolvedSwarm } from '../../swarm/resolve-swarm.ts'
 import { formatDuration } from '../../util/format.ts'
 import { swarmTimes } from './swarm-times.ts'
 

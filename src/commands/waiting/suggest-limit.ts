@@ -1,8 +1,8 @@
 /** The limit on a round that a rehearsal suggests. */
-import { readMembership } from '../../daemon/state/state-directory.ts'
-import type { DaemonStatus } from '../../daemon/status/status.ts'
-import type { ResolvedSwarm } from '../../daemon/swarm/resolve-swarm.ts'
-import { parseSwarmDescription } from '../../daemon/swarm/swarm-file.ts'
+import { readMembership } from '../../state/state-directory.ts'
+import type { DaemonStatus } from '../../status/status.ts'
+import type { ResolvedSwarm } from '../../swarm/resolve-swarm.ts'
+import { parseSwarmDescription } from '../../swarm/swarm-file.ts'
 import { formatDuration } from '../../util/format.ts'
 import { formatRoundLimit, parseDuration } from './durations.ts'
 import { safeLimitMs, swarmTimes } from './swarm-times.ts'

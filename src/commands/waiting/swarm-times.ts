@@ -1,7 +1,7 @@
-import type { ResolvedSwarm } from '../../daemon/swarm/resolve-swarm.ts'
 import type { WaitTimes } from '../../mesh/waiting/wait-times.ts'
 import { roundTimes } from '../../protocols/local-steps/commitments/round-times.ts'
 import { hasCommitments } from '../../settings/defences.ts'
+import type { ResolvedSwarm } from '../../swarm/resolve-swarm.ts'
 
 /**
  * Returns the times of a round; undefined for a swarm without commitments.

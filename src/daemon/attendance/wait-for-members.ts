@@ -13,9 +13,9 @@
 import type { Member, Milliseconds, PeerId } from '../../mesh/mesh.ts'
 import { systemClock } from '../../peer/base/system.ts'
 import { confirmedAbsent } from '../../record/attendance.ts'
+import type { ResolvedSwarm } from '../../swarm/resolve-swarm.ts'
 import { withChildSignal } from '../../util/signal.ts'
 import type { StatusTracker } from '../status/status-tracker.ts'
-import type { ResolvedSwarm } from '../swarm/resolve-swarm.ts'
 import type { AttendanceFile } from './attendance-file.ts'
 import type { StartNotes } from './start-notes.ts'
 

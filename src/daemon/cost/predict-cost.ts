@@ -7,8 +7,8 @@ import { choosesCompressibleScales } from '../../protocols/local-steps/error-fee
 import { stateVectorCount } from '../../protocols/local-steps/optimiser/parse-optimiser.ts'
 import { quantisedLength } from '../../protocols/local-steps/update-passes.ts'
 import { updateBytes, updateFormatOf } from '../../protocols/local-steps/updates.ts'
-import { maxUncollectedBytes } from '../state/collector.ts'
-import type { ResolvedSwarm } from '../swarm/resolve-swarm.ts'
+import { maxUncollectedBytes } from '../../state/collector.ts'
+import type { ResolvedSwarm } from '../../swarm/resolve-swarm.ts'
 import { attackerBytes, copyBytesOf, meanTraffic, memberVectors, roundsOf } from './member-vectors.ts'
 import { isStreaming, type StreamingChoice } from './streaming.ts'
 

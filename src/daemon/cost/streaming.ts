@@ -2,9 +2,10 @@
  * Decides whether a peer keeps the members' vectors on disk. The choice does not affect the messages, so each peer
  * makes it independently.
  */
+
+import type { ResolvedSwarm } from '../../swarm/resolve-swarm.ts'
 import { wasmMemoryBytes } from '../../util/machine/address-space.ts'
 import { memoryLimit } from '../../util/machine/memory-limit.ts'
-import type { ResolvedSwarm } from '../swarm/resolve-swarm.ts'
 import { memberVectors } from './member-vectors.ts'
 
 /** The options of `runDaemon` that decide whether received vectors are kept on disk instead of in memory. */

@@ -17,9 +17,9 @@ import { type Learner, wrapLearner } from '../../model/learner.ts'
 import { attackConditionsFor } from '../../protocols/attack-conditions.ts'
 import { asInRounds } from '../../protocols/local-steps/round-rule.ts'
 import type { RunOptions } from '../../protocols/protocol.ts'
+import type { ResolvedSwarm } from '../../swarm/resolve-swarm.ts'
 import type { Cleanup } from '../../util/cleanup.ts'
 import type { StatusTracker } from '../status/status-tracker.ts'
-import type { ResolvedSwarm } from '../swarm/resolve-swarm.ts'
 
 export interface AttackChoice {
   /** The attack to carry out: built in (`parseAttack`), or written by the user (`ownAttack`, `ownAdversary`). */

@@ -4,8 +4,8 @@ import { decodeSampleFormat } from '../../data/decode-facts.ts'
 import { inQuotes, listSome } from '../../data/findings.ts'
 import type { DataSummary, SampleFormat } from '../../data/shared-facts.ts'
 import { readWeights } from '../../model/files/weight-files.ts'
-import { daemonError } from '../errors.ts'
-import type { SwarmSettings } from '../swarm/swarm-schema.ts'
+import { swarmError } from '../../swarm/errors.ts'
+import type { SwarmSettings } from '../../swarm/swarm-schema.ts'
 
 export interface OwnFormat {
   /** The settings with the founder's columns and classes. */
@@ -56,7 +56,7 @@ export async function formatOfWeights(
   if (isRelated && isNew && classes.some((name, k) => ![-1, k].includes(was.classes.indexOf(name)))) {
     const [value, order] = [classes, [...placed, ...fresh]].map((all) => listSome(all.map(inQuotes)))
     const allowed = `${order}, so that each class keeps its output in ${weights}`
-    throw daemonError({ code: 'SWARM_BAD_VALUE', field: 'data.classes', value: `${value}`, allowed })
+    throw swarmError({ code: 'SWARM_BAD_VALUE', field: 'data.classes', value: `${value}`, allowed })
   }
   if (predictsClass(samples) && classes.join('\n') !== was.classes.join('\n'))
     warn(`the classes ${listSome(was.classes.map(inQuotes))}, in this order`)

@@ -32,6 +32,15 @@ import type { Host } from '../../peer/host/host.ts'
 import { patchFile } from '../../peer/services/file-blocks.ts'
 import { fetchInParts, minPartBytes } from '../../peer/services/file-parts.ts'
 import type { FetchFile } from '../../peer/services/member-files.ts'
+import { removeWithChecksumFile, writeWithChecksumFile } from '../../state/damage/checksum-file.ts'
+import { withReadingOfRun } from '../../state/isolated-records.ts'
+import { dataFactsPath, firstModelPath, readMembership } from '../../state/state-directory.ts'
+import { chooseTables } from '../../swarm/choose-tables.ts'
+import { swarmError } from '../../swarm/errors.ts'
+import { checkPrivateSwarm, withoutNoise } from '../../swarm/private-swarm.ts'
+import { type ResolvedSwarm, resolveSwarm } from '../../swarm/resolve-swarm.ts'
+import { decodeSwarmDescription, withStoredReading } from '../../swarm/swarm-file.ts'
+import { maxModelBytes, type SwarmSettings } from '../../swarm/swarm-schema.ts'
 import { inSlices } from '../../util/block-pass.ts'
 import { sha256, sha256OfPieces, toHex } from '../../util/digest.ts'
 import { hasBehaviour } from '../../util/editions/behaviours.ts'
@@ -41,14 +50,6 @@ import { bytesOf } from '../../util/typed-array.ts'
 import type { StartAttendance } from '../attendance/agree-if-on-time.ts'
 import { daemonError } from '../errors.ts'
 import { fileTimeoutMs, startTimeoutMs } from '../recovery/handover.ts'
-import { removeWithChecksumFile, writeWithChecksumFile } from '../state/damage/checksum-file.ts'
-import { withReadingOfRun } from '../state/isolated-records.ts'
-import { dataFactsPath, firstModelPath, readMembership } from '../state/state-directory.ts'
-import { chooseTables } from '../swarm/choose-tables.ts'
-import { checkPrivateSwarm, withoutNoise } from '../swarm/private-swarm.ts'
-import { type ResolvedSwarm, resolveSwarm } from '../swarm/resolve-swarm.ts'
-import { decodeSwarmDescription, withStoredReading } from '../swarm/swarm-file.ts'
-import { maxModelBytes, type SwarmSettings } from '../swarm/swarm-schema.ts'
 import {
   agreeOnStatistics,
   categoryCounts,
@@ -230,7 +231,7 @@ function requirePictureSize(graph: Graph, data: DataSettings): void {
   const size = pictureSizeOf(graph)
   for (const name of ['channels', 'height', 'width'] as const)
     if (size !== undefined && size[name] !== data[name])
-      throw daemonError({
+      throw swarmError({
         code: 'SWARM_BAD_VALUE',
         field: `data.${name}`,
         value: `${data[name]}`,

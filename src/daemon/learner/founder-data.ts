@@ -8,13 +8,13 @@ import { guessKind, openLocalData } from '../../data/open-data.ts'
 import { type DataSummary, maxSummaryBytes, summaryBytes } from '../../data/shared-facts.ts'
 import { isModelFile } from '../../model/training/open-model.ts'
 import { maxDescriptionLength } from '../../peer/limits.ts'
+import { swarmError } from '../../swarm/errors.ts'
+import type { ResolvedSwarm } from '../../swarm/resolve-swarm.ts'
+import { decodeSwarmDescription, formatSwarmDescription } from '../../swarm/swarm-file.ts'
+import type { SwarmSettings } from '../../swarm/swarm-schema.ts'
 import { isCodedError } from '../../util/coded-error.ts'
 import { splitName } from '../../util/parameter.ts'
 import { valueAt } from '../../util/settings-table.ts'
-import { daemonError } from '../errors.ts'
-import type { ResolvedSwarm } from '../swarm/resolve-swarm.ts'
-import { decodeSwarmDescription, formatSwarmDescription } from '../swarm/swarm-file.ts'
-import type { SwarmSettings } from '../swarm/swarm-schema.ts'
 import { openMemberData } from './member-data.ts'
 import { completeDataSource } from './open-learner.ts'
 
@@ -108,7 +108,7 @@ const summaryShare = 0.9
  */
 export function requireRoomForColumns(settings: SwarmSettings, summary: DataSummary | undefined): void {
   const refuse = (what: string, bytes: number, limit: number) =>
-    daemonError({
+    swarmError({
       code: 'SWARM_BAD_VALUE',
       field: 'data.inputs',
       value: `${settings.data.inputs.length} columns, with which ${what} ${bytes} bytes,`,

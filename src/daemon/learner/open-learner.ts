@@ -25,12 +25,13 @@ import { withMomentumAt } from '../../model/training/momentum.ts'
 import { peersWithRole } from '../../protocols/roles.ts'
 import { digestOfTensors, openWeightFile } from '../../record/weights.ts'
 import { learnerSettings } from '../../settings/training.ts'
+import { keepForeignModel } from '../../state/foreign-files.ts'
+import { makeWorkFolder, modelPath } from '../../state/state-directory.ts'
+import { swarmError } from '../../swarm/errors.ts'
+import type { ResolvedSwarm } from '../../swarm/resolve-swarm.ts'
 import { copyVector } from '../../util/block-pass.ts'
 import type { Cleanup } from '../../util/cleanup.ts'
 import { daemonError } from '../errors.ts'
-import { keepForeignModel } from '../state/foreign-files.ts'
-import { makeWorkFolder, modelPath } from '../state/state-directory.ts'
-import type { ResolvedSwarm } from '../swarm/resolve-swarm.ts'
 import type { MemberPrivacy } from './private-run.ts'
 import { checkScriptModel } from './script-model.ts'
 
@@ -227,7 +228,7 @@ export function checkLearner(swarm: ResolvedSwarm, learner: Learner | undefined)
   if (!isExternal(learner)) {
     if (typeof model !== 'number' || weights === 'none') return
     const allowed = 'none for members that bring their own learner'
-    throw daemonError({ code: 'SWARM_BAD_VALUE', field: 'weights', value: weights, allowed })
+    throw swarmError({ code: 'SWARM_BAD_VALUE', field: 'weights', value: weights, allowed })
   }
   checkScriptModel(swarm, learner)
   const found = learner.script?.frozen ?? 'none'

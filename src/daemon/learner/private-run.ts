@@ -6,9 +6,9 @@ import { maxSafeNoiseRatio, noiseRatio } from '../../privacy/accountant.ts'
 import { privacyError } from '../../privacy/errors.ts'
 import type { Ledger } from '../../privacy/ledger.ts'
 import { epsilonOfRun, noiseWarning, type PlannedRun } from '../../privacy/spending.ts'
+import type { PrivacyStatus } from '../../status/status.ts'
 import { reasonOf } from '../../util/coded-error.ts'
 import { type Log, logLineOf } from '../../util/log.ts'
-import type { PrivacyStatus } from '../status/status.ts'
 
 /** How a member of a private swarm trains. */
 export interface MemberPrivacy {

@@ -7,9 +7,9 @@ import type {
   LearnerSummary,
 } from '../../model/learner-options.ts'
 import { startLearner } from '../../model/thread/worker-learner.ts'
-import { firstModelPath } from '../state/state-directory.ts'
-import { withoutNoise } from '../swarm/private-swarm.ts'
-import type { ResolvedSwarm } from '../swarm/resolve-swarm.ts'
+import { firstModelPath } from '../../state/state-directory.ts'
+import { withoutNoise } from '../../swarm/private-swarm.ts'
+import type { ResolvedSwarm } from '../../swarm/resolve-swarm.ts'
 import { fitCategoryLists, publicFacts } from './data-facts.ts'
 import { makeFirstModel } from './first-model.ts'
 import { openMemberData } from './member-data.ts'

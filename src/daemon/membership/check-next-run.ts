@@ -4,13 +4,13 @@
  */
 import { isDeepStrictEqual } from 'node:util'
 import type { PeerId } from '../../mesh/mesh.ts'
+import { stateError } from '../../state/errors.ts'
+import { readRoster } from '../../state/run-state.ts'
+import type { StoredMembership } from '../../state/state-directory.ts'
+import { resizeSwarm } from '../../swarm/resize-swarm.ts'
+import type { SwarmSettings } from '../../swarm/swarm-schema.ts'
 import { hasBehaviour } from '../../util/editions/behaviours.ts'
 import type { Log } from '../../util/log.ts'
-import { daemonError } from '../errors.ts'
-import { readRoster } from '../state/run-state.ts'
-import type { StoredMembership } from '../state/state-directory.ts'
-import { resizeSwarm } from '../swarm/resize-swarm.ts'
-import type { SwarmSettings } from '../swarm/swarm-schema.ts'
 import { readNames } from './member-names.ts'
 import { type NextRunChoice, peerNamed, serverRoles } from './next-run.ts'
 
@@ -39,7 +39,7 @@ export async function checkNextRun(
   { settings, founder, isAfterMissedRun }: OfferedRun,
   { rounds, add = [], drop = [] }: RequestedRun,
 ): Promise<void> {
-  const refuse = (reason: string) => daemonError({ code: 'DAEMON_CANNOT_CONTINUE', data, reason })
+  const refuse = (reason: string) => stateError({ code: 'DAEMON_CANNOT_CONTINUE', data, reason })
   const { swarm, history } = await readRoster(data, membership)
   const { members, removed } = history.current
   const { peers } = settings.membership

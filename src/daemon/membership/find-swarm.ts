@@ -16,14 +16,16 @@ import {
   verifyDocument,
 } from '../../peer/membership/swarm-document.ts'
 import { canReturn } from '../../protocols/recovery-method.ts'
+import { stateError } from '../../state/errors.ts'
+import { readMembership, type StoredMembership } from '../../state/state-directory.ts'
+import { needsUpgradeNotice, withoutUpgradeNotice, withUpgradeNotice } from '../../swarm/earlier-members.ts'
+import { swarmError } from '../../swarm/errors.ts'
+import { requireAdmitted } from '../../swarm/resize-swarm.ts'
+import { checkFounder, type ResolvedSwarm } from '../../swarm/resolve-swarm.ts'
+import { formatSwarmDescription, parseSwarmDescription } from '../../swarm/swarm-file.ts'
 import { CodedError, isCodedError } from '../../util/coded-error.ts'
 import { type Log, logLineOf } from '../../util/log.ts'
 import { daemonError } from '../errors.ts'
-import { readMembership, type StoredMembership } from '../state/state-directory.ts'
-import { needsUpgradeNotice, withoutUpgradeNotice, withUpgradeNotice } from '../swarm/earlier-members.ts'
-import { requireAdmitted } from '../swarm/resize-swarm.ts'
-import { checkFounder, type ResolvedSwarm } from '../swarm/resolve-swarm.ts'
-import { formatSwarmDescription, parseSwarmDescription } from '../swarm/swarm-file.ts'
 import { checkNextRun, type RequestedRun } from './check-next-run.ts'
 import { followsMissedRun } from './missed-runs.ts'
 
@@ -82,7 +84,7 @@ export async function findSwarm(options: FindSwarmOptions): Promise<KnownSwarm> 
   const membership = await readMembership(data)
   const damaged = (cause: Error) => {
     const path = join(data, 'swarm.json')
-    throw daemonError({ code: 'DAEMON_BAD_STATE', path, reason: cause.message }, { cause })
+    throw stateError({ code: 'DAEMON_BAD_STATE', path, reason: cause.message }, { cause })
   }
   if (membership !== undefined) await verifyDocument(membership.document).catch(damaged)
   let resolved = origin.kind === 'found' ? origin.swarm : undefined
@@ -159,7 +161,7 @@ async function openOrigin(
       if (description.length > maxDescriptionLength) {
         const value = `${description.length} characters long, with the columns and classes of the founder's data,`
         const allowed = `at most ${maxDescriptionLength}. Name fewer columns under data.inputs, or shorter classes`
-        throw daemonError({ code: 'SWARM_BAD_VALUE', field: 'the swarm file', value, allowed })
+        throw swarmError({ code: 'SWARM_BAD_VALUE', field: 'the swarm file', value, allowed })
       }
       return { document: await signDocument(identity, description), swarm }
     }
@@ -243,7 +245,7 @@ function parseDocument(document: SwarmDocument, resolved: ResolvedSwarm | undefi
   const { sha256 } = swarm.settings.modelFile
   if (swarm.modelKind === 'file' && sha256 === 'none') {
     const allowed = 'the digest of the model, which the founder sets'
-    throw daemonError({ code: 'SWARM_BAD_VALUE', field: 'modelFile.sha256', value: sha256, allowed })
+    throw swarmError({ code: 'SWARM_BAD_VALUE', field: 'modelFile.sha256', value: sha256, allowed })
   }
   return { document, swarm }
 }

@@ -13,20 +13,20 @@ import { AdmissionServer } from '../../peer/membership/admission-server.ts'
 import { joinAsListed } from '../../peer/membership/join-as-listed.ts'
 import { findLostRoster } from '../../peer/membership/lost-roster.ts'
 import type { RosterHistory } from '../../peer/membership/roster-history.ts'
-import type { CodedError } from '../../util/coded-error.ts'
-import { logLineOf } from '../../util/log.ts'
-import { abortable, withChildSignal } from '../../util/signal.ts'
-import { keepForeignResults } from '../state/kept-results.ts'
-import { continueLocalTensors } from '../state/local-tensors.ts'
+import { keepForeignResults } from '../../state/kept-results.ts'
+import { continueLocalTensors } from '../../state/local-tensors.ts'
 import {
   type ChangeRequest,
   readChanges,
   type StoredMembership,
   writeMembership,
-} from '../state/state-directory.ts'
-import { allowsAbsence, idleWaitWarning } from '../swarm/absent-members.ts'
-import { MemberFeatures } from '../swarm/features.ts'
-import { canChangeRoster, historyOf, requireAdmitted } from '../swarm/resize-swarm.ts'
+} from '../../state/state-directory.ts'
+import { allowsAbsence, idleWaitWarning } from '../../swarm/absent-members.ts'
+import { MemberFeatures } from '../../swarm/features.ts'
+import { canChangeRoster, historyOf, requireAdmitted } from '../../swarm/resize-swarm.ts'
+import type { CodedError } from '../../util/coded-error.ts'
+import { logLineOf } from '../../util/log.ts'
+import { abortable, withChildSignal } from '../../util/signal.ts'
 import type { KnownSwarm } from './find-swarm.ts'
 import {
   type MemberNames,

@@ -14,11 +14,11 @@ import {
   signName,
 } from '../../peer/membership/names.ts'
 import { hasMember, type RosterHistory } from '../../peer/membership/roster-history.ts'
+import type { StoredMembership } from '../../state/state-directory.ts'
+import { jsonFile } from '../../state/stored-file.ts'
+import { swarmError } from '../../swarm/errors.ts'
+import type { SwarmSettings } from '../../swarm/swarm-schema.ts'
 import type { Log, LogFields } from '../../util/log.ts'
-import { daemonError } from '../errors.ts'
-import type { StoredMembership } from '../state/state-directory.ts'
-import { jsonFile } from '../state/stored-file.ts'
-import type { SwarmSettings } from '../swarm/swarm-schema.ts'
 
 const fileIn = (data: string) => jsonFile(data, 'names.json', z.array(signedNameSchema), { indent: 2 })
 
@@ -40,7 +40,7 @@ export async function ownName(
 ): Promise<string | undefined> {
   const name = given?.normalize('NFC')
   const refuse = (allowed: string) =>
-    daemonError({ code: 'SWARM_BAD_VALUE', field: '--name', value: `"${given}"`, allowed })
+    swarmError({ code: 'SWARM_BAD_VALUE', field: '--name', value: `"${given}"`, allowed })
   if (name !== undefined && !isName(name)) throw refuse(nameRule)
   const stored = await readSignedNames(data)
   const own = stored.findLast((one) => one.peer === self)?.name

@@ -1,8 +1,8 @@
 import type { PeerId } from '../../mesh/mesh.ts'
+import type { StoredMembership } from '../../state/state-directory.ts'
+import { decodeSwarmDescription } from '../../swarm/swarm-file.ts'
+import type { SwarmSettings } from '../../swarm/swarm-schema.ts'
 import { valueAt } from '../../util/settings-table.ts'
-import type { StoredMembership } from '../state/state-directory.ts'
-import { decodeSwarmDescription } from '../swarm/swarm-file.ts'
-import type { SwarmSettings } from '../swarm/swarm-schema.ts'
 
 /**
  * Returns the peers in the order of the numbers by which their training scripts know them. The founder is 1. The others

@@ -6,13 +6,14 @@ import type { Member, PeerId } from '../../mesh/mesh.ts'
 import { isPeerId } from '../../peer/identity.ts'
 import { swarmIdOf } from '../../peer/membership/swarm-document.ts'
 import { canReturn } from '../../protocols/recovery-method.ts'
+import { stateError } from '../../state/errors.ts'
+import { readRoster } from '../../state/run-state.ts'
+import type { StoredMembership } from '../../state/state-directory.ts'
+import { resizeSwarm } from '../../swarm/resize-swarm.ts'
+import { type ResolvedSwarm, resolveSwarm } from '../../swarm/resolve-swarm.ts'
 import { hasBehaviour } from '../../util/editions/behaviours.ts'
 import { medoidCommand } from '../../util/shell-command.ts'
 import { daemonError } from '../errors.ts'
-import { readRoster } from '../state/run-state.ts'
-import type { StoredMembership } from '../state/state-directory.ts'
-import { resizeSwarm } from '../swarm/resize-swarm.ts'
-import { type ResolvedSwarm, resolveSwarm } from '../swarm/resolve-swarm.ts'
 import { readNames, withNames } from './member-names.ts'
 import { membersByShare, numberedMembers } from './member-number.ts'
 
@@ -58,7 +59,7 @@ export async function planNextRun(
   const { swarm, sized, history } = await readRoster(data, membership)
   const { settings, protocol } = swarm
   const { members, removed } = history.current
-  const refuse = (reason: string) => daemonError({ code: 'DAEMON_CANNOT_CONTINUE', data, reason })
+  const refuse = (reason: string) => stateError({ code: 'DAEMON_CANNOT_CONTINUE', data, reason })
   const anew = `Start a new swarm from its model: ${medoidCommand('init', 'next.yaml', '--from', data)}`
   const step = sized.settings.training.steps
   if (!canReturn(swarm)) throw refuse(`the protocol ${protocol.text} cannot resume. ${anew}`)

@@ -3,9 +3,9 @@ import { timeoutSignal } from '../../peer/base/own-time.ts'
 import type { Host } from '../../peer/host/host.ts'
 import { maxStrangers } from '../../peer/limits.ts'
 import { fetchDocument } from '../../peer/membership/admission-client.ts'
+import type { SwarmSettings } from '../../swarm/swarm-schema.ts'
 import { printable } from '../../util/coded-error.ts'
 import type { Log } from '../../util/log.ts'
-import type { SwarmSettings } from '../swarm/swarm-schema.ts'
 
 export async function tellOfOtherFact({ node }: Host, address: string, otherFact: string): Promise<void> {
   await fetchDocument(node, { address, otherFact, signal: timeoutSignal(3_000) }).catch(() => {})

@@ -1,9 +1,9 @@
 /** A state transfer must choose even among models that have equal support. It cannot know which is sound, so it says so. */
 import { copyFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { checkpointPath } from '../../state/state-directory.ts'
 import { type Log, logLineOf } from '../../util/log.ts'
 import { daemonError } from '../errors.ts'
-import { checkpointPath } from '../state/state-directory.ts'
 import { attestedStep, attestingGroups, type Claim } from './claims.ts'
 import type { Witnesses } from './recent-rounds.ts'
 

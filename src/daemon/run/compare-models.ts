@@ -17,10 +17,10 @@ import type { StatementExchange } from '../../record/exchange.ts'
 import { findNearModels, needsComparison } from '../../record/near-models.ts'
 import { isFirstForm, type Statement, statisticsOf, weightsOf } from '../../record/statement.ts'
 import { openWeightFile } from '../../record/weights.ts'
+import { modelPath } from '../../state/state-directory.ts'
 import { sha256, toHex } from '../../util/digest.ts'
 import { abortable } from '../../util/signal.ts'
 import { fileTimeoutMs } from '../recovery/handover.ts'
-import { modelPath } from '../state/state-directory.ts'
 
 export interface Comparison {
   readonly host: Host

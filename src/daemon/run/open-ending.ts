@@ -5,16 +5,16 @@
  */
 import type { Milliseconds, PeerId, Step } from '../../mesh/mesh.ts'
 import { systemClock } from '../../peer/base/system.ts'
+import { readEndVote, writeEndVote } from '../../state/state-directory.ts'
+import type { DaemonStatus } from '../../status/status.ts'
+import { isLeftOut } from '../../swarm/fold.ts'
+import { canChangeRoster } from '../../swarm/resize-swarm.ts'
 import { logLineOf } from '../../util/log.ts'
 import { daemonError } from '../errors.ts'
 import type { KnownSwarm } from '../membership/find-swarm.ts'
 import type { GatheredSwarm } from '../membership/gather-members.ts'
 import type { RosterService } from '../membership/roster-service.ts'
 import type { PeerContext } from '../start/open-peer.ts'
-import { readEndVote, writeEndVote } from '../state/state-directory.ts'
-import type { DaemonStatus } from '../status/status.ts'
-import { isLeftOut } from '../swarm/fold.ts'
-import { canChangeRoster } from '../swarm/resize-swarm.ts'
 
 /** How long a member waits for the signatures before it begins another step. Fast steps would outrun them. */
 export const signaturesMs: Milliseconds = 3_000

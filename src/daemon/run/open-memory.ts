@@ -1,12 +1,12 @@
 /** Decides where a peer keeps the members' vectors, and how their memory is reused. */
 import type { PayloadMemory } from '../../peer/pull/payload.ts'
 import type { RunOptions } from '../../protocols/protocol.ts'
+import { Collector } from '../../state/collector.ts'
+import { ScratchFiles } from '../../state/scratch-files.ts'
+import type { ResolvedSwarm } from '../../swarm/resolve-swarm.ts'
 import type { ScratchSpace } from '../../util/stored-data.ts'
 import { isStreaming } from '../cost/streaming.ts'
 import type { PeerContext } from '../start/open-peer.ts'
-import { Collector } from '../state/collector.ts'
-import { ScratchFiles } from '../state/scratch-files.ts'
-import type { ResolvedSwarm } from '../swarm/resolve-swarm.ts'
 
 /** From about here on, allocating and copying whole vectors costs more than the rule. */
 const leastBlockwiseDimension = 2 ** 18

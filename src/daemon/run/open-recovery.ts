@@ -14,6 +14,18 @@ import { usesCommitments } from '../../protocols/local-steps/commitments/commitm
 import { updateDecoder, updateFormatOf } from '../../protocols/local-steps/updates.ts'
 import { canReturn } from '../../protocols/recovery-method.ts'
 import { maxAttackersByRole, peersWithRole } from '../../protocols/roles.ts'
+import { readCheckpoint, writeCheckpoint } from '../../state/checkpoint.ts'
+import { keepForeignModel } from '../../state/foreign-files.ts'
+import { mergeReservations, stepToResumeAfter } from '../../state/reservation.ts'
+import { tolerateFullDisk } from '../../state/saving/save-model.ts'
+import {
+  readReservation,
+  type StoredMembership,
+  writeMembership,
+  writeReservation,
+} from '../../state/state-directory.ts'
+import { isEvaluationRun } from '../../swarm/evaluation-run.ts'
+import { pausesInOutage } from '../../swarm/pausing.ts'
 import type { Lifetime } from '../../util/cleanup.ts'
 import { type Log, logLineOf } from '../../util/log.ts'
 import { withChildSignal } from '../../util/signal.ts'
@@ -33,19 +45,7 @@ import { RequestedModels } from '../recovery/requested-models.ts'
 import type { ServedModels } from '../recovery/served-models.ts'
 import { VouchedModels } from '../recovery/vouched-models.ts'
 import type { PeerContext } from '../start/open-peer.ts'
-import { readCheckpoint, writeCheckpoint } from '../state/checkpoint.ts'
-import { keepForeignModel } from '../state/foreign-files.ts'
-import { mergeReservations, stepToResumeAfter } from '../state/reservation.ts'
-import { tolerateFullDisk } from '../state/save-model.ts'
-import {
-  readReservation,
-  type StoredMembership,
-  writeMembership,
-  writeReservation,
-} from '../state/state-directory.ts'
 import type { StatusTracker } from '../status/status-tracker.ts'
-import { isEvaluationRun } from '../swarm/evaluation-run.ts'
-import { pausesInOutage } from '../swarm/pausing.ts'
 import { openStateTransfer, witnessesOf } from './open-state-transfer.ts'
 import type { RecordKeeper } from './record-keeper.ts'
 

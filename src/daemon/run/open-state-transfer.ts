@@ -8,6 +8,7 @@ import type { AskForAttestation } from '../../peer/services/attestations.ts'
 import type { FetchFile } from '../../peer/services/member-files.ts'
 import { stateVectorCount } from '../../protocols/local-steps/optimiser/parse-optimiser.ts'
 import { maxAttackersByRole, peersWithRole } from '../../protocols/roles.ts'
+import { pausesInOutage } from '../../swarm/pausing.ts'
 import { type Log, logLineOf } from '../../util/log.ts'
 import { daemonError } from '../errors.ts'
 import type { KnownSwarm } from '../membership/find-swarm.ts'
@@ -16,7 +17,6 @@ import type { StepModel } from '../recovery/model-source.ts'
 import type { Witnesses } from '../recovery/recent-rounds.ts'
 import type { StateTransfer } from '../recovery/rejoin.ts'
 import { keeping, resumeModel } from '../recovery/resume-model.ts'
-import { pausesInOutage } from '../swarm/pausing.ts'
 
 export interface StateTransferOptions {
   readonly swarm: KnownSwarm

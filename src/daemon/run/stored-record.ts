@@ -11,10 +11,10 @@ import {
   type Statement,
 } from '../../record/statement.ts'
 import { agreed } from '../../record/witnesses.ts'
-import { readRoster } from '../state/run-state.ts'
-import { readMembership, type StoredMembership } from '../state/state-directory.ts'
-import { parseJson, readIfExists } from '../state/stored-file.ts'
-import { recordF } from '../swarm/resize-swarm.ts'
+import { readRoster } from '../../state/run-state.ts'
+import { readMembership, type StoredMembership } from '../../state/state-directory.ts'
+import { parseJson, readIfExists } from '../../state/stored-file.ts'
+import { recordF } from '../../swarm/resize-swarm.ts'
 
 export type StoredRecord = Awaited<ReturnType<typeof openRecord>>
 

@@ -23,6 +23,23 @@ import { usesCommitments } from '../../protocols/local-steps/commitments/commitm
 import { canReturn } from '../../protocols/recovery-method.ts'
 import { maxAttackersByRole } from '../../protocols/roles.ts'
 import { combineFor } from '../../protocols/run-options.ts'
+import type { BestRound } from '../../state/best-round.ts'
+import { findDamagedCheckpoint } from '../../state/damage/damaged-files.ts'
+import { readRunState, type StoredRunState } from '../../state/run-state.ts'
+import { ModelFilePace } from '../../state/saving/model-file-pace.ts'
+import { logFailedSave, tolerateFullDisk } from '../../state/saving/save-model.ts'
+import {
+  modelPath,
+  ownFirstModelPath,
+  type StoredMembership,
+  scriptModelPath,
+  writeMembership,
+} from '../../state/state-directory.ts'
+import { hasUncalibratedModel, restoreOnnx } from '../../state/stored-model.ts'
+import { type DaemonReport, StepDurations } from '../../status/status.ts'
+import { isEvaluationRun } from '../../swarm/evaluation-run.ts'
+import { howToPause } from '../../swarm/pausing.ts'
+import { swarmUnder } from '../../swarm/resize-swarm.ts'
 import { Cleanup, type Lifetime } from '../../util/cleanup.ts'
 import { type Log, silentLog } from '../../util/log.ts'
 import { type AttendanceKeeper, openAttendance } from '../attendance/attendance-keeper.ts'
@@ -57,25 +74,8 @@ import { rationsModels, ServedModels } from '../recovery/served-models.ts'
 import { openMesh } from '../start/open-mesh.ts'
 import type { PeerContext } from '../start/open-peer.ts'
 import { checkBeforeStart, modelMetadata } from '../start/preflight.ts'
-import type { BestRound } from '../state/best-round.ts'
-import { findDamagedCheckpoint } from '../state/damage/damaged-files.ts'
-import { readRunState, type StoredRunState } from '../state/run-state.ts'
-import { logFailedSave, tolerateFullDisk } from '../state/save-model.ts'
-import { ModelFilePace } from '../state/saving/model-file-pace.ts'
-import {
-  modelPath,
-  ownFirstModelPath,
-  type StoredMembership,
-  scriptModelPath,
-  writeMembership,
-} from '../state/state-directory.ts'
-import { hasUncalibratedModel, restoreOnnx } from '../state/stored-model.ts'
 import { QuorumMonitor } from '../status/quorum.ts'
-import { type DaemonReport, StepDurations } from '../status/status.ts'
 import type { StatusTracker } from '../status/status-tracker.ts'
-import { isEvaluationRun } from '../swarm/evaluation-run.ts'
-import { howToPause } from '../swarm/pausing.ts'
-import { swarmUnder } from '../swarm/resize-swarm.ts'
 import type { Ending } from './open-ending.ts'
 import { openMemory, type RunMemory } from './open-memory.ts'
 import type { Pace } from './open-pace.ts'

@@ -7,10 +7,10 @@
  */
 
 import { waitForStart } from '../../protocols/rendezvous.ts'
+import { isEvaluationRun } from '../../swarm/evaluation-run.ts'
 import { type CodedError, isCodedError } from '../../util/coded-error.ts'
 import { withChildSignal } from '../../util/signal.ts'
 import { startTimeoutMs } from '../recovery/handover.ts'
-import { isEvaluationRun } from '../swarm/evaluation-run.ts'
 import { evaluateFirstModel } from './evaluate-first-model.ts'
 import { finishRun } from './finish-run.ts'
 import { logMissing, rendezvousOptions } from './rendezvous-options.ts'

@@ -14,13 +14,13 @@ import type { PayloadMemory } from '../../peer/pull/payload.ts'
 import { onDemand, type RoundOfTag } from '../../peer/pull/postponed-payloads.ts'
 import { maxRendezvousBytes } from '../../protocols/rendezvous.ts'
 import { maxAttackersByRole } from '../../protocols/roles.ts'
+import { canChangeRoster } from '../../swarm/resize-swarm.ts'
+import type { ResolvedSwarm } from '../../swarm/resolve-swarm.ts'
 import type { Cleanup } from '../../util/cleanup.ts'
 import type { ScratchSpace } from '../../util/stored-data.ts'
 import { dataAgreementTraffic, describeDataAgreement } from '../learner/agree-on-data.ts'
 import { hasScriptStatistics } from '../learner/script-statistics.ts'
 import type { FaultCounter, PeerFault } from '../status/throttled-warnings.ts'
-import { canChangeRoster } from '../swarm/resize-swarm.ts'
-import type { ResolvedSwarm } from '../swarm/resolve-swarm.ts'
 
 export interface MeshOptions {
   readonly host: Host

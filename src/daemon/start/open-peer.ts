@@ -7,17 +7,22 @@ import { createHost, type Host } from '../../peer/host/host.ts'
 import type { Identity } from '../../peer/identity.ts'
 import { findProxyProblem } from '../../peer/network/proxy.ts'
 import { servePolls } from '../../peer/services/study-channel.ts'
+import { setAsideDamagedFiles } from '../../state/damage/damaged-files.ts'
+import { keepFilesBeforeFirstUse } from '../../state/foreign-files.ts'
+import { recordStateFormat } from '../../state/format.ts'
+import { openKey } from '../../state/key.ts'
+import { keepMemberIps } from '../../state/member-ips.ts'
+import {
+  makeStateDirectory,
+  readMembership,
+  takeLock,
+  writingDirectory,
+} from '../../state/state-directory.ts'
 import type { Cleanup } from '../../util/cleanup.ts'
 import { type CodedError, isCodedError } from '../../util/coded-error.ts'
 import { type Log, logLineOf } from '../../util/log.ts'
 import { keepAddresses, storedAddresses } from '../membership/member-addresses.ts'
 import { logWithNames } from '../membership/member-names.ts'
-import { setAsideDamagedFiles } from '../state/damage/damaged-files.ts'
-import { keepFilesBeforeFirstUse } from '../state/foreign-files.ts'
-import { recordStateFormat } from '../state/format.ts'
-import { openKey } from '../state/key.ts'
-import { keepMemberIps } from '../state/member-ips.ts'
-import { makeStateDirectory, readMembership, takeLock, writingDirectory } from '../state/state-directory.ts'
 import { FaultCounter, type PeerFault } from '../status/throttled-warnings.ts'
 import { localLocksWarning } from './local-locks.ts'
 import type { CompleteOptions } from './options.ts'

@@ -3,11 +3,11 @@ import type { AggregatorOptions } from '../../gar/threads/aggregator.ts'
 import type { Learner } from '../../model/learner.ts'
 import type { BackendChoice } from '../../model/learner-options.ts'
 import type { Certificate } from '../../peer/network/certificate.ts'
+import type { DaemonReport, DaemonStatus } from '../../status/status.ts'
+import type { OwnRuleCopy } from '../../swarm/own-rule-setting.ts'
 import { type Log, silentLog } from '../../util/log.ts'
 import type { AttackChoice } from '../learner/attacker.ts'
 import type { KnownSwarm, SwarmOrigin } from '../membership/find-swarm.ts'
-import type { DaemonReport, DaemonStatus } from '../status/status.ts'
-import type { OwnRuleCopy } from '../swarm/own-rule-setting.ts'
 
 export interface DaemonOptions {
   /**

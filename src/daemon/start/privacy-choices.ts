@@ -6,10 +6,10 @@ import { type FoundBookmark, findBookmark, readBookmark } from '../../privacy/bo
 import { privacyError } from '../../privacy/errors.ts'
 import type { LedgerSearch } from '../../privacy/open-ledger.ts'
 import { epsilonRange } from '../../settings/privacy.ts'
-import { daemonError } from '../errors.ts'
-import { bookmarkPath, publicLedgerPath } from '../state/state-directory.ts'
-import { checkPrivateSwarm, protectedUnit, unitOfGroup } from '../swarm/private-swarm.ts'
-import type { ResolvedSwarm } from '../swarm/resolve-swarm.ts'
+import { bookmarkPath, publicLedgerPath } from '../../state/state-directory.ts'
+import { swarmError } from '../../swarm/errors.ts'
+import { checkPrivateSwarm, protectedUnit, unitOfGroup } from '../../swarm/private-swarm.ts'
+import type { ResolvedSwarm } from '../../swarm/resolve-swarm.ts'
 import type { DaemonOptions } from './options.ts'
 
 export interface PrivacyOptions
@@ -61,7 +61,7 @@ export function requireBudget(budget: number | undefined): void {
 function requireInRange(field: string, value: number | undefined, max: number): void {
   if (value === undefined || (value >= epsilonRange.min && value <= max)) return
   const allowed = `a number from ${epsilonRange.min} to ${max}`
-  throw daemonError({ code: 'SWARM_BAD_VALUE', field, value: `${value}`, allowed })
+  throw swarmError({ code: 'SWARM_BAD_VALUE', field, value: `${value}`, allowed })
 }
 
 /**

@@ -5,10 +5,10 @@ import { untrainedLength } from '../../model/learner.ts'
 import { digestOfColumns } from '../../model/trainer/feature-statistics.ts'
 import type { Trainer } from '../../model/trainer/trainer.ts'
 import { sendsExactParameters } from '../../protocols/local-steps/updates.ts'
+import type { ResolvedSwarm } from '../../swarm/resolve-swarm.ts'
 import { printable } from '../../util/coded-error.ts'
 import { hasBehaviour } from '../../util/editions/behaviours.ts'
 import { daemonError } from '../errors.ts'
-import type { ResolvedSwarm } from '../swarm/resolve-swarm.ts'
 
 /** In edition 1 it only warns. @throws DAEMON_UNFIT_SCRIPT */
 export function checkScriptFit(swarm: ResolvedSwarm, peer: PeerId, trainer: Trainer): void {

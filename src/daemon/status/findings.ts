@@ -7,6 +7,7 @@ import { isAboutUnits } from '../../data/compare-facts.ts'
 import type { PeerId, Step } from '../../mesh/mesh.ts'
 import type { Evaluation } from '../../model/learner.ts'
 import type { PublishedMetrics } from '../../peer/services/published-metrics.ts'
+import type { LabelCheckState } from '../../status/status.ts'
 import type { CodedError } from '../../util/coded-error.ts'
 import { daemonError } from '../errors.ts'
 import { findingError, publishedFindings } from './errors.ts'
@@ -14,7 +15,6 @@ import { goodFit, isRefuted, judgeModel, labelCheckState, type Others } from './
 import { extendStreak, judgedRounds, type MeasuredUpdate, type Streak } from './judge-updates.ts'
 import type { MemberHistories } from './member-history.ts'
 import { OversizedUpdates } from './oversized-updates.ts'
-import type { LabelCheckState } from './status.ts'
 
 export const findingsState = z.object({
   firstLoss: z.number().optional(),

@@ -1,8 +1,8 @@
 /** Judges one measurement of the swarm's model on this member's records. */
 import type { LabelCheck } from '../../data/label-check.ts'
 import type { Evaluation } from '../../model/learner.ts'
+import type { LabelCheckState } from '../../status/status.ts'
 import type { SiteFinding } from './errors.ts'
-import type { LabelCheckState } from './status.ts'
 
 /** A model has learned if its mean AUC over pairs of classes is above this. */
 export const goodFit = 0.75

@@ -8,10 +8,10 @@
 import type { PeerId, Step } from '../../mesh/mesh.ts'
 import { maxNotedSteps } from '../../peer/limits.ts'
 import type { Note } from '../../peer/services/member-notes.ts'
+import type { DaemonStatus } from '../../status/status.ts'
 import type { CodedError } from '../../util/coded-error.ts'
 import { isMany, type MissCause, missCauses } from '../../util/format.ts'
 import { daemonError, voteToWaitLonger } from '../errors.ts'
-import type { DaemonStatus } from './status.ts'
 
 /** What became of a member's step. `heard` means that its vector came, and that its influence is unknown. */
 export type Mark = 'counted' | 'ignored' | 'heard' | MissCause

@@ -5,9 +5,9 @@
  * two attacking workers loses its quorum when three workers are absent.
  */
 import type { Member, PeerId } from '../../mesh/mesh.ts'
+import type { DaemonStatus } from '../../status/status.ts'
 import { type Log, logLineOf } from '../../util/log.ts'
 import { daemonError } from '../errors.ts'
-import type { DaemonStatus } from './status.ts'
 
 export interface QuorumOptions {
   readonly members: readonly Member[]

@@ -1,7 +1,8 @@
 /** Tells the operator of a stalled peer how to go on without the members that it waits for. */
+
+import type { DaemonStatus } from '../../status/status.ts'
 import { formatDuration } from '../../util/format.ts'
 import { medoidCommand } from '../../util/shell-command.ts'
-import type { DaemonStatus } from './status.ts'
 
 type Stall = Pick<
   DaemonStatus,

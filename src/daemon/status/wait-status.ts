@@ -3,7 +3,7 @@ import type { Milliseconds, PeerId } from '../../mesh/mesh.ts'
 import type { Patience } from '../../mesh/patience.ts'
 import type { Wait } from '../../mesh/waiting/round-wait.ts'
 import type { WorkTimer } from '../../mesh/waiting/work-timer.ts'
-import type { DaemonStatus } from './status.ts'
+import type { DaemonStatus } from '../../status/status.ts'
 
 /** The waiting of rounds with commitments. */
 export interface WaitSource {

@@ -1,9 +1,10 @@
 /** Finds the settings that a study varies in vain. Its table would list equal runs as different experiments. */
-import { daemonError } from '../../daemon/errors.ts'
-import type { ResolvedSwarm } from '../../daemon/swarm/resolve-swarm.ts'
-import { whyNoEffect } from '../../daemon/swarm/script-effects.ts'
+
 import type { RunFlag } from '../../page/study/results.ts'
 import type { ConfigValue } from '../../settings/config.ts'
+import { swarmError } from '../../swarm/errors.ts'
+import type { ResolvedSwarm } from '../../swarm/resolve-swarm.ts'
+import { whyNoEffect } from '../../swarm/script-effects.ts'
 import { type CodedError, isCodedError } from '../../util/coded-error.ts'
 import type { StudyRequest } from '../history.ts'
 import { type ProposedRun, swarmOfRun } from '../run-settings.ts'
@@ -33,7 +34,7 @@ function findIdleVariation(study: Study, path: string): CodedError | undefined {
     if (++count > maxCombinations || (swarm && whyNoEffect(path, swarm) === undefined)) return undefined
   }
   const { reason, remedy } = noEffect
-  return daemonError({ code: 'SWARM_NO_EFFECT', paths: [path], reason, remedy, isVaried: true })
+  return swarmError({ code: 'SWARM_NO_EFFECT', paths: [path], reason, remedy, isVaried: true })
 }
 
 /** Each setting also keeps its default. */

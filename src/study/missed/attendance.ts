@@ -1,8 +1,9 @@
 /** Which sites a run can start without. */
-import { allowsAbsence } from '../../daemon/swarm/absent-members.ts'
-import { resolveUncheckedSwarm } from '../../daemon/swarm/resolve-swarm.ts'
-import type { SwarmSettings } from '../../daemon/swarm/swarm-schema.ts'
+
 import type { PeerId } from '../../mesh/mesh.ts'
+import { allowsAbsence } from '../../swarm/absent-members.ts'
+import { resolveUncheckedSwarm } from '../../swarm/resolve-swarm.ts'
+import type { SwarmSettings } from '../../swarm/swarm-schema.ts'
 import { hasEnded, type StudyRun } from '../history.ts'
 
 export const sitesThatEnded = ({ sites }: StudyRun): PeerId[] =>

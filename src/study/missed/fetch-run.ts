@@ -7,18 +7,18 @@ import { readFile, rename, rm, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { buffer } from 'node:stream/consumers'
 import type { StoredRecord } from '../../daemon/run/stored-record.ts'
-import { writeWithChecksumFile } from '../../daemon/state/damage/checksum-file.ts'
+import { maxMetricsBytes, maxStatementBytes } from '../../peer/limits.ts'
+import { openPortableModel } from '../../record/portable-model.ts'
+import { writeWithChecksumFile } from '../../state/damage/checksum-file.ts'
 import {
   isInUse,
   keyPath,
   makeStateDirectory,
   modelPath,
   writeMembership,
-} from '../../daemon/state/state-directory.ts'
-import { statePath } from '../../daemon/state/state-files.ts'
-import { parseJson } from '../../daemon/state/stored-file.ts'
-import { maxMetricsBytes, maxStatementBytes } from '../../peer/limits.ts'
-import { openPortableModel } from '../../record/portable-model.ts'
+} from '../../state/state-directory.ts'
+import { statePath } from '../../state/state-files.ts'
+import { parseJson } from '../../state/stored-file.ts'
 import { writeFileAtomic } from '../../util/write-file.ts'
 import { requireStudyRoom } from '../disk.ts'
 import { settingsOfRun } from '../run-settings.ts'

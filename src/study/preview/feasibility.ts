@@ -1,10 +1,10 @@
 /** Finds the mistakes in a study file that would otherwise show only at a later run, when the file can no longer change. */
 
-import { daemonError } from '../../daemon/errors.ts'
 import { requireGuarantee } from '../../daemon/start/preflight.ts'
-import { idleSettingWarnings } from '../../daemon/swarm/idle-settings.ts'
-import { checkPrivateSettings } from '../../daemon/swarm/private-swarm.ts'
-import { parseSettingsYaml } from '../../daemon/swarm/swarm-file.ts'
+import { swarmError } from '../../swarm/errors.ts'
+import { idleSettingWarnings } from '../../swarm/idle-settings.ts'
+import { checkPrivateSettings } from '../../swarm/private-swarm.ts'
+import { parseSettingsYaml } from '../../swarm/swarm-file.ts'
 import { CodedError, isCodedError } from '../../util/coded-error.ts'
 import { valueAt } from '../../util/settings-table.ts'
 import { hasExpired } from '../acceptance.ts'
@@ -25,7 +25,7 @@ export function checkFeasible(study: Study, outsideProof: boolean): CodedError[]
     blaming('study.leaveOneOut', () => requireGuarantee(swarmOf({ set: {}, leftOut: founder }), outsideProof))
   if (evaluations && plain.settings.privacy !== undefined) {
     const allowed = 'absent in a private study, because metrics have no noise'
-    throw daemonError({ code: 'SWARM_BAD_VALUE', field: 'study.evaluations', value: 'true', allowed })
+    throw swarmError({ code: 'SWARM_BAD_VALUE', field: 'study.evaluations', value: 'true', allowed })
   }
   return checkVariations(study)
 }

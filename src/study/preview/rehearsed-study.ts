@@ -2,12 +2,12 @@
 import { readFile } from 'node:fs/promises'
 import { stringify } from 'yaml'
 import * as z from 'zod'
-import { daemonError } from '../../daemon/errors.ts'
-import { checkSettings } from '../../daemon/swarm/resolve-swarm.ts'
-import { parseSettingsYaml } from '../../daemon/swarm/swarm-file.ts'
-import { swarmSchema } from '../../daemon/swarm/swarm-schema.ts'
 import type { PeerId } from '../../mesh/mesh.ts'
 import { newIdentity } from '../../peer/identity.ts'
+import { swarmError } from '../../swarm/errors.ts'
+import { checkSettings } from '../../swarm/resolve-swarm.ts'
+import { parseSettingsYaml } from '../../swarm/swarm-file.ts'
+import { swarmSchema } from '../../swarm/swarm-schema.ts'
 import { describeAllowed } from '../../util/settings-table.ts'
 import { parseStudyFile, type Study } from '../study-file.ts'
 
@@ -30,7 +30,7 @@ export type StudyDraft = z.infer<typeof draftSchema>
 /** @throws SWARM_* */
 export async function readStudyDraft(path: string): Promise<StudyDraft> {
   const text = await readFile(path, 'utf8').catch((cause: Error) => {
-    throw daemonError({ code: 'SWARM_UNREADABLE', path, reason: cause.message }, { cause })
+    throw swarmError({ code: 'SWARM_UNREADABLE', path, reason: cause.message }, { cause })
   })
   return parseStudyDraft(text)
 }
@@ -54,7 +54,7 @@ export function withStandIns(draft: StudyDraft, standIns: readonly PeerId[]): St
   const real = [...new Set([draft.study.founder, ...listed])]
   if (real.length > draft.n) {
     const allowed = `${real.length}: the founder and the members in membership.peers`
-    throw daemonError({ code: 'SWARM_BAD_VALUE', field: 'n', value: `${draft.n}`, allowed })
+    throw swarmError({ code: 'SWARM_BAD_VALUE', field: 'n', value: `${draft.n}`, allowed })
   }
   const names = Object.fromEntries(
     standIns.map((peer, i) => [peer, realNames[real[i] ?? ''] ?? `site-${i + 1}`]),

@@ -1,5 +1,5 @@
 /** Makes one row of a study's table from the run's entry in the history and from its state directory. */
-import type { DaemonStatus } from '../../daemon/status/status.ts'
+
 import type { PeerId } from '../../mesh/mesh.ts'
 import { figuresOf } from '../../page/figures.ts'
 import { shortPeer } from '../../page/member-view.ts'
@@ -15,6 +15,7 @@ import type {
 import { countRounds } from '../../record/rounds.ts'
 import { trainedRounds } from '../../record/summarise-run.ts'
 import type { ConfigValue } from '../../settings/config.ts'
+import type { DaemonStatus } from '../../status/status.ts'
 import { reasonOf } from '../../util/coded-error.ts'
 import { shownStep } from '../../util/format.ts'
 import { valueAt } from '../../util/settings-table.ts'

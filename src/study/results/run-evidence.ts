@@ -1,11 +1,6 @@
 /** Reads what the state directory of one run knows about it. It takes no lock, so the run may be in progress. */
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
-import { requireUndamaged } from '../../daemon/state/damage/damaged-files.ts'
-import { findLocalTensors } from '../../daemon/state/local-tensors.ts'
-import { readRunState } from '../../daemon/state/run-state.ts'
-import { jsonFile } from '../../daemon/state/stored-file.ts'
-import type { DaemonStatus } from '../../daemon/status/status.ts'
 import type { PeerId } from '../../mesh/mesh.ts'
 import { shortPeer } from '../../page/member-view.ts'
 import type { PlottedPoint } from '../../page/page-state.ts'
@@ -22,6 +17,11 @@ import {
   type Statement,
   weightsOf,
 } from '../../record/statement.ts'
+import { requireUndamaged } from '../../state/damage/damaged-files.ts'
+import { findLocalTensors } from '../../state/local-tensors.ts'
+import { readRunState } from '../../state/run-state.ts'
+import { jsonFile } from '../../state/stored-file.ts'
+import type { DaemonStatus } from '../../status/status.ts'
 import { studyError } from '../errors.ts'
 import { hasFlowerState } from '../missed/continuation.ts'
 

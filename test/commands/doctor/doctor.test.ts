@@ -17,8 +17,8 @@ import { judgeWaiting } from '../../../src/commands/doctor/trainer.ts'
 import { exitCodes } from '../../../src/commands/shared/exit-codes.ts'
 import { baseCost, predictCost } from '../../../src/daemon/cost/predict-cost.ts'
 import { requireDisk, requireMemory } from '../../../src/daemon/start/machine.ts'
-import { resolveSwarm } from '../../../src/daemon/swarm/resolve-swarm.ts'
 import { reachOf } from '../../../src/peer/network/address-scope.ts'
+import { resolveSwarm } from '../../../src/swarm/resolve-swarm.ts'
 import { makeTemporaryDirectory } from '../../../src/util/temporary-directory.ts'
 
 /** Returns what a check says, as `verdict: text`. */

@@ -11,11 +11,11 @@ import {
   requireRoomForColumns,
   withKindOfData,
 } from '../../../src/daemon/learner/founder-data.ts'
-import { formatSwarmDescription, formatSwarmFile } from '../../../src/daemon/swarm/swarm-file.ts'
 import { dataSettings } from '../../../src/data/data-settings.ts'
 import { decodeSummary } from '../../../src/data/decode-facts.ts'
 import { combineSummaries, emptySummary, encodeSummary } from '../../../src/data/shared-facts.ts'
 import { openNewData } from '../../../src/data/unlabelled-data.ts'
+import { formatSwarmDescription, formatSwarmFile } from '../../../src/swarm/swarm-file.ts'
 import { floatArray, greyPicture } from '../../data/private-files.ts'
 import { type Files, readSaved, rowsIn, save } from '../../data/saved-files.ts'
 import { lines } from '../../data/tables/table-forms.ts'

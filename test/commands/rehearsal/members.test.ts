@@ -4,11 +4,11 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { attacksOfMembers, createMembers, withMembers } from '../../../src/commands/rehearsal/members.ts'
-import { keyPath } from '../../../src/daemon/state/state-directory.ts'
-import { checkFounder, resolveSwarm } from '../../../src/daemon/swarm/resolve-swarm.ts'
 import { newIdentity, readIdentity } from '../../../src/peer/identity.ts'
 import { assignRoles, rosterOf } from '../../../src/peer/membership/roster.ts'
 import { readLedgerFile } from '../../../src/privacy/ledger-file.ts'
+import { keyPath } from '../../../src/state/state-directory.ts'
+import { checkFounder, resolveSwarm } from '../../../src/swarm/resolve-swarm.ts'
 
 test('each attacker gets one of the attacks in turn, and the last one repeats', () => {
   const deal = (attack: string, byzantine: number) => attacksOfMembers({ attack, byzantine }, 7)

@@ -6,7 +6,7 @@ import { conclusionLines } from '../../../src/commands/shared/peer-lines.ts'
 import { progressFilter, progressLine } from '../../../src/commands/shared/progress-line.ts'
 import { formatMembers } from '../../../src/commands/swarm/members.ts'
 import { formatStatus } from '../../../src/commands/swarm/status.ts'
-import type { DaemonReport, DaemonStatus } from '../../../src/daemon/status/status.ts'
+import type { DaemonReport, DaemonStatus } from '../../../src/status/status.ts'
 import { consortiumAt, lastRound, siteNames, troubled } from '../../page/consortium.ts'
 
 const screens = {

@@ -11,7 +11,7 @@ import {
 import { drawSummary, summaryLines } from '../../../src/commands/stress/output.ts'
 import type { StressRun } from '../../../src/commands/stress/report.ts'
 import { type Summary, summariseStress } from '../../../src/commands/stress/summary.ts'
-import { checkPrivateSettings } from '../../../src/daemon/swarm/private-swarm.ts'
+import { checkPrivateSettings } from '../../../src/swarm/private-swarm.ts'
 import { initSwarm } from '../../init-swarm.ts'
 
 /** Site k has 10 k test samples. */

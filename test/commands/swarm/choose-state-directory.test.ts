@@ -7,12 +7,12 @@ import {
   chooseStateDirectory,
   rejectDatasetAsStateDirectory,
 } from '../../../src/commands/swarm/choose-state-directory.ts'
-import { makeStateDirectory, takeLock, writeMembership } from '../../../src/daemon/state/state-directory.ts'
-import { type ResolvedSwarm, resolveSwarm } from '../../../src/daemon/swarm/resolve-swarm.ts'
-import { formatSwarmDescription } from '../../../src/daemon/swarm/swarm-file.ts'
 import { newIdentity } from '../../../src/peer/identity.ts'
 import { rosterOf, signRoster } from '../../../src/peer/membership/roster.ts'
 import { signDocument, swarmIdOf } from '../../../src/peer/membership/swarm-document.ts'
+import { makeStateDirectory, takeLock, writeMembership } from '../../../src/state/state-directory.ts'
+import { type ResolvedSwarm, resolveSwarm } from '../../../src/swarm/resolve-swarm.ts'
+import { formatSwarmDescription } from '../../../src/swarm/swarm-file.ts'
 
 const here = process.cwd()
 before(async () => process.chdir(await mkdtemp(join(tmpdir(), 'medoid-choose-'))))

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { newSwarm } from '../../../src/commands/swarm/init.ts'
-import { toleranceLines } from '../../../src/daemon/swarm/describe-tolerance.ts'
+import { toleranceLines } from '../../../src/swarm/describe-tolerance.ts'
 
 const fOf = (...set: string[]) => newSwarm(set).settings.f
 const toleranceOf = (...set: string[]) => toleranceLines(newSwarm(set), 10)

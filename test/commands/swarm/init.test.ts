@@ -7,9 +7,9 @@ import { parse } from 'yaml'
 import { exitCodeOf, exitCodes } from '../../../src/commands/shared/exit-codes.ts'
 import { init, newSwarm } from '../../../src/commands/swarm/init.ts'
 import { requireGuarantee } from '../../../src/daemon/start/preflight.ts'
-import { resolveSwarm } from '../../../src/daemon/swarm/resolve-swarm.ts'
-import { parseSwarmFile, readSwarmFile } from '../../../src/daemon/swarm/swarm-file.ts'
 import { readOrCreateIdentity } from '../../../src/peer/identity.ts'
+import { resolveSwarm } from '../../../src/swarm/resolve-swarm.ts'
+import { parseSwarmFile, readSwarmFile } from '../../../src/swarm/swarm-file.ts'
 
 let directory: string
 before(async () => {

@@ -10,9 +10,9 @@ import { type DemoFlags, withLearnSizes } from '../../../src/commands/swarm/demo
 import { type InitFlags, init, newSwarm, withLearnDefaults } from '../../../src/commands/swarm/init.ts'
 import { initStudy } from '../../../src/commands/swarm/init-study.ts'
 import { requireGuarantee } from '../../../src/daemon/start/preflight.ts'
-import { idleSettingWarnings } from '../../../src/daemon/swarm/idle-settings.ts'
-import { readSwarmFile } from '../../../src/daemon/swarm/swarm-file.ts'
 import { readOrCreateIdentity } from '../../../src/peer/identity.ts'
+import { idleSettingWarnings } from '../../../src/swarm/idle-settings.ts'
+import { readSwarmFile } from '../../../src/swarm/swarm-file.ts'
 import { makeTemporaryDirectory } from '../../../src/util/temporary-directory.ts'
 
 async function written(flags: Partial<InitFlags>) {

@@ -11,7 +11,7 @@ import { check } from '../../../src/commands/swarm/check.ts'
 import { type InitFlags, init } from '../../../src/commands/swarm/init.ts'
 import { countParameters } from '../../../src/commands/swarm/privacy-forecast.ts'
 import { makeFirstModel } from '../../../src/daemon/learner/first-model.ts'
-import { readSwarmFile } from '../../../src/daemon/swarm/swarm-file.ts'
+import { readSwarmFile } from '../../../src/swarm/swarm-file.ts'
 import { nodeTrainer } from '../../model/trainer/line-trainer.ts'
 
 const root = await mkdtemp(join(tmpdir(), 'medoid-private-'))

@@ -8,22 +8,22 @@ import { findSwarmToCheck } from '../../../src/commands/doctor/checks.ts'
 import { latestStatus } from '../../../src/commands/swarm/status.ts'
 import { readEarlierRun } from '../../../src/commands/swarm/take-over.ts'
 import { findSwarm } from '../../../src/daemon/membership/find-swarm.ts'
-import { openKey } from '../../../src/daemon/state/key.ts'
-import { readRunState } from '../../../src/daemon/state/run-state.ts'
-import {
-  checkpointPath,
-  modelPath,
-  readMembership,
-  writeChanges,
-  writeMembership,
-} from '../../../src/daemon/state/state-directory.ts'
-import { formatSwarmDescription } from '../../../src/daemon/swarm/swarm-file.ts'
 import { readTensorFile, writeModelFile } from '../../../src/model/files/model-file.ts'
 import { safetensorsParts } from '../../../src/model/files/safetensors.ts'
 import { newIdentity } from '../../../src/peer/identity.ts'
 import { rosterOf, signRoster } from '../../../src/peer/membership/roster.ts'
 import { changeBytes } from '../../../src/peer/membership/roster-change.ts'
 import { signDocument, swarmIdOf } from '../../../src/peer/membership/swarm-document.ts'
+import { openKey } from '../../../src/state/key.ts'
+import { readRunState } from '../../../src/state/run-state.ts'
+import {
+  checkpointPath,
+  modelPath,
+  readMembership,
+  writeChanges,
+  writeMembership,
+} from '../../../src/state/state-directory.ts'
+import { formatSwarmDescription } from '../../../src/swarm/swarm-file.ts'
 import { isCodedError } from '../../../src/util/coded-error.ts'
 import { loadSqlite } from '../../../src/util/file-lock.ts'
 import { silentLog } from '../../../src/util/log.ts'

@@ -11,9 +11,9 @@ import { type InitStudyFlags, initStudy } from '../../../src/commands/swarm/init
 import { formatRoundLimit, roundLimitAssignments } from '../../../src/commands/waiting/durations.ts'
 import { longestRun } from '../../../src/commands/waiting/longest-run.ts'
 import { roundLimitAdvice } from '../../../src/commands/waiting/suggest-limit.ts'
-import { parseSwarmFile } from '../../../src/daemon/swarm/swarm-file.ts'
 import { tableNotes } from '../../../src/lab/report/summary.ts'
 import { checkScenario } from '../../../src/lab/scenario/scenario.ts'
+import { parseSwarmFile } from '../../../src/swarm/swarm-file.ts'
 import { makeTemporaryDirectory } from '../../../src/util/temporary-directory.ts'
 
 const [second, minute, hour] = [1000, 60_000, 3_600_000]

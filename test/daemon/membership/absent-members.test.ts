@@ -2,13 +2,6 @@
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { agreeIfOnTime } from '../../../src/daemon/attendance/agree-if-on-time.ts'
-import {
-  allowsAbsence,
-  type FoundedSwarm,
-  idleWaitWarning,
-} from '../../../src/daemon/swarm/absent-members.ts'
-import { formatSwarmDescription } from '../../../src/daemon/swarm/swarm-file.ts'
-import type { SwarmInput } from '../../../src/daemon/swarm/swarm-schema.ts'
 import { createHost } from '../../../src/peer/host/host.ts'
 import { type Identity, newIdentity } from '../../../src/peer/identity.ts'
 import {
@@ -19,6 +12,9 @@ import { joinAsListed } from '../../../src/peer/membership/join-as-listed.ts'
 import { assignRoles, rosterOf, signRoster, verifyRoster } from '../../../src/peer/membership/roster.ts'
 import { signDocument, swarmIdOf } from '../../../src/peer/membership/swarm-document.ts'
 import { VirtualClock } from '../../../src/sim/virtual-clock.ts'
+import { allowsAbsence, type FoundedSwarm, idleWaitWarning } from '../../../src/swarm/absent-members.ts'
+import { formatSwarmDescription } from '../../../src/swarm/swarm-file.ts'
+import type { SwarmInput } from '../../../src/swarm/swarm-schema.ts'
 import type { CodedError } from '../../../src/util/coded-error.ts'
 import { initSwarm } from '../../init-swarm.ts'
 

@@ -8,22 +8,17 @@ import { privateKeyToProtobuf } from '@libp2p/crypto/keys'
 import { applyAssignments } from '../../../src/commands/shared/options.ts'
 import { type InitFlags, init, newSwarm } from '../../../src/commands/swarm/init.ts'
 import { planNextRun } from '../../../src/daemon/membership/next-run.ts'
-import {
-  firstModelPath,
-  keyPath,
-  modelPath,
-  writeMembership,
-} from '../../../src/daemon/state/state-directory.ts'
-import { type ResolvedSwarm, resolveUncheckedSwarm } from '../../../src/daemon/swarm/resolve-swarm.ts'
+import { modelShape, writeModel } from '../../../src/model/files/model-file.ts'
+import { rosterOf, signRoster } from '../../../src/peer/membership/roster.ts'
+import { signDocument, swarmIdOf } from '../../../src/peer/membership/swarm-document.ts'
+import { firstModelPath, keyPath, modelPath, writeMembership } from '../../../src/state/state-directory.ts'
+import { type ResolvedSwarm, resolveUncheckedSwarm } from '../../../src/swarm/resolve-swarm.ts'
 import {
   formatSwarmDescription,
   parseSwarmDescription,
   parseSwarmFile,
-} from '../../../src/daemon/swarm/swarm-file.ts'
-import { type SwarmSettings, settingRows, swarmSchema } from '../../../src/daemon/swarm/swarm-schema.ts'
-import { modelShape, writeModel } from '../../../src/model/files/model-file.ts'
-import { rosterOf, signRoster } from '../../../src/peer/membership/roster.ts'
-import { signDocument, swarmIdOf } from '../../../src/peer/membership/swarm-document.ts'
+} from '../../../src/swarm/swarm-file.ts'
+import { type SwarmSettings, settingRows, swarmSchema } from '../../../src/swarm/swarm-schema.ts'
 import { valueAt } from '../../../src/util/settings-table.ts'
 import { makeTemporaryDirectory } from '../../../src/util/temporary-directory.ts'
 import { initSwarm } from '../../init-swarm.ts'

@@ -8,11 +8,11 @@ import { applyAssignments } from '../../../src/commands/shared/options.ts'
 import { check } from '../../../src/commands/swarm/check.ts'
 import { admitOnly, init, newSwarm } from '../../../src/commands/swarm/init.ts'
 import { initStudy } from '../../../src/commands/swarm/init-study.ts'
-import { checkFounder } from '../../../src/daemon/swarm/resolve-swarm.ts'
-import { formatSwarmFile, parseSwarmFile } from '../../../src/daemon/swarm/swarm-file.ts'
 import type { StudyRun } from '../../../src/study/history.ts'
 import { mayStartWithout } from '../../../src/study/missed/attendance.ts'
 import { parseStudyFile } from '../../../src/study/study-file.ts'
+import { checkFounder } from '../../../src/swarm/resolve-swarm.ts'
+import { formatSwarmFile, parseSwarmFile } from '../../../src/swarm/swarm-file.ts'
 import { acceptedStudy, keys, newKeys } from '../../study/accepted-study.ts'
 
 const directory = await mkdtemp(join(tmpdir(), 'medoid-idle-wait-'))

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { planNextRun } from '../../../src/daemon/membership/next-run.ts'
-import { formatSwarmDescription } from '../../../src/daemon/swarm/swarm-file.ts'
 import { newIdentity } from '../../../src/peer/identity.ts'
 import { assignRoles, rosterOf, signRoster } from '../../../src/peer/membership/roster.ts'
 import { signDocument, swarmIdOf } from '../../../src/peer/membership/swarm-document.ts'
+import { formatSwarmDescription } from '../../../src/swarm/swarm-file.ts'
 import { makeTemporaryDirectory } from '../../../src/util/temporary-directory.ts'
 import { initSwarm } from '../../init-swarm.ts'
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { AgreementReport, StepReport } from '../../../src/agreement/step-report.ts'
-import { statusSchema } from '../../../src/daemon/status/status.ts'
+import { statusSchema } from '../../../src/status/status.ts'
 import { learnTogether } from '../../agreement/learn-swarm.ts'
 import { threeMemberTracker } from '../three-member-tracker.ts'
 

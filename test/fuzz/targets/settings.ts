@@ -1,7 +1,8 @@
 /** The settings that a founder sends, swarm files, and the format of samples in a trained model. */
-import type { ResolvedSwarm } from '../../../src/daemon/swarm/resolve-swarm.ts'
-import { parseSwarmDescription, parseSwarmFile } from '../../../src/daemon/swarm/swarm-file.ts'
+
 import { decodeSampleFormat } from '../../../src/data/decode-facts.ts'
+import type { ResolvedSwarm } from '../../../src/swarm/resolve-swarm.ts'
+import { parseSwarmDescription, parseSwarmFile } from '../../../src/swarm/swarm-file.ts'
 import { oneOf, refusing } from '../target.ts'
 
 const assess = ({ protocol, plan }: ResolvedSwarm) => protocol.assess(plan)

@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict'
 import { tmpdir } from 'node:os'
 import { after, test } from 'node:test'
-import { ScratchFiles } from '../../../src/daemon/state/scratch-files.ts'
 import { rowLength } from '../../../src/gar/kernels/block-memory.ts'
 import { systemClock } from '../../../src/peer/base/system.ts'
 import { diskStore, pausingStore } from '../../../src/protocols/local-steps/block-store.ts'
@@ -10,6 +9,7 @@ import { MemberOptimiser } from '../../../src/protocols/local-steps/optimiser/me
 import { parseServerOptimiser } from '../../../src/protocols/local-steps/optimiser/parse-optimiser.ts'
 import { memoryStore, type RoundStore } from '../../../src/protocols/local-steps/round-store.ts'
 import { trainedNormIn } from '../../../src/protocols/local-steps/updates.ts'
+import { ScratchFiles } from '../../../src/state/scratch-files.ts'
 import { type BytesOrFile, loadBytes } from '../../../src/util/stored-data.ts'
 
 const files = new ScratchFiles(tmpdir(), assert.ifError)

@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { newSwarm } from '../../../src/commands/swarm/init.ts'
-import { checkPrivateSettings } from '../../../src/daemon/swarm/private-swarm.ts'
 import { type Learner, wrapLearner } from '../../../src/model/learner.ts'
 import { updateTags } from '../../../src/protocols/local-steps/positions.ts'
 import { memberName } from '../../../src/sim/world.ts'
+import { checkPrivateSettings } from '../../../src/swarm/private-swarm.ts'
 import { type ProtocolSwarm, runProtocol } from '../protocol-swarm.ts'
 
 /** Member k trains by adding 1 to coordinate k, and claims `sizes[k]`. */

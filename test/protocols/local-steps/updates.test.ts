@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict'
 import { tmpdir } from 'node:os'
 import { after, test } from 'node:test'
-import { ScratchFiles } from '../../../src/daemon/state/scratch-files.ts'
 import { blockMemory, rowLength } from '../../../src/gar/kernels/block-memory.ts'
 import { diskStore } from '../../../src/protocols/local-steps/block-store.ts'
 import { type Bits, dequantise, quantise } from '../../../src/protocols/local-steps/quantisation.ts'
@@ -15,6 +14,7 @@ import {
   updateDecoder,
 } from '../../../src/protocols/local-steps/updates.ts'
 import { add, subtract } from '../../../src/protocols/vectors.ts'
+import { ScratchFiles } from '../../../src/state/scratch-files.ts'
 import { seededRandom } from '../../../src/util/prng.ts'
 import { loadVector, storeBytes } from '../../../src/util/stored-data.ts'
 import { copyBytes } from '../../../src/util/typed-array.ts'

@@ -1,8 +1,8 @@
 /** Programs of this release describe a protocol's recovery by `models`, `catchUp`, `handsOver` and `canRejoin`. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { resolveSwarm } from '../../../src/daemon/swarm/resolve-swarm.ts'
 import { canReturn, withRecoveryFields } from '../../../src/protocols/recovery-method.ts'
+import { resolveSwarm } from '../../../src/swarm/resolve-swarm.ts'
 import { type Protocol, parseProtocol, type Tag } from './src/protocol.ts'
 
 const { plan } = resolveSwarm({})

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
-import { formatSwarmDescription, readSwarmFile } from '../../../src/daemon/swarm/swarm-file.ts'
 import { ownRule, readModel } from '../../../src/index.ts'
 import { readTensorFile } from '../../../src/model/files/model-file.ts'
 import { layoutOf } from '../../../src/model/flatten.ts'
+import { formatSwarmDescription, readSwarmFile } from '../../../src/swarm/swarm-file.ts'
 import { folderOf } from '../releases.ts'
 
 const storedPath = (name: string) => folderOf('f7370257', 'stored', name)

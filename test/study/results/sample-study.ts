@@ -1,7 +1,8 @@
 /** A made-up study of three sites, as Aachen knows it. Each run has 10 rounds. */
-import type { DaemonStatus } from '../../../src/daemon/status/status.ts'
+
 import type { ComparedRun, StudyResults } from '../../../src/page/study/results.ts'
 import { countRounds, type Rounds } from '../../../src/record/rounds.ts'
+import type { DaemonStatus } from '../../../src/status/status.ts'
 import type { StudyRun } from '../../../src/study/history.ts'
 import { compareRun } from '../../../src/study/results/compare-run.ts'
 import type { RunEvidence } from '../../../src/study/results/run-evidence.ts'

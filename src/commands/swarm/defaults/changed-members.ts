@@ -1,7 +1,7 @@
 /** For `medoid init --from`: lets the settings that `init` derives from the members follow a change of the members. */
-import type { ResolvedSwarm } from '../../../daemon/swarm/resolve-swarm.ts'
-import { resolveOwnSwarm } from '../../../daemon/swarm/swarm-file.ts'
-import type { SwarmSettings } from '../../../daemon/swarm/swarm-schema.ts'
+import type { ResolvedSwarm } from '../../../swarm/resolve-swarm.ts'
+import { resolveOwnSwarm } from '../../../swarm/swarm-file.ts'
+import type { SwarmSettings } from '../../../swarm/swarm-schema.ts'
 import { applyAssignments } from '../../shared/options.ts'
 import { givenIn } from './given-value.ts'
 import { absenceDefaults, derivedF } from './membership.ts'

@@ -1,8 +1,9 @@
 /** Chooses the defences that `medoid init` writes. docs/reference/RESULTS.md has the measurements. */
-import { masksClasses } from '../../../daemon/swarm/class-mask.ts'
-import { unknownTo } from '../../../daemon/swarm/features.ts'
-import type { SwarmSettings } from '../../../daemon/swarm/swarm-schema.ts'
+
 import { canWaitForSlow, hasDefences } from '../../../settings/defences.ts'
+import { masksClasses } from '../../../swarm/class-mask.ts'
+import { unknownTo } from '../../../swarm/features.ts'
+import type { SwarmSettings } from '../../../swarm/swarm-schema.ts'
 import { hasBehaviour } from '../../../util/editions/behaviours.ts'
 
 /** Lower values lose what masking gains on non-IID data, and higher ones resist attackers less. */

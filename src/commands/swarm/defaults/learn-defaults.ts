@@ -1,6 +1,7 @@
 /** The settings of `medoid init --learn` and `medoid demo --learn`. docs/reference/protocols/learn.md has the measurements. */
-import { resolveOwnSwarm } from '../../../daemon/swarm/swarm-file.ts'
+
 import type { ModelName } from '../../../settings/training.ts'
+import { resolveOwnSwarm } from '../../../swarm/swarm-file.ts'
 import { splitName } from '../../../util/parameter.ts'
 import type { LearnRule } from '../../shared/choices.ts'
 import { commandError } from '../../shared/errors.ts'

@@ -1,6 +1,6 @@
 /** Chooses how many faulty and absent members a new swarm tolerates. */
-import type { ResolvedSwarm } from '../../../daemon/swarm/resolve-swarm.ts'
-import type { SwarmSettings } from '../../../daemon/swarm/swarm-schema.ts'
+import type { ResolvedSwarm } from '../../../swarm/resolve-swarm.ts'
+import type { SwarmSettings } from '../../../swarm/swarm-schema.ts'
 import { hasBehaviour } from '../../../util/editions/behaviours.ts'
 import { splitName } from '../../../util/parameter.ts'
 

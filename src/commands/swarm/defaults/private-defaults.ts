@@ -1,7 +1,8 @@
 /** The settings with which `medoid init --private` and `medoid demo --private` train. */
-import { privacyTarget } from '../../../daemon/swarm/private-swarm.ts'
-import type { ResolvedSwarm } from '../../../daemon/swarm/resolve-swarm.ts'
+
 import { calibrateNoise } from '../../../privacy/accountant.ts'
+import { privacyTarget } from '../../../swarm/private-swarm.ts'
+import type { ResolvedSwarm } from '../../../swarm/resolve-swarm.ts'
 import { shareOfMnist } from '../privacy-forecast.ts'
 
 export const defaultEpsilon = 3

@@ -10,10 +10,10 @@ import * as z from 'zod'
 import type { Mesh } from '../../../mesh/mesh.ts'
 import { formatTag } from '../../../mesh/tag.ts'
 import { wrapMesh } from '../../../mesh/wrap-mesh.ts'
+import { parseJson, readIfExists } from '../../../state/stored-file.ts'
 import { withChecksum } from '../../../util/checksums/blank-checksum.ts'
 import { writeFileAtomic } from '../../../util/write-file.ts'
 import { daemonError } from '../../errors.ts'
-import { parseJson, readIfExists } from '../../state/stored-file.ts'
 
 /** The file of sent messages. It maps each tag to its payload in base64. */
 const sentSchema = z.record(z.string(), z.base64())

@@ -1,0 +1,80 @@
+/** The one way to start a member's script: with all facts of its swarm, in every phase. */
+import { resolve } from 'node:path'
+import type { ScriptPhase, ScriptRunFacts } from '../../model/trainer/messages.ts'
+import { chosenIdentity } from '../../model/trainer/script-environment.ts'
+import { parseServerOptimiser } from '../../protocols/local-steps/optimiser/parse-optimiser.ts'
+import { parseProtocol, withTrainerDefaults } from '../../protocols/protocol-table.ts'
+import { replaceAutoOptimiser } from '../../settings/defences.ts'
+import { editionOf } from '../../settings/edition.ts'
+import type { StoredMembership } from '../../state/state-directory.ts'
+import type { SwarmSettings } from '../../swarm/swarm-schema.ts'
+import { splitName } from '../../util/parameter.ts'
+import { makeConfidentialDirectory } from '../../util/temporary-directory.ts'
+import { sharesVariable } from '../membership/member-number.ts'
+
+export interface ScriptSwarm {
+  readonly settings: SwarmSettings
+  readonly membership?: StoredMembership | undefined
+  /** Only a founder sets this. */
+  readonly oldestMember?: string | undefined
+  /** The stored runs that the script may belong to. @default the run of `settings` */
+  readonly runs?: readonly SwarmSettings[] | undefined
+}
+
+type ScriptFacts = Omit<ScriptRunFacts, 'state'>
+
+export function scriptFacts(
+  { settings, membership, oldestMember, runs = [settings] }: ScriptSwarm,
+  { member, name, dataset }: Pick<ScriptFacts, 'member' | 'name' | 'dataset'>,
+  phase: ScriptPhase,
+): ScriptFacts {
+  return {
+    phase,
+    member,
+    name,
+    ...chosenIdentity(),
+    edition: editionOf(settings),
+    config: settings.config,
+    aggregation: aggregationOf(settings),
+    seed: settings.seed,
+    members: settings.n,
+    shares: sharesVariable(settings, membership).MEDOID_SHARES,
+    steps: settings.studyRun?.scriptSteps ?? settings.training.steps,
+    local: parseProtocol(scriptProtocol(settings)).localSteps ?? 1,
+    frozen: runs.flatMap(({ scriptModel }) => scriptModel?.frozen ?? []),
+    oldestMember: oldestMember === '0.4.0' ? undefined : oldestMember,
+    dataset: dataset && resolve(dataset),
+  }
+}
+
+/** Only the default protocol can reproduce a strategy of Flower. For a Flower app, `auto` means no server optimiser. */
+function aggregationOf({ n, f, agreement, membership }: SwarmSettings): Record<string, string | number> {
+  const trainers = n - (membership.evaluators?.length ?? 0)
+  if (splitName(agreement.protocol).name !== 'local-steps') return { n: trainers }
+  const { serverOptimiser = 'none' } = replaceAutoOptimiser(agreement, 'none')
+  return {
+    n: trainers,
+    f,
+    'agreement.rule': agreement.rule,
+    'agreement.serverOptimiser': parseServerOptimiser(serverOptimiser)?.text ?? 'none',
+  }
+}
+
+/** Runs a script outside the swarm: gives it a temporary state directory, and kills it within its loop after `use`. */
+export async function withTemporaryScript<Script extends { abort(): Promise<void> }, T>(
+  facts: ScriptFacts,
+  start: (run: ScriptRunFacts) => Promise<Script>,
+  use: (script: Script) => Promise<T> | T,
+): Promise<T> {
+  await using state = await makeConfidentialDirectory(`medoid-${facts.phase}-`)
+  const script = await start({ ...facts, state: state.path })
+  try {
+    return await use(script)
+  } finally {
+    await script.abort()
+  }
+}
+
+export function scriptProtocol({ privacy, agreement: { protocol } }: SwarmSettings): string {
+  return privacy ? protocol : withTrainerDefaults(protocol)
+}

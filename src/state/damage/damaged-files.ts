@@ -1,0 +1,115 @@
+/** Finds the damaged files of a state directory, and sets aside those that a member can get again or do without. */
+import { readdir, readFile, rename } from 'node:fs/promises'
+import { basename, dirname, join } from 'node:path'
+import { isDamagedTensorFile } from '../../model/files/tensor-checksum.ts'
+import { openEnvelope } from '../../record/envelope.ts'
+import { recordSchema } from '../../record/statement.ts'
+import { checksumLength } from '../../util/checksums/blank-checksum.ts'
+import { failsOnnxChecksum } from '../../util/checksums/onnx-checksum.ts'
+import { type Log, logLineOf } from '../../util/log.ts'
+import { stateError } from '../errors.ts'
+import { type StateFileName, statePath } from '../state-files.ts'
+import { parseJson } from '../stored-file.ts'
+import { isDamagedCheckpoint } from './checkpoint-checksum.ts'
+import { failsChecksumFile } from './checksum-file.ts'
+
+/** A file of the user may have the same name. It neither begins with the remains of a checksum, nor with zeros. */
+async function isDamagedJson(path: string): Promise<boolean> {
+  const text = await readFile(path, 'utf8')
+  const isOwn = text.slice(0, checksumLength).replace(/[ \t\0]/g, '').length <= 1
+  return isOwn && parseJson(text) === undefined
+}
+
+async function isDamagedRecord(path: string): Promise<boolean> {
+  const record = recordSchema.safeParse(parseJson(await readFile(path, 'utf8'))).data
+  return record === undefined || record.envelopes.some((envelope) => openEnvelope(envelope) === undefined)
+}
+
+const isDamagedOnnx = async (path: string) => failsOnnxChecksum(await readFile(path))
+
+/** A member must not go on without its key, membership or privacy choices. Their readers throw an error instead. */
+const checks = {
+  'checkpoint.safetensors': isDamagedCheckpoint,
+  'model.safetensors': isDamagedTensorFile,
+  'own.safetensors': isDamagedTensorFile,
+  'medoid-rule.safetensors': isDamagedTensorFile,
+  'model.onnx': isDamagedOnnx,
+  'medoid-first-model.bin': failsChecksumFile,
+  'first-model.onnx': failsChecksumFile,
+  'first-model.bin': failsChecksumFile,
+  'medoid-statistics.json': failsChecksumFile,
+  'data-facts.json': failsChecksumFile,
+  'addresses.json': isDamagedJson,
+  'changes.json': isDamagedJson,
+  'end.json': isDamagedJson,
+  'findings.json': isDamagedJson,
+  'floor.json': isDamagedJson,
+  'journal.json': isDamagedJson,
+  'member-ips.json': isDamagedJson,
+  'names.json': isDamagedJson,
+  'patience.json': isDamagedJson,
+  'medoid-addresses.json': isDamagedJson,
+  'medoid-attendance.json': isDamagedJson,
+  'medoid-findings.json': isDamagedJson,
+  'medoid-local-from.json': isDamagedJson,
+  'medoid-past-runs.json': isDamagedJson,
+  'medoid-samples.json': isDamagedJson,
+  'medoid-schedules.json': isDamagedJson,
+  'medoid-source.json': isDamagedJson,
+  'medoid-started.json': isDamagedJson,
+  'medoid-statistics-tensors.json': isDamagedJson,
+} satisfies Partial<Record<StateFileName, (path: string) => Promise<boolean>>>
+
+type CheckedName = keyof typeof checks
+
+const isChecked = (name: string): name is CheckedName => Object.hasOwn(checks, name)
+
+/** A file that cannot be opened is left to its reader, whose error names the cause. */
+const isDamaged = (data: string, name: CheckedName) => checks[name](statePath(data, name)).catch(() => false)
+
+const asidePrefix = 'medoid-damaged-'
+
+async function setAside(path: string, log: Log): Promise<void> {
+  const aside = join(dirname(path), `${asidePrefix}${Date.now()}-${basename(path)}`)
+  await rename(path, aside)
+  log.warn(...logLineOf(stateError({ code: 'DAEMON_FILE_SET_ASIDE', path, aside })))
+}
+
+/** Where no peer has run yet, all files are the user's. */
+async function ownNames(data: string): Promise<string[]> {
+  const names = await readdir(data)
+  return names.includes('format.json') || names.includes('swarm.json') ? names : []
+}
+
+/** Returns the paths of the files that a start would set aside. */
+export async function findDamagedFiles(data: string): Promise<string[]> {
+  const paths: string[] = []
+  for (const name of (await ownNames(data)).filter(isChecked))
+    if (await isDamaged(data, name)) paths.push(statePath(data, name))
+  return paths
+}
+
+/** The caller must hold the directory's lock. */
+export async function setAsideDamagedFiles(data: string, log: Log): Promise<void> {
+  for (const path of await findDamagedFiles(data)) await setAside(path, log)
+  if (!(await ownNames(data)).includes('record.json')) return
+  // The record stays in place, because its other statements are valid, and their signers may have left.
+  const path = statePath(data, 'record.json')
+  if (await isDamagedRecord(path).catch(() => false))
+    log.warn(...logLineOf(stateError({ code: 'DAEMON_FILE_DAMAGED', path })))
+}
+
+/** For commands that build on a directory without asking other members. @throws DAEMON_FILE_DAMAGED */
+export async function requireUndamaged(data: string, names: readonly CheckedName[]): Promise<void> {
+  for (const name of names)
+    if (await isDamaged(data, name))
+      throw stateError({ code: 'DAEMON_FILE_DAMAGED', path: statePath(data, name) })
+}
+
+/** Returns the path of a checkpoint that was set aside, unless another one has taken its place. */
+export async function findDamagedCheckpoint(data: string): Promise<string | undefined> {
+  const names = (await readdir(data)).sort()
+  if (names.includes('checkpoint.safetensors')) return undefined
+  const name = names.findLast((one) => one.startsWith(asidePrefix) && one.endsWith('-checkpoint.safetensors'))
+  return name && join(data, name)
+}

@@ -1,0 +1,77 @@
+/**
+ * `options.json`: the options of the last `medoid up`. `--trainer`, `--rule` and `--attack` are excluded, so that the
+ * contents of a state directory can never make medoid run a program.
+ */
+import { renameSync, writeFileSync } from 'node:fs'
+import { resolve } from 'node:path'
+import * as z from 'zod'
+import { defaultMinCount } from '../data/common/minimum-count.ts'
+import { parseCheckedJson, withChecksum } from '../util/checksums/blank-checksum.ts'
+import { keepForeignJson } from './foreign-files.ts'
+import { statePath } from './state-files.ts'
+import { readIfExists } from './stored-file.ts'
+
+const path = z.string().transform((text) => resolve(text))
+const addresses = z.array(z.string()).readonly()
+const flag = z.boolean().exactOptional()
+
+const optionsSchema = z.object({
+  /** The id of the swarm that the options were given for. Releases up to 0.4.0 do not store it. */
+  swarmId: z.string().optional(),
+  network: z.object({ listen: addresses, announce: addresses, dialOnly: flag, upnp: flag }),
+  other: z.object({
+    certificate: path.exactOptional(),
+    mdns: flag,
+    dataset: path.exactOptional(),
+    /** The data that the founder's swarm file named, whether or not `--dataset` replaced them. */
+    datasetOfFile: path.exactOptional(),
+    commonTest: path.exactOptional(),
+    publishMetrics: flag,
+    minCount: z.int().min(0).exactOptional(),
+    evaluateOnly: flag,
+    best: z.string().exactOptional(),
+    outsideProof: z.boolean(),
+  }),
+  /** In edition 1, programs rely on these options lasting for one start only. */
+  sinceEdition2: z
+    .object({
+      page: flag,
+      calibration: flag,
+      baseline: flag,
+      own: flag,
+      stream: flag,
+      signScript: path.exactOptional(),
+      trainerTimeout: z.number().exactOptional(),
+    })
+    .default({}),
+})
+
+export type RememberedOptions = z.infer<typeof optionsSchema>
+export type RememberedFlags = Readonly<
+  RememberedOptions['network'] & RememberedOptions['other'] & RememberedOptions['sinceEdition2']
+>
+
+/** Returns undefined if there is no such file, and rejects if it is damaged. */
+export async function readOptions(data: string): Promise<RememberedOptions | undefined> {
+  const text = await readIfExists(statePath(data, 'options.json'))
+  return text === undefined ? undefined : optionsSchema.parse(parseCheckedJson(text))
+}
+
+/**
+ * Stores the options, with absolute paths. This blocks, so that a peer which has said that it runs cannot be killed with
+ * the options of an earlier start.
+ */
+export function writeOptions(data: string, swarmId: string | undefined, flags: RememberedFlags): void {
+  const file = statePath(data, 'options.json')
+  const temporary = `${file}.${process.pid}.tmp`
+  const options = optionsSchema.parse({ swarmId, network: flags, other: flags, sinceEdition2: flags })
+  writeFileSync(temporary, withChecksum(JSON.stringify(options, undefined, 2)), { mode: 0o600, flush: true })
+  keepForeignJson(file, optionsSchema)
+  renameSync(temporary, file)
+}
+
+/** Returns the `--min-count` that carries over to another swarm. One below the default is a consent, which does not. */
+export function inheritedMinimum(options: RememberedOptions | undefined): { readonly minCount?: number } {
+  const { minCount = 0 } = options?.other ?? {}
+  return minCount < defaultMinCount ? {} : { minCount }
+}

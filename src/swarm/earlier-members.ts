@@ -1,0 +1,112 @@
+/**
+ * Lets members of an earlier release join a founder whose swarm file is unchanged, or tells them to upgrade.
+ *
+ * Since c2db4067 a founder adds to the settings that it signs: `data.reading`, `scriptModel`, and roles for the tensors
+ * of an ONNX file. Members of f7370257 cannot follow these additions, and a swarm without them reads data and treats
+ * buffers in the earlier, worse way. So the founder leaves them out only if `ResolvedSwarm.oldestMember` asks for it.
+ */
+import { inFirstEdition, isLaterThan } from '../settings/edition.ts'
+import { withoutTableKeyword } from '../settings/lookup-tables.ts'
+import { canonicalJson } from '../util/digest.ts'
+import { type Release, releases } from '../util/settings-table.ts'
+import { swarmError } from './errors.ts'
+import { releaseOfCommit, unknownTo } from './features.ts'
+import { type ResolvedSwarm, resolveUncheckedSwarm } from './resolve-swarm.ts'
+import { withReadingOf, withSignedReading } from './signed-reading.ts'
+import type { SwarmSettings } from './swarm-schema.ts'
+
+/** A release, by its version or by its commit. */
+export type EarlierRelease = Release | keyof typeof releaseOfCommit
+
+/** Removes the settings that `medoid init` writes unasked, if `release` does not know them. */
+function withoutLaterDefaults(release: Release, settings: SwarmSettings): SwarmSettings {
+  if (release === '0.6.0' || release === '0.7.0') return settings
+  const earlier = withoutDefences(needingAllMembers(settings))
+  if (release === '0.5.0') return isLaterThan(earlier, 2) ? { ...earlier, edition: 2 } : earlier
+  return inFirstEdition(release === '0.4.0' ? earlier : withoutTableKeyword(earlier))
+}
+
+function needingAllMembers(settings: SwarmSettings): SwarmSettings {
+  const { waitForAbsentMs, ...membership } = settings.membership
+  return { ...settings, membership }
+}
+
+/** Keeps `commitReveal: true` and a named optimiser, which the user has asked for, so that the founder refuses them. */
+function withoutDefences(settings: SwarmSettings): SwarmSettings {
+  const { softMask, ...training } = settings.training
+  const { commitReveal, serverOptimiser = 'none', ...agreement } = settings.agreement
+  const { waitForSlow, ...synchrony } = settings.synchrony
+  const chosen = {
+    ...(commitReveal === true && { commitReveal }),
+    ...(!['auto', 'none'].includes(serverOptimiser) && { serverOptimiser }),
+  }
+  return { ...settings, training, synchrony, agreement: { ...agreement, ...chosen } }
+}
+
+/** Returns the swarm as a founder signs it for members of the release `name`. @throws SWARM_BAD_VALUE */
+export function forMembersOf(name: EarlierRelease, given: ResolvedSwarm): ResolvedSwarm {
+  const release: Release = Reflect.get(releaseOfCommit, name) ?? name
+  const settings = withoutLaterDefaults(release, given.settings)
+  const later = unknownTo(release, settings)
+  if (later !== undefined) {
+    const allowed = `a later release, because ${name} does not know ${later}`
+    throw swarmError({ code: 'SWARM_BAD_VALUE', field: '--oldest-member', value: name, allowed })
+  }
+  // The founder must follow the same plan as the members, who derive theirs from the signed settings.
+  const swarm = { ...given, ...resolveUncheckedSwarm(settings) }
+  if (release === '0.1.0') return { ...withReadingOf({}, swarm), oldestMember: 'f7370257' }
+  if (release === '0.2.0') return { ...swarm, oldestMember: 'c2db4067' }
+  // The key `format` is what allows the additions of 0.4.0.
+  const { fileFormat = 'swarm-1', ...unmarked } = swarm
+  return release === '0.3.0' ? unmarked : { ...swarm, fileFormat }
+}
+
+/**
+ * Returns the swarm for members of the release that wrote the swarm file `text`. So the file keeps the meaning and the
+ * id that it had then. A file that a person wrote belongs to no release.
+ */
+export function forMembersOfFile(text: string, swarm: ResolvedSwarm): ResolvedSwarm {
+  if (swarm.fileFormat === 'script-1' || unknownTo('0.1.0', swarm.settings) !== undefined) return swarm
+  if (swarm.fileFormat === 'swarm-1') return forMembersOf('c2db4067', swarm)
+  if (!/# (?:A swarm of medoid\.|Another value of any setting makes)/.test(text)) return swarm
+  // medoid writes every setting that it knows, if only as a comment.
+  return forMembersOf(/^[\s#]*scriptModel:/m.test(text) ? 'c2db4067' : 'f7370257', swarm)
+}
+
+/**
+ * Both earlier releases refuse a description with this key in the section `data`, and print "There is no setting
+ * data.<key>." They print no other words of a founder. They name the first unknown key, so it must sort before `reading`.
+ */
+const upgradeKey = "format in this medoid, which is older than the founder's. Upgrade medoid and join again"
+
+/** Whether the founder's own additions would keep out members of f7370257, although they know all of its swarm file. */
+export function needsUpgradeNotice({ settings, oldestMember, hasTensorRoles }: ResolvedSwarm): boolean {
+  const { scriptModel, ...written } = settings
+  if (oldestMember !== undefined || unknownTo('0.1.0', written) !== undefined) return false
+  return hasTensorRoles === true || unknownTo('0.1.0', withSignedReading(settings)) !== undefined
+}
+
+export function withUpgradeNotice(description: string): string {
+  const signed = JSON.parse(description)
+  return canonicalJson({ ...signed, data: { ...signed.data, [upgradeKey]: true } })
+}
+
+/** Returns the description as `formatSwarmDescription` writes it. The text may come from another machine. */
+export function withoutUpgradeNotice(description: string): string {
+  return description.replace(`${JSON.stringify(upgradeKey)}:true,`, '')
+}
+
+/** Returns the line of the founder's log about members of earlier releases; undefined if there is nothing to choose. */
+export function describeEarlierMembers(swarm: ResolvedSwarm, description: string): string | undefined {
+  if (withoutUpgradeNotice(description) !== description)
+    return 'members of medoid 0.2.0 and earlier are told to upgrade; a new swarm admits them with --oldest-member'
+  for (const release of releases.toReversed()) {
+    const later = unknownTo(release, withSignedReading(swarm.settings))
+    if (later)
+      return `members of medoid ${release} and earlier must upgrade, because it does not know ${later}`
+  }
+  const { task, model } = swarm.settings
+  if (swarm.oldestMember !== 'f7370257' || (task.data !== 'own' && typeof model !== 'number'))
+    return undefined
+  return 'this swarm reads data and treats buffers as the release f7370257 did, so its members can join; a new swarm gets the corrections with --oldest-member 0.2.0'
+}

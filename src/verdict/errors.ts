@@ -1,0 +1,16 @@
+/** The errors of baselines and personalised models. */
+
+import { createErrorFactory, type Sentences } from '../util/coded-error.ts'
+
+export type VerdictProblem =
+  | { readonly code: 'COMMAND_NO_OWN_MODEL' }
+  | { readonly code: 'COMMAND_NO_RUNS'; readonly data: string }
+
+export const verdictSentences: Sentences<VerdictProblem> = {
+  COMMAND_NO_OWN_MODEL: () =>
+    'The function validate of the script returned no finite accuracy or loss, so no personalised model can be chosen. Return one of them, such as {"loss": 1 - dice}.',
+  COMMAND_NO_RUNS: ({ data }) =>
+    `No peer has run in ${data}. Start one with medoid up, or name another state directory with --data.`,
+}
+
+export const verdictError = createErrorFactory(verdictSentences)

@@ -1,0 +1,86 @@
+/** Flips bytes in each kind of stored file, and cuts it short. The result must be right, or a message must name the file. */
+import assert from 'node:assert/strict'
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { basename, dirname, join } from 'node:path'
+import { type TestContext, test } from 'node:test'
+import { isDeepStrictEqual } from 'node:util'
+import { stateFiles } from '../../../src/state/state-files.ts'
+import { runPaths, studyPaths } from '../../../src/study/study-directory.ts'
+import { failsChecksum, withChecksum } from '../../../src/util/checksums/blank-checksum.ts'
+import { isCodedError } from '../../../src/util/coded-error.ts'
+import { silentLog } from '../../../src/util/log.ts'
+import { makeTemporaryDirectory } from '../../../src/util/temporary-directory.ts'
+import { filesUnder } from '../../operator/files.ts'
+import { flipped } from '../../stored-damage.ts'
+import { type Kind, stateKinds, studyKinds } from './kinds.ts'
+
+/** Returns up to `count` evenly spaced values, with the first and the last. */
+function spread(values: readonly number[], count: number): number[] {
+  const at = (i: number) => values[Math.round((i * (values.length - 1)) / (count - 1))] ?? []
+  return [...new Set(Array.from({ length: count }, (_, i) => at(i)).flat())]
+}
+
+function* damagesOf(file: Buffer, { beginsEmpty }: Kind): Generator<readonly [string, Buffer]> {
+  const all = [...file.keys()]
+  // Another digit still parses.
+  const digits = Array.from(file.toString('latin1').matchAll(/\d/g), ({ index }) => index)
+  for (const at of [...spread(all, 6), ...spread(digits, 6)]) yield [`byte ${at} flipped`, flipped(file, at)]
+  for (const at of spread(all, 4).slice(beginsEmpty ? 1 : 0)) yield [`cut at ${at}`, file.subarray(0, at)]
+}
+
+async function assertNoSilentDamage(t: TestContext, kind: Kind, file: string): Promise<void> {
+  // Times are part of some files, and of the names of files that are set aside.
+  let now = 0
+  t.mock.method(Date, 'now', () => ++now)
+  await using folder = await makeTemporaryDirectory('medoid-damage-')
+  const data = folder.path
+  const messages: string[] = []
+  const log = { ...silentLog, warn: (message: string) => void messages.push(message) }
+  const place = { data, path: join(data, file), log }
+  await kind.write(place)
+  const sound = new Map(filesUnder(data).map((name) => [name, readFileSync(join(data, name))]))
+  const right = await kind.read(place)
+  assert.ok(right !== undefined && messages.length === 0, `the sound file is not read: ${messages}`)
+
+  const silent: string[] = []
+  for (const [damage, content] of damagesOf(sound.get(file) ?? assert.fail(file), kind)) {
+    mkdirSync(dirname(place.path), { recursive: true })
+    for (const [name, bytes] of sound)
+      if (!existsSync(join(data, name))) writeFileSync(join(data, name), bytes)
+    writeFileSync(place.path, content)
+    messages.length = 0
+    const result = await kind.read(place).catch((error) => {
+      if (isCodedError(error)) messages.push(error.message)
+    })
+    if (isDeepStrictEqual(result, right)) continue
+    if (!messages.some((message) => message.includes(basename(file)))) silent.push(`${damage}: ${messages}`)
+    const isKept = filesUnder(data).some((name) => content.equals(readFileSync(join(data, name))))
+    assert.ok(isKept, `${damage}: the damaged file is lost`)
+  }
+  assert.deepEqual(silent, [])
+}
+
+test('every kind of stored file has a row in kinds.ts', () => {
+  const namesOf = (table: object) => Object.keys(table).sort()
+  assert.deepEqual(namesOf(stateKinds), namesOf(stateFiles))
+  assert.deepEqual(namesOf(studyKinds), namesOf({ ...studyPaths(''), ...runPaths('', 1) }))
+})
+
+for (const [name, row] of [...Object.entries(stateKinds), ...Object.entries(studyKinds)])
+  for (const kind of [row].flat()) {
+    if ('read' in kind)
+      test(`damage to ${name} is harmless or named`, (t) => assertNoSilentDamage(t, kind, kind.file ?? name))
+    if ('testedIn' in kind)
+      test(`the test of ${name} exists`, () =>
+        assert.ok(existsSync(join(import.meta.dirname, '../..', kind.testedIn))))
+  }
+
+test('other line ends, and a rewrite by another program, are no damage', () => {
+  const text = withChecksum('{\n"a": 1\n}')
+  for (const copy of [
+    text.replaceAll('\n', '\r\n'),
+    `${text}\n`,
+    JSON.stringify({ ...JSON.parse(text), a: 2 }),
+  ])
+    assert.equal(failsChecksum(copy), false)
+})
