@@ -28,11 +28,11 @@ jobs:
       - uses: actions/setup-node@v5
         with:
           node-version: 24
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
       # The checks install system packages and create network namespaces, which needs root on Ubuntu.
       - run: sudo env "PATH=$PATH" .ci/run
       - if: failure()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v6
         with:
           name: test-logs
           path: node_modules/.cache/test-logs
@@ -59,7 +59,7 @@ jobs:
           "$RUNNER_TEMP/wheel/bin/pip" install --no-index dist/wheels/*.whl
           "$RUNNER_TEMP/wheel/bin/medoid" demo
       - if: failure()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v6
         with:
           name: test-logs-macos
           path: node_modules/.cache/test-logs
