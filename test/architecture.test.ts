@@ -405,6 +405,19 @@ test('only the table of protocols imports the published protocols', () => {
   assert.deepEqual([...new Set(importers.map(({ file }) => file))], ['src/protocols/protocol-table.ts'])
 })
 
+test('the daemon and its libraries reach a protocol only through its interface', () => {
+  const users = imports.filter(
+    (item) => isLocal(item) && /^src\/(?:daemon|state|swarm|study|verdict)\//.test(item.file),
+  )
+  assert.ok(users.some((item) => resolved(item) === 'src/protocols/protocol.ts'))
+  assert.deepEqual(
+    users
+      .filter((item) => /^src\/protocols\/[^/]+\//.test(resolved(item)))
+      .map(({ file, target }) => `${file} imports ${target}`),
+    [],
+  )
+})
+
 test('only the commands for scenarios and conformance load lab/', () => {
   // Stress tests and studies draw charts, which need no other part of lab/.
   const fromLab = (file: string) =>

@@ -1,6 +1,6 @@
 /** The methods that are compared. Each is a change to the settings that `medoid init` writes for a task. */
 import { applyAssignments } from '../../src/commands/shared/options.ts'
-import { parseServerOptimiser } from '../../src/protocols/local-steps/optimiser/parse-optimiser.ts'
+import { parseServerOptimiser } from '../../src/protocols/parse-optimiser.ts'
 import { chosenOptimiser, type DefenceSettings } from '../../src/settings/defences.ts'
 
 export interface Method {

@@ -30,6 +30,11 @@ export interface ServerOptimiserState {
   share(): readonly BytesOrFile[]
 }
 
+/** Returns the state for vectors that nothing overwrites, such as those of a checkpoint or a download. */
+export function fixedOptimiserState(vectors: readonly BytesOrFile[]): ServerOptimiserState {
+  return { vectors, share: () => vectors }
+}
+
 /** How long a step took, by activity. */
 export interface StepTimes {
   readonly computeMs: Milliseconds

@@ -8,18 +8,21 @@
 
 import type { AgreementPlan, Guarantee } from '../agreement/guard.ts'
 import type { LearnOptions } from '../agreement/learn.ts'
+import type { AgreementRule } from '../agreement/rule.ts'
 import type { ServerOptimiserState, StepReport } from '../agreement/step-report.ts'
 import type { TensorRange } from '../gar/leeway.ts'
 import type { RuleState, RuleTensor } from '../gar/rule-state.ts'
+import type { Decoder } from '../mesh/codec.ts'
 import type { DescribeTag, Member, Mesh, PeerId, Step, Tag } from '../mesh/mesh.ts'
 import type { UpdateControl } from '../mesh/update-control.ts'
+import type { WaitSettings, WaitTimes } from '../mesh/waiting/wait-times.ts'
 import type { Layout } from '../model/flatten.ts'
 import type { Learner } from '../model/learner.ts'
 import type { Edition } from '../util/editions/behaviours.ts'
 import type { ParameterInputs, ParameterSet, ParameterValues } from '../util/parameter.ts'
 import type { StoredBytes, Vector } from '../util/stored-data.ts'
-import type { ServerOptimiser } from './local-steps/optimiser/parse-optimiser.ts'
 import type { OptimisedRounds } from './local-steps/optimiser/schedule.ts'
+import type { ServerOptimiser } from './parse-optimiser.ts'
 import type { ReturnService } from './return-service.ts'
 
 /** The settings of a swarm that determine a protocol's guarantee, messages and costs. */
@@ -47,6 +50,10 @@ export interface ProtocolPlan extends AgreementPlan {
 /** Whether members tell each other how many records they have, under a protocol that can weigh them. */
 export const claimsSizes = ({ rule, sizes }: ProtocolPlan): boolean =>
   rule.weighsSizes === true && sizes === undefined
+
+/** Without attackers, there is nobody to hide an update from. */
+export const usesCommitments = ({ commitReveal, f }: Pick<ProtocolPlan, 'commitReveal' | 'f'>): boolean =>
+  commitReveal === true && f > 0
 
 /** What a member provides for a rule that remembers rounds. */
 export interface RuleContext {
@@ -207,6 +214,26 @@ export interface AttackedVectors {
   readonly onStart?: (start: ProtocolStart) => void
 }
 
+/** The updates of a protocol that quantises them, in one swarm. */
+export interface UpdateDescription {
+  /** The length of one update, before compression. */
+  readonly bytes: number
+  /** How many of its values are quantised. The others travel as float32. */
+  readonly quantisedValues: number
+  /** Whether the model is so small that no parameter is quantised. */
+  readonly isExact: boolean
+  /** Above this many parameters, no swarm sends exact updates. */
+  readonly maxExactParameters: number
+  /** Refuses the updates that members refuse in a round. */
+  readonly decoder: Decoder<unknown>
+  /** Whether the updates of a run with that many rounds are encoded so that they compress well. */
+  isCompressible(rounds: number): boolean
+  /** Whether a run with that many rounds ends before later updates can correct the quantisation errors. */
+  hasLastingErrors(rounds: number): boolean
+  /** Returns the times that a round with commitments allows for its transfers. */
+  waitTimes(settings: WaitSettings): WaitTimes
+}
+
 /** A protocol with values for all its parameters. */
 export interface Protocol {
   /** The protocol's name and parameters, as reports print them: `draco:code=cyclic`. */
@@ -228,6 +255,8 @@ export interface Protocol {
   readonly localSteps?: number
   /** The bits of each value in an update of robust local steps. */
   readonly updateBits?: 1 | 4 | 8
+  /** Present if `updateBits` is. */
+  readonly describeUpdates?: (plan: ProtocolPlan) => UpdateDescription
   /** Whether the protocol uses the setting `profile`, which selects the number of exchanges in a step. */
   readonly hasProfiles?: boolean
   /**
@@ -256,6 +285,8 @@ export interface Protocol {
    * none.
    */
   readonly attackedVectors?: (mesh: Mesh, plan?: ProtocolPlan) => AttackedVectors
+  /** Returns the rule as rounds apply it, for attackers that try their updates on it. @default `plan.rule` */
+  readonly attackedRule?: (plan: ProtocolPlan) => AgreementRule
   /**
    * To how many members a worker or peer sends one message, at most.
    * @default the number of servers, or the number of other members if there are no servers

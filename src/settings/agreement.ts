@@ -2,7 +2,7 @@
 import * as z from 'zod'
 import { profiles } from '../agreement/profile.ts'
 import { type AgreementRule, parseAgreementRule } from '../agreement/rule.ts'
-import { parseServerOptimiser } from '../protocols/local-steps/optimiser/parse-optimiser.ts'
+import { parseServerOptimiser } from '../protocols/parse-optimiser.ts'
 import type { ProtocolPlan } from '../protocols/protocol.ts'
 import {
   choiceSetting,

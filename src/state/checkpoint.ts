@@ -2,13 +2,14 @@
  * The model from which a peer continues after a restart. The state of a server optimiser follows the weights in the same
  * file, so that no crash can separate them.
  */
+
 import { type FileHandle, open } from 'node:fs/promises'
 import * as z from 'zod'
 import type { ServerOptimiserState } from '../agreement/step-report.ts'
+import { fixedOptimiserState } from '../agreement/step-report.ts'
 import type { Step } from '../mesh/mesh.ts'
 import { fileFailed, modelShape, readModel, writeModelFile } from '../model/files/model-file.ts'
 import { safetensorsHeader } from '../model/files/safetensors.ts'
-import { StoredOptimiserState } from '../protocols/local-steps/optimiser/stored-state.ts'
 import { type BytesOrFile, piecesOf, type ScratchSpace, storedPieceBytes } from '../util/stored-data.ts'
 import { bytesOf } from '../util/typed-array.ts'
 import { checksumOfCheckpoint, isDamagedCheckpoint, zeroChecksum } from './damage/checkpoint-checksum.ts'
@@ -91,7 +92,7 @@ export async function readCheckpoint(
   if (metadata.optimiserVectors !== undefined && state.length === 0) return undefined
   return {
     ...{ parameters, step, steps: Number(metadata.steps) },
-    ...(state.length > 0 && { optimiserState: new StoredOptimiserState(state) }),
+    ...(state.length > 0 && { optimiserState: fixedOptimiserState(state) }),
   }
 }
 

@@ -1,47 +1,20 @@
 /** The thread that runs the passes over scratch files, one after another. */
+
 import { runInNewContext } from 'node:vm'
 import { parentPort } from 'node:worker_threads'
 import { leewayPass } from '../gar/leeway.ts'
 import { combineStoredInto, reduceStored, subtractFrom } from '../gar/threads/stored-passes.ts'
-import { keepsOwnModelPass } from '../protocols/local-steps/coarse-positions.ts'
-import { encodeUpdatePass } from '../protocols/local-steps/encode-pass.ts'
-import { heldSharesPass } from '../protocols/local-steps/held-tensors.ts'
-import { constrainedTensorsPass } from '../protocols/local-steps/optimiser/constraint-guard.ts'
-import { distancePass } from '../protocols/local-steps/optimiser/gap-guard.ts'
-import { idleUpdatePass } from '../protocols/local-steps/optimiser/idle-rounds.ts'
-import {
-  dropLeadPass,
-  nesterovPass,
-  serverAdamPass,
-} from '../protocols/local-steps/optimiser/optimiser-passes.ts'
-import {
-  applyUpdatePass,
-  digestPass,
-  sameBytesPass,
-  updateFaultPass,
-} from '../protocols/local-steps/update-passes.ts'
+import { protocolPasses } from '../protocols/protocol-passes.ts'
 import { type BlockPass, finishPass } from '../util/block-pass.ts'
 import { readPlace, writeAt } from '../util/open-file.ts'
 import { type FileReference, type PassReply, type PassRequest, replaceObjects } from './pass-messages.ts'
 
 const passes: readonly BlockPass<unknown, unknown>[] = [
-  applyUpdatePass,
+  ...protocolPasses,
   combineStoredInto,
-  constrainedTensorsPass,
-  digestPass,
-  distancePass,
-  dropLeadPass,
-  encodeUpdatePass,
-  heldSharesPass,
-  idleUpdatePass,
-  keepsOwnModelPass,
   leewayPass,
-  nesterovPass,
   reduceStored,
-  sameBytesPass,
-  serverAdamPass,
   subtractFrom,
-  updateFaultPass,
 ]
 
 function openReference(value: object) {

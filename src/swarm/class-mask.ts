@@ -1,5 +1,5 @@
 import { predictsClass } from '../data/data-settings.ts'
-import { stateVectorCount } from '../protocols/local-steps/optimiser/parse-optimiser.ts'
+import { stateVectorCount } from '../protocols/parse-optimiser.ts'
 import type { CodedError } from '../util/coded-error.ts'
 import { swarmError } from './errors.ts'
 import type { ResolvedSwarm } from './resolve-swarm.ts'

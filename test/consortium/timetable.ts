@@ -3,7 +3,7 @@
 import type { Milliseconds, Step, Tag } from '../../src/mesh/mesh.ts'
 import { trainingLimitMs, type WaitTimes } from '../../src/mesh/waiting/wait-times.ts'
 import { roundTimes } from '../../src/protocols/local-steps/commitments/round-times.ts'
-import { agreedStatePhases } from '../../src/protocols/local-steps/optimiser/parse-optimiser.ts'
+import { agreedStatePhases } from '../../src/protocols/parse-optimiser.ts'
 import type { ResolvedSwarm } from '../../src/swarm/resolve-swarm.ts'
 import type { Consortium } from './consortium.ts'
 

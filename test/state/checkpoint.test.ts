@@ -3,9 +3,9 @@ import { mkdtemp, readFile, rm, stat, truncate, writeFile } from 'node:fs/promis
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
+import { fixedOptimiserState } from '../../src/agreement/step-report.ts'
 import { modelShape, writeModel } from '../../src/model/files/model-file.ts'
 import { decodeSafetensors, encodeSafetensors } from '../../src/model/files/safetensors.ts'
-import { StoredOptimiserState } from '../../src/protocols/local-steps/optimiser/stored-state.ts'
 import { readCheckpoint, writeCheckpoint } from '../../src/state/checkpoint.ts'
 import { ScratchFiles } from '../../src/state/scratch-files.ts'
 import { checkpointPath } from '../../src/state/state-directory.ts'
@@ -56,7 +56,7 @@ test("the optimiser's state returns to memory or to files, and weights never ret
   const length = storedPieceBytes / 4 + 3
   const vectorOf = (offset: number) => new Float32Array(length).map((_, k) => k + offset)
   const [parameters, state] = [vectorOf(0), [0.25, 0.5].map((offset) => bytesOf(vectorOf(offset)))]
-  const optimiserState = new StoredOptimiserState(state)
+  const optimiserState = fixedOptimiserState(state)
   await writeCheckpoint(data, { step: 6, parameters, optimiserState }, { run: 'a', steps: 9 })
   for (const place of [undefined, scratch]) {
     const saved = await readCheckpoint(data, 'a', new Float32Array(length), place)

@@ -1,7 +1,7 @@
 /** `medoid rehearse --stress`: measures how much one site can hurt the model, under the swarm's rule and FedAvg. */
+
 import { join } from 'node:path'
-import { usesCommitments } from '../../protocols/local-steps/commitments/commitment-messages.ts'
-import { claimsSizes } from '../../protocols/protocol.ts'
+import { claimsSizes, usesCommitments } from '../../protocols/protocol.ts'
 import { isScriptPath } from '../../settings/script-file.ts'
 import { parseBestMetric } from '../../state/best-round.ts'
 import { formatSwarmDescription } from '../../swarm/swarm-file.ts'

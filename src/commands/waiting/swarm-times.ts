@@ -1,5 +1,4 @@
 import type { WaitTimes } from '../../mesh/waiting/wait-times.ts'
-import { roundTimes } from '../../protocols/local-steps/commitments/round-times.ts'
 import { hasCommitments } from '../../settings/defences.ts'
 import type { ResolvedSwarm } from '../../swarm/resolve-swarm.ts'
 
@@ -9,11 +8,11 @@ import type { ResolvedSwarm } from '../../swarm/resolve-swarm.ts'
  * @param dimension the model's size, where the swarm file does not state it
  */
 export function swarmTimes(
-  { settings, plan, protocol: { updateBits } }: ResolvedSwarm,
+  { settings, plan, protocol }: ResolvedSwarm,
   dimension = plan.dimension,
 ): WaitTimes | undefined {
-  if (!hasCommitments(settings) || updateBits === undefined) return undefined
-  return roundTimes(settings.synchrony, { ...plan, dimension }, updateBits)
+  if (!hasCommitments(settings)) return undefined
+  return protocol.describeUpdates?.({ ...plan, dimension }).waitTimes(settings.synchrony)
 }
 
 /** With this limit, attackers cannot shut out a member that trains for `trainingMs`, even after an outage. */

@@ -1,5 +1,5 @@
 /** Counts the bytes of the members' vectors at one peer. They lie in memory, or on disk if the peer streams. */
-import { stateVectorCount } from '../../protocols/local-steps/optimiser/parse-optimiser.ts'
+import { stateVectorCount } from '../../protocols/parse-optimiser.ts'
 import { modelTag } from '../../protocols/tags.ts'
 import type { ResolvedSwarm } from '../../swarm/resolve-swarm.ts'
 

@@ -3,10 +3,7 @@
  * bench/large/returns.ts compares the predictions with real daemons. All sizes are in bytes.
  */
 import { memberCount } from '../../peer/membership/roster.ts'
-import { choosesCompressibleScales } from '../../protocols/local-steps/error-feedback.ts'
-import { stateVectorCount } from '../../protocols/local-steps/optimiser/parse-optimiser.ts'
-import { quantisedLength } from '../../protocols/local-steps/update-passes.ts'
-import { updateBytes, updateFormatOf } from '../../protocols/local-steps/updates.ts'
+import { stateVectorCount } from '../../protocols/parse-optimiser.ts'
 import { maxUncollectedBytes } from '../../state/collector.ts'
 import type { ResolvedSwarm } from '../../swarm/resolve-swarm.ts'
 import { attackerBytes, copyBytesOf, meanTraffic, memberVectors, roundsOf } from './member-vectors.ts'
@@ -130,10 +127,9 @@ function predictTraffic(swarm: ResolvedSwarm): MemberTraffic {
 const savedPerParameter = 0.2
 
 /** Returns how many bytes compression takes off one update. */
-function savedByCompression({ protocol: { updateBits }, plan, settings }: ResolvedSwarm): number {
-  if (updateBits !== 4) return 0
-  const format = updateFormatOf(updateBits, plan)
-  const isGossiped = updateBytes(plan.dimension, format) <= settings.limits.inlineBytes
-  if (isGossiped || !choosesCompressibleScales(format, { ...plan, steps: settings.training.steps })) return 0
-  return savedPerParameter * quantisedLength(plan.dimension, format)
+function savedByCompression({ protocol, plan, settings }: ResolvedSwarm): number {
+  const updates = protocol.describeUpdates?.(plan)
+  if (!updates?.isCompressible(settings.training.steps)) return 0
+  const isGossiped = updates.bytes <= settings.limits.inlineBytes
+  return isGossiped ? 0 : savedPerParameter * updates.quantisedValues
 }

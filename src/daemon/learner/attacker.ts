@@ -15,7 +15,6 @@ import type { Mesh, PeerId } from '../../mesh/mesh.ts'
 import type { Layout } from '../../model/flatten.ts'
 import { type Learner, wrapLearner } from '../../model/learner.ts'
 import { attackConditionsFor } from '../../protocols/attack-conditions.ts'
-import { asInRounds } from '../../protocols/local-steps/round-rule.ts'
 import type { RunOptions } from '../../protocols/protocol.ts'
 import type { ResolvedSwarm } from '../../swarm/resolve-swarm.ts'
 import type { Cleanup } from '../../util/cleanup.ts'
@@ -105,7 +104,7 @@ function attackContext(
   colluders: ReadonlySet<PeerId>,
   { settings, protocol, plan }: ResolvedSwarm,
 ): AttackContext {
-  const rule = protocol.localSteps === undefined ? plan.rule : asInRounds(plan)
+  const rule = protocol.attackedRule?.(plan) ?? plan.rule
   return {
     colluders,
     // How long the attacker waits for honest vectors before it sends its own. It must still meet the honest

@@ -2,7 +2,7 @@
 import { resolve } from 'node:path'
 import type { ScriptPhase, ScriptRunFacts } from '../../model/trainer/messages.ts'
 import { chosenIdentity } from '../../model/trainer/script-environment.ts'
-import { parseServerOptimiser } from '../../protocols/local-steps/optimiser/parse-optimiser.ts'
+import { parseServerOptimiser } from '../../protocols/parse-optimiser.ts'
 import { parseProtocol, withTrainerDefaults } from '../../protocols/protocol-table.ts'
 import { replaceAutoOptimiser } from '../../settings/defences.ts'
 import { editionOf } from '../../settings/edition.ts'

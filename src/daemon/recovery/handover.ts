@@ -5,10 +5,10 @@
 
 import { createReadStream } from 'node:fs'
 import { fallbackRule } from '../../agreement/guard.ts'
+import { fixedOptimiserState } from '../../agreement/step-report.ts'
 import { f32 } from '../../mesh/codec.ts'
 import type { Mesh, Milliseconds, PeerId, Step } from '../../mesh/mesh.ts'
 import type { FetchFile, FileRequest, ReadFile } from '../../peer/services/member-files.ts'
-import { StoredOptimiserState } from '../../protocols/local-steps/optimiser/stored-state.ts'
 import { dataFactsPath, firstModelPath } from '../../state/state-directory.ts'
 import type { SwarmSettings } from '../../swarm/swarm-schema.ts'
 import { sha256, toHex } from '../../util/digest.ts'
@@ -43,7 +43,7 @@ export function decodeModel(bytes: Uint8Array, dimension: number, stateVectors =
 
 function modelOf(step: Step, parameters: Float32Array, state: readonly Float32Array[]): StepModel {
   if (state.length === 0) return { step, parameters }
-  return { step, parameters, optimiserState: new StoredOptimiserState(state.map(bytesOf)) }
+  return { step, parameters, optimiserState: fixedOptimiserState(state.map(bytesOf)) }
 }
 
 /** Combines 2f + 1 models into one, with their median step and the coordinate-wise median of their parameters and states. */

@@ -2,8 +2,8 @@
  * A model while it is being downloaded. Each piece goes straight to where training needs it, so a member that streams
  * takes one vector of memory for the whole transfer.
  */
+import { fixedOptimiserState } from '../../agreement/step-report.ts'
 import type { FileSink } from '../../peer/services/member-files.ts'
-import { StoredOptimiserState } from '../../protocols/local-steps/optimiser/stored-state.ts'
 import type { ReservedFile, ScratchSpace } from '../../util/stored-data.ts'
 import { modelBytes, stepBytes } from './handover.ts'
 import type { StepModel } from './model-source.ts'
@@ -48,6 +48,6 @@ export class ModelDownload implements FileSink {
     const model = { step: new DataView(this.#step.buffer).getUint32(0, true), parameters }
     if (this.length === modelBytes(parameters.length)) return model
     if (this.length !== modelBytes(parameters.length, this.#state.length)) return undefined
-    return { ...model, optimiserState: new StoredOptimiserState(this.#state) }
+    return { ...model, optimiserState: fixedOptimiserState(this.#state) }
   }
 }

@@ -1,7 +1,6 @@
 /** Sends this member's latest model to members that return. */
 import type { PeerId, Step } from '../../mesh/mesh.ts'
 import { fileFrameBytes } from '../../peer/limits.ts'
-import { maxExactParameters } from '../../protocols/local-steps/updates.ts'
 import type { ResolvedSwarm } from '../../swarm/resolve-swarm.ts'
 import { type BytesOrFile, readBytes } from '../../util/stored-data.ts'
 import { bytesOf, declareFrozen } from '../../util/typed-array.ts'
@@ -14,8 +13,9 @@ export const copiesAtOnce = 2
 export const roundsPerCopy = 16
 
 /** Whether a member that pretends to return could multiply the traffic. Only quantised updates are far smaller than a model. */
-export function rationsModels({ protocol: { updateBits }, plan }: ResolvedSwarm): boolean {
-  return plan.f > 0 && updateBits !== undefined && plan.dimension > maxExactParameters
+export function rationsModels({ protocol, plan }: ResolvedSwarm): boolean {
+  const updates = protocol.describeUpdates?.(plan)
+  return plan.f > 0 && updates !== undefined && plan.dimension > updates.maxExactParameters
 }
 
 export interface ServedModelsOptions {

@@ -10,8 +10,7 @@ import type { Greeter } from '../../peer/messages/greeter.ts'
 import type { PostponedPayloads } from '../../peer/pull/postponed-payloads.ts'
 import type { AskForAttestation } from '../../peer/services/attestations.ts'
 import type { FetchFile } from '../../peer/services/member-files.ts'
-import { usesCommitments } from '../../protocols/local-steps/commitments/commitment-messages.ts'
-import { updateDecoder, updateFormatOf } from '../../protocols/local-steps/updates.ts'
+import { usesCommitments } from '../../protocols/protocol.ts'
 import { canReturn } from '../../protocols/recovery-method.ts'
 import { maxAttackersByRole, peersWithRole } from '../../protocols/roles.ts'
 import { readCheckpoint, writeCheckpoint } from '../../state/checkpoint.ts'
@@ -335,7 +334,7 @@ function createSource(
   log: Log,
 ): ModelSource {
   const { protocol, plan, settings } = swarm
-  const { resultRole, recovery, updateBits } = protocol
+  const { resultRole, recovery } = protocol
   const catchUp = recovery?.kind === 'catch-up' ? recovery : undefined
   const common = { mesh, steps: settings.training.steps, f: maxAttackersByRole(protocol, plan.f)(resultRole) }
   const models = recovery?.kind === 'handover' ? undefined : recovery?.models(plan)
@@ -352,7 +351,7 @@ function createSource(
   const wait = { policy: settings.synchrony.policy, pauses: pausesInOutage(settings) }
   return new ExchangedModels({
     updates: quorums.forRound(wait, 2 * plan.f + 1),
-    updateDecoder: updateBits && updateDecoder(plan.dimension, updateFormatOf(updateBits, plan)),
+    updateDecoder: protocol.describeUpdates?.(plan).decoder,
     ...{ ...common, models, catchUp, combine, dimension: plan.dimension, quorum },
     evaluators: plan.evaluators,
     postponed: protocol.localSteps ? postponed : undefined,

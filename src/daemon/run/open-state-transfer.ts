@@ -6,7 +6,7 @@ import { lastPauseMs, maxAttestationGraceMs, minAttestationGraceMs } from '../..
 import type { Greeter } from '../../peer/messages/greeter.ts'
 import type { AskForAttestation } from '../../peer/services/attestations.ts'
 import type { FetchFile } from '../../peer/services/member-files.ts'
-import { stateVectorCount } from '../../protocols/local-steps/optimiser/parse-optimiser.ts'
+import { stateVectorCount } from '../../protocols/parse-optimiser.ts'
 import { maxAttackersByRole, peersWithRole } from '../../protocols/roles.ts'
 import { pausesInOutage } from '../../swarm/pausing.ts'
 import { type Log, logLineOf } from '../../util/log.ts'

@@ -8,9 +8,8 @@ import type { Wait } from '../../mesh/waiting/round-wait.ts'
 import type { RoundWaiting } from '../../mesh/waiting/round-waiting.ts'
 import { type GradientOptions, type Learner, wrapLearner } from '../../model/learner.ts'
 import { memberCount } from '../../peer/membership/roster.ts'
-import { usesCommitments } from '../../protocols/local-steps/commitments/commitment-messages.ts'
-import { roundTimes } from '../../protocols/local-steps/commitments/round-times.ts'
 import type { ReturnOptions, RunOptions } from '../../protocols/protocol.ts'
+import { usesCommitments } from '../../protocols/protocol.ts'
 import { type MemberRunOptions, runOptions, scheduleOf } from '../../protocols/run-options.ts'
 import { pausesInOutage } from '../../swarm/pausing.ts'
 import { logLineOf, silentLog } from '../../util/log.ts'
@@ -246,13 +245,13 @@ function recoveryReports(
 /** Returns undefined if the rounds of this roster have no commitments. */
 function beginWaiting({ mesh, swarm, pace, recovery }: TrainOptions): RoundWaiting | undefined {
   const { plan, protocol, settings } = swarm
-  if (!usesCommitments(plan) || protocol.updateBits === undefined) {
+  if (!usesCommitments(plan) || protocol.describeUpdates === undefined) {
     pace.rounds.end()
     return undefined
   }
   return pace.rounds.begin({
     quorums: quorumsOf(mesh.members, plan),
-    times: roundTimes(settings.synchrony, plan, protocol.updateBits),
+    times: protocol.describeUpdates(plan).waitTimes(settings.synchrony),
     readyTimeoutMs: startTimeoutMs(settings, mesh.members.length),
     rules: recovery?.rules,
   })

@@ -19,7 +19,7 @@ import {
 } from '../../peer/services/attestations.ts'
 import { serveBlocks } from '../../peer/services/file-blocks.ts'
 import { type FetchFile, fileFetcher, serveFiles } from '../../peer/services/member-files.ts'
-import { usesCommitments } from '../../protocols/local-steps/commitments/commitment-messages.ts'
+import { usesCommitments } from '../../protocols/protocol.ts'
 import { canReturn } from '../../protocols/recovery-method.ts'
 import { maxAttackersByRole } from '../../protocols/roles.ts'
 import { combineFor } from '../../protocols/run-options.ts'

@@ -4,7 +4,6 @@ import { modelError } from '../../model/errors.ts'
 import { untrainedLength } from '../../model/learner.ts'
 import { digestOfColumns } from '../../model/trainer/feature-statistics.ts'
 import type { Trainer } from '../../model/trainer/trainer.ts'
-import { sendsExactParameters } from '../../protocols/local-steps/updates.ts'
 import type { ResolvedSwarm } from '../../swarm/resolve-swarm.ts'
 import { printable } from '../../util/coded-error.ts'
 import { hasBehaviour } from '../../util/editions/behaviours.ts'
@@ -33,7 +32,7 @@ function warnOfExactTables({ layout, dimension, script, tables, warnings }: Trai
 export function canBreakConstraints({ protocol, plan, settings }: ResolvedSwarm): boolean {
   if (protocol.localSteps === undefined)
     return (settings.training.scriptMomentum ?? settings.training.momentum) > 0
-  return !sendsExactParameters(plan) || plan.serverOptimiser?.kind === 'adam'
+  return !protocol.describeUpdates?.(plan).isExact || plan.serverOptimiser?.kind === 'adam'
 }
 
 interface Admission {

@@ -4,7 +4,7 @@ import { type Attack, forEachAttacker, parseAttacks } from '../../attack/parse-a
 import { parseBuiltInModel } from '../../model/built-in/built-in-models.ts'
 import { modelShape } from '../../model/files/model-file.ts'
 import { isModelFile } from '../../model/training/open-model.ts'
-import { parseServerOptimiser } from '../../protocols/local-steps/optimiser/parse-optimiser.ts'
+import { parseServerOptimiser } from '../../protocols/parse-optimiser.ts'
 import type { Protocol, ProtocolPlan } from '../../protocols/protocol.ts'
 import { parseProtocol } from '../../protocols/protocol-table.ts'
 import { listRoles, resultHolders } from '../../protocols/roles.ts'

@@ -8,21 +8,30 @@ import { CodedError } from '../../util/coded-error.ts'
 import { hasBehaviour } from '../../util/editions/behaviours.ts'
 import { oneOf, whole } from '../../util/parameter.ts'
 import { assessUnlessReliable } from '../guard.ts'
-import { type ProtocolPlan, protocolRow, type Traffic } from '../protocol.ts'
+import { agreedStatePhases } from '../parse-optimiser.ts'
+import { type ProtocolPlan, protocolRow, type Traffic, type UpdateDescription } from '../protocol.ts'
 import { describeRendezvous } from '../rendezvous.ts'
 import { serverless } from '../serverless.ts'
 import { modelTag } from '../tags.ts'
 import { AttackedDifferences } from './attacked-differences.ts'
 import { commitmentLengths, describeCommitments } from './commitments/commitment-messages.ts'
+import { roundTimes } from './commitments/round-times.ts'
+import { choosesCompressibleScales, fewRounds } from './error-feedback.ts'
 import { positionTags } from './fetch-position.ts'
 import { localSteps } from './local-steps.ts'
-import { agreedStatePhases } from './optimiser/parse-optimiser.ts'
 import { updateTags, updateWindow } from './positions.ts'
 import type { Bits } from './quantisation.ts'
 import { omitRepeatedModels } from './repeated-models.ts'
 import type { LocalStepsOptions } from './round.ts'
-import { isOutage } from './round-rule.ts'
-import { updateBytes, updateFormatOf } from './updates.ts'
+import { asInRounds, isOutage } from './round-rule.ts'
+import { quantisedLength } from './update-passes.ts'
+import {
+  maxExactParameters,
+  sendsExactParameters,
+  updateBytes,
+  updateDecoder,
+  updateFormatOf,
+} from './updates.ts'
 
 export const localStepsRow = protocolRow(
   'Robust local steps: peers train alone for several steps, and then exchange quantised updates. `training.steps` counts these rounds.',
@@ -43,6 +52,7 @@ export const localStepsRow = protocolRow(
       recommendsClamp: true,
       localSteps: local,
       updateBits: bits,
+      describeUpdates: (plan) => describeUpdates(plan, bits),
       canStream: true,
       recovery: {
         kind: 'catch-up',
@@ -54,6 +64,7 @@ export const localStepsRow = protocolRow(
         decodeModels: omitRepeatedModels,
       },
       attackedVectors: (mesh, plan) => new AttackedDifferences(mesh, updateFormatOf(bits, plan), plan),
+      attackedRule: asInRounds,
       maxRecipients: ({ n }) => n - 1,
       window: () => updateWindow,
       assess: (plan) =>
@@ -91,6 +102,21 @@ export const localStepsRow = protocolRow(
   // A script takes its local steps itself, so a round calls it once.
   { trainerDefaults: { local: 1 } },
 )
+
+function describeUpdates(plan: ProtocolPlan, bits: Bits): UpdateDescription {
+  const format = updateFormatOf(bits, plan)
+  const quantisedValues = quantisedLength(plan.dimension, format)
+  return {
+    bytes: updateBytes(plan.dimension, format),
+    quantisedValues,
+    isExact: sendsExactParameters(plan),
+    maxExactParameters,
+    decoder: updateDecoder(plan.dimension, format),
+    isCompressible: (steps) => choosesCompressibleScales(format, { ...plan, steps }),
+    hasLastingErrors: (rounds) => quantisedValues > 0 && rounds > 0 && rounds <= fewRounds,
+    waitTimes: (settings) => roundTimes(settings, plan, bits),
+  }
+}
 
 function modelExchangesOf(plan: ProtocolPlan, halvings: number): ModelExchanges {
   // All members must take equally many exchanges, and medoid 0.4.0 counts the evaluators for that.

@@ -29,20 +29,21 @@
  *     peers move towards the honest positions, and those are the same for all.
  * Figures and limits: docs/reference/protocols/local-steps.md.
  */
+
 import type { StepReport } from '../../agreement/step-report.ts'
 import { StepTimer } from '../../agreement/step-timer.ts'
 import type { Mesh } from '../../mesh/mesh.ts'
 import type { Learner } from '../../model/learner.ts'
+import { stateVectorCount } from '../parse-optimiser.ts'
 import type { RunOptions } from '../protocol.ts'
+import { usesCommitments } from '../protocol.ts'
 import { diskStore, pausingStore } from './block-store.ts'
 import { catchUp, firstProgress } from './catch-up.ts'
 import { finishCoarseRound, isCoarse } from './coarse-positions.ts'
-import { usesCommitments } from './commitments/commitment-messages.ts'
 import { CommittedRounds } from './commitments/committed-rounds.ts'
 import { errorFeedback } from './error-feedback.ts'
 import { watchHeldTensors } from './held-tensors.ts'
 import { MemberOptimiser } from './optimiser/member-optimiser.ts'
-import { stateVectorCount } from './optimiser/parse-optimiser.ts'
 import { PlainRounds } from './plain-rounds.ts'
 import { PublishedPositions } from './positions.ts'
 import { MissedRounds } from './returning/missed-rounds.ts'

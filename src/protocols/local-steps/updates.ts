@@ -30,9 +30,9 @@ import {
   type Vector,
 } from '../../util/stored-data.ts'
 import { bytesOf, declareFrozen } from '../../util/typed-array.ts'
+import { guardsMomentum } from '../parse-optimiser.ts'
 import { claimsSizes, type ProtocolPlan } from '../protocol.ts'
 import { encodeUpdatePass, type Feedback } from './encode-pass.ts'
-import { guardsMomentum } from './optimiser/parse-optimiser.ts'
 import { quantisedBytes } from './quantisation.ts'
 import {
   applyUpdatePass,

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { fixedOptimiserState } from '../../../src/agreement/step-report.ts'
 import { downloadAttested } from '../../../src/daemon/recovery/download-attested.ts'
 import { modelBytes } from '../../../src/daemon/recovery/handover.ts'
 import { attestationOf } from '../../../src/daemon/recovery/model-digest.ts'
 import type { StepModel } from '../../../src/daemon/recovery/model-source.ts'
 import { copiesAtOnce, roundsPerCopy, ServedModels } from '../../../src/daemon/recovery/served-models.ts'
-import { StoredOptimiserState } from '../../../src/protocols/local-steps/optimiser/stored-state.ts'
 import { VirtualClock } from '../../../src/sim/virtual-clock.ts'
 import { bytesOf } from '../../../src/util/typed-array.ts'
 
@@ -14,7 +14,7 @@ const vector = (first: number) => new Float32Array(dimension).map((_, i) => firs
 const modelOf = (step: number): StepModel => ({
   step,
   parameters: vector(step),
-  optimiserState: new StoredOptimiserState([bytesOf(vector(-step))]),
+  optimiserState: fixedOptimiserState([bytesOf(vector(-step))]),
 })
 const [wanted, later] = [modelOf(5), modelOf(6)]
 

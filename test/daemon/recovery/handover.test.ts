@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { fixedOptimiserState } from '../../../src/agreement/step-report.ts'
 import { decodeModel, fetchConfirmed, type HandoverOptions } from '../../../src/daemon/recovery/handover.ts'
 import type { StepModel } from '../../../src/daemon/recovery/model-source.ts'
 import { ServedModels } from '../../../src/daemon/recovery/served-models.ts'
-import { StoredOptimiserState } from '../../../src/protocols/local-steps/optimiser/stored-state.ts'
 import { simulate } from '../../../src/sim/world.ts'
 import { bytesOf } from '../../../src/util/typed-array.ts'
 
@@ -51,7 +51,7 @@ test("a model arrives with all of the optimiser's state or with none, and other 
   const model = {
     step: 10,
     parameters: Float32Array.of(1, 5),
-    optimiserState: new StoredOptimiserState(state),
+    optimiserState: fixedOptimiserState(state),
   }
   const file = fileOf(model)
   const decoded = decodeModel(file, 2, 2)

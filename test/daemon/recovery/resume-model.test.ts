@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { fixedOptimiserState } from '../../../src/agreement/step-report.ts'
 import { attestationOf } from '../../../src/daemon/recovery/model-digest.ts'
 import type { Attestation, StepModel } from '../../../src/daemon/recovery/model-source.ts'
 import { type ResumeOptions, resumeModel } from '../../../src/daemon/recovery/resume-model.ts'
-import { StoredOptimiserState } from '../../../src/protocols/local-steps/optimiser/stored-state.ts'
 import { VirtualClock } from '../../../src/sim/virtual-clock.ts'
 import { type Random, seededRandom } from '../../../src/util/prng.ts'
 import { bytesOf } from '../../../src/util/typed-array.ts'
@@ -132,7 +132,7 @@ test('an attacker that attests the right model and sends another one costs one d
 const stateOf = (value: number) => [bytesOf(Float32Array.of(value, -value))]
 const withState = (model: StepModel, value: number): StepModel => ({
   ...model,
-  optimiserState: new StoredOptimiserState(stateOf(value)),
+  optimiserState: fixedOptimiserState(stateOf(value)),
 })
 
 test("an attacker that sends the attested weights can neither change nor remove the optimiser's state", async () => {

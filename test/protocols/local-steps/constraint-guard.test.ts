@@ -2,8 +2,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { layoutOf } from '../../../src/model/flatten.ts'
 import { MemberOptimiser } from '../../../src/protocols/local-steps/optimiser/member-optimiser.ts'
-import { parseServerOptimiser } from '../../../src/protocols/local-steps/optimiser/parse-optimiser.ts'
 import { memoryStore } from '../../../src/protocols/local-steps/round-store.ts'
+import { parseServerOptimiser } from '../../../src/protocols/parse-optimiser.ts'
 import { seededRandom } from '../../../src/util/prng.ts'
 
 const steps = 12

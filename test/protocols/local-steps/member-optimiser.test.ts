@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { MemberOptimiser } from '../../../src/protocols/local-steps/optimiser/member-optimiser.ts'
-import { parseServerOptimiser } from '../../../src/protocols/local-steps/optimiser/parse-optimiser.ts'
 import { memoryStore } from '../../../src/protocols/local-steps/round-store.ts'
+import { parseServerOptimiser } from '../../../src/protocols/parse-optimiser.ts'
 
 /** A member with the model of round 7 catches up with the others' result of `step`. */
 async function catchUp(text: string, step: number) {

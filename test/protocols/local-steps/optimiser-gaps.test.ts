@@ -5,7 +5,6 @@ import type { StepReport } from '../../../src/agreement/step-report.ts'
 import type { Mesh } from '../../../src/mesh/mesh.ts'
 import { matchesTag } from '../../../src/mesh/tag.ts'
 import { wrapMesh } from '../../../src/mesh/wrap-mesh.ts'
-import { parseServerOptimiser } from '../../../src/protocols/local-steps/optimiser/parse-optimiser.ts'
 import { updateTags } from '../../../src/protocols/local-steps/positions.ts'
 import {
   encodeUpdate,
@@ -14,6 +13,7 @@ import {
   withSize,
   withTrainedNorm,
 } from '../../../src/protocols/local-steps/updates.ts'
+import { parseServerOptimiser } from '../../../src/protocols/parse-optimiser.ts'
 import { distance } from '../../../src/protocols/vectors.ts'
 import { constant } from '../../../src/sim/links.ts'
 import { memberName } from '../../../src/sim/world.ts'

@@ -1,8 +1,10 @@
 /** For each kind of stored file: how medoid writes and reads it, or why its damage needs no test here. */
+
 import assert from 'node:assert/strict'
 import { copyFile, readFile, writeFile } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
 import * as z from 'zod'
+import { fixedOptimiserState } from '../../../src/agreement/step-report.ts'
 import { readRecordedRun } from '../../../src/commands/shared/last-run.ts'
 import { recallFlags } from '../../../src/commands/swarm/remembered-flags.ts'
 import { repeatPublished } from '../../../src/daemon/recovery/publishing/repeat-published.ts'
@@ -15,7 +17,6 @@ import { readGraphFile } from '../../../src/model/graph/read-file.ts'
 import { RunRecord } from '../../../src/page/run-record.ts'
 import { readIdentity } from '../../../src/peer/identity.ts'
 import { readBookmark, writeBookmark } from '../../../src/privacy/bookmarks.ts'
-import { StoredOptimiserState } from '../../../src/protocols/local-steps/optimiser/stored-state.ts'
 import { openBestRound } from '../../../src/state/best-round.ts'
 import { readCheckpoint, writeCheckpoint } from '../../../src/state/checkpoint.ts'
 import { writeWithChecksumFile } from '../../../src/state/damage/checksum-file.ts'
@@ -149,7 +150,7 @@ export const stateKinds: Record<keyof typeof stateFiles, Kind | Kind[] | Exempti
   'own.onnx': onnx,
   'checkpoint.safetensors': atStart({
     write({ data }) {
-      const optimiserState = new StoredOptimiserState([bytesOf(values)])
+      const optimiserState = fixedOptimiserState([bytesOf(values)])
       return writeCheckpoint(data, { step: 6, parameters: values, optimiserState }, { run: 'a', steps: 9 })
     },
     async read({ data }) {

@@ -10,12 +10,14 @@
  * An update holds the digest of its sender's new position and the claimed size, so a commitment binds both. It names
  * its sender, so nobody can copy another member's commitment and then its update.
  */
+
 import { fixedBytes } from '../../../mesh/codec.ts'
 import type { PeerId, Step, Tag, TagDescription, TagPattern } from '../../../mesh/mesh.ts'
 import { trainerCount } from '../../../mesh/quorums.ts'
 import { matchesTag } from '../../../mesh/tag.ts'
 import { sha256, sha256Bytes, toHex } from '../../../util/digest.ts'
 import type { ProtocolPlan } from '../../protocol.ts'
+import { usesCommitments } from '../../protocol.ts'
 
 export const commitTags = { phase: 'gradient', kind: 'commit', round: 0 } as const satisfies TagPattern
 export const closingTags = { phase: 'gradient', kind: 'close', round: 0 } as const satisfies TagPattern
@@ -25,10 +27,6 @@ const closingBytes = (trainers: number) => sha256Bytes + Math.ceil(trainers / 8)
 
 export const commitmentCodec = fixedBytes(sha256Bytes)
 export const closingCodec = (trainers: number) => fixedBytes(closingBytes(trainers))
-
-/** Without attackers, there is nobody to hide an update from. */
-export const usesCommitments = ({ commitReveal, f }: Pick<ProtocolPlan, 'commitReveal' | 'f'>): boolean =>
-  commitReveal === true && f > 0
 
 /** @param updateDigest the SHA-256 of the update, in hexadecimal */
 export function commitmentTo(updateDigest: string, sender: PeerId, step: Step): Uint8Array {

@@ -7,6 +7,7 @@ import type { Step } from '../../../mesh/mesh.ts'
 import type { Slot } from '../../../model/flatten.ts'
 import { contentOf, readInto, type StoredBytes } from '../../../util/stored-data.ts'
 import { bytesOf } from '../../../util/typed-array.ts'
+import { agreedStatePhases, stateVectorCount } from '../../parse-optimiser.ts'
 import type { RunOptions } from '../../protocol.ts'
 import type { PublishedPositions } from '../positions.ts'
 import type { RoundStore } from '../round-store.ts'
@@ -14,7 +15,6 @@ import { trainedNormIn, withTrainedNorm } from '../updates.ts'
 import { constrainedTensorsPass } from './constraint-guard.ts'
 import { distancePass, maxResultNorm } from './gap-guard.ts'
 import { dropLeadPass, nesterovPass, serverAdamPass } from './optimiser-passes.ts'
-import { agreedStatePhases, stateVectorCount } from './parse-optimiser.ts'
 import {
   correctedAdamRate,
   type NesterovCoefficients,

@@ -12,9 +12,9 @@ import type { Kernel } from '../../../gar/kernels/simd/binary.ts'
 import type { BlockPass } from '../../../util/block-pass.ts'
 import type { BytesOrFile } from '../../../util/stored-data.ts'
 import { bytesOf } from '../../../util/typed-array.ts'
+import type { ServerAdamSettings } from '../../parse-optimiser.ts'
 import type { Move } from '../update-passes.ts'
 import { squaredNormOfRow } from './gap-guard.ts'
-import type { ServerAdamSettings } from './parse-optimiser.ts'
 import type { NesterovCoefficients } from './schedule.ts'
 
 export interface ServerOptimiserInput {

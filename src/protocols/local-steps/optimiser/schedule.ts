@@ -1,6 +1,6 @@
 /** The coefficients of the server optimiser in each round. They need only arithmetic that IEEE 754 defines exactly. */
 import type { Step } from '../../../mesh/mesh.ts'
-import type { NesterovSettings, ServerAdamSettings } from './parse-optimiser.ts'
+import type { NesterovSettings, ServerAdamSettings } from '../../parse-optimiser.ts'
 
 /** The rounds that the schedule spans. A continued run has a schedule of its own. If there are none, the optimiser rests. */
 export interface OptimisedRounds {

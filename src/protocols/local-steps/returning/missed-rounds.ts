@@ -4,12 +4,13 @@
  * Its own view of such a round is no guide: it has updates that came too late for the others, and does not count itself
  * as absent. So it asks them for the round's inputs. Among f + 1 equal answers, one is an honest member's.
  */
+
 import { waitingCallback } from '../../../agreement/step-report.ts'
 import type { PeerId, Step } from '../../../mesh/mesh.ts'
 import { withChildSignal } from '../../../util/signal.ts'
+import { usesCommitments } from '../../protocol.ts'
 import type { ReturnService, RoundInputs } from '../../return-service.ts'
 import { isCoarse } from '../coarse-positions.ts'
-import { usesCommitments } from '../commitments/commitment-messages.ts'
 import { updateTags } from '../positions.ts'
 import { agreeIfDue, approachOthers, type LocalStepsRun, loadModel } from '../round.ts'
 

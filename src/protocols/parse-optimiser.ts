@@ -1,6 +1,6 @@
 /** The setting `agreement.serverOptimiser`: `none`, `nesterov:momentum=0.3` or `adam:rate=0.01`. */
-import { agreementError } from '../../../agreement/errors.ts'
-import { printable } from '../../../util/coded-error.ts'
+import { agreementError } from '../agreement/errors.ts'
+import { printable } from '../util/coded-error.ts'
 import {
   badParameterSentence,
   between,
@@ -8,7 +8,7 @@ import {
   type ParameterValues,
   readParameters,
   splitName,
-} from '../../../util/parameter.ts'
+} from '../util/parameter.ts'
 
 // Founders sign the text as it is written. So these defaults, and the meaning of `auto`, may change only with an edition.
 const nesterovParameters = { momentum: between(0, 0.99, 0.3), decay: between(0, 1, 0.3) }
