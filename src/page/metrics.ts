@@ -1,5 +1,5 @@
 /** The metrics of a peer for Prometheus. Names and units follow Prometheus' conventions. */
-import { Counter, Gauge, Registry } from 'prom-client'
+import { Counter, Gauge, Registry } from '@prometheus-io/client'
 import type { DaemonStatus } from '../status/status.ts'
 import type { WatchedPeer } from './page-state.ts'
 

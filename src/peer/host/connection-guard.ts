@@ -7,13 +7,13 @@
  * sends too many frames. It also wraps the encryption layer (Noise), to learn which peer is at the other end.
  */
 import { noise } from '@chainsafe/libp2p-noise'
-import { yamux } from '@chainsafe/libp2p-yamux'
 import type {
   ConnectionEncrypter,
   MessageStream,
   SecuredConnection,
   StreamMuxerFactory,
 } from '@libp2p/interface'
+import { yamux } from '@libp2p/yamux'
 import type { Milliseconds, PeerId } from '../../mesh/mesh.ts'
 import { FrameCheck } from '../base/frame-check.ts'
 import { socketOf } from '../base/internals.ts'
