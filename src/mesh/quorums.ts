@@ -18,6 +18,8 @@ export class Quorums {
   readonly trainers: readonly PeerId[]
   /** This many trainers include an honest one. */
   readonly oneHonest: number
+  /** This many trainers include f + 1 honest ones. */
+  readonly honestMajority: number
   /** This many trainers are honest, so attackers cannot prevent such a quorum. */
   readonly allButF: number
   /** Two groups of this size share an honest trainer. With n <= 3f, which has no guarantee, the honest ones suffice. */
@@ -32,6 +34,7 @@ export class Quorums {
     this.#f = f
     const n = this.trainers.length
     this.oneHonest = f + 1
+    this.honestMajority = 2 * f + 1
     this.allButF = n - f
     this.witnesses = Math.min(this.allButF, Math.floor((n + f) / 2) + 1)
   }

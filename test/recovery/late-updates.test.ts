@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { largeDimension } from '../consortium/draw-return.ts'
 import { playOnDaemons } from '../consortium/on-daemons.ts'
+import { checkReturns } from '../consortium/returns.ts'
 
 test('after a return, nobody downloads the position of a member whose updates are all too late', async () => {
   const roles = ['trainer', 'trainer', 'trainer', 'casualty'] as const
@@ -14,4 +15,23 @@ test('after a return, nobody downloads the position of a member whose updates ar
     ],
   })
   assert.deepEqual(traffic.positions, [])
+})
+
+test('a member that ends a round after the others does not use an update that came too late for them', async () => {
+  const run = await playOnDaemons({
+    ...{ seed: 64, f: 2, rounds: 4, dimension: 24, roundLimitMs: 47_000 },
+    sites: [834, 834, 2_350, 834, 834, 2_370, 5_000].map((trainingMs) => ({
+      role: 'trainer',
+      trainingMs,
+      size: 100,
+    })),
+    // Both have committed. Site 1 keeps its connections, reveals just in time, and still waits when site 5 is back.
+    accidents: [
+      { kind: 'outage', sites: [5], round: 1, afterMs: 2_742, forMs: 40_000 },
+      { kind: 'outage', sites: [1], round: 1, afterMs: 3_395, forMs: 20_000 },
+    ],
+  })
+  assert.ok(run.log.result(0, 1)?.counted.includes(1))
+  assert.ok(!run.log.result(0, 1)?.counted.includes(5))
+  assert.ok((await checkReturns(run)).includes('checked: rounds from one model'))
 })

@@ -61,6 +61,12 @@ export class MemberTable {
     return this.#reached
   }
 
+  /** Whether f + 1 honest trainers have certainly ended `step`. */
+  isSettled(step: Step): boolean {
+    const { trainers, honestMajority } = this.#options.quorums
+    return trainers.filter((peer) => this.#rowOf(peer).committed > step).length >= honestMajority
+  }
+
   setConnected(connected: ReadonlySet<PeerId>, now: Milliseconds): void {
     for (const [peer, row] of this.#rows) {
       if (row.isConnected) row.lostAt = now

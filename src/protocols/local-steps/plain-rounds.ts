@@ -31,6 +31,11 @@ export class PlainRounds implements RoundExchange {
     return this.#positions.stepReachedBy(this.#quorums.oneHonest)
   }
 
+  /** Without commitments, each member decides by itself which updates it uses. */
+  isSettled(): boolean {
+    return false
+  }
+
   /** A swarm that pauses in an outage must not go on without the members whose positions are still being downloaded. */
   get neededPositions(): number {
     const { f, rule, wait } = this.#options

@@ -16,6 +16,8 @@ export interface RoundExchange {
   readonly catchUpMs: Milliseconds
   /** The same if it needs only updates. */
   readonly missedUpdatesMs: Milliseconds
+  /** Whether f + 1 honest trainers have ended `step` without waiting for this member, and can name its inputs. */
+  isSettled(step: Step): boolean
   /** Resolves once `reached` is at least `step`. */
   waitForStep(step: Step, signal: AbortSignal): Promise<void>
   /**

@@ -87,6 +87,10 @@ export class CommittedRounds implements RoundExchange {
     return this.#members.reached
   }
 
+  isSettled(step: Step): boolean {
+    return this.#members.isSettled(step)
+  }
+
   get neededPositions(): number {
     return this.#context.rules.updateQuorum
   }

@@ -46,7 +46,7 @@ export class MissedRounds {
     const wasCutOff = await this.#waitIfCutOff(step)
     // Attackers alone cannot raise a doubt, so they cannot delay a member in this way.
     this.#mayBeBehind = isLate || wasCutOff || this.#unsteady.size > options.f
-    const inputs = this.#mayBeBehind ? await this.#ask(step, isLate) : undefined
+    const inputs = this.#mayBeBehind ? await this.#ask(step, isLate) : await this.#inputsIfFewer(step)
     if (inputs !== undefined) await this.#leaveIfDiverged(step - 1)
     this.#unsteady.clear()
     return inputs && (await this.#gather(step, w, inputs)) ? inputs : undefined
@@ -82,6 +82,19 @@ export class MissedRounds {
       mesh.advance(step)
     }
     return { step, w }
+  }
+
+  /**
+   * A member that has revealed late also waits longer, and can get an update that the others have given up. Returns
+   * their inputs if it has all of them and more. So it never waits for an update that an attacker withholds.
+   */
+  async #inputsIfFewer(step: Step): Promise<RoundInputs | undefined> {
+    const { positions, exchange } = this.#run
+    const inputs = exchange.isSettled(step) ? await this.#ask(step) : undefined
+    if (inputs === undefined) return undefined
+    const own = positions.movedIn(step).flatMap(({ peer }) => (positions.entersRule(peer, step) ? peer : []))
+    const isFewer = inputs.senders.length < own.length && inputs.senders.every((peer) => own.includes(peer))
+    return isFewer ? inputs : undefined
   }
 
   /**
