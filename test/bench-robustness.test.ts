@@ -41,7 +41,7 @@ function taskWith(scores: Readonly<Record<string, number>>, defaults = {}): Task
 function campaignOf(tasks: Readonly<Record<string, Task>>, changes: Partial<Campaign> = {}): Campaign {
   return {
     tasks: new Map(Object.entries(tasks)),
-    methods: ['left-out', '0.5.0', 'default'].map((text) => parseMethod(text)),
+    methods: ['left-out', 'rule-only', 'default'].map((text) => parseMethod(text)),
     attacks: ['alie', 'sign-flip'],
     seeds: [1, 3],
     data: '',
@@ -95,11 +95,11 @@ test('harm is FedAvg without the attackers minus the worst mean over the seeds',
   const campaign = campaignOf({
     a: taskWith({
       'left-out none': 0.8,
-      '0.5.0 alie': 0.3,
-      '0.5.0 sign-flip': 0.5,
+      'rule-only alie': 0.3,
+      'rule-only sign-flip': 0.5,
       'default sign-flip': 0.7,
     }),
-    b: taskWith({ 'left-out none': 0.6, '0.5.0 alie': 0.3, 'default alie': 0.5, 'default ipm': 0 }),
+    b: taskWith({ 'left-out none': 0.6, 'rule-only alie': 0.3, 'default alie': 0.5, 'default ipm': 0 }),
   })
   const runs = await resume(campaign, path)
   // An attack that lacks a seed does not count.
@@ -107,17 +107,17 @@ test('harm is FedAvg without the attackers minus the worst mean over the seeds',
   runs.push(...(await resume({ ...campaign, attacks: ['zero'] }, path)))
   const lines = formatTables(summarise(campaign, runs)).split('\n')
   for (const line of [
-    '| a | 0.5.0 | `alie` | 3 | 0.320 (0.310 to 0.330) | 0.500 |',
+    '| a | rule-only | `alie` | 3 | 0.320 (0.310 to 0.330) | 0.500 |',
     '| a | default | `sign-flip` | 3 | 0.720 (0.710 to 0.730) | 0.100 |',
     '| b | 0.300 | 0.100 |',
     '| mean | 0.400 | 0.100 |',
-    '| ratio to 0.5.0 | 1.00 | 0.25 |',
+    '| ratio to rule-only | 1.00 | 0.25 |',
     '| b | default | zero | 3 | It was blind. |',
   ])
     assert.ok(lines.includes(line), `${line} is not in\n${lines.join('\n')}`)
 })
 
-test('0.5.0 and FedAvg lack the later defences, which the other rules keep', () => {
+test('rule-only and FedAvg lack the later defences, which the other rules keep', () => {
   const written = {
     f: 1,
     training: { steps: 9, softMask: 4 },
@@ -126,7 +126,7 @@ test('0.5.0 and FedAvg lack the later defences, which the other rules keep', () 
   }
   const of = (name: string) => changeSettings(written, parseMethod(name))
   const plain = { rule: 'lenient', modelRule: 'median' }
-  assert.deepEqual(of('0.5.0'), {
+  assert.deepEqual(of('rule-only'), {
     edition: 2,
     f: 1,
     training: { steps: 9 },
@@ -149,7 +149,7 @@ test('a built-in task runs the protocol with its attacker, and without that site
     split: { split: 'iid' },
     prepare: async (_, scratch) => ({ data: await writeSite(join(scratch, 'all'), rows) }),
   })
-  const methods = [parseMethod('left-out'), parseMethod('0.5.0')]
+  const methods = [parseMethod('left-out'), parseMethod('rule-only')]
   const campaign = campaignOf({ task }, { methods, attacks: ['sign-flip', 'sign-flip:from=9'], seeds: [1] })
   const [leftOut, attacked, idle] = await resume(campaign, join(await folderOf(t), 'runs.jsonl'))
   assert.deepEqual(

@@ -1,6 +1,6 @@
 /**
  * Attacks the rule `history` where its memory could be fooled, with and without the clamp. The task is MNIST at epsilon
- * 3. docs/reference/RULES.md has the table.
+ * 3.
  *
  *     npx node bench/privacy/break-history.ts [--records N] [--rule RULE]... [--seed N]... [--keep FILE]
  */

@@ -21,7 +21,7 @@ export interface Method {
 const training = ['training.softMask', 'agreement.serverOptimiser']
 const waiting = ['agreement.commitReveal', 'synchrony.waitForSlow']
 
-/** The settings that 0.5.0 and plain FedAvg lack. */
+/** The settings that `rule-only` and plain FedAvg lack. */
 export const laterDefences = [...training, ...waiting]
 
 const defaults = { overrides: [], without: [], sites: 'all', isBaseline: false } as const
@@ -41,7 +41,7 @@ const methods: Readonly<Record<string, Omit<Method, 'label' | 'set'>>> = {
   'left-out': { ...fedAvg, sites: 'honest' },
   'fedavg-optimised': { ...fedAvg, without: waiting },
   pooled: { ...fedAvg, sites: 'pooled' },
-  '0.5.0': {
+  'rule-only': {
     ...defaults,
     overrides: ['edition=2', 'agreement.rule=lenient>clamp'],
     without: laterDefences,

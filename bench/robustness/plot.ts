@@ -4,7 +4,7 @@ import { type Cell, meanCurve, type Row } from './summary.ts'
 
 const names: Readonly<Record<string, string>> = {
   default: 'medoid',
-  '0.5.0': 'medoid 0.5.0',
+  'rule-only': 'the rule without the defences',
   fedavg: 'FedAvg',
   'left-out': 'FedAvg without those sites',
   trmean: 'trimmed mean',

@@ -31,7 +31,7 @@ const { values, positionals } = parseArgs({
     method: {
       type: 'string',
       multiple: true,
-      default: ['fedavg', 'left-out', 'fedavg-optimised', 'pooled', '0.5.0', 'default'],
+      default: ['fedavg', 'left-out', 'fedavg-optimised', 'pooled', 'rule-only', 'default'],
     },
     attack: {
       type: 'string',

@@ -2,7 +2,7 @@
 import { type Cell, doubtsAbout, meanOf, overTasks, type Row, roundsToReach } from './summary.ts'
 
 /** The method with whose mean harm the others are compared. */
-const reference = '0.5.0'
+const reference = 'rule-only'
 
 const fixed = (value: number | undefined) => value?.toFixed(3) ?? ''
 

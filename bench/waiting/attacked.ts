@@ -1,7 +1,7 @@
 /**
  * Seven real daemons train a PyTorch script on Fashion-MNIST, with the settings of `medoid init --script` and a limit on a
  * round. Their speeds differ, the slowest daemon is frozen for a while, and the last site attacks the timing.
- * docs/reference/BENCHMARKS.md has the figures. Needs a build, and the variable PYTHON.
+ * Needs a build, and the variable PYTHON.
  *
  *     npx node bench/waiting/attacked.ts FASHION [--rounds 10] [--limit 30] [--outage 15] [--seed 11] [--attack ATTACK]...
  *

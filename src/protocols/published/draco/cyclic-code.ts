@@ -8,7 +8,7 @@
  * The n correct rows together form a codeword. Two different codewords differ in at least 2s+1 rows. So if at most s
  * rows are wrong, the correct codeword is still the nearest one, and the server can find the wrong rows.
  *
- * The weights have a closed form: docs/reference/protocols/draco.md#the-cyclic-code.
+ * All workers use the same 2s+1 weights, whose closed form is derived at `codeWeight`.
  */
 import {
   type Complex,
@@ -24,7 +24,7 @@ export interface CyclicCode {
   readonly s: number
   /** A worker sends a weighted sum of its gradients. These are the weights, one for each of its batches. */
   readonly weights: readonly Complex[]
-  /** The factor by which encoding can amplify relative rounding errors (docs/reference/protocols/draco.md, "Conditioning"). */
+  /** The factor by which encoding can amplify relative rounding errors. */
   readonly gain: number
   /** The worst-case factor by which decoding amplifies rounding errors (cyclic-locate.ts). */
   readonly separation: number
@@ -66,6 +66,18 @@ export function encodeRow({ weights }: CyclicCode, gradients: readonly Float32Ar
   return row
 }
 
+/**
+ * Returns c_j, the weight of a worker's j-th batch. The authors' code solves for it numerically instead.
+ *
+ * Let W[p][k] be the weight of batch k in the row of worker p, and w = exp(-2 pi i/n). Column k of W must be a
+ * polynomial in w^p of degree n-2s-1, with the constant term 1/sqrt(n). Its n-2s-1 zeros are the workers that do not
+ * hold batch k. So
+ *
+ *     W[p][p+j] = c_j = 1/sqrt(n) prod_{z=1}^{n-2s-1} (1 - w^-(j+z)),      j = 0 .. 2s.
+ *
+ * The degree makes correct rows orthogonal to the last 2s columns of the Fourier matrix (`syndromeColumns`). The
+ * constant term makes the sum of all correct rows, divided by sqrt(n), n times the mean gradient.
+ */
 function codeWeight(n: number, s: number, j: number): Complex {
   let product: Complex = { re: 1 / Math.sqrt(n), im: 0 }
   for (let z = 1; z < n - 2 * s; z++) {

@@ -146,8 +146,11 @@ export function decodeRows(
 
 /**
  * Returns one weight for each worker, such that the weighted sum of the encoded gradients is n times the mean gradient.
- * `leftOut` must list all workers with a wrong or missing answer; they get the weight 0. Derivation:
- * docs/reference/protocols/draco.md#decoding.
+ * `leftOut` must list all workers with a wrong or missing answer; they get the weight 0.
+ *
+ * With all rows correct, each weight is 1/sqrt(n). Leaving rows out changes that sum by a linear function of the
+ * syndromes, which are weighted sums of the rows themselves. Subtracting this change gives the weights. Of all valid
+ * weights, these have the least norm, so rounding errors grow least.
  */
 export function decodingWeights(code: CyclicCode, leftOut: ReadonlySet<number>): ComplexVector {
   const { n, s } = code

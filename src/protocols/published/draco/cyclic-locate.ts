@@ -12,7 +12,7 @@
  * Assumes: attackers do not know the random vectors when they send their rows.
  * Guarantees: with at most s wrong rows, `locateErrors` finds every error that is larger than rounding errors, or
  *   returns undefined.
- * Method and proof: docs/reference/protocols/draco.md#locating-errors.
+ * Proof: docs/reference/protocols/draco.md#the-cyclic-code.
  */
 import {
   addComplex,
@@ -174,7 +174,10 @@ function mostSuspicious(
 
 /**
  * Returns the coefficients of the error-locator polynomial. Its roots identify the workers that sent wrong data. The
- * coefficients come from a least-squares fit (docs/reference/protocols/draco.md, "Locating errors").
+ * coefficients come from a least-squares fit (Prony's method).
+ *
+ * Syndrome m is the sum of x_t u_t^m over the attackers t, where u_t = exp(2 pi i t/n), and x_t is proportional to the
+ * error of t. With r attackers, such a sequence satisfies a linear recurrence of order r, whose roots are their u_t.
  *
  * @param syndromes several sequences of checksums, computed from the workers' data
  * @param leftOut the workers that are already excluded. Their effect on the checksums is removed before the fit

@@ -11,8 +11,6 @@
  *
  * To save traffic, each server gets only a seed, and generates random shares from it. Random shares would not
  * add up to the right products, so the second server also gets a *correction*.
- *
- * docs/reference/protocols/two-server.md lists the masks and products under "Computing on shares".
  */
 import { lengthOf, type Ring, type Words } from './ring/ring.ts'
 

@@ -158,7 +158,8 @@ export function rangeResidual(ring: Ring, share: RangeProofShare, bits: number, 
   const offset = isFirst ? encodeFixedPoint(B, 0) : zeros(signedSumCount)
   // 1. The digits must add up to the true sums.
   const sumResidual = ring.subtract(ring.subtract(sumsFromBits(ring, proof, bits), offset), sums)
-  // 2. Every digit b must be 0 or 1, so b^2 - b = 0. With the mask v: b^2 = (b - v)^2 + 2 (b - v) v + v^2.
+  // 2. Every digit b must be 0 or 1, so b^2 - b = 0. Modulo 2^64 there is no other root, because b or b - 1 is odd.
+  //    With the mask v: b^2 = (b - v)^2 + 2 (b - v) v + v^2.
   const crossed = ring.multiply(opened, mask)
   const masked = ring.add(ring.add(crossed, crossed), squares)
   const square = isFirst ? ring.add(masked, ring.multiply(opened, opened)) : masked
