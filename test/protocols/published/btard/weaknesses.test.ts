@@ -89,3 +89,14 @@ test('if tau is far too small, everybody recomputes every gradient, and nobody i
     reports.map(({ gradients }) => gradients).join(),
   )
 })
+
+test('the run stops once more than f peers are banned', async () => {
+  const reversed = () => wrongGradient((gradient) => gradient.map((x) => -x))
+  const attackers = new Map([
+    [0, reversed()],
+    [1, reversed()],
+  ])
+  await assert.rejects(runProtocol({ ...common, n: 7, steps: 60, seed: 1, attackers }), (error) =>
+    isCodedError(error, 'AGREEMENT_BTARD_TOO_MANY'),
+  )
+})
