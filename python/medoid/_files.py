@@ -76,7 +76,8 @@ class FileWatch:
                 self._has_warned = True
                 warn(
                     f"{REPLACED} in round {self._round}, by its own last result from a file. So it trains alone. "
-                    "Load checkpoints only before medoid.join."
+                    "Load checkpoints only before medoid.join, and use no callback that restores weights, such as "
+                    "EarlyStopping."
                 )
         if self._has_warned or self._lines_left <= 0:
             self._stop()

@@ -166,11 +166,11 @@ export const modelSentences: Sentences<ModelProblem> = {
   MODEL_TRAINER_WASTES_BUDGET: (p) =>
     `The trainer has failed in ${p.steps} steps that were charged to the privacy ledger, so this member stops and keeps the rest of its budget. Fix the script, try it with medoid rehearse, and start the member again. The last failure: ${printable(p.reason, 1024)}`,
   MODEL_TRAINER_UNCHANGED: (p) =>
-    `The trainer returned the parameters unchanged in ${(p.steps ?? 0) > p.rounds ? `${p.unchangedSteps} of ${p.steps} steps, in ` : ''}${p.unchanged} of ${p.rounds} rounds. Check that it trains the object that it passed to medoid.join, in every round. In Python, a Lightning Trainer fits only once. List a site that only evaluates in membership.evaluators.`,
+    `The trainer returned the parameters unchanged in ${(p.steps ?? 0) > p.rounds ? `${p.unchangedSteps} of ${p.steps} steps, in ` : ''}${p.unchanged} of ${p.rounds} rounds. Check that it trains the object that it passed to medoid.join, in every round, and that no callback such as EarlyStopping restores earlier weights. In Python, a Lightning Trainer fits only once. List a site that only evaluates in membership.evaluators.`,
   MODEL_TRAINER_WARNING: (p) => `The trainer warns: ${printable(p.text, 1024)}`,
   MODEL_TRAINER_REPLACED: (p) => printable(p.text, 1024),
   MODEL_TRAINER_IGNORES_MODEL: (p) =>
-    `In several rounds up to round ${p.round}, the trainer's results did not depend on the swarm's model, so this member trains alone. Check that the script does not replace that model after receive, for example with a checkpoint or a copy of its own. If it trains until it converges, train less in a round.`,
+    `In several rounds up to round ${p.round}, the trainer's results did not depend on the swarm's model, so this member trains alone. Check that the script does not replace that model after receive, for example with a checkpoint, a copy of its own, or a callback such as EarlyStopping that restores weights. If it trains until it converges, train less in a round.`,
   MODEL_TRAINER_LOST_CONSTRAINT: ({ tensors, endangered }) => {
     const losses = tensors.slice(0, 3).map(({ name, lost }) => `the ${lost} of ${printable(name)}`)
     const found = [...tensors.map(({ name }) => name), ...endangered]

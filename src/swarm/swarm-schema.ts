@@ -217,9 +217,10 @@ export const swarmSchema = z.strictObject({
   edition: editionSetting,
   name: setting(
     'The display name of the swarm.',
-    textSetting('1 to 64 letters, digits, dots and dashes', /^[A-Za-z0-9][A-Za-z0-9.-]{0,63}$/).default(
-      'swarm',
-    ),
+    textSetting(
+      '1 to 64 ASCII letters (A to Z, a to z), digits, dots and dashes, with a letter or a digit first',
+      /^[A-Za-z0-9][A-Za-z0-9.-]{0,63}$/,
+    ).default('swarm'),
   ),
   n: setting(
     "Members that train, the founder included if it trains. The protocol's servers, if it has any, are added to them. Training starts when all members have joined, or after membership.waitForAbsentMs.",

@@ -217,7 +217,8 @@ def test_a_script_without_pytorch_that_loads_its_last_result_is_noticed(play, ca
         numpy.save(path, model["w"])
 
     play(model, *ROUNDS, train=train)
-    assert capsys.readouterr().err.count("replaces the swarm's model in round 2") == (way == "load")
+    printed = capsys.readouterr().err
+    assert printed.count("replaces the swarm's model in round 2") == printed.count("EarlyStopping") == (way == "load")
     assert sys.gettrace() is None
 
 

@@ -83,6 +83,10 @@ test('an error names the field, its value and the allowed values', () => {
     assert.throws(() => parseSwarmFile(file), { code, message }, file)
 })
 
+test('the error for a name with an umlaut says which letters are allowed', () => {
+  assert.throws(() => resolveSwarm({ name: 'Zürich' }), /ASCII letters \(A to Z, a to z\)/)
+})
+
 test('a listed swarm must list at least n - 1 peers besides the founder', async () => {
   const [one, two] = [(await newIdentity()).peer, (await newIdentity()).peer]
   const listed = (peers: string[]) => resolveSwarm({ n: 3, membership: { policy: 'listed', peers } })

@@ -448,7 +448,7 @@ test('a script that changes only its buffers, or reports NaN, gets one warning o
     'MODEL_TRAINER_NAN_OUTPUT',
     'MODEL_TRAINER_NAN_METRIC',
   ])
-  assert.match(trainer.warnings.all[0]?.message ?? '', /in 3 of 3 rounds/)
+  assert.match(trainer.warnings.all[0]?.message ?? '', /in 3 of 3 rounds.*EarlyStopping/)
   assert.deepEqual((await trainer.evaluate()).fromScript, { source: 'training', metrics: { dice: 0.5 } })
   await trainer.close()
 })
