@@ -1,4 +1,5 @@
 /** The types of `join`, and of the swarm that it returns. */
+import type { FieldsOf } from './plain-object.ts'
 
 /** A number, a tensor with one entry, or up to 32 of them in a list or an object, such as one for each class. */
 export type Metric =
@@ -11,18 +12,25 @@ export type Metric =
 /** Metrics by name, such as `{ samples: 600, loss: 0.3 }`. `samples` is the number of samples. */
 export type Metrics = Readonly<Record<string, Metric>>
 
+/** `Metrics`, or a `Given` type with the same kinds of fields. An interface lacks the index signature of `Metrics`. */
+export type MetricsInput<Given> = Metrics | (Given & FieldsOf<Given, Metric>)
+
+/** Every interface matches this type. It lets a program's own implementation of `send` read any metric. */
+// biome-ignore lint/suspicious/noExplicitAny: no other index signature accepts an interface
+type AnyFields = Readonly<Record<string, any>>
+
 /** Measures the model. medoid disposes of the tensors that the function returns. */
-export type Evaluate = () => Metrics | Promise<Metrics>
+export type Evaluate<Given = never> = () => MetricsInput<Given> | Promise<MetricsInput<Given>>
 
 /**
  * The lists name tensors, and a `*` matches any text. A layer's tensor has the name `2.kernel` by the layer's position,
  * and also matches `head/kernel` if the layer is named `head`.
  */
-export interface ClientOptions {
+export interface ClientOptions<Evaluated = never, Validated = never> {
   /** Measures the global model. medoid calls it periodically within `receive`. */
-  readonly evaluate?: Evaluate | undefined
+  readonly evaluate?: Evaluate<Evaluated> | undefined
   /** Like `evaluate`, on held-out training samples. After the run, medoid uses it to select a personalised model. */
-  readonly validate?: Evaluate | undefined
+  readonly validate?: Evaluate<Validated> | undefined
   /** Tensors to exchange although they are frozen. */
   readonly exchange?: readonly string[] | undefined
   /** Tensors that each member keeps for itself, in its state directory. */
@@ -53,7 +61,7 @@ export interface Swarm {
    */
   receive(): Promise<boolean>
   /** Sends the trained model, with the number of samples and with metrics such as the loss. */
-  send(metrics?: Metrics): Promise<void>
+  send<Given extends AnyFields = never>(metrics?: MetricsInput<Given>): Promise<void>
   /** Votes to end the run. The loop goes on until enough members have voted. */
   stop(): void
   /** Votes to end the run, trains no more, and waits for the final model. Call it after a loop that may `break`. */

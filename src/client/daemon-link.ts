@@ -6,6 +6,7 @@ import type { Hello, ScriptMessage, TrainerRequest, trainerVersion } from '../mo
 import { CodedError, reasonOf } from '../util/coded-error.ts'
 import { clientError } from './errors.ts'
 import { ModelMemory } from './model-memory.ts'
+import { say } from './output.ts'
 
 /** The value is repeated here, because its module loads zod. */
 const version: typeof trainerVersion = 1
@@ -76,11 +77,25 @@ export class DaemonLink implements ScriptLink {
     if (line === undefined || line.done) throw clientError({ code: 'CLIENT_CONNECTION_LOST' })
     const request: TrainerRequest = JSON.parse(line.value)
     if (request.kind !== 'abort') return request
-    const [code = ''] = request.reason.split(': ', 1)
-    throw new CodedError({ code }, request.reason.slice(`${code}: `.length))
+    throw abortError(request.reason)
   }
 
   write(answer: ScriptAnswer): void {
     this.#socket.write(`${JSON.stringify(answer)}\n`)
   }
+}
+
+/** medoid prints the reason itself. A stack trace before it would look like a bug in the script. */
+function abortError(reason: string): CodedError {
+  const [code = ''] = reason.split(': ', 1)
+  const error = new CodedError({ code }, reason.slice(`${code}: `.length))
+  error.stack = `${error}`
+  process.on('uncaughtExceptionMonitor', (uncaught) => {
+    const isHandled =
+      process.listenerCount('uncaughtException') > 0 || process.hasUncaughtExceptionCaptureCallback()
+    if (uncaught !== error || isHandled) return
+    say(`The script ends without a final model (${code}).`)
+    process.exit(1)
+  })
+  return error
 }

@@ -28,7 +28,13 @@ export class TensorExchange {
   /** @throws CLIENT_BAD_MODEL, CLIENT_BAD_VALUE */
   constructor(
     model: unknown,
-    { exchange = [], local = [], tables = [], exact = [], stableNames = false }: ClientOptions,
+    {
+      exchange = [],
+      local = [],
+      tables = [],
+      exact = [],
+      stableNames = false,
+    }: Omit<ClientOptions, 'evaluate' | 'validate'>,
   ) {
     const tensors = listTensors(model, stableNames)
     const [unfrozen, kept] = [matching(tensors, exchange), matching(tensors, local)]

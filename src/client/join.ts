@@ -6,7 +6,8 @@ import { phase } from './environment.ts'
 import { clientError } from './errors.ts'
 import { TensorExchange } from './exchange.ts'
 import { downloadValues, listTensors } from './model-tensors.ts'
-import type { Model } from './model-types.ts'
+import type { ModelInput } from './model-types.ts'
+import { warnOfOldNode } from './node-version.ts'
 import { isPlainObject } from './plain-object.ts'
 import { SwarmLoop } from './swarm-loop.ts'
 
@@ -40,7 +41,11 @@ const unsupported = [
  * @param model is changed in place
  * @throws CLIENT_BAD_MODEL, CLIENT_BAD_VALUE, CLIENT_UNSUPPORTED, CLIENT_NO_DAEMON
  */
-export async function joinSwarm(model: Model, options: ClientOptions = {}): Promise<Swarm> {
+export async function joinSwarm<Parts = never, Evaluated = never, Validated = never>(
+  model: ModelInput<Parts>,
+  options: ClientOptions<Evaluated, Validated> = {},
+): Promise<Swarm> {
+  warnOfOldNode()
   checkOptions(options)
   const { evaluate, validate } = options
   await downloadValues(listTensors(model))

@@ -5,7 +5,7 @@ import { decodeVerified } from '../model/files/tensor-checksum.ts'
 import { reasonOf } from '../util/coded-error.ts'
 import { clientError, someOf } from './errors.ts'
 import { listTensors } from './model-tensors.ts'
-import type { Model } from './model-types.ts'
+import type { ModelInput } from './model-types.ts'
 
 /**
  * Loads files such as `model.safetensors` into a model that is built like the one that has trained them. Together
@@ -14,7 +14,10 @@ import type { Model } from './model-types.ts'
  *
  * @throws CLIENT_BAD_MODEL, MODEL_FILE_FAILED, MODEL_FILE_DAMAGED, MODEL_SAFETENSORS_*
  */
-export async function loadWeights(model: Model, ...paths: readonly string[]): Promise<void> {
+export async function loadWeights<Parts = never>(
+  model: ModelInput<Parts>,
+  ...paths: readonly string[]
+): Promise<void> {
   const files = await Promise.all(paths.map(readTensors))
   const stored = new Map(files.flat().map((tensor) => [tensor.name, tensor]))
   const [usual, stable] = [listTensors(model), listTensors(model, true)]

@@ -1,6 +1,6 @@
 /** Lists the tensors of a script's model, with names that are equal at all members. */
 import { clientError } from './errors.ts'
-import type { ShapedArray, TfLayer, TfLayersModel, TfVariable } from './model-types.ts'
+import type { ShapedArray, TfLayer, TfLayersModel, TfVariable, TfWeight } from './model-types.ts'
 import { filledTensor, withValues } from './native-tensors.ts'
 import { isPlainObject } from './plain-object.ts'
 import { downloadTensors, isTfTensor } from './tf-engine.ts'
@@ -28,7 +28,7 @@ export interface ScriptTensor {
 }
 
 /** TensorFlow.js updates these statistics in every training, even if their layer is frozen. */
-const statisticsPattern = /(?:^|[./_])(?:moving_?(?:mean|variance)|running_?(?:mean|var))(?:_\d+)?$/i
+export const statisticsPattern = /(?:^|[./_])(?:moving_?(?:mean|variance)|running_?(?:mean|var))(?:_\d+)?$/i
 
 /** A deeper object is no model, and may contain itself. */
 const maxDepth = 16
@@ -62,6 +62,7 @@ function tensorsIn(part: unknown, path: readonly string[], stableNames: boolean)
   }
   if (isVariable(part) && part.dtype === 'float32')
     return [variableTensor(part, name, [part.name], part.trainable)]
+  if (isLayerWeight(part)) return weightTensors(part, name)
   if (isFloatArray(part)) return [arrayTensor({ data: part, shape: [part.length] }, name)]
   if (isShapedArray(part)) return [arrayTensor(part, name)]
   const entries = path.length < maxDepth ? entriesOf(part) : undefined
@@ -99,7 +100,7 @@ function layerTensors(
   return weights.flatMap((weight) => {
     const variable = weight.read() as TfVariable
     if (variable.dtype !== 'float32') return []
-    const kind = weight.originalName.slice(weight.originalName.lastIndexOf('/') + 1)
+    const kind = kindOf(weight)
     // A bidirectional layer, for example, has two kernels.
     const count = counts.get(kind) ?? 0
     counts.set(kind, count + 1)
@@ -110,6 +111,16 @@ function layerTensors(
     return { ...tensor, kind, isTable: kind === 'embeddings' }
   })
 }
+
+/** An entry of a list such as `model.trainableWeights`. As in a layer, an integer weight is ignored. */
+function weightTensors(weight: TfWeight, name: string): ScriptTensor[] {
+  const variable = weight.read() as TfVariable
+  if (variable.dtype !== 'float32') return []
+  const tensor = variableTensor(variable, name, [weight.originalName], variable.trainable)
+  return [{ ...tensor, isTable: kindOf(weight) === 'embeddings' }]
+}
+
+const kindOf = ({ originalName }: TfWeight) => originalName.slice(originalName.lastIndexOf('/') + 1)
 
 function variableTensor(
   variable: TfVariable,
@@ -165,7 +176,7 @@ function unknownPart(subject: string, part: unknown) {
   const remedy =
     part instanceof Promise
       ? 'Await it first'
-      : 'Pass a tf.LayersModel, or a list or a plain object of such models, built layers, tf.Variables of float32, Float32Arrays and Float64Arrays'
+      : 'Pass a tf.LayersModel, or a list or a plain object of such models, built layers, their weights, tf.Variables of float32, Float32Arrays and Float64Arrays'
   return clientError({ code: 'CLIENT_BAD_MODEL', reason: `${subject} has the type ${kind}`, remedy })
 }
 
@@ -181,6 +192,11 @@ function isShapedArray(part: unknown): part is ShapedArray {
 }
 
 export const isVariable = (part: unknown): part is TfVariable => isTfTensor(part) && 'assign' in part
+
+function isLayerWeight(part: unknown): part is TfWeight {
+  const { originalName, read } = Object(part)
+  return typeof originalName === 'string' && typeof read === 'function'
+}
 
 function isBuiltLayer(part: unknown): part is Omit<TfLayersModel, 'layers'> {
   const { getWeights, weights } = Object(part)

@@ -1,4 +1,5 @@
 /** What a script may train. The types are structural, so they need no installation of TensorFlow.js. */
+import type { FieldsOf } from './plain-object.ts'
 
 /** A `tf.Variable`. */
 export interface TfVariable {
@@ -38,7 +39,10 @@ export interface ShapedArray {
   readonly shape: readonly number[]
 }
 
-type ModelPart = Model | TfLayer | TfVariable | Float32Array | Float64Array | ShapedArray
+type ModelPart = Model | TfLayer | TfWeight | TfVariable | Float32Array | Float64Array | ShapedArray
 
-/** A `tf.LayersModel`, or a list or an object of models, layers, `tf.Variable`s and typed arrays. It is changed in place. */
+/** A `tf.LayersModel`, or a list or an object of models, layers, their weights, `tf.Variable`s and typed arrays. It is changed in place. */
 export type Model = TfLayersModel | readonly ModelPart[] | { readonly [name: string]: ModelPart }
+
+/** A `Model`, or a `Given` type with the same kinds of fields, such as an interface. */
+export type ModelInput<Given> = Model | (Given & FieldsOf<Given, ModelPart>)

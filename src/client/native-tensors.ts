@@ -33,7 +33,8 @@ export function withValues<T>(variable: TfVariable, use: (values: Float32Array) 
     engine?.backendName === 'tensorflow' && engine.backend.tensorMap?.get(variable.dataId)?.values === null
   const values = variable.dataSync() as Float32Array
   const result = use(values)
-  if (isCopy) freeArray(values)
+  // Node.js 20 cannot free an array.
+  if (isCopy && 'transfer' in ArrayBuffer.prototype) freeArray(values)
   return result
 }
 

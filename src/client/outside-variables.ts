@@ -3,7 +3,7 @@
  * layer inside a custom layer. python/medoid/_outside.py does the same for PyTorch.
  */
 import { someOf } from './errors.ts'
-import { isVariable, type ScriptTensor, sizeOfShape } from './model-tensors.ts'
+import { isVariable, type ScriptTensor, sizeOfShape, statisticsPattern } from './model-tensors.ts'
 import type { TfVariable } from './model-types.ts'
 import { withValues } from './native-tensors.ts'
 import { warn } from './output.ts'
@@ -55,11 +55,15 @@ export class OutsideVariables {
     this.#unwatch = undefined
   }
 
-  /** Warns of the last round's variables. One that changes without a gradient is a copy, such as FedProx's anchor. */
+  /**
+   * Warns of the last round's variables. Other than a moving statistic, one that changes without a gradient is a copy,
+   * such as FedProx's anchor.
+   */
   report(tensors: readonly ScriptTensor[]): void {
     const outside = this.#outsideOf(tensors)
     const isConstant = (one: TfVariable) => this.#versions.get(one) === one.dataId
-    const trained = outside.filter((one) => this.#withGradient.has(one) && !isConstant(one))
+    const isLearnt = (one: TfVariable) => this.#withGradient.has(one) || statisticsPattern.test(one.name)
+    const trained = outside.filter((one) => isLearnt(one) && !isConstant(one))
     this.#warnOnce('trained', trained)
     this.#warnOnce('constant', outside.filter(isConstant))
   }

@@ -94,9 +94,11 @@ function singleNumber(value: unknown): number | undefined {
 
 /** Returns the entries of a metric, or as text the reason why it is left out. */
 function spread(name: string, value: unknown, taken: ReadonlyMap<string, number>): Entry[] | string {
-  const found = entriesIn(name, value)
-    .take(maxEntries + 1)
-    .toArray()
+  const found: (Entry | string)[] = []
+  for (const entry of entriesIn(name, value)) {
+    found.push(entry)
+    if (found.length > maxEntries) break
+  }
   const entries = found.filter((entry) => typeof entry !== 'string')
   const problem = found.find((entry) => typeof entry === 'string')
   const [first] = entries

@@ -1,6 +1,7 @@
 /** The loop of a script: receive and send. */
 import { reasonOf } from '../util/coded-error.ts'
-import type { ClientOptions, Metrics, Swarm } from './api.ts'
+import type { Swarm } from './api.ts'
+import { CheckpointWatch } from './checkpoint-watch.ts'
 import { runsUnfrozenCode } from './code-watch.ts'
 import type { ScriptLink, ScriptRequest } from './daemon-link.ts'
 import { phase } from './environment.ts'
@@ -23,7 +24,7 @@ interface LoopParts {
   /** Undefined without medoid. */
   readonly memory: ModelMemory | undefined
   readonly exchange: TensorExchange
-  readonly measures: Pick<ClientOptions, 'evaluate' | 'validate'>
+  readonly measures: Readonly<Record<'evaluate' | 'validate', (() => unknown) | undefined>>
 }
 
 export class SwarmLoop implements Swarm {
@@ -32,6 +33,7 @@ export class SwarmLoop implements Swarm {
   readonly steps: number
   readonly #parts: LoopParts
   readonly #local: LocalFile
+  readonly #checkpoints: CheckpointWatch | undefined
   readonly #outside = new OutsideVariables()
   /** Searching the loaded code is slow, so it happens once for each kind of request. */
   readonly #isUnfrozenAfter = new Map<string, boolean>()
@@ -47,6 +49,7 @@ export class SwarmLoop implements Swarm {
     this.#parts = parts
     this.steps = parts.link.steps
     this.#local = new LocalFile(() => parts.exchange.localTensors())
+    this.#checkpoints = CheckpointWatch.open(parts.exchange)
     if (parts.memory !== undefined) this.#reportFailureAtExit()
   }
 
@@ -58,7 +61,7 @@ export class SwarmLoop implements Swarm {
     return this.#awaitRound()
   }
 
-  async send(metrics: Metrics = {}): Promise<void> {
+  async send(metrics: unknown = {}): Promise<void> {
     if (this.#state !== 'training') throw clientError({ code: 'CLIENT_OUT_OF_TURN', call: 'send' })
     this.#state = 'idle'
     this.#sending = this.#sendTrained(metrics)
@@ -87,6 +90,7 @@ export class SwarmLoop implements Swarm {
         const request = await link.read()
         await this.#local.restore(request.swarms)
         if (memory !== undefined) exchange.load(memory)
+        this.#checkpoints?.noteReceived()
         if (request.kind === 'evaluate' || request.kind === 'validate') await this.#measure(request.kind)
         else {
           if (request.kind === 'train') this.#beginRound(request)
@@ -115,7 +119,7 @@ export class SwarmLoop implements Swarm {
     this.#state = 'training'
   }
 
-  async #sendTrained(metrics: Metrics): Promise<void> {
+  async #sendTrained(metrics: unknown): Promise<void> {
     const { link, memory, exchange } = this.#parts
     const recorder = this.#endRecording()
     // Other backends are read at once, because a script that does not await `send` may go on to free its tensors.
@@ -123,6 +127,7 @@ export class SwarmLoop implements Swarm {
       await Promise.all([exchange.download(), downloadTensors(metrics), recorder?.download()])
     const report = this.#reportOf('train', metrics, 'The argument of send')
     if (memory !== undefined) exchange.store(memory)
+    this.#checkpoints?.noteTrained()
     exchange.warnOfChangedFrozen()
     this.#outside.report(exchange.allTensors())
     const keepsWeights = exchange.keepsWeights || this.#outside.hasFound
@@ -170,6 +175,7 @@ export class SwarmLoop implements Swarm {
     await this.#local.save()
     // A script may still read a setting after its loop.
     process.once('exit', warnOfUnreadSettings)
+    process.once('exit', () => this.#checkpoints?.report())
   }
 
   readonly #rememberFailure = (error: unknown): never => {

@@ -56,6 +56,25 @@ test('a script that ends early with the exit code 0 has failed, and medoid says 
   await assert.rejects((await startLine(t, 'samples')).train([2]), /CLIENT_BAD_VALUE: samples is negative/)
 })
 
+test("medoid's refusal ends a script without a stack trace, whether or not the script prints the error", async (t) => {
+  // medoid kills an aborted script after a few seconds, which a busy machine can exceed.
+  t.mock.timers.enable({ apis: ['setTimeout'] })
+  const outputOf = async (file: string) => {
+    const lines: string[] = []
+    const command = `${node} ${quoted(join(import.meta.dirname, file))} {}; echo exit code $?`
+    const { script } = await startScript(t, command, { onOutput: (line) => lines.push(line) })
+    await script.abort('PRIVACY_UNSUPPORTED: The script adds no noise.')
+    return lines.sort()
+  }
+  assert.deepEqual(await outputOf('saves.mjs'), [
+    'exit code 1',
+    'medoid: The script ends without a final model (PRIVACY_UNSUPPORTED).',
+  ])
+  const printed = (await outputOf('variables.mjs')).join('\n')
+  assert.match(printed, /PRIVACY_UNSUPPORTED: The script adds no noise/)
+  assert.doesNotMatch(printed, /^ +at /m)
+})
+
 test('the hints for a script in JavaScript do not speak of Python', async (t) => {
   const evaluating = (code: string) =>
     startScript(t, `cd / && ${node} --input-type=module -e ${quoted(code)}`)
