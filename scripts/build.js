@@ -5,6 +5,7 @@ import { fileURLToPath } from 'node:url'
 import { build } from 'esbuild'
 import { bundleSources } from './bundle.ts'
 import { compileKernels, compileRing } from './compile-kernels.ts'
+import { writeCommonJsTypes } from './packaging/commonjs-types.ts'
 import { digestFile, sourceDigest } from './source-digest.js'
 
 // The runner of the tests has built dist/, and other tests are using it.
@@ -45,4 +46,5 @@ const { status } = spawnSync(process.execPath, [tsc, '-p', 'tsconfig.build.json'
 })
 if (status !== 0) process.exit(status ?? 1)
 await bundleSources(Object.keys(metafile.inputs))
+await writeCommonJsTypes()
 writeFileSync(digestFile, digest)

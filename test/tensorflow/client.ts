@@ -67,6 +67,32 @@ test('stable names and files fit a model however it was built, and a hidden laye
   ])
 })
 
+test('a list of weights trains, and no weight changes outside the exchange in silence', async (t) => {
+  const trainOnce = async (joined: string) => {
+    const command = nodeCommand(join(project, 'weights.mjs'), joined)
+    const { script, train, end, warnings } = await startScript(t, command)
+    const start = await script.readFirstModel()
+    const { model, report } = await train(start)
+    assert.notDeepEqual(model, start)
+    assert.equal(await end(model), undefined)
+    return {
+      buffers: script.tensors.script?.buffers,
+      keepsWeights: report.keepsWeights,
+      warnings: warnings(),
+    }
+  }
+  assert.deepEqual(await trainOnce('weights'), { buffers: 4, keepsWeights: false, warnings: '' })
+
+  const withoutStatistics = await trainOnce('trainableWeights')
+  assert.match(withoutStatistics.warnings, /The script trains norm\/moving_mean \[2\], norm\/moving_variance/)
+  assert.ok(withoutStatistics.keepsWeights)
+
+  // TensorFlow.js still trains a frozen model that is the first part of a sequential one.
+  const thawed = await trainOnce('frozenBase')
+  assert.match(thawed.warnings, /which medoid took as frozen/)
+  assert.ok(thawed.keepsWeights)
+})
+
 test('arrays and clones that a script keeps are neither overwritten nor freed', async (t) => {
   const { script, train, end, told } = await startScript(t, nodeCommand(join(project, 'kept.cjs')))
   const start = await script.readFirstModel()
