@@ -1,54 +1,61 @@
-/** docs/reference/LIMITS.md lists every limit with its value, except the sizes of frames in WIRE-PROTOCOLS.md. */
+/** Each constant that docs/reference/LIMITS.md or WIRE-PROTOCOLS.md names has the value that stands beside it. */
 import assert from 'node:assert/strict'
-import { readFileSync } from 'node:fs'
+import { globSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { test } from 'node:test'
-import * as announcement from '../../src/gossip/announcement.ts'
 import * as chunks from '../../src/gossip/chunks.ts'
 import * as datagram from '../../src/gossip/datagram.ts'
 import * as pullFrames from '../../src/gossip/pull-frames.ts'
-import { maxPeerIdLength } from '../../src/gossip/wire.ts'
-import * as early from '../../src/mesh/early-messages.ts'
-import * as relayTimes from '../../src/mesh/relay-times.ts'
-import { maxTagLength } from '../../src/mesh/tag.ts'
 import * as peer from '../../src/peer/limits.ts'
 import { isCodedError } from '../../src/util/coded-error.ts'
+import { inlineCode, pageOf, root, tableRows } from '../markdown.ts'
 
-const rows = ['LIMITS.md', 'WIRE-PROTOCOLS.md']
-  .flatMap((page) =>
-    readFileSync(new URL(`../../docs/reference/${page}`, import.meta.url), 'utf8').split('\n'),
-  )
-  .filter((line) => line.startsWith('|'))
-
-/** Every number that these modules export, and the defaults of the limits that swarms may set. */
-const limits = Object.entries({
-  ...announcement,
-  ...chunks,
+const exported: Readonly<Record<string, unknown>> = {
   ...datagram,
   ...pullFrames,
-  ...early,
-  ...relayTimes,
   ...peer,
   ...peer.defaultHostLimits,
   ...peer.defaultWireLimits,
-  maxPeerIdLength,
-  maxTagLength,
-}).filter((entry): entry is [string, number] => typeof entry[1] === 'number')
+}
 
-/** Sizes that belong to a format. They limit nothing. */
-const formatSizes = new Set(['keyIdBytes', 'datagramKeyBytes'])
+const sources = globSync('src/**/*.ts', { cwd: root })
+  .map((file) => readFileSync(join(root, file), 'utf8'))
+  .join('\n')
 
-test('the manual has a row with the value of every limit', () => {
-  for (const [name, limit] of limits) {
-    if (formatSizes.has(name)) continue
-    const value = limit.toLocaleString('en')
-    const isDocumented = rows.some((row) => {
-      const cells = row.split('|').map((cell) => cell.trim())
-      const hasValue = cells.some((cell) => cell === value || cell.split(', ').includes(value))
-      return row.includes(`\`${name}\``) && hasValue
-    })
-    assert.ok(isDocumented, `add a row to docs/reference/LIMITS.md: the limit \`${name}\` is ${value}`)
-  }
-})
+/** Finds a constant of any other module, also a private one. It must be a number, or a product or power of two numbers. */
+function literalValue(name: string): number {
+  const pattern = `^(?:export )?const ${name} = ([\\d_]+)(?: (\\*+) (\\d+))?$`
+  const [match, ...others] = sources.matchAll(new RegExp(pattern, 'gm'))
+  assert.ok(match !== undefined && others.length === 0, `src must have exactly one constant ${name}`)
+  const [, left = '', operator, right = '1'] = match
+  const number = Number(left.replaceAll('_', ''))
+  return operator === '**' ? number ** Number(right) : number * Number(right)
+}
+
+/** Formats a constant, or a field such as `memberAllowance.pings`, as the manual does. */
+function formatLimit(path: string): string {
+  const [name = '', field] = path.split('.')
+  const constant = exported[name] ?? literalValue(name)
+  const limit = field ? (constant as Record<string, peer.Allowance>)[field] : constant
+  if (typeof limit === 'number') return limit.toLocaleString('en')
+  const { atOnce, perSecond } = limit as peer.Allowance
+  return `${atOnce.toLocaleString('en')}, and ${perSecond.toLocaleString('en')} more each second`
+}
+
+for (const [page, column] of [
+  ['LIMITS.md', 1],
+  ['WIRE-PROTOCOLS.md', 2],
+] as const)
+  test(`${page} has the value of each constant that it names`, () => {
+    const rows = tableRows(pageOf(`docs/reference/${page}`)).filter((row) =>
+      /^`[a-z]/.test(row[column] ?? ''),
+    )
+    assert.ok(rows.length > 15, `only ${rows.length} constants were found`)
+    for (const row of rows) {
+      const names = inlineCode({ text: row[column] ?? '' })
+      assert.equal(row[column + 1], names.map(formatLimit).join(', '), names.join())
+    }
+  })
 
 test('limits that contradict each other are rejected', () => {
   peer.checkLimits(peer.defaultWireLimits)
