@@ -70,7 +70,7 @@ test('a step computes the expected batch plus four deviations, by the noised cou
     const privacy = { sampling: 0.1, noise: 1, countNoise: 1, clip: 1, counts: [90] }
     const gradients = await openPrivateGradients(
       network,
-      { ...format, size, read },
+      { ...format, size, read, readTargets: () => assert.fail(), close: async () => {} },
       { ...privacy, randomFor: () => seededRandom(1) },
     )
     t.after(gradients.close)
