@@ -106,7 +106,7 @@ function* oneDownload({ log, traffic }: PlayedRun) {
   const { consortium } = log
   if (hasAttacker(log) || !consortium.isLarge) return
   // On the slowest links, members pull half of these small updates from a mirror too, even in an undisturbed run.
-  const hedging = consortium.mbitPerSecond === 0.25 && consortium.sites.length > 4 ? 1.5 : 1
+  const hedging = consortium.mbitPerSecond === 0.25 ? 1.5 : 1
   // A break costs a frame, which is half of this small model. FedAdam's longer download may then change its sender too.
   const isResumed =
     consortium.serverOptimiser === 'adam' && consortium.accidents.some(({ dropsAt }) => dropsAt)
