@@ -55,7 +55,13 @@ import {
 } from './defaults/private-defaults.ts'
 import { readFactsFile } from './facts-file.ts'
 import { shareOfMnist } from './privacy-forecast.ts'
-import { continuedSettings, copyKeyAndModel, readEarlierRun, takeOverOptions } from './take-over.ts'
+import {
+  continuedSettings,
+  copyKeyAndModel,
+  divergenceWarning,
+  readEarlierRun,
+  takeOverOptions,
+} from './take-over.ts'
 
 export interface InitFlags {
   /** The swarm file to create. */
@@ -135,6 +141,7 @@ export async function init({ file, set, ...flags }: InitFlags, print: (line: str
   const choice = { isNewRun: true, peer: earlier?.peer }
   const data = flags.data ?? (await chooseStateDirectory({ kind: 'found', swarm }, choice))
   await makeStateDirectory(data)
+  const divergence = earlier && (await divergenceWarning(earlier))
   if (earlier !== undefined) await copyKeyAndModel(earlier, data, file)
   const { peer } = await writingDirectory(data, () => readOrCreateIdentity(keyPath(data)))
   if (flags.admit?.includes(peer)) throw badAdmission(peer)
@@ -158,6 +165,7 @@ export async function init({ file, set, ...flags }: InitFlags, print: (line: str
   const founded = { ...swarm, document: { founder: peer } }
   for (const line of toleranceLines(founded, 13)) print(line)
   for (const note of notes) print(`note         ${note}`)
+  if (divergence !== undefined) print(`warning      ${divergence}`)
   const idleWait = idleWaitWarning(founded)
   if (idleWait !== undefined) print(`warning      ${idleWait.message}`)
   if (standing !== 'proven' && settings.n <= 3 && settings.f > 0)

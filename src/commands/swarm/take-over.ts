@@ -5,6 +5,7 @@ import { basename, dirname, extname, join } from 'node:path'
 import { daemonError } from '../../daemon/errors.ts'
 import type { SwarmOrigin } from '../../daemon/membership/find-swarm.ts'
 import { readSignedNames } from '../../daemon/membership/member-names.ts'
+import { listSome } from '../../data/findings.ts'
 import { readWeights } from '../../model/files/weight-files.ts'
 import { isModelFile } from '../../model/training/open-model.ts'
 import { readIdentity } from '../../peer/identity.ts'
@@ -92,6 +93,17 @@ function inheritsAutoTables(swarm: ResolvedSwarm): boolean {
     settings.privacy === undefined &&
     ignoresAutoTables(swarm)
   )
+}
+
+/** Returns a warning if the run's model has diverged. Negative infinity does not count, because attention masks hold it. */
+export async function divergenceWarning({ data, model }: RunToTakeOver): Promise<string | undefined> {
+  if (model === undefined) return undefined
+  const { names } = await readWeights(modelPath(data), new Set())
+  const { tensors } = await readWeights(modelPath(data), new Set(names))
+  const isBroken = (value: number) => Number.isNaN(value) || value === Number.POSITIVE_INFINITY
+  const broken = tensors.filter(({ values }) => values.some(isBroken)).map(({ name }) => name)
+  if (broken.length === 0) return undefined
+  return `the model of ${data} has diverged, and has NaN or infinity in ${listSome(broken)}. Training cannot go on from it. In the new file, set weights to an earlier model or to none`
 }
 
 /** Returns the files that the new swarm file `file` needs beside it: by setting, each with its source. */
