@@ -190,6 +190,10 @@ export function formatStatus(directory: string, status: ShownStatus, all = false
     ...(status.verdictText === undefined ? [] : [`verdict    ${status.verdictText}`]),
     `time       compute ${share(times.compute)}, network ${share(times.network)}, rule ${share(times.rule)}, waiting ${share(times.waiting)}`,
     `rounds     ${status.unprovenRounds} beyond the proof, ${status.fallbackRounds} by trimmed mean instead of the rule; ${status.refusedSteps} steps left the model unchanged`,
+    // Programs may parse the line above, so its wording stays.
+    ...(status.unprovenRounds + status.fallbackRounds === 0
+      ? []
+      : ['           the first two figures count exchanges, of which a round may have several']),
     ...shrinkingLines(status),
     `traffic    ${megabytes(status.bytesIn)} in, ${megabytes(status.bytesOut)} out; memory ${megabytes(status.rssBytes)}`,
     ...(datagrams === undefined

@@ -34,6 +34,14 @@ test('unproven rounds are marked in the line of the guarantee and in that of the
   assert.match(lines[proof + 1] ?? '', /^ +did not hold in 8 exchanges, which missed too many vectors$/)
 })
 
+test('the line of the rounds says what it counts, once there is anything to count', async () => {
+  const after = (lines: readonly string[]) => lines[lines.indexOf(lineOf(lines, 'rounds')) + 1] ?? ''
+  assert.doesNotMatch(after(await linesAfter('practical')), /exchanges/)
+  const lines = await linesAfter('practical', [() => {}])
+  assert.match(lineOf(lines, 'rounds'), /^rounds {5}8 beyond the proof, 0 by trimmed mean/)
+  assert.match(after(lines), /^ +the first two figures count exchanges/)
+})
+
 test('an engine that is not used comes with its reason', () => {
   const tracker = threeMemberTracker()
   tracker.setBackend('onnxruntime on cpu', [
