@@ -8,6 +8,7 @@ import { swarmIdOf } from '../peer/membership/swarm-document.ts'
 import { readRunState } from '../state/run-state.ts'
 import { isInUse, keyPath, makeStateDirectory, readMembership } from '../state/state-directory.ts'
 import type { SwarmSettings } from '../swarm/swarm-schema.ts'
+import { formatDuration } from '../util/format.ts'
 import { advanceWarning } from '../util/signal.ts'
 import { writeFileAtomic } from '../util/write-file.ts'
 import { acceptRun } from './acceptance.ts'
@@ -268,12 +269,17 @@ class AttendedRun {
   async #observe(process: RunProcess): Promise<string> {
     const status = await process.status()
     if (status === undefined) return this.#hasTakenAllSteps ? 'is ending' : 'is running'
-    const { phase, doing, waitingFor, stalled } = status
+    const { phase, doing, waitingFor, stalled, startsInMs } = status
     const { study, identity } = this.#site.options
     this.#hasTakenAllSteps ||= phase === 'done'
     this.#awaited = waitingFor.filter((peer) => peer !== identity.peer)
-    if ((phase === 'admission' || stalled) && this.#awaited.length > 0)
-      return `waits for ${siteNames(study, this.#awaited)}`
+    if ((phase === 'admission' || stalled) && this.#awaited.length > 0) {
+      const waits = `waits for ${siteNames(study, this.#awaited)}`
+      if (startsInMs === undefined) return waits
+      // Each new note is logged, so this one names the whole wait, and not the time that is left.
+      const limit = formatDuration(this.#settings.membership.waitForAbsentMs ?? startsInMs)
+      return `${waits}, and starts anyway within ${limit} (membership.waitForAbsentMs)`
+    }
     return phase === 'done' ? `is ending: ${doing}` : 'is running'
   }
 }

@@ -33,7 +33,9 @@ export interface RunProcess {
   /** Undefined while the process runs. */
   exit(): RunExit | undefined
   /** Undefined while the process starts or ends. */
-  status(): Promise<Pick<DaemonStatus, 'phase' | 'doing' | 'waitingFor' | 'stalled'> | undefined>
+  status(): Promise<
+    Pick<DaemonStatus, 'phase' | 'doing' | 'waitingFor' | 'stalled' | 'startsInMs'> | undefined
+  >
   /** Resolves once the process has ended. @param isPatient whether the script may finish its round */
   stop(isPatient: boolean): Promise<void>
 }

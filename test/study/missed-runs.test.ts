@@ -7,6 +7,7 @@ import { test as nodeTest, type TestContext } from 'node:test'
 import { studyLines } from '../../src/commands/study/list.ts'
 import { statisticsPath } from '../../src/daemon/learner/script-statistics.ts'
 import { readStoredRecord } from '../../src/daemon/run/stored-record.ts'
+import { unreportedMoments } from '../../src/data/common/common-moments.ts'
 import { readTensorFile } from '../../src/model/files/model-file.ts'
 import { formatStudyCsv } from '../../src/page/study/study-csv.ts'
 import { swarmIdOf } from '../../src/peer/membership/swarm-document.ts'
@@ -274,6 +275,43 @@ test('a run waits for n - f sites, and a site that comes back joins it', async (
   await sites.admit(1, present)
   await sites.start(['Zurich'])
   await sites.finish(1)
+})
+
+test('a site says whether the run will start without the sites that it waits for', async (t) => {
+  const sites = await mockSites(t, tolerant)
+  await sites.start(present)
+  await addRuns(sites.data('Bern'), { grid: {} })
+  const founder = await sites.until(() => sites.running('Bern'))
+  const waiting = { phase: 'admission' as const, doing: '', waitingFor: [idOf('Zurich')], stalled: false }
+  founder.status = waiting
+  await sites.notes('Bern', /^run 1 waits for Zurich$/)
+  founder.status = { ...waiting, startsInMs: 41_000 }
+  await sites.notes(
+    'Bern',
+    /^run 1 waits for Zurich, and starts anyway within 60 s \(membership\.waitForAbsentMs\)$/,
+  )
+})
+
+test('runs are flagged if only some of them learn from a column', async (t) => {
+  const sites = await mockSites(t, tolerant)
+  await sites.start(present, roomy)
+  const { deviation: dropped } = unreportedMoments
+  // No run learns from `smokes`, and only the second one from `chol`.
+  for (const [i, chol] of [dropped, 40, dropped].entries()) {
+    await addRuns(sites.data('Bern'), { grid: {} })
+    await sites.admit(i + 1, present)
+    const statistics = { columns: ['age', 'chol', 'smokes'], mean: [0, 0, 0], std: [9, chol, dropped] }
+    await finishWithResults(sites, i + 1, present, { statistics: JSON.stringify(statistics) })
+    await sites.until(async () => (await readSummaries(sites.data('Bern'), i + 1)).size === 2)
+  }
+  await sites.start(['Zurich'], roomy)
+  for (const number of [1, 2, 3]) await fetchedRow(sites, 'Zurich', number)
+  const { runs } = await readStudyResults(sites.data('Zurich'))
+  const without = 'too few sites report "chol" for its model, unlike in run 2.'
+  assert.deepEqual(
+    runs.map(({ flags }) => flags.filter(({ kind }) => kind === 'other columns').map(({ text }) => text)),
+    [[without], ['its model learns from "chol", unlike that of runs 1, 3.'], [without]],
+  )
 })
 
 test('a site that refuses a run counts as absent, and a second one ends the run', async (t) => {

@@ -35,6 +35,8 @@ interface MockRun {
   readonly models?: Partial<Record<Name, number>>
   /** The sites that have published their accuracy during the run. @default all */
   readonly publishers?: readonly Name[]
+  /** The text of the common statistics in the model file. */
+  readonly statistics?: string
   readonly predicate?: Partial<Statement['predicate']>
   /** A removed site that leaves first, while the founder's process still answers. It does not wait for a silent founder. */
   readonly leaver?: Name
@@ -45,7 +47,7 @@ export async function finishWithResults(
   sites: MockSites,
   number: number,
   names: readonly Name[],
-  { models = {}, publishers = names, predicate, leaver }: MockRun = {},
+  { models = {}, publishers = names, statistics = 'common', predicate, leaver }: MockRun = {},
 ): Promise<void> {
   const first = stateOf(sites, names[0] ?? assert.fail(), number)
   const { document: swarm, signed: roster } = (await readMembership(first)) ?? assert.fail()
@@ -82,7 +84,7 @@ export async function finishWithResults(
     await writeFile(join(state, 'record.json'), JSON.stringify({ ...id, envelopes }))
     const journal = { roster: id.roster, scripts: [], members: [], published }
     await writeFile(join(state, 'journal.json'), JSON.stringify(journal))
-    await writeMockModel(state, models[name] ?? 1, { accuracy: `${accuracyOf(name)}` })
+    await writeMockModel(state, models[name] ?? 1, { accuracy: `${accuracyOf(name)}`, statistics })
   }
   if (leaver !== undefined) {
     await sites.exit([leaver])

@@ -41,6 +41,7 @@ const tickMs = 10
 interface MockProcess extends RunLaunch {
   readonly name: Name
   exit?: RunExit
+  status?: Awaited<ReturnType<RunProcess['status']>>
 }
 
 export async function mockSites(t: TestContext, ...changes: string[]): Promise<MockSites> {
@@ -180,7 +181,7 @@ export class MockSites {
     return {
       lastScriptFailure: () => undefined,
       exit: () => process.exit,
-      status: async () => undefined,
+      status: async () => process.status,
       async stop() {
         process.exit ??= { status: 130 }
       },

@@ -146,6 +146,17 @@ export function statisticsOfSummary({ numbers }: DataSummary, columns: string[])
   return { columns, mean: moments.map(({ mean }) => mean), std: moments.map(({ deviation }) => deviation) }
 }
 
+/** A column is dropped if too few members report it. */
+export type ColumnUse = 'used' | 'dropped'
+export type ColumnUses = ReadonlyMap<string, ColumnUse>
+
+/** Returns how the run in `data` has treated each column; undefined if it has no common statistics. */
+export async function readColumnUses(data: string): Promise<ColumnUses | undefined> {
+  const statistics = decodeFeatureStatistics((await readIfExists(statisticsPath(data))) ?? '')
+  const useOf = (deviation = 0): ColumnUse => (isUnreported({ mean: 0, deviation }) ? 'dropped' : 'used')
+  return statistics && new Map(statistics.columns.map((column, i) => [column, useOf(statistics.std[i])]))
+}
+
 const tensorsFile = (data: string) =>
   jsonFile(
     data,

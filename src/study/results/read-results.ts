@@ -1,10 +1,13 @@
 /** Reads the results of all runs that a site knows. */
+
+import type { ColumnUses } from '../../daemon/learner/script-statistics.ts'
 import type { ComparedRun, StudyResults } from '../../page/study/results.ts'
 import { flagEqualModels } from '../fidelity/script-flags.ts'
 import { readStudyHistory, type StudyHistory, type StudyRun } from '../history.ts'
 import { sitesEver } from '../membership/site-lists.ts'
 import { runPaths } from '../study-directory.ts'
 import { PastRunClaims } from './absence.ts'
+import { flagOtherColumns } from './column-flags.ts'
 import { compareRun, siteLabel } from './compare-run.ts'
 import { type RunEvidence, readRunEvidence } from './run-evidence.ts'
 
@@ -21,11 +24,15 @@ export async function readStudyResults(
   const { study } = history
   const runs: ComparedRun[] = []
   const claims = new PastRunClaims()
+  const columnUses = new Map<number, ColumnUses>()
   for (const run of history.runs) {
     while (runs.length + 1 < run.number) runs.push(unknownRun(runs.length + 1))
     const directory = runPaths(data, run.number).state
     const evidence = await readEvidence(directory, run).catch((error: Error) => error)
-    if (evidence !== undefined && !(evidence instanceof Error)) claims.add(run.number, evidence)
+    if (evidence !== undefined && !(evidence instanceof Error)) {
+      claims.add(run.number, evidence)
+      if (evidence.columnUses !== undefined) columnUses.set(run.number, evidence.columnUses)
+    }
     runs.push({ ...compareRun(history, run, evidence, runs), directory: evidence && directory })
   }
   const entries = new Map(history.runs.map((run) => [run.number, run]))
@@ -42,7 +49,7 @@ export async function readStudyResults(
     isRunning: history.isRunning,
     isPaused: history.isPaused,
     note: noteOn(history),
-    runs: flagEqualModels(flagOtherModels(flagNewCode(flagged))),
+    runs: flagEqualModels(flagOtherModels(flagNewCode(flagOtherColumns(flagged, columnUses)))),
   }
 }
 

@@ -1,6 +1,7 @@
 /** Reads what the state directory of one run knows about it. It takes no lock, so the run may be in progress. */
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
+import { type ColumnUses, readColumnUses } from '../../daemon/learner/script-statistics.ts'
 import type { PeerId } from '../../mesh/mesh.ts'
 import { shortPeer } from '../../page/member-view.ts'
 import type { PlottedPoint } from '../../page/page-state.ts'
@@ -33,6 +34,8 @@ type SignedEnd = Pick<Statement['predicate'], 'attendance' | 'pastRuns'> & { rea
 export interface RunEvidence {
   /** Whether this site's script has saved tensors under `local=`, or the state of a Flower app. */
   readonly hasLocalTensors?: boolean
+  /** Absent if the script has no common statistics. */
+  readonly columnUses?: ColumnUses | undefined
   /** The last recorded status. Its counts begin anew at each restart, unlike those of the other fields. */
   readonly status: DaemonStatus
   /** This member's own observations. A run that has not finished has no others. */
@@ -72,6 +75,7 @@ export async function readRunEvidence(directory: string): Promise<RunEvidence | 
     status: { ...status, attendance, step: Math.max(status.step, state.run.modelStep ?? 0) },
     journal: journal?.roster === run.roster ? journal : undefined,
     signed,
+    columnUses: await readColumnUses(directory),
     hasLocalTensors: (await findLocalTensors(directory)) !== undefined || hasFlowerState(directory),
   }
 }
