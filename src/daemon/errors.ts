@@ -212,7 +212,7 @@ export const daemonSentences: Sentences<DaemonProblem> = {
   DAEMON_CANNOT_RECORD: ({ data, file = 'floor.json', reason }) =>
     `Cannot write ${data}/${file}: ${printable(reason)}. The peer has published nothing that is not recorded there. Make room on the disk, and start the peer again with the same command.`,
   DAEMON_OLD_STATE: ({ data, from }) =>
-    `${data} is older than the messages that other members have from this peer. It was probably restored from a copy, or has lost files. This peer publishes nothing before round ${from}.`,
+    `${data} is older than the messages that other members have from this peer. It was probably restored from a copy, or has lost files. This peer publishes nothing before round ${from}. The others can give it the shared model, but not a script's local tensors or the model of --best: these lack the rounds since the copy.`,
   DAEMON_BAD_CHANGE: ({ reason }) =>
     `Cannot change the roster: ${printable(reason)}. To see the members and the open votes, run: ${medoidCommand('members')}`,
   DAEMON_WEAKER_ROSTER: ({ n, f, before, isFold }) =>

@@ -112,13 +112,13 @@ export type RecoveryAction =
 /**
  * Why a member pauses training and waits for a later step:
  *
- * - `start`: the process has just started. Every process first waits until enough members are ready for the same step.
+ * - `start`: the process has not trained yet. Every process first waits until enough members are ready for the same step.
  * - `joined`: more than f members already wait for a later step, and this member joins them at once. Without them, the
  *   current step cannot get a quorum.
  * - `stalled`: some members wait for a later step, but at most f. This member tried to finish the current step without
  *   them, and gave up after a timeout.
  * - `behind`: the other members are more than a window ahead, so they have deleted the messages that this member needs.
- *   Or they have fixed their updates of the current step before they knew of this member.
+ *   Or they have fixed their updates of the current step before they knew of this member, or skip from a later step.
  * - `old-state`: the state directory is out of date, for example restored from a backup. Another member holds a message
  *   that this member signed for a later step than the directory records.
  */
@@ -141,6 +141,8 @@ export class RecoveryRules {
   #model: Step
   /** The step at which this member last started or resumed training. */
   #learnsFrom: Step = 0
+  /** The step in which this process last stopped training to wait. */
+  #leftStep: Step | undefined
   /** For each member, the first step in which it may publish messages, according to its hello. */
   readonly #from = new Map<PeerId, Step>()
   /** Tracks how far each member has got: the latest step for which it has signed a message. */
@@ -416,7 +418,7 @@ export class RecoveryRules {
     // part in the current step.
     const joint = this.#vouched(this.#from)
     if (joint > this.#at || (joint === this.#at && this.#isUnannouncedWorker()))
-      return this.#wait(joint, 'joined')
+      return this.#wait(joint, this.#reasonToSkip('joined'))
     // BEHIND: the other members no longer keep the messages of this member's step.
     if (reached > this.#at + window)
       return this.#wait(this.#nextBlock(Math.max(reached, this.#floor)), 'behind')
@@ -433,7 +435,7 @@ export class RecoveryRules {
     if (leaveAt !== undefined && now >= leaveAt) {
       // A server computes no gradients, so it cannot know how long a step takes until one has ended.
       this.#patience = this.#hasServers ? 2 * this.#patience : Math.min(2 * this.#patience, maxPatienceMs)
-      return this.#wait(this.#nextBlock(Math.max(reached, this.#at)), 'stalled')
+      return this.#wait(this.#nextBlock(Math.max(reached, this.#at)), this.#reasonToSkip('stalled'))
     }
     if (this.#mode === 'LEARN' || !this.isQuorum((peer) => this.#from.has(peer)) || this.#isFloorLost)
       return { is: 'pause', until: leaveAt }
@@ -526,10 +528,21 @@ export class RecoveryRules {
     return (this.#settings.servers?.members.length ?? 0) > 0
   }
 
+  /**
+   * Returns `why` only if the swarm gives up the step in which this member has trained. A member that returns may be at
+   * a step that the others have completed long ago.
+   */
+  #reasonToSkip(why: 'joined' | 'stalled'): WaitReason {
+    const ownStep = this.#mode === 'LEARN' ? this.#at : this.#leftStep
+    if (ownStep === undefined) return 'start'
+    return this.reached > ownStep ? 'behind' : why
+  }
+
   #wait(earliest: Step, why: WaitReason): RecoveryAction {
     const { steps, hasClosingStep } = this.#settings
     // This member would train in the step in which the others exchange the final model.
     const from = hasClosingStep && earliest === steps + 1 ? this.#nextBlock(earliest) : earliest
+    if (this.#mode === 'LEARN') this.#leftStep = this.#at
     this.#mode = 'WAIT'
     this.#at = from
     this.#from.set(this.#settings.self, from)

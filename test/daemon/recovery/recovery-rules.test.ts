@@ -98,6 +98,36 @@ test('if more than f members publish only later, all go to that block', () => {
   ])
 })
 
+test('a member gives up no step if it has not trained yet, or if the others have gone on from its step', () => {
+  const reasonAfter = (prepare: (rules: RecoveryRules) => void) => {
+    const rules = rulesOf()
+    rules.start()
+    prepare(rules)
+    for (const peer of ['b', 'c']) rules.heardHello(peer, 17, 0)
+    return rules.decide(1, 0)
+  }
+  const trainUntilOthersReach = (step: number) => (rules: RecoveryRules) => {
+    for (const peer of ['b', 'c', 'd']) rules.heardHello(peer, 1, 0)
+    decisions(rules, 0)
+    for (const peer of ['b', 'c']) rules.heardStep(peer, step)
+  }
+  assert.deepEqual(
+    [() => {}, trainUntilOthersReach(16), trainUntilOthersReach(1)].map(reasonAfter),
+    ['start', 'behind', 'joined'].map((why) => ({ is: 'wait', from: 17, why })),
+  )
+})
+
+test('a member that has trained gives up a step that stalls', () => {
+  const rules = rulesOf()
+  rules.start()
+  for (const peer of ['b', 'c', 'd']) rules.heardHello(peer, 1, 0)
+  decisions(rules, 0)
+  rules.setAwaitingVectors(true)
+  rules.heardHello('b', 9, 0)
+  assert.deepEqual(decisions(rules, 0), [])
+  assert.deepEqual(decisions(rules, 200), [{ is: 'wait', from: 9, why: 'stalled' }])
+})
+
 test('a member whose directory is older than its messages skips what it may have published', () => {
   const rules = rulesOf({ floor: 16, modelStep: 10 })
   rules.start()
@@ -111,7 +141,7 @@ test('if an attacker is silent and the floors of the others are in two blocks, a
   rules.heardHello('b', 17, 0)
   rules.heardHello('c', 25, 0)
   assert.deepEqual(rules.decide(0, 0), { is: 'pause', until: 200 })
-  assert.deepEqual(decisions(rules, 200), [{ is: 'wait', from: 25, why: 'stalled' }])
+  assert.deepEqual(decisions(rules, 200), [{ is: 'wait', from: 25, why: 'start' }])
   rules.heardHello('b', 25, 0)
   assert.deepEqual(decisions(rules, 201), [{ is: 'learn', step: 25 }])
 })
