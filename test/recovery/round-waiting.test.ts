@@ -181,3 +181,33 @@ test('if two members exceed the limit, they and the others are told to raise it'
     )
     assert.match(slow.life.log, /DAEMON_OVERDUE .* members round-limit TIME/)
   }))
+
+test('an honest site with twenty times the data causes no warning, also in its first round', () =>
+  play(async (swarm) => {
+    const machines = await gather(swarm, [3000, 3000, 3000, 60_000], (last) => {
+      last.size = 2000
+      return { training: { steps: 2 } }
+    })
+    await swarm.finish()
+    for (const { life } of machines) assert.doesNotMatch(life.log, /warn +PEER_(SLOW|LONG)/)
+  }))
+
+// Two different members are more than f, and neither may sign in a round that it has reserved before its restart.
+for (const { restarted, lost } of [
+  { restarted: [3, 3], lost: 0 },
+  { restarted: [2, 3], lost: 1 },
+])
+  test(`short restarts of the members ${restarted.join(' and ')} within one round cost ${lost === 0 ? 'no' : 'only that'} round`, () =>
+    play(async (swarm) => {
+      const [first] = await gather(swarm, Array(4).fill(30_000), () => ({ training: { steps: 6 } }))
+      await trains(swarm, first, 4)
+      for (const position of restarted) {
+        swarm.at(position).kill()
+        await setTimeout(1000)
+        swarm.at(position).start()
+        await setTimeout(14_000)
+      }
+      await swarm.finish()
+      const { lostSteps = 0, unobservedSteps = 0 } = first.status?.record ?? assert.fail()
+      assert.equal(lostSteps + unobservedSteps, lost)
+    }))
