@@ -63,6 +63,7 @@ export interface RunFlag {
     | 'unread setting'
     | 'same model'
     | 'other code'
+    | 'other columns'
     | 'unfrozen code'
     | 'local tensors'
     | 'new code'
