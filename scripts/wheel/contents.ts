@@ -4,6 +4,7 @@
  */
 import { hash } from 'node:crypto'
 import { join } from 'node:path'
+import { trackerPackages } from '../../src/commands/support/trackers.ts'
 import { download } from '../download-package.js'
 import { bundledComponents, nodeComponent, packageComponent } from '../packaging/components.ts'
 import { builtFiles, file, pythonFiles, text, tree, within } from '../packaging/entries.ts'
@@ -106,6 +107,10 @@ const metadata = ({ tag }: Platform, licenses: readonly Entry[]): Entry[] => [
     'Requires-Python: >=3.8',
     'License: Apache-2.0. Node.js and the npm packages have their own licenses.',
     ...licenses.map(({ path }) => `License-File: ${path}`),
+    ...Object.entries(trackerPackages).flatMap(([extra, packages]) => [
+      `Provides-Extra: ${extra}`,
+      ...packages.map((name) => `Requires-Dist: ${name}; extra == "${extra}"`),
+    ]),
     'Description-Content-Type: text/markdown',
     '',
     `${description}.`,

@@ -10,6 +10,8 @@ def main() -> None:
     folder = os.path.dirname(os.path.abspath(__file__))
     node = os.path.join(folder, "node")
     os.environ["MEDOID_COMMAND"] = _command()
+    # `medoid track` needs the packages of this environment, which may not be the active one.
+    os.environ.setdefault("MEDOID_PYTHON", sys.executable)
     try:
         os.execv(node, [node, "--disable-sigusr1", os.path.join(folder, "bin", "medoid.js"), *sys.argv[1:]])
     except OSError as error:

@@ -58,9 +58,16 @@ const remoteFileSystems = new Set([
 export class RunRecord implements Disposable {
   readonly #database: DatabaseSync
 
-  /** @param path the SQLite file, which is created if it does not exist */
-  constructor(path: string) {
-    this.#database = new (loadSqlite().DatabaseSync)(path)
+  /**
+   * @param path the SQLite file, which is created if it does not exist
+   * @param readOnly whether to leave the file as it is. A peer that is just creating it is then never locked out
+   */
+  constructor(path: string, { readOnly = false } = {}) {
+    this.#database = new (loadSqlite().DatabaseSync)(path, { readOnly })
+    if (readOnly) {
+      this.#database.exec('PRAGMA busy_timeout = 1000')
+      return
+    }
     const isRemote = path !== ':memory:' && remoteFileSystems.has(statfsSync(path).type >>> 0)
     // In WAL mode, a write does not wait for the disk. A power failure can lose the last points, but does not damage
     // the file.
@@ -137,6 +144,22 @@ export class RunRecord implements Disposable {
         'INSERT OR IGNORE INTO curves SELECT ?, curve, step, time_ms, figures FROM curves WHERE run = ?',
       )
       .run(this.begin({ swarm: next, name: String(old.name), settings }), Number(old.id))
+  }
+
+  /** Returns the first of the runs whose curves `run` has carried over, or else `run` itself. */
+  originOf(run: number): { readonly swarm: string; readonly startedMs: number } {
+    // A carried point keeps the time of its measurement. CROSS JOIN makes SQLite look each one up by its key.
+    const { earlier } =
+      this.#database
+        .prepare(`
+          SELECT MIN(runs.id) AS earlier FROM runs WHERE runs.id < $run AND EXISTS (
+            SELECT 1 FROM curves own CROSS JOIN curves other USING (curve, step, time_ms)
+            WHERE own.run = $run AND other.run = runs.id
+          )`)
+        .get({ run }) ?? {}
+    if (typeof earlier === 'number') return this.originOf(earlier)
+    const row = this.#database.prepare('SELECT swarm, started_ms FROM runs WHERE id = ?').get(run)
+    return { swarm: String(row?.swarm), startedMs: Number(row?.started_ms) }
   }
 
   end(run: number): void {

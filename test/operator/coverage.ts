@@ -41,6 +41,7 @@ export const harmless: Record<string, readonly string[]> = {
     'break',
   ],
   'makes state directories of its own, and opens none of a member': ['rehearse', 'demo', 'study rehearse'],
+  'only reads a state directory, and needs Python packages; test/pytorch tries it': ['track'],
   'needs a further site; test/study/membership tries it': ['study members', 'study up --await-vote'],
   'only lists its subcommands': ['study'],
   'means the same as leaving out its opposite': ['study up --no-publish-metrics'],

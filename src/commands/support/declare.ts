@@ -2,8 +2,9 @@
 import { type Command, Option } from 'commander'
 import { type CommandContext, examples, wholeNumber } from '../shared/declaration.ts'
 import type { CurvesFlags, PackFlags } from './pack.ts'
+import type { TrackFlags } from './track.ts'
 
-export function declareSupport(program: Command, { print }: CommandContext): void {
+export function declareSupport(program: Command, { print, signal }: CommandContext): void {
   const data = new Option(
     '--data <dir>',
     'state directory of the peer (default: that of the latest run under .medoid)',
@@ -16,6 +17,21 @@ export function declareSupport(program: Command, { print }: CommandContext): voi
     .option('--out <file>', 'the CSV file (default: standard output)')
     .addHelpText('after', examples('medoid curves --out curves.csv'))
     .action(async (flags: CurvesFlags) => (await import('./pack.ts')).curves(flags, print))
+  program
+    .command('track')
+    .description('copy the learning curves of a peer or a study to TensorBoard or MLflow')
+    .option('--tensorboard <dir>', 'the log directory of TensorBoard')
+    .option('--mlflow <uri>', 'the tracking URI of MLflow: a server or a database')
+    .option('--data <dir>', 'directory of the peer or the study (default: the latest under .medoid)')
+    .option('--follow', 'keep copying new points until Ctrl-C', false)
+    .addHelpText(
+      'after',
+      examples(
+        'medoid track --tensorboard logs --follow',
+        'medoid track --mlflow sqlite:///mlflow.db --data /var/lib/medoid',
+      ),
+    )
+    .action(async (flags: TrackFlags) => (await import('./track.ts')).track(flags, print, signal))
   program
     .command('pack')
     .description('pack log, status, settings and curves into a file to send, without keys, data or models')

@@ -1,0 +1,23 @@
+/** The errors of `medoid track`. */
+import { createErrorFactory, type Sentences, withFullStop } from '../../util/coded-error.ts'
+import { quoteWord } from '../../util/shell-command.ts'
+import { type TrackerName, trackerPackages, trackerTitles } from './trackers.ts'
+
+export type TrackerProblem =
+  | {
+      readonly code: 'TRACKER_NOT_INSTALLED'
+      readonly tracker: TrackerName
+      readonly python: string
+      readonly reason: string
+    }
+  | { readonly code: 'TRACKER_FAILED'; readonly tracker: TrackerName; readonly reason: string }
+
+export const trackerSentences: Sentences<TrackerProblem> = {
+  // medoid is not on PyPI, so a request for `medoid[...]` could install a stranger's package.
+  TRACKER_NOT_INSTALLED: ({ tracker, python, reason }) =>
+    `${python} cannot load ${trackerTitles[tracker]}: ${withFullStop(reason)} Name another Python in MEDOID_PYTHON, or run:\n  ${quoteWord(python)} -m pip install ${trackerPackages[tracker].join(' ')}`,
+  TRACKER_FAILED: ({ tracker, reason }) =>
+    `Cannot write to ${trackerTitles[tracker]}: ${withFullStop(reason, 600)} Check --${tracker}. Training is not affected, and the next copy adds the missing points.`,
+}
+
+export const trackerError = createErrorFactory(trackerSentences)
