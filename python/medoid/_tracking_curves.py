@@ -47,7 +47,7 @@ def _site(label: str, name: str | None, known_sites: Iterable[str]) -> str:
 
 
 def find_changes(run: Run, stored: Curves, as_stored: Callable[[float], float] = float) -> Curves:
-    """Returns the points of `run` that `stored` lacks, or has with another value. `as_stored` rounds like the tracker."""
+    """Returns the points that `stored` lacks, or has with another value. `as_stored` rounds like the tracker."""
     known_sites = {key.rpartition("/")[2] for key in stored}
     labels = {point["curve"] for point in run["points"]}
     sites = {label: _site(label, run["names"].get(label), known_sites) for label in labels}

@@ -347,7 +347,8 @@ def test_an_absent_server_is_one_error_without_the_password(tmp_path, study):
 
 
 def test_mlflow_is_imported_without_telemetry(tmp_path, study):
-    (tmp_path / "mlflow.py").write_text("import os; raise ImportError('off: ' + os.environ['MLFLOW_DISABLE_TELEMETRY'])")
+    stand_in = "import os; raise ImportError('off: ' + os.environ['MLFLOW_DISABLE_TELEMETRY'])"
+    (tmp_path / "mlflow.py").write_text(stand_in)
     variables = dict(PYTHONPATH=str(tmp_path), MLFLOW_DISABLE_TELEMETRY="false")
     output = medoid(tmp_path, "track", f"--data={study}", "--mlflow=sqlite:///mlflow.db", code=1, **variables)
     assert output.startswith("TRACKER_NOT_INSTALLED") and "off: true" in output

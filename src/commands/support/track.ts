@@ -64,7 +64,7 @@ function viewingHint({ tracker, location }: TrackerTarget): string {
   const shown = withoutCredentials(location)
   if (tracker === 'tensorboard') return `See the curves with: tensorboard --logdir ${quoteWord(shown)}`
   if (/^(?:https?:|databricks)/.test(location)) return `See the curves at ${shown}`
-  return `See the curves with: mlflow server --backend-store-uri ${quoteWord(shown)}`
+  return `See the curves with: MLFLOW_DISABLE_TELEMETRY=true mlflow server --backend-store-uri ${quoteWord(shown)}`
 }
 
 /** Warns when a copy begins to fail, and tries again until `signal` aborts. */
