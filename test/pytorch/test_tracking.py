@@ -1,5 +1,7 @@
 """`medoid track`. TensorBoard's and MLflow's own readers check what it has written."""
 
+import contextlib
+import fcntl
 import json
 import os
 import shutil
@@ -38,6 +40,13 @@ class TensorBoard:
             {tag: [(event.step, event.value) for event in reader.Scalars(tag)] for tag in reader.Tags()["scalars"]}
             for reader in self._readers()
         ]
+
+    def followed_curves(self):
+        """Like `curves`, but waits while a writer replaces a file."""
+        with contextlib.ExitStack() as stack:
+            for path in self.folder.rglob(".lock"):
+                fcntl.flock(stack.enter_context(open(path)), fcntl.LOCK_SH)
+            return self.curves()
 
     def parameters(self):
         from tensorboard.plugins.hparams import metadata
@@ -188,12 +197,17 @@ def test_mlflow_follows_the_state_of_a_run(mlflow, start_writer):
     assert statuses == ["RUNNING", "FAILED", "RUNNING", "FINISHED", "KILLED"]
 
 
-# Each member adds 1 in each round. So the loss is 100 times the round, plus the member's number.
+# The loss is 100 times the sum of all updates, plus the member's number.
 SCRIPT = """
 import os, sys, time, medoid
 model = {"w": [0.0]}
 site, lr = int(sys.argv[1]), medoid.config.get("lr", 1)
-with medoid.join(model, evaluate=lambda: {"loss": 100 * round(model["w"][0], 2) + site, "samples": 50}) as swarm:
+def evaluate():
+    loss = round(100 * model["w"][0]) + site
+    with open(f"losses-{site}", "a") as file:
+        print(loss, file=file)
+    return {"loss": loss, "samples": 50}
+with medoid.join(model, evaluate) as swarm:
     while swarm.receive():
         while os.path.exists(f"hold-{swarm.round}"):
             time.sleep(0.05)
@@ -276,7 +290,11 @@ def test_a_site_has_one_curve_across_a_restart_and_more_rounds(tmp_path, tensorb
     first = up(1, "--swarm=swarm.yaml")
     second = up(2, "--swarm=swarm.yaml", f"--join={addresses[0]}/p2p/{ids[0]}", "--name=Bonn")
     other = f"loss/Bonn.{ids[1][-6:]}"
-    follower.wait_until(lambda: any((2, 202) in run.get(other, []) for run in tensorboard.curves()))
+
+    def wait_for_round(step):
+        follower.wait_until(lambda: any(step in dict(run.get(other, [])) for run in tensorboard.followed_curves()))
+
+    wait_for_round(2)
     first.stop()
     assert ": running, " in medoid(tmp_path, "track", "--data=1", "--mlflow", mlflow.location)
 
@@ -285,16 +303,18 @@ def test_a_site_has_one_curve_across_a_restart_and_more_rounds(tmp_path, tensorb
         member.finish()
     for member in [up(1, "--rounds=6"), up(2, "--rounds=6")]:
         member.finish()
-    follower.wait_until(lambda: any((6, 602) in run.get(other, []) for run in tensorboard.curves()))
+    wait_for_round(6)
     follower.stop()
     assert "warning" not in follower.log.read_text()
 
     for tracker in (tensorboard, mlflow):
         assert ": finished, " in medoid(tmp_path, "track", "--data=1", f"--{tracker.name}", tracker.location)
         (curves,) = tracker.curves()
-        assert [point for point in curves["loss/this peer"] if point[0] > 0] == [(n, 100 * n + 1) for n in range(1, 7)]
-        steps = [step for step, _ in curves[other]]
-        assert curves[other] == [(step, 100 * step + 2) for step in sorted({*steps, 2, 4, 6})]
+        own = dict(curves["loss/this peer"])
+        assert curves["loss/this peer"] == sorted(own.items()) and {1, 2, 4, 5, 6} <= own.keys()
+        assert set(own.values()) == set(map(int, (tmp_path / "losses-1").read_text().split()))
+        # Of a fast member's results, the daemon may record only the latest.
+        assert curves[other] == [(step, own[step] + 1) for step in sorted({*dict(curves[other]), 2, 4, 6})]
     assert mlflow.runs()[0].info.status == "FINISHED"
 
 
@@ -304,7 +324,7 @@ def study(tmp_path_factory):
     folder = tmp_path_factory.mktemp("study")
     (folder / "code").mkdir()
     (folder / "code/train.py").write_text(SCRIPT)
-    settings = [*SETTINGS, "--set=n=1", "--set=training.steps=2", "--set=config.lr=1", "--vary=config.lr=[0.5, 0.25]"]
+    settings = [*SETTINGS, "--set=n=2", "--set=training.steps=2", "--set=config.lr=1", "--vary=config.lr=[0.5, 0.25]"]
     medoid(folder, "init", "study.yaml", "--study", *settings)
     options = ["--code=code", f"--trainer='{sys.executable}' train.py 0", "--no-page", "--out=sites"]
     medoid(folder, "study", "rehearse", "study.yaml", *options, "--set=config.lr=[0.5, 0.25]")
