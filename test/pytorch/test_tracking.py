@@ -4,6 +4,7 @@ import contextlib
 import fcntl
 import json
 import os
+import re
 import shutil
 import signal
 import socket
@@ -286,15 +287,16 @@ def test_a_site_has_one_curve_across_a_restart_and_more_rounds(tmp_path, tensorb
         return background("up", f"--data={site}", *common, f"--trainer='{sys.executable}' train.py {site}", *options)
 
     follower = background("track", "--data=1", "--tensorboard", tensorboard.location, "--follow")
-    follower.wait_for("Following")
+    follower.wait_for("no run yet")
     first = up(1, "--swarm=swarm.yaml")
-    second = up(2, "--swarm=swarm.yaml", f"--join={addresses[0]}/p2p/{ids[0]}", "--name=Bonn")
+    invitation = first.wait_until(lambda: re.search(r"--join \S+ --swarm-id \w+", first.log.read_text()))
+    second = up(2, *invitation[0].split(), "--name=Bonn")
     other = f"loss/Bonn.{ids[1][-6:]}"
 
-    def wait_for_round(step):
-        follower.wait_until(lambda: any(step in dict(run.get(other, [])) for run in tensorboard.followed_curves()))
+    def has_round(step):
+        return any(step in dict(run.get(other, [])) for run in tensorboard.followed_curves())
 
-    wait_for_round(2)
+    second.wait_until(lambda: has_round(2))
     first.stop()
     assert ": running, " in medoid(tmp_path, "track", "--data=1", "--mlflow", mlflow.location)
 
@@ -303,9 +305,9 @@ def test_a_site_has_one_curve_across_a_restart_and_more_rounds(tmp_path, tensorb
         member.finish()
     for member in [up(1, "--rounds=6"), up(2, "--rounds=6")]:
         member.finish()
-    wait_for_round(6)
+    follower.wait_until(lambda: has_round(6))
     follower.stop()
-    assert "warning" not in follower.log.read_text()
+    assert follower.process.returncode == 0 and "warning" not in follower.log.read_text()
 
     for tracker in (tensorboard, mlflow):
         assert ": finished, " in medoid(tmp_path, "track", "--data=1", f"--{tracker.name}", tracker.location)

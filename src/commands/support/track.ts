@@ -34,12 +34,18 @@ export async function track(flags: TrackFlags, print: Print, signal: AbortSignal
   const target = targetOf(flags)
   const data = flags.data ?? recentDirectories(activityPath)[0]
   const noRuns = () => verdictError({ code: 'COMMAND_NO_RUNS', data: data ?? stateRoot })
-  if (data === undefined || (!flags.follow && (await findRunFolders(data)).length === 0)) throw noRuns()
+  if (data === undefined) throw noRuns()
+  const isEmpty = (await findRunFolders(data)).length === 0
+  if (isEmpty && !flags.follow) throw noRuns()
   using tracker = await TrackerProcess.start(target, signal)
   const copier = new Copier(data, tracker, print)
   if (flags.follow) {
     print(`Following ${data} until Ctrl-C. ${viewingHint(target)}`)
-    return follow(copier, print, signal)
+    if (isEmpty) print('It has no run yet.')
+    await follow(copier, print, signal).catch((error: unknown) => {
+      if (!signal.aborted) throw error
+    })
+    return
   }
   const [problem] = await copier.copyChanges(signal)
   if (problem !== undefined) throw problem
