@@ -259,7 +259,8 @@ async function startStatus(
   const privacy = await openPrivacy(peer, swarm)
   const host = await peer.openHost()
   const isPublishing = options.publishMetrics === true && privacy === undefined
-  const metrics = await openPublishedMetrics(host, { isPublishing, warn: peer.log.warn })
+  const onReceived = options.onPublished
+  const metrics = await openPublishedMetrics(host, { isPublishing, warn: peer.log.warn, onReceived })
   await openLocalNetwork(peer, host, swarm.id)
   const tracker = new StatusTracker(facts, {
     addresses: () => host.addresses(),

@@ -6,12 +6,16 @@ import { shortPeer } from './member-view.ts'
 import type { FiguresByName, PlottedPoint, ShownVerdict, WatchedPeer } from './page-state.ts'
 import type { RunSample, RunSource } from './run-watcher.ts'
 
+/** How many of a member's measurements wait for the next `sample`, which comes within five seconds. It bounds a flood. */
+const maxWaitingMeasurements = 200
+
 export class SwarmSource implements RunSource {
   readonly #read: () => readonly WatchedPeer[]
   readonly #describe: (swarm: DaemonStatus['swarm']) => string
   /** The step of each curve's latest point, so that no point is added twice. The key is "<kind> <curve>". */
   readonly #lastSteps = new Map<string, number>()
   readonly #points: PlottedPoint[] = []
+  readonly #waiting = new Map<string, StepEvaluation[]>()
   readonly #verdicts = new Map<string, ShownVerdict>()
 
   /**
@@ -29,6 +33,12 @@ export class SwarmSource implements RunSource {
    */
   addMeasurement(curve: string, measurement: StepEvaluation): void {
     this.#add('measured', curve, measurement.step, figuresOf(measurement))
+  }
+
+  /** Keeps another member's measurement for the next `sample`, which would see only the latest one in the status. */
+  addPublished(peer: string, measurement: StepEvaluation): void {
+    const others = this.#waiting.get(peer)?.filter(({ step }) => step !== measurement.step) ?? []
+    this.#waiting.set(peer, [...others, measurement].slice(-maxWaitingMeasurements))
   }
 
   setVerdict(name: string, verdict: ShownVerdict): void {
@@ -50,9 +60,15 @@ export class SwarmSource implements RunSource {
       if (step > 0)
         this.#add('step', name, step, finiteFigures({ spread: (gradient ?? model)?.before, bytesOut }))
       // A member may claim any step. Its claim is shown only when this peer has come that far.
-      for (const { peer, published } of members)
-        if (published !== undefined && published.step <= step && !watched.has(peer))
-          this.addMeasurement(shortPeer(peer), published)
+      for (const { peer, published } of members) {
+        if (published === undefined || watched.has(peer)) continue
+        this.addPublished(peer, published)
+        const { due = [], early = [] } = Object.groupBy(this.#waiting.get(peer) ?? [], (one) =>
+          one.step <= step ? 'due' : 'early',
+        )
+        for (const one of due) this.addMeasurement(shortPeer(peer), one)
+        this.#waiting.set(peer, early)
+      }
     }
     const settings = `${this.#describe(swarm)}, ${describeModel(swarm.model)}, ${swarm.steps} steps`
     return {

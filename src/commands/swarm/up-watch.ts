@@ -129,6 +129,9 @@ export class PeerWatch implements AsyncDisposable {
   readonly addMeasurement = (evaluation: StepEvaluation): void =>
     this.#source.addMeasurement(label, evaluation)
 
+  readonly addPublished = (peer: string, evaluation: StepEvaluation): void =>
+    this.#source.addPublished(peer, evaluation)
+
   /** Notes why the peer ends before its run does. */
   noteFailure(error: unknown): void {
     if (!this.#isUnfinished || this.#read === undefined) return

@@ -145,6 +145,7 @@ export async function up(words: UpFlags, context: UpContext): Promise<DaemonRepo
       ...{ ...run, ...options, ...programs, data, log, signal },
       answerPoll: foundsStudyRun(origin) ? relayPollsToSupervisor() : undefined,
       onEvaluation: watch.addMeasurement,
+      onPublished: watch.addPublished,
       onRunning(status) {
         rememberFlags(data, status().swarm.id, flags, log)
         keepCurvesAfterMissedRun(data, origin, status().swarm)

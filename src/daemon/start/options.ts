@@ -140,6 +140,10 @@ export interface DaemonOptions {
   readonly best?: string | undefined
   /** Called after each measurement of the model. */
   readonly onEvaluation?: ((evaluation: NonNullable<DaemonStatus['evaluation']>) => void) | undefined
+  /** Called for each measurement that another member publishes. Nobody has checked it, not even its step. */
+  readonly onPublished?:
+    | ((peer: string, measurement: NonNullable<DaemonStatus['members'][number]['published']>) => void)
+    | undefined
   /** @default no log */
   readonly log?: Log | undefined
   /** Called once, as soon as the swarm is known, with a function that returns the current status. */

@@ -94,12 +94,14 @@ interface PublishingOptions {
   /** If false, this member only receives. */
   readonly isPublishing: boolean
   readonly warn: (sentence: string) => void
+  /** Called for each measurement of another member. `received` keeps only the last one. */
+  readonly onReceived?: ((peer: PeerId, measurement: PublishedEvaluation) => void) | undefined
 }
 
 /** Receives the results of members until the host closes. */
 export async function openPublishedMetrics(
   host: Host,
-  { isPublishing, warn }: PublishingOptions,
+  { isPublishing, warn, onReceived }: PublishingOptions,
 ): Promise<PublishedMetrics> {
   const received = new Map<PeerId, PublishedEvaluation>()
   const checks = new Map<PeerId, PublishedCheck>()
@@ -121,11 +123,16 @@ export async function openPublishedMetrics(
     const kept = all.filter(([name]) => names.has(name))
     return kept.length === all.length ? measurement : { ...measurement, metrics: Object.fromEntries(kept) }
   }
+  const receive = (peer: PeerId, whole: PublishedEvaluation) => {
+    const measurement = bounded(peer, whole)
+    received.set(peer, measurement)
+    onReceived?.(peer, measurement)
+  }
   const sharing = shareWithMembers(host, protocol, {
     valueFor: () => own,
     onValue(peer, { measurement, check, finished }) {
       heard.add(peer)
-      if (measurement) received.set(peer, bounded(peer, measurement))
+      if (measurement) receive(peer, measurement)
       if (check) checks.set(peer, check)
       if (finished !== undefined) finishedAt.set(peer, finished)
       if (own.finished && own.finished <= finishedAt.size) tell({ finished: finishedAt.size + 1 })
@@ -143,7 +150,7 @@ export async function openPublishedMetrics(
   }
   await sharing.serve()
   await serveRequests(host, earlierProtocol, async (one, peer) => {
-    if (!heard.has(peer)) received.set(peer, bounded(peer, one))
+    if (!heard.has(peer)) receive(peer, one)
   })
   return {
     received,

@@ -1,0 +1,25 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { shortPeer } from '../../src/page/member-view.ts'
+import { SwarmSource } from '../../src/page/swarm-source.ts'
+import { statusOf } from './sample-swarm.ts'
+
+test('every result that a member publishes between two samples is plotted, once its round has come', () => {
+  const resultAt = (step: number) => ({ step, accuracy: null, loss: step, samples: 9 })
+  const { peer } = statusOf(1, 0)
+  let step = 2
+  const read = () => {
+    const status = statusOf(0, step)
+    const members = status.members.map((one) =>
+      one.peer === peer ? { ...one, published: resultAt(4) } : one,
+    )
+    return [{ name: 'this peer', status: { ...status, members } }]
+  }
+  const source = new SwarmSource(read, () => '')
+  const newSteps = () =>
+    source.sample()?.points.flatMap((one) => (one.curve === shortPeer(peer) ? one.step : []))
+  for (const one of [1, 2, 3, 4]) source.addPublished(peer, resultAt(one))
+  assert.deepEqual(newSteps(), [1, 2])
+  step = 4
+  assert.deepEqual([newSteps(), newSteps()], [[3, 4], []])
+})
