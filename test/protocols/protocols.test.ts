@@ -1,6 +1,6 @@
 /** Tests that run for every protocol of the table: traffic, messages of the first step, and tags. */
 import assert from 'node:assert/strict'
-import { existsSync, readFileSync, writeFileSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { scenarioRows } from '../../src/lab/scenario/scenario-schema.ts'
 import { parseProtocol, protocolTable, withTrainerDefaults } from '../../src/protocols/protocol-table.ts'
@@ -18,8 +18,8 @@ import {
   runProtocol,
   trafficByLink,
   trafficIn,
-  withoutDigests,
 } from './protocol-swarm.ts'
+import { assertStoredTrace } from './stored-trace.ts'
 
 const root = new URL('../../', import.meta.url)
 const latency = constant(10)
@@ -64,14 +64,7 @@ for (const [name, { texts, sizes, settings = {}, steps = 3 }] of Object.entries(
   test(`${name}: the messages of the first step are those in test/traces`, async () => {
     const [size] = sizes
     const run = await runProtocol({ ...settings, protocol: texts[0], ...size, steps: 1, latency })
-    const trace = withoutDigests(run.trace)
-    const file = new URL(`test/traces/${name}.txt`, root)
-    if (process.env.WRITE_TRACES === '1' && !existsSync(file)) writeFileSync(file, `${trace.join('\n')}\n`)
-    assert.ok(
-      existsSync(file),
-      `test/traces/${name}.txt is missing. Write it with \`WRITE_TRACES=1 npx node --test test/protocols/protocols.test.ts\`, and check that it shows the messages that you intend.`,
-    )
-    assert.deepEqual(trace, readFileSync(file, 'utf8').trimEnd().split('\n'))
+    assertStoredTrace(name, run.trace)
   })
 
   test(`${name}: describe() knows the tags of both meetings, and rejects unknown tags`, () => {

@@ -12,13 +12,12 @@ import type { Learner } from '../../src/model/learner.ts'
 import { quadraticLearner } from '../../src/model/quadratic-learner.ts'
 import { memberCount } from '../../src/peer/membership/roster.ts'
 import { type Publication, Publisher } from '../../src/peer/messages/publications.ts'
-import { withTrainerDefaults } from '../../src/protocols/protocol-table.ts'
 import { VirtualClock } from '../../src/sim/virtual-clock.ts'
 import type { SwarmInput } from '../../src/swarm/swarm-schema.ts'
 import { toHex } from '../../src/util/digest.ts'
 import { type Random, seededRandom } from '../../src/util/prng.ts'
 import { loadBytes } from '../../src/util/stored-data.ts'
-import { initSwarm } from '../init-swarm.ts'
+import { initSwarm, likeScript } from '../init-swarm.ts'
 import type { VirtualDisk } from './disk.ts'
 import { IdleTime } from './idle-time.ts'
 import { Machine, type ModelObserver } from './machine.ts'
@@ -65,17 +64,9 @@ export async function simulateDaemons(
   }
 }
 
-const { agreement, training } = initSwarm().settings
-/** A learner is treated as a training script: one call in each round, and the momentum for scripts. */
-const likeScript: SwarmInput = {
-  model: dimension,
-  agreement: { protocol: withTrainerDefaults(agreement.protocol) },
-  training: { steps: 100_000, momentum: training.scriptMomentum },
-}
-
 /** The origin of a founder. Apart from `settings`, its swarm is that of `medoid init`, and trains until the scenario ends. */
 export function founding(settings: SwarmInput): Extract<SwarmOrigin, { kind: 'found' }> {
-  return { kind: 'found', swarm: initSwarm(likeScript, settings) }
+  return { kind: 'found', swarm: initSwarm(likeScript(dimension), settings) }
 }
 
 export class VirtualSwarm {
