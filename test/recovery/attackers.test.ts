@@ -75,3 +75,20 @@ test('without commitments, an attacker forges its very first update after a rest
     const { forged, honestSeen, blind } = swarm.at(-1).status?.attackCounts ?? assert.fail('no counts')
     assert.deepEqual({ forged, honestSeen, blind }, { forged: 1, honestSeen: 3, blind: 0 })
   }))
+
+test('without commitments, an attacker waits for slow members, unless `rush` limits its wait', async () => {
+  for (const [attack, seenInRound] of [
+    ['ipm', 3],
+    ['ipm:rush=1000', 0],
+  ] as const)
+    await simulateDaemons(1, async (swarm) => {
+      await swarm.gather({ agreement: { commitReveal: false } }, attack)
+      for (const machine of swarm.honest) machine.gradientMs = 2_500
+      const countsAfter = async (updates: number) => {
+        await swarm.until(() => swarm.at(-1).status?.attackCounts?.updates === updates)
+        return swarm.at(-1).status?.attackCounts ?? assert.fail('no counts')
+      }
+      const [before, after] = [await countsAfter(2), await countsAfter(4)]
+      assert.equal(after.honestSeen - before.honestSeen, 2 * seenInRound, attack)
+    })
+})

@@ -3,18 +3,20 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { conclusionLines } from '../../src/commands/shared/peer-lines.ts'
 import type { SwarmInput } from '../../src/swarm/swarm-schema.ts'
+import { plainRounds, roundLengthIn } from '../lost-training/round-length.ts'
 import { countersOf, countingLearner, encodings, speeds } from '../virtual/counting-learner.ts'
 import { watchForLostTraining } from '../virtual/lost-training.ts'
 import type { Machine } from '../virtual/machine.ts'
 import { returningSwarms } from '../virtual/schedule.ts'
-import { simulateDaemons, type VirtualSwarm } from '../virtual/swarm.ts'
+import { founding, simulateDaemons, type VirtualSwarm } from '../virtual/swarm.ts'
 
-/** Starts members whose weights all count the rounds exactly, apart from quantisation. optimiser-state.test.ts has momentum. */
+/** Starts members whose weights all count the rounds exactly, apart from quantisation. */
 async function gather(swarm: VirtualSwarm, settings: SwarmInput & { model: number }): Promise<Machine[]> {
   const { createLearner } = swarm
   swarm.createLearner = () => countingLearner(createLearner(), settings.model, () => 0.5)
-  swarm.observer = watchForLostTraining(swarm, settings.f ?? 1, () => {})
-  const machines = await swarm.gather({ ...settings, agreement: { serverOptimiser: 'none' } })
+  const roundLength = roundLengthIn(founding(settings).swarm)
+  swarm.observer = watchForLostTraining(swarm, settings.f ?? 1, () => {}, roundLength)
+  const machines = await swarm.gather(settings)
   for (const machine of machines) machine.gradientMs = 1_500
   return machines
 }
@@ -22,8 +24,19 @@ async function gather(swarm: VirtualSwarm, settings: SwarmInput & { model: numbe
 const untilTraining = (swarm: VirtualSwarm, round: number) =>
   swarm.until(() => swarm.machines.every(({ life }) => life.gradients.at(-1)?.step === round))
 
-const roundsIn = (model: Float32Array | undefined) =>
-  Math.round(Number(countersOf(model ?? assert.fail())[0]))
+/** The moves with the server optimiser of `init`, far from the run's end. With f = 0 there is no optimiser. */
+const withMomentum = roundLengthIn(founding({}).swarm)
+
+/** Returns the number of rounds whose moves add up to the model's counter. */
+function roundsIn(model: Float32Array | undefined, roundLength = withMomentum): number {
+  let rest = Number(countersOf(model ?? assert.fail())[0])
+  for (let rounds = 0; ; rounds++) {
+    const move = roundLength(rounds + 2)
+    if (!(rest > move / 2)) return rounds
+    rest -= move
+  }
+}
+
 const resumedFrom = ({ life }: Machine) => roundsIn(life.gradients[0]?.model)
 
 const leftAfter = {
@@ -45,7 +58,7 @@ for (const [mishap, filesLeft] of Object.entries(leftAfter))
       returned.start(stayed.invitation)
       await swarm.until(() => returned.life.gradients.length === 3)
       assert.deepEqual(
-        returned.life.gradients.map(({ model }) => roundsIn(model)),
+        returned.life.gradients.map(({ model }) => roundsIn(model, plainRounds)),
         [11, 12, 13],
       )
     }))
@@ -91,7 +104,10 @@ test('the round after a restart of all moves slow weights no more coarsely than 
     const [before = [], after = []] = swarm.at(0).life.gradients.map(({ model }) => countersOf(model))
     // With 4 bits, half a scale is 1/14 of the fastest weight's move.
     for (const [kind, speed] of speeds.entries())
-      assert.ok(Math.abs(Number(after[kind]) - Number(before[kind]) - speed) <= 1 / 14, `${before}; ${after}`)
+      assert.ok(
+        Math.abs((Number(after[kind]) - Number(before[kind])) / withMomentum(18) - speed) <= 1 / 14,
+        `${before}; ${after}`,
+      )
   }))
 
 test('a member that restarts alone gets the very model of the others, and its first update counts', () =>
@@ -112,7 +128,8 @@ test('a member that restarts alone gets the very model of the others, and its fi
 test('the log, the record and the last line count the rounds that a power cut of all has cost', () =>
   simulateDaemons(1, async (swarm) => {
     const settings = { model: encodings.exact, saveEverySteps: 4, training: { steps: 11 } }
-    const machines = await gather(swarm, settings)
+    // The optimiser's rate falls in the last rounds, so the final weights would not count them.
+    const machines = await gather(swarm, { ...settings, agreement: { serverOptimiser: 'none' } })
     await untilTraining(swarm, 7)
     // The journal is written a second after each round.
     await swarm.until(() =>
@@ -123,7 +140,7 @@ test('the log, the record and the last line count the rounds that a power cut of
     for (const machine of machines) machine.kill()
     for (const machine of machines) machine.start()
     await swarm.finish()
-    const completed = roundsIn(await swarm.at(0).life.learner.parameters())
+    const completed = roundsIn(await swarm.at(0).life.learner.parameters(), plainRounds)
     for (const { life, status = assert.fail() } of machines) {
       assert.match(life.log, /DAEMON_ROUNDS_LOST.* 2 rounds \(5 to 6\).* round 4\b/)
       assert.deepEqual([status.record?.lostSteps, status.record?.unobservedSteps], [2, undefined])

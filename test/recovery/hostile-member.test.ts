@@ -1,5 +1,6 @@
+/** A member that sends malformed frames and messages to a whole daemon. */
 import assert from 'node:assert/strict'
-import { after, test } from 'node:test'
+import { test } from 'node:test'
 import { payloadDigest } from '../../src/gossip/chunks.ts'
 import type { Step } from '../../src/mesh/mesh.ts'
 import { createHost } from '../../src/peer/host/host.ts'
@@ -9,11 +10,16 @@ import { rosterDigest } from '../../src/peer/membership/roster.ts'
 import { updateTags } from '../../src/protocols/local-steps/positions.ts'
 import { updateBytes, updateFormatOf } from '../../src/protocols/local-steps/updates.ts'
 import { HostilePeer } from '../hostile-peer.ts'
-import { initSwarm } from '../init-swarm.ts'
-import { startSwarm, waitForStatus } from './daemons.ts'
+import { countingLearner, encodings } from '../virtual/counting-learner.ts'
+import { VirtualProcess } from '../virtual/process.ts'
+import { founding, simulateDaemons, type VirtualSwarm } from '../virtual/swarm.ts'
 
-const dimension = 79_510
-const updateLength = updateBytes(dimension, updateFormatOf(4, initSwarm().plan))
+const dimension = encodings.quantised
+/** Updates are pulled, like those of a larger model. */
+const origin = founding({ model: dimension, limits: { inlineBytes: 1024 } })
+const updateLength = updateBytes(dimension, updateFormatOf(4, origin.swarm.plan))
+/** The others wait for the hostile member to get ready, and then for its commitment. */
+const firstRoundMs = 600_000
 /** With the byte 255, every scale is NaN. */
 const update = (byte: number) => new Uint8Array(updateLength).fill(byte)
 const tagAt = (step: Step) => ({ ...updateTags, step })
@@ -60,42 +66,45 @@ async function hostileMember(address: string): Promise<HostilePeer> {
   return HostilePeer.connect({ key, rosterDigest: rosterDigest(signed.roster), victim: [address] })
 }
 
-test('whatever a member throws at a running daemon is logged with its code, and training goes on', async () => {
-  const {
-    peers,
-    data,
-    join: joining,
-  } = await startSwarm(3, [
-    // The members train until the test ends them, so that no attack comes too late on a busy machine.
-    ...['n=4', 'training.steps=1000000', 'training.batch=8', 'training.learningRate.rate=0.1'],
-    // Updates are pulled, like those of a larger model.
-    ...[
-      'limits.inlineBytes=1024',
-      'limits.readyTimeoutMs=1000',
-      'synchrony.deadlineMs=1000',
-      'synchrony.missLimit=1000',
-    ],
-  ])
-  const [victim] = peers
-  const [directory = ''] = data
-  assert.ok(victim)
-  const hostile = await hostileMember(joining[1] as string)
-  after(() => hostile.close())
-  await waitForStatus(directory, ({ step }) => step >= 1)
+/** Starts three of the four members. */
+async function startHonest(swarm: VirtualSwarm): Promise<void> {
+  const { createLearner } = swarm
+  swarm.createLearner = () => countingLearner(createLearner(), dimension, () => 0.5)
+  for (let i = 0; i < 3; i++) {
+    const machine = await swarm.add()
+    machine.gradientMs = 1_000
+    machine.start(i === 0 ? origin : swarm.at(0).invitation)
+    await swarm.until(() => machine.status)
+  }
+}
+
+async function throwAll(swarm: VirtualSwarm): Promise<void> {
+  const victim = swarm.at(0)
+  const status = () => victim.status ?? assert.fail('the victim has no status')
+  const hostile = await hostileMember(status().addresses[0] ?? '')
+  await swarm.until(() => status().step >= 1, firstRoundMs)
 
   // Without this member the victim stands still, so it neither reaches nor forgets a step before the attack arrives.
-  peers[1]?.kill('SIGSTOP')
-  const { step } = await waitForStatus(directory, ({ stalled }) => stalled)
+  swarm.at(1).life.process.sleep()
+  await swarm.until(() => status().stalled)
+  const { step } = status()
   for (const [what, code, attack] of throws) {
     await attack(hostile, step + 3)
-    await victim.says(new RegExp(`${code}.*(${hostile.self}|/ip4/)`)).catch((error: Error) => {
-      throw new Error(`${what}: ${error.message}`)
-    })
+    const logged = new RegExp(`${code}.*(${hostile.self}|/ip4/)`)
+    await swarm.until(() => logged.test(victim.life.log)).catch(() => assert.fail(`${what}: no ${code}`))
   }
   // The values of an update are read only in its round.
   await hostile.serve(update(255))
   await hostile.announce(tagAt(step + 6), update(255), { inline: undefined })
-  peers[1]?.kill('SIGCONT')
-  await victim.says(new RegExp(`CODEC_NOT_FINITE.*${hostile.self}`))
-  await waitForStatus(directory, (status) => status.step >= step + 7)
-})
+  swarm.at(1).life.process.wake()
+  await swarm.until(() => status().step >= step + 7)
+  assert.match(victim.life.log, new RegExp(`CODEC_NOT_FINITE.*${hostile.self}`))
+}
+
+test('whatever a member throws at a running daemon is logged with its code, and training goes on', () =>
+  simulateDaemons(1, async (swarm) => {
+    await startHonest(swarm)
+    const host = { ip: '127.0.1.99', isPowered: true, clockOffsetMs: 0 }
+    const attacker = new VirtualProcess(swarm.clock, host, swarm.random)
+    await new Promise((resolve) => attacker.enter(() => resolve(throwAll(swarm))))
+  }))
