@@ -8,7 +8,7 @@ import { assertNobodyBlamed, founding, LocalSwarm } from './local-swarm.ts'
 
 test('a member comes back from every damage to its directory, and never equivocates', async (t) => {
   const swarm = await LocalSwarm.create(t)
-  const [founder, ...others] = await swarm.gather({ n: 4, agreement: { protocol: 'local-steps:local=1' } })
+  const [founder, ...others] = await swarm.gather({ n: 4 })
   assert.ok(founder && others[0])
   const { invitation } = others[0]
   const { data } = founder
@@ -89,7 +89,7 @@ test('under monna, a member that cannot write its floor publishes nothing beyond
 
 test('a joiner keeps waiting while the founder restarts', async (t) => {
   const swarm = await LocalSwarm.create(t)
-  const origin = founding({ n: 3, f: 0, training: { steps: 2 }, limits: { lingerMs: 10_000 } })
+  const origin = founding({ n: 3, f: 0, training: { steps: 2 } })
   // Nothing else uses this address, so the port stays free between the founder's two processes.
   const host = process.platform === 'linux' ? '127.0.0.18' : '127.0.0.1'
   const founder = await swarm.start(origin, { listen: [`/ip4/${host}/tcp/0`] })

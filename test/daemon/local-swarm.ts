@@ -11,10 +11,10 @@ import type { DaemonOptions } from '../../src/daemon/start/options.ts'
 import type { Learner } from '../../src/model/learner.ts'
 import { quadraticLearner } from '../../src/model/quadratic-learner.ts'
 import type { DaemonStatus } from '../../src/status/status.ts'
-import { resolveSwarm } from '../../src/swarm/resolve-swarm.ts'
 import type { SwarmInput } from '../../src/swarm/swarm-schema.ts'
 import { isCodedError } from '../../src/util/coded-error.ts'
 import { createLog } from '../../src/util/log.ts'
+import { initSwarm, likeScript } from '../init-swarm.ts'
 
 const dimension = 8
 /** A gradient takes this long, so that a swarm does not use a whole processor while a test waits. */
@@ -176,14 +176,9 @@ export class LocalSwarm {
   }
 }
 
-/** The origin of a founder. */
+/** The origin of a founder. Apart from `settings`, its swarm is that of `medoid init`. */
 export function founding(settings: SwarmInput): SwarmOrigin {
-  const swarm = resolveSwarm({
-    ...{ f: 1, model: dimension, agreement: { protocol: 'learn' } },
-    ...{ training: { steps: 100_000, momentum: 0 }, synchrony: { late: 0, deadlineMs: 2_000 } },
-    ...settings,
-  })
-  return { kind: 'found', swarm }
+  return { kind: 'found', swarm: initSwarm(likeScript(dimension), settings) }
 }
 
 export function assertNobodyBlamed(peers: readonly LocalPeer[]): void {

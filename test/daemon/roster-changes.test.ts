@@ -51,9 +51,9 @@ test('a swarm that has lost its founder and another member learns again when the
   assertNobodyBlamed([...rest, one, two])
 })
 
-test('under local-steps, a member learns of a change that it has missed, and the roster survives a power cut', async (t) => {
+test('a member learns of a change that it has missed, and the roster survives a power cut', async (t) => {
   const swarm = await LocalSwarm.create(t)
-  const [away, ...rest] = await swarm.gather({ n: 4, agreement: { protocol: 'local-steps:local=1' } })
+  const [away, ...rest] = await swarm.gather({ n: 4 })
   assert.ok(away && rest[0])
   await swarm.learnTogether(swarm.peers)
   await away.stop()

@@ -59,7 +59,8 @@ for (const protocol of ['learn', 'local-steps:local=1,halvings=2'])
         {
           // The result of this rule does not depend on the order of the random peer ids.
           ...{ n: 4, model: d, agreement: { protocol, rule: 'trmean' } },
-          ...{ training: { steps: 2, momentum: 0 }, synchrony: { late: 0, deadlineMs: 120_000 } },
+          // A missed exchange would change the bits.
+          ...{ training: { steps: 2 }, synchrony: { deadlineMs: 120_000 } },
         },
         (i) => ({ learner: learners[i], stream: isStreaming(i) }),
       )
@@ -76,7 +77,7 @@ for (const protocol of ['learn', 'local-steps:local=1,halvings=2'])
 
 test('a streaming daemon that was away for longer than the window gets the positions from files', async (t) => {
   const swarm = await LocalSwarm.create(t)
-  const settings = { n: 4, agreement: { protocol: 'local-steps:local=1' }, limits: { inlineBytes: 0 } }
+  const settings = { n: 4, limits: { inlineBytes: 0 } }
   const peers = await swarm.gather(settings, () => ({ stream: true }))
   await swarm.learnTogether(peers)
   const away = peers.pop() ?? assert.fail()

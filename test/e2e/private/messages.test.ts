@@ -126,6 +126,8 @@ async function record(
     learner: undefined,
     dataset: datasets[i],
     backend: 'cpu',
+    // The minimum count would hide the rare category and the metrics, also without privacy.
+    minCount: 0,
     ...options,
   }))
   for (const peer of peers) assert.equal(await swarm.outcomeOf(peer), 'done', peer.log)
@@ -195,7 +197,7 @@ test('every kind of message of a private member has a cover, and each update was
 
 test('without privacy, the same recorder finds facts, metrics, the rare category and the accuracy', async (t) => {
   const { uncovered, leaked, unpaid, notes } = await record(t, settings, { publishMetrics: true })
-  for (const kind of ['file/data-facts', 'data/said', 'metrics'])
+  for (const kind of ['file/data-facts', 'data/said', 'results'])
     assert.ok(uncovered.includes(kind), `${uncovered}`)
   assert.deepEqual(leaked, secrets)
   assert.ok(unpaid.length > 0 && notes.includes('accuracy'))
