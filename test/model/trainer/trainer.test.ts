@@ -332,14 +332,21 @@ test('an exception after the final model is an error, also behind a wrapper', wi
   assert.match(`${await trainer.finish()}`, /MODEL_TRAINER_BAD_END.*FileNotFoundError/)
 })
 
-test('a script that is slow or has failed at the end gets the final model, and no more training', async () => {
+test('a script that is slow or has failed at the end gets the final model, and no more training', async (t) => {
   for (const fault of ['hang', 'die']) {
     const command = `${nodeTrainer(0, join(folder, `last ${fault}`), fault)} && echo saved`
-    const { trainer, log } = await open(command, { pauseMs: 2 ** 30, timeoutMs: 2000 })
+    const { trainer, log } = await open(command, { pauseMs: 2 ** 30 })
     for (const step of [1, 2]) await trainer.gradient({ step })
+    if (fault === 'hang') t.mock.timers.enable({ apis: ['setTimeout'] })
     const pending = trainer.gradient({ step: 3 })
     await setImmediate()
-    assert.equal(await trainer.finish(), undefined)
+    const finished = trainer.finish()
+    if (fault === 'hang') {
+      // A training may take three hours.
+      t.mock.timers.tick(3 * 3_600_000)
+      t.mock.timers.reset()
+    }
+    assert.equal(await finished, undefined)
     near(await pending, [0, 0])
     assert.match(log(), /trainer: saved/)
     assert.match(`${trainer.warnings.all.map(({ message }) => message)}`, /MODEL_TRAINER_LOST_ROUND.*round 3/)
