@@ -35,6 +35,7 @@ async function newKey(data?: string): Promise<string> {
 
 test('doctor trains one round of a script, and leaves nothing behind', async () => {
   process.chdir(await temporaryDirectory())
+  // The doctor compares the measured round with this deadline.
   await writeFile('s.yaml', '{synchrony: {late: 0, deadlineMs: 600000}, agreement: {protocol: local-steps}}')
   const { errors, text } = await examine({ swarm: 's.yaml', dataset: 'scans', trainer })
   assert.deepEqual(errors, [])

@@ -24,7 +24,7 @@ for (const protocol of Object.keys(protocolTable))
     const swarm = initSwarm(
       { n: trainers, f: 0, agreement: { protocol, rule: 'average' }, training: { steps } },
       // Vectors are pulled, like those of a real size.
-      { limits: { inlineBytes: 1024 }, synchrony: { deadlineMs: 60_000 }, evaluation: { everySteps: 0 } },
+      { limits: { inlineBytes: 1024 }, evaluation: { everySteps: 0 } },
       isBuiltIn
         ? { training: { learningRate: { rate: 1 } } }
         : { model: center.length, training: { momentum: 0 } },

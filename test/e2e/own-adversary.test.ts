@@ -63,8 +63,8 @@ test('under learn, the same file moves a daemon, and honest daemons are left wit
     n,
     [
       ...['agreement.protocol=learn', `training.steps=${steps}`, 'agreement.rule=trmean'],
-      // Long enough for a busy machine: nobody waits for it where all speak.
-      ...['synchrony.deadlineMs=60000', 'limits.lingerMs=5000'],
+      // LEARN has no waitForSlow, and the test counts the missed exchanges. Nobody waits this long if all answer.
+      'synchrony.deadlineMs=60000',
     ],
     [[], [], [], ['--attack', file]],
   )

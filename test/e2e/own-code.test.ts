@@ -26,13 +26,13 @@ const attack = `export const attack = () => {
   let mean
   return ({ phase, round, honest, own }) => {
     if (phase !== 'gradient') return own
-    if (round === 3 && honest.length < 3) throw new Error('the attacker did not wait')
+    if (round === 3 && honest.length < 3) throw new Error('the attack lacks an honest update')
     mean = honest[0].map((x, k) => (x + (mean?.[k] ?? 0)) / 2)
     return mean.map((x) => -3 * x)
   }
 }`
 
-/** Leaves out the member whose updates have given the largest sum of losses. At a daemon, it also paces the test. */
+/** Leaves out the member whose updates have given the largest sum of losses. At a daemon, it also holds round 6 until the restart. */
 const rule = `import { appendFileSync, existsSync } from 'node:fs'
 import { setTimeout } from 'node:timers/promises'
 export const createRule = (state) => async ({ updates, members, round, model, loss }) => {
@@ -41,7 +41,6 @@ export const createRule = (state) => async ({ updates, members, round, model, lo
   const { argv } = process
   if (argv.includes('--data')) {
     while (round === 6 && !existsSync('restarted')) await setTimeout(50)
-    await setTimeout(round === 2 && !argv.includes('--attack') ? 2500 : 150)
     appendFileSync(argv[argv.indexOf('--data') + 1] + '.ages', age + ' ')
   }
   const before = await loss(model)
@@ -67,7 +66,7 @@ async function writeSite(directory: string, site: number): Promise<string> {
   return path
 }
 
-test("daemons agree with the simulator, an attacker waits for slow members, and a rule's state survives a kill", async (t) => {
+test("daemons agree with the simulator, and a rule's state survives a kill", async (t) => {
   const directory = await temporaryDirectory()
   const [attackFile, ruleFile] = [join(directory, 'attack.mjs'), join(directory, 'rule.mjs')]
   await writeFile(attackFile, attack)

@@ -47,7 +47,7 @@ test("a daemon's page follows the run, names the liar, and survives the daemon's
   const { peers, data, restart } = await startSwarm(
     4,
     [
-      ...['agreement.protocol=local-steps:local=1', 'training.steps=100000', 'synchrony.deadlineMs=120000'],
+      ...['agreement.protocol=local-steps:local=1', 'training.steps=100000'],
       ...['training.learningRate.rate=0.1', 'evaluation.everySteps=1', 'evaluation.samples=16'],
     ],
     [[], ['--publish-metrics'], [], ['--attack', 'gaussian']],

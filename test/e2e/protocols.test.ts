@@ -16,10 +16,12 @@ const steps = 8
 const { dimension } = modelShape('mlp')
 const vector = 4 * dimension
 const common = [
-  ...[`training.steps=${steps}`, 'training.learningRate.rate=1', 'limits.lingerMs=5000'],
-  // Long enough for a busy machine: nobody waits for it where all speak.
-  'synchrony.deadlineMs=20000',
+  ...[`training.steps=${steps}`, 'training.learningRate.rate=1'],
+  // An attacker may never say that it has finished, and the others would stay 30 s for it.
+  'limits.lingerMs=5000',
 ]
+/** These protocols have no waitForSlow, and a missed step would change the counted bytes. Nobody waits this long if all answer. */
+const longDeadline = 'synchrony.deadlineMs=60000'
 
 /** What is known of a peer at the end: its report, or the status of an attacker that is still there. */
 type Ending = DaemonStatus & Partial<Pick<DaemonReport, 'modelPath' | 'failure'>>
@@ -132,7 +134,7 @@ async function assertFraming(
 test('AggregaThor: the founder serves, five workers train, and what one of them forges changes nothing', async () => {
   const swarm = await startSwarm(
     6,
-    [...common, 'n=5', 'f=1', 'agreement.protocol=aggregathor', 'agreement.rule=multikrum'],
+    [...common, longDeadline, 'n=5', 'f=1', 'agreement.protocol=aggregathor', 'agreement.rule=multikrum'],
     [[], [], [], [], [], ['--attack', 'ipm:tau=10']],
   )
   const [server, ...workers] = await ended(swarm, [5])
@@ -162,7 +164,7 @@ test('AggregaThor: the founder serves, five workers train, and what one of them 
 test('DRACO: whoever is named serves, and a worker that computes other gradients is found out at every step', async () => {
   const swarm = await startSwarm(
     4,
-    [...common, 'n=3', 'f=1', 'agreement.protocol=draco:code=cyclic'],
+    [...common, longDeadline, 'n=3', 'f=1', 'agreement.protocol=draco:code=cyclic'],
     [[], [], [], ['--attack', 'sign-flip:scale=10']],
     { server: [1] },
   )
@@ -187,7 +189,8 @@ test('two-server aggregation: three workers, two servers and a dealer; one worke
     6,
     [
       ...[...common, 'n=3', 'f=1', 'agreement.protocol=two-server', 'agreement.rule=mda'],
-      ...['synchrony.deadlineMs=8000', 'synchrony.missLimit=1'],
+      // The silent worker then costs one deadline instead of two.
+      'synchrony.missLimit=1',
     ],
     [[], [], [], [], [], ['--attack', 'silent']],
     { dealer: [1], 'second-server': [2], worker: [5] },
@@ -216,7 +219,7 @@ test('ByzSGD: a server says rubbish for models, a worker forges gradients, and t
   const [lyingServer, lyingWorker] = [4, 8]
   const swarm = await startSwarm(
     9,
-    [...common, 'n=4', 'f=1', 'agreement.protocol=byzsgd', 'agreement.rule=mda'],
+    [...common, longDeadline, 'n=4', 'f=1', 'agreement.protocol=byzsgd', 'agreement.rule=mda'],
     // The line that the founder prints lets the others accept it too.
     [['--outside-proof'], [], [], [], ['--attack', 'garbage'], [], [], [], ['--attack', 'ipm:tau=10']],
     { server: [lyingServer], worker: [5, 6, 7, lyingWorker] },
@@ -245,8 +248,6 @@ test('ByzSGD: a server says rubbish for models, a worker forges gradients, and t
 test('AggregaThor over datagrams: a gradient goes up chunk by chunk, and what gets lost stops nobody', async () => {
   const swarm = await startSwarm(2, [
     ...[...common, 'n=1', 'f=0', 'agreement.protocol=aggregathor:lossy=yes', 'agreement.rule=average'],
-    // Where a chunk is lost the step takes all of it.
-    'synchrony.deadlineMs=2000',
   ])
   const [server, worker] = await ended(swarm)
   assert.ok(server && worker)

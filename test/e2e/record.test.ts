@@ -19,8 +19,7 @@ test('verify accepts the model, names the signers and proves the fault; it refus
     ...['--trainer', `"${process.execPath}" "${script}" ${100 * (i + 1)} 0 0 0 go`],
     ...(name === 'Aarau' ? ['--sign-script', script] : name === 'Eve' ? ['--attack', 'equivocate'] : []),
   ])
-  const settings = ['training.steps=20', 'synchrony.deadlineMs=60000']
-  const swarm = await startSwarm(5, settings, flags)
+  const swarm = await startSwarm(5, ['training.steps=20'], flags)
   const [aarau = '', basel = '', chur = '', davos = '', eve = ''] = swarm.data
   const { peer: liar } = await waitForStatus(eve, () => true)
   await waitForStatus(aarau, ({ step, roster }) => step === 3 && roster?.equivocators.includes(liar) === true)

@@ -9,7 +9,6 @@ test('without two of four members the swarm waits, and goes on when they are sta
     `training.steps=${steps}`,
     'training.learningRate.rate=1',
     'training.batch=8',
-    'synchrony.deadlineMs=5000',
   ])
   const [first = '', second = ''] = data
   await waitForStatus(second, ({ step }) => step >= 3)

@@ -9,7 +9,8 @@ import type { Behaviour } from '../model/trainer/normalised.ts'
 import { restoreDirectory } from '../releases/releases.ts'
 import { assertNoFaults, MedoidProcess, readReport, startSwarm, temporaryDirectory } from './daemons.ts'
 
-const localSteps = ['agreement.protocol=local-steps', 'synchrony.deadlineMs=60000']
+/** For swarms without waitForSlow, in which a missed round would change the exact values. */
+const longDeadline = 'synchrony.deadlineMs=60000'
 const trainer = (behaviour?: Behaviour) => ['--trainer', normalisedTrainer(behaviour)]
 
 async function savedModel(data = '') {
@@ -23,7 +24,7 @@ for (const [protocol, more] of [
 ] as const)
   test(`under ${protocol} and momentum, a forged variance reaches nobody, and each script has its own number`, async () => {
     const settings = [
-      ...localSteps,
+      ...(protocol === 'learn' ? [longDeadline] : []),
       `agreement.protocol=${protocol}`,
       'agreement.rule=arc>caf',
       'training.steps=3',
@@ -99,7 +100,7 @@ test('a swarm file that counts the tensors of the whole state_dict gets them', a
 
 test('a member with other frozen weights is refused before training, and its script is told why', async () => {
   const frozen = (digit: string) => trainer({ hello: { frozen: digit.repeat(64) } })
-  const { peers } = await startSwarm(2, [...localSteps, 'f=0'], [frozen('a'), frozen('b')])
+  const { peers } = await startSwarm(2, ['f=0'], [frozen('a'), frozen('b')])
   assert.notEqual(await peers[1]?.ended(), 0)
   assert.match(peers[1]?.errors ?? '', /trainer: \{"kind":"abort","reason":"DAEMON_OTHER_FROZEN_WEIGHTS/)
   assert.doesNotMatch(peers[1]?.errors ?? '', /"kind":"(?:end|train)"/)
@@ -107,7 +108,7 @@ test('a member with other frozen weights is refused before training, and its scr
 
 for (const edition of [1, 2])
   test(`in edition ${edition}, Ctrl-C within a round saves the swarm's last model, and says that it is not final`, async () => {
-    const settings = [...localSteps, `edition=${edition}`, 'f=0', 'training.steps=5', 'saveEverySteps=0']
+    const settings = [longDeadline, `edition=${edition}`, 'f=0', 'training.steps=5', 'saveEverySteps=0']
     const { peers, data } = await startSwarm(2, settings, [trainer(), trainer({ hangsAt: 2 })])
     const [founder] = peers
     await founder?.says(/trained step=2/)

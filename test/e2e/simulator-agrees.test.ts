@@ -26,10 +26,7 @@ const swarm = initSwarm({
   lookupTables: [table],
   training: { steps: 6, momentum: 0 },
   agreement: { protocol: 'local-steps:local=1' },
-  // No member that is present may miss a round, however busy the machine is.
-  synchrony: { deadlineMs: 120_000 },
   evaluation: { everySteps: 0 },
-  limits: { lingerMs: 2000 },
 })
 
 /** The sites differ in size. Each alone uses a quarter of the table, and their buffers are far apart. */
@@ -95,7 +92,7 @@ async function runDaemons(): Promise<{ models: Float32Array[]; order: number[] }
 async function simulate(order: readonly number[], changes: Partial<SimulatedSwarmOptions> = {}) {
   const failing = order.indexOf(failingSite)
   // Before the deadline, because a member that is still connected then does not count towards an outage.
-  const crashMs = 60_000
+  const crashMs = 10_000
   let hasFailed = false
   const { models } = await runSimulatedSwarm({
     ...simulationOptions(swarm),

@@ -45,11 +45,7 @@ test('four daemons join by multiaddr and train; one is killed on the way and the
 })
 
 test('a stranger is told how to become a member, and a swarm of another id is not joined', async () => {
-  const {
-    directory,
-    peers,
-    join: joining,
-  } = await startSwarm(2, ['f=0', 'training.steps=1000000', 'synchrony.deadlineMs=600000'])
+  const { directory, peers, join: joining } = await startSwarm(2, ['f=0', 'training.steps=1000000'])
   await peers[0]?.says(/the swarm is complete/)
   // The founder waits for a halted member, and so leaves the processor to the others.
   peers[1]?.kill('SIGSTOP')

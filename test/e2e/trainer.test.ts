@@ -18,6 +18,7 @@ test(
       'training.steps=10',
       'training.momentum=0',
       'agreement.protocol=learn',
+      // LEARN has no waitForSlow. If the restarted script missed a step, the attacker could move the result.
       'synchrony.deadlineMs=60000',
     ]
     const { peers, data } = await startSwarm(4, settings, flags)
@@ -45,8 +46,7 @@ test(
     const flags = [-0.1, 0, 0.1, 0].map((shift) => ['--trainer', lineTrainer(shift)])
     flags[1]?.push('--stream')
     flags[3]?.push('--attack', 'sign-flip:scale=10')
-    const settings = ['training.steps=10', 'synchrony.deadlineMs=60000']
-    const { peers, data } = await startSwarm(4, settings, flags)
+    const { peers, data } = await startSwarm(4, ['training.steps=10'], flags)
     for (const peer of peers) await peer.succeeds()
     for (const directory of data.slice(0, 3)) {
       const { members, faults, evaluation } = await readReport(directory)
@@ -63,7 +63,7 @@ test(
     const flags = [-0.1, 0, 0.1, 0].map((shift) => ['--trainer', lineTrainer(shift)])
     flags[3]?.push('--attack', 'oppose:claim=split,rush=30000')
     // With commitments, a member that claims two sizes would be left out.
-    const settings = ['training.steps=10', 'synchrony.deadlineMs=60000', 'agreement.commitReveal=false']
+    const settings = ['training.steps=10', 'agreement.commitReveal=false']
     const { peers, data } = await startSwarm(4, settings, flags)
     for (const peer of peers.slice(0, 3)) await peer.succeeds()
     const reports = await Promise.all(data.slice(0, 3).map(readReport))

@@ -15,7 +15,7 @@ const script = (...words: readonly (string | number)[]) => [
 ]
 
 test('a script with most of the data is waited for, also in the round before its size is known', async () => {
-  const flags = [script(10_000, 'go-1', 'go-2'), ...[300, 200, 100].map((size) => script(size, 400))]
+  const flags = [script(10_000, 'go-1', 'go-2'), ...[300, 200, 100].map((size) => script(size, 0))]
   const { peers, data } = await startSwarm(4, ['training.steps=2'], flags)
   const [large = '', ...others] = data
   const { peer: awaited } = await waitForStatus(large, () => true)
@@ -42,16 +42,10 @@ test('a script with most of the data is waited for, also in the round before its
 })
 
 test('all members name a slow and a failing script with their causes, and the slow one gets the final model', async () => {
-  const flags = [script(1, 0, 'go'), script(1, 0, 0, 'fail'), ...Array(3).fill(script(1, 0))]
-  const settings = [
-    // Two members fail with f = 1, so a swarm of edition 2 would pause.
-    'edition=1',
-    'training.steps=5',
-    'synchrony.deadlineMs=5000',
-    'synchrony.missLimit=1',
-    'evaluation.everySteps=1',
-  ]
-  const { peers, data } = await startSwarm(5, settings, flags)
+  const flags = [script(1, 0, 'go'), script(1, 0, 0, 'fail'), ...Array(5).fill(script(1, 0))]
+  // The slow script overruns this limit. Each round needs all five other scripts, so it cannot leave out one of those.
+  const settings = ['synchrony.roundLimitMs=5000', 'f=2', 'training.steps=5', 'evaluation.everySteps=1']
+  const { peers, data } = await startSwarm(7, settings, flags)
   await peers[0]?.says(/the trainer gets it after its round/)
   await writeFile(join(data[0] ?? '', 'go'), '')
   for (const peer of peers) await peer.succeeds()
