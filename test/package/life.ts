@@ -16,6 +16,12 @@ const listen = ['--listen', '/ip4/127.0.0.1/tcp/0']
 const first = [...listen, '--no-page', '--best', 'min:distance']
 const invitation = /up (--join \S+ --swarm-id \S+)/
 
+/**
+ * How far the weight has moved after some of ten rounds, by the formula for Nesterov momentum in
+ * docs/reference/protocols/local-steps.md. Each script adds 1. A longer run has the same first two rounds.
+ */
+const gainAfter = { 2: 2.25, 6: 7.888, 10: 11.302 }
+
 const up = (site: string, ...words: string[]) =>
   new MedoidProcess(site, 'up', ...words, ...script, '--report', 'report.json')
 const printed = ({ errors }: MedoidProcess, word: string) =>
@@ -48,8 +54,7 @@ test('key, doctor, a crash, an early end, ten more rounds with a fifth site, and
   const sites = await Promise.all([2, 0, 0, 0].map(newSite))
   const [home = '', second = '', third = ''] = sites
   const keys = await Promise.all(sites.slice(1).map(keyOf))
-  // Without a server optimiser, the weight counts the rounds.
-  const settings = `n=4 f=1 agreement.serverOptimiser=none training.steps=5000 evaluation.everySteps=1 membership.policy=listed membership.peers=[${keys}]`
+  const settings = `n=4 f=1 training.steps=5000 evaluation.everySteps=1 membership.policy=listed membership.peers=[${keys}]`
   await run(home, 'init', 'swarm.yaml', ...settings.split(' ').flatMap((one) => ['--set', one]))
   const founder = up(home, '--swarm', 'swarm.yaml', ...first)
   const joining = (await founder.says(invitation)).split(' ')
@@ -78,18 +83,18 @@ test('key, doctor, a crash, an early end, ten more rounds with a fifth site, and
   )
 
   for (const site of [home, second, third]) await rm(join(site, 'enough'))
-  const fifth = await newSite(weight + 6)
+  const fifth = await newSite(weight + gainAfter[6])
   const more = ['--rounds', `${step + 10}`, '--add', await keyOf(fifth)]
   const next = sites.map((site) => up(site, ...more))
   next.push(up(fifth, ...((await next[0]?.says(invitation)) ?? '').split(' '), ...first))
-  assert.ok(Math.abs((await finalWeight(next)) - weight - 10) < 0.1)
+  assert.ok(Math.abs((await finalWeight(next)) - weight - gainAfter[10]) < 0.1)
   const rounds = Array.from({ length: 10 }, (_, k) => step + 1 + k)
   for (const peer of next) assert.deepEqual(printed(peer, 'trained'), rounds)
 
   const load = "import sys, safetensors.numpy as files; print(files.load_file(sys.argv[1])['w'][0])"
   for (const [site, round, value] of [
-    [home, 2, 2],
-    [fifth, step + 6, weight + 6],
+    [home, 2, gainAfter[2]],
+    [fifth, step + 6, weight + gainAfter[6]],
   ] as const) {
     const report = await readReport(site)
     assertNoFaults(report)
