@@ -4,6 +4,7 @@ import { execFileSync } from 'node:child_process'
 import { existsSync, globSync, readFileSync } from 'node:fs'
 import { basename, dirname, join, normalize } from 'node:path'
 import { test } from 'node:test'
+import { headingOf } from '../scripts/reference/commands.ts'
 import { renewedPages } from '../scripts/settings.ts'
 import { readUsage } from '../scripts/usage.ts'
 import { parseAttack, splitAttacks } from '../src/attack/parse-attack.ts'
@@ -11,6 +12,8 @@ import { exitCodeOf, exitCodes } from '../src/commands/shared/exit-codes.ts'
 import { parseRule } from '../src/gar/pipeline.ts'
 import { faultKinds } from '../src/mesh/fault.ts'
 import { refusalVerdicts } from '../src/peer/errors.ts'
+import { protocolTable } from '../src/protocols/protocol-table.ts'
+import { settingRows } from '../src/swarm/swarm-schema.ts'
 import { CodedError } from '../src/util/coded-error.ts'
 import { isModulePath } from '../src/util/module-file.ts'
 import {
@@ -30,6 +33,9 @@ const errors = pageOf('docs/reference/ERRORS.md')
 const codePattern = /^[A-Z]+(?:_[A-Z]+)+$/
 const unquoted = (cell: string) => cell.replaceAll('`', '')
 
+/** Related codes share a row, whose first cell lists them. */
+const codesIn = (cell: string) => inlineCode({ text: cell }).filter((code) => codePattern.test(code))
+
 /** Every error code that has a message in the sources. */
 async function errorCodes(): Promise<string[]> {
   const modules = globSync('src/**/*.ts', { cwd: root }).filter((file) =>
@@ -46,9 +52,7 @@ const codes = await errorCodes()
 const usage = await readUsage()
 
 test('docs/reference/ERRORS.md has one row for each error code and each fault', () => {
-  const documented = tableRows(errors)
-    .map(([code = '']) => unquoted(code))
-    .filter((code) => codePattern.test(code))
+  const documented = tableRows(errors).flatMap(([cell = '']) => codesIn(cell))
   const known = [...codes, ...Object.keys(faultKinds)]
   assert.ok(codes.length > 50, `only ${codes.length} codes were found in src`)
   const missing = known.filter((code) => !documented.includes(code))
@@ -73,11 +77,11 @@ test('every row of docs/reference/ERRORS.md is complete, and every fault has its
     )
   const rows = ['Faults', 'Refused connections'].flatMap((title) => tableRows(section(errors, title)))
   // A cell beyond the table's columns would not be shown.
-  for (const [code = '', ...cells] of tableRows(errors).filter(([code = '']) =>
-    codePattern.test(unquoted(code)),
-  ))
+  for (const [code = '', ...cells] of tableRows(errors).filter(([cell = '']) => codesIn(cell).length > 0))
     assert.equal(cells.length, rows.some(([fault]) => fault === code) ? 2 : 1, `the cells after ${code}`)
-  const documented = new Map(rows.map(([code = '', verdict]) => [unquoted(code), verdict]))
+  const documented = new Map(
+    rows.flatMap(([cell = '', verdict]) => codesIn(cell).map((code) => [code, verdict])),
+  )
   const faults = Object.entries(faultKinds).map(([kind, [verdict]]) => [kind, verdict] as const)
   for (const [code, verdict] of [...faults, ...Object.entries(refusalVerdicts)])
     assert.equal(documented.get(code), verdict, `the verdict of ${code} in docs/reference/ERRORS.md`)
@@ -118,10 +122,36 @@ test('the reference lists every setting, command, option, attack and state file 
   for (const [path, text] of renewedPages(usage))
     assert.ok(pageOf(path).text === text, `${path} is out of date. Run: npx node scripts/settings.ts`)
   const sections = pageOf('docs/reference/CLI.md').text.split(/^#+ /m)
+  const sectionOf = (name: string) => {
+    const command = usage.find((one) => one.name === name) ?? assert.fail(`there is no command ${name}`)
+    return sections.find((one) => one.startsWith(`\`${headingOf(command)}\`\n`)) ?? ''
+  }
   for (const command of usage) {
-    const text = sections.find((one) => one.startsWith(`\`medoid ${command.usage}\`\n`)) ?? ''
-    for (const { name, flags } of command.options)
-      if (name !== '--help') assert.ok(text.includes(`\`${flags}\``), `${command.name} ${flags}`)
+    const text = sectionOf(command.name)
+    for (const { name, flags } of command.options.filter(({ name }) => name !== '--help'))
+      assert.ok(text.includes(`\`${flags}\``) || text.includes(`\`${name}\``), `${command.name} ${flags}`)
+    for (const [, home = '', names = ''] of text.matchAll(/^As for `(.+?)`: (.*)/gm))
+      for (const name of inlineCode({ text: names }))
+        assert.match(sectionOf(home), new RegExp(`^\\| \`${name}[ \`]`, 'm'), `${command.name} ${name}`)
+  }
+  const settings = inlineCode(pageOf('docs/reference/SETTINGS.md'))
+  for (const { path } of settingRows().filter(({ allowed }) => allowed !== undefined)) {
+    const [section = '', ...field] = path.split('.')
+    assert.ok(
+      settings.includes(path) || [section, field.join('.')].every((one) => settings.includes(one)),
+      path,
+    )
+  }
+})
+
+test("a protocol's page has the default of each parameter", () => {
+  for (const [protocol, { parameters, page = protocol }] of Object.entries(protocolTable)) {
+    const rows = tableRows(pageOf(`docs/reference/protocols/${page}.md`)).map((row) => row.map(unquoted))
+    for (const [name, parameter] of Object.entries(parameters))
+      assert.ok(
+        rows.some((row) => row.includes(name) && row.includes(String(parameter.default))),
+        `${page}.md: the default of ${protocol}:${name} is ${parameter.default}`,
+      )
   }
 })
 

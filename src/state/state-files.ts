@@ -25,8 +25,7 @@ const result = ['rounds', 'rehearse'] as const
 /** In a name, `*` stands for any text. A new name must begin with `medoid-`, which no script would choose. */
 export const stateFiles = {
   'format.json': {
-    about:
-      'the format version of all these files. medoid refuses a newer one. [UPGRADING.md](UPGRADING.md) says how to go on from an earlier release',
+    about: 'the format version of all these files. medoid refuses a newer one',
     copiedBy: ['doctor', 'rehearse'],
   },
   'identity.key': {

@@ -1,0 +1,13 @@
+/** A Markdown table. */
+export function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
+  const line = (cells: readonly string[]) =>
+    `| ${cells.map((cell) => cell.replaceAll('|', '\\|')).join(' | ')} |`
+  return [line(head), `|${head.map(() => '---|').join('')}`, ...rows.map(line)].join('\n')
+}
+
+export const code = (text: string) => `\`${text}\``
+
+/** SETTINGS.md says once that a bare range allows only whole numbers. */
+export const bareRanges = (allowed: string) => allowed.replace(/a whole number from (?=-?\d+ to )/g, '')
+
+export const firstSentence = (text: string) => text.replace(/(?<=\.) .*/, '')
