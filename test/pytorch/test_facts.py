@@ -51,6 +51,12 @@ def test_a_bad_fact_is_refused(facts):
         stated_facts({}, facts)
 
 
+def test_a_script_may_have_32_facts():
+    assert len(stated_facts({}, {f"fact{i}": i for i in range(32)})) == 32
+    with pytest.raises(ValueError, match="33 facts"):
+        stated_facts({}, {f"fact{i}": i for i in range(33)})
+
+
 def test_label2id_and_trainable_tokens_are_facts_that_edition_1_does_not_sign(monkeypatch):
     def stated(no, yes, given=None):
         config = peft.LoraConfig(trainable_token_indices=[no, yes])
