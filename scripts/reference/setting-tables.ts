@@ -24,6 +24,11 @@ const plainSections = [
 
 /** Settings that another page explains in full. The table has their first sentence, and this link. */
 const explainedAt: Readonly<Record<string, string>> = {
+  edition: 'See [the differences](UPGRADING.md#editions). If it is absent, the edition is 1',
+  'membership.waitForAbsentMs':
+    'See [absent members](../guides/SWARMS.md#absent-members). Without it, a run needs all',
+  'agreement.commitReveal':
+    'See [commitments](protocols/local-steps.md#commit-then-reveal). auto: true where possible, which needs f > 0, edition 2 and the policy synchronous',
   'agreement.profile': 'See [the profiles](protocols/learn.md#profiles)',
   'agreement.serverOptimiser':
     'See [the optimisers](protocols/local-steps.md#the-server-optimiser). auto: nesterov, with [exceptions](#the-defences)',
