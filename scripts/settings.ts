@@ -11,7 +11,7 @@ import type { ParameterSet } from '../src/util/parameter.ts'
 import { costHead, costRows } from './cost-table.ts'
 import { commandsText } from './reference/commands.ts'
 import { scenarioTable, setByMedoidTable, swarmTable } from './reference/setting-tables.ts'
-import { bareRanges, code, firstSentence, table } from './reference/table.ts'
+import { bareRanges, code, table } from './reference/table.ts'
 import { type Command, readUsage } from './usage.ts'
 
 /** Returns each page's path from the root, and its text with every table as the code has it now. */
@@ -59,13 +59,13 @@ function attacksTable(): string {
   return table(['attack', 'what it does', 'parameters, their defaults and what is allowed'], rows)
 }
 
-/** A protocol's page has the rest of its description, and its parameters. */
+/** A protocol's page describes it. */
 function protocolsTable(): string {
-  const rows = Object.entries(protocolTable).map(([name, { about, page = name }]) => [
+  const rows = Object.entries(protocolTable).map(([name, { parameters, page = name }]) => [
     `[${code(name)}](protocols/${page}.md)`,
-    firstSentence(about),
+    parametersText(parameters),
   ])
-  return table(['protocol', 'how members learn together'], rows)
+  return table(['protocol', 'parameters, their defaults and what is allowed'], rows)
 }
 
 /** The page says once that a parameter without a remark takes any number. */

@@ -12,7 +12,6 @@ import { exitCodeOf, exitCodes } from '../src/commands/shared/exit-codes.ts'
 import { parseRule } from '../src/gar/pipeline.ts'
 import { faultKinds } from '../src/mesh/fault.ts'
 import { refusalVerdicts } from '../src/peer/errors.ts'
-import { protocolTable } from '../src/protocols/protocol-table.ts'
 import { settingRows } from '../src/swarm/swarm-schema.ts'
 import { CodedError } from '../src/util/coded-error.ts'
 import { isModulePath } from '../src/util/module-file.ts'
@@ -141,17 +140,6 @@ test('the reference lists every setting, command, option, attack and state file 
       settings.includes(path) || [section, field.join('.')].every((one) => settings.includes(one)),
       path,
     )
-  }
-})
-
-test("a protocol's page has the default of each parameter", () => {
-  for (const [protocol, { parameters, page = protocol }] of Object.entries(protocolTable)) {
-    const rows = tableRows(pageOf(`docs/reference/protocols/${page}.md`)).map((row) => row.map(unquoted))
-    for (const [name, parameter] of Object.entries(parameters))
-      assert.ok(
-        rows.some((row) => row.includes(name) && row.includes(String(parameter.default))),
-        `${page}.md: the default of ${protocol}:${name} is ${parameter.default}`,
-      )
   }
 })
 

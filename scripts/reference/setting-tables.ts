@@ -4,7 +4,7 @@ import { newSwarm } from '../../src/commands/swarm/init.ts'
 import { scenarioRows } from '../../src/lab/scenario/scenario-schema.ts'
 import { settingRows } from '../../src/swarm/swarm-schema.ts'
 import { type SettingRow, valueAt } from '../../src/util/settings-table.ts'
-import { bareRanges, code, firstSentence, table } from './table.ts'
+import { bareRanges, code, table } from './table.ts'
 
 /** The settings and sections that medoid adds itself. Nobody needs their ranges and defaults. */
 const setByMedoid = ['modelFile', 'firstModel', 'scriptModel', 'continues', 'studyRun']
@@ -87,6 +87,8 @@ export function scenarioTable(): string {
     .map((row) => (hasSameMeaning(row) ? { ...row, about: 'As above.' } : row))
   return table(['setting', 'meaning', 'allowed', 'default'], rows.map(cellsOf))
 }
+
+const firstSentence = (text: string) => text.replace(/(?<=\.) .*/, '')
 
 function withLink(row: SettingRow): SettingRow {
   const link = explainedAt[row.path]

@@ -9,5 +9,3 @@ export const code = (text: string) => `\`${text}\``
 
 /** SETTINGS.md says once that a bare range allows only whole numbers. */
 export const bareRanges = (allowed: string) => allowed.replace(/a whole number from (?=-?\d+ to )/g, '')
-
-export const firstSentence = (text: string) => text.replace(/(?<=\.) .*/, '')
