@@ -5,8 +5,7 @@ import { maxListedMembers } from './large-swarm.ts'
 const texts: Record<LabelCheckState, string> = {
   checked: "checked against the swarm's model",
   'not-run': 'not checked: that needs an evaluation of the model after round 3 or later',
-  'no-labels':
-    "not checked: the evaluation has no class labels and scores. A classifier's Python script can return them from evaluate (docs/guides/FINDINGS.md). The JavaScript client has no label check",
+  'no-labels': 'not checked: the evaluation has no class labels and scores (docs/guides/FINDINGS.md)',
   'one-class':
     'not checked: all evaluated samples have the same label. If that is not intended, check how the labels are read',
   'few-samples': 'not checked: that needs at least 30 samples, and two classes with at least 5 each',
@@ -16,12 +15,15 @@ const texts: Record<LabelCheckState, string> = {
 
 export const labelCheckText = (state: LabelCheckState): string => texts[state]
 
-/** Returns a sentence for each reason for which some of these members' labels were not checked. */
+/** The other states need no remark: they are normal for regression, and for a script that cannot return scores. */
+const undecidedStates: readonly LabelCheckState[] = ['one-class', 'few-samples', 'inconclusive']
+
+/** Returns a sentence for each reason for which the check saw some of these members' labels, but could not judge them. */
 export function uncheckedLabelLines(
   members: readonly { readonly name: string; readonly labelCheck: LabelCheckState | undefined }[],
 ): string[] {
   return [...Map.groupBy(members, ({ labelCheck }) => labelCheck)].flatMap(([state, group]) => {
-    if (state === undefined || state === 'checked') return []
+    if (state === undefined || !undecidedStates.includes(state)) return []
     const names = group.map(({ name }) => name)
     return `The labels of ${names.length > maxListedMembers ? `${names.length} members` : names.join(', ')} were ${texts[state]}.`
   })

@@ -22,7 +22,10 @@ export const shownStep = ({ step, swarm }: { step: number; swarm: { steps: numbe
 
 /** Words a finding about a rehearsal's attacker, which has no operator to ask and need not be removed. */
 export const asStaged = (finding: string): string =>
-  finding.replace(/\. (?:Ask its operator|Compare its|This command removes).*/s, '. Its attack is staged.')
+  finding.replace(
+    /\. (?:An attack can cause|Ask its operator|Compare its|This command removes).*/s,
+    '. Its attack is staged.',
+  )
 
 /** Shortens the guard's paragraph on what is proven. Outside the proof, the text gives the reason, and stays. */
 export function shortStanding(standing: string, outsideProof: boolean): string {
@@ -46,7 +49,7 @@ const missTexts = {
   late: 'its vector did not come in time',
   slow: 'its script was still training',
   failed: 'its script had failed',
-  left: 'its script did not train or its epsilon was spent',
+  left: 'it did not train',
   behind: 'it skipped its training to catch up',
 }
 

@@ -53,7 +53,7 @@ export function outcomeLines(
 ): string[] {
   const all = [...outcomes]
   const verdicts = new Map(all.flatMap(([name, { verdict }]) => (verdict ? [[name, verdict]] : [])))
-  const models = all.flatMap(([name, { ownModel }]) => (ownModel ? describeOwnModel(name, ownModel) : []))
+  const models = ownModelLines(all.flatMap(([name, { ownModel }]) => (ownModel ? [[name, ownModel]] : [])))
   const isScript = [...verdicts.values()].some(({ together }) => together.metrics !== undefined)
   return [
     ...(verdicts.size === 0 ? [] : verdictLines(verdicts, isPrivate)),
@@ -61,4 +61,12 @@ export function outcomeLines(
     ...(isPrivate && models.length > 0 ? [notPrivate] : []),
     ...(isScript && models.length === 0 ? ['For a personalised model, pass validate to medoid.join.'] : []),
   ]
+}
+
+/** Several models get one line. The report of their rehearsal says how each was chosen. */
+function ownModelLines(models: readonly (readonly [string, OwnModel])[]): string[] {
+  const [first] = models
+  if (first === undefined) return []
+  if (models.length === 1) return [describeOwnModel(...first)]
+  return [`${models.length} peers also have a personalised model, such as ${first[1].path}`]
 }

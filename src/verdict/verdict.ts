@@ -1,4 +1,5 @@
 /** The verdict: whether the swarm's model serves a member better than what it could have had alone. */
+import { listMembers } from '../page/large-swarm.ts'
 import type { ShownVerdict } from '../page/page-state.ts'
 import { printable } from '../util/coded-error.ts'
 import { alignColumns } from '../util/format.ts'
@@ -124,10 +125,10 @@ export function showVerdict(name: string, verdict: MemberVerdict): ShownVerdict 
     'loss own': own?.loss?.toPrecision(4) ?? '',
     ...Object.fromEntries(metrics),
   }
-  return { cells, sentence: verdictSentence(name, verdict) }
+  return { cells, sentence: verdictSentence([name], verdict) }
 }
 
-/** Returns a table with a row for each member, followed by a sentence for each. The keys are the members' names. */
+/** Returns a table with a row for each member, followed by a sentence for each different outcome. The keys are the members' names. */
 export function verdictLines(verdicts: ReadonlyMap<string, MemberVerdict>, isPrivate = false): string[] {
   const shown = Array.from(verdicts, ([name, verdict]) => showVerdict(name, verdict))
   const titles = [...new Set(shown.flatMap(({ cells }) => Object.keys(cells)))]
@@ -137,21 +138,32 @@ export function verdictLines(verdicts: ReadonlyMap<string, MemberVerdict>, isPri
     ...(hasIntervals ? ["Accuracy on each peer's own test samples, with its 95 % confidence interval:"] : []),
     ...table,
     '',
-    ...shown.map(({ sentence }) => sentence),
+    ...sentencesOf(verdicts),
     ...(isPrivate ? ['Training alone adds no noise, so that model would not be private.'] : []),
   ]
 }
 
-function verdictSentence(name: string, verdict: MemberVerdict): string {
+function sentencesOf(verdicts: ReadonlyMap<string, MemberVerdict>): string[] {
+  const groups = Map.groupBy(verdicts, ([, verdict]) => verdictSentence([], verdict))
+  return [...groups.values()].flatMap((group) => {
+    const [[, verdict] = []] = group
+    const names = group.map(([name]) => name)
+    return verdict === undefined ? [] : verdictSentence(names, verdict)
+  })
+}
+
+/** @param names the members for which the sentence holds */
+function verdictSentence(names: readonly string[], verdict: MemberVerdict): string {
+  const [name, its] = [listMembers(names), names.length > 1 ? 'their' : 'its']
   const { samples, together, alone, mostFrequent, decidedBy, hasHelped, isSignificant } = verdict
   const doubt = `${samples} test samples are too few to rule out chance`
   if (decidedBy === null)
-    return `medoid cannot tell whether the swarm helped ${name}: its script returns neither accuracy nor loss.`
+    return `medoid cannot tell whether the swarm helped ${name}: ${its} script returns neither accuracy nor loss.`
   const [changed, better] = decidedBy === 'loss' ? ['lowered', 'lower'] : ['raised', 'higher']
   if (isSignificant === null)
     return hasHelped
       ? `The swarm ${changed} the ${decidedBy} of ${name}. medoid cannot tell whether that is chance.`
-      : `The swarm did not help ${name}: its ${decidedBy} is no ${better} than alone. medoid cannot tell whether that is chance.`
+      : `The swarm did not help ${name}: ${its} ${decidedBy} is no ${better} than alone. medoid cannot tell whether that is chance.`
   if (hasHelped)
     return isSignificant ? `The swarm helped ${name}.` : `The swarm may have helped ${name}, but ${doubt}.`
   const isAloneBest = (alone?.accuracy ?? 0) >= (mostFrequent?.accuracy ?? 0)

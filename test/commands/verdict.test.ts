@@ -142,3 +142,13 @@ test('held-out training samples share no group and no token with the others', as
   assert.deepEqual([text.train.at(-1), text.test], [71, [80, 88, 96]])
   assert.deepEqual(await divide(numbered(1), 'table'), { train: [0], test: [] })
 })
+
+test('members with the same outcome share a sentence', () => {
+  const [helped, harmed] = [judge(1000, 800, 700, 500), judge(1000, 600, 700, 500)]
+  const verdicts = new Map(Object.entries({ A: helped, B: harmed, C: helped }))
+  assert.deepEqual(verdictLines(verdicts).slice(-3), [
+    '',
+    'The swarm helped A, C.',
+    'The swarm did not help B: training alone is more accurate.',
+  ])
+})

@@ -17,7 +17,7 @@ import {
   stopMembers,
 } from './member-process.ts'
 import type { RehearsalMember } from './members.ts'
-import { statusSummary, statusTable } from './output.ts'
+import { statusSummary, statusTable, summaryFilter } from './progress.ts'
 import type { FinalStatus } from './report.ts'
 
 export interface LocalSwarmOptions {
@@ -30,8 +30,6 @@ export interface LocalSwarmOptions {
 }
 
 const tickMs = 1_000
-/** If the output is not a terminal, only one in this many status updates is printed. */
-const updatesPerLine = 5
 /** After one honest member has diverged, the others get this long to report it too. They need a step or two. */
 const divergenceMs = 3_000
 /** How long a member may take to save its model and to end its script, once it is asked to stop. */
@@ -52,8 +50,8 @@ export class LocalSwarm implements AsyncDisposable {
   /** For each honest member, a promise that resolves when it has ended and its ending has been judged. */
   readonly #honestEndings: Promise<void>[] = []
   readonly #timer: NodeJS.Timeout
+  readonly #isSummaryDue = summaryFilter(performance.now())
   #isStopped = false
-  #summary = ''
 
   constructor(options: LocalSwarmOptions) {
     const { members } = options
@@ -62,11 +60,10 @@ export class LocalSwarm implements AsyncDisposable {
     this.#gpuVariablesOf = shareGpus(members.length)
     const read = () => members.map(({ name, number }) => ({ name, status: this.#latest.get(number) }))
     this.source = new SwarmSource(read, swarmLine)
-    let tick = 0
     // A status costs a member more the larger the swarm is. So the pause grows, and begins when all have answered.
     const pauseMs = tickMs * Math.ceil(members.length / 8)
     this.#timer = globalThis.setTimeout(async () => {
-      await this.#show(++tick)
+      await this.#show()
       if (!this.#isStopped) this.#timer.refresh()
     }, pauseMs)
   }
@@ -170,7 +167,7 @@ export class LocalSwarm implements AsyncDisposable {
     if (cause?.attack !== undefined) this.#failed.abort(failureOf(cause, endlessStallReason))
   }
 
-  async #show(tick: number): Promise<void> {
+  async #show(): Promise<void> {
     const { members, screen } = this.#options
     const statuses = await Promise.all(members.map(currentStatus))
     if (this.#isStopped) return
@@ -180,13 +177,9 @@ export class LocalSwarm implements AsyncDisposable {
     this.#checkStall(statuses)
     const names = Object.fromEntries(members.map(({ peer, name }) => [peer, name]))
     const named = statuses.map((status) => status && { ...status, names })
-    if (screen.isLive) screen.show(statusTable(members, named))
-    // While the last members end, none of them answers.
-    else if (tick % updatesPerLine === 0 && (this.#latest.size === 0 || statuses.some(Boolean))) {
-      const summary = statusSummary(named)
-      if (summary !== this.#summary) screen.print(summary)
-      this.#summary = summary
-    }
+    const shown = members.map((member) => ({ ...member, hasStarted: this.#latest.has(member.number) }))
+    if (screen.isLive) screen.show(statusTable(shown, named))
+    else if (this.#isSummaryDue(named, performance.now())) screen.print(statusSummary(named))
   }
 
   #record({ number, name }: RehearsalMember, status: DaemonStatus): void {

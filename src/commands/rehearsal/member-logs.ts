@@ -58,8 +58,8 @@ export class MemberLogs {
     if (msg === 'trained') failures.length = 0
     if (level === 'info' && msg.startsWith('trainer: ')) output.push(msg.slice('trainer: '.length))
     if (level !== 'warn' && level !== 'error') return
-    // Honest members may finish without an attacker, which then misses them. They report a real stall themselves.
-    if (attack !== undefined && code === 'DAEMON_STALLED') return
+    // Honest members may finish without an attacker, which then misses them. They report a real problem themselves.
+    if (attack !== undefined && (code === 'DAEMON_STALLED' || code === 'DAEMON_UNPROVEN_ROUND')) return
     const details = Object.entries(fields).map(([name, value]) => `${name}=${value}`)
     const isStaged = this.#members.some(
       ({ peer, attack }) => attack && (fields.peer === peer || msg.includes(peer)),

@@ -1,95 +1,46 @@
-/** The output of a rehearsal: its first line, a live table of the members, and the result. */
+/** The output of a rehearsal: its first line, and the result. */
 
 import { uncheckedLabelLines } from '../../page/label-check-text.ts'
 import { maxListedMembers } from '../../page/large-swarm.ts'
-import type { DaemonStatus } from '../../status/status.ts'
 import { printable } from '../../util/coded-error.ts'
-import { alignColumns, asStaged, formatEpsilon, shownStep } from '../../util/format.ts'
-import { medoidCommand } from '../../util/shell-command.ts'
+import { alignColumns, asStaged, formatEpsilon } from '../../util/format.ts'
 import { outcomeLines } from '../../verdict/outcome.ts'
-import { describeActivity } from '../shared/progress-line.ts'
-import type { RehearsalMember } from './members.ts'
 import type { MemberReport, RehearsalReport } from './report.ts'
 import { clearHonest, reportAttacks } from './staged-attack.ts'
 
 /** @param training what is trained, such as `mlp for 28 steps` */
 export function introduction(members: number, attacks: readonly string[], training: string): string {
-  const attackers =
-    attacks.length === 0
-      ? 'none of which attacks'
-      : `${attacks.length} of which ${attacks.length === 1 ? 'attacks' : 'attack'} (${listAttacks(attacks, members)})`
   if (members === 1) return `One peer trains ${training}.`
-  return `${members} peers as ${members} processes, ${attackers}, train ${training}.`
+  if (attacks.length === 0) return `${members} peers train ${training}.`
+  const attackers = `${attacks.length} of which ${attacks.length === 1 ? 'attacks' : 'attack'}`
+  return `${members} peers, ${attackers} (${listAttacks(attacks, members)}), train ${training}.`
 }
 
 /** Among many members, an attack that several run is named once. */
 const listAttacks = (attacks: readonly string[], members: number) =>
   (members > maxListedMembers ? [...new Set(attacks)] : attacks).join(', ')
 
-const columnWidths = [8, 24, 12, 10, 46] as const
-
-/** A terminal cannot redraw more lines than it shows, so of many members the table has those that lag most. */
-export function statusTable(
-  members: readonly Pick<RehearsalMember, 'name' | 'attack'>[],
-  statuses: readonly (DaemonStatus | undefined)[],
-): string[] {
-  const all = members.map((member, i) => ({ ...member, status: statuses[i] }))
-  const lagging = all
-    .toSorted((a, b) => (a.status?.step ?? -1) - (b.status?.step ?? -1))
-    .slice(0, maxListedMembers)
-  return [
-    row('peer', 'role', 'round', 'spread', 'doing'),
-    ...all
-      .filter((member) => lagging.includes(member))
-      .map(({ name, attack = 'honest', status }) => {
-        if (status === undefined) return row(name, attack, '', '', 'starting or ended')
-        const { swarm, model } = status
-        const spread = model === undefined ? '' : (model.after ?? model.before).toPrecision(3)
-        return row(name, attack, `${shownStep(status)}/${swarm.steps}`, spread, describeActivity(status))
-      }),
-    ...(all.length > maxListedMembers
-      ? [`and ${all.length - maxListedMembers} more; ${statusSummary(statuses)}`]
-      : []),
-  ]
-}
-
-function row(...cells: readonly string[]): string {
-  return cells.map((cell, i) => cell.slice(0, columnWidths[i]).padEnd(columnWidths[i] ?? 0)).join(' ')
-}
-
-/** Returns the status of all members as one line. Used where the live table cannot be redrawn, as in a log file. */
-export function statusSummary(statuses: readonly (DaemonStatus | undefined)[]): string {
-  const present = statuses.filter((status) => status !== undefined)
-  const steps = present.map(shownStep)
-  const doing = present[0] === undefined ? 'starting' : describeActivity(present[0])
-  const total = present[0]?.swarm.steps ?? 0
-  const [slowest, fastest] = [Math.min(...steps, total), Math.max(...steps, 0)]
-  const progress = slowest === fastest ? `step ${slowest}` : `steps ${slowest} to ${fastest}`
-  return `${present.length} of ${statuses.length} peers up, ${progress} of ${total} | ${doing}`
-}
-
 /**
- * Returns the lines that end a rehearsal.
+ * Returns the lines that end a rehearsal. The last ones state the result.
  *
- * @param conclusion the lines that state the result
+ * @param samples names the samples on which the members were tested
  */
-export function resultLines(report: RehearsalReport, conclusion = [resultSentence(report)]): string[] {
+export function resultLines(report: RehearsalReport, samples = 'their test samples'): string[] {
   const attacks = reportAttacks(report.peers)
   // All members name the same absent ones, each with counts of its own. The first count stands for all.
   const warnings = new Map<string, string>()
   for (const [i, member] of report.peers.entries())
     for (const { code, message, about } of member.warnings.filter((one) => !attacks.explained.has(one))) {
-      // The member's own finding says more than the others' line about it.
-      if (
-        about !== member.peer &&
-        report.peers.some((one) => one.peer === about && one.warnings.some((own) => own.about === about))
-      )
-        continue
       const other = report.peers.findIndex(
         ({ peer }) => peer !== member.peer && (peer === about || message.includes(`The member ${peer}`)),
       )
-      const worded = report.peers[other]?.attack ? asStaged(message) : message
-      const text = worded.replace(`The member ${report.peers[other]?.peer}`, `Peer ${other + 1}`)
+      // The member's own warning says more than the others' line about it.
+      const subject = report.peers[other]
+      const isOwn = (own: MemberReport['warnings'][number]) =>
+        about === undefined ? own.code === code && own.message.includes('This peer') : own.about === about
+      if (subject?.warnings.some(isOwn)) continue
+      const worded = subject?.attack ? asStaged(message) : message
+      const text = worded.replace(`The member ${subject?.peer}`, `Peer ${other + 1}`)
       // A member's own warnings may share a code, as those of its script do.
       const key = other < 0 ? `${i} ${message}` : `${code} ${other}`
       const line = `${other < 0 ? `peer ${i + 1}: ` : ''}warning: ${printable(text, 1024)}`
@@ -101,12 +52,20 @@ export function resultLines(report: RehearsalReport, conclusion = [resultSentenc
   const isPrivate = report.peers.some(({ epsilon }) => epsilon !== null)
   const outcomes = outcomeLines(new Map(report.peers.map((peer, i) => [`peer ${i + 1}`, peer])), isPrivate)
   return [
-    ...['', ...resultTable(report), '', ...unchecked, ...attacks.lines, ...warnings.values()],
-    ...clearHonest(report.peers),
-    ...conclusion,
-    ...(outcomes.length === 0 ? [] : ['', ...outcomes]),
+    ...['', ...resultTable(report), ''],
+    ...asParagraph(outcomes),
+    ...asParagraph([...unchecked, ...attacks.lines, ...warnings.values(), ...clearHonest(report.peers)]),
+    ...conclusion(report, samples),
   ]
 }
+
+/** The demo leaves out the further metrics, so that its table fits into 80 columns. */
+export function demoResultLines(report: RehearsalReport): string[] {
+  const peers = report.peers.map((member) => ({ ...member, metrics: {} }))
+  return resultLines({ ...report, peers }, 'the test images')
+}
+
+const asParagraph = (lines: readonly string[]) => (lines.length === 0 ? [] : [...lines, ''])
 
 /** Returns a table with a row for each member. Columns in which no member has a value are left out. */
 export function resultTable({ peers }: RehearsalReport): string[] {
@@ -138,63 +97,24 @@ export function resultTable({ peers }: RehearsalReport): string[] {
   ])
 }
 
-/** Returns the result of a rehearsal in one sentence. */
-export function resultSentence(report: RehearsalReport, samples = 'their test samples'): string {
-  const { who, rules, got, took } = resultPhrases(report, samples)
-  if (report.spread === null)
-    return `${who}; ${rules}, learning diverged after ${took}; when last measured, the ${got}.`
-  if (report.peers.length === 1) return `The ${got} after ${took}.`
-  const spread = describeSpread(report.spread)
-  const comparison = report.peers.some(({ honest, keepsWeights }) => honest && keepsWeights)
-    ? `their exchanged weights ${spread}; the weights that stay at each site were not compared`
-    : `their models ${spread}`
-  return `${who}; ${rules}, the ${got} after ${took}, and ${comparison}.`
-}
-
-/** Returns the result of the demo in short lines, and the commands to try next. */
-export function demoConclusion(report: RehearsalReport): string[] {
-  const { spread, peers, swarm } = report
-  const { who, rules, got, took } = resultPhrases(report, 'the test images')
-  const lines = ['']
-  if (spread === null)
-    lines.push(`${who}; learning diverged after ${took}.`, `When last measured, the ${got}.`)
-  else if (peers.length === 1) lines.push(`The ${got} after ${took}.`)
-  else
-    lines.push(
-      `${who}; the honest peers' models ${describeSpread(spread)}.`,
-      `Result: the ${got} after ${took}.`,
-    )
-  lines.push(`The swarm aggregated ${rules}.`, '', 'Next:')
-  const next = (purpose: string, ...words: string[]) =>
-    lines.push(`  ${medoidCommand(...words)}   # ${purpose}`)
-  if (swarm.rule === 'average') next('the demo with the default defence', 'demo')
-  else
-    next(
-      'the demo without a defence',
-      'demo',
-      '--rule',
-      'average',
-      '--model-rule',
-      'average',
-      '--attack',
-      'ipm',
-    )
-  next('a swarm for your own training script', 'init', 'swarm.yaml', '--script')
-  return lines
-}
-
-function resultPhrases({ swarm, peers, seconds }: RehearsalReport, samples: string) {
+/** Says who attacked and whether the honest members agree, and then how good their model is. */
+function conclusion({ peers, seconds, spread }: RehearsalReport, samples: string): string[] {
   const attacks = peers.flatMap(({ attack }) => attack ?? [])
+  const who =
+    attacks.length === 0
+      ? `All ${peers.length} peers were honest`
+      : `${attacks.length} of ${peers.length} peers attacked (${listAttacks(attacks, peers.length)})`
   const steps = Math.max(...peers.map(({ honest, steps }) => (honest ? steps : 0)))
-  return {
-    who:
-      attacks.length === 0
-        ? `All ${peers.length} peers were honest`
-        : `${attacks.length} of ${peers.length} peers attacked (${listAttacks(attacks, peers.length)})`,
-    rules: `with ${swarm.rule} on gradients and ${swarm.modelRule} on models`,
-    got: describeQuality(peers, samples),
-    took: `${steps} rounds in ${seconds.toFixed(0)} s`,
-  }
+  const took = `${steps} rounds in ${seconds.toFixed(0)} s`
+  const got = describeQuality(peers, samples)
+  if (spread === null) return [`${who}; learning diverged after ${took}.`, `When last measured, the ${got}.`]
+  const result = `Result: the ${got} after ${took}.`
+  if (peers.length === 1) return [result]
+  const whose = attacks.length === 0 ? 'their' : "the honest peers'"
+  const comparison = peers.some(({ honest, keepsWeights }) => honest && keepsWeights)
+    ? `${whose} exchanged weights ${describeSpread(spread)}; the weights that stay at each site were not compared`
+    : `${whose} models ${describeSpread(spread)}`
+  return [`${who}; ${comparison}.`, result]
 }
 
 const describeSpread = (spread: number) =>
@@ -211,7 +131,12 @@ function describeQuality(peers: readonly MemberReport[], samples: string): strin
     return `${honestPeers(accuracies.length)} got ${range(accuracies, (value) => value.toFixed(4))} of ${measured} right`
   if (losses.length > 0)
     return `${honestPeers(losses.length)} had a loss of ${range(losses, fourDigits)} on ${measured}`
-  return `${honestPeers(peers.filter(({ honest }) => honest).length)} reported no loss or accuracy`
+  const honest = peers.filter((member) => member.honest)
+  // A script may report only a metric of its own, such as the concordance of a survival model.
+  const [name] = honest.flatMap(({ metrics }) => Object.keys(metrics))
+  if (name === undefined) return `${honestPeers(honest.length)} reported no metrics`
+  const values = honest.flatMap(({ metrics }) => metrics[name] ?? [])
+  return `${honestPeers(values.length)} reported ${printable(name, 32)} ${range(values, fourDigits)}`
 }
 
 const honestPeers = (count: number) => (count === 1 ? 'honest peer' : `${count} honest peers`)

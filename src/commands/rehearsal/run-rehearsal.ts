@@ -28,7 +28,7 @@ import { dominantSiteAdvice } from './dominant-site.ts'
 import { labelSkewAdvice, needsBalancedLoss } from './label-skew.ts'
 import { LocalSwarm } from './local-swarm.ts'
 import { createMembers, type MemberChoices, type RehearsalMember, withMembers } from './members.ts'
-import { demoConclusion, introduction, resultLines } from './output.ts'
+import { demoResultLines, introduction, resultLines } from './output.ts'
 import { type FinalStatus, type RehearsalReport, reportMember } from './report.ts'
 import { backdoorSuccessAt, keepModel, modelSpread } from './trained-models.ts'
 import { findVerdicts } from './verdicts.ts'
@@ -119,16 +119,15 @@ export async function runRehearsal(
       if (first !== undefined) screen.print(`models: ${out}, such as ${first}`)
     })
     const report = await reportOf(rehearsal, { members, endings, seconds, kept, hasBackdoor, verdicts })
-    const conclusion = kind === 'demo' ? demoConclusion(report) : undefined
     const claims = endings.find(({ attack }) => attack === undefined)?.members ?? []
     const advice = trainer === undefined ? [] : dominantSiteAdvice(report.swarm.f, report.peers, claims)
     if (report.suggestsBalancedLoss) advice.push(labelSkewAdvice)
     const [founder] = members
     if (kind === 'rehearsal' && founder !== undefined)
       advice.push(...roundLimitAdvice([await readMeasuredRun(founder.data, endings)]))
+    const result = kind === 'demo' ? demoResultLines(report) : resultLines(report)
     // The table numbers its rows by their place in the roster, which would misname the sites after a gap.
-    if (rehearsal.leftOut === undefined)
-      for (const line of [...advice, ...resultLines(report, conclusion)]) screen.print(line)
+    if (rehearsal.leftOut === undefined) for (const line of [...advice, ...result]) screen.print(line)
     if (rehearsal.report !== undefined)
       await writeOutputFile(rehearsal.report, JSON.stringify(report, undefined, 2))
     signal.throwIfAborted()

@@ -50,7 +50,7 @@ function situationOf(status: DaemonStatus): string | undefined {
 }
 
 /** The shortest time between two progress lines that only show ordinary progress. */
-const progressPauseMs = 60_000
+export const progressPauseMs = 60_000
 
 /**
  * Returns a function that tells whether a progress line is worth a line of its own. A change of the members or a stall

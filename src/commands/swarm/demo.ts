@@ -5,6 +5,7 @@ import type { ModelName } from '../../settings/training.ts'
 import { type OwnRuleCopy, ownRuleSetting } from '../../swarm/own-rule-setting.ts'
 import { type ResolvedSwarm, withOwnRule } from '../../swarm/resolve-swarm.ts'
 import { attacksOfMembers } from '../rehearsal/members.ts'
+import { nextAfterDemo } from '../rehearsal/next-commands.ts'
 import type { RehearsalReport } from '../rehearsal/report.ts'
 import { type RehearsalContext, type RehearsalFlags, runRehearsal } from '../rehearsal/run-rehearsal.ts'
 import type { LearnRule } from '../shared/choices.ts'
@@ -60,7 +61,12 @@ export async function demo(flags: DemoFlags, context: RehearsalContext): Promise
   const ruleFile = isScriptPath(flags.rule) ? flags.rule : undefined
   const swarm = demoSwarm(flags, ruleFile === undefined ? undefined : await readOwnRule(ruleFile))
   const attacks = attacksOfMembers(flags, flags.peers)
-  return runRehearsal({ ...flags, kind: 'demo', swarm, datasets: [], attacks, ruleFile }, context)
+  const report = await runRehearsal(
+    { ...flags, kind: 'demo', swarm, datasets: [], attacks, ruleFile },
+    context,
+  )
+  for (const line of nextAfterDemo(report.swarm.rule)) context.screen.print(line)
+  return report
 }
 
 /** Returns the settings of `medoid init`, with those that a short run on one machine needs. */

@@ -6,6 +6,7 @@ import { memberCount } from '../../peer/membership/roster.ts'
 import { type ResolvedSwarm, withOwnRule } from '../../swarm/resolve-swarm.ts'
 import { readSwarmFile } from '../../swarm/swarm-file.ts'
 import { type AttackFlags, attacksOfMembers } from '../rehearsal/members.ts'
+import { nextAfterRehearsal } from '../rehearsal/next-commands.ts'
 import type { RehearsalReport } from '../rehearsal/report.ts'
 import {
   type Rehearsal,
@@ -53,6 +54,8 @@ export async function rehearse(flags: RehearseFlags, context: RehearsalContext):
   try {
     const report = await runRehearsal({ ...rehearsal, out }, context)
     if (report.failure) throw new Error(report.failure.message)
+    const hasOverrides = (flags.set ?? []).length > 0
+    for (const line of nextAfterRehearsal(rehearsal, flags.swarm, hasOverrides)) context.screen.print(line)
     return report
   } finally {
     // This removes the directory only if no model was saved in it.

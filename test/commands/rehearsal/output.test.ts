@@ -1,15 +1,11 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { MemberLogs } from '../../../src/commands/rehearsal/member-logs.ts'
-import {
-  resultLines,
-  resultSentence,
-  resultTable,
-  statusSummary,
-  statusTable,
-} from '../../../src/commands/rehearsal/output.ts'
+import { demoResultLines, resultLines, resultTable } from '../../../src/commands/rehearsal/output.ts'
+import { statusSummary, statusTable, summaryFilter } from '../../../src/commands/rehearsal/progress.ts'
 import type { RehearsalReport } from '../../../src/commands/rehearsal/report.ts'
 import { progressLine } from '../../../src/commands/shared/progress-line.ts'
+import { daemonError } from '../../../src/daemon/errors.ts'
 import { findingError } from '../../../src/daemon/status/errors.ts'
 import { ScriptWarnings } from '../../../src/model/trainer/script-warnings.ts'
 import { viewSwarm } from '../../../src/page/swarm-view.ts'
@@ -50,48 +46,59 @@ const report: RehearsalReport = {
   ],
 }
 
+const conclusionOf = (report: RehearsalReport) => resultLines(report).slice(-2).join('\n')
+
 test('the result names unchecked labels, and mixes no figure of training into those of tests', () => {
-  const untested = { fromScript: 'training', labelCheck: 'not-run' } as const
+  const untested = { fromScript: 'training', labelCheck: 'few-samples' } as const
   const peers = report.peers.map((one, i) => (i === 1 ? { ...one, ...untested } : one))
   const text = resultLines({ ...report, peers }).join('\n')
   assert.match(text, /^The labels of peer 2 were not checked/m)
   assert.match(text, /honest peer got 0.9500 of their test samples right/)
 })
 
-test('the summary is one sentence with the figures of the run', () => {
-  assert.equal(
-    resultSentence(report, 'the test images'),
-    '1 of 3 peers attacked (ipm:tau=2); with nnm>trmean on gradients and trmean on models, the 2 honest peers got 0.9500 to 0.9612 of the test images right after 10 rounds in 62 s, and their models differ by 0.23 % of their norm.',
-  )
+test('the last lines have the figures of the run', () => {
+  assert.deepEqual(demoResultLines(report).slice(-2), [
+    "1 of 3 peers attacked (ipm:tau=2); the honest peers' models differ by 0.23 % of their norm.",
+    'Result: the 2 honest peers got 0.9500 to 0.9612 of the test images right after 10 rounds in 62 s.',
+  ])
   const honest = {
     ...report,
     spread: 0,
     peers: report.peers.slice(0, 2).map((one) => ({ ...one, accuracy: 0.95 })),
   }
+  assert.match(conclusionOf(honest), /^All 2 peers were honest; their models are equal\.\n.* got 0\.9500 of /)
   assert.match(
-    resultSentence(honest),
-    /^All 2 peers were honest; .* got 0\.9500 of .* and their models are equal\.$/,
+    conclusionOf({ ...honest, peers: honest.peers.map((one) => ({ ...one, keepsWeights: true })) }),
+    /; their exchanged weights are equal; the weights that stay at each site were not compared\.$/m,
   )
   assert.match(
-    resultSentence({ ...honest, peers: honest.peers.map((one) => ({ ...one, keepsWeights: true })) }),
-    /and their exchanged weights are equal; the weights that stay at each site were not compared\.$/,
-  )
-  const diverged = resultSentence({ ...report, spread: null })
-  assert.match(
-    diverged,
-    /learning diverged after 10 rounds in 62 s; when last measured, the 2 honest peers got .* right\.$/,
+    conclusionOf({ ...report, spread: null }),
+    /learning diverged after 10 rounds in 62 s\.\nWhen last measured, the 2 honest peers got .* right\.$/,
   )
 })
 
 test('the table has a line for each peer, even if it does not answer', () => {
   const peers = [
     { name: 'peer 1', attack: undefined },
-    { name: 'peer 2', attack: 'silent' },
+    { name: 'peer 2', attack: 'silent', hasStarted: true },
   ]
   const [, first, second] = statusTable(peers, [undefined, undefined])
-  assert.match(first ?? '', /^peer 1 +honest +starting or ended/)
-  assert.match(second ?? '', /^peer 2 +silent +starting or ended/)
-  assert.match(statusSummary([undefined, undefined]), /^0 of 2 peers up, step 0 of 0 /)
+  assert.match(first ?? '', /^peer 1 +honest +starting$/)
+  assert.match(second ?? '', /^peer 2 +silent +ended or busy$/)
+  assert.equal(statusSummary([undefined, undefined]), '0 of 2 peers up')
+})
+
+test('a log gets a line when all peers are up, and then at most one a minute', () => {
+  const isDue = summaryFilter(0)
+  const statusesAt = (second: number) => {
+    const status = statusOf(0, Math.min(second, 130))
+    return [status, second < 8 ? undefined : status]
+  }
+  const seconds = Array.from({ length: 400 }, (_, i) => i)
+  assert.deepEqual(
+    seconds.filter((second) => isDue(statusesAt(second), 1000 * second)),
+    [8, 68, 128, 188],
+  )
 })
 
 test('a script gets a column for each of its metrics, and none for what it does not measure', () => {
@@ -103,8 +110,9 @@ test('a script gets a column for each of its metrics, and none for what it does 
   assert.deepEqual(head?.split(/ {2,}/), ['peer', 'role', 'test samples', 'dice', 'sent', 'per round'])
   assert.match(first ?? '', /^peer 1 +honest +50 +0\.8000 /)
   assert.doesNotMatch(attacker ?? '', /0\.8/)
-  assert.match(resultSentence(scripted({}, null)), /the 2 honest peers reported no loss or accuracy after/)
-  assert.match(resultSentence(scripted({}, 0.25)), /had a loss of 0\.2500 on their test samples after/)
+  assert.match(conclusionOf(scripted({}, null)), /the 2 honest peers reported no metrics after/)
+  assert.match(conclusionOf(scripted({ dice: 0.8 }, null)), /the 2 honest peers reported dice 0\.8000 after/)
+  assert.match(conclusionOf(scripted({}, 0.25)), /had a loss of 0\.2500 on their test samples after/)
 })
 
 test('the result repeats what seemed wrong with a script, and says if its figures come from training', () => {
@@ -114,7 +122,7 @@ test('the result repeats what seemed wrong with a script, and says if its figure
     fromScript: 'training' as const,
     warnings: i === 1 ? warnings : [],
   }))
-  const [warning, sentence] = resultLines({ ...report, peers }).slice(-2)
+  const [warning, , , sentence] = resultLines({ ...report, peers }).slice(-4)
   assert.equal(warning, 'peer 2: warning: IDLE: The model never changed.')
   assert.match(sentence ?? '', /of their last training samples right/)
 })
@@ -157,6 +165,7 @@ test('a finding about a staged attacker gives no advice', () => {
         assert.doesNotMatch(result.join('\n'), /warning|FINDING|Ask|Compare|remove/)
         assert.deepEqual(live, [])
         assert.match(`${view?.findings.join('\n')}`, /\. Its attack is staged\.$/m)
+        assert.doesNotMatch(`${view?.findings}`, /a mistake/)
       } else
         for (const lines of [result, live, view?.findings]) assert.match(`${lines}`, /Ask|Compare|remove/)
     }
@@ -197,7 +206,6 @@ test("an attacker's missed rounds are a warning, unless its attack explains them
   ])
   assert.deepEqual(resultWith('MESH_STALE'), [
     '  Not caught: no honest peer reports it at the end of the run.',
-    'warning: Peer 3 missed 9 steps.',
     'peer 3: warning: This peer missed 9 steps.',
   ])
 })
@@ -228,10 +236,41 @@ test('beside a staged attack, the fault of an honest member and other trouble wi
   ])
 })
 
+test('only an honest peer warns that a round is outside the proof', () => {
+  const members = [
+    { peer: 'p1', number: 1, name: 'peer 1' },
+    { peer: 'p2', number: 2, name: 'peer 2', attack: 'ipm' },
+  ]
+  const logs = new MemberLogs(members)
+  for (const member of members)
+    logs.add(member, JSON.stringify({ level: 'warn', time: '', msg: 'text', code: 'DAEMON_UNPROVEN_ROUND' }))
+  assert.deepEqual(logs.takeLines(), ['peer 1: warning: DAEMON_UNPROVEN_ROUND: text'])
+})
+
+test('two sites that stopped early get one warning each, which does not mention privacy', () => {
+  const stopped = ['p1', 'p2']
+  const warning = (member: string | undefined) => {
+    const details = { member, missed: 4, steps: 10, missedBy: { left: 4 }, advice: undefined }
+    const { code, message } = daemonError({ code: 'DAEMON_MISSED_STEPS', ...details })
+    return { code, message }
+  }
+  const peers = report.peers.map((one) => ({
+    ...{ ...one, honest: true, attack: null },
+    warnings: stopped.map((member) => warning(member === one.peer ? undefined : member)),
+  }))
+  assert.deepEqual(
+    resultLines({ ...report, peers }).filter((line) => line.includes('warning')),
+    [1, 2].map(
+      (k) =>
+        `peer ${k}: warning: DAEMON_MISSED_STEPS: This peer missed 4 of 10 rounds: in 4 it did not train.`,
+    ),
+  )
+})
+
 test('a late return shows no step past the last one', () => {
   const status = { ...statusOf(0, 40), step: 183 }
   assert.match(progressLine(status), /^step 180\/180 /)
-  assert.match(statusSummary([status]), /step 180 of 180/)
+  assert.match(statusSummary([status]), /round 180 of 180/)
 })
 
 test('a member that missed steps is named once, although the others count differently', () => {

@@ -1,7 +1,8 @@
 /** What the terminal shows of a swarm with 71 members. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { introduction, statusTable } from '../../../src/commands/rehearsal/output.ts'
+import { introduction } from '../../../src/commands/rehearsal/output.ts'
+import { statusTable } from '../../../src/commands/rehearsal/progress.ts'
 import { conclusionLines } from '../../../src/commands/shared/peer-lines.ts'
 import { progressFilter, progressLine } from '../../../src/commands/shared/progress-line.ts'
 import { formatMembers } from '../../../src/commands/swarm/members.ts'
@@ -120,7 +121,7 @@ test("a rehearsal's live table fits a terminal, and keeps the member that lags",
   assert.equal(lines.length, 18)
   assert.match(
     lines.join('\n'),
-    /^peer 61 +honest +12\/60.*\nand 55 more; 71 of 71 peers up, steps 12 to 30/m,
+    /^peer 61 +honest +12\/60.*\nand 55 more; 71 of 71 peers up, rounds 12 to 30/m,
   )
   assert.match(introduction(71, Array(14).fill('ipm'), 'mlp'), /14 of which attack \(ipm\),/)
 })

@@ -1,0 +1,50 @@
+/** The commands that the end of a rehearsal suggests. */
+import { existsSync } from 'node:fs'
+import { keyPath } from '../../state/state-directory.ts'
+import { medoidCommand } from '../../util/shell-command.ts'
+import { founderDirectory } from '../shared/choices.ts'
+import type { Rehearsal } from './run-rehearsal.ts'
+
+type Suggestion = readonly [purpose: string, words: readonly string[]]
+
+const nextLines = (...suggestions: readonly Suggestion[]): string[] => [
+  ...['', 'Next:'],
+  ...suggestions.map(([purpose, words]) => `  ${medoidCommand(...words)}   # ${purpose}`),
+]
+
+/** @param rule the rule that the demo has used */
+export function nextAfterDemo(rule: string): string[] {
+  const undefended = ['--rule', 'average', '--model-rule', 'average', '--attack', 'ipm']
+  return nextLines(
+    rule === 'average' ? ['with the default defence', ['demo']] : ['no defence', ['demo', ...undefended]],
+    ['a swarm for your own training script', ['init', 'swarm.yaml', '--script']],
+  )
+}
+
+/**
+ * Suggests the command that starts the real swarm, with the founder's options of the rehearsal.
+ *
+ * @param file the swarm file
+ * @param hasOverrides whether the rehearsal had settings that the file lacks
+ */
+export function nextAfterRehearsal(
+  { swarm, datasets, trainer, trainerTimeout, minCount, ruleFile, outsideProof }: Rehearsal,
+  file: string,
+  hasOverrides: boolean,
+): string[] {
+  const condition = hasOverrides ? ', once the file has the values of --set' : ''
+  const unproven = outsideProof ? ['--outside-proof'] : []
+  // A real run spends the privacy budget for ever, so its command must not be pasted unread.
+  if (swarm.settings.privacy !== undefined)
+    return nextLines([`see what a real run costs in privacy${condition}`, ['check', file, ...unproven]])
+  const options = Object.entries({
+    // Only the user knows where `init --data` has put the founder's key.
+    '--data': existsSync(keyPath(founderDirectory)) ? undefined : 'DIRECTORY',
+    '--dataset': datasets[0],
+    '--trainer': trainer,
+    '--trainer-timeout': trainerTimeout,
+    '--min-count': minCount,
+    '--rule': ruleFile,
+  }).flatMap(([option, value]) => (value === undefined ? [] : [option, `${value}`]))
+  return nextLines([`start the real swarm${condition}`, ['up', '--swarm', file, ...options, ...unproven]])
+}
