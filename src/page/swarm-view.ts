@@ -42,11 +42,13 @@ export interface SwarmView {
   readonly concerns: readonly Concern[]
   /** Says who was absent, and how many attackers the run can still tolerate. Undefined if nobody was. */
   readonly attendance: string | undefined
-  /** Says of the peers on this machine whose labels were not checked, and why. */
+  /** Says of the peers on this machine whose labels the check could not judge, and why. */
   readonly unchecked: readonly string[]
   readonly verdicts: readonly ShownVerdict[]
   /** Whether all members run on this machine, in directories that may be gone afterwards. */
   readonly isRehearsal: boolean
+  /** Whether the user has told this member to attack. It then has no operator to ask. */
+  readonly isStaged: (peer: string) => boolean
   readonly nameOf: (peer: string) => string
 }
 
@@ -85,6 +87,8 @@ export function viewSwarm(peers: readonly WatchedPeer[]): SwarmView | undefined 
     )
     .concat(viewFormerMembers({ observer, nameOf }))
     .sort((a, b) => rank(a) - rank(b) || a.name.localeCompare(b.name, 'en', { numeric: true }))
+  const isStaged = (peer: string) =>
+    peers.some(({ status }) => status?.peer === peer && status.attack !== undefined)
   const list = (peers: readonly string[]) => listMembers(peers.map(nameOf))
   return {
     summary: [summarise(observer, members), ...problemLines(observer), ...spentLines(observer, nameOf)].join(
@@ -102,7 +106,6 @@ export function viewSwarm(peers: readonly WatchedPeer[]): SwarmView | undefined 
       honest.map(({ peer, labelCheck }) => ({ name: nameOf(peer), labelCheck })),
     ),
     findings: members.flatMap(({ peer }) => {
-      const isStaged = peers.some(({ status }) => status?.peer === peer && status.attack !== undefined)
       const views = [honest.find((one) => one.peer === peer), observer]
       const found = views
         .map((view) => view?.warnings?.filter(({ about }) => about === peer))
@@ -116,12 +119,13 @@ export function viewSwarm(peers: readonly WatchedPeer[]): SwarmView | undefined 
           .map((text) =>
             text.replace(`: The member ${nameOf(peer)} (${peer})`, '').replace(`: The member ${peer}`, ''),
           )
-          .map((text) => (isStaged ? asStaged(text) : text))
+          .map((text) => (isStaged(peer) ? asStaged(text) : text))
           .map((text) => nameOf(peer) + text.replace(/(?<= in \d+ of \d+) steps/, ' rounds'))
       )
     }),
     verdicts: peers.flatMap(({ verdict }) => verdict ?? []),
     isRehearsal: peers.length > 1,
+    isStaged,
     nameOf,
   }
 }
@@ -136,6 +140,12 @@ function problemLines({ failure, warnings = [] }: DaemonStatus): string[] {
 
 function spentLines({ peer, privacy }: DaemonStatus, nameOf: SwarmView['nameOf']): string[] {
   return privacy ? [`Privacy of ${nameOf(peer)}: ${privacyText(privacy)}.`] : []
+}
+
+/** A single cause needs no count of its own. */
+function causesOf(missedBy: NonNullable<MemberStatus['missedBy']>): string {
+  const text = inPlainWords(describeMisses(missedBy))
+  return Object.keys(missedBy).length === 1 ? text.replace(/^in \d+ /, '') : text
 }
 
 function summarise(status: DaemonStatus, members: readonly MemberView[]): string {
@@ -163,8 +173,10 @@ function summarise(status: DaemonStatus, members: readonly MemberView[]): string
   if (phase !== 'learning' && phase !== 'done') return sentence(doing)
   const isDone = phase === 'done'
   if (isDone && step < swarm.steps) return `Training ended early, after round ${step}. The log says why.`
-  const hasNeverTrained = ({ peer, connected, missedBy }: MemberStatus) =>
-    missedBy?.left === step || (!connected && status.attendance?.absentThroughout.includes(peer))
+  const hasNeverTrained = ({ peer, connected, missed, missedBy }: MemberStatus) =>
+    missedBy?.left === step ||
+    (isDone && missed >= step) ||
+    (!connected && status.attendance?.absentThroughout.includes(peer))
   const size = status.members.filter((member) => !member.evaluatesOnly && !hasNeverTrained(member)).length
   const opening = [
     size === 1
@@ -194,7 +206,7 @@ function summarise(status: DaemonStatus, members: readonly MemberView[]): string
     ),
     ...members.flatMap(({ name, missed = 0, missedBy = {} }) =>
       isDone && isMany(missed, step)
-        ? sentence(`${name} missed ${missed} of ${step} rounds: ${inPlainWords(describeMisses(missedBy))}`)
+        ? sentence(`${name} missed ${missed} of ${step} rounds: ${causesOf(missedBy)}`)
         : [],
     ),
   ].join(' ')

@@ -108,3 +108,11 @@ test('the summary of a private swarm says what has been spent, rounded up', () =
     /Privacy of peer 1: epsilon 1\.24 of 3 spent in this run, 2\.00 of 5 in all runs/,
   )
 })
+
+test('a member that missed every round has not trained the model, and a single cause is not counted twice', () => {
+  const members = changed({}, { missed: 180, missedBy: { invalid: 180 } })
+  assert.match(
+    viewSwarm(sampleSwarm(180, { members }))?.summary ?? '',
+    /^6 members have trained .* Peer 2 missed 180 of 180 rounds: its update was invalid\./,
+  )
+})

@@ -35,12 +35,11 @@ export function Members({ swarm }: { readonly swarm: SwarmView }) {
     {
       title: 'Ignored',
       kind: 'number',
-      cell: ({ history, isIgnored }) =>
-        history && (
-          <span
-            class={isIgnored ? 'warning' : ''}
-          >{`${history.ignored} of ${history.ignored + history.counted}`}</span>
-        ),
+      cell: ({ history, isIgnored }) => {
+        const { ignored = 0, counted = 0 } = history ?? {}
+        if (ignored + counted === 0) return undefined
+        return <span class={isIgnored ? 'warning' : ''}>{`${ignored} of ${ignored + counted}`}</span>
+      },
     },
     {
       title: 'Weight',
@@ -137,10 +136,14 @@ function Steps({ letters }: { readonly letters: string }) {
 /** The largest number of faults that the page lists. Non-members can cause thousands, so members' faults come first. */
 const maxFaults = 20
 
-export function Faults({ swarm: { status, members, nameOf, isLarge } }: { readonly swarm: SwarmView }) {
+export function Faults({
+  swarm: { status, members, nameOf, isLarge, isStaged },
+}: {
+  readonly swarm: SwarmView
+}) {
   const { faults } = status
   if (faults.length === 0) return null
-  const faulty = members.filter((member) => member.hasFaults && !hasLeft(member))
+  const faulty = members.filter((member) => member.hasFaults && !hasLeft(member) && !isStaged(member.peer))
   const whoIs = (peer: string) => (members.some((member) => member.peer === peer) ? nameOf(peer) : peer)
   const details = (
     <>
