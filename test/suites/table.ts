@@ -46,12 +46,12 @@ export const table: readonly Row[] = [
   row('quick', 'e2e', separate, { 'test/e2e/{demo,swarm,trainer}.test.ts': 30 }),
   row('rest', 'e2e', inTurn, { 'test/e2e/{releases/*,more-rounds,script-model}.test.ts': 25 }),
   row('rest', 'e2e', separate, {
-    'test/e2e/{demo-outcomes,protocols}.test.ts': 100,
+    'test/e2e/{demo-outcomes,healthy-rehearsal,protocols}.test.ts': 100,
     'test/e2e/**/*.test.ts': 30,
   }),
 
   row('quick', 'unit', separate, {
-    'test/{docs,fuzz/corpus,operator/coverage,releases/releases,suites/runner}.test.ts': 8,
+    'test/{docs,manual,fuzz/corpus,operator/coverage,releases/releases,suites/runner}.test.ts': 8,
   }),
   row('rest', 'unit', separate, {
     'test/stale-build.test.ts': 4,
@@ -137,6 +137,7 @@ export const table: readonly Row[] = [
     'test/attack/{backdoor,harm}.test.ts': 10,
     'test/attack/strength.test.ts': 35,
     'test/model/probe.test.ts': 8,
+    'test/privacy/guide-figures.test.ts': 4,
     'test/commands/research/break.test.ts': 15,
     'test/consortium/search.test.ts': 10,
     'test/data/one-more-record.test.ts': 20,
@@ -152,7 +153,7 @@ export const table: readonly Row[] = [
   }),
 
   row('rest', 'pytorch', pytest, {
-    'test/pytorch/test_{daemons,endings,first_model,keras,record,second_run}.py': 70,
+    'test/pytorch/test_{daemons,endings,first_model,keras,record,second_run,tracking}.py': 70,
   }),
   row('rest', 'pytorch', pytest, { 'test/pytorch/test_*.py': 15 }),
   row('rest', 'pytorch', '"$PYTHON" "$@"', { 'test/model/pytorch_round_trip.py': 15 }),
@@ -168,7 +169,7 @@ export const table: readonly Row[] = [
     'rest',
     'tensorflow',
     { command: 'test/tensorflow/run "$@"', filesPerJob: Number.POSITIVE_INFINITY },
-    { 'test/tensorflow/native.ts': 60, 'test/tensorflow/client.ts': 20 },
+    { 'test/tensorflow/native.ts': 60, 'test/tensorflow/client.ts': 25, 'test/tensorflow/snippets.ts': 25 },
   ),
   row('rest', 'package', 'test/package/run', { 'test/package/life.ts': 110 }),
   row('rest', 'package', 'node --test-reporter=spec "$@"', { 'test/package/tutorial.ts': 150 }),
