@@ -16,7 +16,7 @@ const nextLines = (...suggestions: readonly Suggestion[]): string[] => [
 export function nextAfterDemo(rule: string): string[] {
   const undefended = ['--rule', 'average', '--model-rule', 'average', '--attack', 'ipm']
   return nextLines(
-    rule === 'average' ? ['with the default defence', ['demo']] : ['no defence', ['demo', ...undefended]],
+    rule === 'average' ? ['with the default defence', ['demo']] : ['averaging', ['demo', ...undefended]],
     ['a swarm for your own training script', ['init', 'swarm.yaml', '--script']],
   )
 }
