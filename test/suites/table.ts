@@ -69,6 +69,7 @@ export const table: readonly Row[] = [
     'test/commands/research/simulate.test.ts': 40,
     'test/commands/shared/stop-requests.test.ts': 4,
     'test/commands/shared/terminal.test.ts': 15,
+    'test/commands/support/track.test.ts': 4,
     'test/commands/swarm/{check,choose-state-directory,defences,private,remembered-flags,run-state}.test.ts': 4,
     'test/verdict/script-files.test.ts': 4,
     'test/daemon/{damaged-state,names,record,return}.test.ts': 15,

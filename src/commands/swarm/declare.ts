@@ -329,7 +329,18 @@ export function declareUp(program: Command, { signal, setGraceMs, outliveOutput 
       new Option(
         '--oldest-member <release>',
         'with --swarm: let members of this release join (default: the release that wrote the file)',
-      ).choices(['0.1.0', '0.2.0', '0.3.0', '0.4.0', '0.5.0', '0.6.0', '0.7.0', 'f7370257', 'c2db4067', 'bcc3c1fb']),
+      ).choices([
+        '0.1.0',
+        '0.2.0',
+        '0.3.0',
+        '0.4.0',
+        '0.5.0',
+        '0.6.0',
+        '0.7.0',
+        'f7370257',
+        'c2db4067',
+        'bcc3c1fb',
+      ]),
     )
     .helpOption(true)
     .addHelpText(
