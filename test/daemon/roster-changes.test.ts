@@ -31,7 +31,7 @@ test('a swarm that has lost its founder and another member learns again when the
   // These votes must count for the next roster too.
   for (const peer of rest.slice(0, 3)) await command(peer, 'replace', lost.id, two.id)
   for (const peer of rest.slice(0, 3))
-    assert.match(await command(peer, 'replace', founder.id, one.id), /of 4 needed votes/)
+    assert.match(await command(peer, 'replace', founder.id, one.id), /of 4 members want this/)
   await swarm.until(() => last.status.roster?.proposals.flatMap(({ signers }) => signers).length === 6)
   assert.match(await command(last, 'replace', founder.id, one.id), /^decided/m)
   await swarm.learnTogether([...rest, one])
@@ -79,9 +79,10 @@ test('one operator can remove a proven equivocator, but no honest member', async
   assert.match(await command(a, 'add', c.id), /^exit 2: .* is a member already/)
   assert.match(await command(a, 'remove', c.id), /^exit 3: .* 0 of 3 members may attack/)
   const output = await command(a, 'remove', c.id, '--outside-proof')
-  assert.match(output, /1 of 3 needed votes; run the same command at 2 more/)
+  assert.match(output, /1 of 3 members want this; run the same command at 2 more/)
+  assert.match(output, /^this change needs the votes of 3 members$/m)
   await swarm.until(() => b.status.roster?.proposals.length === 1)
-  assert.match(await command(b), new RegExp(`1 of 3 needed votes: medoid members remove ${c.id}`))
+  assert.match(await command(b), new RegExp(`1 of 3 members want: medoid members remove ${c.id}`))
   const id = /withdraw (\w+)/.exec(output)?.[1] ?? ''
   assert.match(await command(b, 'withdraw', id), /^exit 2/)
   assert.match(await command(a, 'withdraw', id), /^withdrawn/)

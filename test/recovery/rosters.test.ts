@@ -49,7 +49,7 @@ test('under learn, six members lose their founder and another member, stall, and
     for (const { id } of lost) assert.match(swarm.at(2).life.log, new RegExp(`DAEMON_STALLED .*${id}`))
     for (const { id } of lost) {
       const successor = await startCandidate(swarm, swarm.at(2))
-      assert.match(await vote(members.slice(0, 3), 'replace', id, successor.id), /3 of 4 needed votes/)
+      assert.match(await vote(members.slice(0, 3), 'replace', id, successor.id), /3 of 4 members want this/)
       assert.match(await vote(members.slice(3, 4), 'replace', id, successor.id), /^decided/m)
       members.push(successor)
       // The successor must first reach all members. These then give up their step after two deadlines.
@@ -99,7 +99,7 @@ test('among five, one operator removes an equivocator and f stays, but cannot re
     for (const machine of swarm.machines) machine.gradientMs = 1_000
     const findWitness = () => swarm.honest.find(({ status }) => status?.roster?.equivocators.length)
     await swarm.until(findWitness)
-    assert.match(await swarm.at(0).members('remove', swarm.at(1).id), /1 of 4 needed votes/)
+    assert.match(await swarm.at(0).members('remove', swarm.at(1).id), /1 of 4 members want this/)
     assert.match(`${await findWitness()?.members('remove', swarm.at(4).id)}`, /^decided/m)
     await swarm.until(() => swarm.at(4).life.outcome)
     assert.equal(swarm.at(4).life.outcome, 'DAEMON_REMOVED')

@@ -1,2 +1,3 @@
-/** Names the second number, because readers take "2 of 4" for the size of the swarm. */
-export const describeVotes = (given: number, needed: number): string => `${given} of ${needed} needed votes`
+/** Goes beside a line such as "2 of 4 members want this", whose second number readers take for the swarm's size. */
+export const describeNeededVotes = (needed: number): string =>
+  `this change needs the votes of ${needed} members`

@@ -1,5 +1,4 @@
 /** `medoid study members`: lists the sites of a study, or casts a vote on them. */
-
 import type { PeerId } from '../../mesh/mesh.ts'
 import { readStudyHistory, type StudyHistory } from '../../study/history.ts'
 import {
@@ -29,7 +28,7 @@ import { type Study, siteNames } from '../../study/study-file.ts'
 import { hasBehaviour } from '../../util/editions/behaviours.ts'
 import { alignColumns } from '../../util/format.ts'
 import { medoidCommand } from '../../util/shell-command.ts'
-import { describeVotes } from '../shared/describe-votes.ts'
+import { describeNeededVotes } from '../shared/describe-votes.ts'
 import { isAboutSite, type NewSiteFlags, parseSiteChange } from './parse-site-change.ts'
 
 export interface StudyMembersFlags extends NewSiteFlags {
@@ -76,7 +75,10 @@ async function vote(
     `the change: ${describeSiteChange(study, change)}`,
     `after it, ${describeBound(next)}`,
     ...change.in.map(({ peer, name }) => `${name ?? peer} would be member ${siteNumber(next, peer)}`),
-    ...own.map((tally) => describeTally(study, tally)),
+    ...own.flatMap((tally) => [
+      describeNeededVotes(votersOf(tally).length + missingVotes(study, tally)),
+      describeTally(study, tally),
+    ]),
     ...(own.some((tally) => missingVotes(study, tally) > 0)
       ? [
           `the latest votes may not have arrived here yet; to count again: ${medoidCommand('study', 'members', '--data', data)}`,
@@ -136,7 +138,7 @@ function describeBound({ settings: { n, f }, terms: { leaveOneOut } }: Study): s
 function describeTally(study: Study, tally: Tally): string {
   const voters = votersOf(tally)
   const missing = missingVotes(study, tally)
-  const count = `${describeVotes(voters.length, voters.length + missing)} (${siteNames(study, voters)}) to ${describeSiteChange(study, tally.change)}`
+  const count = `${voters.length} of ${voters.length + missing} members (${siteNames(study, voters)}) want to ${describeSiteChange(study, tally.change)}`
   if (missing === 0) return `${count}; it is decided once the founder has these votes`
   const required = requiredVoters(study, tally.change).filter((peer) => !voters.includes(peer))
   const where = required.length === missing ? siteNames(study, required) : `${missing} more`

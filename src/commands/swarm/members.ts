@@ -25,7 +25,7 @@ import { CodedError } from '../../util/coded-error.ts'
 import { formatDuration, shortStanding } from '../../util/format.ts'
 import { medoidCommand } from '../../util/shell-command.ts'
 import { stateRoot, studyDirectory } from '../shared/choices.ts'
-import { describeVotes } from '../shared/describe-votes.ts'
+import { describeNeededVotes } from '../shared/describe-votes.ts'
 import { commandError } from '../shared/errors.ts'
 import { countMembers } from '../shared/member-summary.ts'
 import { patienceText, roundLimitText } from '../shared/progress-line.ts'
@@ -150,7 +150,7 @@ function formatEnding({ ending }: DaemonStatus): string[] {
   if (ending === undefined) return []
   const { voters, needed, unable, step } = ending
   if (step !== undefined) return [`decided: the run ends with round ${step}`]
-  const count = `${describeVotes(voters.length, needed)} to end the run`
+  const count = `${voters.length} of ${needed} members want to end the run`
   if (unable.length > 0) return [count, cannotEndWith(unable).message]
   const next = `run ${medoidCommand('members', 'end')} at ${needed - voters.length} more`
   return [`${count}; ${voters.length < needed ? next : 'it ends after the current round'}`]
@@ -219,7 +219,8 @@ function formatAnswer(answer: ChangeAnswer, data: string): string[] {
   if (isDecided) return [proof, 'decided: it holds from now on']
   return [
     proof,
-    `this change has ${describeVotes(signed, needed)}; run the same command at ${needed - signed} more`,
+    describeNeededVotes(needed),
+    `${signed} of ${needed} members want this; run the same command at ${needed - signed} more`,
     `to take this vote back: ${medoidCommand('members', 'withdraw', id, '--data', data)}`,
   ]
 }
@@ -256,7 +257,7 @@ export function formatMembers(status: DaemonStatus, all = false): string[] {
   const bound = `${swarm.f} of ${swarm.n} members may attack`
   if (roster === undefined) return [...rows, `${bound}; the members of a run of ${swarm.protocol} are fixed`]
   const votes = roster.proposals.map(
-    (one) => `${one.id}  ${describeVotes(one.signers.length, roster.needed)}: ${commandFor(one, names)}`,
+    (one) => `${one.id}  ${one.signers.length} of ${roster.needed} members want: ${commandFor(one, names)}`,
   )
   return [...rows, `${bound}; a change needs ${roster.needed} votes`, ...votes]
 }
