@@ -6,6 +6,9 @@ import { shortPeer } from './member-view.ts'
 import type { FiguresByName, PlottedPoint, ShownVerdict, WatchedPeer } from './page-state.ts'
 import type { RunSample, RunSource } from './run-watcher.ts'
 
+/** The curve of a peer's own results in its record. */
+export const ownCurve = 'this peer'
+
 /** How many of a member's measurements wait for the next `sample`, which comes within five seconds. It bounds a flood. */
 const maxWaitingMeasurements = 200
 
@@ -16,6 +19,8 @@ export class SwarmSource implements RunSource {
   readonly #lastSteps = new Map<string, number>()
   readonly #points: PlottedPoint[] = []
   readonly #waiting = new Map<string, StepEvaluation[]>()
+  /** The highest step of each member's published results so far. */
+  readonly #highestSteps = new Map<string, number>()
   readonly #verdicts = new Map<string, ShownVerdict>()
 
   /**
@@ -33,6 +38,11 @@ export class SwarmSource implements RunSource {
    */
   addMeasurement(curve: string, measurement: StepEvaluation): void {
     this.#add('measured', curve, measurement.step, figuresOf(measurement))
+  }
+
+  /** Adds points that a watched peer has recorded itself. */
+  addPoints(points: readonly PlottedPoint[]): void {
+    this.#points.push(...points)
   }
 
   /** Keeps another member's measurement for the next `sample`, which would see only the latest one in the status. */
@@ -63,11 +73,7 @@ export class SwarmSource implements RunSource {
       for (const { peer, published } of members) {
         if (published === undefined || watched.has(peer)) continue
         this.addPublished(peer, published)
-        const { due = [], early = [] } = Object.groupBy(this.#waiting.get(peer) ?? [], (one) =>
-          one.step <= step ? 'due' : 'early',
-        )
-        for (const one of due) this.addMeasurement(shortPeer(peer), one)
-        this.#waiting.set(peer, early)
+        for (const one of this.#takeDue(peer, step)) this.addMeasurement(shortPeer(peer), one)
       }
     }
     const settings = `${this.#describe(swarm)}, ${describeModel(swarm.model)}, ${swarm.steps} steps`
@@ -77,6 +83,22 @@ export class SwarmSource implements RunSource {
       points: this.#points.splice(0),
       isComplete: peers.some(({ status }) => status?.phase === 'done'),
     }
+  }
+
+  /** Of the results for rounds that a curve has passed, only the last counts. A tracker cannot delete replaced points. */
+  #takeDue(peer: string, step: number): StepEvaluation[] {
+    const highest = this.#highestSteps.get(peer) ?? -1
+    const {
+      passed = [],
+      due = [],
+      early = [],
+    } = Object.groupBy(this.#waiting.get(peer) ?? [], (one) => {
+      if (one.step > step) return 'early'
+      return one.step > highest ? 'due' : 'passed'
+    })
+    this.#waiting.set(peer, early)
+    this.#highestSteps.set(peer, Math.max(highest, ...due.map((one) => one.step)))
+    return [...passed.slice(-1), ...due]
   }
 
   #add(kind: 'measured' | 'step', curve: string, step: number, figures: FiguresByName): void {

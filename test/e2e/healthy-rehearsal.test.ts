@@ -3,6 +3,8 @@ import assert from 'node:assert/strict'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
+import { recordPath } from '../../src/commands/shared/page.ts'
+import { RunRecord } from '../../src/page/run-record.ts'
 import { setFlags } from '../medoid-process.ts'
 import { MedoidProcess, temporaryDirectory } from './daemons.ts'
 
@@ -104,7 +106,13 @@ for (const [name, { files, init, options, furtherLines, result }] of Object.entr
   test(`a healthy rehearsal of ${name} has no warning and no idle advice, and ends with its result and the next command`, async () => {
     const directory = await temporaryDirectory()
     for (const [file, text] of Object.entries(files)) await writeFile(join(directory, file), text)
-    await new MedoidProcess(directory, 'init', 's.yaml', ...init, '--set', 'training.steps=6').succeeds()
+    await new MedoidProcess(
+      directory,
+      'init',
+      's.yaml',
+      ...init,
+      ...setFlags(['training.steps=6', 'evaluation.everySteps=1']),
+    ).succeeds()
     const rehearsal = new MedoidProcess(directory, 'rehearse', '--swarm', 's.yaml', ...options)
     const lines = (await rehearsal.succeeds()).trimEnd().split('\n')
 
@@ -115,4 +123,13 @@ for (const [name, { files, init, options, furtherLines, result }] of Object.entr
     assert.match(ending, /^Result: the 4 honest peers .* after 6 rounds in \d+ s\.\n\nNext:\n/)
     assert.match(ending, result)
     assert.match(ending, new RegExp(`medoid up --swarm s\\.yaml ${options[0]} .* # start the real swarm$`))
+
+    // Each round takes far less than the second between two polls of the members.
+    using record = new RunRecord(recordPath(join(directory, '.medoid/rehearsal')), { readOnly: true })
+    const points = record.read(record.currentRun(undefined))?.points ?? []
+    const measured = points.filter(({ figures }) =>
+      ['loss', 'accuracy', 'concordance'].some((one) => one in figures),
+    )
+    const rounds = measured.flatMap(({ curve, step }) => (curve === 'peer 2' && step > 0 ? step : []))
+    assert.deepEqual(rounds, [1, 2, 3, 4, 5, 6])
   })

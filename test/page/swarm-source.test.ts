@@ -22,4 +22,7 @@ test('every result that a member publishes between two samples is plotted, once 
   assert.deepEqual(newSteps(), [1, 2])
   step = 4
   assert.deepEqual([newSteps(), newSteps()], [[3, 4], []])
+  // A member that rewrites its past gets one point at a time.
+  for (const one of [1, 2, 3]) source.addPublished(peer, resultAt(one))
+  assert.ok(Number(newSteps()?.length) <= 1)
 })

@@ -269,9 +269,11 @@ def background(tmp_path):
 
 
 def free_address():
+    # No other test uses this address, so nothing takes the port while a daemon restarts.
+    host = "127.0.0.19" if sys.platform == "linux" else "127.0.0.1"
     with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        return f"/ip4/127.0.0.1/tcp/{probe.getsockname()[1]}"
+        probe.bind((host, 0))
+        return f"/ip4/{host}/tcp/{probe.getsockname()[1]}"
 
 
 def test_a_site_has_one_curve_across_a_restart_and_more_rounds(tmp_path, tensorboard, mlflow, background):

@@ -8,6 +8,7 @@ import { swarmLine } from '../shared/progress-line.ts'
 import type { Screen } from '../shared/terminal.ts'
 import { endlessStallReason, isStalledForGood } from './endless-stall.ts'
 import { shareGpus } from './gpu-sharing.ts'
+import { readMemberCurve } from './member-curve.ts'
 import { MemberLogs, maxScriptFailures } from './member-logs.ts'
 import {
   currentStatus,
@@ -90,6 +91,7 @@ export class LocalSwarm implements AsyncDisposable {
       members.map(async (member) => {
         const ending = (await readMemberReport(member)) ?? this.#latest.get(member.number)
         if (ending === undefined) throw failureOf(member, 'It never reported its status.')
+        if (member.attack === undefined) this.#completeCurve(member)
         this.#record(member, ending)
         return ending
       }),
@@ -185,6 +187,15 @@ export class LocalSwarm implements AsyncDisposable {
   #record({ number, name }: RehearsalMember, status: DaemonStatus): void {
     this.#latest.set(number, status)
     if (status.evaluation !== undefined) this.source.addMeasurement(name, status.evaluation)
+  }
+
+  /** A record that cannot be read must not cost the rehearsal's result. */
+  #completeCurve(member: RehearsalMember): void {
+    try {
+      this.source.addPoints(readMemberCurve(member))
+    } catch (error) {
+      this.#options.screen.print(`warning: the curve of ${member.name} may lack rounds: ${error}`)
+    }
   }
 
   #printLogs(): void {

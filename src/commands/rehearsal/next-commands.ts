@@ -37,14 +37,19 @@ export function nextAfterRehearsal(
   // A real run spends the privacy budget for ever, so its command must not be pasted unread.
   if (swarm.settings.privacy !== undefined)
     return nextLines([`see what a real run costs in privacy${condition}`, ['check', file, ...unproven]])
+  // Only the user knows where `init --data` has put the founder's key.
+  const hasKey = existsSync(keyPath(founderDirectory))
+  const placeholder = hasKey ? '' : '; for DIRECTORY, put the --data of init'
   const options = Object.entries({
-    // Only the user knows where `init --data` has put the founder's key.
-    '--data': existsSync(keyPath(founderDirectory)) ? undefined : 'DIRECTORY',
+    '--data': hasKey ? undefined : 'DIRECTORY',
     '--dataset': datasets[0],
     '--trainer': trainer,
     '--trainer-timeout': trainerTimeout,
     '--min-count': minCount,
     '--rule': ruleFile,
   }).flatMap(([option, value]) => (value === undefined ? [] : [option, `${value}`]))
-  return nextLines([`start the real swarm${condition}`, ['up', '--swarm', file, ...options, ...unproven]])
+  return nextLines([
+    `start the real swarm${condition}${placeholder}`,
+    ['up', '--swarm', file, ...options, ...unproven],
+  ])
 }

@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process'
 import { lstatSync } from 'node:fs'
 import type { StepEvaluation } from '../../page/figures.ts'
 import type { WatchedPeer } from '../../page/page-state.ts'
-import { SwarmSource } from '../../page/swarm-source.ts'
+import { ownCurve, SwarmSource } from '../../page/swarm-source.ts'
 import type { StoredRunState } from '../../state/run-state.ts'
 import type { DaemonStatus } from '../../status/status.ts'
 import { isCodedError } from '../../util/coded-error.ts'
@@ -20,8 +20,6 @@ import type { Screen } from '../shared/terminal.ts'
 const liveMs = 200
 /** How often the status is read when its line cannot be redrawn in place, as in a pipe or with `--json`. */
 const plainMs = 5_000
-/** The label of this peer on the page in the browser. */
-const label = 'this peer'
 
 interface WatchFlags {
   readonly json: boolean
@@ -108,7 +106,7 @@ export class PeerWatch implements AsyncDisposable {
 
   get name(): string {
     const status = this.#read?.()
-    return status?.names?.[status.peer] ?? label
+    return status?.names?.[status.peer] ?? ownCurve
   }
 
   /** The verdict and the own model of this run, also from an earlier start. */
@@ -127,7 +125,7 @@ export class PeerWatch implements AsyncDisposable {
   }
 
   readonly addMeasurement = (evaluation: StepEvaluation): void =>
-    this.#source.addMeasurement(label, evaluation)
+    this.#source.addMeasurement(ownCurve, evaluation)
 
   readonly addPublished = (peer: string, evaluation: StepEvaluation): void =>
     this.#source.addPublished(peer, evaluation)
@@ -163,7 +161,7 @@ export class PeerWatch implements AsyncDisposable {
   #peer(): RecordedPeer {
     const outcome = this.#outcome
     const verdict = outcome?.verdict ? showVerdict(this.name, outcome.verdict) : this.#earlier?.verdict
-    return { name: label, status: this.status(), isUnfinished: this.#isUnfinished, verdict, outcome }
+    return { name: ownCurve, status: this.status(), isUnfinished: this.#isUnfinished, verdict, outcome }
   }
 }
 

@@ -14,9 +14,10 @@ function nextOf(settings: readonly string[], hasOverrides = false): string {
 test("the next command starts the real swarm with the founder's options", () => {
   assert.match(
     nextOf([]),
-    / up --swarm s\.yaml .*--dataset 'a b\.csv' --min-count 3 {3}# start the real swarm$/,
+    / up --swarm s\.yaml .*--dataset 'a b\.csv' --min-count 3 {3}# start the real swarm/,
   )
-  assert.match(nextOf([], true), /once the file has the values of --set$/)
+  assert.match(nextOf([], true), /once the file has the values of --set/)
+  assert.equal(nextOf([]).includes('--data DIRECTORY'), nextOf([]).endsWith('put the --data of init'))
 })
 
 test('the next command never spends a privacy budget', () => {

@@ -41,7 +41,7 @@ test('a message may have 8 MiB, and an unknown field is ignored', () => {
     const lines: string[] = []
     const receive = splitLines(maxMessageLength, (one) => lines.push(one))
     for (const piece of [line.slice(0, -1), '}\n']) receive(piece)
-    return lines.every(isAccepted)
+    return lines.length === 1 && lines.every(isAccepted)
   }
   assert.ok(isReceived(8 * 2 ** 20))
   assert.ok(!isReceived(8 * 2 ** 20 + 2))

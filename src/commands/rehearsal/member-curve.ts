@@ -1,0 +1,14 @@
+import { existsSync } from 'node:fs'
+import type { PlottedPoint } from '../../page/page-state.ts'
+import { RunRecord } from '../../page/run-record.ts'
+import { ownCurve } from '../../page/swarm-source.ts'
+import { recordPath } from '../shared/page.ts'
+import type { RehearsalMember } from './members.ts'
+
+/** Returns the curve that an ended member has recorded. Polls of its status miss most rounds of a fast run. */
+export function readMemberCurve({ name, data }: RehearsalMember): PlottedPoint[] {
+  if (!existsSync(recordPath(data))) return []
+  using record = new RunRecord(recordPath(data), { readOnly: true })
+  const points = record.read(record.currentRun(undefined))?.points ?? []
+  return points.flatMap((point) => (point.curve === ownCurve ? { ...point, curve: name } : []))
+}
