@@ -10,7 +10,7 @@ export const verdictSentences: Sentences<VerdictProblem> = {
   COMMAND_NO_OWN_MODEL: () =>
     'The function validate of the script returned no finite accuracy or loss, so no personalised model can be chosen. Return one of them, such as {"loss": 1 - dice}.',
   COMMAND_NO_RUNS: ({ data }) =>
-    `No peer has run in ${data}. Start one with medoid up, or name another state directory with --data.`,
+    `No peer has run in ${data}. Start one with medoid up, or name another state directory with --data. A study keeps one for each run in runs/NNN/state, and rehearsals record in .medoid/rehearsal.`,
 }
 
 export const verdictError = createErrorFactory(verdictSentences)

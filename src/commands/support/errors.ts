@@ -17,7 +17,7 @@ export const trackerSentences: Sentences<TrackerProblem> = {
   TRACKER_NOT_INSTALLED: ({ tracker, python, reason }) =>
     `${python} cannot load ${trackerTitles[tracker]}: ${withFullStop(reason)} Name another Python in MEDOID_PYTHON, or run:\n  ${quoteWord(python)} -m pip install ${trackerPackages[tracker].join(' ')}`,
   TRACKER_FAILED: ({ tracker, reason }) =>
-    `Cannot write to ${trackerTitles[tracker]}: ${withFullStop(reason, 600)} Check --${tracker}. Training is not affected, and the next copy adds the missing points.`,
+    `Cannot write to ${trackerTitles[tracker]}: ${withFullStop(reason, 600)} Check --${tracker}. Training is not affected, and the next copy that succeeds adds the missing points.`,
 }
 
 export const trackerError = createErrorFactory(trackerSentences)

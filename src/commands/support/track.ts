@@ -2,6 +2,7 @@
  * `medoid track`: copies the recorded curves to an experiment tracker. It is a process of its own that only reads, so
  * a tracker cannot delay training. It stores no position: it compares each run with what the tracker already has.
  */
+import { existsSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { isStudyDirectory, studyPaths } from '../../study/study-directory.ts'
 import { isCodedError, printable } from '../../util/coded-error.ts'
@@ -41,7 +42,7 @@ export async function track(flags: TrackFlags, print: Print, signal: AbortSignal
   const copier = new Copier(data, tracker, print)
   if (flags.follow) {
     print(`Following ${data} until Ctrl-C. ${viewingHint(target)}`)
-    if (isEmpty) print('It has no run yet.')
+    if (isEmpty) print(`It has no run yet${existsSync(data) ? '' : ', and does not exist'}.`)
     await follow(copier, print, signal).catch((error: unknown) => {
       if (!signal.aborted) throw error
     })
@@ -96,6 +97,8 @@ class Copier {
   readonly #print: Print
   /** The copied version of each state directory. */
   readonly #versions = new Map<string, string>()
+  /** How many points each run has gained since its last line. */
+  readonly #unreported = new Map<string, number>()
   /** The printed state of each run. */
   readonly #states = new Map<string, TrackedRun['state']>()
 
@@ -133,8 +136,10 @@ class Copier {
   }
 
   async #copy(run: TrackedRun, signal: AbortSignal): Promise<void> {
-    const written = await this.#tracker.write(run, signal)
+    const written = (this.#unreported.get(run.id) ?? 0) + (await this.#tracker.write(run, signal))
+    this.#unreported.set(run.id, written)
     if (this.#states.get(run.id) === run.state) return
+    this.#unreported.delete(run.id)
     this.#states.set(run.id, run.state)
     const points = `${written} new ${written === 1 ? 'point' : 'points'}`
     this.#print(`${printable(run.title)}: ${run.state}, ${points} (${run.id})`)

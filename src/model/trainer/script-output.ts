@@ -38,7 +38,7 @@ export class ScriptOutput {
     // A progress bar redraws its line after each carriage return.
     const drawn = text.split('\r').findLast((part) => part.trim() !== '')
     if (drawn === undefined) return
-    const line = withoutCredentials(drawn)
+    const line = withoutCredentials(drawn).replaceAll('\t', ' ')
     this.#last = line
     this.#linesAfterException += 1
     // torchrun reports the failure of a rank with an exception of its own.

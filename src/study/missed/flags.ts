@@ -35,5 +35,5 @@ export function localTensorFlags(
 
 /** The table shows a fetched run as finished, like the other sites do, and says here how it has ended at this site. */
 export function fetchedCause(state: StudyRunState, cause: string | undefined): string {
-  return `this site has fetched the result. Here the run is ${state}${cause === undefined ? '' : `: ${cause}`}`
+  return `this site has fetched the result. It had recorded the run as ${state}${cause === undefined ? '' : `: ${cause}`}`
 }
