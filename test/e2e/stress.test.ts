@@ -68,7 +68,7 @@ test('a stress test resumes, isolates its runs, and compares the same sites with
   await added.succeeds()
   const rehearsed = await readFile(join(project, 'out/medoid-honest/rehearsal.log'), 'utf8')
   for (const output of [added.output, rehearsed])
-    assert.equal(output.match(/^advice: .*balanced_loss/gm)?.length, 1)
+    assert.equal(output.match(/^advice: .*balanced loss/gm)?.length, 1)
   assert.match(added.output, /The strongest known attack was not tried.* The script gave no gradient/)
   const { summary, runs } = JSON.parse(await readFile(join(project, 'r.json'), 'utf8'))
   assert.deepEqual([summary.strongestAttack.tried, summary.attackerSees], [false, 'earlier rounds'])
