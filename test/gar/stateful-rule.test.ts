@@ -125,6 +125,20 @@ test("an attacker's trials leave its copy of the state as it is", () => {
   assert.equal(tried(vectors)[0], 6)
 })
 
+test("an attacker's copy of a rule gets a model of zeros, and is the trimmed mean if it throws or is async", () => {
+  const vectors = [1, 2, 9].map((x) => Float32Array.of(x))
+  const resultOf = (rule: ReturnType<RuleFactory>) =>
+    attackedRule(statefulRule({ name: 'own', create: () => rule }), 1)(vectors)[0]
+  const results = [
+    resultOf(({ model }) => model),
+    resultOf(async ({ model }) => model),
+    resultOf(() => {
+      throw new Error('it needs the loss')
+    }),
+  ]
+  assert.deepEqual(results, [0, 2, 2])
+})
+
 test('history continues from its file, but not from that of another run or rule', async (t) => {
   const data = await mkdtemp(join(tmpdir(), 'medoid-rule-'))
   t.after(() => rm(data, { recursive: true }))

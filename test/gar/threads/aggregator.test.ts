@@ -65,6 +65,17 @@ test('calls run in order, and each gets its own result', async () => {
   assert.deepEqual(order, [1, 2, 3, 4, 5])
 })
 
+test('a call with fewer than 2^20 values does not wait for a larger one', async () => {
+  await using single = createAggregator({ threads: 1 })
+  const finished: number[] = []
+  const call = async (length: number) => {
+    await single.aggregate(single.allocate(1, length), { rule: 'average', f: 0 })
+    finished.push(length)
+  }
+  await Promise.all([call(2 ** 20), call(2 ** 20 - 1)])
+  assert.deepEqual(finished, [2 ** 20 - 1, 2 ** 20])
+})
+
 test('a failed call does not stop later ones', async () => {
   const vectors = normalVectors(1, n, many)
   const broken = normalVectors(1, n, many)

@@ -1,6 +1,7 @@
 /** The known weaknesses of BTARD (docs/reference/protocols/btard.md), and what happens if an assumption does not hold. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { wrapMesh } from '../../../../src/mesh/wrap-mesh.ts'
 import { constant } from '../../../../src/sim/links.ts'
 import { isCodedError } from '../../../../src/util/coded-error.ts'
 import { seeded } from '../../../sim/seeded.ts'
@@ -74,6 +75,27 @@ test('an attacker that always sends just before the deadline delays every broadc
   const delayed = await runProtocol({ ...swarm, attackers: new Map([[0, late(150)]]) })
   assert.deepEqual(bansOf(reportsOf(delayed)), [])
   assert.ok(delayed.world.clock.now() >= normal.world.clock.now() + 4 * 4 * 150)
+})
+
+test('an attacker can hold a step for f + 6 deadlines, because its column has f + 2 of them', async () => {
+  const deadlineMs = 10_000
+  const run = (columnDeadlines: number) => {
+    const attacker: Attacker = {
+      mesh: (mesh) =>
+        wrapMesh(mesh, {
+          async publish(tag, payload, options) {
+            const deadlines = tag.phase === 'aggregate' ? columnDeadlines : 1
+            if (tag.kind === 'said') await mesh.clock.sleep(deadlines * deadlineMs - 100)
+            await mesh.publish(tag, payload, options)
+          },
+        }),
+    }
+    return runProtocol({ ...common, n: 5, steps: 1, deadlineMs, attackers: new Map([[0, attacker]]) })
+  }
+  const held = await run(common.f + 2)
+  assert.deepEqual(bansOf(reportsOf(held)), [])
+  assert.equal(Math.round(held.world.clock.now() / deadlineMs), common.f + 6)
+  assert.equal(bansOf(reportsOf(await run(common.f + 3))).length, 1)
 })
 
 test('if tau is far too small, everybody recomputes every gradient, and nobody is banned', async () => {

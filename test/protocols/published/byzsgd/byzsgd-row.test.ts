@@ -72,6 +72,13 @@ test('gradient rules without a known bound are outside the proof', () => {
   }
 })
 
+test('the clamp gives a gradient rule a known bound, and other parameters lose it', () => {
+  const standings = ['caf>clamp', 'multikrum:m=3'].map(
+    (rule) => standing('guanyu:contract=trmean', { n: 20, rule }).standing,
+  )
+  assert.deepEqual(standings, ['proven', 'outside-proof'])
+})
+
 test('the guarantee cites the paper for the median, and a factor for trimmed mean', () => {
   assert.match(standing('byzsgd', {}).sentence, /the paper's theorem, which was not derived here/)
   assert.match(standing('byzsgd:servers=6,contract=trmean', {}).sentence, /at most 0\.667 of the range/)

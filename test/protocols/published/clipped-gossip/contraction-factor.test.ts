@@ -79,6 +79,23 @@ test('on random graphs of 40 with one attacker per neighbourhood, CS+ is proven 
   assert.ok(factor(20, gtsError) < 1)
 })
 
+test('the smallest proven degrees are those in docs/reference/protocols/clipped-gossip.md', () => {
+  for (const [n, errorBound, smallest] of [
+    [40, csPlusError, 12],
+    [40, gtsError, 19],
+    [40, clippedGossipError, 26],
+    [100, csPlusError, 14],
+    [100, gtsError, 21],
+    [100, clippedGossipError, 31],
+  ] as const) {
+    const isProven = (degree: number) => {
+      const spectrum = computeSpectrum(metropolisWeights(createGraph('random', n, { degree })))
+      return contractionFactor(spectrum, equalWeights(1, degree), errorBound) < 1
+    }
+    assert.deepEqual([smallest - 1, smallest].map(isProven), [false, true], `${smallest} of ${n}`)
+  }
+})
+
 /** Draws as many attackers as possible so that no honest peer has more than `max` of them as neighbours. */
 function drawAttackers(graph: Topology, max: number, random: Random): ReadonlySet<number> {
   const attackers = new Set<number>()
