@@ -28,3 +28,9 @@ test('a private swarm gets no suggestion', () => {
     ]),
   )
 })
+
+test("the loss is suggested from a Cramér's V of 0.2 on", () => {
+  // For two sites with mirrored shares p and 1 - p, V is 2p - 1.
+  assert.ok(isSuggested([60_500, 39_500], [39_500, 60_500]))
+  assert.ok(!isSuggested([59_500, 40_500], [40_500, 59_500]))
+})

@@ -94,3 +94,20 @@ test('SIGUSR1 opens no debugger in a child process', async () => {
   const child = forkModule('unused', { execArgv: ['--inspect-port=127.0.0.1:0', '-e', probe] })
   assert.deepEqual(await once(child, 'exit'), [0, null])
 })
+
+test('SIGHUP on a terminal grants no last round as SIGUSR2 does, and only a second SIGTERM is urgent', async () => {
+  const listener = `
+    import { onStopRequest } from '${url}'
+    import { syncBuiltinESMExports } from 'node:module'
+    import tty from 'node:tty'
+    tty.isatty = () => true
+    syncBuiltinESMExports()
+    let now = 0
+    performance.now = () => (now += 1000)
+    const requests = []
+    onStopRequest((isUrgent, warning) => requests.push(isUrgent ? 'urgent' : warning ? 'warned' : 'plain'))
+    for (const signal of ['SIGHUP', 'SIGUSR2', 'SIGTERM', 'SIGTERM']) process.emit(signal)
+    console.log(requests.join())`
+  const child = spawn(process.execPath, ['--input-type=module', '-e', listener], { env: environment })
+  assert.equal((await linesOf(child).next()).value, 'plain,warned,plain,urgent\n')
+})

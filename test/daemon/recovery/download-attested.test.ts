@@ -92,5 +92,7 @@ test('a member that asks in every round gets a few copies, and any number in a p
     return copies
   }
   assert.equal(copiesIn(3 * roundsPerCopy, true), copiesAtOnce + 2)
+  // docs/reference/RECOVERY-REFERENCE.md, "False returns": twice, and then once in 16 rounds.
+  assert.deepEqual([copiesIn(16, true), copiesIn(17, true)], [2, 3])
   assert.equal(copiesIn(20, false), 20)
 })

@@ -246,3 +246,10 @@ test("a member's word is never quoted, and cannot fill the log", () => {
   assert.match(made, /^FINDING_REPORTED: The member b reports that its masks look empty\. Ask.*$/)
   assert.deepEqual(findings.all, [])
 })
+
+test('labels get no finding before round 8, unless the others publish a good AUC', () => {
+  assert.equal(member().measure(fitting(0.2), [6, 7]), '')
+  assert.equal(member().measure(fitting(0.2), [7, 8]), 'a EXCHANGED')
+  assert.equal(member(0.74, 0.74).measure(fitting(0.2), [6, 7]), '')
+  assert.equal(member(0.76, 0.76).measure(fitting(0.2), [6, 7]), 'a EXCHANGED')
+})
