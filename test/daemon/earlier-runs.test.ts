@@ -44,3 +44,25 @@ test('earlier runs are read from the folders of each release, or from the last r
   )
   assert.deepEqual(await readEarlierRuns(data.path, { swarm: 'f'.repeat(64), step: 3 }), [])
 })
+
+test('the oldest runs are left out beyond 1,024 members of all runs', async () => {
+  await using data = await makeTemporaryDirectory('medoid-runs-')
+  const founder = await newIdentity()
+  const linkTo = (step: number) => ({ swarm: `${step}`.padStart(64, '0'), step })
+  const continues = { ...linkTo(599), run: '0'.repeat(32), members: [founder.peer] }
+  const run = await signedRun(2, { f: 0, training: { steps: 600 }, continues }, founder)
+  const earlier = Array.from({ length: 599 }, (_, i) => ({
+    ...linkTo(i + 1),
+    continues: linkTo(i),
+    isPrivate: false,
+    isExact: true,
+    members: run.peers.map((peer) => ({ peer, trained: 1 })),
+  }))
+  const folder = join(data.path, 'round-600')
+  await mkdir(folder)
+  await writeMembership(folder, { document: run.swarm, signed: run.roster, addresses: {}, hasBegun: true })
+  const envelopes = [sealedBy(founder, run.statement('0'.repeat(64), { earlier }))]
+  await writeFile(join(folder, 'record.json'), JSON.stringify({ ...run.id, envelopes }))
+  const runs = await readEarlierRuns(data.path, { swarm: run.id.swarm, step: 600 })
+  assert.deepEqual([runs.length, runs[0]?.step], [1024 / 2, 600])
+})

@@ -2,8 +2,11 @@
 import assert from 'node:assert/strict'
 import type { Socket } from 'node:net'
 import { after, before, test } from 'node:test'
+import type { MultiaddrConnection } from '@libp2p/interface'
+import { multiaddr } from '@multiformats/multiaddr'
 import { bytes } from '../../src/mesh/codec.ts'
 import { FrameCheck, GreetingCheck } from '../../src/peer/base/frame-check.ts'
+import { componentsOf } from '../../src/peer/base/internals.ts'
 import type { ConnectionRefusal } from '../../src/peer/errors.ts'
 import { FrameUsage } from '../../src/peer/host/connection-guard.ts'
 import {
@@ -174,4 +177,35 @@ test('the usage of a connection is forgiven over time, and data are not read as 
   assert.equal(usage.add(opening.subarray(0, 5), strangerAllowance, 0), undefined)
   assert.equal(usage.add(opening.subarray(5), strangerAllowance, 0), 'streams')
   assert.equal(usage.add(opening, strangerAllowance, 1_000), undefined)
+})
+
+for (const [what, count, frame] of [
+  ['streams', 1025, (i: number) => yamuxHeader(windowUpdate, open, 2 * i + 1001)],
+  ['pings', 17, (i: number) => yamuxHeader(ping, open, 0, i)],
+] as const)
+  test(`a member that sends ${count} ${what} at once is disconnected`, async () => {
+    node.refusals.length = 0
+    const member = await visit(keys[1] as Key)
+    member.muxed(Buffer.concat(Array.from({ length: count }, (_, i) => frame(i))))
+    assert.deepEqual(await refused('PEER_FLOOD'), { code: 'PEER_FLOOD', peer: member.self, what })
+  })
+
+test('a stranger that sends 2 MiB is disconnected', async () => {
+  node.refusals.length = 0
+  const stranger = await visit(await newKey())
+  stranger.muxed(Buffer.concat([yamuxHeader(0, 0, 1001, 4 << 20), Buffer.alloc(2 << 20)]))
+  assert.deepEqual(await refused('PEER_FLOOD'), { code: 'PEER_FLOOD', peer: stranger.self, what: 'bytes' })
+})
+
+test('one host gets 64 new connections in a second, and another host has its own 64', (t) => {
+  t.mock.timers.enable({ apis: ['Date'], now: Date.now() })
+  const manager: { acceptIncomingConnection(socket: Pick<MultiaddrConnection, 'remoteAddr'>): boolean } =
+    Reflect.get(componentsOf(node.host.node) as object, 'connectionManager')
+  const acceptedFrom = (ip: string) =>
+    Array.from({ length: 100 }, (_, i) =>
+      manager.acceptIncomingConnection({ remoteAddr: multiaddr(`/ip4/${ip}/tcp/${1024 + i}`) }),
+    ).filter(Boolean).length
+  assert.deepEqual(['127.0.0.8', '127.0.0.8', '127.0.0.9'].map(acceptedFrom), [64, 0, 64])
+  t.mock.timers.tick(1000)
+  assert.equal(acceptedFrom('127.0.0.8'), 64)
 })

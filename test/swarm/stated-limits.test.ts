@@ -55,3 +55,27 @@ test('an envelope has at most 64 signatures', async () => {
       .success
   assert.deepEqual([isRead(64), isRead(65)], [true, false])
 })
+
+test('a swarm has at most 256 members', () => {
+  assert.equal(resolveSwarm({ n: 256 }).settings.n, 256)
+  assert.throws(() => resolveSwarm({ n: 257 }), { code: 'SWARM_BAD_VALUE' })
+})
+
+test('the settings cannot name an initial model of 2 GiB', () => {
+  const withModelOf = (bytes: number) => resolveSwarm({ modelFile: { bytes } })
+  assert.equal(withModelOf(2 ** 31 - 1).settings.modelFile.bytes, 2 ** 31 - 1)
+  assert.throws(() => withModelOf(2 ** 31), /SWARM_BAD_VALUE.*modelFile.bytes/)
+})
+
+test('the window of the default protocol has at least 8 rounds', () => {
+  const windowFor = (window: number) =>
+    resolveSwarm({ agreement: { protocol: 'local-steps' }, limits: { window } }).window
+  assert.deepEqual([2, 9].map(windowFor), [8, 9])
+})
+
+test('the label check keeps 200 samples of a class', () => {
+  const checker = new LabelChecker({ isExclusive: true, names: ['a', 'b'], mask: [], stride: 1 })
+  const labels = range(350).map((i) => Number(i < 50))
+  checker.add(labels, labels)
+  assert.equal(checker.result().records, 200 + 50)
+})

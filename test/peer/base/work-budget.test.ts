@@ -135,3 +135,12 @@ test('pulls whose answers are never read leave a bounded backlog', async (t) => 
     unsentBytes(connection) <= limits.maxPayloadBacklogBytes + (streams.length + 1) * limits.pieceBytes,
   )
 })
+
+test('an address is served before other strangers only until it has cost 200 ms', () => {
+  const budget = new WorkBudget(noIncome.workPerSecondMs, () => false)
+  const admitted = (address: string) =>
+    Array.from({ length: 3_000 }, () => budget.admit(address)).filter(Boolean).length
+  admitted('a flooder')
+  const costMs = admitted('a new address') * limits.workPerSocketMs
+  assert.ok(costMs >= 200 && costMs < 220, `${costMs} ms`)
+})

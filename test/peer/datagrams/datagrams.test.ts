@@ -1,6 +1,6 @@
 /** Datagrams between honest members, over real sockets. */
 import assert from 'node:assert/strict'
-import { createSocket } from 'node:dgram'
+import { createSocket, Socket } from 'node:dgram'
 import dns from 'node:dns'
 import { once } from 'node:events'
 import { syncBuiltinESMExports } from 'node:module'
@@ -264,3 +264,9 @@ if (hasIp6)
     }
     assert.deepEqual([...four.faults, ...six.faults], [])
   })
+
+test('a peer asks for a receive buffer of 4 MiB', async (t) => {
+  const { mock } = t.mock.method(Socket.prototype, 'setRecvBufferSize')
+  await pair(t)
+  assert.deepEqual(new Set(mock.calls.map(({ arguments: [bytes] }) => bytes)), new Set([4 << 20]))
+})

@@ -2,8 +2,10 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { generateKeyPair } from '@libp2p/crypto/keys'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
+import { RosterService } from '../../../src/daemon/membership/roster-service.ts'
 import { signEnvelope } from '../../../src/gossip/announcement.ts'
 import type { Tag } from '../../../src/mesh/mesh.ts'
+import type { Host } from '../../../src/peer/host/host.ts'
 import { createSigner } from '../../../src/peer/identity.ts'
 import { rosterDigest, rosterOf } from '../../../src/peer/membership/roster.ts'
 import {
@@ -11,13 +13,14 @@ import {
   type ProvenChange,
   type RosterChange,
 } from '../../../src/peer/membership/roster-change.ts'
-import { hasMember } from '../../../src/peer/membership/roster-history.ts'
+import { hasMember, RosterHistory } from '../../../src/peer/membership/roster-history.ts'
 import { positionTags } from '../../../src/protocols/local-steps/fetch-position.ts'
 import { updateTags } from '../../../src/protocols/local-steps/positions.ts'
 import { modelTag } from '../../../src/protocols/tags.ts'
 import { historyOf, requireAdmitted, resizeSwarm } from '../../../src/swarm/resize-swarm.ts'
 import { resolveSwarm } from '../../../src/swarm/resolve-swarm.ts'
 import { sha256 } from '../../../src/util/digest.ts'
+import { silentLog } from '../../../src/util/log.ts'
 
 async function newPeer() {
   const key = await generateKeyPair('Ed25519')
@@ -144,5 +147,34 @@ test('f falls only as far as the guard requires, and never exceeds the declared 
   assert.deepEqual(
     [3, 4, 6, 7, 10].map((n) => resizeSwarm(seven, n).plan.f),
     [0, 1, 1, 2, 2],
+  )
+})
+
+test('after 1,024 changes, neither a proven change nor a vote is taken', async () => {
+  const history = new RosterHistory({
+    first,
+    role: 'peer',
+    maxAttackers: () => 1,
+    isForAll: () => true,
+    verify: () => true,
+  })
+  const proof = signed(replacement)
+  // Concurrent decisions on the end need no new keys.
+  const addEnd = (end: number) => history.add({ ...proof, change: { after: [], end } })
+  for (let end = 1; end <= 1024; end++) assert.equal(addEnd(end), 'added')
+  assert.equal(addEnd(1025), 'invalid')
+  const host = { self: old.peer, sign: old.sign, node: new EventTarget() } as unknown as Host
+  const service = new RosterService({
+    host,
+    swarm,
+    history,
+    requests: [],
+    store: async () => {},
+    onRemoved: () => {},
+    log: silentLog,
+  })
+  await assert.rejects(
+    service.request({ proposal: { in: one.peer }, outsideProof: true }),
+    /DAEMON_BAD_CHANGE.*at most 1024 changes/,
   )
 })

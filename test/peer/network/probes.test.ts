@@ -1,4 +1,6 @@
 import assert from 'node:assert/strict'
+import { syncBuiltinESMExports } from 'node:module'
+import os from 'node:os'
 import { test } from 'node:test'
 import { muxerOf, ping } from '../../../src/peer/base/internals.ts'
 import { stretchFactor } from '../../../src/peer/base/stretch-factor.ts'
@@ -31,4 +33,18 @@ test('a peer with nine connections pings each in every second interval', async (
     pings.map(({ mock }) => mock.callCount()),
     others.map(() => 3),
   )
+})
+
+test('the next probe closes a connection whose local address the machine has lost', async (t) => {
+  const [a, b] = await startMembers(t, tcp, tcp)
+  await connect(a, b)
+  const [connection = assert.fail()] = a.node.getConnections()
+  a.links.probe()
+  const before = connection.status
+  const { mock } = t.mock.method(os, 'networkInterfaces', () => ({}))
+  syncBuiltinESMExports()
+  a.links.probe()
+  mock.restore()
+  syncBuiltinESMExports()
+  assert.deepEqual([before, connection.status], ['open', 'aborted'])
 })

@@ -70,3 +70,10 @@ test('the time limit follows an origin whose link has become slower', () => {
   times.onReplaced(download, 8_000)
   assert.equal(times.patienceMs(download), 250 + 12_000)
 })
+
+test('a mirror is avoided for at most 256 rounds, however often it has failed', () => {
+  const choice = new MirrorChoice('self')
+  for (let step = 1; step <= 10; step++) choice.record('origin', 's', step, 'replaced')
+  const isAsked = (step: number) => choice.mirrorsFor('origin', step, 'relayed', relays).includes('s')
+  assert.deepEqual([10 + 256, 10 + 257].map(isAsked), [false, true])
+})
