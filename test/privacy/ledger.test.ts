@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict'
+import { homedir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
+import { ledgerDirectory } from '../../src/privacy/bookmarks.ts'
 import { Ledger } from '../../src/privacy/ledger.ts'
 import { budgetForRuns, planRun } from '../../src/privacy/spending.ts'
 import { makeTemporaryDirectory } from '../../src/util/temporary-directory.ts'
@@ -35,4 +37,10 @@ test('exactly as many runs fit as were announced', async () => {
     }
     assert.ok(ledger.total.epsilon <= budget && ledger.total.delta === 1e-5)
   }
+})
+
+test('MEDOID_LEDGERS, then XDG_STATE_HOME, then the home directory decide where ledgers are', () => {
+  assert.equal(ledgerDirectory({ MEDOID_LEDGERS: '/own', XDG_STATE_HOME: '/state' }), '/own')
+  assert.equal(ledgerDirectory({ XDG_STATE_HOME: '/state' }), '/state/medoid/ledgers')
+  assert.equal(ledgerDirectory({}), join(homedir(), '.local/state/medoid/ledgers'))
 })

@@ -1,5 +1,7 @@
 """The facts that are stated for transformers and PEFT, and those of arrays."""
 
+from types import SimpleNamespace
+
 import numpy as np
 import peft
 import pytest
@@ -72,3 +74,13 @@ def test_label2id_and_trainable_tokens_are_facts_that_edition_1_does_not_sign(mo
     assert len(stated(0, 1, {str(i): i for i in range(31)})) == 32
     monkeypatch.setenv("MEDOID_EDITION", "2")
     assert not any("advisory" in fact for fact in stated(0, 1).values())
+
+
+def test_an_array_of_a_fact_may_have_4_million_values():
+    def array_of(size):
+        # Reading that many real values takes seconds.
+        return SimpleNamespace(shape=(size,), tolist=list)
+
+    assert stated_facts({}, {"a": array_of(4_000_000)})
+    with pytest.raises(ValueError, match="State a part"):
+        stated_facts({}, {"a": array_of(4_000_001)})

@@ -5,11 +5,13 @@ import copy
 import functools
 import math
 import random
+from types import SimpleNamespace
 
 import medoid
 import numpy
 import pytest
 import torch
+from medoid._clipping import ClippedSum
 from test_private import flat, gradient, joined, loss_for, train
 from torch import nn
 from torch.nn.functional import cross_entropy
@@ -555,3 +557,67 @@ def test_large_activations_make_chunks_small(daemon, monkeypatch, is_frozen):
     gradient(daemon, model, records(40))
     # A record holds at least two tensors of 2^19 bytes, so at most 4 fit.
     assert 40 / 4 <= len(calls) - 5 < 39
+
+
+@pytest.mark.parametrize("kind", [list, dict])
+def test_the_entries_of_a_container_of_128_are_restored(daemon, kind):
+    def container():
+        entries = [numpy.ones(1) for _ in range(128)]
+        return entries if kind is list else dict(enumerate(entries))
+
+    model, data, named = nn.Linear(4, 3), records(3), container()
+    model.held = container()
+
+    def loss(batch):
+        named[127].fill(2)
+        model.held[127].fill(2)
+        return loss_for(model)(batch)
+
+    joined(daemon, model, data).private_gradient(loss, data)
+    assert (named[127][0], model.held[127][0]) == (1, 1)
+
+
+def test_a_write_by_numpy_to_65536_elements_is_undone(daemon):
+    # A model's larger arrays may be copied too, so only a data set shows the limit.
+    class Writing(torch.utils.data.Dataset):
+        def __init__(self):
+            self.array, self.tensor = numpy.ones(65_536), torch.ones(65_536, device="cpu")
+
+        def __len__(self):
+            return 3
+
+        def __getitem__(self, index):
+            self.array[-1] = self.tensor.numpy()[-1] = 2
+            return records(3)[index]
+
+    data = Writing()
+    gradient(daemon, nn.Linear(4, 3), data)
+    assert data.array[-1] == data.tensor[-1] == 1
+
+
+def chunk_size(device, parameters, bytes_of_one):
+    gradients = SimpleNamespace(device=torch.device(device), parameters={"weight": torch.empty(parameters)})
+    return ClippedSum(gradients, None, 1, {})._chunk_size(bytes_of_one)
+
+
+def test_a_call_has_the_limits_of_the_manual(monkeypatch):
+    """The numbers are those of SCRIPT-REFERENCE.md, "Time and memory"."""
+    assert chunk_size("cpu", 1, 1) == 256
+    assert (chunk_size("cpu", 1, 2**26), chunk_size("cpu", 1, 2**26 + 1)) == (4, 3)
+    assert (chunk_size("cpu", 2**17, 1), chunk_size("cpu", 2**17 + 1, 1)) == (64, 63)
+    # 8 GiB are free, of which 2 are in PyTorch's cache.
+    monkeypatch.setattr("torch.cuda.mem_get_info", lambda _: (6 * 2**30, 16 * 2**30))
+    monkeypatch.setattr("torch.cuda.memory_reserved", lambda _: 3 * 2**30)
+    monkeypatch.setattr("torch.cuda.memory_allocated", lambda _: 2**30)
+    assert (chunk_size("cuda", 2**17, 1), chunk_size("cuda", 1, 2**26)) == (256, 32)
+
+
+def test_the_trial_draws_32_records_and_raises_if_nine_tenths_fail(daemon):
+    odd = (torch.full((4,), math.nan), torch.tensor(0))
+    gradient(daemon, nn.Linear(4, 3), [odd] * 28 + records(4), sampling=1e-12)
+    for data in ([odd] * 29 + records(3), [odd] * 100):
+        model = nn.Linear(4, 3)
+        calls = counted(model)
+        with pytest.raises(RuntimeError, match="not finite for nearly all"):
+            gradient(daemon, model, data)
+        assert len(calls) == 32

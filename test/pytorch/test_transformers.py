@@ -295,3 +295,11 @@ def test_a_classifier_gets_the_label_check(make, swarm, kind, way):
     assert (labelled["classes"], labelled["labels"]) == (["no", "yes"], [0, 1, 1])
     logits = trainer.model.eval()(input_ids=DATA[1]["input_ids"][None]).logits
     assert labelled["scores"][:2] == pytest.approx(logits.flatten()[-2:].tolist(), abs=1e-6)
+
+
+def test_train_enters_the_working_copy(make, daemon, monkeypatch):
+    entered = []
+    monkeypatch.setattr("medoid._swarm.enter_working_copy", lambda: entered.append(True))
+    daemon()
+    make(SwarmCallback(steps=1)).train()
+    assert entered

@@ -66,3 +66,18 @@ def test_writes_stay_in_the_copy_and_secrets_stay_out_of_it(site):
     assert Path("last.pt").read_text() == "swarm alone alone"
     assert {(site / name).read_text() for name in RESULTS} == {"swarm"} and not (site / "data/scans/cache").exists()
     assert Path("state/identity.key").is_symlink() and Path("data/scans/ill/1.png").is_symlink()
+
+
+def test_a_data_set_that_contains_the_working_directory_is_copied(site, monkeypatch):
+    monkeypatch.setattr("medoid._environment.dataset", site)
+    enter_working_copy()
+    assert Path.cwd() != site and not Path("data/scans/ill/1.png").is_symlink()
+
+
+@pytest.mark.parametrize("times", [3.9, 4.1])
+def test_the_copy_takes_at_most_a_quarter_of_the_free_space(monkeypatch, times):
+    Path("last.pt").write_bytes(os.urandom(2**22))
+    free = times * 512 * os.stat("last.pt").st_blocks
+    monkeypatch.setattr("shutil.disk_usage", lambda _: SimpleNamespace(free=free))
+    enter_working_copy()
+    assert Path("last.pt").is_symlink() == (times < 4)

@@ -173,3 +173,10 @@ test("a second run finds the inputs in the state directory, and no start's check
   )
   assert.deepEqual(fs.readdirSync(at('temporary'), { recursive: true }), ['splits', 'splits/test.txt'])
 })
+
+test('files in tool folders are not put back', async (t) => {
+  const names = ['.git/index', 'env/pyvenv.cfg']
+  const { write, read, during } = await site(t, names)
+  await during(() => write(names, 'later'))
+  assert.deepEqual(names.flatMap(read), ['later', 'later'])
+})

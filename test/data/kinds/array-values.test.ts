@@ -3,7 +3,9 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { checkData } from '../../../src/data/check-data.ts'
 import { type DataSettings, dataSettings } from '../../../src/data/data-settings.ts'
+import { inputScaler } from '../../../src/data/kinds/array-scales.ts'
 import { openLocalData } from '../../../src/data/open-data.ts'
+import { emptySummary } from '../../../src/data/shared-facts.ts'
 import { arrayFolder } from '../../commands/trained-models.ts'
 
 type Arrays = Parameters<typeof arrayFolder>[0]
@@ -56,4 +58,17 @@ test("MedMNIST's validation and test arrays are one test set, and their labels o
     [inputs[0]?.data, target?.data],
     [Float32Array.of(7, 7, 7, -1, -2, -3), Int32Array.of(0, 1)],
   )
+})
+
+test('up to 4,096 elements or 64 channels have scales of their own, and scaled values end at 10', () => {
+  const facts = { ...emptySummary, numbers: new Map([['x[0]', { mean: 0, deviation: 2 }]]) }
+  const lastOf = (shape: number[], value: number) => {
+    const data = new Float32Array(shape.reduce((a, b) => a * b)).fill(value)
+    const scale = inputScaler('x', shape, facts)
+    return scale({ name: 'x', type: 'float32', shape: [1, ...shape], data }).data.at(-1)
+  }
+  // The last value is halved if it shares the scale of the first.
+  assert.deepEqual([lastOf([4096], 8), lastOf([4097], 8)], [8, 4])
+  assert.deepEqual([lastOf([64, 70], 8), lastOf([65, 70], 8)], [8, 4])
+  assert.deepEqual([lastOf([1], 99), lastOf([1], -99)], [10, -10])
 })

@@ -229,3 +229,11 @@ test('values that probably mean the same, garbled letters and nested fields are 
   assert.deepEqual(classes, { 0: 1, 1: 2, '+1': 1 })
   assert.match(said, /"1" and "\+1".*data\.merge/)
 })
+
+test('a column may have 1,000 categories, and 10 that never repeat', async () => {
+  const wards = (length: number) => Array.from({ length }, (_, i) => `ward_${i}`)
+  assert.equal((await column(thrice(wards(1000)))).values?.length, 1000)
+  assert.equal((await column(thrice(wards(1001)))).values, undefined)
+  assert.equal((await column(wards(10))).values?.length, 10)
+  assert.equal((await column(wards(11))).values, undefined)
+})

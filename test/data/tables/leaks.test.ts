@@ -216,3 +216,9 @@ test('a class that only test samples have is named', async () => {
   const { said } = await readSaved({ 'train.csv': rows, 'test.csv': `${rows}3,<b>ill</b>\n` })
   assert.match(said, /Only test samples have the classes <b>ill<\/b>\./)
 })
+
+test('a folder train protects its files from their names only if other files lie outside it', async () => {
+  const files = { 'train/a.csv': table(0, 2), 'train/blood_tests.csv': table(2, 4) }
+  assert.deepEqual(xOf((await readSaved(files)).test), [2, 3])
+  assert.deepEqual(xOf((await readSaved({ ...files, 'test/a.csv': table(4, 6) })).test), [4, 5])
+})
