@@ -50,8 +50,9 @@ class LabelMetrics implements MetricsAccumulator {
     const { isExclusive } = this.#layout
     for (let i = 0; i < data.length; i++) {
       const target = Number(data[i])
-      if (!isExclusive) this.#addLabel(logits[i] ?? Number.NaN, target, labelAt(this.#layout, i))
-      else if (target !== ignoredTarget) this.#addPixel(logits, i, target)
+      if (target === ignoredTarget) continue
+      if (isExclusive) this.#addPixel(logits, i, target)
+      else this.#addLabel(logits[i] ?? Number.NaN, target, labelAt(this.#layout, i))
     }
   }
 

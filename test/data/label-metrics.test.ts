@@ -46,3 +46,10 @@ test('the axis of classes is found in the usual shapes', () => {
   assert.deepEqual(found([4, 16, 100], 2, true), [100, [16]])
   assert.deepEqual(found([4], 2, false), [1, []])
 })
+
+test('binary labels of -100 are not measured', () => {
+  const shape = { isExclusive: false, output: [2, 2], inputRank: 2 }
+  const { count, accuracy, loss } = figuresOf(shape, [1, -5, 5, -1], [1, -100, -100, 0])
+  assert.deepEqual([count, accuracy], [2, 1])
+  assert.ok(Math.abs(loss - softplus(-1)) < 1e-12)
+})

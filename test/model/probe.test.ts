@@ -140,3 +140,21 @@ test('a private member gives a gradient without noise only in a simulation', asy
   assert.equal(await real.probe?.(request), undefined)
   assert.ok((await probed(simulated, request)).loss > 1)
 })
+
+test('a binary label of -100 adds nothing to the loss, the margin or their gradients', async (t) => {
+  const network = networkOf({ kind: 'bce-logits' })
+  t.after(() => network.close())
+  const probeWith = async (objective: 'loss' | 'margin', isKnown: (k: number) => boolean) => {
+    const labels = normals(size * outputs, 'y').map((x, k) => (isKnown(k) ? Number(x > 0) : -100))
+    const learner = learnerOn(network, memoryDataset({ inputs, target: numbers(labels) }))
+    return probed(learner, { model: await learner.parameters(), objective, samples: size })
+  }
+  for (const objective of ['loss', 'margin'] as const) {
+    const whole = await probeWith(objective, () => true)
+    const even = await probeWith(objective, (k) => k % 2 === 0)
+    const odd = await probeWith(objective, (k) => k % 2 === 1)
+    assert.ok(Math.abs(even.loss + odd.loss - whole.loss) < 1e-5, objective)
+    const sum = even.gradient.map((x, k) => x + Number(odd.gradient[k]))
+    assert.ok(relativeDistance(sum, whole.gradient) < 1e-5, objective)
+  }
+})

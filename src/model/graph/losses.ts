@@ -26,7 +26,7 @@ export type Loss =
     }
   /** Mean squared error. Targets have the shape of the output. */
   | { readonly kind: 'mse' }
-  /** Binary cross-entropy with logits. Targets are 0 or 1, in the shape of the output. */
+  /** Binary cross-entropy with logits. Targets are 0, 1, or -100 if unknown, in the shape of the output. */
   | { readonly kind: 'bce-logits' }
   /** The output of the model is the loss itself. The targets are inputs of the model. */
   | { readonly kind: 'output' }
@@ -45,7 +45,6 @@ export function lossOf(
   output: Value,
   addTarget: (type: ElementType, shape: readonly number[]) => Value,
 ): Value {
-  const mean = (value: Value) => b.mean(value, axesOf(output.shape.length), false)
   if (loss.kind === 'cross-entropy') return crossEntropy(b, loss, output, addTarget)
   if (loss.kind === 'mse') {
     const error = b.sub(output, addTarget(output.type, output.shape))
@@ -54,8 +53,10 @@ export function lossOf(
   }
   // With the output z and the target t, the loss is -log σ(z) for t = 1 and -log(1 - σ(z)) for t = 0. Both cases are
   // log(1 + e^z) - z t.
-  if (loss.kind === 'bce-logits')
-    return mean(b.sub(b.softplus(output), b.mul(output, addTarget(output.type, output.shape))))
+  if (loss.kind === 'bce-logits') {
+    const target = addTarget(output.type, output.shape)
+    return meanOverLabels(b, b.sub(b.softplus(output), b.mul(output, target)), target)
+  }
   if (sizeOf(output.shape) === 1) return b.reshape(output, [])
   throw graphError({
     code: 'MODEL_LOSS_MISMATCH',
@@ -63,6 +64,12 @@ export function lossOf(
     shape: output.shape,
     remedy: 'Return one number from the model, or choose cross-entropy, mse or bce-logits',
   })
+}
+
+/** Returns the mean of one term for each binary label. The term of an unknown label counts as 0. */
+export function meanOverLabels(b: Builder, terms: Value, target: Value): Value {
+  const counts = b.where(b.equal(target, defaultIgnore), b.numbers(terms.type, [0], []), 1)
+  return b.mean(b.mul(terms, counts), axesOf(terms.shape.length), false)
 }
 
 /**

@@ -4,7 +4,7 @@
  * flat where a prediction is clearly wrong.
  */
 import { axesOf, type Builder } from './builder.ts'
-import { defaultIgnore, type Loss, lossOf } from './losses.ts'
+import { defaultIgnore, type Loss, lossOf, meanOverLabels } from './losses.ts'
 import { requireFirst } from './recorder.ts'
 import { normaliseAxis, type Value } from './shapes.ts'
 
@@ -17,9 +17,10 @@ const excluded = 10_000
 export const smoothedErrorOf: typeof lossOf = (b, loss, output, addTarget) => {
   if (loss.kind === 'cross-entropy') return amongClasses(b, loss, output, addTarget)
   if (loss.kind !== 'bce-logits') return lossOf(b, loss, output, addTarget)
-  const wrongSign = b.sub(1, b.mul(addTarget(output.type, output.shape), 2))
+  const target = addTarget(output.type, output.shape)
+  const wrongSign = b.sub(1, b.mul(target, 2))
   const errors = b.sigmoid(b.mul(output, b.div(wrongSign, temperature)))
-  return b.mean(errors, axesOf(output.shape.length), false)
+  return meanOverLabels(b, errors, target)
 }
 
 function amongClasses(
