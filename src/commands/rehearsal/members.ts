@@ -104,7 +104,31 @@ export function withMembers(
   const peers = members.map(({ peer }) => peer)
   const roles = Object.fromEntries(protocol.servers.map((role) => [role, peersWithRole(members, role)]))
   const { evaluators, ...membership } = settings.membership
-  return { ...settings, membership: { ...membership, policy: 'listed', peers, roles } }
+  const sizes = membership.sizes && sizesByNumber(membership.sizes, members)
+  return {
+    ...settings,
+    membership: { ...membership, policy: 'listed', peers, roles, ...(sizes && { sizes }) },
+  }
+}
+
+/** Nothing links a real site's id to a `--dataset`, so site k takes the k-th entry. */
+function sizesByNumber(
+  listed: Readonly<Record<PeerId, number>>,
+  members: readonly RehearsalMember[],
+): Record<PeerId, number> {
+  const sizes: Record<PeerId, number> = {}
+  for (const { peer, number } of members) {
+    const size = Object.values(listed)[number - 1]
+    if (size !== undefined) sizes[peer] = size
+  }
+  return sizes
+}
+
+/** Returns a line that lets the user check which site gets which size; none without `membership.sizes`. */
+export function listedSizeLines({ membership: { sizes = {} } }: SwarmSettings): string[] {
+  const dealt = Object.values(sizes).map((size, i) => `peer ${i + 1} has ${size}`)
+  if (dealt.length === 0) return []
+  return [`note: membership.sizes must have the order of --dataset: ${dealt.join(', ')}.`]
 }
 
 export interface AttackFlags {

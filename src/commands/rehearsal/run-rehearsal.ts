@@ -27,7 +27,13 @@ import { readMeasuredRun, roundLimitAdvice } from '../waiting/suggest-limit.ts'
 import { dominantSiteAdvice } from './dominant-site.ts'
 import { labelSkewAdvice, needsBalancedLoss } from './label-skew.ts'
 import { LocalSwarm } from './local-swarm.ts'
-import { createMembers, type MemberChoices, type RehearsalMember, withMembers } from './members.ts'
+import {
+  createMembers,
+  listedSizeLines,
+  type MemberChoices,
+  type RehearsalMember,
+  withMembers,
+} from './members.ts'
 import { demoResultLines, introduction, resultLines } from './output.ts'
 import { type FinalStatus, type RehearsalReport, reportMember } from './report.ts'
 import { backdoorSuccessAt, keepModel, modelSpread } from './trained-models.ts'
@@ -105,6 +111,7 @@ export async function runRehearsal(
     screen.print(
       introduction(members.length, attacks, `${trained} for ${training.steps} rounds with ${rules}`),
     )
+    for (const line of listedSizeLines(swarm.settings)) screen.print(line)
     const swarmFile = join(root, 'swarm.yaml')
     await writeFile(swarmFile, formatSwarmFile(withMembers(swarm, members)))
     const kept: (string | null)[] = []

@@ -104,8 +104,8 @@ const averagedSteps = 'local-steps:local=1,bits=8'
 
 function asFedAvg(swarm: ResolvedSwarm): ResolvedSwarm {
   const { settings } = swarm
-  // With f = 0, `lenient` is the mean by size. Sizes are secret in a private swarm.
-  const rule = settings.privacy ? 'average' : 'lenient'
+  // With f = 0, `lenient` is the mean by size. Sizes are secret in a private swarm, unless its file lists them.
+  const rule = settings.privacy && settings.membership.sizes === undefined ? 'average' : 'lenient'
   const isLearn = swarm.protocol.hasProfiles
   const { commitReveal, serverOptimiser, ...plain } = settings.agreement
   const averaging = resolveUncheckedSwarm({

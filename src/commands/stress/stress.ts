@@ -8,6 +8,7 @@ import { formatSwarmDescription } from '../../swarm/swarm-file.ts'
 import { lockFile } from '../../util/file-lock.ts'
 import { formatDuration } from '../../util/format.ts'
 import { quoteWord } from '../../util/shell-command.ts'
+import { listedSizeLines } from '../rehearsal/members.ts'
 import type { RehearsalContext } from '../rehearsal/run-rehearsal.ts'
 import { commandError } from '../shared/errors.ts'
 import { writeOutputFile } from '../shared/output-file.ts'
@@ -63,6 +64,7 @@ export async function stress(
   }
 
   screen.print(`Stress test in ${out}. To resume it, repeat this command with --out ${quoteWord(out)}`)
+  for (const line of listedSizeLines(swarm.settings)) screen.print(line)
   await runIfMissing(firstCase)
   const sized = claimsSizes(swarm.plan) ? firstCase : sizingCase
   if (report.attacker === undefined) await runIfMissing(sized)
@@ -113,12 +115,13 @@ async function openReport(out: string, { attacker }: StressFlags): Promise<Stres
 
 async function inputsOf(setup: StressSetup, attacks: readonly string[]): Promise<Inputs> {
   const { swarm, trainer = null, datasets, backend } = setup
-  const { model, weights } = swarm.settings
+  const { model, weights, membership } = swarm.settings
   const values = {
     'a setting in the swarm file or in --set': formatSwarmDescription(swarm.settings),
     '--trainer': trainer,
     '--dataset': datasets,
     '--backend': backend,
+    ...(membership.sizes && { 'the order of membership.sizes': Object.values(membership.sizes) }),
   }
   const attackFiles = attacks.filter(isScriptPath).map((text) => text.replace(/:\w+=.*/, ''))
   const scripts = trainer?.match(/[^\s'"=]+\.py\b/g) ?? []

@@ -18,6 +18,7 @@ const draftSchema = z.looseObject({
     .looseObject({
       peers: z.array(z.string()).optional(),
       names: z.record(z.string(), z.string()).optional(),
+      sizes: z.record(z.string(), z.unknown()).optional(),
     })
     .optional(),
   study: describeAllowed(
@@ -46,11 +47,11 @@ export async function withNewSites(draft: StudyDraft): Promise<Study> {
 }
 
 /**
- * @param standIns `draft.n` peers, the founder first. Each gets the name of the real site at its place
+ * @param standIns `draft.n` peers, the founder first. Each gets the name and size of the real site at its place
  * @throws SWARM_*
  */
 export function withStandIns(draft: StudyDraft, standIns: readonly PeerId[]): Study {
-  const { peers: listed = [], names: realNames = {} } = draft.membership ?? {}
+  const { peers: listed = [], names: realNames = {}, sizes: realSizes } = draft.membership ?? {}
   const real = [...new Set([draft.study.founder, ...listed])]
   if (real.length > draft.n) {
     const allowed = `${real.length}: the founder and the members in membership.peers`
@@ -59,12 +60,18 @@ export function withStandIns(draft: StudyDraft, standIns: readonly PeerId[]): St
   const names = Object.fromEntries(
     standIns.map((peer, i) => [peer, realNames[real[i] ?? ''] ?? `site-${i + 1}`]),
   )
+  const sizes =
+    realSizes &&
+    Object.fromEntries(
+      Object.entries(realSizes).map(([peer, size]) => [standIns[real.indexOf(peer)] ?? peer, size]),
+    )
   // All sites of a rehearsal are there, so one that fails must end the run, and not make the others wait.
   const membership = {
     ...draft.membership,
     policy: 'listed',
     peers: standIns,
     names,
+    sizes,
     waitForAbsentMs: undefined,
   }
   return parseStudyFile(stringify({ ...draft, membership, study: { ...draft.study, founder: standIns[0] } }))

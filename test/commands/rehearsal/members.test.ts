@@ -4,11 +4,16 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { attacksOfMembers, createMembers, withMembers } from '../../../src/commands/rehearsal/members.ts'
+import { newSwarm } from '../../../src/commands/swarm/init.ts'
 import { newIdentity, readIdentity } from '../../../src/peer/identity.ts'
 import { assignRoles, rosterOf } from '../../../src/peer/membership/roster.ts'
 import { readLedgerFile } from '../../../src/privacy/ledger-file.ts'
 import { keyPath } from '../../../src/state/state-directory.ts'
+import { resizeSwarm } from '../../../src/swarm/resize-swarm.ts'
 import { checkFounder, resolveSwarm } from '../../../src/swarm/resolve-swarm.ts'
+
+const newPeers = (length: number) =>
+  Promise.all(Array.from({ length }, async () => (await newIdentity()).peer))
 
 test('each attacker gets one of the attacks in turn, and the last one repeats', () => {
   const deal = (attack: string, byzantine: number) => attacksOfMembers({ attack, byzantine }, 7)
@@ -47,7 +52,7 @@ test('without a number of attackers, there is one for each attack', () => {
 test('member k is k-th in the roster, whoever the swarm file names and in whatever order members join', async (t) => {
   const root = await mkdtemp(join(tmpdir(), 'medoid-members-'))
   t.after(() => rm(root, { recursive: true }))
-  const named = await Promise.all([1, 2, 3, 4].map(async () => (await newIdentity()).peer))
+  const named = await newPeers(4)
   const swarm = resolveSwarm({
     n: 3,
     agreement: { protocol: 'aggregathor' },
@@ -84,4 +89,22 @@ test('private members get ledgers that hold out the samples of the given key', a
   const heldOutKey = 'a'.repeat(64)
   const members = await createMembers(root, { swarm, datasets: ['a.csv', 'b.csv'], attacks: [], heldOutKey })
   for (const { ledger } of members) assert.equal((await readLedgerFile(`${ledger}`))?.head.key, heldOutKey)
+})
+
+test('sites take the listed sizes in their order, also if one is left out', async (t) => {
+  const named = (await newPeers(4)).sort().reverse()
+  const whole = newSwarm(['n=5', ...named.map((peer, i) => `membership.sizes.${peer}=${10 ** i}`)])
+  for (const [swarm, leftOut, expected] of [
+    [whole, undefined, [1, 10, 100, 1000, undefined]],
+    [resizeSwarm(whole, 4), 2, [1, 100, 1000, undefined]],
+  ] as const) {
+    const root = await mkdtemp(join(tmpdir(), 'medoid-members-'))
+    t.after(() => rm(root, { recursive: true }))
+    const members = await createMembers(root, { swarm, datasets: [], attacks: [], leftOut })
+    const { sizes } = resolveSwarm(withMembers(swarm, members)).plan
+    assert.deepEqual(
+      members.map(({ peer }) => sizes?.get(peer)),
+      expected,
+    )
+  }
 })
