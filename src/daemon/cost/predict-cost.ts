@@ -5,6 +5,7 @@
 import { memberCount } from '../../peer/membership/roster.ts'
 import { stateVectorCount } from '../../protocols/parse-optimiser.ts'
 import { maxUncollectedBytes } from '../../state/collector.ts'
+import { isOwnRuleSetting } from '../../swarm/own-rule-setting.ts'
 import type { ResolvedSwarm } from '../../swarm/resolve-swarm.ts'
 import { attackerBytes, copyBytesOf, meanTraffic, memberVectors, roundsOf } from './member-vectors.ts'
 import { isStreaming, type StreamingChoice } from './streaming.ts'
@@ -63,7 +64,14 @@ function predictMemory(swarm: ResolvedSwarm, choice: CostChoice): Need {
   // The last model and the next one. During a return, also one that is being transferred and one for catching up.
   const least = 4 * copy
   const vectors = isStreaming(swarm, choice) ? 0 : memberVectors(swarm).usual
-  return { least, peak: baseCost.memory.peak + least + trainingCopies(swarm) * copy + vectors }
+  const copies = trainingCopies(swarm) + ownRuleCopies(swarm)
+  return { least, peak: baseCost.memory.peak + least + copies * copy + vectors }
+}
+
+/** A user's function needs all vectors whole, and gets copies of them. A rule whose file is not known counts as such. */
+function ownRuleCopies({ settings, plan }: ResolvedSwarm): number {
+  const isFunction = isOwnRuleSetting(settings.agreement.rule) && plan.rule.prepareStored === undefined
+  return isFunction ? 2 * plan.n : 0
 }
 
 /** Counts the further copies in the table of docs/reference/STREAMING.md, as far as the settings tell them. */

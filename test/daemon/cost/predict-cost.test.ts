@@ -51,3 +51,9 @@ test('the traffic counts on compression only where the encoder aims at it', () =
   assert.equal(bytesPerParameter(1e7, 'training.steps=3'), '0.52')
   assert.equal(bytesPerParameter(1e7, 'agreement.protocol=local-steps:bits=8'), '1.02')
 })
+
+test('a rule of your own needs memory for all vectors and its copies of them, also with streaming', () => {
+  const peakUnder = (rule: string) =>
+    predictCost(swarmOf(16, 100e6, `agreement.rule=${rule}`), { stream: true }).memory.peak
+  assert.equal(peakUnder('own:abc') - peakUnder('trmean'), 12.8e9)
+})
