@@ -41,7 +41,7 @@ export interface AdversaryWorld {
    * place.
    */
   intents(): AsyncIterable<IntendedMessage>
-  /** Yields the messages that honest members publish to all under matching tags, from the beginning of the run. */
+  /** Yields the messages that honest members publish to all under matching tags, including those of recent rounds. */
   overhear(pattern: TagPattern): AsyncIterable<OverheardMessage>
   /**
    * For `forgingScript`: hands the attackers over to an attack on vectors, and ends their intents. Returns false and

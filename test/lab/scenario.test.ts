@@ -7,6 +7,7 @@ import { readScenarioFile } from '../../src/commands/research/scenario-file.ts'
 import { ownRule } from '../../src/gar/own-rule.ts'
 import { digestSettings, selectRuns } from '../../src/lab/report/runs.ts'
 import { checkScenario, defineScenario } from '../../src/lab/scenario/scenario.ts'
+import { expandCombinations } from '../../src/lab/scenario/sweep.ts'
 import { isCodedError } from '../../src/util/coded-error.ts'
 
 function complaintAbout(value: unknown): string {
@@ -260,4 +261,18 @@ test('a YAML file and a module with the same content are the same scenario', asy
   await assert.rejects(readScenarioFile(nothing), { code: 'SCENARIO_NONE_IN_MODULE' })
   await assert.rejects(readScenarioFile(bad), { code: 'SCENARIO_NOT_YAML' })
   await assert.rejects(readScenarioFile(join(directory, 'c.yaml')), { code: 'SCENARIO_UNREADABLE' })
+})
+
+test('the lists that describe columns are single values, and lists of them are swept', () => {
+  const columns = {
+    merge: { ill: ['1', '2'] },
+    scales: { age: [60, 15] },
+    levels: { sex: ['f', 'm'] },
+    exact: ['gene'],
+  }
+  assert.deepEqual(expandCombinations({ data: columns }), [{ data: columns }])
+  assert.deepEqual(expandCombinations({ data: { exact: [['a'], ['a', 'b']] } }), [
+    { data: { exact: ['a'] } },
+    { data: { exact: ['a', 'b'] } },
+  ])
 })

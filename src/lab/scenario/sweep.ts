@@ -7,7 +7,7 @@ export type Section = Readonly<Record<string, unknown>>
 
 /**
  * Settings for which a list is a single value, such as `data.classes: [cat, dog]`, rather than alternatives to try. An
- * empty list is valid only for these settings.
+ * empty list is valid for these settings.
  */
 const plainLists = new Set([
   'network.partitions',
@@ -26,6 +26,9 @@ const plainLists = new Set([
 
 /** A list in a scenario normally creates one arm for each of its values. The settings in this set are exceptions. */
 const lists = new Set(['seed', ...plainLists])
+
+/** Settings whose value is a list too, but for which a list of lists names alternatives. */
+const sweepableLists = /^data\.(?:exact$|(?:merge|scales|levels)\.)/
 
 /** Whether a value is a section: an object that holds settings. False for arrays, rule objects and attack objects. */
 export function isSection(value: unknown): value is Section {
@@ -63,6 +66,7 @@ export function expandCombinations(settings: Section, prefix = ''): Section[] {
 function valuesOf(path: string, value: unknown): readonly unknown[] {
   if (isSection(value)) return expandCombinations(value, `${path}.`)
   if (!Array.isArray(value)) return [value]
+  if (sweepableLists.test(path) && !value.some(Array.isArray)) return [value]
   if (value.length === 0 && !plainLists.has(path)) {
     const allowed = 'one value or a list of them'
     throw scenarioError({ code: 'SCENARIO_BAD_VALUE', field: path, value: '[]', allowed })
