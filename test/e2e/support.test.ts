@@ -100,6 +100,8 @@ test('after a run, status, check, curves and pack work, and the pack has no key 
   const lines = [
     'warn  column name has "Miller"',
     'error DAEMON_UNFIT_DATA Miller',
+    'warn  DAEMON_UNFIT_STATISTICS Miller',
+    'error DAEMON_OTHER_FACT Miller',
     'warn  MODEL_TRAINER_EXITED Miller',
     'warn  FINDING_EXCHANGED Miller',
   ]
