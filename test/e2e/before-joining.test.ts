@@ -10,7 +10,7 @@ import { init } from '../../src/commands/swarm/init.ts'
 import { key } from '../../src/commands/swarm/key.ts'
 import { rowOf } from '../../src/state/state-files.ts'
 import { normalisedTrainer } from '../model/trainer/line-trainer.ts'
-import { MedoidProcess, temporaryDirectory } from './daemons.ts'
+import { initScriptFile, MedoidProcess, temporaryDirectory } from './daemons.ts'
 
 const listen = ['/ip4/127.0.0.1/tcp/0']
 const trainer = normalisedTrainer({ trained: { samples: 12, device: 'cuda:3' } })
@@ -36,14 +36,14 @@ async function newKey(data?: string): Promise<string> {
 test('doctor trains one round of a script, and leaves nothing behind', async () => {
   process.chdir(await temporaryDirectory())
   // The doctor compares the measured round with this deadline.
-  await writeFile('s.yaml', '{synchrony: {late: 0, deadlineMs: 600000}, agreement: {protocol: local-steps}}')
+  await initScriptFile('s.yaml', 'synchrony.deadlineMs=600000')
   const { errors, text } = await examine({ swarm: 's.yaml', dataset: 'scans', trainer })
   assert.deepEqual(errors, [])
   assert.match(
     text,
     /^3 numbers .* cuda:3\na round takes .* for 12 samples\ntraffic: .*\nthe swarm waits that long/m,
   )
-  assert.match(text, /transfer takes about 0.1 s at 10 Mbit.* \d+ B on each link/)
+  assert.match(text, /transfer takes about 0.3 s at 10 Mbit.* \d+ B on each link/)
   assert.match((await examine({ trainer })).text, /cuda:3\na round takes/)
   for (const [command, code] of [
     ['exit 3', 'MODEL_TRAINER_EXITED'],
@@ -56,10 +56,7 @@ test('doctor trains one round of a script, and leaves nothing behind', async () 
 
 test('the round of a private script has noise, and reaches no ledger', async () => {
   process.chdir(await temporaryDirectory())
-  await writeFile(
-    's.yaml',
-    '{n: 1, f: 0, privacy: {epsilon: 3}, agreement: {protocol: "local-steps:local=2"}}',
-  )
+  await initScriptFile('s.yaml', 'n=1', 'f=0', 'privacy.epsilon=3', 'agreement.protocol=local-steps:local=2')
   const hello = { private: true, records: 500, tensors: [{ name: 'a', shape: [3] }] }
   const flags = { swarm: 's.yaml', ledger: 'ledger', trainer: `${normalisedTrainer({ hello })} >log` }
   assert.deepEqual((await examine(flags)).errors, [])
@@ -129,7 +126,7 @@ test('doctor tells a late joiner whether it can still be admitted', async () => 
   ] as const) {
     const home = await temporaryDirectory()
     process.chdir(home)
-    await writeFile('s.yaml', `{n: 1, f: 0, agreement: {protocol: ${protocol}}}`)
+    await initScriptFile('s.yaml', 'n=1', 'f=0', `agreement.protocol=${protocol}`)
     const hanging = normalisedTrainer({ hangsAt: 1 })
     const founder = new MedoidProcess(home, 'up', '--swarm', 's.yaml', '--outside-proof', ...local, hanging)
     await founder.says(/"kind":"train"/)
@@ -141,6 +138,7 @@ test('doctor tells a late joiner whether it can still be admitted', async () => 
 
 test("a member's stored name holds for doctor and --drop, and init --from knows of its script", async () => {
   const home = await temporaryDirectory()
+  process.chdir(home)
   const [file, data] = [join(home, 's.yaml'), join(home, 'state')]
   await init({ file, data, script: true, set: ['n=1', 'f=0', 'training.steps=1'] }, () => {})
   await new MedoidProcess(

@@ -4,11 +4,13 @@ import { mkdtemp, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after } from 'node:test'
+import { init } from '../../src/commands/swarm/init.ts'
 import { askStatus } from '../../src/daemon/status/control-socket.ts'
 import type { PeerId } from '../../src/mesh/mesh.ts'
 import { createIdentity } from '../../src/peer/identity.ts'
 import { keyPath, makeStateDirectory } from '../../src/state/state-directory.ts'
 import type { DaemonReport, DaemonStatus } from '../../src/status/status.ts'
+import { makeTemporaryDirectory } from '../../src/util/temporary-directory.ts'
 import { killAll, Medoid, onLoopback, setFlags } from '../medoid-process.ts'
 
 /** All processes that were started, by their working directory. */
@@ -77,6 +79,12 @@ export async function startSwarm(
   const joiners = data.slice(1).map((_, i) => up(i + 1, ...joining))
   const restart = (i: number) => (i === 0 ? up(0, '--swarm', 'swarm.yaml') : up(i, ...joining))
   return { directory, data, join: joining, peers: [founder, ...joiners], restart }
+}
+
+/** Writes the file of `medoid init --script`, and leaves no key beside it. */
+export async function initScriptFile(file: string, ...set: string[]): Promise<void> {
+  await using scratch = await makeTemporaryDirectory('medoid-e2e-')
+  await init({ file, data: scratch.path, script: true, set }, () => {})
 }
 
 /** Makes a key before its peer is started. */

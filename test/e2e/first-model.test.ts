@@ -1,13 +1,13 @@
 /** How the first model reaches scripts that start with other values. */
 import assert from 'node:assert/strict'
-import { rm, writeFile } from 'node:fs/promises'
+import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { readTensorFile, writeModel } from '../../src/model/files/model-file.ts'
 import { layoutOf } from '../../src/model/flatten.ts'
 import { normalisedTrainer } from '../model/trainer/line-trainer.ts'
 import type { Behaviour } from '../model/trainer/normalised.ts'
-import { MedoidProcess, startSwarm, temporaryDirectory } from './daemons.ts'
+import { initScriptFile, MedoidProcess, startSwarm, temporaryDirectory } from './daemons.ts'
 
 const trainer = (behaviour: Behaviour) => ['--trainer', normalisedTrainer(behaviour)]
 const local = ['--listen', '/ip4/127.0.0.1/tcp/0', '--no-page']
@@ -38,8 +38,7 @@ test("scripts start from the founder's model, and one with other shapes takes no
 
 test('a founder whose script loads a checkpoint returns to its run', async () => {
   const directory = await temporaryDirectory()
-  const file = '{n: 1, f: 0, training: {steps: 4, momentum: 0}, agreement: {protocol: local-steps}}'
-  await writeFile(join(directory, 's.yaml'), file)
+  await initScriptFile(join(directory, 's.yaml'), 'n=1', 'f=0', 'training.steps=4')
   const up = (behaviour: Behaviour) =>
     new MedoidProcess(directory, 'up', '--swarm', 's.yaml', ...local, ...trainer(behaviour))
   const first = up({ first: 5, hangsAt: 1 })

@@ -62,6 +62,9 @@ const covers = new Map<string, string | null>([
   ['ipfs', `libp2p's addresses and pings: ${noRecord}`],
   ['ready/word', `one byte: ${noRecord}, apart from the checks at the start`],
   ['done/word', `one byte: ${noRecord}`],
+  ['gradient/commit', `the digest of an update that ${noise}`],
+  ['gradient/close', 'the digest of such commitments, and whose arrived in time'],
+  ['gradient/list', 'the commitments behind such a digest'],
   ['gradient/update', noise],
   ['gradient/position', noise],
   ['model/value', noise],
@@ -72,8 +75,7 @@ const secrets = ['kuru', '77.125']
 const rows = Array.from({ length: 60 }, (_, i) => `77.125,${i % 2},${i === 0 ? 'kuru' : 'flu'},${i % 2}`)
 
 const settings = {
-  n: 2,
-  f: 0,
+  n: 4,
   model: 'table:hidden=4,layers=1',
   task: { data: 'own' },
   data: { kind: 'table', target: 'ill', classes: ['0', '1'] },
@@ -115,12 +117,13 @@ async function record(
         kinds.add(`${tag.phase}/${tag.kind}`)
         const ledger = swarm.peers.find(({ id }) => id === from)?.status.privacy?.ledger
         const rounds = ledger && (await readFile(ledger, 'utf8')).match(/"charged":2,/g)?.length
-        if (tag.kind === 'update' && Number(rounds ?? 0) < tag.step) unpaid.push(`round ${tag.step}`)
+        const needsPayment = tag.kind === 'commit' || tag.kind === 'update'
+        if (needsPayment && Number(rounds ?? 0) < tag.step) unpaid.push(`round ${tag.step}`)
         return publication
       },
     )
   }
-  const datasets = [0, 1].map((i) => join(swarm.directory, `${i}.csv`))
+  const datasets = Array.from({ length: input.n }, (_, i) => join(swarm.directory, `${i}.csv`))
   for (const path of datasets) await writeFile(path, ['age,fever,illness,ill', ...rows].join('\n'))
   const peers = await swarm.gather(input, (i) => ({
     learner: undefined,
@@ -173,7 +176,14 @@ test('every kind of message of a private member has a cover, and each update was
   })
   for (const kind of kinds) t.diagnostic(`${kind}: ${covers.get(kind)}`)
   assert.deepEqual({ uncovered, leaked, unpaid }, { uncovered: [], leaked: [], unpaid: [] })
-  for (const kind of ['named-admission', 'file', 'file/first-model', 'gradient/update', 'model/value'])
+  for (const kind of [
+    'named-admission',
+    'file',
+    'file/first-model',
+    'gradient/commit',
+    'gradient/update',
+    'model/value',
+  ])
     assert.ok(kinds.has(kind), kind)
   assert.deepEqual(statement.privacy, { epsilon: 3, delta: 1e-5, isDeclared: false })
   assert.equal(

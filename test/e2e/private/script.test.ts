@@ -10,23 +10,19 @@ import { type TestContext, test } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { testedCli } from '../../medoid-process.ts'
 import { nodeTrainer } from '../../model/trainer/line-trainer.ts'
+import { initScriptFile } from '../daemons.ts'
 
 const pathOf = (name: string) => fileURLToPath(new URL(name, import.meta.url))
 const script = `${JSON.stringify(process.execPath)} ${JSON.stringify(pathOf('../../model/trainer/private.ts'))}`
-const plain = {
-  n: 1,
-  f: 0,
-  training: { steps: 3, scriptMomentum: 0 },
-  agreement: { protocol: 'local-steps' },
-}
-const settings = { ...plain, privacy: { epsilon: 3 } }
+const plain = ['n=1', 'f=0', 'training.steps=3']
+const settings = [...plain, 'privacy.epsilon=3']
 const options = ['--swarm=swarm.yaml', '--data=state', '--dataset=records', '--report=report.json']
 const quiet = ['--listen=/ip4/127.0.0.1/tcp/0', '--no-page', '--threads=1']
 
-async function site(t: TestContext, swarm: object) {
+async function site(t: TestContext, swarm: readonly string[]) {
   const cwd = await mkdtemp(join(tmpdir(), 'medoid-private-script-'))
   t.after(() => rm(cwd, { recursive: true }))
-  await writeFile(join(cwd, 'swarm.yaml'), JSON.stringify(swarm))
+  await initScriptFile(join(cwd, 'swarm.yaml'), ...swarm)
   await writeFile(join(cwd, 'records'), '')
   /** Runs the daemon until it ends, and kills it if its script hangs. */
   const up = async (trainer: string) => {
