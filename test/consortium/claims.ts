@@ -30,6 +30,7 @@ export function checkClaims(log: RunLog): string[] {
   for (let round = 1; round <= lastTrainedRound(log.consortium); round++) {
     const claim = claimFor(log, round)
     checks.push(`rounds under ${claim ?? 'no claim'}`)
+    if (log.congestedRounds.has(round)) checks.push('rounds with a congested link')
     if (claim === undefined) continue
     assertAllCount(log, round, claim)
     if (round > 1 && claimFor(log, round - 1)) checks.push(...checkDuration(log, round))
@@ -40,6 +41,7 @@ export function checkClaims(log: RunLog): string[] {
 
 /** Returns the claim by which all honest updates must count in `round`. */
 export function claimFor(log: RunLog, round: Step): 'claim 1' | 'claim 3' | undefined {
+  if (log.congestedRounds.has(round)) return undefined
   const { limitsMs, slowestMs, times } = log.timetable
   const spareMs = Math.min(...limitsMs) - slowestMs - 4 * times.messageMs
   const honest = sitesWith(log.consortium, 'trainer', 'evaluator')

@@ -12,6 +12,7 @@ import { wrapLearner } from '../../src/model/learner.ts'
 import type { Protocol } from '../../src/protocols/protocol.ts'
 import { uniform } from '../../src/sim/links.ts'
 import { Network } from '../../src/sim/network.ts'
+import type { SimPublication } from '../../src/sim/publications.ts'
 import { memberName } from '../../src/sim/world.ts'
 import { failIfStuck, playAccidents, trainingMsOf } from './accidents.ts'
 import { senderFor } from './coalition.ts'
@@ -55,6 +56,7 @@ export async function playInSimulator(consortium: Consortium): Promise<RunLog> {
     measure: 'nothing',
     onStep: (site, report) => log.addReport(site, report),
   })
+  if (consortium.mbitPerSecond) watchCongestion(network, log)
   // The simulator has no admission, so a latecomer is a member that is cut off from the start.
   void playAccidents(log, ({ sites: away }) =>
     network.partition([away, [...sites.keys()].filter((site) => !away.includes(site))]),
@@ -63,6 +65,19 @@ export async function playInSimulator(consortium: Consortium): Promise<RunLog> {
   for (const { by, peer, kind } of (await run).blames)
     assert.ok(!isHonest(by) || !isHonest(peer), `blame: ${by} blames ${peer} for ${kind}`)
   return log
+}
+
+/** The claims assume sound links. But a commitment can wait behind models, such as an attacker's that a site relays. */
+function watchCongestion({ trace }: Network, log: RunLog): void {
+  const record = trace.record.bind(trace)
+  trace.record = (via, to, publication: SimPublication) => {
+    record(via, to, publication)
+    const { origin, tag } = publication
+    const isBetweenHonest = log.trainers.includes(origin) && log.trainers.includes(to)
+    if (tag.kind !== 'commit' || !isBetweenHonest) return
+    const tookMs = log.clock.now() - Number(log.message(origin, tag)?.atMs)
+    if (tookMs > log.timetable.times.messageMs) log.congestedRounds.add(tag.step)
+  }
 }
 
 /** The simulator charges `workMs` for every call of a learner. Here only a training takes time. */

@@ -42,6 +42,8 @@ export class RunLog {
   /** The honest sites that train. */
   readonly trainers: readonly number[]
   readonly absences: Absence[] = []
+  /** The rounds in which an honest commitment took longer than delta to cross a slow link. Only the simulator tells. */
+  readonly congestedRounds = new Set<Step>()
   /** When the first honest site began to train each round. */
   readonly beginnings = new Map<Step, Milliseconds>()
   /** The verified records of the honest daemons, by site. */

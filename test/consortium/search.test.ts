@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { assertAllCount, checkClaims } from './claims.ts'
 import { drawConsortium, featuresOf } from './draw-consortium.ts'
+import { playInSimulator } from './in-simulator.ts'
 import { searchConsortium } from './search.ts'
 
 const seeds = (count: number) => Array.from({ length: count }, (_, i) => i + 1)
@@ -30,4 +32,11 @@ test('daemons meet every kind of consortium that the simulator does, and also re
     seeds(500).flatMap((seed) => featuresOf(drawConsortium(seed, level))),
   )
   assert.deepEqual(new Set(real), new Set(simulated).add('drawn: restart'))
+})
+
+test('a commitment that waits behind relayed models can be left out, so no claim covers its round', async () => {
+  const log = await playInSimulator(drawConsortium(1947, 'simulator'))
+  assert.throws(() => assertAllCount(log, 6, 'claim 1'), /m0 lacks the update of m3/)
+  assert.ok(log.congestedRounds.has(6))
+  assert.ok(checkClaims(log).includes('checked: rounds under claim 1'))
 })
