@@ -1,10 +1,15 @@
 import assert from 'node:assert/strict'
+import { evaluateFirstModel } from '../../src/daemon/run/evaluate-first-model.ts'
+import type { TrainOptions } from '../../src/daemon/run/train-options.ts'
 import { f32 } from '../../src/mesh/codec.ts'
 import type { Mesh } from '../../src/mesh/mesh.ts'
 import { describeLearn } from '../../src/protocols/learn-row.ts'
 import { waitForFinish, waitForStart } from '../../src/protocols/rendezvous.ts'
 import { uniform } from '../../src/sim/links.ts'
 import { type SimWorld, simulate } from '../../src/sim/world.ts'
+import { resolveSwarm } from '../../src/swarm/resolve-swarm.ts'
+import { silentLog } from '../../src/util/log.ts'
+import { threeMemberTracker } from '../daemon/three-member-tracker.ts'
 import { type Seeded, seeded } from '../sim/seeded.ts'
 
 const never = new AbortController().signal
@@ -112,3 +117,16 @@ for (const { finishAt, gone, leavesAt, when } of [
     const [first = 0] = await clock.until(Promise.all(run))
     assert.ok(first >= leavesAt && first < leavesAt + 100, `${first}`)
   })
+
+seeded("a study's evaluation waits an hour for a slow site, and two hours for more than f", async (run) => {
+  const minutesWith = async (slowSites: number) => {
+    const { clock, meshes } = world(run, 4)
+    const learner = { evaluate: async () => ({ loss: 0, accuracy: 1, samples: 10 }) }
+    const common = { learner, swarm: resolveSwarm({ n: 4, f: 1 }), log: silentLog }
+    const evaluate = (mesh: Mesh) =>
+      evaluateFirstModel({ ...common, mesh, tracker: threeMemberTracker() } as unknown as TrainOptions, never)
+    await clock.until(Promise.all(meshes.slice(slowSites).map(evaluate)))
+    return Math.round(clock.now() / 60_000)
+  }
+  assert.deepEqual([await minutesWith(1), await minutesWith(2)], [60, 120])
+})

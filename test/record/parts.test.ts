@@ -9,11 +9,13 @@ import fc from 'fast-check'
 import { encodeSafetensors } from '../../src/model/files/safetensors.ts'
 import type { NamedTensor } from '../../src/model/flatten.ts'
 import { maxRecordedRanges } from '../../src/peer/limits.ts'
+import { writeAgreedModel } from '../../src/record/agreed-model.ts'
 import { entryOf, type Journal, noteTraining, noteWeight } from '../../src/record/journal.ts'
 import { findNearModels, needsComparison } from '../../src/record/near-models.ts'
 import { confirmedRounds, type Rounds, roundsSchema, setRound } from '../../src/record/rounds.ts'
 import { digestOfFile, digestOfTensors, openWeightFile } from '../../src/record/weights.ts'
 import { bytesOf } from '../../src/util/typed-array.ts'
+import { normalisedModel } from './normalised-model.ts'
 
 const directory = await mkdtemp(join(tmpdir(), 'medoid-record-'))
 after(() => rm(directory, { recursive: true }))
@@ -141,4 +143,15 @@ test('near models are listed by distance, whichever arrives first', async () => 
     near.map(({ distance }) => distance),
     [1 / 8, 2 / 8],
   )
+})
+
+test('statistics are typical up to a shift of 0.25 deviations, as the root mean square over channels', async () => {
+  const tensors = [tensor('norm.running_mean', 0, 0), tensor('norm.running_var', 1, 1)]
+  const metadata = { ownStatistics: JSON.stringify(tensors.map(({ name }) => name)) }
+  await writeFile(join(directory, 'model.safetensors'), encodeSafetensors({ tensors, metadata }))
+  await writeFile(join(directory, 'model.onnx'), normalisedModel())
+  const { isTypical } = await writeAgreedModel(directory, Float32Array.of(0, 0, 4, 4))
+  // One of two channels moves, and its deviation is 2.
+  const shiftedBy = (shift: number) => Float32Array.of(2 * Math.SQRT2 * shift, 0, 4, 4)
+  assert.deepEqual([0.249, 0.251].map(shiftedBy).map(isTypical), [true, false])
 })

@@ -159,3 +159,15 @@ test('an invalid vector explains one missed step, and an equivocation all later 
   assert.deepEqual(causesAfter('CODEC_NOT_FINITE'), { invalid: 1, late: 2 })
   assert.deepEqual(causesAfter('MESH_EQUIVOCATION'), { invalid: 3 })
 })
+
+test('the status has the metrics of up to 100 classes', () => {
+  const listedOf = (length: number) => {
+    const tracker = threeMemberTracker()
+    const perfect = { samples: 1, recall: 1, precision: 1, f1: 1, auc: 1 }
+    const byClass = Array.from({ length }, (_, i) => ({ name: `${i}`, ...perfect }))
+    const figures = { count: length, loss: 0, byClass }
+    tracker.recordEvaluation(1, { loss: 0, accuracy: 1, samples: length, figures })
+    return tracker.status().evaluation?.byClass?.length
+  }
+  assert.deepEqual([100, 101].map(listedOf), [100, undefined])
+})

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { after, test } from 'node:test'
 import { fileURLToPath } from 'node:url'
+import { crc32 } from 'node:zlib'
 import sharp from 'sharp'
 import { type DataSettings, dataSettings } from '../../../src/data/data-settings.ts'
 import { openPictureData } from '../../../src/data/kinds/picture-data.ts'
@@ -181,4 +182,27 @@ test('a large picture is read even if it compresses very well', async () => {
   const create = { width: 5_000, height: 5_000, channels: 3, background: 'black' } as const
   await sharp({ create }).png({ compressionLevel: 9, colours: 2 }).toFile(file)
   assert.deepEqual(await decodePicture(file, colour), new Uint8Array(4 * 5 * 3))
+})
+
+test('a file may declare 8,192 pixels per byte, but always 2^24 and never more than 2^28', async () => {
+  const file = join(directory, 'declared.png')
+  const png = await sharp({ create: { width: 1, height: 1, channels: 3, background: 'black' } })
+    .png()
+    .toBuffer()
+  const open = async (bytes: number, width: number, height: number) => {
+    // The chunk IHDR spans the bytes 12 to 28, and its checksum follows.
+    png.writeUInt32BE(width, 16)
+    png.writeUInt32BE(height, 20)
+    png.writeUInt32BE(crc32(png.subarray(12, 29)), 29)
+    await writeFile(file, Buffer.concat([png], bytes))
+    return pictureMetadata(file)
+  }
+  for (const [bytes, side] of [
+    [200, 2 ** 12],
+    [8192, 8192],
+    [100_000, 2 ** 14],
+  ] as const) {
+    assert.equal((await open(bytes, side, side)).height, side)
+    await assert.rejects(open(bytes, side, side + 1), /pixel limit/)
+  }
 })

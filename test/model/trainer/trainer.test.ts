@@ -9,6 +9,7 @@ import { after, test } from 'node:test'
 import { setImmediate } from 'node:timers/promises'
 import { wrapLearner } from '../../../src/model/learner.ts'
 import { pythonFolder } from '../../../src/model/trainer/script-environment.ts'
+import { ScriptProcess } from '../../../src/model/trainer/script-process.ts'
 import { ScriptSupervisor } from '../../../src/model/trainer/script-supervisor.ts'
 import { startTrainer, type TrainerOptions } from '../../../src/model/trainer/trainer.ts'
 import { digestPass } from '../../../src/protocols/local-steps/update-passes.ts'
@@ -545,3 +546,11 @@ test(
     await trainer.close()
   },
 )
+
+test('an aborted script has at least 5 s to exit', async (t) => {
+  const { trainer } = await open(normalisedTrainer({}))
+  const { mock } = t.mock.method(ScriptProcess.prototype, 'waitForExit')
+  await trainer.abort('refused')
+  await trainer.close()
+  assert.ok(Number(mock.calls[0]?.arguments[0]) >= 5000)
+})

@@ -165,6 +165,8 @@ test('a swarm is proven if its contraction factor is below 1, and otherwise outs
     // Three attackers, declared to be neighbours of different peers.
     ['cs-plus:degree=12,liars=1', 40, 3, 'proven'],
     ['cs-plus:degree=12', 200, 1, 'outside-proof'],
+    ['cs-plus:degree=20', 150, 1, 'proven'],
+    ['cs-plus:degree=20', 151, 1, 'outside-proof'],
   ] as const)
     assert.equal(assess(text, n, f).standing, standing, `${text}, n = ${n}, f = ${f}`)
   assert.equal(assess('cs-plus:graph=complete', 12, 1, 'quorum').standing, 'outside-proof')

@@ -230,3 +230,13 @@ test('the guard needs an honest majority among the pulled models and a deadline,
   assert.equal(assess('rpel', 100, 10, 'quorum').standing, 'impossible')
   assert.equal(assess('rpel', 100, 10, 'reliable').standing, 'impossible')
 })
+
+test('a peer that is 8 steps behind finds models to pull, and one that is 9 behind does not', async () => {
+  const findsModels = async (behind: number) => {
+    // The others finish while peer 0 computes its first step.
+    const workMs = (member: number) => () => (member === 0 ? 60_000 : 0)
+    const { reports } = await runProtocol({ ...swarm, n: 6, f: 1, steps: 1 + behind, workMs })
+    return reports[0]?.[0]?.model !== undefined
+  }
+  assert.deepEqual([await findsModels(8), await findsModels(9)], [true, false])
+})
