@@ -19,6 +19,15 @@ export function logitMetrics(layout: LogitLayout): MetricsAccumulator {
   return isSequence ? metricsFor({ ...target, cardinalities: [names.length] }) : new LabelMetrics(layout)
 }
 
+/** Counts the samples of a batch that have at least one known label or pixel. */
+export function countLabelled({ data, shape: [samples = 0] }: BatchTensor): number {
+  const width = data.length / samples
+  let count = 0
+  for (let start = 0; start < data.length; start += width)
+    if (data.subarray(start, start + width).some((value) => Number(value) !== ignoredTarget)) count += 1
+  return count
+}
+
 /** How often a class occurs, is predicted, and is predicted where it occurs. */
 interface Tally {
   readonly name: string

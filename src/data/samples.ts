@@ -30,6 +30,8 @@ export interface TargetSpec extends TensorSpec {
   readonly scale?: { readonly mean: number; readonly deviation: number }
   /** For arrays of targets that are used as they are, such as masks: the range of their values. */
   readonly range?: ValueRange
+  /** For masks and multiple labels: the highest class in these data, and at least 1. */
+  readonly lastLabel?: number
 }
 
 export interface ValueRange {

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
+import { logitLayout } from '../../src/data/logit-layout.ts'
 import { type Dataset, memoryDataset, type Samples } from '../../src/data/samples.ts'
 import { createLearner } from '../../src/model/create/create-learner.ts'
 import { onnxruntimeEngine } from '../../src/model/engines/onnxruntime.ts'
@@ -157,4 +158,19 @@ test('a binary label of -100 adds nothing to the loss, the margin or their gradi
     const sum = even.gradient.map((x, k) => x + Number(odd.gradient[k]))
     assert.ok(relativeDistance(sum, whole.gradient) < 1e-5, objective)
   }
+})
+
+test('a sample whose labels are all -100 does not count as measured', async (t) => {
+  const logits = logitLayout({ isExclusive: false, output: [size, outputs], inputRank: 2, names: [] })
+  const network = new GraphNetwork({
+    model: file,
+    engine: onnxruntimeEngine(),
+    loss: { kind: 'bce-logits' },
+    logits,
+    seed: 1,
+  })
+  t.after(() => network.close())
+  const labels = new Float32Array(size * outputs).fill(-100).fill(1, 0, outputs + 1)
+  const learner = learnerOn(network, memoryDataset({ inputs, target: numbers(labels) }))
+  assert.equal((await learner.evaluate()).samples, 2)
 })

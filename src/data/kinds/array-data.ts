@@ -1,7 +1,9 @@
 /** Data of kind `arrays`: NumPy's arrays and IDX files, which the model receives unchanged or scaled. */
 
+import { printable } from '../../util/coded-error.ts'
 import type { DataSettings, ReaderSettings } from '../data-settings.ts'
 import { dataError } from '../errors.ts'
+import type { Finding } from '../findings.ts'
 import { type ArrayFile, fingerprintRows } from '../formats/array-file.ts'
 import { copyNumbers, textsOf } from '../formats/elements.ts'
 import type { LocalData, LocalDataOptions, PartSurvey } from '../local-data.ts'
@@ -109,6 +111,16 @@ async function labelsOf({ target }: LabelledArrays): Promise<string[]> {
   return textsOf(await target.readRows(allRows(target)), target.format)
 }
 
+/** The only flat array wins over one such as `label_train`. Stored runs depend on that order, so this is only a warning. */
+function otherTargetFindings({ inputs, target }: LabelledArrays, settings: DataSettings): Finding[] {
+  const isNamed = ({ name }: ArrayFile) => inputName(name, settings) === inputName(settings.target, settings)
+  const named = isNamed(target) ? undefined : inputs.find(isNamed)
+  if (named === undefined) return []
+  const [taken, meant] = [printable(target.name, 80), printable(named.name, 80)]
+  const text = `The target is "${taken}", and not "${meant}", because only it has one value for each sample. To learn "${meant}", save the parts as train.npz and test.npz, and name that array exactly as in data.target.`
+  return [{ level: 'warning', text }]
+}
+
 async function surveyPart(
   arrays: LabelledArrays,
   { isClass, values }: { readonly isClass: boolean; readonly values: ArrayValues | undefined },
@@ -116,6 +128,7 @@ async function surveyPart(
   { isThorough = false }: LocalDataOptions,
 ): Promise<PartSurvey> {
   const findings = [
+    ...otherTargetFindings(arrays, settings),
     ...notFiniteFindings(arrays.target, values, settings),
     ...(values && !isClass ? targetFindings(arrays.target, values.range, settings) : []),
     ...(values && settings.predict === 'number' ? scaleFindings(arrays.target, values.range, settings) : []),
@@ -185,10 +198,12 @@ async function datasetOf(
   }
   const { target } = arrays
   const scale = arrayTargetScale(settings, facts)
+  const areLabels = settings.predict === 'class' && range?.isWhole && range.lowest >= 0
   const targetSpec: TargetSpec = {
     ...specOf(target),
     name: settings.target,
     ...(range && { range }),
+    ...(areLabels && { lastLabel: Math.max(1, range.highest) }),
     ...(scale && { scale, type: 'float32' }),
   }
   const readTargets = async (indices: ArrayLike<number>) => {

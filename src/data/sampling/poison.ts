@@ -1,4 +1,5 @@
 /** Data poisoning: an attacker changes its own samples before it trains on them. */
+import { ignoredTarget } from '../metrics.ts'
 import {
   type BatchTensor,
   type Dataset,
@@ -57,11 +58,12 @@ export async function triggeredSamples(samples: Dataset): Promise<Dataset | unde
  * regression target y becomes -y. Allen-Zhu et al. ("Byzantine-resilient non-convex SGD", 2021) and Karimireddy et al.
  * (2021) test the same attack.
  */
-function flipTargets(tensor: BatchTensor, { classes, cardinalities }: TargetSpec): BatchTensor {
-  const last = (classes?.length ?? cardinalities?.[0] ?? 1) - 1
+function flipTargets(tensor: BatchTensor, { classes, cardinalities, lastLabel }: TargetSpec): BatchTensor {
+  const last = lastLabel ?? (classes?.length ?? cardinalities?.[0] ?? 1) - 1
+  const flip = (value: number) => (lastLabel !== undefined && value === ignoredTarget ? value : last - value)
   if (tensor.type === 'int64') return { ...tensor, data: tensor.data.map((value) => BigInt(last) - value) }
-  if (tensor.type === 'int32') return { ...tensor, data: tensor.data.map((value) => last - value) }
-  return { ...tensor, data: tensor.data.map((value) => last - value) }
+  if (tensor.type === 'int32') return { ...tensor, data: tensor.data.map(flip) }
+  return { ...tensor, data: tensor.data.map(flip) }
 }
 
 /** The class that a backdoored model predicts for any input with the attacker's mark (the trigger). */

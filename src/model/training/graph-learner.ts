@@ -2,7 +2,7 @@
 
 import { setImmediate } from 'node:timers/promises'
 import { LabelChecker } from '../../data/label-check.ts'
-import { logitMetrics } from '../../data/label-metrics.ts'
+import { countLabelled, logitMetrics } from '../../data/label-metrics.ts'
 import type { LogitLayout } from '../../data/logit-layout.ts'
 import { type MetricsAccumulator, metricsFor } from '../../data/metrics.ts'
 import {
@@ -225,6 +225,7 @@ export class GraphLearner implements LearnerWithMean {
     if (end === 0) return { loss: Number.NaN, accuracy: Number.NaN, samples: 0 }
     const metrics = network.logits ? logitMetrics(network.logits) : metricsOf(network.loss, test.target)
     let total = 0
+    let measured = 0
     const chunkSize = evaluatedBatches * batch
     const starts = Array.from({ length: Math.ceil(end / chunkSize) }, (_, index) => index * chunkSize)
     const chunkAt = (start: number) =>
@@ -238,6 +239,7 @@ export class GraphLearner implements LearnerWithMean {
     }))
     await network.evaluateAll(parameters, chunks, statistics, (chunk, { loss, outputs }) => {
       total += loss * chunk.size
+      measured += network.logits && chunk.target ? countLabelled(chunk.target) : chunk.size
       if (chunk.target)
         metrics?.add(calibration ? calibrated(outputs, chunk.size, calibration) : outputs, chunk.target)
       if (chunk.target) checker?.add(outputs, chunk.target.data)
@@ -247,7 +249,7 @@ export class GraphLearner implements LearnerWithMean {
     return {
       loss: figures?.loss ?? total / end,
       accuracy: figures?.accuracy ?? Number.NaN,
-      samples: end,
+      samples: measured,
       ...(figures && { figures }),
     }
   }

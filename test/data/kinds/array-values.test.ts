@@ -5,6 +5,7 @@ import { checkData } from '../../../src/data/check-data.ts'
 import { type DataSettings, dataSettings } from '../../../src/data/data-settings.ts'
 import { inputScaler } from '../../../src/data/kinds/array-scales.ts'
 import { openLocalData } from '../../../src/data/open-data.ts'
+import { poisoned } from '../../../src/data/sampling/poison.ts'
 import { emptySummary } from '../../../src/data/shared-facts.ts'
 import { arrayFolder } from '../../commands/trained-models.ts'
 
@@ -71,4 +72,28 @@ test('up to 4,096 elements or 64 channels have scales of their own, and scaled v
   assert.deepEqual([lastOf([4096], 8), lastOf([4097], 8)], [8, 4])
   assert.deepEqual([lastOf([64, 70], 8), lastOf([65, 70], 8)], [8, 4])
   assert.deepEqual([lastOf([1], 99), lastOf([1], -99)], [10, -10])
+})
+
+test('an array that is named after the target, but passed over for a flat one, causes a warning', async () => {
+  const arrays: Arrays = { x_train: [[3, 2], x], label_train: [[3, 2], Int32Array.of(0, 1, 1, 0, 1, 1)] }
+  assert.doesNotMatch(await findings(arrays), /The target is/)
+  assert.match(
+    await findings({ ...arrays, sex_train: label }),
+    /warning: The target is "sex_train", and not "label_train"/,
+  )
+})
+
+test('label-flip reverses multiple labels and masks, keeps -100, and negates quantities', async () => {
+  const flipped = async (targets: number[], predict: DataSettings['predict']) => {
+    const folder = await arrayFolder({ x: [[1, 6], x], label: [[1, 3], Int32Array.from(targets)] })
+    const data = await openLocalData(dataSettings.parse({ kind: 'arrays', holdout: 0, predict }), folder)
+    const { train } = await data.open(data.summary)
+    const { target } = await poisoned(train, 'label-flip').read([0])
+    await data.close()
+    return [...(target?.data ?? [])]
+  }
+  assert.deepEqual(await flipped([0, 1, -100], 'class'), [1, 0, -100])
+  assert.deepEqual(await flipped([0, 0, 0], 'class'), [1, 1, 1])
+  assert.deepEqual(await flipped([0, 1, 3], 'class'), [3, 2, 0])
+  assert.deepEqual(await flipped([2, 1, -100], 'number'), [-2, -1, 100])
 })
