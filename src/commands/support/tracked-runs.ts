@@ -136,7 +136,9 @@ function plottedPoints(
     () => peers,
     () => '',
   )
-  const latest = source.sample()?.points.map((point) => ({ ...point, timeMs })) ?? []
+  // A daemon has recorded the spread and traffic of its own rounds. A fetched run's status is of a round that it missed.
+  const results = source.sample()?.points.filter(({ figures }) => !('bytesOut' in figures)) ?? []
+  const latest = results.map((point) => ({ ...point, timeMs }))
   return mergePoints([...points, ...latest]).map(({ figures, ...point }) => {
     const isPlotted = (name: string) => name !== 'bytesOut' && !(name + inTraining in figures)
     return {

@@ -95,6 +95,10 @@ export function notFiniteFindings(
 export function targetFindings({ name }: ArrayFile, range: ValueRange, { predict }: DataSettings): Finding[] {
   if (predict !== 'class') return []
   const array = `The array "${printable(name, 80)}"`
+  if (range.lowest > range.highest) {
+    const text = `${array} has no known label, so nothing is learned or measured from it. Store -100 only where a label is unknown.`
+    return [{ level: 'warning', text }]
+  }
   if (!range.isWhole) {
     const text = `${array} has fractions, so its values are not classes. Set data.predict to number, or training.loss to bce-logits for probabilities.`
     return [{ level: 'warning', text }]

@@ -44,7 +44,10 @@ export const openPrivateNetwork: typeof openNetworkFor = async (options, samples
     )
   // One record could otherwise change the loss of all others.
   if (train.target?.range && options.loss === undefined && settings.predict !== 'number')
-    throw refuse("a loss that is chosen by the targets' values", 'Set training.loss')
+    throw refuse(
+      "a loss that is chosen by the targets' values",
+      'Set training.loss: bce-logits for multiple labels, or cross-entropy for masks of class numbers',
+    )
   const read: Dataset['read'] = async ({ length }) => madeUpRecords(train, length)
   await turnTf32Off()
   return openNetworkFor(options, { ...samples, train: { ...train, read } })

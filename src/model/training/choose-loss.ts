@@ -133,7 +133,7 @@ function requireLabels(loss: Loss, { shape, range }: TargetSpec, task: LossTask)
       `The targets have the shape [${targets}]. Put their axes in the order of the output`,
     )
   if (range && (range.lowest < 0 || range.highest > 1)) {
-    const remedy = `The targets ${spanOf(range)}. Store labels and masks as 0 and 1. For quantities, set data.predict to number`
+    const remedy = `The targets ${spanOf(range)}. Store labels and masks as 0 and 1, or -100 if unknown. For quantities, set data.predict to number`
     throw mismatch(loss, task, remedy)
   }
 }

@@ -105,3 +105,13 @@ test('the Python package has the same extras as the wheel', () => {
     trackerPackages,
   )
 })
+
+test("the closing spread in a fetched run's status is no point of this site's curve", async (t) => {
+  const { add, read } = stateDirectory(t)
+  add('swarm', 2, { step: 6, model: { before: 0, rounds: 1, exchanges: [], unproven: 0 } })
+  const own = (await read())[0]?.points.filter(({ curve }) => curve === 'this peer')
+  assert.deepEqual(
+    own?.map(({ step }) => step),
+    [2],
+  )
+})

@@ -97,3 +97,12 @@ test('label-flip reverses multiple labels and masks, keeps -100, and negates qua
   assert.deepEqual(await flipped([0, 1, 3], 'class'), [3, 2, 0])
   assert.deepEqual(await flipped([2, 1, -100], 'number'), [-2, -1, 100])
 })
+
+test('targets without any known label cause a warning', async () => {
+  const unknown = new Int32Array(6).fill(-100)
+  assert.match(await findings({ x: [[3, 2], x], label: [[3, 2], unknown] }), /warning: .* has no known label/)
+  assert.doesNotMatch(
+    await findings({ x: [[3, 2], x], label: [[3, 2], unknown.with(0, 1)] }),
+    /no known label/,
+  )
+})
