@@ -36,8 +36,8 @@ export async function begin(life: Life): Promise<void> {
   const settings = [`n=${members}`, `f=${f}`, `training.steps=${life.run.rounds}`]
   if (f > 0) settings.push(`membership.waitForAbsentMs=${waitForAbsentMs}`)
   if (saveEverySteps !== undefined) settings.push(`saveEverySteps=${saveEverySteps}`)
-  // With f = 0, a founder signs only the look-up tables that its file names.
-  if (kind !== 'private' && !isListed)
+  // With f = 0, a founder signs only the look-up tables that its file names. An exact tensor cannot be one.
+  if (kind !== 'private' && !isListed && !life.has('exact-tensor'))
     settings.push(`lookupTables=[${kind === 'script' ? 'w' : 'head.weight'}]`)
   if (isListed)
     settings.push('membership.policy=listed', `membership.peers=[${joiners.map(({ peer }) => peer)}]`)
