@@ -43,6 +43,12 @@ for (const release of releases)
       }
     })
 
+    test('no refactoring has pointed one of its examples at the present source', () => {
+      for (const file of globSync(folderOf(release, 'examples/**/*.ts')))
+        for (const [, path = ''] of readFileSync(file, 'utf8').matchAll(/from '(\.\.\/[^']+)'/g))
+          assert.ok(join(dirname(file), path).startsWith(folderOf(release)), `${file} imports ${path}`)
+    })
+
     test('the scenarios among its examples load', async () => {
       const files = globSync(folderOf(release, 'examples/*.ts')).filter((file) =>
         readFileSync(file, 'utf8').includes('export const scenario'),

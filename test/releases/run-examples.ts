@@ -69,6 +69,15 @@ function moduleFor(file: string): string {
   return pathToFileURL(found).href
 }
 
+/** Private files, each with the file to which some of its exports have moved. */
+const splitFiles: Readonly<Record<string, string>> = { 'terminal.ts': 'util/format.ts' }
+
+function reexportsFor(file: string): string {
+  const rest = splitFiles[basename(file)]
+  const successors = rest === undefined ? [file] : [file, rest]
+  return successors.map((successor) => `export * from '${moduleFor(successor)}'\n`).join('')
+}
+
 /** Copies the examples, and gives them a `src` that leads to the package. Returns those that are programs. */
 function prepare(release: string): string[] {
   const folder = join(project, release)
@@ -77,7 +86,7 @@ function prepare(release: string): string[] {
   const files = globSync(join(folder, 'examples/**/*.ts')).sort()
   for (const file of files)
     for (const [, name = ''] of readFileSync(file, 'utf8').matchAll(/'(?:\.\.\/)+src\/([\w/-]+\.ts)'/g))
-      write(join(folder, 'src', name), `export * from '${moduleFor(name)}'\n`)
+      write(join(folder, 'src', name), reexportsFor(name))
   const isProgram = (file: string) =>
     dirname(file) === join(folder, 'examples') ||
     readFileSync(file, 'utf8').includes(`node ${file.slice(folder.length + 1)}`)
