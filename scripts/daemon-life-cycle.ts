@@ -58,6 +58,9 @@ function playSeed(seed: number): Promise<Outcome> {
 /** A schedule takes seconds. After this much real time, it is in an endless loop. */
 const maxScheduleMs = 600_000
 
+/** Each schedule on daemons leaves about 20 MB behind, so one process cannot play a long search. */
+const schedulesPerPlayer = 100
+
 /** A child process that plays one schedule after another. If it crashes, its schedule counts as violated. */
 function startPlayer() {
   const child = fork(import.meta.filename, process.argv.slice(2))
@@ -94,7 +97,11 @@ async function playAll(): Promise<void> {
   let next = first
   const work = async () => {
     let player: ReturnType<typeof startPlayer> | undefined
-    while (next < first + schedules) {
+    for (let played = 0; next < first + schedules; played++) {
+      if (played % schedulesPerPlayer === 0) {
+        player?.stop()
+        player = undefined
+      }
       const seed = next++
       player ??= startPlayer()
       const outcome = await player.play(seed)
