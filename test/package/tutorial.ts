@@ -75,7 +75,8 @@ test('the commands of the tutorial end with a verified model that has learned', 
     ${blocks('sh').join('')}`)
   assert.match(printed, /^Accepted/m)
   assert.ok(Number(/\naccuracy (\S+)\n$/.exec(printed)?.[1]) > 0.85, printed)
-  assert.doesNotMatch(printed, /npx|\.venv\/bin\/medoid/)
+  // Whole words only, because a random peer id can contain any three letters.
+  assert.deepEqual(printed.match(/^.*(?:\bnpx\b|\.venv\/bin\/medoid).*/gm), null)
 })
 
 test('python -m medoid runs the command, and its hints name a program', async () => {

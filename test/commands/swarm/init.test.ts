@@ -157,7 +157,7 @@ test('the file for a script has at most 40 lines, and differs from the long one 
     await init({ file, set, script: true, data: join(directory, 'script') }, () => {})
     const text = await readFile(file, 'utf8')
     assert.ok(text.split('\n').length <= 40, text)
-    assert.doesNotMatch(text, /mlp|mnist|cnn/)
+    assert.doesNotMatch(text, /\b(?:mlp|mnist|cnn)\b/)
     const short = await readSwarmFile(file)
     const long = (await readSwarmFile((await run(`long-${i}.yaml`, set)).file)).settings
     const { model, training } = short.settings
