@@ -57,6 +57,19 @@ for (const [page, column] of [
     }
   })
 
+test('WIRE-PROTOCOLS.md has the largest frame of each protocol without a named constant', () => {
+  const rows = tableRows(pageOf('docs/reference/WIRE-PROTOCOLS.md')).filter(
+    ([, , constant, frame = '']) => constant === '' && /^\d/.test(frame),
+  )
+  assert.ok(rows.length > 0)
+  for (const [id = '', , , frame] of rows) {
+    const source = readFileSync(join(root, /src\/.*\.ts/.exec(id)?.[0] ?? ''), 'utf8')
+    const [, number = '', factor] = /^ {2}maxBytes: ([\d_]+)(?: \* (\w+))?,$/m.exec(source) ?? []
+    const bytes = Number(number.replaceAll('_', '')) * (factor ? literalValue(factor) : 1)
+    assert.equal(frame, bytes.toLocaleString('en'), id)
+  }
+})
+
 test('limits that contradict each other are rejected', () => {
   peer.checkLimits(peer.defaultWireLimits)
   const wrong = [

@@ -5,6 +5,7 @@ import {
   RecoveryRules,
   type SavedState,
 } from '../../../src/daemon/recovery/recovery-rules.ts'
+import { fixedDeadlineMs } from '../../../src/mesh/adaptive-deadline.ts'
 
 const members = ['a', 'b', 'c', 'd']
 
@@ -201,4 +202,26 @@ test('a member does not leave a step for which a quorum is ready, whatever the o
   rules.heardHello('f', 1_000_000, 0)
   assert.deepEqual(decisions(rules, 0), [])
   assert.deepEqual(decisions(rules, 1000), [{ is: 'learn', step: 1 }])
+})
+
+test('a server that has not ended a round skips two blocks after 40 s each, and then doubles its timeout', () => {
+  const rules = new RecoveryRules(
+    {
+      ...{ self: 's', members: ['s', ...members], servers: { members: ['s'], f: 0 }, f: 1, quorum: 3 },
+      ...{ window: 4, steps: 100, deadlineMs: fixedDeadlineMs('auto'), readyTimeoutMs: 1000 },
+    },
+    { floor: 0, modelStep: 0 },
+  )
+  rules.start()
+  rules.heardHello('d', 1_000_001, 0)
+  let now = 0
+  for (const timeoutMs of [40_000, 40_000, 80_000, 160_000]) {
+    const step = rules.at
+    for (const peer of ['a', 'b', 'c']) rules.heardHello(peer, step, 0)
+    assert.deepEqual(decisions(rules, now), [{ is: 'learn', step }])
+    rules.setAwaitingVectors(true)
+    assert.deepEqual(rules.decide(now, 0), { is: 'pause', until: now + timeoutMs })
+    now += timeoutMs
+    assert.deepEqual(rules.decide(now, 0), { is: 'wait', from: step + 8, why: 'stalled' })
+  }
 })
