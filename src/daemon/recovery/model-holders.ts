@@ -1,8 +1,10 @@
 /** The other members as the sources of a state transfer: what they attest, and the models that they send. */
-import type { PeerId } from '../../mesh/mesh.ts'
+import type { Clock, PeerId } from '../../mesh/mesh.ts'
+import { lastPauseMs } from '../../peer/limits.ts'
 import type { Greeter } from '../../peer/messages/greeter.ts'
 import type { AskForAttestation } from '../../peer/services/attestations.ts'
 import type { FetchFile } from '../../peer/services/member-files.ts'
+import { withChildSignal } from '../../util/signal.ts'
 import { decodeModel, modelBytes, stepBytes } from './handover.ts'
 import type { ModelDownload } from './model-download.ts'
 import type { Attestation, StepModel } from './model-source.ts'
@@ -33,15 +35,25 @@ export interface ModelHoldersOptions {
   readonly dimension: number
   /** The number of vectors in the state of the server optimiser. @default 0 */
   readonly stateVectors?: number
+  readonly clock: Clock
 }
 
 export function modelHolders(options: ModelHoldersOptions): ModelHolders {
-  const { peers, greeter, ask, fetchFile, dimension, stateVectors } = options
+  const { peers, greeter, ask, fetchFile, dimension, stateVectors, clock } = options
   const file = { name: 'latest-model', maxBytes: modelBytes(dimension, stateVectors) } as const
   const attestByFile = async (peer: PeerId, signal: AbortSignal): Promise<Attestation> => {
     const part = { bytes: new Uint8Array(stepBytes), length: 0, end: stepBytes }
     const bytes = await fetchFile(peer, { ...file, part, signal })
-    return { step: Buffer.from(bytes).readUInt32LE(), digest: undefined }
+    // The first call may have failed only because its connection broke.
+    return (await ask(peer))?.model ?? { step: Buffer.from(bytes).readUInt32LE(), digest: undefined }
+  }
+  const askUntilAnswered = async (peer: PeerId, signal: AbortSignal): Promise<Attestation | undefined> => {
+    for (;;) {
+      await clock.sleep(lastPauseMs, { signal })
+      signal.throwIfAborted()
+      const answer = await ask(peer)
+      if (answer !== undefined) return answer.model
+    }
   }
   /** The members that can continue a download. */
   const resuming = new Set<PeerId>()
@@ -56,9 +68,11 @@ export function modelHolders(options: ModelHoldersOptions): ModelHolders {
       const answer = await ask(peer)
       if (answer?.unawareStep !== undefined) resuming.add(peer)
       if (answer !== undefined || !isGreeted) return answer?.model
-      const older = await attestByFile(peer, signal)
-      // The first call may have failed only because its connection broke.
-      return (await ask(peer))?.model ?? older
+      // A broken call looks like a release without attestations. The file alone may never come, because a member serves
+      // neither the initial model nor a blend.
+      return withChildSignal(signal, (signal) =>
+        Promise.race([attestByFile(peer, signal), askUntilAnswered(peer, signal)]),
+      )
     },
     async fetch(peer, signal, attested) {
       if (attested === undefined)

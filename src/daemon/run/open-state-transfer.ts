@@ -46,7 +46,7 @@ export function openStateTransfer(options: StateTransferOptions, log: Log): Stat
     stateVectors,
     scratch,
     minMbitPerSecond: settings.synchrony.minMbitPerSecond,
-    holders: modelHolders({ ...options, peers, ask, dimension: plan.dimension, stateVectors }),
+    holders: modelHolders({ ...options, peers, ask, dimension: plan.dimension, stateVectors, clock }),
     patienceMs: settings.limits.readyTimeoutMs,
     // Only local steps send updates that are relative to a common model.
     needsSameModel: protocol.recovery?.kind === 'catch-up',

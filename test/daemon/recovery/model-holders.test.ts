@@ -1,0 +1,51 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { type ModelHoldersOptions, modelHolders } from '../../../src/daemon/recovery/model-holders.ts'
+import type { AttestationAnswer } from '../../../src/peer/services/attestations.ts'
+import { VirtualClock } from '../../../src/sim/virtual-clock.ts'
+
+interface Holder {
+  /** Its answer from 10 s on. Before that, calls fail. */
+  readonly answer: AttestationAnswer | undefined
+  /** When its file begins to arrive, with a model of step 7. */
+  readonly fileAtMs: number
+}
+
+/** A member without a trained model refuses its file, and the download tries again and again. */
+const never = 3_600_000
+
+async function attest({ answer, fileAtMs }: Holder) {
+  const virtual = new VirtualClock()
+  const clock = virtual.forMember(0)
+  const downloads: AbortSignal[] = []
+  const holders = modelHolders({
+    peers: ['b'],
+    dimension: 1,
+    clock,
+    connected: () => new Set(['b']),
+    greeter: { states: new Map([['b', { isGreeted: true }]]) } as ModelHoldersOptions['greeter'],
+    ask: async () => (clock.now() < 10_000 ? undefined : answer),
+    async fetchFile(_, { signal }) {
+      downloads.push(signal)
+      await clock.sleep(fileAtMs, { signal })
+      signal.throwIfAborted()
+      return Uint8Array.of(7, 0, 0, 0)
+    },
+  })
+  const attestation = await virtual.until(holders.attest('b', new AbortController().signal))
+  return { attestation, atMs: clock.now(), downloads }
+}
+
+test('after a broken call, a member that serves no model is asked again', async () => {
+  for (const model of [{ step: 0, digest: 'ab' }, undefined]) {
+    const { attestation, atMs, downloads } = await attest({ answer: { model }, fileAtMs: never })
+    assert.deepEqual([attestation, atMs], [model, 10_000])
+    assert.ok(downloads[0]?.aborted)
+  }
+})
+
+test('a member without attestations shows its step in one download, however slow that is', async () => {
+  const { attestation, downloads } = await attest({ answer: undefined, fileAtMs: 90_000 })
+  assert.deepEqual(attestation, { step: 7, digest: undefined })
+  assert.equal(downloads.length, 1)
+})
