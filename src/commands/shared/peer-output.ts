@@ -9,6 +9,7 @@ import {
   type LogLevel,
   logLineOf,
 } from '../../util/log.ts'
+import { exitCodeOf, exitCodes } from './exit-codes.ts'
 import { LogFile } from './log-file.ts'
 import { progressFilter, progressLine } from './progress-line.ts'
 import { LossyOutput, type LossyStream, type Screen } from './terminal.ts'
@@ -86,6 +87,7 @@ export function openPeerOutput(
     end(error) {
       hasEnded = true
       if (isCodedError(error)) kept.error(...logLineOf(error))
+      else if (exitCodeOf(error) === exitCodes.interrupted) kept.info('stopped')
       else kept.error(reasonOf(error))
     },
   }

@@ -63,6 +63,15 @@ test("a terminal gets no routine lines, and a refusal no script's traceback; the
   }
 })
 
+test('the file records a stop on request as no error', async (t) => {
+  const data = await directory(t)
+  const stream = { isTTY: false, writableLength: 0, write: () => {} }
+  const output = openPeerOutput({ json: false, log: 'text', logLevel: 'info' }, new Screen(stream), stream)
+  output.keepIn(data)
+  output.end(AbortSignal.abort().reason)
+  assert.match(await readFile(logPaths(data)[1], 'utf8'), / info +stopped\n$/)
+})
+
 test('a progress line comes once a minute, at once for a stall, and never unchanged', () => {
   const isNews = progressFilter()
   const stalled = { ...statusOf(0, 3), stalled: true, waitingFor: ['12D3KooWSample2'] }
