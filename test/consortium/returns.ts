@@ -118,8 +118,10 @@ function* oneDownload({ log, traffic }: PlayedRun) {
     const fromMs = own[0]?.backMs ?? Number(log.beginnings.get(1))
     const usual = (last - Math.max(1, roundAt(log, fromMs))) * traffic.usualPerRound() * hedging
     const extra = traffic.copies('to', site, fromMs, Number(log.beginnings.get(last))) - usual
-    const allowed = Math.max(spareCopies, own.length * perReturn)
-    const text = `m${site} downloads ${extra.toFixed(2)} copies beyond the usual updates, for ${own.length} returns`
+    // If the models differ, a return also costs each other member's position. Otherwise `noPositions` allows none.
+    const origins = new Set(traffic.positions.filter((one) => one.site === site).map(({ origin }) => origin))
+    const allowed = Math.max(spareCopies, own.length * (perReturn + origins.size))
+    const text = `m${site} downloads ${extra.toFixed(2)} copies beyond the usual updates, for ${own.length} returns and ${origins.size} positions`
     log.note(text)
     assert.ok(extra <= allowed, text)
     if (own.length > 0) yield 'downloads of a return'
