@@ -1,5 +1,6 @@
 /** TCP and Unix sockets in virtual time. A packet takes 2 to 6 ms, and is sent again while its link is down. */
 import { EventEmitter } from 'node:events'
+import { nextTick } from 'node:process'
 import { Duplex } from 'node:stream'
 import { type Host, systemError, type VirtualProcess, VirtualTimer } from './process.ts'
 
@@ -146,7 +147,9 @@ class VirtualSocket extends Duplex {
   }
 
   fail(code: string): void {
-    this.#process.after(1, () => this.destroy(systemError(code, this.remoteAddress)))
+    // A process that wakes up gets all missed events at once. Node.js would settle promises between them, and libp2p
+    // relies on that: it removes the listeners of an aborted dial first, and destroys its socket in a promise.
+    this.#process.after(1, () => nextTick(() => this.destroy(systemError(code, this.remoteAddress))))
   }
 
   setTimeout(ms: number, onTimeout?: () => void): this {
