@@ -1,7 +1,11 @@
 /** The inputs of the latest rounds of one roster: this member's own, and those that the others attest. */
 import type { Clock, Milliseconds, PeerId, Step } from '../../mesh/mesh.ts'
 import { callTimeoutMs, firstPauseMs } from '../../peer/limits.ts'
-import type { AskForAttestation, AttestedInputs } from '../../peer/services/attestations.ts'
+import type {
+  AskForAttestation,
+  AttestationAnswer,
+  AttestedInputs,
+} from '../../peer/services/attestations.ts'
 import type { RoundInputs } from '../../protocols/return-service.ts'
 import { pollMembers } from './poll-members.ts'
 
@@ -60,19 +64,11 @@ export class RecentRounds {
     signal: AbortSignal,
     onCutOff: (silent: readonly PeerId[]) => void,
   ): Promise<void> {
-    const { self, trainers, quorum, ask, isConnected, graceMs, clock } = this.#witnesses
+    const { self, trainers, quorum, graceMs, clock } = this.#witnesses
     const peers = trainers.filter((peer) => peer !== self)
     await pollMembers({
       peers,
-      ask: async (peer) => {
-        const answer = await ask(peer, { round: { step, changes: this.#changes } })
-        // A dead connection that still looks open gives an empty answer.
-        if (answer !== undefined) return Object.keys(answer).length > 0 || undefined
-        // A member of 0.5.0 or earlier refuses the call, but stays connected.
-        const wasConnected = isConnected(peer)
-        await clock.sleep(firstPauseMs, { signal })
-        return (wasConnected && isConnected(peer)) || undefined
-      },
+      ask: (peer) => this.#askAbout(step, peer, signal),
       isFinal: () => true,
       decide(answers, waitedMs) {
         const silent = peers.filter((peer) => !answers.has(peer))
@@ -94,14 +90,11 @@ export class RecentRounds {
 
   /** See `ReturnService.inputsOf`. */
   async ofOthers(step: Step, signal: AbortSignal, isEnding = false): Promise<RoundInputs | undefined> {
-    const { self, trainers, f, quorum, ask, isConnected, graceMs, clock } = this.#witnesses
+    const { self, trainers, f, quorum, graceMs, clock } = this.#witnesses
     const peers = trainers.filter((peer) => peer !== self)
     const { agreed } = await pollMembers({
       peers,
-      // A member of 0.5.0 or earlier refuses the call.
-      ask: async (peer) =>
-        (await ask(peer, { round: { step, changes: this.#changes } })) ??
-        (isConnected(peer) ? {} : undefined),
+      ask: (peer) => this.#askAbout(step, peer, signal),
       isFinal: ({ inputs }) => inputs !== undefined,
       decide(answers, waitedMs): { agreed?: AttestedInputs | undefined } | undefined {
         const attested = [...answers.values()].flatMap(({ inputs }) => inputs ?? [])
@@ -120,5 +113,17 @@ export class RecentRounds {
       signal,
     })
     return agreed && { ...agreed, senders: trainers.filter((_, i) => agreed.senders[i] === '1') }
+  }
+
+  /** Returns undefined if the call breaks, so that the member is asked again. */
+  async #askAbout(step: Step, peer: PeerId, signal: AbortSignal): Promise<AttestationAnswer | undefined> {
+    const { ask, isConnected, clock } = this.#witnesses
+    const answer = await ask(peer, { round: { step, changes: this.#changes } })
+    // A dead connection that still looks open gives an empty answer.
+    if (answer !== undefined) return Object.keys(answer).length > 0 ? answer : undefined
+    // A member of 0.5.0 or earlier refuses the call, but stays connected.
+    const wasConnected = isConnected(peer)
+    await clock.sleep(firstPauseMs, { signal })
+    return wasConnected && isConnected(peer) ? {} : undefined
   }
 }
