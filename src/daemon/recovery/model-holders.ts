@@ -39,8 +39,15 @@ export interface ModelHoldersOptions {
 }
 
 export function modelHolders(options: ModelHoldersOptions): ModelHolders {
-  const { peers, greeter, ask, fetchFile, dimension, stateVectors, clock } = options
+  const { peers, greeter, fetchFile, dimension, stateVectors, clock } = options
   const file = { name: 'latest-model', maxBytes: modelBytes(dimension, stateVectors) } as const
+  /** The members that can continue a download. */
+  const resuming = new Set<PeerId>()
+  const ask: AskForAttestation = async (peer) => {
+    const answer = await options.ask(peer)
+    if (answer?.unawareStep !== undefined) resuming.add(peer)
+    return answer
+  }
   const attestByFile = async (peer: PeerId, signal: AbortSignal): Promise<Attestation> => {
     const part = { bytes: new Uint8Array(stepBytes), length: 0, end: stepBytes }
     const bytes = await fetchFile(peer, { ...file, part, signal })
@@ -55,8 +62,6 @@ export function modelHolders(options: ModelHoldersOptions): ModelHolders {
       if (answer !== undefined) return answer.model
     }
   }
-  /** The members that can continue a download. */
-  const resuming = new Set<PeerId>()
   return {
     connected() {
       const connected = options.connected()
@@ -66,7 +71,6 @@ export function modelHolders(options: ModelHoldersOptions): ModelHolders {
       // Only a hello shows that a member without attestations takes part in this run.
       const isGreeted = greeter.states.get(peer)?.isGreeted
       const answer = await ask(peer)
-      if (answer?.unawareStep !== undefined) resuming.add(peer)
       if (answer !== undefined || !isGreeted) return answer?.model
       // A broken call looks like a release without attestations. The file alone may never come, because a member serves
       // neither the initial model nor a blend.

@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { ModelDownload } from '../../../src/daemon/recovery/model-download.ts'
 import { type ModelHoldersOptions, modelHolders } from '../../../src/daemon/recovery/model-holders.ts'
 import type { AttestationAnswer } from '../../../src/peer/services/attestations.ts'
+import type { FileRequest } from '../../../src/peer/services/member-files.ts'
 import { VirtualClock } from '../../../src/sim/virtual-clock.ts'
 
 interface Holder {
@@ -17,7 +19,7 @@ const never = 3_600_000
 async function attest({ answer, fileAtMs }: Holder) {
   const virtual = new VirtualClock()
   const clock = virtual.forMember(0)
-  const downloads: AbortSignal[] = []
+  const downloads: FileRequest[] = []
   const holders = modelHolders({
     peers: ['b'],
     dimension: 1,
@@ -25,23 +27,32 @@ async function attest({ answer, fileAtMs }: Holder) {
     connected: () => new Set(['b']),
     greeter: { states: new Map([['b', { isGreeted: true }]]) } as ModelHoldersOptions['greeter'],
     ask: async () => (clock.now() < 10_000 ? undefined : answer),
-    async fetchFile(_, { signal }) {
-      downloads.push(signal)
+    async fetchFile(_, request) {
+      const { signal } = request
+      downloads.push(request)
       await clock.sleep(fileAtMs, { signal })
       signal.throwIfAborted()
       return Uint8Array.of(7, 0, 0, 0)
     },
   })
   const attestation = await virtual.until(holders.attest('b', new AbortController().signal))
-  return { attestation, atMs: clock.now(), downloads }
+  return { attestation, atMs: clock.now(), downloads, holders }
 }
 
 test('after a broken call, a member that serves no model is asked again', async () => {
   for (const model of [{ step: 0, digest: 'ab' }, undefined]) {
     const { attestation, atMs, downloads } = await attest({ answer: { model }, fileAtMs: never })
     assert.deepEqual([attestation, atMs], [model, 10_000])
-    assert.ok(downloads[0]?.aborted)
+    assert.ok(downloads[0]?.signal.aborted)
   }
+})
+
+test('a later answer also shows that the member can send the very model that it has attested', async () => {
+  const answer = { model: { step: 7, digest: 'ab' }, unawareStep: 0 }
+  const { holders, downloads } = await attest({ answer, fileAtMs: never })
+  const download = new ModelDownload({ dimension: 1 })
+  await assert.rejects(holders.fetch('b', AbortSignal.abort(), { digest: 'ab', download }))
+  assert.equal(downloads[1]?.digest, 'ab')
 })
 
 test('a member without attestations shows its step in one download, however slow that is', async () => {
