@@ -25,7 +25,7 @@ async function attest({ answer, fileAtMs }: Holder) {
     dimension: 1,
     clock,
     connected: () => new Set(['b']),
-    greeter: { states: new Map([['b', { isGreeted: true }]]) } as ModelHoldersOptions['greeter'],
+    greeter: { states: new Map([['b', { isGreeted: true }]]) } as unknown as ModelHoldersOptions['greeter'],
     ask: async () => (clock.now() < 10_000 ? undefined : answer),
     async fetchFile(_, request) {
       const { signal } = request
