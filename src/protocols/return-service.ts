@@ -36,7 +36,7 @@ export interface ReturnService {
    * @param onCutOff gets these trainers again and again, once they are overdue
    */
   awaitContact(step: Step, signal: AbortSignal, onCutOff: (silent: readonly PeerId[]) => void): Promise<void>
-  /** Whether this member has ended `step` with other inputs than f + 1 others. */
+  /** Whether this member has ended `step` with other inputs than f + 1 others, or cannot reach them to rule that out. */
   hasDivergedIn(step: Step, signal: AbortSignal): Promise<boolean>
   /** Aborts the protocol, so that this member rejoins with the others' model, unless that would cost them rounds. */
   onDiverged(): void

@@ -8,7 +8,7 @@ import type { Milliseconds, PeerId } from '../mesh/mesh.ts'
 import { timeoutSignal } from '../peer/base/own-time.ts'
 import type { Host } from '../peer/host/host.ts'
 import { callTimeoutMs, maxStatementBytes, statementGraceMs } from '../peer/limits.ts'
-import { call, serveCalls } from '../peer/membership/json-call.ts'
+import { answerOf, call, serveCalls } from '../peer/membership/json-call.ts'
 import { peerIdSchema } from '../peer/membership/swarm-document.ts'
 import { type Sharing, shareWithMembers } from '../peer/services/share-with-members.ts'
 import { type DsseEnvelope, envelopeSchema, openEnvelope, signerOf } from './envelope.ts'
@@ -60,7 +60,7 @@ export class StatementExchange {
    */
   async fetch(holder: PeerId, signer: PeerId): Promise<Statement | undefined> {
     const connection = this.connected().get(holder)
-    const { envelope } = (connection && (await call(connection, recordProtocol, { signer }))) ?? {}
+    const { envelope } = answerOf(await call(connection, recordProtocol, { signer })) ?? {}
     // This peer's own statement must describe the file that it is about to save.
     if (signer !== this.#host.self && !this.envelopes.has(signer)) this.add(envelope, signer)
     return envelope && this.#open(envelope, signer)

@@ -5,13 +5,15 @@ import { join } from 'node:path'
 import { buffer } from 'node:stream/consumers'
 import { type TestContext, test } from 'node:test'
 import { generateKeyPair } from '@libp2p/crypto/keys'
+import { fetchStatistics } from '../../src/daemon/run/compare-models.ts'
 import { systemClock } from '../../src/peer/base/system.ts'
 import { createHost, type Host } from '../../src/peer/host/host.ts'
 import { processProtocol, watchDuplicateKeys } from '../../src/peer/membership/duplicate-key.ts'
-import { call } from '../../src/peer/membership/json-call.ts'
+import { answered, call, failed, serveCalls, unsupported } from '../../src/peer/membership/json-call.ts'
 import { patchFile, serveBlocks } from '../../src/peer/services/file-blocks.ts'
 import { fetchInParts, minPartBytes } from '../../src/peer/services/file-parts.ts'
 import { fileFetcher, serveFiles } from '../../src/peer/services/member-files.ts'
+import { statisticsProtocol } from '../../src/record/agreed-model.ts'
 import { makeTemporaryDirectory } from '../../src/util/temporary-directory.ts'
 
 async function startHost(t: TestContext): Promise<Host> {
@@ -97,4 +99,20 @@ test('only the blocks that differ travel, also across a break, unless most diffe
   assert.equal(sent, 65_536 + 100)
   const resumed = await buffer(readBlocks('01011', 65_536 + 9))
   assert.ok(resumed.equals(file.subarray(3 * 65_536 + 9, 5 * 65_536)))
+})
+
+test('a call ends as unsupported, failed or answered, and a request for statistics outlasts failures', async (t) => {
+  const [server, client] = await Promise.all([startHost(t), startHost(t)])
+  const connection = await dial(client, server)
+  assert.deepEqual(await call(undefined, statisticsProtocol, {}), failed)
+  assert.deepEqual(await call(connection, statisticsProtocol, {}), unsupported)
+  let failures = 3
+  await serveCalls(server, statisticsProtocol, () => {
+    if (failures-- > 0) throw new Error('broken')
+    return { statistics: 'AQID' }
+  })
+  assert.deepEqual(await call(connection, statisticsProtocol, {}), failed)
+  const exchange = { connected: () => new Map([[server.self, connection]]) }
+  assert.deepEqual(await fetchStatistics(server.self, { exchange, signal: t.signal }), Buffer.of(1, 2, 3))
+  assert.deepEqual(await call(connection, statisticsProtocol, {}), answered({ statistics: 'AQID' }))
 })

@@ -6,7 +6,7 @@ import { sendFrame } from '../../src/peer/base/stream-io.ts'
 import type { Host } from '../../src/peer/host/host.ts'
 import type { Identity } from '../../src/peer/identity.ts'
 import { maxStatementBytes, statementGraceMs } from '../../src/peer/limits.ts'
-import { call, serveCalls, serveRequests } from '../../src/peer/membership/json-call.ts'
+import { answered, call, serveCalls, serveRequests } from '../../src/peer/membership/json-call.ts'
 import { StatementExchange, statementProtocol } from '../../src/record/exchange.ts'
 import { connectedHosts, sealedBy, signedRun } from './signed-run.ts'
 
@@ -32,7 +32,8 @@ test('honest members get the largest statements, beside a silent member, a liar 
   await Promise.all([first.serve(), second.serve()])
   const { signal } = t
   const toEarly = liar.node.getConnections(early.node.peerId)[0] ?? assert.fail()
-  for (const envelope of lies) assert.deepEqual(await call(toEarly, statementProtocol, { envelope }), {})
+  for (const envelope of lies)
+    assert.deepEqual(await call(toEarly, statementProtocol, { envelope }), answered({}))
 
   first.add(sealedBy(keyOf(early), statement), early.self)
   await first.settle(signal)

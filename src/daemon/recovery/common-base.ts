@@ -7,6 +7,7 @@
  * that stay. Any one of them can object, and the returning member then downloads positions.
  */
 import type { PeerId, Step } from '../../mesh/mesh.ts'
+import type { AttestationAnswer } from '../../peer/services/attestations.ts'
 import type { BaseQuestion } from '../../protocols/return-service.ts'
 import { digestOfModel } from './model-digest.ts'
 import type { StepModel } from './model-source.ts'
@@ -57,21 +58,20 @@ export class CommonBase {
       isConnected(peer) && Math.max(firstStepOf(peer), this.#entries.get(peer) ?? 0) < step
     const peers = members.filter((peer) => peer !== self)
     const digest = await digestOfModel(own)
-    return pollMembers({
+    return pollMembers<AttestationAnswer, boolean>({
       peers,
-      async ask(peer) {
-        const answer = await ask(peer)
-        // A member of 0.5.0 or earlier refuses the call, and cannot read such updates.
-        return answer === undefined && isConnected(peer) ? { step, digest: undefined } : answer?.model
-      },
-      isFinal: (model) => model.digest === digest,
-      decide(models, waitedMs) {
-        const open = peers.filter((peer) => isStaying(peer) && models.get(peer)?.digest !== digest)
-        if (open.some((peer) => (models.get(peer)?.step ?? 0) >= own.step)) return false
+      ask,
+      // A member of 0.5.0 or earlier cannot read such updates, so it objects as one with another model does.
+      ifUnsupported: { model: { step, digest: '' } },
+      isFinal: ({ model }) => model?.digest === digest,
+      decide(answers, waitedMs) {
+        const modelOf = (peer: PeerId) => answers.get(peer)?.model
+        const open = peers.filter((peer) => isStaying(peer) && modelOf(peer)?.digest !== digest)
+        if (open.some((peer) => (modelOf(peer)?.step ?? 0) >= own.step)) return false
         // The round would wait for these members anyway.
         if (open.some((peer) => senders.includes(peer)))
           return waitedMs < graceMs || clock.now() < until ? undefined : false
-        return open.every((peer) => models.has(peer)) || waitedMs >= graceMs ? true : undefined
+        return open.every(modelOf) || waitedMs >= graceMs ? true : undefined
       },
       clock,
       signal,

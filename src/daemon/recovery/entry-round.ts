@@ -64,10 +64,10 @@ function awaitModelOf(step: Step, options: EntryOptions, signal: AbortSignal): P
   let settlesBy = Number.POSITIVE_INFINITY
   /** The last time at which enough members were seen to work on that round. */
   let workingAt = Number.NEGATIVE_INFINITY
-  return pollMembers({
+  return pollMembers<AttestationAnswer, Answers>({
     peers,
-    ask: async (peer): Promise<AttestationAnswer | undefined> =>
-      (await ask(peer, { entering: step + 1 })) ?? (isConnected(peer) ? {} : undefined),
+    ask: (peer) => ask(peer, { entering: step + 1 }),
+    ifUnsupported: {},
     isFinal: ({ model }) => model !== undefined && model.step >= step,
     decide(answers, waitedMs) {
       const unanswered = peers.filter((peer) => isConnected(peer) && !answers.has(peer)).length
@@ -80,10 +80,12 @@ function awaitModelOf(step: Step, options: EntryOptions, signal: AbortSignal): P
       if (rules.reached > step || current.length > f)
         settlesBy = Math.min(settlesBy, clock.now() + settlingMs)
       const working = takingPartIn(step, options).filter((peer) => answers.get(peer)?.model !== undefined)
-      if (working.length + unanswered >= quorum) workingAt = clock.now()
+      // These may be attackers, so the benefit of the doubt ends.
+      const presumed = waitedMs < callTimeoutMs ? unanswered : 0
+      if (working.length + presumed >= quorum) workingAt = clock.now()
       // A member whose connection has just broken may still be working.
       const cutOff = peers.filter((peer) => !isConnected(peer) && options.isActive(peer))
-      const mayWork = working.length + unanswered + cutOff.length >= quorum
+      const mayWork = working.length + presumed + cutOff.length >= quorum
       return mayWork && clock.now() < Math.min(settlesBy, workingAt + callTimeoutMs) ? undefined : answers
     },
     clock,

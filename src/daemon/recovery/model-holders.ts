@@ -1,18 +1,18 @@
 /** The other members as the sources of a state transfer: what they attest, and the models that they send. */
 import type { Clock, PeerId } from '../../mesh/mesh.ts'
-import { lastPauseMs } from '../../peer/limits.ts'
 import type { Greeter } from '../../peer/messages/greeter.ts'
-import type { AskForAttestation } from '../../peer/services/attestations.ts'
+import type { AskForAttestation, AttestationAnswer } from '../../peer/services/attestations.ts'
 import type { FetchFile } from '../../peer/services/member-files.ts'
 import { withChildSignal } from '../../util/signal.ts'
 import { decodeModel, modelBytes, stepBytes } from './handover.ts'
 import type { ModelDownload } from './model-download.ts'
 import type { Attestation, StepModel } from './model-source.ts'
+import { pollMembers } from './poll-members.ts'
 
 export interface ModelHolders {
   /** Returns the other members that are connected. */
   connected(): readonly PeerId[]
-  /** Returns undefined if the member does not answer, or is still loading. */
+  /** Returns undefined if the member disconnects, or is still loading. */
   attest(peer: PeerId, signal: AbortSignal): Promise<Attestation | undefined>
   /**
    * Downloads the rest of an `attested` model, or else the model that the member holds by now. Returns undefined if the
@@ -38,29 +38,34 @@ export interface ModelHoldersOptions {
   readonly clock: Clock
 }
 
+type Reply = AttestationAnswer & { readonly isRefused?: true }
+
 export function modelHolders(options: ModelHoldersOptions): ModelHolders {
-  const { peers, greeter, fetchFile, dimension, stateVectors, clock } = options
+  const { peers, greeter, ask, fetchFile, dimension, stateVectors, clock } = options
   const file = { name: 'latest-model', maxBytes: modelBytes(dimension, stateVectors) } as const
   /** The members that can continue a download. */
   const resuming = new Set<PeerId>()
-  const ask: AskForAttestation = async (peer) => {
-    const answer = await options.ask(peer)
-    if (answer?.unawareStep !== undefined) resuming.add(peer)
-    return answer
+  /** Repeats failed calls while the member is connected. */
+  const askUntilAnswered = async (peer: PeerId, signal: AbortSignal, ifUnsupported?: Reply) => {
+    const reply = await pollMembers<Reply, Reply>({
+      peers: [peer],
+      ask,
+      ifUnsupported,
+      isFinal: () => true,
+      decide: (replies) => replies.get(peer) ?? (options.connected().has(peer) ? undefined : {}),
+      clock,
+      signal,
+    })
+    if (reply.unawareStep !== undefined) resuming.add(peer)
+    return reply
   }
-  const attestByFile = async (peer: PeerId, signal: AbortSignal): Promise<Attestation> => {
+  const askOrBeRefused = (peer: PeerId, signal: AbortSignal) =>
+    askUntilAnswered(peer, signal, { isRefused: true })
+  const attestByFile = async (peer: PeerId, signal: AbortSignal): Promise<Attestation | undefined> => {
     const part = { bytes: new Uint8Array(stepBytes), length: 0, end: stepBytes }
     const bytes = await fetchFile(peer, { ...file, part, signal })
-    // The first call may have failed only because its connection broke.
-    return (await ask(peer))?.model ?? { step: Buffer.from(bytes).readUInt32LE(), digest: undefined }
-  }
-  const askUntilAnswered = async (peer: PeerId, signal: AbortSignal): Promise<Attestation | undefined> => {
-    for (;;) {
-      await clock.sleep(lastPauseMs, { signal })
-      signal.throwIfAborted()
-      const answer = await ask(peer)
-      if (answer !== undefined) return answer.model
-    }
+    const { model, isRefused } = await askOrBeRefused(peer, signal)
+    return isRefused ? { step: Buffer.from(bytes).readUInt32LE(), digest: undefined } : model
   }
   return {
     connected() {
@@ -70,12 +75,12 @@ export function modelHolders(options: ModelHoldersOptions): ModelHolders {
     async attest(peer, signal) {
       // Only a hello shows that a member without attestations takes part in this run.
       const isGreeted = greeter.states.get(peer)?.isGreeted
-      const answer = await ask(peer)
-      if (answer !== undefined || !isGreeted) return answer?.model
-      // A broken call looks like a release without attestations. The file alone may never come, because a member serves
-      // neither the initial model nor a blend.
+      const { model, isRefused } = await askOrBeRefused(peer, signal)
+      if (!isRefused || !isGreeted) return model
+      // A member that is restarting refuses the call too. Its file may never come, because a member serves neither the
+      // initial model nor a blend.
       return withChildSignal(signal, (signal) =>
-        Promise.race([attestByFile(peer, signal), askUntilAnswered(peer, signal)]),
+        Promise.race([attestByFile(peer, signal), askUntilAnswered(peer, signal).then(({ model }) => model)]),
       )
     },
     async fetch(peer, signal, attested) {

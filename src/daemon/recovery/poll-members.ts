@@ -1,15 +1,21 @@
 /** Asks members the same question again and again, until their answers settle it. */
 import type { Clock, Milliseconds, PeerId } from '../../mesh/mesh.ts'
 import { firstPauseMs } from '../../peer/limits.ts'
+import { answerOf, type CallResult } from '../../peer/membership/json-call.ts'
 import { withChildSignal } from '../../util/signal.ts'
 
 export interface Poll<Answer, Result> {
   readonly peers: readonly PeerId[]
-  /** Returns undefined if the member does not answer. */
-  readonly ask: (peer: PeerId) => Promise<Answer | undefined>
+  /** A failed call is repeated, and leaves the member's last answer as it is. */
+  readonly ask: (peer: PeerId) => Promise<CallResult<Answer>>
+  /** Stands for the answer of a member that lacks the protocol. Without it, such a member is asked again. */
+  readonly ifUnsupported?: Answer | undefined
   /** Whether a member with this answer need not be asked again. */
   readonly isFinal: (answer: Answer) => boolean
-  /** Gets the latest answer of each member, after each answer and at intervals. Returns undefined to go on. */
+  /**
+   * Gets the latest answer of each member, after each answer and at intervals. Returns undefined to go on. It must not
+   * wait for ever for the last f members, whose calls may always fail.
+   */
   readonly decide: (answers: ReadonlyMap<PeerId, Answer>, waitedMs: Milliseconds) => Result | undefined
   readonly clock: Clock
   readonly signal: AbortSignal
@@ -30,7 +36,8 @@ export function pollMembers<Answer, Result>(poll: Poll<Answer, Result>): Promise
     let result = decide(answers, 0)
     const askOnce = async (peer: PeerId) => {
       due.delete(peer)
-      const answer = await ask(peer)
+      const call = await ask(peer)
+      const answer = call.kind === 'unsupported' ? poll.ifUnsupported : answerOf(call)
       if (answer === undefined || !isFinal(answer)) due.add(peer)
       if (answer === undefined || signal.aborted) return
       answers.set(peer, answer)

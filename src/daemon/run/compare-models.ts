@@ -3,8 +3,9 @@ import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { fallbackRule } from '../../agreement/guard.ts'
 import type { PeerId } from '../../mesh/mesh.ts'
+import { systemClock } from '../../peer/base/system.ts'
 import type { Host } from '../../peer/host/host.ts'
-import { callTimeoutMs } from '../../peer/limits.ts'
+import { callTimeoutMs, statementGraceMs } from '../../peer/limits.ts'
 import { call } from '../../peer/membership/json-call.ts'
 import { fileFetcher } from '../../peer/services/member-files.ts'
 import {
@@ -19,8 +20,8 @@ import { isFirstForm, type Statement, statisticsOf, weightsOf } from '../../reco
 import { openWeightFile } from '../../record/weights.ts'
 import { modelPath } from '../../state/state-directory.ts'
 import { sha256, toHex } from '../../util/digest.ts'
-import { abortable } from '../../util/signal.ts'
 import { fileTimeoutMs } from '../recovery/handover.ts'
+import { pollMembers } from '../recovery/poll-members.ts'
 
 export interface Comparison {
   readonly host: Host
@@ -46,6 +47,8 @@ export async function vouchForNearModels(comparison: Comparison): Promise<void> 
   const timeoutMs = Math.ceil(fileTimeoutMs(all.size * file.bytes))
   const deadline = AbortSignal.timeout(timeoutMs)
   const fetch = async (peer: PeerId) => {
+    // A member has left only if its connection stays away.
+    if (!exchange.connected().has(peer)) await systemClock.sleep(statementGraceMs, { signal })
     if (!exchange.connected().has(peer)) return undefined
     const until = AbortSignal.any([signal, deadline])
     const request = { name: 'final-weights', maxBytes: file.bytes, signal: until } as const
@@ -63,16 +66,11 @@ export async function signAgreedModel(comparison: Comparison): Promise<void> {
   if (own.predicate.statisticsFrom || isFirstForm(own)) return
   const mine = await (await openWeightFile(modelPath(data))).statistics()
   if (mine === undefined) return
-  const fetch = async (peer: PeerId) => {
-    const connection = exchange.connected().get(peer)
-    const answer = connection && (await abortable(call(connection, statisticsProtocol, {}), signal))
-    return Buffer.from(answer?.statistics ?? '', 'base64')
-  }
   const alike = new Map(signed.filter(([, one]) => weightsOf(one) === weightsOf(own) && !isFirstForm(one)))
   const answers = await Promise.all(
     Array.from(alike, async ([peer, statement]) => {
       if (comparison.evaluators?.has(peer)) return []
-      const bytes = peer === host.self ? mine : await fetch(peer)
+      const bytes = peer === host.self ? mine : await fetchStatistics(peer, comparison)
       const digest = toHex(sha256(bytes))
       const values = decodeStatistics(bytes, mine.length)
       return values !== undefined && digest === statisticsOf(statement) ? [{ peer, values, digest }] : []
@@ -95,4 +93,27 @@ export async function signAgreedModel(comparison: Comparison): Promise<void> {
   const isAgreeing = (peer: PeerId) =>
     alike.has(peer) && !exchange.statements.get(peer)?.predicate.statisticsFrom
   await exchange.settle(signal, isAgreeing, 2 * callTimeoutMs)
+}
+
+/** Returns no bytes if the member has left, or does not send its statistics in time. */
+export function fetchStatistics(
+  peer: PeerId,
+  {
+    exchange,
+    signal,
+  }: { readonly exchange: Pick<StatementExchange, 'connected'>; readonly signal: AbortSignal },
+): Promise<Buffer> {
+  return pollMembers({
+    peers: [peer],
+    ask: () => call(exchange.connected().get(peer), statisticsProtocol, {}),
+    // A member that has restarted has none until it has read its model again.
+    isFinal: ({ statistics }) => statistics !== '',
+    decide(answers, waitedMs) {
+      const { statistics = '' } = answers.get(peer) ?? {}
+      const limitMs = exchange.connected().has(peer) ? callTimeoutMs : statementGraceMs
+      return statistics !== '' || waitedMs >= limitMs ? Buffer.from(statistics, 'base64') : undefined
+    },
+    clock: systemClock,
+    signal,
+  })
 }

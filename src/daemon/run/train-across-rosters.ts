@@ -148,9 +148,9 @@ export async function trainAcrossRosters(admitted: AdmittedPeer): Promise<Outcom
     asker: PeerId,
   ): Promise<AttestationAnswer> => {
     const { latest, returns } = kept
-    // An empty answer would look like a broken call, so even a member that is still loading sends a field.
+    // Members of 0.7.0 take an empty answer for a broken call, so even a member that is still loading sends a field.
     if (round !== undefined)
-      return { inputs: returns?.rounds.attest(round), unawareStep: returns?.base.unawareStep ?? 0 }
+      return { ...returns?.rounds.attest(round), unawareStep: returns?.base.unawareStep ?? 0 }
     if (entering !== undefined) returns?.base.noteReturn(asker, entering)
     const attestation = latest && (await attestationOf(latest))
     if (latest !== kept.latest) return attest({}, asker)

@@ -15,7 +15,7 @@ import type { PeerId } from '../../mesh/mesh.ts'
 import { systemClock } from '../base/system.ts'
 import type { Host } from '../host/host.ts'
 import { lastPauseMs } from '../limits.ts'
-import { call, serveCalls } from './json-call.ts'
+import { answerOf, call, serveCalls } from './json-call.ts'
 
 export const processProtocol = {
   name: 'process',
@@ -62,7 +62,7 @@ export async function watchDuplicateKeys(
  */
 async function compare(a: Connection, b: Connection, signal: AbortSignal): Promise<void> {
   const ask = async (connection: Connection) => {
-    const answer = await call(connection, processProtocol, { isDuplicate: false })
+    const answer = answerOf(await call(connection, processProtocol, { isDuplicate: false }))
     return answer && { process: answer.process, startedAt: systemClock.now() - answer.ageMs }
   }
   let newer: Connection | undefined
@@ -71,7 +71,7 @@ async function compare(a: Connection, b: Connection, signal: AbortSignal): Promi
     if (first !== undefined && second !== undefined) {
       if (first.process === second.process) return
       newer ??= first.startedAt > second.startedAt ? a : b
-      if (await call(newer, processProtocol, { isDuplicate: true })) return
+      if (answerOf(await call(newer, processProtocol, { isDuplicate: true }))) return
     }
     await systemClock.sleep(lastPauseMs, { signal })
   }

@@ -18,12 +18,28 @@ export interface CallProtocol<Request, Answer> {
   readonly maxBytes: number
 }
 
-/** Sends `request` as JSON, and returns the answer. Returns undefined if no valid answer arrives in time. */
+export type CallResult<Answer> =
+  | { readonly kind: 'answered'; readonly answer: Answer }
+  /** The member has refused the protocol. Its release lacks it, or it is still starting. */
+  | { readonly kind: 'unsupported' }
+  /** No valid answer has arrived in time. That says nothing about the member's state. */
+  | { readonly kind: 'failed' }
+
+export const answered = <Answer>(answer: Answer): CallResult<Answer> => ({ kind: 'answered', answer })
+export const unsupported: CallResult<never> = { kind: 'unsupported' }
+export const failed: CallResult<never> = { kind: 'failed' }
+
+/** For callers that conclude nothing from a missing answer. */
+export function answerOf<Answer>(result: CallResult<Answer>): Answer | undefined {
+  return result.kind === 'answered' ? result.answer : undefined
+}
+
+/** Sends `request` once, and fails without a connection. `pollMembers` repeats questions, and `MemberSender` news. */
 export async function call<Request, Answer>(
-  connection: Connection,
+  connection: Connection | undefined,
   { name, answer, maxBytes }: CallProtocol<Request, Answer>,
   request: Request,
-): Promise<Answer | undefined> {
+): Promise<CallResult<Answer>> {
   return withRequest(connection, name, request, (stream) => readJson(stream, answer, maxBytes))
 }
 
@@ -38,20 +54,21 @@ export async function serveCalls<Request, Answer>(
   )
 }
 
-/** Sends a request on a new stream, and lets `read` read the answer. Returns undefined if anything fails. */
+/** Sends a request on a new stream, and lets `read` read the answer. */
 export async function withRequest<T>(
-  connection: Connection,
+  connection: Connection | undefined,
   name: ProtocolName,
   request: unknown,
   read: (stream: Stream) => Promise<T>,
-): Promise<T | undefined> {
+): Promise<CallResult<T>> {
+  if (connection === undefined) return failed
   let stream: Stream | undefined
   try {
     stream = await connection.newStream(protocolId(name), { signal: timeoutSignal(callTimeoutMs) })
     sendFrame(stream, Buffer.from(JSON.stringify(request)))
-    return await read(stream)
-  } catch {
-    return undefined
+    return answered(await read(stream))
+  } catch (error) {
+    return error instanceof Error && error.name === 'UnsupportedProtocolError' ? unsupported : failed
   } finally {
     stream?.abort(new Error('no longer needed'))
   }

@@ -74,12 +74,13 @@ export class RosterSync {
    * the receiver can accept a vote only once it has the roster that the vote refers to.
    */
   async #send(connection: Connection): Promise<boolean> {
-    let answer = await call(connection, rosterProtocol, {})
+    let result = await call(connection, rosterProtocol, {})
     for (const proven of this.#votes.history.changes)
-      if (answer !== undefined && answer.roster !== this.#digest())
-        answer = await call(connection, rosterProtocol, { proven })
-    answer &&= await call(connection, rosterProtocol, { votes: [...this.#votes.own] })
-    return answer !== undefined
+      if (result.kind === 'answered' && result.answer.roster !== this.#digest())
+        result = await call(connection, rosterProtocol, { proven })
+    if (result.kind === 'answered')
+      result = await call(connection, rosterProtocol, { votes: [...this.#votes.own] })
+    return result.kind === 'answered'
   }
 
   #digest(): string {

@@ -21,7 +21,7 @@ import type { PeerId } from '../../mesh/mesh.ts'
 import { openConnection } from '../base/stream-io.ts'
 import type { Host } from '../host/host.ts'
 import { maxAttestationBytes, maxAttestedRanges, maxMembers } from '../limits.ts'
-import { call, serveCalls } from '../membership/json-call.ts'
+import { answered, type CallResult, call, serveCalls } from '../membership/json-call.ts'
 import { digestSchema } from '../membership/swarm-document.ts'
 
 const step = z.int().min(0).max(1_000_000_000)
@@ -50,6 +50,8 @@ export const attestationProtocol = {
      */
     unawareStep: step.optional(),
     inputs: inputs.optional(),
+    /** Present while the member is asking for these inputs too. It waits only for members with an earlier turn. */
+    turn: z.int().min(0).optional(),
   }),
   maxBytes: maxAttestationBytes,
 } as const
@@ -58,11 +60,10 @@ export type AttestationAnswer = z.infer<typeof attestationProtocol.answer>
 export type AttestedInputs = z.infer<typeof inputs>
 export type AttestationQuestion = Omit<z.infer<typeof attestationProtocol.request>, 'run'>
 
-/** Returns undefined if the member is not connected, or has never answered. Any other failure gives an empty answer. */
 export type AskForAttestation = (
   peer: PeerId,
   question?: AttestationQuestion,
-) => Promise<AttestationAnswer | undefined>
+) => Promise<CallResult<AttestationAnswer>>
 
 /**
  * Answers the members of `run` until the host closes. Returns the function that asks them in turn.
@@ -81,9 +82,9 @@ export async function exchangeAttestations(
   )
   return async (peer, question) => {
     const connection = openConnection(host.node, peerIdFromString(peer))
-    if (connection === undefined) return undefined
-    const answer = await call(connection, attestationProtocol, { run, ...question })
-    if (answer !== undefined) attesting.add(peer)
-    return answer ?? (attesting.has(peer) && connection.status === 'open' ? {} : undefined)
+    const result = await call(connection, attestationProtocol, { run, ...question })
+    if (result.kind === 'answered') attesting.add(peer)
+    // Such a member has restarted, and has nothing to attest yet.
+    return result.kind === 'unsupported' && attesting.has(peer) ? answered({}) : result
   }
 }

@@ -12,7 +12,7 @@ import { abortable, withChildSignal } from '../../util/signal.ts'
 import { sendFrame } from '../base/stream-io.ts'
 import type { Host } from '../host/host.ts'
 import { fileFrameBytes } from '../limits.ts'
-import { call, serveRequests } from '../membership/json-call.ts'
+import { answerOf, call, serveRequests } from '../membership/json-call.ts'
 import { fileFetcher, maxFileBlocks } from './member-files.ts'
 
 export const blocksProtocol = {
@@ -57,7 +57,7 @@ export async function patchFile(host: Host, peers: readonly PeerId[], file: Uint
     Promise.any(peers.map((one) => fetchFile(one, { ...request, part, signal }).then(() => one))),
   )
   const connection = host.links.connection(peer)
-  const digests = connection && (await abortable(call(connection, blocksProtocol, {}), signal))
+  const digests = answerOf(await abortable(call(connection, blocksProtocol, {}), signal))
   if (digests?.length !== Math.ceil(file.length / size)) return undefined
   const wanted: number[] = []
   let blocks = ''

@@ -6,15 +6,12 @@
  *     {"source":"founder","digest":"..."}   it has the founder's initial model
  *     {"source":"own","digest":"..."}       it keeps its own weights. A run that began in 0.5.0 has no digest
  */
-import type { Connection } from '@libp2p/interface'
 import * as z from 'zod'
-import { protocolId } from '../../gossip/wire.ts'
 import type { Milliseconds, PeerId } from '../../mesh/mesh.ts'
 import { abortable, withChildSignal } from '../../util/signal.ts'
-import { timeoutSignal } from '../base/own-time.ts'
 import { systemClock } from '../base/system.ts'
 import type { Host } from '../host/host.ts'
-import { callTimeoutMs, firstPauseMs, lastPauseMs } from '../limits.ts'
+import { firstPauseMs, lastPauseMs } from '../limits.ts'
 import { call } from '../membership/json-call.ts'
 import { digestSchema } from '../membership/swarm-document.ts'
 import { type Sharing, shareWithMembers } from './share-with-members.ts'
@@ -104,13 +101,11 @@ export class FirstModelNotes {
   }
 
   async #ask(peer: PeerId, founder: PeerId): Promise<void> {
-    const connection = this.#host.links.connection(peer)
-    if (connection === undefined) return
-    const note = await call(connection, protocol, this.#own)
-    if (note !== undefined) return this.#hear(peer, note)
+    const result = await call(this.#host.links.connection(peer), protocol, this.#own)
+    if (result.kind === 'answered') return this.#hear(peer, result.answer)
     // Members of an earlier release must not outvote a founder that is yet to answer.
     const counts = peer === founder || this.#host.self === founder
-    if (counts && (await lacksProtocol(connection))) this.#hear(peer, { source: 'own' })
+    if (counts && result.kind === 'unsupported') this.#hear(peer, { source: 'own' })
   }
 
   #trustedNote({ founder, others, maxAttackers }: FirstModelQuery): FirstModelNote | undefined {
@@ -126,15 +121,4 @@ export class FirstModelNotes {
     const { digest } = this.#own
     if (digest !== undefined && note.digest !== undefined && note.digest !== digest) this.#onDifference(peer)
   }
-}
-
-/** Whether the other side runs an earlier release, or trains with a script. */
-function lacksProtocol(connection: Connection): Promise<boolean> {
-  return connection.newStream(protocolId(protocol.name), { signal: timeoutSignal(callTimeoutMs) }).then(
-    (stream) => {
-      stream.abort(new Error('no longer needed'))
-      return false
-    },
-    (error) => error instanceof Error && error.name === 'UnsupportedProtocolError',
-  )
 }

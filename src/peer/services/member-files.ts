@@ -22,7 +22,7 @@ import { openConnection, receiveFrames, sendFrames } from '../base/stream-io.ts'
 import { systemClock } from '../base/system.ts'
 import type { Host } from '../host/host.ts'
 import { callTimeoutMs, fileAllowance, fileFrameBytes, firstPauseMs, lastPauseMs } from '../limits.ts'
-import { serveRequests, withRequest } from '../membership/json-call.ts'
+import { answerOf, serveRequests, withRequest } from '../membership/json-call.ts'
 import { digestSchema } from '../membership/swarm-document.ts'
 
 /** The blocks in which first models are compared (file-blocks.ts). A request has one character for each. */
@@ -154,14 +154,10 @@ export function fileFetcher({ node, work }: Host): FetchFile {
           signal,
         )
       }
-      const isComplete =
-        connection &&
-        (await withRequest(
-          connection,
-          'file',
-          { name, offset: (part ?? download).length, blocks, digest },
-          read,
-        ))
+      const offset = (part ?? download).length
+      const isComplete = answerOf(
+        await withRequest(connection, 'file', { name, offset, blocks, digest }, read),
+      )
       signal.throwIfAborted()
       if (isComplete) return (part ?? memory).bytes
       await systemClock.sleep(pauseMs, { signal })

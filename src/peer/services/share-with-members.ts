@@ -25,9 +25,10 @@ export function shareWithMembers<Value>(
   { valueFor, onValue }: SharingOptions<Value>,
 ): Sharing {
   const heard = new Set<PeerId>()
-  /** The value of the last call on each connection, as JSON; empty if the call has failed. */
+  /** The value of the last call on each connection, as JSON, if that call was answered. */
   const told = new WeakMap<Connection, string>()
   const asked = new WeakSet<Connection>()
+  const refusing = new WeakSet<Connection>()
   let hasBegun = false
   const hear = (peer: PeerId, value: Value) => {
     heard.add(peer)
@@ -38,17 +39,23 @@ export function shareWithMembers<Value>(
     isReceiver: (peer) => host.gater.isMember(peer),
     async deliver(connection) {
       const peer: PeerId = connection.remotePeer.toString()
-      // A member whose release lacks the protocol is tried once. Any other member calls by itself when it is ready.
-      const isWanted = hasBegun && (heard.has(peer) || !told.has(connection))
+      // A member that lacks the protocol is tried once. If it is only starting, it calls by itself when it is ready.
+      const isWanted = hasBegun && (heard.has(peer) || !refusing.has(connection))
       if (!isWanted && !asked.has(connection)) return true
       const value = valueFor(peer)
       const text = JSON.stringify(value)
       if (!asked.has(connection) && told.get(connection) === text) return true
-      const answer = await call(connection, protocol, value)
+      told.delete(connection)
+      const result = await call(connection, protocol, value)
+      if (result.kind === 'failed') return false
       asked.delete(connection)
-      told.set(connection, answer === undefined ? '' : text)
-      if (answer !== undefined) hear(peer, answer)
-      return answer !== undefined
+      if (result.kind === 'unsupported') {
+        refusing.add(connection)
+        return false
+      }
+      told.set(connection, text)
+      hear(peer, result.answer)
+      return true
     },
   })
   return {

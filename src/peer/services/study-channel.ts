@@ -14,7 +14,7 @@ import { createHost, type Host } from '../host/host.ts'
 import { newIdentity } from '../identity.ts'
 import { maxAdmissionAnswerBytes } from '../limits.ts'
 import { fetchDocument } from '../membership/admission-client.ts'
-import { call, requestHandler } from '../membership/json-call.ts'
+import { answerOf, call, requestHandler } from '../membership/json-call.ts'
 import type { SwarmDocument } from '../membership/swarm-document.ts'
 import { dialFirst, withTimeout } from '../network/dial-first.ts'
 import { parseAddresses } from '../network/invitation.ts'
@@ -77,7 +77,7 @@ export async function openFounderChannel(address: string, signal: AbortSignal): 
       const connection =
         host.node.getConnections().find(isFresh) ??
         (await dialFirst(host.node, targets, { timeoutMs: dialTimeoutMs, signal }))
-      const answer = await abortable(call(connection, protocol, text), signal)
+      const answer = answerOf(await abortable(call(connection, protocol, text), signal))
       const bytes = (carried.get(connection) ?? 0) + text.length + (answer?.length ?? 0)
       carried.set(connection, bytes)
       if (bytes > maxConnectionBytes) connection.abort(new Error('no longer needed'))

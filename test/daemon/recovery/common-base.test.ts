@@ -3,6 +3,7 @@ import { test } from 'node:test'
 import { CommonBase } from '../../../src/daemon/recovery/common-base.ts'
 import { attestationOf } from '../../../src/daemon/recovery/model-digest.ts'
 import type { StepModel } from '../../../src/daemon/recovery/model-source.ts'
+import { answered, type CallResult, failed, unsupported } from '../../../src/peer/membership/json-call.ts'
 import { VirtualClock } from '../../../src/sim/virtual-clock.ts'
 
 const modelOf = (step: number, value = step): StepModel => ({ step, parameters: Float32Array.of(value) })
@@ -10,7 +11,7 @@ const members = ['self', 'equal', 'third', 'returning']
 const until = 60_000
 
 /** Decides on round 7. `thirdAt` gives the model of one member at each time. */
-async function decide(thirdAt: (ms: number) => StepModel, returnsIn = 7) {
+async function decide(thirdAt: (ms: number) => StepModel | CallResult<never>, returnsIn = 7) {
   const virtual = new VirtualClock()
   const clock = virtual.forMember(0)
   const base = new CommonBase({
@@ -19,9 +20,10 @@ async function decide(thirdAt: (ms: number) => StepModel, returnsIn = 7) {
     latestModel: () => modelOf(6),
     isConnected: () => true,
     firstStepOf: (peer) => (peer === 'returning' ? returnsIn : 1),
-    ask: async (peer) => ({
-      model: await attestationOf(peer === 'third' ? thirdAt(clock.now()) : modelOf(6)),
-    }),
+    async ask(peer) {
+      const held = peer === 'third' ? thirdAt(clock.now()) : modelOf(6)
+      return 'kind' in held ? held : answered({ model: await attestationOf(held) })
+    },
   })
   const { signal } = new AbortController()
   const rebases = await virtual.until(base.shouldRebase({ step: 7, usedStep: 6, until, signal }))
@@ -41,4 +43,13 @@ test('an attacker that has split the models cannot make members rebase by preten
 test('a member that is still combining gets the spare time of the round, and no more', async () => {
   assert.equal((await decide((ms) => modelOf(ms < until / 2 ? 5 : 6))).rebases, true)
   assert.equal((await decide((ms) => modelOf(ms < 2 * until ? 5 : 6))).rebases, false)
+})
+
+test('a failed call is no objection, unless it fails until the update is due', async () => {
+  assert.equal((await decide((ms) => (ms < 5_000 ? failed : modelOf(6)))).rebases, true)
+  assert.equal((await decide(() => failed)).rebases, false)
+})
+
+test('a member without attestations objects at once', async () => {
+  assert.equal((await decide((ms) => (ms === 0 ? unsupported : modelOf(6)))).rebases, false)
 })

@@ -1,18 +1,28 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { chooseEntryRound, type EntryOptions } from '../../../src/daemon/recovery/entry-round.ts'
+import { answered, failed } from '../../../src/peer/membership/json-call.ts'
 import { VirtualClock } from '../../../src/sim/virtual-clock.ts'
 
 interface Scene extends Partial<EntryOptions> {
+  readonly earliest?: number
   readonly yielded?: number
   /** When the member `far` is not connected. */
   readonly awayMs?: readonly [number, number]
   /** When the others complete round 6. */
   readonly doneMs?: number
+  readonly fails?: (peer: string, ms: number) => boolean
 }
 
 /** The others have completed round 6, and `fast` says that it has fixed its update of round 7. */
-function choose({ yielded = 0, awayMs: [fromMs, untilMs] = [0, 0], doneMs = 0, ...changes }: Scene = {}) {
+function choose({
+  yielded = 0,
+  awayMs: [fromMs, untilMs] = [0, 0],
+  doneMs = 0,
+  fails,
+  earliest = 7,
+  ...changes
+}: Scene = {}) {
   const virtual = new VirtualClock()
   const clock = virtual.forMember(0)
   const isConnected = (peer: string) => peer !== 'far' || clock.now() < fromMs || clock.now() >= untilMs
@@ -26,11 +36,12 @@ function choose({ yielded = 0, awayMs: [fromMs, untilMs] = [0, 0], doneMs = 0, .
     rules: { reached: 6, maySkipAlone: () => true },
     isActive: () => true,
     firstStepOf: (peer) => Number(isConnected(peer)),
-    ask: async (peer) => (isConnected(peer) ? answerOf(peer) : undefined),
+    ask: async (peer) =>
+      isConnected(peer) && !fails?.(peer, clock.now()) ? answered(answerOf(peer)) : failed,
     ...changes,
   }
   const { signal } = new AbortController()
-  return virtual.until(chooseEntryRound({ earliest: 7, yielded, enter() {}, signal }, options))
+  return virtual.until(chooseEntryRound({ earliest, yielded, enter() {}, signal }, options))
 }
 
 test('a member lets one round pass for an update that is already fixed, and no second one', async () => {
@@ -39,7 +50,7 @@ test('a member lets one round pass for an update that is already fixed, and no s
 })
 
 test('a member lets a second round pass if an honest member has fixed its update, and no third one', async () => {
-  const ask = async () => ({ model: { step: 6, digest: 'a' }, unawareStep: 7 })
+  const ask = async () => answered({ model: { step: 6, digest: 'a' }, unawareStep: 7 })
   assert.equal(await choose({ ask, yielded: 1 }), undefined)
   assert.equal(await choose({ ask, yielded: 2 }), 7)
 })
@@ -55,4 +66,13 @@ test('a member takes a round that needs it, but not because a connection is a li
 
 test('a connection that breaks for a moment does not end the wait for the model', async () => {
   assert.equal(await choose({ awayMs: [20_000, 35_000], doneMs: 60_000 }), undefined)
+})
+
+test('failed calls do not pass for members that are not training', async () => {
+  assert.equal(await choose({ earliest: 3, yielded: 2, fails: (_, ms) => ms < 60_000 }), 7)
+})
+
+test('a member whose calls always fail does not hold up a return', async () => {
+  for (const doneMs of [0, Number.POSITIVE_INFINITY])
+    assert.equal(await choose({ doneMs, fails: (peer) => peer === 'fast' }), 7)
 })

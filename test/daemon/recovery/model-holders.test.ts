@@ -2,13 +2,16 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ModelDownload } from '../../../src/daemon/recovery/model-download.ts'
 import { type ModelHoldersOptions, modelHolders } from '../../../src/daemon/recovery/model-holders.ts'
+import { answered, type CallResult, failed, unsupported } from '../../../src/peer/membership/json-call.ts'
 import type { AttestationAnswer } from '../../../src/peer/services/attestations.ts'
 import type { FileRequest } from '../../../src/peer/services/member-files.ts'
 import { VirtualClock } from '../../../src/sim/virtual-clock.ts'
 
 interface Holder {
-  /** Its answer from 10 s on. Before that, calls fail. */
+  /** Its answer from 10 s on. */
   readonly answer: AttestationAnswer | undefined
+  /** How calls end without that answer. */
+  readonly otherwise?: CallResult<never>
   /** When its file begins to arrive, with a model of step 7. */
   readonly fileAtMs: number
 }
@@ -16,7 +19,7 @@ interface Holder {
 /** A member without a trained model refuses its file, and the download tries again and again. */
 const never = 3_600_000
 
-async function attest({ answer, fileAtMs }: Holder) {
+async function attest({ answer, fileAtMs, otherwise = unsupported }: Holder) {
   const virtual = new VirtualClock()
   const clock = virtual.forMember(0)
   const downloads: FileRequest[] = []
@@ -26,7 +29,7 @@ async function attest({ answer, fileAtMs }: Holder) {
     clock,
     connected: () => new Set(['b']),
     greeter: { states: new Map([['b', { isGreeted: true }]]) } as unknown as ModelHoldersOptions['greeter'],
-    ask: async () => (clock.now() < 10_000 ? undefined : answer),
+    ask: async () => (clock.now() < 10_000 || !answer ? otherwise : answered(answer)),
     async fetchFile(_, request) {
       const { signal } = request
       downloads.push(request)
@@ -39,10 +42,11 @@ async function attest({ answer, fileAtMs }: Holder) {
   return { attestation, atMs: clock.now(), downloads, holders }
 }
 
-test('after a broken call, a member that serves no model is asked again', async () => {
+test('a member that is restarting and serves no model is asked again', async () => {
   for (const model of [{ step: 0, digest: 'ab' }, undefined]) {
     const { attestation, atMs, downloads } = await attest({ answer: { model }, fileAtMs: never })
-    assert.deepEqual([attestation, atMs], [model, 10_000])
+    assert.deepEqual(attestation, model)
+    assert.ok(atMs < 12_000)
     assert.ok(downloads[0]?.signal.aborted)
   }
 })
@@ -59,4 +63,10 @@ test('a member without attestations shows its step in one download, however slow
   const { attestation, downloads } = await attest({ answer: undefined, fileAtMs: 90_000 })
   assert.deepEqual(attestation, { step: 7, digest: undefined })
   assert.equal(downloads.length, 1)
+})
+
+test('a failed call is repeated, and does not pass for a release without attestations', async () => {
+  const model = { step: 7, digest: 'ab' }
+  const { attestation, downloads } = await attest({ answer: { model }, fileAtMs: 0, otherwise: failed })
+  assert.deepEqual([attestation, downloads], [model, []])
 })

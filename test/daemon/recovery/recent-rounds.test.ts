@@ -1,51 +1,77 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { RecentRounds } from '../../../src/daemon/recovery/recent-rounds.ts'
-import type { AttestationAnswer } from '../../../src/peer/services/attestations.ts'
+import { RecentRounds, type Witnesses } from '../../../src/daemon/recovery/recent-rounds.ts'
+import { answered, failed, unsupported } from '../../../src/peer/membership/json-call.ts'
 import { VirtualClock } from '../../../src/sim/virtual-clock.ts'
 
 const trainers = ['self', 'a', 'b', 'c']
 const inputs = { senders: '0111', isOutage: false, digest: 'ab' }
+const agreed = { ...inputs, senders: ['a', 'b', 'c'] }
+const graceMs = 2_500
+const { signal } = new AbortController()
 
-/** One member answers at once. The first call to each other one ends with `failure`, after the grace period. */
-async function askOthers(failure: AttestationAnswer | undefined, isConnectedAt: (ms: number) => boolean) {
+function scene() {
   const virtual = new VirtualClock()
   const clock = virtual.forMember(0)
-  const ask = async (peer: string) => {
-    if (peer === 'a' || clock.now() > 0) return { inputs }
-    await clock.sleep(3_000)
-    return failure
-  }
-  const witnesses = {
-    ...{ self: 'self', trainers, f: 1, quorum: 3, graceMs: 2_500, clock, ask },
-    isConnected: () => isConnectedAt(clock.now()),
+  const usual = {
+    self: 'self',
+    trainers,
+    f: 1,
+    quorum: 3,
+    graceMs,
+    clock,
+    isConnected: () => true,
     firstStepOf: () => 1,
   }
-  return virtual.until(new RecentRounds(witnesses, 0, 8).ofOthers(2, new AbortController().signal))
+  const member = (ask: Witnesses['ask'], changes: Partial<Witnesses> = {}) =>
+    new RecentRounds({ ...usual, ask, ...changes }, 0, 8)
+  return { virtual, clock, member }
 }
 
-test('a broken call does not count as a member that knows no inputs', async () => {
-  const agreed = { ...inputs, senders: ['a', 'b', 'c'] }
-  assert.deepEqual(await askOthers({}, () => true), agreed)
-  assert.deepEqual(await askOthers(undefined, (ms) => ms <= 3_000 || ms >= 3_100), agreed)
+test('failed calls do not count as members that know no inputs, however long they fail', async () => {
+  const { virtual, clock, member } = scene()
+  const rounds = member(async (peer) =>
+    peer === 'a' || clock.now() > 100_000 ? answered({ inputs }) : failed,
+  )
+  assert.deepEqual(await virtual.until(rounds.ofOthers(2, signal)), agreed)
 })
 
-test('members that refuse the call, or lack that round, are not waited for', async () => {
-  for (const answer of [undefined, { unawareStep: 1 }])
-    assert.equal(await askOthers(answer, () => true), undefined)
+test('a member that refuses, fails, lacks the round or claims the first turn delays only briefly', async () => {
+  for (const result of [unsupported, failed, answered({}), answered({ turn: 0 })]) {
+    const { virtual, clock, member } = scene()
+    const rounds = member(async (peer) =>
+      peer === 'a' ? result : answered({ inputs: { ...inputs, digest: peer } }),
+    )
+    assert.equal(await virtual.until(rounds.ofOthers(2, signal, true)), undefined)
+    assert.ok(clock.now() < 4 * graceMs)
+  }
+})
+
+test('a member that reaches nobody does not conclude that its own inputs were right', async () => {
+  const { virtual, member } = scene()
+  const rounds = member(async () => failed, { isConnected: () => false })
+  rounds.add(2, agreed)
+  assert.equal(await virtual.until(rounds.hasDivergedIn(2, signal)), true)
+})
+
+test('members that ask each other take turns, so the late one gets the inputs of the others', async () => {
+  const { virtual, clock, member } = scene()
+  const ask: Witnesses['ask'] = async (peer) => answered(all.get(peer)?.attest({ step: 2, changes: 0 }) ?? {})
+  const all = new Map(trainers.map((self) => [self, member(ask, { self })]))
+  const endRound = async ([peer, rounds]: [string, RecentRounds]) => {
+    const isLate = peer === 'self'
+    const theirs = peer === 'a' ? undefined : await rounds.ofOthers(2, signal, isLate)
+    rounds.add(2, theirs ?? { ...agreed, isOutage: isLate })
+  }
+  await virtual.until(Promise.all([...all].map(endRound)))
+  for (const rounds of all.values()) assert.deepEqual(rounds.own(2), agreed)
+  assert.ok(clock.now() < graceMs)
 })
 
 test('a liar that names the true updates cannot choose the rule for outages', async () => {
   for (const liar of ['a', 'b', 'c']) {
-    const virtual = new VirtualClock()
-    const witnesses = {
-      ...{ self: 'self', trainers, f: 1, quorum: 3, graceMs: 2_500, clock: virtual.forMember(0) },
-      ask: async (peer: string) => ({ inputs: { ...inputs, isOutage: peer === liar } }),
-      isConnected: () => true,
-      firstStepOf: () => 1,
-    }
-    const rounds = new RecentRounds(witnesses, 0, 8)
-    const agreed = await virtual.until(rounds.ofOthers(2, new AbortController().signal))
-    assert.equal(agreed?.isOutage, false, liar)
+    const { virtual, member } = scene()
+    const rounds = member(async (peer) => answered({ inputs: { ...inputs, isOutage: peer === liar } }))
+    assert.deepEqual(await virtual.until(rounds.ofOthers(2, signal)), agreed, liar)
   }
 })

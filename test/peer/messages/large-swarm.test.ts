@@ -9,7 +9,7 @@ import type { DescribeTag, Tag } from '../../../src/mesh/mesh.ts'
 import { gossipHeartbeats } from '../../../src/mesh/relay-times.ts'
 import { formatTag } from '../../../src/mesh/tag.ts'
 import { sendFrame } from '../../../src/peer/base/stream-io.ts'
-import { call } from '../../../src/peer/membership/json-call.ts'
+import { answerOf, call } from '../../../src/peer/membership/json-call.ts'
 import { inventoryProtocol } from '../../../src/peer/messages/inventory.ts'
 import { toHex } from '../../../src/util/digest.ts'
 import {
@@ -284,7 +284,7 @@ test('an inventory with invalid tags, or of another roster, gets no request', op
   await connect(holder.host, receiver.host)
   const connection = holder.host.links.connection(receiver.host.self) ?? assert.fail()
   const offer = async (digest: string, tag: string) =>
-    (await call(connection, inventoryProtocol, { roster: digest, tags: [[tag, 'BAA=', '']] }))?.wanted
+    answerOf(await call(connection, inventoryProtocol, { roster: digest, tags: [[tag, 'BAA=', '']] }))?.wanted
   assert.deepEqual(await offer(toHex(roster.digest), formatTag(value(1))), [[0, 'BAA=']])
   assert.deepEqual(await offer(toHex(roster.digest), 'no tag'), [])
   assert.deepEqual(await offer('0'.repeat(64), formatTag(value(1))), [])

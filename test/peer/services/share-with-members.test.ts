@@ -7,7 +7,7 @@ import { dialOnly, startMembers, webSocket } from '../network/members.ts'
 
 const protocol = { name: 'note', request: z.int(), answer: z.int(), maxBytes: 16 } as const
 
-async function pair(t: TestContext) {
+async function pair(t: TestContext, isServing = true) {
   const [a, b] = await startMembers(t, dialOnly, webSocket)
   await connect(a, b)
   const state = { value: 1, failures: 0, received: [] as number[] }
@@ -19,7 +19,7 @@ async function pair(t: TestContext) {
       if (state.failures-- > 0) throw new Error('not ready')
     },
   })
-  await receiver.serve()
+  if (isServing) await receiver.serve()
   const tell = (...values: number[]) => {
     for (const value of values) {
       state.value = value
@@ -29,7 +29,7 @@ async function pair(t: TestContext) {
   }
   const calls = (count: number) =>
     sender.settled(t.signal, { isAwaited: () => state.received.length < count })
-  return { a, b, state, sender, tell, calls }
+  return { a, b, state, sender, receiver, tell, calls }
 }
 
 test('only the latest news are sent, and again after a failure and on a new connection', async (t) => {
@@ -45,11 +45,20 @@ test('only the latest news are sent, and again after a failure and on a new conn
   assert.deepEqual(state.received, [1, 3, 4, 4, 4])
 })
 
-test('a member that has never answered is tried once, and then only on request', async (t) => {
-  const { b, state, sender, tell } = await pair(t)
-  state.failures = 9
-  for (const value of [1, 2, 3]) await tell(value)
+test('a first call that fails is repeated', { timeout: 20_000 }, async (t) => {
+  const { state, tell, calls } = await pair(t)
+  state.failures = 2
+  await tell(1)
+  await calls(3)
+  assert.deepEqual(state.received, [1, 1, 1])
+})
+
+test('a member that lacks the protocol is tried once, and then only on request', async (t) => {
+  const { b, state, sender, receiver, tell } = await pair(t, false)
+  await tell(1)
+  await receiver.serve()
+  for (const value of [2, 3]) await tell(value)
   sender.ask(b.self)
   await sender.settled(t.signal)
-  assert.deepEqual(state.received, [1, 3])
+  assert.deepEqual(state.received, [3])
 })
