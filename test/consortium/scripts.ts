@@ -56,8 +56,12 @@ export class Scripts {
         if (crash !== undefined && round >= crash.round) health = 'restarting'
         const gradient = await learner.gradient(options)
         await setTimeout(trainingMsOf(consortium, site, round))
-        log.endTraining(site)
         return gradient
+      },
+      // A daemon applies zeros to a round for which it holds back a late result.
+      apply: (direction, step) => {
+        if (direction.some((value) => value !== 0)) log.endTraining(site)
+        return learner.apply(direction, step)
       },
     })
     const script = scriptModelOf(consortium)

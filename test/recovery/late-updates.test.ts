@@ -35,3 +35,13 @@ test('a member that ends a round after the others does not use an update that ca
   assert.ok(!run.log.result(0, 1)?.counted.includes(5))
   assert.ok((await checkReturns(run)).includes('checked: rounds from one model'))
 })
+
+test('a script that is always a little over the limit counts in every second round', async () => {
+  const { log } = await playOnDaemons({
+    ...{ seed: 1, f: 1, rounds: 4, dimension: 24, roundLimitMs: 20_000, accidents: [] },
+    sites: [15_000, 15_000, 15_000, 34_000].map((trainingMs) => ({ role: 'trainer', trainingMs, size: 100 })),
+  })
+  const trained = [1, 2, 3, 4].filter((round) => log.hasTrained(3, round))
+  assert.deepEqual(trained, [2, 4])
+  for (const round of trained) assert.deepEqual(log.result(0, round)?.counted, [0, 1, 2, 3])
+})

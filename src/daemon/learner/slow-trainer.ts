@@ -6,12 +6,21 @@ import { type Log, logLineOf } from '../../util/log.ts'
 import { withChildSignal } from '../../util/signal.ts'
 import { daemonError } from '../errors.ts'
 
+/**
+ * What a step has got from the script:
+ * - `answered`: its result;
+ * - `late`: nothing, because the result came after the others had closed the round. The next round gets it;
+ * - `overtaken`: nothing, because the script is still working or restarting.
+ */
+export type ScriptOutcome = 'answered' | 'late' | 'overtaken'
+
 export interface SlowTrainerOptions {
   readonly mesh: Pick<Mesh, 'self' | 'listen'>
   /** The largest number of attackers among all members, including servers. */
   readonly maxAttackers: number
-  /** Called when the script has answered in `step`, or when the step goes on without its answer. */
-  readonly onStep?: (step: Step, hasAnswered: boolean) => void
+  /** Whether an update would be too late for the current round. @default never */
+  readonly isRoundClosed?: () => boolean
+  readonly onStep?: (step: Step, outcome: ScriptOutcome) => void
   /** Whether the swarm's rounds have a limit, which the warning then advises to raise. @default false */
   readonly hasRoundLimit?: boolean
   readonly log: Log
@@ -22,11 +31,19 @@ export interface SlowTrainerOptions {
  * Wraps `learner` so that a slow training script cannot leave this peer behind the swarm for good.
  *
  * When at least `maxAttackers` + 1 other members have finished the step, `gradient` stops waiting for the script and
- * returns zeros. The script's late gradient is used in a later step.
+ * returns zeros. The script's late gradient is used once, in the first later step that is still open.
  */
 export function tolerateSlowTrainer(
   learner: Learner & Pick<ExternalLearner, 'descend' | 'script'>,
-  { mesh, maxAttackers, onStep, hasRoundLimit = false, log, signal: parent }: SlowTrainerOptions,
+  {
+    mesh,
+    maxAttackers,
+    isRoundClosed = () => false,
+    onStep,
+    hasRoundLimit = false,
+    log,
+    signal: parent,
+  }: SlowTrainerOptions,
 ): Learner {
   let pending: Promise<Float32Array | undefined> | undefined
   let isWaiting = false
@@ -61,10 +78,15 @@ export function tolerateSlowTrainer(
         hasWarned = true
       }
       missedSteps += 1
-      onStep?.(step, false)
+      onStep?.(step, 'overtaken')
       return undefined
     }
     const { gradient } = result
+    if (gradient !== undefined && isRoundClosed()) {
+      missedSteps += 1
+      onStep?.(step, 'late')
+      return undefined
+    }
     pending = undefined
     if (missedSteps > 0) {
       log.info('the trainer has answered', { step, missedSteps })
@@ -75,7 +97,7 @@ export function tolerateSlowTrainer(
     hasWarned = false
     // An earlier step has already used a training that leaves no gradient.
     if (gradient === undefined && isEarlier) return answer(options, train)
-    onStep?.(step, true)
+    onStep?.(step, 'answered')
     return gradient
   }
 
@@ -88,7 +110,7 @@ export function tolerateSlowTrainer(
       (async ({ batches, step, signal }: StepsOptions) => {
         for (const batch of batches) {
           if (signal?.aborted) return
-          const late = await answer(batch, () => descend(batch, () => !isWaiting))
+          const late = await answer(batch, () => descend(batch, () => !isWaiting || isRoundClosed()))
           if (late !== undefined) await learner.apply(late, step)
         }
       }),

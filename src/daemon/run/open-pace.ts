@@ -16,6 +16,7 @@ import type { CodedError } from '../../util/coded-error.ts'
 import type { MissCause } from '../../util/format.ts'
 import { logLineOf } from '../../util/log.ts'
 import { daemonError } from '../errors.ts'
+import type { ScriptOutcome } from '../learner/slow-trainer.ts'
 import type { KnownSwarm } from '../membership/find-swarm.ts'
 import type { GatheredSwarm } from '../membership/gather-members.ts'
 import type { PeerContext } from '../start/open-peer.ts'
@@ -30,7 +31,7 @@ export interface Pace {
   /** The members whose claimed size has made this peer wait in vain. */
   readonly warnings: readonly CodedError[]
   /** Records that the script has answered in `step`, or that this peer goes on without its answer. */
-  readonly onScriptStep: (step: Step, hasAnswered: boolean) => void
+  readonly onScriptStep: (step: Step, outcome: ScriptOutcome) => void
   /** Completes this peer's counts after its last step, and sends them before the others write their reports. */
   readonly onEnd: () => void
   /** Stores and announces a change of the operator's votes. @throws DAEMON_NO_ROUND_LIMIT */
@@ -129,7 +130,8 @@ export async function openPace(
     patience,
     rounds,
     warnings,
-    onScriptStep(step, hasAnswered) {
+    onScriptStep(step, outcome) {
+      const hasAnswered = outcome !== 'overtaken'
       markSkippedUpTo(step - 1)
       // A private script that fails answers with zeros.
       const health = script?.health?.() ?? 'sound'
@@ -137,7 +139,7 @@ export async function openPace(
       const isSound = hasAnswered && health === 'sound'
       const hasSkipped = isSound && !isPrivate && script instanceof Trainer && script.hasSkipped
       if (isSound) answeredStep = step
-      if (isSound && !hasSkipped) trainedStep = step
+      if (isSound && !hasSkipped && outcome !== 'late') trainedStep = step
       if (trainedStep === step) tracker.histories.addTrained(step)
       // Earlier releases drop a note with an unknown cause, so a skipped round has none of its own.
       else tracker.histories.addUntrained(step, hasSkipped ? 'left' : cause)

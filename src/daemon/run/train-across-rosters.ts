@@ -367,6 +367,7 @@ async function loadLearner(run: Run, term: Term): Promise<OpenedLearner> {
         tolerateSlowTrainer(script, {
           mesh: currentMesh(run, term),
           maxAttackers,
+          isRoundClosed: () => run.pace.rounds.isRoundClosed,
           onStep: run.pace.onScriptStep,
           hasRoundLimit: usesCommitments(swarm.plan),
           log,

@@ -8,7 +8,7 @@ import type { Patience } from '../../mesh/patience.ts'
 import type { Quorums } from '../../mesh/quorums.ts'
 import type { WorkStatement } from '../../mesh/waiting/member-table.ts'
 import { RoundPace } from '../../mesh/waiting/round-pace.ts'
-import type { Wait } from '../../mesh/waiting/round-wait.ts'
+import type { RoundWait, Wait } from '../../mesh/waiting/round-wait.ts'
 import type { RoundWaiting } from '../../mesh/waiting/round-waiting.ts'
 import {
   agreedLimitMs,
@@ -57,6 +57,7 @@ export class DaemonWaiting implements WaitSource {
   readonly #options: DaemonWaitingOptions
   readonly #watchers = new Set<() => void>()
   #term: (WaitingTerm & { readonly pace: RoundPace }) | undefined
+  #round: Pick<RoundWait, 'isClosing'> | undefined
   #wait: Wait | undefined
   #lastWait: Wait | undefined
   /** When each member was last known to exchange models. */
@@ -78,6 +79,11 @@ export class DaemonWaiting implements WaitSource {
     const { tracker } = this.#options
     if (!tracker.isTakingPart && (tracker.isStalled || this.#term?.rules?.isFloorLost)) return false
     return this.work.elapsedMs(systemClock.now()) <= this.#overdueAfterMs
+  }
+
+  /** Whether the others have closed the round for which this member trains. */
+  get isRoundClosed(): boolean {
+    return this.isInUse && this.#round?.isClosing === true
   }
 
   get wait(): Wait | undefined {
@@ -121,6 +127,9 @@ export class DaemonWaiting implements WaitSource {
       // An attacker that withholds its hello or its attestation delays a member's start by this time.
       startSpreadMs: isPatient ? term.readyTimeoutMs : 0,
       work: this.work,
+      onRound: (round) => {
+        this.#round = round
+      },
       onWait: (wait) => {
         this.#review()
         this.#wait = wait

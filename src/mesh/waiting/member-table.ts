@@ -31,8 +31,6 @@ interface Row {
   idleSince: Milliseconds | undefined
   /** The latest step in which it has committed to an update. */
   committed: Step
-  /** The latest step during which it has been disconnected. */
-  disconnectedIn: Step
 }
 
 export const never = Number.POSITIVE_INFINITY
@@ -42,6 +40,7 @@ export class MemberTable {
   readonly #options: MemberTableOptions
   readonly #rows: ReadonlyMap<PeerId, Row>
   #reached: Step = 0
+  #resumedAt: Milliseconds = longAgo
 
   constructor(options: MemberTableOptions) {
     this.#options = options
@@ -51,7 +50,6 @@ export class MemberTable {
       heardAt: longAgo,
       idleSince: undefined,
       committed: 0,
-      disconnectedIn: 0,
     }
     this.#rows = new Map(options.quorums.members.map((peer) => [peer, { ...unknown }]))
   }
@@ -67,9 +65,19 @@ export class MemberTable {
     return trainers.filter((peer) => this.#rowOf(peer).committed > step).length >= honestMajority
   }
 
+  /** When a pause for lack of connections has ended. The other members may be about to reconnect too. */
+  get resumedAt(): Milliseconds {
+    return this.#resumedAt
+  }
+
+  /** Without a quorum of connections, the outage may be this member's own. That time counts as nobody's silence. */
   setConnected(connected: ReadonlySet<PeerId>, now: Milliseconds): void {
+    const { trainers, allButF } = this.#options.quorums
+    const wasCutOff = trainers.filter((peer) => this.isConnected(peer)).length < allButF
     for (const [peer, row] of this.#rows) {
-      if (row.isConnected) row.lostAt = now
+      const isExcused = wasCutOff && row.lostAt !== longAgo
+      if (isExcused) this.#resumedAt = now
+      if (row.isConnected || isExcused) row.lostAt = now
       row.isConnected = connected.has(peer)
     }
   }
@@ -79,7 +87,6 @@ export class MemberTable {
     for (const [peer, row] of this.#rows) {
       const isIdle = row.isConnected && this.#options.statementOf(peer, step) === 'idle'
       row.idleSince = isIdle ? (row.idleSince ?? now) : undefined
-      if (!row.isConnected) row.disconnectedIn = step
     }
   }
 
@@ -132,11 +139,6 @@ export class MemberTable {
   /** Whether `peer` is disconnected, or takes no part in `round` by its own word. */
   isAbsent(peer: PeerId, round: Step): boolean {
     return !this.isConnected(peer) || this.#options.statementOf(peer, round) !== 'working'
-  }
-
-  /** Like `isAbsent`, even if `peer` has reconnected since. Members end a round at different times, but must count alike. */
-  wasAbsent(peer: PeerId, round: Step): boolean {
-    return this.#rowOf(peer).disconnectedIn === round || this.isAbsent(peer, round)
   }
 
   #rowOf(peer: PeerId): Row {

@@ -192,7 +192,7 @@ export class RoundWait {
 
   #decideCommitments(now: Milliseconds): Decision {
     const { members, updateQuorum, limitMs } = this.#rules
-    const startedBy = this.#timetable
+    const startedBy = Math.max(this.#timetable, members.resumedAt)
     const wait = this.#gather(
       {
         why: 'commitments',
@@ -237,14 +237,14 @@ export class RoundWait {
   }
 
   #decideUpdates(now: Milliseconds): Decision {
-    const { quorums, members, updateQuorum } = this.#rules
+    const { quorums, members, times, updateQuorum } = this.#rules
     const wait = this.#gather(
       {
         why: 'updates',
         received: this.#admitsLate ? this.#revealed : this.#accepted,
         quorum: updateQuorum,
-        lateSince: this.#stageSince,
-        dueAt: this.#timetable,
+        lateSince: Math.max(this.#stageSince, members.resumedAt),
+        dueAt: Math.max(this.#timetable, members.resumedAt + times.updatesMs),
         awaitedUntil: (peer) =>
           this.#isDecided(peer) || !quorums.isTrainer(peer)
             ? undefined

@@ -1,7 +1,7 @@
 /** What the rounds with commitments get from the process that runs them, and what they tell it. */
 import type { Milliseconds, PeerId, Step } from '../mesh.ts'
 import type { WorkStatement } from './member-table.ts'
-import type { Wait } from './round-wait.ts'
+import type { RoundWait, Wait } from './round-wait.ts'
 import type { LimitWishes, WaitSettings } from './wait-times.ts'
 import type { WorkTimer } from './work-timer.ts'
 
@@ -19,6 +19,8 @@ export interface RoundWaiting {
   readonly startSpreadMs?: Milliseconds
   /** @default a timer that ends with this call of the protocol */
   readonly work?: WorkTimer
+  /** Gets each round for which this member has the model. */
+  readonly onRound?: (round: Pick<RoundWait, 'isClosing'>) => void
   /** Gets each decision to wait, and undefined when the wait is over. */
   readonly onWait?: (wait: Wait | undefined) => void
 }

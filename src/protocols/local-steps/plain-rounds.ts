@@ -58,10 +58,6 @@ export class PlainRounds implements RoundExchange {
     return (await this.#collectUpdates(step, update)) && this.#waitUntilApplicable(step)
   }
 
-  isAbsent(): boolean {
-    return true
-  }
-
   agreeAfter<T>(step: Step, agree: Agree<T>): Promise<T | undefined> {
     const { steps, signal } = this.#options
     if (step === steps) return agree({ signal })

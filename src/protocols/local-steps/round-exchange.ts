@@ -1,6 +1,6 @@
 /** How the members of robust local steps exchange their vectors and wait for each other: with commitments or without. */
 import type { AgreementOptions } from '../../agreement/averaging-agreement.ts'
-import type { Milliseconds, PeerId, Step } from '../../mesh/mesh.ts'
+import type { Milliseconds, Step } from '../../mesh/mesh.ts'
 
 export type AgreementWay = Pick<AgreementOptions, 'exchange' | 'signal'>
 export type Agree<T> = (way: AgreementWay) => Promise<T>
@@ -32,8 +32,6 @@ export interface RoundExchange {
    * left this member behind.
    */
   exchangeUpdates(step: Step, update: Uint8Array): Promise<boolean>
-  /** Whether a trainer that is missing in `step` counts towards an outage (round-rule.ts). */
-  isAbsent(peer: PeerId, step: Step): boolean
   /** Runs the agreements after `step`. Returns undefined if the others have moved on, but never after the last step. */
   agreeAfter<T>(step: Step, agree: Agree<T>): Promise<T | undefined>
 }

@@ -21,22 +21,18 @@ function outageRule({ weighsSizes = false }: AgreementRule): AgreementRule {
 
 /**
  * Whether a round with that many updates counts as an outage. Two conditions must hold:
- * - The absent members use up all faults that the swarm has declared. So attackers cannot weaken the rule by staying
+ * - The missing members use up all faults that the swarm has declared. So attackers cannot weaken the rule by staying
  *   silent, and still attack it.
  * - Fewer updates are left than the 3f+1 of the smallest complete swarm.
  *
- * @param absent the number of missing trainers that are disconnected, or skip the round by their own word
+ * Why an update is missing must not matter: members see connections and scripts at different moments.
  */
-export function isOutage(
-  plan: ProtocolPlan,
-  updates: number,
-  absent = trainerCount(plan) - updates,
-): boolean {
+export function isOutage(plan: ProtocolPlan, updates: number): boolean {
   const { f, late, rule } = plan
   return (
     hasBehaviour(plan, 'outageRule') &&
     rule.isReplacedInOutage === true &&
-    absent >= f + late &&
+    trainerCount(plan) - updates >= f + late &&
     updates <= 3 * f
   )
 }
@@ -47,10 +43,9 @@ export interface RoundRule {
   readonly leeway?: Leeway
 }
 
-export function roundRule(plan: ProtocolPlan, updates: number, absent?: number): RoundRule {
+export function roundRule(plan: ProtocolPlan, isInOutage: boolean): RoundRule {
   const { n, rule, dimension, buffers = 0, tables = [] } = plan
-  if (isOutage(plan, updates, absent))
-    return { rule: outageRule(rule), leeway: { n, tables, widened: dimension - buffers } }
+  if (isInOutage) return { rule: outageRule(rule), leeway: { n, tables, widened: dimension - buffers } }
   return tables.length > 0 ? { rule, leeway: { n, tables } } : { rule }
 }
 
@@ -59,7 +54,7 @@ export function asInRounds(plan: ProtocolPlan): AgreementRule {
   return {
     ...plan.rule,
     aggregate(vectors, ...others) {
-      const { rule, leeway } = roundRule(plan, vectors.length)
+      const { rule, leeway } = roundRule(plan, isOutage(plan, vectors.length))
       return leeway ? withLeeway(rule, leeway)(vectors, ...others) : rule.aggregate(vectors, ...others)
     },
   }

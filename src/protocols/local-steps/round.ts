@@ -161,7 +161,7 @@ export function approachOthers(
 }
 
 async function applyRule(
-  { mesh, positions, exchange, timer, store, options }: LocalStepsRun,
+  { mesh, positions, timer, store, options }: LocalStepsRun,
   step: Step,
   w: Float32Array,
   memory?: RoundMemory,
@@ -183,16 +183,15 @@ async function applyRule(
   }
   reportWork(onProgress, { step, phase: updateTags.phase, doing: 'rule' })
   const sizes = rule.weighsSizes ? moved.map(({ peer, size }) => options.sizes?.get(peer) ?? size) : undefined
-  const absent = differences.missing.filter((peer) => inputs?.isOutage ?? exchange.isAbsent(peer, step))
+  // Members of 0.7.0 may have chosen the usual rule for the same updates.
+  const isInOutage = isOutage(options, moved.length) && inputs?.isOutage !== false
   if (memory)
     options.returns?.noteInputs(step, {
       senders: [...present],
       digest: positions.digestOf([...present]),
-      isOutage: isOutage(options, moved.length, absent.length),
+      isOutage: isInOutage,
     })
-  const { rule: chosen, leeway }: RoundRule = memory
-    ? roundRule(options, moved.length, absent.length)
-    : { rule }
+  const { rule: chosen, leeway }: RoundRule = memory ? roundRule(options, isInOutage) : { rule }
   // A user's rule with state has no result outside its rounds.
   const stateless = rule.startWithState ? fallbackRule : chosen
   const current = past

@@ -9,7 +9,7 @@ import { simulate } from '../../../src/sim/world.ts'
 import { createLog } from '../../../src/util/log.ts'
 
 /** Four members, of which one may attack. The first one's trainer answers when the test lets it. */
-function slowPeer(buffers = 0) {
+function slowPeer(buffers = 0, isRoundClosed = () => false) {
   const describe = () => () => ({ maxBytes: 8, codec: bytes, audience: 'all' }) as const
   const { clock, meshes } = simulate({ n: 4, seed: 1, describe })
   const [mesh, ...others] = meshes as readonly Mesh[] as [Mesh, ...Mesh[]]
@@ -42,7 +42,7 @@ function slowPeer(buffers = 0) {
     write: (line) => warnings.push(JSON.parse(line).code),
   })
   const { signal } = new AbortController()
-  const learner = tolerateSlowTrainer(trainer, { mesh, maxAttackers: 1, log, signal })
+  const learner = tolerateSlowTrainer(trainer, { mesh, maxAttackers: 1, isRoundClosed, log, signal })
   const publish = (member: number, step: number, phase: string) =>
     others[member]?.publish({ step, phase, kind: 'word', round: 0 }, Uint8Array.of(1))
   return { clock, learner, answer, requests, warnings, publish }
@@ -112,4 +112,18 @@ test('steps in place apply a late answer in the next round, and only once', asyn
   assert.deepEqual(await takeStep(2), [-1, -2])
   assert.deepEqual(await takeStep(3), [-2, -4])
   assert.deepEqual(requests, [1, 3])
+})
+
+test('an answer for a closed round stays out of that round, and enters the next open one once', async () => {
+  let isClosed = false
+  const { learner, answer, requests } = slowPeer(0, () => isClosed)
+  answer.resolve(Float32Array.of(1, 2))
+  const weights = []
+  for (const step of [1, 2, 3, 4]) {
+    isClosed = step <= 2
+    await learner.takeSteps?.({ batches: [{ step }], step })
+    weights.push((await learner.parameters())[0])
+  }
+  assert.deepEqual(weights, [0, 0, -1, -2])
+  assert.deepEqual(requests, [1, 4])
 })

@@ -33,9 +33,16 @@ test('a member that was never connected is not awaited', () => {
 
 test('the time for a disconnected member counts from the loss of its own connection', () => {
   const table = tableOf()
-  table.setConnected(new Set('ac'), 100)
+  table.setConnected(new Set('acd'), 100)
   table.setConnected(new Set('a'), 200)
   assert.equal(table.awaitedUntil('b', 1), 100 + silence)
+})
+
+test('silence counts anew after a time without a quorum of connections, except for a forgotten member', () => {
+  const table = tableOf()
+  table.setConnected(new Set('a'), 100)
+  table.setConnected(new Set('ac'), 5 * silence)
+  assert.deepEqual([table.awaitedUntil('b', 1), table.awaitedUntil('d', 1)], [6 * silence, notAwaited])
 })
 
 test('a message through others renews the wait for a member, but not that for its connection', () => {
@@ -96,7 +103,7 @@ test('a member that has stopped cleanly is not awaited', () => {
   assert.deepEqual([table.awaitedUntil('b', 1), table.reconnectsUntil('b', 1)], [notAwaited, notAwaited])
 })
 
-test('only members that are disconnected or not awaited count towards an outage', () => {
+test('only members that are disconnected or not awaited are absent', () => {
   const table = tableOf((peer) => (({ b: 'idle', c: 'skips' }) as const)[peer as string] ?? 'working')
   table.readStatements(1, 0)
   table.readStatements(1, grace)

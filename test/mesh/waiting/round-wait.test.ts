@@ -40,8 +40,8 @@ class Round {
     this.connectAllBut('')
   }
 
-  connectAllBut(peers: string): void {
-    this.members.setConnected(new Set(quorums.members.filter((peer) => !peers.includes(peer))), t0)
+  connectAllBut(peers: string, now = t0): void {
+    this.members.setConnected(new Set(quorums.members.filter((peer) => !peers.includes(peer))), now)
   }
 
   skip(peers: string): void {
@@ -390,4 +390,25 @@ test('with a quorum of positions, the download of a further one gets the rest of
   wait.addQuorumOfPositions()
   assert.equal(wait.decide(t0 + X - 1).is, 'wait')
   assert.deepEqual(wait.decide(t0 + X), { is: 'go', to: 'aggregate' })
+})
+
+test('after a shared outage beyond the deadline, the first quorum waits for the members that reconnect later', () => {
+  const round = new Round()
+  const waitAfterOutage = (until: number) => {
+    round.connectAllBut('bcdefg', until - 2 * closingDue)
+    round.connectAllBut('g', until)
+    const { why, peers, lateSince, dueAt } = round.wait.decide(until) as Wait
+    return [why, peers, lateSince - until, dueAt - until]
+  }
+  round.wait.awaitCommitments(X, t0)
+  round.commit('abcdefz')
+  const healedAt = 3 * closingDue
+  assert.deepEqual(waitAfterOutage(healedAt), ['commitments', ['g'], 0, L])
+  round.close('bcdef', healedAt)
+  round.assertGoes('reveal', healedAt)
+  round.assertGoes('close', healedAt + delta)
+  round.assertGoes('admit-late', healedAt + X)
+  round.reveal('abcdef')
+  round.accept('abcdef')
+  assert.deepEqual(waitAfterOutage(2 * healedAt), ['updates', ['g'], 0, X])
 })

@@ -124,7 +124,9 @@ export class CommittedRounds implements RoundExchange {
       this.#roundSince = now
       this.#pace.work.start(now)
     }
-    return !this.#roundOf(step).wait.isClosing
+    const { wait } = this.#roundOf(step)
+    this.#waiting.onRound?.(wait)
+    return !wait.isClosing
   }
 
   endTraining(): void {
@@ -140,10 +142,6 @@ export class CommittedRounds implements RoundExchange {
     this.#pace.addRound(now - this.#roundSince)
     this.#roundSince = now
     return isComplete
-  }
-
-  isAbsent(peer: PeerId, step: Step): boolean {
-    return this.#members.wasAbsent(peer, step)
   }
 
   async agreeAfter<T>(step: Step, agree: Agree<T>): Promise<T | undefined> {

@@ -1,8 +1,8 @@
 /**
  * Lets a member compute rounds exactly as the others did, although it was cut off, late, or downloading their model.
  *
- * Its own view of such a round is no guide: it has updates that came too late for the others, and does not count itself
- * as absent. So it asks them for the round's inputs. Among f + 1 equal answers, one is an honest member's.
+ * Its own view of such a round is no guide: it has updates that came too late for the others. So it asks them for
+ * the round's inputs. Among f + 1 equal answers, one is an honest member's.
  */
 
 import { waitingCallback } from '../../../agreement/step-report.ts'

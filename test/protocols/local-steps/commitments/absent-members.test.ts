@@ -1,4 +1,4 @@
-/** The rule for outages counts only members that are disconnected or not awaited: docs/reference/WAITING-REFERENCE.md. */
+/** The rule for outages depends only on the number of updates: docs/reference/RULES.md. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { parseAgreementRule } from '../../../../src/agreement/rule.ts'
@@ -12,21 +12,17 @@ import { d } from './scripted-swarm.ts'
 const swarm = { protocol: 'local-steps:local=1', n: 4, f: 1, steps: 1, rule: 'lenient>clamp' }
 const plan = { ...planOf(swarm), ...committing, n: 7, f: 2 }
 
-test('an outage needs f + late absent members, however many updates are missing', () => {
-  assert.deepEqual([isOutage(plan, 5, 1), isOutage(plan, 5, 2)], [false, true])
+test('an outage needs f + late missing updates', () => {
+  assert.deepEqual([isOutage(plan, 6), isOutage(plan, 5)], [false, true])
   const withLate = { ...plan, n: 8, late: 1 }
-  assert.deepEqual([isOutage(withLate, 5, 2), isOutage(withLate, 5, 3)], [false, true])
+  assert.deepEqual([isOutage(withLate, 6), isOutage(withLate, 5)], [false, true])
 })
 
 test('an outage leaves at most 3f updates', () => {
-  assert.deepEqual([isOutage({ ...plan, n: 9 }, 7, 2), isOutage({ ...plan, n: 9 }, 6, 2)], [false, true])
+  assert.deepEqual([isOutage({ ...plan, n: 9 }, 7), isOutage({ ...plan, n: 9 }, 6)], [false, true])
 })
 
-test('without a count of absent members, every missing trainer is absent', () => {
-  assert.deepEqual([isOutage(plan, 6), isOutage(plan, 5)], [false, true])
-})
-
-test('a member that skips a round changes its rule, and one that was present and left out does not', async () => {
+test('the same updates give the same model, whatever the missing member has said', async () => {
   const modelsWith = async (statementOfD: 'working' | 'skips', isReplacedInOutage: boolean) => {
     const rounds: RoundWaiting = {
       settings: { deadlineMs: 1000 },
@@ -41,10 +37,10 @@ test('a member that skips a round changes its rule, and one that was present and
     })
     return models
   }
-  assert.deepEqual(await modelsWith('working', true), await modelsWith('working', false))
+  assert.deepEqual(await modelsWith('working', true), await modelsWith('skips', true))
   assert.notDeepEqual(await modelsWith('skips', true), await modelsWith('skips', false))
 })
 
 test('absent members change no rule in edition 1', () => {
-  assert.equal(isOutage({ ...plan, edition: 1 }, 5, 2), false)
+  assert.equal(isOutage({ ...plan, edition: 1 }, 5), false)
 })

@@ -70,26 +70,20 @@ test("a member's training time is all its work between two waits", async () => {
 })
 
 test("a member that has lost its connection is awaited for two rounds' time", async () => {
-  const { swarm, rounds, complete, begin, commit, latest } = await scriptedRounds()
+  const { swarm, complete, begin, commit, latest } = await scriptedRounds()
   await swarm.passUntil(1_000)
   await complete(1, 11_000)
   swarm.world.crash(trainers.indexOf(d))
   await begin(2)
   await commit([b, c, evaluator], 2)
   assert.equal(latest.wait?.endsBy, 11_000 + 2 * 10_000)
-  assert.deepEqual(
-    trainers.filter((peer) => rounds.isAbsent(peer, 2)),
-    [d],
-  )
 })
 
 test('statements count only for the other members', async () => {
-  const { rounds, begin } = await scriptedRounds({ waiting: { statementOf: () => 'skips' } })
+  const statementOf = (peer: string) => (peer === a ? assert.fail('it has read its own statement') : 'skips')
+  const { begin, latest } = await scriptedRounds({ waiting: { statementOf } })
   await begin()
-  assert.deepEqual(
-    trainers.filter((peer) => rounds.isAbsent(peer, 1)),
-    [b, c, d],
-  )
+  assert.deepEqual(latest.wait?.peers, [])
 })
 
 test('a member trains in a round unless f + 1 have closed it', async () => {
