@@ -139,6 +139,7 @@ export type DaemonProblem =
     }
   | { readonly code: 'DAEMON_SCRIPT_MOMENTUM'; readonly momentum: number }
   | { readonly code: 'DAEMON_OVERTAKEN'; readonly step: number; readonly hasRoundLimit?: boolean }
+  | { readonly code: 'DAEMON_MODELS_SPLIT'; readonly rounds: number; readonly others: readonly string[] }
   | { readonly code: 'DAEMON_OVERDUE'; readonly ms: number }
   | {
       readonly code: 'DAEMON_TOO_FAR_BEHIND'
@@ -229,6 +230,8 @@ export const daemonSentences: Sentences<DaemonProblem> = {
     `${member} says that it holds the model of round ${theirStep}, but too few members confirm that. Training goes on from ${modelStep > 0 ? `round ${modelStep}` : 'the initial model'}, and will replace that model. To keep it, copy that member's state directory now.`,
   DAEMON_MODELS_DISAGREE: ({ step, chosen, others, copy }) =>
     `The members hold different models of round ${step}. Training goes on from that of ${chosen.join(', ')}, and not from that of ${others.join(', ')}.${copy ? ` This peer's checkpoint is kept as ${copy}.` : ''} If the metrics drop, the chosen model was damaged: stop all members, and give each a kept copy as its checkpoint.safetensors.`,
+  DAEMON_MODELS_SPLIT: ({ rounds, others }) =>
+    `For ${rounds} rounds, this peer has had another model than ${others.join(', ')}. Probably an update has reached only some members in time, because of a bad link or an attack. Later rounds and the closing agreement narrow the gap. If medoid status shows a member that keeps missing rounds at only some sites, check its link, or vote to remove it.`,
   DAEMON_STARTED_WITHOUT: ({ started, needed }) =>
     `The run has started without this peer, which needs ${needed} of its members and reaches ${started}. If medoid status says "finished" at other members, start ${needed} of them again with medoid up, and leave this peer running: it then receives the final model. Otherwise check the connections with medoid doctor.`,
   DAEMON_TWO_ROSTERS: ({ member }) =>

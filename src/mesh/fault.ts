@@ -27,6 +27,7 @@ export const faultKinds = {
   AGREEMENT_OUTVOTED: ['reject', 'sent a result that differs from the majority for the same task'],
   AGREEMENT_WRONG_PAYLOAD: ['reject', 'served a payload that does not match the digest it had sent'],
   AGREEMENT_BROKEN_COMMITMENT: ['reject', 'revealed another update than the one to which it had committed'],
+  AGREEMENT_FALSE_SKIP: ['reject', 'said that it skips a round, and then committed in it'],
   AGREEMENT_WRONG_ROLE: ['reject', 'sent a message that only another role may send'],
   AGREEMENT_BANNED: ['reject', 'broke the protocol or missed its deadline, and is excluded from it'],
   AGREEMENT_UNSAID_MODEL: ['reject', 'sent a gradient for a model that the server had not sent yet'],

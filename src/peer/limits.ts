@@ -366,6 +366,9 @@ export const metricsTimeoutMs = 3_000
 /** How many of the last steps a note lists as missed. Totals cover the earlier ones. */
 export const maxNotedSteps = 64
 
+/** A note has fingerprints of this many models. A shorter split is usual after a lost update, and heals by itself. */
+export const comparedRounds = 3
+
 /** Maximum size of an attestation in bytes. It has up to 24 bytes for each range, and room for what a later release adds. */
 export const maxAttestationBytes = 2048
 

@@ -61,3 +61,27 @@ test('members stay for one that an attacker holds in the closing agreement', (t)
       [3, 3, 3],
     )
   }))
+
+test('a member that tells one site that it skips, and then commits, is blamed and awaited again', (t) =>
+  simulateDaemons(1, async (swarm) => {
+    let isLying = false
+    withholdHellos(t, (receiver) => isLying && ownPosition(swarm) === 3 && receiver !== swarm.at(0).id)
+    const { publish } = Libp2pMesh.prototype
+    const lying: typeof publish = async function (this: Libp2pMesh, tag, payload, options) {
+      if (ownPosition(swarm) === 3 && tag.kind === 'update') {
+        isLying = true
+        if (tag.step === 1) this.greeter.greetAll(farAhead)
+        await setTimeout(500)
+      }
+      return publish.call(this, tag, payload, options)
+    }
+    t.mock.method(Libp2pMesh.prototype, 'publish', lying)
+    await swarm.gather({ training: { steps: 8 } })
+    for (const machine of swarm.machines) machine.gradientMs = 2_000
+    const [victim, liar] = [swarm.at(0), swarm.at(3)]
+    liar.isHostile = true
+    await swarm.finish()
+    assert.match(victim.life.log, new RegExp(`AGREEMENT_FALSE_SKIP.*${liar.id}`))
+    assert.equal(victim.status?.members.find(({ peer }) => peer === liar.id)?.missed, 3)
+    assert.equal(victim.life.log.match(/DAEMON_MODELS_SPLIT/g)?.length, 1)
+  }))

@@ -263,6 +263,11 @@ export class RecoveryRules {
     return before !== undefined && this.#startOfBlock(now) > before
   }
 
+  /** Records that `peer` takes part in `step`, whatever its hellos have said. */
+  cancelSkip(peer: PeerId, step: Step): void {
+    this.#from.set(peer, Math.min(this.firstStepOf(peer), step))
+  }
+
   /** Records that `peer` has signed a message of `step`. */
   heardStep(peer: PeerId, step: Step): void {
     if (step > (this.#spoke.get(peer) ?? 0)) this.#spoke.set(peer, step)

@@ -23,11 +23,14 @@ import type { PeerContext } from '../start/open-peer.ts'
 import type { StatusTracker } from '../status/status-tracker.ts'
 import { WaitStatus } from '../status/wait-status.ts'
 import { DaemonWaiting } from '../waiting/daemon-waiting.ts'
+import { SplitModels } from '../waiting/split-models.ts'
 import { WaitWarnings } from '../waiting/wait-warnings.ts'
 
 export interface Pace {
   readonly patience: Patience
   readonly rounds: DaemonWaiting
+  /** Undefined if the members' models may differ by design. */
+  readonly models: SplitModels | undefined
   /** The members whose claimed size has made this peer wait in vain. */
   readonly warnings: readonly CodedError[]
   /** Records that the script has answered in `step`, or that this peer goes on without its answer. */
@@ -125,10 +128,20 @@ export async function openPace(
       log,
     }),
   })
+  const hasCommonModel =
+    protocol.recovery?.kind === 'catch-up' &&
+    settings.synchrony.policy === 'synchronous' &&
+    plan.rule.sameForAll === 'always' &&
+    plan.rule.withRound === undefined
+  const models =
+    hasCommonModel && options.attack === undefined
+      ? new SplitModels({ roster: () => history.current, warn: (one) => log.warn(...logLineOf(one)) })
+      : undefined
   tracker.setWaitStatus(new WaitStatus(patience, rounds))
   return {
     patience,
     rounds,
+    models,
     warnings,
     onScriptStep(step, outcome) {
       const hasAnswered = outcome !== 'overtaken'
@@ -160,11 +173,13 @@ export async function openPace(
       return {
         ...ownClaim(),
         ...missed,
+        models: models?.fingerprints,
         untrained: untrained.map(([step, cause]) => [step, isPrivate ? 'late' : cause]),
       }
     },
     hear(member, note) {
       tracker.histories.hear(member, note)
+      models?.hear(member, note.models)
       patience.hear(
         member,
         isLeftOut(settings, member) ? { ...note, size: 0, voteMs: null, limitVoteMs: undefined } : note,

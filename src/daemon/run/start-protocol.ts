@@ -20,6 +20,7 @@ import { learnWithRecovery, type RunFrom } from '../recovery/recover.ts'
 import type { WaitReason } from '../recovery/recovery-rules.ts'
 import type { Start } from '../recovery/rejoin.ts'
 import { stallLogger } from '../status/stall-log.ts'
+import { announcedSkips } from '../waiting/announced-skips.ts'
 import type { Recovery } from './open-recovery.ts'
 import { reportResumption } from './report-resumption.ts'
 import type { TrainOptions } from './train-options.ts'
@@ -255,6 +256,7 @@ function beginWaiting({ mesh, swarm, pace, recovery }: TrainOptions): RoundWaiti
     times: protocol.describeUpdates(plan).waitTimes(settings.synchrony),
     readyTimeoutMs: startTimeoutMs(settings, mesh.members.length),
     rules: recovery?.rules,
+    skips: recovery && announcedSkips(mesh, recovery),
   })
 }
 

@@ -68,6 +68,7 @@ async function takeSteps(options: TrainOptions, signal: AbortSignal): Promise<un
     const { step } = report
     tracker.recordStep(report, transferMs() - transferredMs, options.isEnded)
     onStep(performance.now() - startedAt)
+    options.pace.models?.addRound(report)
     logStep(log, report, unprovenRounds)
     if (holdsResult && isDue(evaluation.everySteps, step)) await measure(step)
     const isOverdue = saveEverySteps > 0 && mesh.clock.now() - savedAt >= maxUnsavedMs

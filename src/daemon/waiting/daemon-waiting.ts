@@ -44,7 +44,7 @@ export interface DaemonWaitingOptions {
 }
 
 /** What changes with the roster. */
-export interface WaitingTerm {
+export interface WaitingTerm extends Pick<RoundWaiting, 'skips'> {
   readonly quorums: Quorums
   readonly times: WaitTimes
   readonly readyTimeoutMs: Milliseconds
@@ -118,6 +118,7 @@ export class DaemonWaiting implements WaitSource {
     const waiting: RoundWaiting = {
       settings,
       statementOf: (peer, step) => this.#statementOf(peer, step),
+      skips: term.skips,
       trainingMsOf: (peer) => patience.claimOf(peer)?.trainingMs ?? 0,
       wishes: () => this.#wishes(term.quorums),
       watch: (onChange, signal) => {

@@ -97,6 +97,10 @@ export class RoundWait {
     return this.#followsSince !== never
   }
 
+  hasCommitted(peer: PeerId): boolean {
+    return this.#committed.has(peer)
+  }
+
   addCommitment(peer: PeerId): void {
     this.#committed.add(peer)
   }

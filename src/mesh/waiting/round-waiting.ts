@@ -5,6 +5,14 @@ import type { RoundWait, Wait } from './round-wait.ts'
 import type { LimitWishes, WaitSettings } from './wait-times.ts'
 import type { WorkTimer } from './work-timer.ts'
 
+/** The rounds that other members skip, according to their hellos. */
+export interface AnnouncedSkips {
+  /** Returns the members that skip `step`. */
+  of(step: Step): readonly PeerId[]
+  /** Call this if `peer` has committed in `step`, provably after it said that it skips that step. */
+  refute(peer: PeerId, step: Step): void
+}
+
 export interface RoundWaiting {
   readonly settings: WaitSettings
   /** Returns what another member has said about a step. @default every member is working */
@@ -15,6 +23,8 @@ export interface RoundWaiting {
   readonly wishes?: () => LimitWishes
   /** Calls `onChange` whenever one of these three may have another result, until `signal` aborts. */
   readonly watch?: (onChange: () => void, signal: AbortSignal) => void
+  /** @default no member sends hellos */
+  readonly skips?: AnnouncedSkips | undefined
   /** How much later than this member another one may begin the first round, which no reveal precedes. @default 0 */
   readonly startSpreadMs?: Milliseconds
   /** @default a timer that ends with this call of the protocol */

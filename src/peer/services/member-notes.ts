@@ -9,7 +9,7 @@
  */
 import * as z from 'zod'
 import { missCauses } from '../../util/format.ts'
-import { maxNoteBytes, maxNotedSteps, maxPatienceMs } from '../limits.ts'
+import { comparedRounds, maxNoteBytes, maxNotedSteps, maxPatienceMs } from '../limits.ts'
 import { signedNameSchema } from '../membership/names.ts'
 
 const steps = z.array(z.tuple([z.int().min(1), z.enum(missCauses)])).max(maxNotedSteps)
@@ -35,6 +35,11 @@ export const noteSchema = z.object({
   /** The last steps in which the sender missed the receiver, and the number of all such steps. */
   yours: steps,
   missedYou: z.int().min(0),
+  /** The sender's last rounds, each with a fingerprint of the model after it. */
+  models: z
+    .array(z.tuple([z.int().min(1), z.string()]))
+    .max(comparedRounds)
+    .optional(),
   /** The sender's name, for members that did not get it with the roster. */
   name: signedNameSchema.optional(),
   /** What the sender can do. A later release may list names that this one does not know. */

@@ -31,6 +31,7 @@ export interface RoundContext {
   /** Calls `proceed` on all rounds. */
   readonly onChange: () => void
   readonly onWait: (wait: Wait, tag: Tag) => void
+  readonly onFalseSkip: (peer: PeerId, step: Step) => void
   /** Aborts `signal` with an error of work in the background. */
   readonly fail: (error: unknown) => void
   readonly signal: AbortSignal
@@ -52,6 +53,8 @@ export class CommitReveal {
   readonly #context: RoundContext
   readonly #closings: Closings
   readonly #lists: ClosingLists
+  /** The members that had said that they skip this round before anybody could begin it. */
+  #skipping = new Set<PeerId>()
   #updates: RevealedUpdates | undefined
   #open: OpenWait | undefined
 
@@ -71,6 +74,13 @@ export class CommitReveal {
   addCommitment(delivery: Delivery): void {
     this.#lists.addCommitment(delivery)
     this.wait.addCommitment(delivery.from)
+    this.#reportFalseSkips()
+  }
+
+  /** Reports those of `peers` that commit in this round, or have done so. */
+  expectSkips(peers: readonly PeerId[]): void {
+    this.#skipping = new Set(peers)
+    this.#reportFalseSkips()
   }
 
   addClosing(delivery: Delivery): void {
@@ -219,6 +229,12 @@ export class CommitReveal {
       case 'rejoin':
         return open?.end(false)
     }
+  }
+
+  #reportFalseSkips(): void {
+    for (const peer of this.#skipping)
+      if (this.wait.hasCommitted(peer) && this.#skipping.delete(peer))
+        this.#context.onFalseSkip(peer, this.#step)
   }
 
   #report(wait: Wait, open: OpenWait): void {

@@ -73,6 +73,7 @@ export class CommittedRounds implements RoundExchange {
       },
       onChange: () => this.#alarm.ringSoon(),
       onWait: (wait, tag) => this.#report(wait, tag),
+      onFalseSkip: (peer, step) => waiting.skips?.refute(peer, step),
       fail: (error) => failure.abort(error),
       signal,
     }
@@ -136,7 +137,9 @@ export class CommittedRounds implements RoundExchange {
   async exchangeUpdates(step: Step, update: Uint8Array): Promise<boolean> {
     const { clock } = this.#context.mesh
     const startedBy = this.#startedBy ?? clock.now()
+    const skipping = this.#waiting.skips?.of(step + 1) ?? []
     const isComplete = await this.#waitIn(step, (round) => round.exchangeUpdates(update, startedBy))
+    if (isComplete && this.#hasCommittedFirst(step)) this.#roundOf(step + 1).expectSkips(skipping)
     const now = clock.now()
     this.#members.forgetSilent(now)
     this.#pace.addRound(now - this.#roundSince)
@@ -168,6 +171,18 @@ export class CommittedRounds implements RoundExchange {
     this.#startedBy = round.wait.end(now)
     this.#pace.work.start(now)
     return result
+  }
+
+  /**
+   * Whether this process has committed in `step` before any honest member revealed (closings.ts). An earlier hello is then
+   * older than every honest commitment of the next round, in whichever order the two arrive.
+   */
+  #hasCommittedFirst(step: Step): boolean {
+    const { mesh, positions, rules } = this.#context
+    const { firstStep = 1 } = this.#options
+    // A restarted member may repeat the commitments of its first two rounds.
+    const mayRepeat = step <= firstStep + 1
+    return !mayRepeat && rules.quorums.isTrainer(mesh.self) && positions.isSettled(mesh.self)
   }
 
   #proceed(now: Milliseconds): Milliseconds {

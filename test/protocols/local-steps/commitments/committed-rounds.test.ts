@@ -281,3 +281,20 @@ test('notes that arrive just as a wait ends disturb nothing, and the daemon is t
   await complete(2)
   assert.deepEqual([...reported], ['commitments', 'closings', 'updates', 'positions'])
 })
+
+test('a commitment refutes a skip only if it must be younger than the hello', async () => {
+  const refuted: number[] = []
+  const refutedAfterHelloIn = async (helloStep: number) => {
+    let skipping: string[] = []
+    const skips = { of: () => skipping, refute: (_: string, step: number) => refuted.push(step) }
+    const { complete } = await scriptedRounds({ waiting: { skips } })
+    for (const step of [1, 2, 3, 4, 5]) {
+      if (step === helloStep) skipping = [d]
+      await complete(step)
+    }
+    return refuted.splice(0)
+  }
+  assert.deepEqual(await refutedAfterHelloIn(4), [5])
+  // This member's own first commitments may be those of an earlier process.
+  assert.deepEqual(await refutedAfterHelloIn(1), [4, 5])
+})

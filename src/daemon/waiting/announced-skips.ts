@@ -1,0 +1,30 @@
+/**
+ * Nobody waits for a member that says that it skips a round. If it could take part anyway, it could choose at no cost
+ * which members use its update. So its commitment cancels that hello, and is a fault.
+ */
+import type { Mesh } from '../../mesh/mesh.ts'
+import type { AnnouncedSkips } from '../../mesh/waiting/round-waiting.ts'
+import type { Greeter } from '../../peer/messages/greeter.ts'
+import { commitTags } from '../../protocols/local-steps/commitments/commitment-messages.ts'
+import type { RecoveryRules } from '../recovery/recovery-rules.ts'
+
+interface Hellos {
+  readonly greeter: Pick<Greeter, 'states' | 'onChange'>
+  readonly rules: Pick<RecoveryRules, 'firstStepOf' | 'cancelSkip'>
+}
+
+export function announcedSkips(mesh: Pick<Mesh, 'blame'>, { greeter, rules }: Hellos): AnnouncedSkips {
+  return {
+    of: (step) => [...greeter.states.keys()].filter((peer) => rules.firstStepOf(peer) > step),
+    refute(peer, step) {
+      const hello = greeter.states.get(peer)
+      if (hello === undefined) return
+      // After another restart, an honest member may take part earlier than it has said. It then greets anew.
+      if (hello.isGreeted && hello.from > step)
+        mesh.blame({ peer, kind: 'AGREEMENT_FALSE_SKIP', tag: { ...commitTags, step } })
+      hello.from = Math.min(hello.from, step)
+      rules.cancelSkip(peer, step)
+      greeter.onChange()
+    },
+  }
+}
