@@ -13,6 +13,7 @@ import { safetensorsHeader } from '../model/files/safetensors.ts'
 import { type BytesOrFile, piecesOf, type ScratchSpace, storedPieceBytes } from '../util/stored-data.ts'
 import { bytesOf } from '../util/typed-array.ts'
 import { checksumOfCheckpoint, isDamagedCheckpoint, zeroChecksum } from './damage/checkpoint-checksum.ts'
+import { throwIfUnreadable } from './damage/unreadable-file.ts'
 import { largeModelParameters } from './saving/model-file-pace.ts'
 import { removeSpare, replaceThroughSpare } from './saving/spare-file.ts'
 import { checkpointPath } from './state-directory.ts'
@@ -82,10 +83,11 @@ export async function readCheckpoint(
   scratch?: Pick<ScratchSpace, 'create'>,
 ): Promise<(SavedModel & { readonly steps: Step }) | undefined> {
   const path = checkpointPath(data)
-  if (await isDamagedCheckpoint(path)) return undefined
+  if (await isDamagedCheckpoint(path).catch(throwIfUnreadable(path))) return undefined
   const saved = await readInPlace(path, into, scratch)
-    .catch(async () => ({ ...(await readModel(path, modelShape(into.length))), state: [] }))
-    .catch(() => undefined)
+    .catch(throwIfUnreadable(path))
+    .then(async (found) => found ?? { ...(await readModel(path, modelShape(into.length))), state: [] })
+    .catch(throwIfUnreadable(path))
   const step = Number(saved?.metadata.step)
   if (saved?.metadata.run !== run || !Number.isInteger(step)) return undefined
   const { parameters, metadata, state } = saved

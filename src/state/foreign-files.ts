@@ -2,6 +2,7 @@
  * A user's file may have one of the names that medoid took before its names had a prefix. medoid knows its own files by
  * their content, and renames any other before it writes under that name.
  */
+
 import { constants, existsSync, readdirSync, readFileSync, renameSync, statSync } from 'node:fs'
 import { copyFile } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
@@ -9,6 +10,7 @@ import type * as z from 'zod'
 import { fileFailed } from '../model/files/model-file.ts'
 import { readWeights } from '../model/files/weight-files.ts'
 import { parseCheckedJson } from '../util/checksums/json-checksum.ts'
+import { throwIfUnreadable } from './damage/unreadable-file.ts'
 import { statePath } from './state-files.ts'
 
 /** One prefix for the whole process: of a file that a script saves in every round, the newest version is kept. */
@@ -47,7 +49,7 @@ const modelMarks = {
 export async function isForeignModel(data: string, name: keyof typeof modelMarks): Promise<boolean> {
   const path = statePath(data, name)
   if (!isFile(path)) return false
-  const metadata = (await readWeights(path, new Set()).catch(() => undefined))?.metadata ?? {}
+  const metadata = (await readWeights(path, new Set()).catch(throwIfUnreadable(path)))?.metadata ?? {}
   return !modelMarks[name].every((key) => key in metadata)
 }
 

@@ -1,4 +1,5 @@
 /** The file with a script's tensors under `local=`. python/medoid/_local.py writes it, and marks it with the swarm's id. */
+
 import { createReadStream, existsSync } from 'node:fs'
 import { copyFile } from 'node:fs/promises'
 import { text } from 'node:stream/consumers'
@@ -10,6 +11,7 @@ import { decodeSwarmDescription } from '../swarm/swarm-file.ts'
 import { isCodedError } from '../util/coded-error.ts'
 import { hasBehaviour } from '../util/editions/behaviours.ts'
 import { valueAt } from '../util/settings-table.ts'
+import { throwIfUnreadable } from './damage/unreadable-file.ts'
 import { readMembership } from './state-directory.ts'
 import { statePath } from './state-files.ts'
 import { jsonFile } from './stored-file.ts'
@@ -73,6 +75,8 @@ export async function findLocalTensors(data: string): Promise<{ path: string; sw
   const swarms = await storedSwarms(data)
   if (swarm !== undefined && swarms.includes(swarm)) return { path, swarm }
   // The damage may have hit the id. The file still counts, so that the script which gets it names it.
-  const isDamaged = await verifyTensorFile(path).catch((error) => isCodedError(error, 'MODEL_FILE_DAMAGED'))
+  const isDamaged = await verifyTensorFile(path).catch(
+    (error) => isCodedError(error, 'MODEL_FILE_DAMAGED') || throwIfUnreadable(path)(error),
+  )
   return isDamaged && swarms[0] !== undefined ? { path, swarm: swarms[0] } : undefined
 }

@@ -2,6 +2,7 @@
  * Reads a state directory into one typed state. The commands and the daemon decide by this state alone whether a run has
  * begun or is finished, so they cannot disagree.
  */
+
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import * as z from 'zod'
@@ -15,6 +16,7 @@ import { historyOf, swarmUnder } from '../swarm/resize-swarm.ts'
 import { decodeSwarmDescription, parseSwarmDescription } from '../swarm/swarm-file.ts'
 import { type CodedError, isCodedError } from '../util/coded-error.ts'
 import { editions } from '../util/editions/behaviours.ts'
+import { throwIfUnreadable } from './damage/unreadable-file.ts'
 import { stateError } from './errors.ts'
 import { type FirstReleaseRun, readFirstReleaseRun } from './first-release.ts'
 import { checkStateFormat } from './format.ts'
@@ -152,7 +154,7 @@ async function readPlan(data: string, membership: StoredMembership) {
 /** A file counts only if it is of this run. One from before a vote to end is not closed, however many steps it has. */
 async function readSavedSteps(data: string, { hasBegun, signed: { roster } }: StoredMembership, steps: Step) {
   const read = async (path: string) => {
-    const { metadata } = (await openWeightFile(path).catch(() => undefined)) ?? {}
+    const { metadata } = (await openWeightFile(path).catch(throwIfUnreadable(path))) ?? {}
     if (metadata === undefined) return undefined
     const step = Number(metadata.step)
     // Checkpoints of earlier releases do not state `steps`.

@@ -2,6 +2,7 @@
  * A site's own code. It is copied once, and each run works in a fresh copy of that. So later edits change no run, and no
  * run resumes from the checkpoint of another.
  */
+
 import { randomUUID } from 'node:crypto'
 import { constants, existsSync } from 'node:fs'
 import {
@@ -20,7 +21,7 @@ import { basename, dirname, join, relative, resolve, sep } from 'node:path'
 import { digestOfFile } from '../record/weights.ts'
 import { keyPath } from '../state/state-directory.ts'
 import { sha256, toHex } from '../util/digest.ts'
-import { writeFileAtomic } from '../util/write-file.ts'
+import { unlessAbsent, writeFileAtomic } from '../util/write-file.ts'
 import { studyError } from './errors.ts'
 import { studyPaths } from './study-directory.ts'
 
@@ -98,7 +99,7 @@ export async function hasFrozenContents(
 ): Promise<boolean> {
   const current = await digestOfCode(listing)
   if (current.digest === digest) return true
-  const stored = await readFile(manifestPath(data, digest), 'utf8').catch(() => '')
+  const stored = (await readFile(manifestPath(data, digest), 'utf8').catch(unlessAbsent)) ?? ''
   const lines = stored
     .split(/(?<=\n)/)
     .filter((line) => !litter.test(basename(line.slice(digest.length + 2, -1))))

@@ -2,6 +2,7 @@
  * A backup of files in the state directory, for the time of one run of a script. It is complete once it has a manifest,
  * and a later process can then settle it. Settling deletes no version of any file.
  */
+
 import { execFile } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { createReadStream, globSync, type Stats, statfsSync } from 'node:fs'
@@ -16,7 +17,7 @@ import { type CodedError, reasonOf } from '../util/coded-error.ts'
 import { lockFile } from '../util/file-lock.ts'
 import { freeBytes } from '../util/machine/disk-space.ts'
 import { makeTemporaryDirectory } from '../util/temporary-directory.ts'
-import { writeFileAtomic } from '../util/write-file.ts'
+import { unlessAbsent, writeFileAtomic } from '../util/write-file.ts'
 import { copyOptions, isWithin } from './written-files.ts'
 
 const manifestSchema = z.object({
@@ -191,7 +192,7 @@ async function findLost(backup: string, { files }: Manifest): Promise<string[]> 
     const present = await statsOf(path)
     if (present !== undefined && stampOf(present) === stamp) continue
     // Without its copy, a file has been settled already.
-    const copy = await statsOf(copyPath(backup, path))
+    const copy = await lstat(copyPath(backup, path)).catch(unlessAbsent)
     if (copy === undefined || copy.size === 0) continue
     if (present === undefined || present.size < copy.size) {
       lost.push(path)

@@ -1,13 +1,16 @@
 /** Tells the own model of the current run from one that an earlier run has left in the state directory. */
+
 import { existsSync } from 'node:fs'
 import { mkdir, rename } from 'node:fs/promises'
 import { join } from 'node:path'
 import { readWeights } from '../model/files/weight-files.ts'
 import { digestOfFile } from '../record/weights.ts'
+import { throwIfUnreadable } from '../state/damage/unreadable-file.ts'
 import { modelPath } from '../state/state-directory.ts'
 import { type OwnModel, ownOnnxName, ownPath } from './own-model.ts'
 
-const notesOf = async (path: string) => (await readWeights(path, new Set()).catch(() => undefined))?.metadata
+const notesOf = async (path: string) =>
+  (await readWeights(path, new Set()).catch(throwIfUnreadable(path)))?.metadata
 
 /** Whether the own model was made from another model of the swarm than the one beside it. */
 export async function isOwnModelStale(data: string): Promise<boolean> {

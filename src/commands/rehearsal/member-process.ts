@@ -1,4 +1,5 @@
 /** The process of one member of a rehearsal: it runs `medoid up`. */
+
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { createWriteStream } from 'node:fs'
@@ -11,6 +12,7 @@ import { askStatus } from '../../daemon/status/control-socket.ts'
 import { maxThreads } from '../../gar/threads/aggregator.ts'
 import type { DaemonReport, DaemonStatus } from '../../status/status.ts'
 import { childOptions, siblingModule } from '../../util/module-file.ts'
+import { unlessAbsent } from '../../util/write-file.ts'
 import type { RehearsalMember } from './members.ts'
 
 export interface MemberProcess extends RehearsalMember {
@@ -129,7 +131,7 @@ export async function currentStatus({ data }: RehearsalMember): Promise<DaemonSt
 
 /** Returns the member's report; undefined if the member was stopped before it wrote a report. */
 export async function readMemberReport(member: RehearsalMember): Promise<DaemonReport | undefined> {
-  const text = await readFile(reportPath(member), 'utf8').catch(() => undefined)
+  const text = await readFile(reportPath(member), 'utf8').catch(unlessAbsent)
   return text === undefined ? undefined : (JSON.parse(text) as DaemonReport)
 }
 

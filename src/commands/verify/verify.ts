@@ -1,4 +1,5 @@
 /** `medoid verify`: checks a record, and a model against it. It needs no network and no state directory. */
+
 import { readFile, stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { utf16Of } from '../../data/tables/decode-text.ts'
@@ -7,6 +8,7 @@ import { isPeerId } from '../../peer/identity.ts'
 import { maxMembers, maxStatementBytes } from '../../peer/limits.ts'
 import { recordError } from '../../record/errors.ts'
 import { journalName, journalSchema } from '../../record/journal.ts'
+import { throwIfUnreadable } from '../../state/damage/unreadable-file.ts'
 import { parseJson } from '../../state/stored-file.ts'
 import { reasonOf } from '../../util/coded-error.ts'
 import { sha256, toHex } from '../../util/digest.ts'
@@ -90,7 +92,7 @@ export async function verifyRecord(
   if (missing.length > 0) throw recordError({ code: 'RECORD_OTHER_SIGNERS', missing })
   if (!isAccepted) throw recordError({ code: 'RECORD_NOT_ACCEPTED', reservations })
   if (flags.card !== undefined) {
-    const journal = await readJsonFile(journalFile).catch(() => undefined)
+    const journal = await readJsonFile(journalFile).catch(throwIfUnreadable(journalFile))
     const { result, roster, ...published } = journalSchema.safeParse(journal?.content).data ?? {}
     const about = { ...findings, models: findings.models.filter((one) => one.weights === weights) }
     const card = modelCard(

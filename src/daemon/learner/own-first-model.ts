@@ -2,12 +2,14 @@
  * Gives a program's own learner the founder's initial model. Each member keeps that model in its state directory, so
  * after a restart the learner may have any weights. script-model.ts does the same for scripts.
  */
+
 import { readFile, stat } from 'node:fs/promises'
 import type { Mesh, PeerId } from '../../mesh/mesh.ts'
 import { isExternal, type Learner } from '../../model/learner.ts'
 import type { Host } from '../../peer/host/host.ts'
 import { FirstModelNotes } from '../../peer/services/first-model-notes.ts'
 import { removeWithChecksumFile, writeWithChecksumFile } from '../../state/damage/checksum-file.ts'
+import { throwIfUnreadable } from '../../state/damage/unreadable-file.ts'
 import { ownFirstModelPath } from '../../state/state-directory.ts'
 import { inSlices } from '../../util/block-pass.ts'
 import { type CodedError, reasonOf } from '../../util/coded-error.ts'
@@ -134,7 +136,8 @@ export class OwnFirstModel {
 
   async #readStored(): Promise<Float32Array | undefined> {
     const path = ownFirstModelPath(this.#peer.data)
-    if ((await stat(path).catch(() => undefined))?.size !== 4 * this.#learner.dimension) return undefined
+    if ((await stat(path).catch(throwIfUnreadable(path)))?.size !== 4 * this.#learner.dimension)
+      return undefined
     const model = vectorOf(await readFile(path))
     return allFinite(model) ? model : undefined
   }

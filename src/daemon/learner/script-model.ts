@@ -5,12 +5,14 @@
  * `modelFile`: the vector's size, and the digest of the names and shapes alone, which a joiner compares before it asks
  * for a place. All releases know both settings. A member of an earlier one must build the model itself.
  */
+
 import { readFile, stat } from 'node:fs/promises'
 import { modelError } from '../../model/errors.ts'
 import { type ExternalLearner, isExternal, type Learner } from '../../model/learner.ts'
 import { describeTensors } from '../../model/trainer/script-tensors.ts'
 import { memberCount } from '../../peer/membership/roster.ts'
 import { removeWithChecksumFile, writeWithChecksumFile } from '../../state/damage/checksum-file.ts'
+import { throwIfUnreadable } from '../../state/damage/unreadable-file.ts'
 import { scriptModelPath } from '../../state/state-directory.ts'
 import type { ResolvedSwarm } from '../../swarm/resolve-swarm.ts'
 import type { SwarmSettings } from '../../swarm/swarm-schema.ts'
@@ -54,7 +56,7 @@ export async function readScriptModel(
   firstModel: string,
 ): Promise<Uint8Array | undefined> {
   const path = scriptModelPath(data)
-  if ((await stat(path).catch(() => undefined))?.size !== 4 * script.dimension) return undefined
+  if ((await stat(path).catch(throwIfUnreadable(path)))?.size !== 4 * script.dimension) return undefined
   const bytes = await readFile(path)
   return (await digestOfScriptModel(script, bytes)) === firstModel ? bytes : undefined
 }

@@ -11,15 +11,22 @@ import { summariseRun } from '../../record/summarise-run.ts'
 import { readSourceDirectory } from './source-run.ts'
 import { readStoredRecord } from './stored-record.ts'
 
-/** Returns the run of `link` and its predecessors, newest first, as far as this member knows them. */
-export async function readEarlierRuns(data: string, link: RunLink): Promise<RunSummary[]> {
+/**
+ * Returns the run of `link` and its predecessors, newest first, as far as this member knows them.
+ *
+ * @param onUnreadable gets the error of a damaged or unreadable folder, at which the list then ends. @default throws it
+ */
+export async function readEarlierRuns(
+  data: string,
+  link: RunLink,
+  onUnreadable?: (error: unknown) => undefined,
+): Promise<RunSummary[]> {
   const source = await readSourceDirectory(data)
   const runs: RunSummary[] = []
   let room = maxEarlierMembers
   while (link !== undefined) {
-    // A damaged folder leaves its run unknown, as a missing one does.
     const folder = source ?? join(data, `round-${link.step}`)
-    const found: RunSummary[] = await readFolder(folder, link).catch(() => [])
+    const found: RunSummary[] = (await readFolder(folder, link).catch(onUnreadable)) ?? []
     for (const run of found) {
       room -= Math.max(1, run.members.length)
       if (room < 0) return runs

@@ -1,4 +1,5 @@
 /** A member's part in the record: it keeps a journal, signs its statement, and saves the statements of all members. */
+
 import { existsSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -40,6 +41,7 @@ import {
 } from '../../record/statement.ts'
 import { lackingRounds, unobservedRounds, watchedBy } from '../../record/summarise-run.ts'
 import { digestOfFile, digestsOfOnnx, openWeightFile, type WeightFile } from '../../record/weights.ts'
+import { throwIfUnreadable } from '../../state/damage/unreadable-file.ts'
 import { keepForeignJson } from '../../state/foreign-files.ts'
 import { medoidVersion } from '../../state/format.ts'
 import { modelPath } from '../../state/state-directory.ts'
@@ -88,7 +90,7 @@ export class RecordKeeper {
   readonly #counted = new Map<string, number>()
   #writing = Promise.resolve()
   #timer: NodeJS.Timeout | undefined
-  #hasWarned = false
+  #hasFailedToStore = false
   /** The saved model's statistics of batch normalisation, in base64. */
   #statistics = ''
 
@@ -104,7 +106,7 @@ export class RecordKeeper {
   /** Reads what earlier processes of this run have stored, and begins to observe. */
   async open(): Promise<void> {
     const { peer, swarm, tracker, attendance } = this.#member
-    const stored = await this.#journalFile.read().catch(this.#warn)
+    const stored = await this.#journalFile.read().catch(throwIfUnreadable(join(peer.data, journalName)))
     if (stored?.roster === this.#run.roster) this.#journal = stored
     else if (stored === undefined && existsSync(join(peer.data, journalName)))
       peer.log.warn(`${journalName} is damaged, so this member's statement lacks the earlier rounds`)
@@ -119,7 +121,9 @@ export class RecordKeeper {
       journal.allowsNewForm = true
     journal.scripts = [...new Set(journal.scripts.concat(scriptDigest))].slice(-maxSignedScripts)
     const { envelopes = [] } =
-      (await jsonFile(peer.data, recordName, recordSchema).read().catch(this.#warn)) ?? {}
+      (await jsonFile(peer.data, recordName, recordSchema)
+        .read()
+        .catch(throwIfUnreadable(join(peer.data, recordName)))) ?? {}
     for (const { countersignatures, ...one } of envelopes) this.#exchange.add(one, signerOf(one))
     this.#saved = this.#own && this.#recordText()
     const received = tracker.published?.received
@@ -305,7 +309,7 @@ export class RecordKeeper {
         previousRecord: previous ? toHex(sha256(previous)) : undefined,
         source,
         pastRuns: await pastRunsFile(peer.data).read(),
-        earlier: predecessor && (await readEarlierRuns(peer.data, predecessor)),
+        earlier: predecessor && (await readEarlierRuns(peer.data, predecessor, this.#warn)),
         meaning: file.meaning,
         watched: this.#journal.watched,
         lacking: this.#journal.lacking,
@@ -444,13 +448,14 @@ export class RecordKeeper {
       // The schema orders the fields, so a later start writes the same bytes.
       await this.#journalFile.write(journalSchema.safeParse(this.#journal).data ?? this.#journal)
     }
-    this.#writing = this.#writing.then(write).catch(this.#warn)
+    this.#writing = this.#writing.then(write).catch((error) => {
+      if (!this.#hasFailedToStore) this.#warn(error)
+      this.#hasFailedToStore = true
+    })
     return this.#writing
   }
 
   readonly #warn = (error: unknown): undefined => {
-    if (!this.#hasWarned)
-      this.#member.peer.log.warn('the record may be incomplete', { reason: reasonOf(error) })
-    this.#hasWarned = true
+    this.#member.peer.log.warn('the record may be incomplete', { reason: reasonOf(error) })
   }
 }

@@ -1,9 +1,11 @@
 /** A checksum in a second file, for files whose bytes must be equal at the members of all releases. */
+
 import { open, readFile, rm } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
 import { fileFailed } from '../../model/files/model-file.ts'
 import { crcOfFile, crcOfParts } from '../../util/checksums/pieces.ts'
 import { type WriteOptions, writeFileAtomic } from '../../util/write-file.ts'
+import { throwIfUnreadable } from './unreadable-file.ts'
 
 const checksumPath = (path: string) =>
   join(dirname(path), `medoid-${basename(path).replace(/^medoid-/, '')}.crc32`)
@@ -32,10 +34,10 @@ export async function removeWithChecksumFile(path: string): Promise<void> {
   for (const one of [path, checksumPath(path)]) await rm(one, { force: true })
 }
 
-/** False unless the file has a readable checksum. */
+/** False unless the file has a well-formed checksum. @throws DAEMON_FILE_UNREADABLE */
 export async function failsChecksumFile(path: string): Promise<boolean> {
-  const stored = await readFile(checksumPath(path), 'utf8').catch(() => '')
-  if (!soundPattern.test(stored)) return false
+  const stored = await readFile(checksumPath(path), 'utf8').catch(throwIfUnreadable(checksumPath(path)))
+  if (stored === undefined || !soundPattern.test(stored)) return false
   await using file = await open(path)
   return format(await crcOfFile(file)) !== stored
 }

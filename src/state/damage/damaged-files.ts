@@ -26,6 +26,11 @@ async function isDamagedRecord(path: string): Promise<boolean> {
   return record === undefined || record.envelopes.some((envelope) => openEnvelope(envelope) === undefined)
 }
 
+/** The file may have no checksum beside it. Members would then silently agree on their facts a second time. */
+async function isDamagedFacts(path: string): Promise<boolean> {
+  return (await failsChecksumFile(path)) || parseJson(await readFile(path, 'utf8')) === undefined
+}
+
 const isDamagedOnnx = async (path: string) => failsOnnxChecksum(await readFile(path))
 
 /** A member must not go on without its key, membership or privacy choices. Their readers throw an error instead. */
@@ -39,7 +44,7 @@ const checks = {
   'first-model.onnx': failsChecksumFile,
   'first-model.bin': failsChecksumFile,
   'medoid-statistics.json': failsChecksumFile,
-  'data-facts.json': failsChecksumFile,
+  'data-facts.json': isDamagedFacts,
   'addresses.json': isDamagedJson,
   'changes.json': isDamagedJson,
   'end.json': isDamagedJson,
@@ -74,6 +79,7 @@ async function isDamaged(data: string, name: CheckedName): Promise<boolean> {
     return await checks[name](path, name)
   } catch (cause) {
     const { code } = cause as NodeJS.ErrnoException
+    if (code === 'DAEMON_FILE_UNREADABLE') throw cause
     if (code === 'ENOENT' || code === 'EISDIR') return false
     throw stateError({ code: 'DAEMON_FILE_UNREADABLE', path, reason: code ?? reasonOf(cause) }, { cause })
   }

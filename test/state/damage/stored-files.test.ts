@@ -1,11 +1,15 @@
 /** Flips bytes in each kind of stored file, and cuts it short. The result must be right, or a message must name the file. */
+
 import assert from 'node:assert/strict'
 import { existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { isDeepStrictEqual } from 'node:util'
 import { readEarlierRun } from '../../../src/commands/swarm/take-over.ts'
+import { readEarlierRuns } from '../../../src/daemon/run/earlier-runs.ts'
+import { readCheckpoint } from '../../../src/state/checkpoint.ts'
 import { findDamagedFiles } from '../../../src/state/damage/damaged-files.ts'
+import { readRunState } from '../../../src/state/run-state.ts'
 import { stateFiles } from '../../../src/state/state-files.ts'
 import { parseJson } from '../../../src/state/stored-file.ts'
 import { runPaths, studyPaths } from '../../../src/study/study-directory.ts'
@@ -13,6 +17,7 @@ import { failsChecksum, withChecksum } from '../../../src/util/checksums/json-ch
 import { isCodedError } from '../../../src/util/coded-error.ts'
 import { silentLog } from '../../../src/util/log.ts'
 import { makeTemporaryDirectory } from '../../../src/util/temporary-directory.ts'
+import { readOwnModel } from '../../../src/verdict/stored-own-model.ts'
 import { filesUnder } from '../../operator/files.ts'
 import { restoreDirectory } from '../../releases/releases.ts'
 import { flipped } from '../../stored-damage.ts'
@@ -130,3 +135,34 @@ for (const name of ['checkpoint.safetensors', 'model.safetensors', 'data-facts.j
       message: new RegExp(name),
     })
   })
+
+const readers: [name: string, read: (data: string) => Promise<unknown>][] = [
+  ['checkpoint.safetensors', (data) => readCheckpoint(data, 'a', new Float32Array(1))],
+  ['medoid-data-facts.json.crc32', findDamagedFiles],
+  ['own.safetensors', readOwnModel],
+  ['round-3', (data) => readEarlierRuns(data, { swarm: 'f'.repeat(64), step: 3 })],
+  [
+    'model.safetensors',
+    async (data) => {
+      rmSync(join(data, 'checkpoint.safetensors'))
+      const state = await readRunState(data)
+      if (state.kind === 'damaged') throw state.error
+    },
+  ],
+]
+
+for (const [name, read] of readers)
+  test(`the reader of ${name} accepts its absence, but names it if it is unreadable`, async (t) => {
+    const [missing, unreadable] = [await directoryOf(t, '1942febc'), await directoryOf(t, '1942febc')]
+    for (const data of [missing, unreadable]) rmSync(join(data, name), { force: true })
+    await read(missing)
+    symlinkSync(name, join(unreadable, name))
+    await assert.rejects(read(unreadable), new RegExp(name))
+  })
+
+test('facts that are cut short count as damaged even without a checksum', async (t) => {
+  const data = await directoryOf(t, '1942febc')
+  const path = join(data, 'data-facts.json')
+  writeFileSync(path, readFileSync(path).subarray(0, 40))
+  assert.deepEqual(await findDamagedFiles(data), [path])
+})
