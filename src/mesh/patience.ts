@@ -35,6 +35,8 @@ export interface WorkClaim {
   readonly trainingMs?: Milliseconds | undefined
   /** With commitments: whether it is in an agreement on models. */
   readonly isAgreeing?: boolean | undefined
+  /** Whether it evaluates or saves the model before its first round, or after the last one. */
+  readonly isMeasuring?: boolean | undefined
 }
 
 export interface PatienceOptions {
@@ -153,11 +155,21 @@ export class Patience {
     return peer === this.#options.self ? this.#options.ownClaim() : this.#claims.get(peer)
   }
 
-  hear(peer: PeerId, { size, isWorking, voteMs, limitVoteMs, trainingMs, isAgreeing }: WorkClaim): void {
+  hear(peer: PeerId, claim: WorkClaim): void {
+    const { size, isWorking, voteMs, limitVoteMs, trainingMs, isAgreeing, isMeasuring } = claim
     const wasWorking = this.#claims.get(peer)?.isWorking
     // Whole seconds, so that a flood of claims cannot start a flood of timers.
     const heardAt = 1000 * Math.floor(this.#options.clock.now() / 1000)
-    this.#claims.set(peer, { size, isWorking, voteMs, limitVoteMs, trainingMs, isAgreeing, heardAt })
+    this.#claims.set(peer, {
+      size,
+      isWorking,
+      voteMs,
+      limitVoteMs,
+      trainingMs,
+      isAgreeing,
+      isMeasuring,
+      heardAt,
+    })
     if (isWorking && wasWorking === false && this.#extensions(1)(peer) > 0) this.onFreshStart(peer)
     this.update()
   }

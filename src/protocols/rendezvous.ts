@@ -2,7 +2,7 @@
  * Members wait for each other before the first step and after the last one.
  *
  * Here n counts all members, and f all tolerated attackers. If the protocol has servers, both numbers include them.
- * Attackers can delay the start and the finish by one timeout each.
+ * Attackers can delay the start and the finish by one timeout each, and the finish also while `wasHeldUp` allows it.
  *
  * Start: each member announces when its data and model are loaded. A member begins as soon as one of these holds:
  * - All members are ready.
@@ -69,7 +69,7 @@ export async function waitForStart(mesh: Mesh, options: RendezvousOptions): Prom
 export interface FinishOptions extends RendezvousOptions {
   /** How often the timeout may pass while at most f of the unfinished members are disconnected. @default 1 */
   readonly maxTimeouts?: number
-  /** Whether a member has had to wait for others after the time `since`. It then gets another timeout. @default false */
+  /** Whether a member has worked or waited for others after the time `since`. It then gets another timeout. @default false */
   readonly wasHeldUp?: (peer: PeerId, since: Milliseconds) => boolean
 }
 

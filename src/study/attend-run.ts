@@ -17,7 +17,7 @@ import { changedForEvaluation, readSiteRemarks } from './fidelity/site-remarks.t
 import { copyFrozenCode, frozenFolder, manifestPath } from './frozen-code.ts'
 import { findNewInputs, hasEnded, type StudyRun } from './history.ts'
 import { sitesOfRun } from './membership/site-lists.ts'
-import { prepareContinuation } from './missed/continuation.ts'
+import { inheritWaitVotes, prepareContinuation } from './missed/continuation.ts'
 import { writePastRuns } from './missed/kept-out.ts'
 import type { RunEnd } from './run-book.ts'
 import { endOfError, endOfExit, endOfScriptFailure, isFounderRestart, isWorthRestart } from './run-ends.ts'
@@ -243,6 +243,7 @@ class AttendedRun {
 
   async #continueEarlierRun(): Promise<void> {
     const { book, options } = this.#site
+    await inheritWaitVotes(this.#site, this.#run)
     const localTensors = await prepareContinuation(this.#site, this.#run)
     const own = this.#run.sites[options.identity.peer]
     if (own && localTensors) book.report(this.#number, options.identity.peer, { ...own, localTensors })

@@ -119,14 +119,19 @@ for (const { finishAt, gone, leavesAt, when } of [
   })
 
 seeded("a study's evaluation waits an hour for a slow site, and two hours for more than f", async (run) => {
-  const minutesWith = async (slowSites: number) => {
+  const minutesWith = async (slowSites: number, roundLimitMs?: number) => {
     const { clock, meshes } = world(run, 4)
     const learner = { evaluate: async () => ({ loss: 0, accuracy: 1, samples: 10 }) }
-    const common = { learner, swarm: resolveSwarm({ n: 4, f: 1 }), log: silentLog }
+    const common = {
+      learner,
+      swarm: resolveSwarm({ n: 4, f: 1, synchrony: { roundLimitMs } }),
+      log: silentLog,
+    }
     const evaluate = (mesh: Mesh) =>
       evaluateFirstModel({ ...common, mesh, tracker: threeMemberTracker() } as unknown as TrainOptions, never)
     await clock.until(Promise.all(meshes.slice(slowSites).map(evaluate)))
     return Math.round(clock.now() / 60_000)
   }
+  assert.equal(await minutesWith(1, 3 * 3_600_000), 180, 'a longer round limit applies instead')
   assert.deepEqual([await minutesWith(1), await minutesWith(2)], [60, 120])
 })

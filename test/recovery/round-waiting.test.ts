@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setTimeout } from 'node:timers/promises'
 import { formatStatus } from '../../src/commands/swarm/status.ts'
+import { wrapLearner } from '../../src/model/learner.ts'
 import type { SwarmInput } from '../../src/swarm/swarm-schema.ts'
 import type { Machine } from '../virtual/machine.ts'
 import { founding, simulateDaemons, type VirtualSwarm } from '../virtual/swarm.ts'
@@ -211,3 +212,42 @@ for (const { restarted, lost } of [
       const { lostSteps = 0, unobservedSteps = 0 } = first.status?.record ?? assert.fail()
       assert.equal(lostSteps + unobservedSteps, lost)
     }))
+
+for (const [n, f] of [
+  [4, 1],
+  [2, 0],
+] as const)
+  test(`with f = ${f}, the first round and the end wait for a site that evaluates for long`, () =>
+    play(async (swarm) => {
+      const machines = await gather(swarm, Array(n).fill(1000), (last) => {
+        last.optionsFor = (learner) => ({
+          learner: wrapLearner(learner, {
+            evaluate: () => setTimeout(45_000).then(() => learner.evaluate()),
+          }),
+        })
+        return {
+          f,
+          training: { steps: 1 },
+          evaluation: { everySteps: 1 },
+          limits: { readyTimeoutMs: 10_000, lingerMs: 10_000 },
+          ...(f > 0 && { synchrony: { roundLimitMs: 60_000 } }),
+        }
+      })
+      await swarm.finish()
+      assert.equal(missedOf(swarm.at(-1), machines[0]), 0)
+      for (const { status } of machines) assert.equal(status?.record?.signers.length, n)
+    }))
+
+test('the downtime of a site is not reported as slow training', () =>
+  play(async (swarm) => {
+    const limited = () => ({ synchrony: { roundLimitMs: 600_000 } })
+    const [first, , , last] = await gather(swarm, Array(4).fill(2000), limited)
+    await trains(swarm, last, 1)
+    await setTimeout(1000)
+    const heal = swarm.partition([last])
+    await setTimeout(60_000)
+    heal()
+    await trains(swarm, first, 3)
+    assert.equal(missedOf(last, first), 0)
+    for (const { life } of swarm.machines) assert.doesNotMatch(life.log, /PEER_SLOW/)
+  }))

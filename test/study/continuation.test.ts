@@ -9,7 +9,7 @@ import { readEarlierRuns } from '../../src/daemon/run/earlier-runs.ts'
 import { checkSourceRun } from '../../src/daemon/run/source-run.ts'
 import { readStoredRecord } from '../../src/daemon/run/stored-record.ts'
 import type { Trainer } from '../../src/model/trainer/trainer.ts'
-import { scriptModelPath } from '../../src/state/state-directory.ts'
+import { readPatience, scriptModelPath, writePatience } from '../../src/state/state-directory.ts'
 import { addRuns } from '../../src/study/queue.ts'
 import type { SwarmSettings } from '../../src/swarm/swarm-schema.ts'
 import { bytesOf } from '../../src/util/typed-array.ts'
@@ -80,4 +80,18 @@ test('the record adds up the epsilons of all runs behind a model, if its signers
   assert.deepEqual(await epsilonsAfter(3), [3])
   assert.deepEqual(await epsilonsAfter(4, false), ['unknown'])
   assert.deepEqual(await epsilonsAfter(5), ['unknown'])
+})
+
+test("a site's vote on the limit also holds in the study's next run", { timeout }, async (t) => {
+  const sites = await mockSites(t)
+  await sites.start(everybody, roomy)
+  for (const _ of [1, 2]) await addRuns(sites.data('Bern'), { grid: {} })
+  await sites.admit(1)
+  const vote = { voteMs: null, limitVoteMs: 60_000 }
+  await writePatience(stateOf(sites, 'Geneva'), { run: 'first', ...vote })
+  await finishWithResults(sites, 1, everybody)
+  await sites.admit(2)
+  await sites.stop(...everybody)
+  assert.deepEqual(await readPatience(stateOf(sites, 'Geneva', 2)), vote)
+  assert.deepEqual(await readPatience(stateOf(sites, 'Bern', 2)), { voteMs: null })
 })

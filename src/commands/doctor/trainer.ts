@@ -65,7 +65,7 @@ async function useOwnStatistics(trainer: Trainer): Promise<AsyncDisposable | und
   }
 }
 
-/** Trains one round, and measures the model. An evaluator's round is that measurement. @throws MODEL_TRAINER_* */
+/** Trains one round, and measures the model. The others wait for both. @throws MODEL_TRAINER_* */
 export async function tryRound(
   trainer: Trainer,
   swarm: ResolvedSwarm,
@@ -83,9 +83,8 @@ export async function tryRound(
   const { localSteps = 1 } = swarm.protocol
   for (let step = 1; step <= localSteps && !isEvaluator; step++)
     await trainer.descend({ step, round: 1, last: step === localSteps }, () => false)
-  const trainedAt = performance.now()
   await trainer.evaluate()
-  const ms = (isEvaluator ? performance.now() : trainedAt) - startedAt
+  const ms = performance.now() - startedAt
   await trainer.whenReady()
   watch.signal.throwIfAborted()
   return { trainer, ms }

@@ -164,7 +164,7 @@ export async function init({ file, set, ...flags }: InitFlags, print: (line: str
   print(standing === 'proven' ? `proof        ${shortStanding(sentence, false)}` : `no proof     ${sentence}`)
   const founded = { ...swarm, document: { founder: peer } }
   for (const line of toleranceLines(founded, 13)) print(line)
-  for (const note of notes) print(`note         ${note}`)
+  for (const note of [...notes, ...(earlier?.voteNotes ?? [])]) print(`note         ${note}`)
   for (const warning of repeatedAdmissions(flags.admit)) print(`warning      ${warning}`)
   for (const warning of [divergence, earlier?.lostOptions])
     if (warning !== undefined) print(`warning      ${warning}`)

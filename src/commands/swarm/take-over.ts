@@ -32,6 +32,7 @@ import { withChecksum } from '../../util/checksums/json-checksum.ts'
 import { hasBehaviour } from '../../util/editions/behaviours.ts'
 import { writeFileAtomic } from '../../util/write-file.ts'
 import { commandError } from '../shared/errors.ts'
+import { withVotedLimit } from '../waiting/voted-limit.ts'
 import { chooseStateDirectory } from './choose-state-directory.ts'
 import { lostOptionsWarning, requireOptions } from './remembered-flags.ts'
 
@@ -48,6 +49,8 @@ export interface RunToTakeOver {
   readonly options?: RememberedOptions | undefined
   /** A warning that says why they are unknown. */
   readonly lostOptions?: string | undefined
+  /** Says which votes on waiting `settings` keeps, and which have ended with the run. */
+  readonly voteNotes?: readonly string[]
 }
 
 /** @throws COMMAND_BAD_OPTION, and the error of a damaged directory */
@@ -71,10 +74,13 @@ export async function readEarlierRun(data: string): Promise<RunToTakeOver> {
     all.filter((peer) => !removed.has(peer)),
   ])
   const lostOptions = lostOptionsWarning(state)
+  const { synchrony, voteNotes } = await withVotedLimit(data, state, settings.synchrony)
   return {
     data,
+    voteNotes,
     settings: swarmSchema.parse({
       ...settings,
+      synchrony,
       ...(inheritsAutoTables(swarm) && { lookupTables: 'auto' }),
       training: { ...settings.training, steps: swarm.settings.training.steps - (continues?.step ?? 0) },
       membership: { ...settings.membership, peers, roles: Object.fromEntries(reserved) },

@@ -10,14 +10,15 @@ const measuringMs: Milliseconds = 2 * 3_600_000
 
 /** Measures the model, and waits until the others have done so. They could not deliver their figures later. */
 export async function evaluateFirstModel(options: TrainOptions, signal: AbortSignal): Promise<undefined> {
-  const { mesh, tracker, log, isRepeated } = options
+  const { mesh, swarm, tracker, log, isRepeated } = options
   tracker.enterPhase('ready', 'measuring')
   tracker.recordEvaluation(0, await measureUntilAnswered(options, signal))
   if (isRepeated) return
 
   tracker.enterPhase('ready', 'waiting for the others to measure')
+  const timeoutMs = Math.max(measuringMs, 2 * (swarm.settings.synchrony.roundLimitMs ?? 0))
   // Step 0 is that of the rendezvous at the end of the run.
-  const missing = await waitForFinish(mesh, 1, rendezvousOptions(options, measuringMs, signal))
+  const missing = await waitForFinish(mesh, 1, rendezvousOptions(options, timeoutMs, signal))
   signal.throwIfAborted()
   logMissing(log, 'done', missing)
 }

@@ -33,14 +33,17 @@ export async function finishRun(
   // Members that were away at the same time may have skipped the last step and taken a later one instead.
   const step = Math.max(swarm.settings.training.steps, tracker.step)
 
-  // 1. Measure. A restart measures again, but leaves the best round of a saved result as it is.
-  if (hasModel && !isEvaluationRun(swarm.settings)) await measure(options, step, { canRetry: true })
+  const isSaved = await options.pace.rounds.whileMeasuring(async () => {
+    // 1. Measure. A restart measures again, but leaves the best round of a saved result as it is.
+    if (hasModel && !isEvaluationRun(swarm.settings)) await measure(options, step, { canRetry: true })
 
-  // 2. Save. A restart keeps the stored files.
-  const isSaved = !hasModel || (await save(step))
+    // 2. Save. A restart keeps the stored files.
+    const isSaved = !hasModel || (await save(step))
 
-  // 3. Sign, before the others hear that this member has finished. A restart signs only under a new roster.
-  if (hasModel && isSaved) await record.sign(step)
+    // 3. Sign, before the others hear that this member has finished. A restart signs only under a new roster.
+    if (hasModel && isSaved) await record.sign(step)
+    return isSaved
+  })
 
   // 4. Deliver the published metrics, and wait for the others. A restart waits only for those that lack the model.
   if (isRepeated) await stayForLateMembers(options, signal)
@@ -87,7 +90,7 @@ async function measure(
 }
 
 async function stayForOthers(options: TrainOptions, step: Step, signal: AbortSignal): Promise<void> {
-  const { mesh, swarm, tracker, log } = options
+  const { mesh, swarm, tracker, pace, log } = options
   tracker.enterPhase('done', 'staying for those who are not done')
   const { lingerMs } = swarm.settings.limits
   const isPatient = hasBehaviour(swarm.settings, 'finishWithQuorum') && isLargeSwarm(mesh.members.length)
@@ -95,7 +98,8 @@ async function stayForOthers(options: TrainOptions, step: Step, signal: AbortSig
     waitForFinish(mesh, step, {
       ...rendezvousOptions(options, lingerMs, signal),
       maxTimeouts: isPatient ? maxLingersForQuorum : 1,
-      wasHeldUp: (peer, since) => options.pace.rounds.wasAgreeing(peer, since),
+      wasHeldUp: (peer, since) =>
+        pace.rounds.wasAgreeing(peer, since) || pace.rounds.wasMeasuring(peer, since),
       // Training is over, so a long wait is no stall.
       onWaiting: (waitingFor) => tracker.setWaitingFor(waitingFor),
     })

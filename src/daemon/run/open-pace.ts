@@ -63,7 +63,7 @@ export async function openPace(
   const tellsSize =
     followsSizes && !isPrivate && !plan.sizes?.has(identity.peer) && !plan.evaluators?.has(identity.peer)
   let hasLeft = false
-  let votes = await readPatience(data, settings.continues ? undefined : run)
+  let votes = await readPatience(data, settings.continues || settings.studyRun ? undefined : run)
   let answeredStep: Step = 0
   let trainedStep: Step = 0
   let hadSkipped = false
@@ -76,8 +76,9 @@ export async function openPace(
       tracker.histories.addUntrained(step, overtaken.cause)
   }
 
+  const isRestarting = () => !isPrivate && script?.health?.() === 'restarting'
   const isWorking = () => {
-    if (hasLeft || (!isPrivate && script?.health?.() === 'restarting')) return false
+    if (hasLeft || isRestarting()) return false
     // Otherwise the staged attack `silent` would also claim to be a slow site, and hold up the rounds.
     const isSilent = options.attack?.kind.isSilentIn?.(tracker.step + 1) === true
     if (rounds.isInUse) return !isSilent && rounds.isWorking
@@ -88,17 +89,19 @@ export async function openPace(
     isWorking: isWorking(),
     ...votes,
     ...(rounds.isAgreeing && !tracker.isDone && { isAgreeing: true }),
+    ...(rounds.isMeasuring && { isMeasuring: true }),
     trainingMs: isPrivate ? undefined : statedMs(rounds.work.longestMs),
   })
   const warnings: CodedError[] = []
   const votesToStop = () => history.current.members.length - history.current.f - protocol.serverF
+  const roster = () => ({
+    members: history.current.members.map(({ peer }) => peer),
+    f: history.current.f + protocol.serverF,
+  })
   const patience = new Patience({
     self: identity.peer,
     clock: systemClock,
-    roster: () => ({
-      members: history.current.members.map(({ peer }) => peer),
-      f: history.current.f + protocol.serverF,
-    }),
+    roster,
     ownClaim,
     sizeOf: (member, claimed) => (followsSizes ? (plan.sizes?.get(member) ?? claimed) : 0),
     ask: (member) => notes.ask(member),
@@ -118,6 +121,8 @@ export async function openPace(
   const rounds: DaemonWaiting = new DaemonWaiting({
     self: identity.peer,
     settings: settings.synchrony,
+    roster,
+    isRestarting,
     patience,
     faults: peer.faults,
     tracker,
@@ -135,7 +140,7 @@ export async function openPace(
     plan.rule.withRound === undefined
   const models =
     hasCommonModel && options.attack === undefined
-      ? new SplitModels({ roster: () => history.current, warn: (one) => log.warn(...logLineOf(one)) })
+      ? new SplitModels({ roster, warn: (one) => log.warn(...logLineOf(one)) })
       : undefined
   tracker.setWaitStatus(new WaitStatus(patience, rounds))
   return {

@@ -55,16 +55,18 @@ async function takeSteps(options: TrainOptions, signal: AbortSignal): Promise<un
     tracker.recordEvaluation(step, result)
     await options.keepIfBest?.(step, result)
   }
+  // The protocol runs only once its reports are read, but the round limit already applies to the first evaluation.
+  const reports = startProtocol(options, signal)
   // Evaluate before the first step, so that even a run that ends early has an evaluation.
   // After a change of the roster, it has one already, and a script may be busy with the next round.
   if (holdsResult && evaluation.everySteps > 0 && !options.isEnded && !tracker.hasMeasured)
-    await measure(options.recovery?.savedStep ?? 0)
+    await options.pace.rounds.whileMeasuring(() => measure(options.recovery?.savedStep ?? 0))
 
   const unprovenRounds = new UnprovenRoundLog(log)
   let startedAt = performance.now()
   let savedAt = mesh.clock.now()
   let transferredMs = transferMs()
-  for await (const report of startProtocol(options, signal)) {
+  for await (const report of reports) {
     const { step } = report
     tracker.recordStep(report, transferMs() - transferredMs, options.isEnded)
     onStep(performance.now() - startedAt)

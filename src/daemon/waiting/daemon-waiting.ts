@@ -4,7 +4,7 @@
  */
 import type { FaultKind } from '../../mesh/fault.ts'
 import type { Milliseconds, PeerId, Step } from '../../mesh/mesh.ts'
-import type { Patience } from '../../mesh/patience.ts'
+import type { Patience, PatienceOptions } from '../../mesh/patience.ts'
 import type { Quorums } from '../../mesh/quorums.ts'
 import type { WorkStatement } from '../../mesh/waiting/member-table.ts'
 import { RoundPace } from '../../mesh/waiting/round-pace.ts'
@@ -33,9 +33,15 @@ const provenFaults: readonly FaultKind[] = [
   'AGREEMENT_BROKEN_COMMITMENT',
 ]
 
+/** A broken link looks like a connection for up to this long (peer/network/links.ts). */
+const unnoticedMs: Milliseconds = 30_000
+
 export interface DaemonWaitingOptions {
   readonly self: PeerId
   readonly settings: WaitSettings
+  readonly roster: PatienceOptions['roster']
+  /** Whether this member's script has failed, and does not run again yet. */
+  readonly isRestarting: () => boolean
   /** Has the members' claims, sizes and votes. */
   readonly patience: Patience
   readonly faults: Pick<FaultCounter, 'has'>
@@ -62,6 +68,12 @@ export class DaemonWaiting implements WaitSource {
   #lastWait: Wait | undefined
   /** When each member was last known to exchange models. */
   readonly #agreeingAt = new Map<PeerId, Milliseconds>()
+  /** When each member was last known to evaluate or save outside the rounds. */
+  readonly #measuringAt = new Map<PeerId, Milliseconds>()
+  /** For how long each member may have been down since the end of the previous wait. */
+  readonly #downMs = new Map<PeerId, Milliseconds>()
+  #isMeasuring = false
+  #updatedAt = systemClock.now()
   #reviewedAt: Milliseconds = 0
   #overdueAfterMs = Number.POSITIVE_INFINITY
 
@@ -103,6 +115,31 @@ export class DaemonWaiting implements WaitSource {
     return since < Math.min(this.#agreeingAt.get(peer) ?? since, this.#lastWait?.dueAt ?? since)
   }
 
+  get isMeasuring(): boolean {
+    return this.#isMeasuring
+  }
+
+  /** Runs an evaluation or a save outside the rounds. The others wait for it as for a training. */
+  async whileMeasuring<T>(measure: () => Promise<T>): Promise<T> {
+    this.#isMeasuring = true
+    this.work.start(systemClock.now())
+    try {
+      return await measure()
+    } finally {
+      this.#isMeasuring = false
+      // An evaluation alone does not say how long the first training may take.
+      if (this.work.longestMs === undefined) this.work.cancel()
+      else this.work.finish(systemClock.now())
+    }
+  }
+
+  /** Whether `peer` still worked on its final model after the time `since`, and a round would have waited for it. */
+  wasMeasuring(peer: PeerId, since: Milliseconds): boolean {
+    if (since >= (this.#measuringAt.get(peer) ?? since)) return false
+    if (this.#term === undefined) return this.#options.roster().f === 0
+    return this.#lastWait !== undefined && since < this.#lastWait.dueAt + this.#term.pace.limitMs
+  }
+
   get limit(): WaitSource['limit'] {
     if (this.#term === undefined) return undefined
     const { quorums, pace } = this.#term
@@ -118,6 +155,7 @@ export class DaemonWaiting implements WaitSource {
     const waiting: RoundWaiting = {
       settings,
       statementOf: (peer, step) => this.#statementOf(peer, step),
+      measuring: () => term.quorums.members.filter((peer) => this.#measures(peer)),
       skips: term.skips,
       trainingMsOf: (peer) => patience.claimOf(peer)?.trainingMs ?? 0,
       wishes: () => this.#wishes(term.quorums),
@@ -133,10 +171,12 @@ export class DaemonWaiting implements WaitSource {
       },
       onWait: (wait) => {
         this.#review()
+        if (wait === undefined) this.#downMs.clear()
         this.#wait = wait
         this.#lastWait = wait ?? this.#lastWait
       },
     }
+    this.#downMs.clear()
     this.#term = { ...term, pace: new RoundPace(waiting, term.times, term.quorums) }
     return waiting
   }
@@ -148,8 +188,9 @@ export class DaemonWaiting implements WaitSource {
 
   /** Call this after each note and vote, and at intervals for hellos, faults and the warnings. */
   update(): void {
+    this.#observeMembers()
     if (this.#term === undefined) return
-    const { self, settings, patience, tracker, warnings } = this.#options
+    const { self, settings, patience, warnings } = this.#options
     const { quorums, times } = this.#term
     const others = quorums.trainers.filter((peer) => peer !== self)
     const statedMs = others.flatMap((peer) => patience.claimOf(peer)?.trainingMs ?? [])
@@ -162,10 +203,27 @@ export class DaemonWaiting implements WaitSource {
     })
     const givenUpMs = this.#overdueAfterMs + times.graceMs
     warnings.reviewOwn(this.work.elapsedMs(systemClock.now()) > givenUpMs ? givenUpMs : undefined)
-    for (const peer of quorums.members)
-      if (patience.claimOf(peer)?.isAgreeing && tracker.isConnected(peer))
-        this.#agreeingAt.set(peer, systemClock.now())
     for (const onChange of this.#watchers) onChange()
+  }
+
+  /** Notes what the members have done since the last call. Downtime is no work, also at this member. */
+  #observeMembers(): void {
+    const { roster, patience, tracker, isRestarting } = this.#options
+    const now = systemClock.now()
+    const ms = now - this.#updatedAt
+    this.#updatedAt = now
+    if (tracker.isStalled || isRestarting()) this.work.exclude(ms, now)
+    for (const peer of roster().members) {
+      if (!tracker.isConnected(peer)) this.#downMs.set(peer, (this.#downMs.get(peer) ?? unnoticedMs) + ms)
+      else if (patience.claimOf(peer)?.isAgreeing) this.#agreeingAt.set(peer, now)
+      if (this.#measures(peer)) this.#measuringAt.set(peer, now)
+    }
+  }
+
+  #measures(peer: PeerId): boolean {
+    const { patience, tracker } = this.#options
+    const { isMeasuring = false, isWorking = false } = patience.claimOf(peer) ?? {}
+    return isMeasuring && isWorking && tracker.isConnected(peer)
   }
 
   #statementOf(peer: PeerId, step: Step): WorkStatement {
@@ -196,7 +254,8 @@ export class DaemonWaiting implements WaitSource {
     const { trainingMs } = this.#term.pace
     for (const peer of wait.peers.filter((one) => one !== self)) {
       this.waitedMs.set(peer, (this.waitedMs.get(peer) ?? 0) + ms)
-      if (tracker.isConnected(peer)) warnings.review(peer, wait, trainingMs, now)
+      if (tracker.isConnected(peer))
+        warnings.review(peer, wait, trainingMs, now - (this.#downMs.get(peer) ?? 0))
     }
   }
 }

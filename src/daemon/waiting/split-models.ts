@@ -15,7 +15,7 @@ import { daemonError } from '../errors.ts'
 const sampledWeights = 1021
 
 export interface SplitModelsOptions {
-  readonly roster: () => { readonly members: readonly { readonly peer: PeerId }[]; readonly f: number }
+  readonly roster: () => { readonly members: readonly PeerId[]; readonly f: number }
   /** Is called at most once. */
   readonly warn: (warning: CodedError) => void
 }
@@ -53,7 +53,7 @@ export class SplitModels {
   #compare(): void {
     if (this.#hasWarned) return
     const { members, f } = this.#options.roster()
-    const others = members.map(({ peer }) => peer).filter((peer) => this.#differsFrom(peer))
+    const others = members.filter((peer) => this.#differsFrom(peer))
     if (others.length <= f) return
     this.#hasWarned = true
     this.#options.warn(daemonError({ code: 'DAEMON_MODELS_SPLIT', rounds: comparedRounds, others }))

@@ -23,6 +23,8 @@ export interface RoundWaiting {
   readonly wishes?: () => LimitWishes
   /** Calls `onChange` whenever one of these three may have another result, until `signal` aborts. */
   readonly watch?: (onChange: () => void, signal: AbortSignal) => void
+  /** Returns the members that evaluate before their first round. They are present without a hello. @default none */
+  readonly measuring?: () => readonly PeerId[]
   /** @default no member sends hellos */
   readonly skips?: AnnouncedSkips | undefined
   /** How much later than this member another one may begin the first round, which no reveal precedes. @default 0 */

@@ -21,6 +21,11 @@ export class WorkTimer {
     if (!this.isOvertaken) this.#since = now
   }
 
+  /** Leaves the last `ms` out of the current work. */
+  exclude(ms: Milliseconds, now: Milliseconds): void {
+    if (this.#since !== undefined) this.#since = Math.min(now, this.#since + ms)
+  }
+
   /** Stops without a measurement. */
   cancel(): void {
     if (!this.isOvertaken) this.#since = undefined

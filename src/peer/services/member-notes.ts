@@ -26,6 +26,8 @@ export const noteSchema = z.object({
   trainingMs: z.int().min(0).optional(),
   /** Whether the sender is in an agreement on models. */
   isAgreeing: z.boolean().optional(),
+  /** Whether the sender evaluates or saves the model before its first round, or after the last one. */
+  isMeasuring: z.boolean().optional(),
   /** Whether the sender wants to end the run early. */
   wantsEnd: z.boolean().optional(),
   /** Whether the sender's step is stalled. A member whose own script causes that would not notice. */

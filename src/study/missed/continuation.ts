@@ -1,4 +1,4 @@
-/** Gives a run of `--from` this site's own part of the earlier run, which no other site holds. */
+/** Gives a run this site's own part of earlier runs, which no other site holds. */
 import { createReadStream, existsSync, statSync } from 'node:fs'
 import { join, relative } from 'node:path'
 import { sourceFile } from '../../daemon/run/source-run.ts'
@@ -56,6 +56,14 @@ export async function prepareContinuation(
     source = next !== undefined && next < source ? next : undefined
   }
   return 'none'
+}
+
+/** Copies the operator's latest votes on waiting, because a study's runs start unattended. */
+export async function inheritWaitVotes({ book, options }: StudySite, run: StudyRun): Promise<void> {
+  const pathOf = ({ number }: StudyRun) => statePath(runPaths(options.data, number).state, 'patience.json')
+  const latest = book.runs.findLast((one) => one.number < run.number && existsSync(pathOf(one)))
+  if (latest !== undefined)
+    await writeFileAtomic(pathOf(run), createReadStream(pathOf(latest)), { mode: 0o600 })
 }
 
 /** Returns whether it has copied local tensors, or the state of a Flower app. */

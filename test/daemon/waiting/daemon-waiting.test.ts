@@ -14,7 +14,7 @@ import { type Claims, members, patienceWith, recordedWarnings, usualSize, waitFo
 
 const readyTimeoutMs = 45_000
 
-interface Situation extends Partial<Pick<DaemonWaitingOptions, 'settings' | 'faults'>> {
+interface Situation extends Partial<Pick<DaemonWaitingOptions, 'settings' | 'faults' | 'isRestarting'>> {
   readonly claims?: Claims
   readonly tracker?: Partial<DaemonWaitingOptions['tracker']>
   readonly rules?: WaitingTerm['rules']
@@ -26,6 +26,8 @@ function daemonIn({ claims = {}, tracker, rules, ...options }: Situation = {}) {
   const daemon = new DaemonWaiting({
     self: 'a',
     settings: unlimited,
+    roster: () => ({ members, f: 1 }),
+    isRestarting: () => false,
     patience,
     faults: { has: () => false },
     tracker: { isConnected: () => true, isStalled: false, isTakingPart: true, ...tracker },
@@ -198,4 +200,27 @@ test('a member warns once of each own training that the others give up', (t) => 
     return logged.length
   })
   assert.deepEqual([counts, logged[0]], [[1, 1, 1, 2], 'DAEMON_OVERDUE'])
+})
+
+test('a member that claims to evaluate delays the end by at most the limit', (t) => {
+  t.mock.method(systemClock, 'now', () => 2 * (Y + L))
+  const claims = { c: { isMeasuring: true, isWorking: false }, d: { isMeasuring: true } }
+  const { daemon, rounds } = daemonIn({ settings: limited, claims })
+  rounds.onWait?.({ ...waitForD, why: 'models', dueAt: Y })
+  daemon.update()
+  const awaitedAt = (since: number) => members.filter((peer) => daemon.wasMeasuring(peer, since))
+  assert.deepEqual([awaitedAt(Y + L - 1), awaitedAt(Y + L)], [['d'], []])
+})
+
+test("neither a stall nor the script's restart counts as training time", (t) => {
+  let now = 0
+  t.mock.method(systemClock, 'now', () => now)
+  const elapsed = [{}, { tracker: { isStalled: true } }, { isRestarting: () => true }].map((situation) => {
+    const { daemon } = daemonIn(situation)
+    daemon.work.start(now)
+    now += 500
+    daemon.update()
+    return daemon.work.elapsedMs(now)
+  })
+  assert.deepEqual(elapsed, [500, 0, 0])
 })

@@ -6,7 +6,7 @@ import { members } from './example-swarm.ts'
 /** A member whose model has one weight, with these values after the rounds from 1 on. */
 function memberWith(weights: readonly number[]) {
   const warnings: string[] = []
-  const roster = () => ({ members: members.map((peer) => ({ peer })), f: 1 })
+  const roster = () => ({ members, f: 1 })
   const models = new SplitModels({ roster, warn: ({ message }) => warnings.push(message) })
   for (const [i, weight] of weights.entries())
     models.addRound({ step: i + 1, parameters: Float32Array.of(weight) })

@@ -186,6 +186,7 @@ export class CommittedRounds implements RoundExchange {
   }
 
   #proceed(now: Milliseconds): Milliseconds {
+    for (const peer of this.#waiting.measuring?.() ?? []) this.#members.addSignOfLife(peer, now)
     this.#members.readStatements(this.#step, now)
     return Math.min(...Array.from(this.#rounds.values(), (round) => round.proceed(now)))
   }
