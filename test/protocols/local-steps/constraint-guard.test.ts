@@ -10,6 +10,7 @@ const steps = 12
 
 interface Case {
   readonly name?: string
+  readonly f?: number
   readonly first: readonly number[]
   readonly shape?: readonly number[]
   /** The rule's result for the value `w` at the position `k`. */
@@ -17,7 +18,10 @@ interface Case {
 }
 
 /** Returns the tensor after each round. A free tensor precedes it, which must always get the optimiser. */
-async function run({ name = 'tensor', first, shape = [first.length], train }: Case, isGuarded: boolean) {
+async function run(
+  { name = 'tensor', first, shape = [first.length], f = 1, train }: Case,
+  isGuarded: boolean,
+) {
   const layout = layoutOf([
     { name: 'free', shape: [2] },
     { name, shape },
@@ -29,7 +33,7 @@ async function run({ name = 'tensor', first, shape = [first.length], train }: Ca
     {
       serverOptimiser: parseServerOptimiser('nesterov'),
       steps,
-      f: 1,
+      f,
       layout,
       ...(isGuarded && { buffers: 0 }),
     },
@@ -77,6 +81,18 @@ const constrained: Record<string, Case & { holds(values: number[], round: number
     train: (w, k, step) => (k === 0 && step > 9 ? 0 : w + 0.01),
     holds: ([pruned], round) => round < 9 || pruned === 0,
   },
+  'shares keep their sum if f is 0': {
+    f: 0,
+    first: [0.3, 0.3, 0.4],
+    train: (w, k) => w / 10 + (k === 0 ? 0 : 0.45),
+    holds: ([a = 0, b = 0, c = 0]) => a > 0 && Math.abs(a + b + c - 1) < 1e-6,
+  },
+  'a rising correlation stays below 1': {
+    first: [2, -0.1, -0.1, 8],
+    shape: [2, 2],
+    train: (w, k) => (k % 3 === 0 ? w : -3.99 + (w + 3.99) / 10),
+    holds: ([a = 0, b = 0, c = 0, d = 0]) => b === c && a * d > b * c,
+  },
   'a covariance matrix stays positive definite': {
     first: [1, -0.5, -0.5, 2],
     shape: [1, 2, 2],
@@ -101,4 +117,45 @@ test('the weights, gains and biases of an ordinary network keep all their bits',
     { name: 'head.bias', first: [0.25], train: (w) => w - 0.12 },
   ]
   for (const one of cases) assert.deepEqual(await run(one, true), await run(one, false))
+})
+
+/** Attackers shape the rule's result so that a free tensor looks constrained. Its last value trains honestly. */
+const feigned: Record<string, Case> = {
+  'a zero': {
+    first: [0.01, -1, 2],
+    train: (w, k, step) => (k === 0 ? 0.01 * (step % 2) : w + 0.02),
+  },
+  'a limit of 0': { first: [0.01, 2], train: (w, k) => (k === 0 ? w / 10 : w + 0.02) },
+  'a limit of 0 in a quantised model': {
+    first: [0.01, ...new Array(10_000).fill(2)],
+    train: (w, k) => (k === 0 ? w / 10 : w + 0.02),
+  },
+  'a limit of 1': { first: [1, 1], train: (w, k, step) => (k === 0 ? 1 - 0.01 * (step % 2) : w - 0.01) },
+  'a clipping bound': {
+    first: [2, 2, -1],
+    train: (w, k, step) => [2, 2 - 0.01 * (step % 2)][k] ?? w - 0.02,
+  },
+  'a covariance matrix': {
+    first: [1, 0, 0, 1],
+    shape: [2, 2],
+    train: (w, k) => (k % 3 === 0 ? w + 0.02 : -0.01),
+  },
+  'a symmetric matrix': {
+    first: [0, 0, 0, 0],
+    shape: [2, 2],
+    train: (w, k) => (k % 3 === 0 ? w + 0.01 : w - 0.02),
+  },
+}
+
+for (const [title, one] of Object.entries(feigned))
+  test(`attackers that feign ${title} leave the other values their optimiser`, async () => {
+    const lastValues = async (isGuarded: boolean) =>
+      (await run(one, isGuarded)).rounds.map((values) => values.at(-1))
+    assert.deepEqual(await lastValues(true), await lastValues(false))
+  })
+
+test('attackers that hold a whole tensor at a limit get only the falling rate for their last push', async () => {
+  const gains: Case = { first: [1, 1, 1], train: (w, _, step) => (step < steps ? w : 0.5) }
+  const [guarded, unguarded] = [await run(gains, true), await run(gains, false)]
+  assert.equal(guarded.rounds.at(-1)?.[0]?.toFixed(5), unguarded.rounds.at(-1)?.[0]?.toFixed(5))
 })

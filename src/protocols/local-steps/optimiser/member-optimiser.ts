@@ -4,7 +4,6 @@
  */
 import type { AgreementReport } from '../../../agreement/step-report.ts'
 import type { Step } from '../../../mesh/mesh.ts'
-import type { Slot } from '../../../model/flatten.ts'
 import { contentOf, readInto, type StoredBytes } from '../../../util/stored-data.ts'
 import { bytesOf } from '../../../util/typed-array.ts'
 import { agreedStatePhases, stateVectorCount } from '../../parse-optimiser.ts'
@@ -14,7 +13,7 @@ import type { RoundStore } from '../round-store.ts'
 import { trainedNormIn, withTrainedNorm } from '../updates.ts'
 import { constrainedTensorsPass } from './constraint-guard.ts'
 import { distancePass, maxResultNorm } from './gap-guard.ts'
-import { dropLeadPass, nesterovPass, serverAdamPass } from './optimiser-passes.ts'
+import { dropLeadPass, type Exemption, nesterovPass, serverAdamPass } from './optimiser-passes.ts'
 import {
   correctedAdamRate,
   type NesterovCoefficients,
@@ -179,8 +178,8 @@ export class MemberOptimiser {
     start: Float32Array,
     aggregate: Float32Array,
     coefficients: NesterovCoefficients,
-  ): Promise<Slot[]> {
-    const { layout, buffers } = this.#options
+  ): Promise<Exemption[]> {
+    const { layout, buffers, f } = this.#options
     // Only a script's plan has `buffers`. A built-in model has no constraints.
     if (layout === undefined || buffers === undefined) return []
     return this.#store.run(constrainedTensorsPass, {
@@ -190,6 +189,7 @@ export class MemberOptimiser {
       aggregate,
       lead: this.#state?.vectors[0],
       isQuantised: !this.#store.format.isExact,
+      f,
     })
   }
 

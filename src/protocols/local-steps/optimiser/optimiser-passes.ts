@@ -17,6 +17,14 @@ import type { Move } from '../update-passes.ts'
 import { squaredNormOfRow } from './gap-guard.ts'
 import type { NesterovCoefficients } from './schedule.ts'
 
+/** Coordinates that do not take the optimiser's result in this round. Their state is 0. */
+export interface Exemption {
+  readonly start: number
+  readonly end: number
+  /** Their new values, by default those of the aggregate. NaN marks a coordinate that is not exempt. */
+  readonly values?: Float32Array
+}
+
 export interface ServerOptimiserInput {
   /** The model w before the round. */
   readonly start: Float32Array
@@ -26,8 +34,7 @@ export interface ServerOptimiserInput {
   readonly into: Float32Array
   /** The last coordinates, which keep the values of `aggregate`. Their state is 0. */
   readonly buffers: number
-  /** Further coordinates that are treated so in this round. */
-  readonly exempt?: readonly { readonly start: number; readonly end: number }[]
+  readonly exempt?: readonly Exemption[]
   /** A missing vector counts as zeros. */
   readonly state: readonly BytesOrFile[]
   /** Receives the new state. A vector without a place is dropped. */
@@ -169,11 +176,13 @@ function* inBlocks(
     const start = memory.read(bytesOf(input.start), range, rows.start).subarray(0, parameters)
     const model = memory.read(bytesOf(input.aggregate), range, rows.model)
     update({ start, model, state, nextState }, memory)
-    for (const tensor of input.exempt ?? []) {
-      const [first, end] = [Math.max(from, tensor.start), Math.min(from + range.length, tensor.end)]
-      if (first >= end) continue
-      model.set(input.aggregate.subarray(first, end), first - from)
-      for (const vector of nextState) vector.fill(0, first - from, end - from)
+    for (const { start: first, end, values } of input.exempt ?? []) {
+      for (let k = Math.max(from, first); k < Math.min(from + range.length, end); k++) {
+        const value = (values ? values[k - first] : input.aggregate[k]) as number
+        if (Number.isNaN(value)) continue
+        model[k - from] = value
+        for (const vector of nextState) vector[k - from] = 0
+      }
     }
     memory.write(model, range, bytesOf(input.into))
     for (const [row, place] of input.nextState.entries())
