@@ -120,6 +120,10 @@ function conclusion({ peers, seconds, spread }: RehearsalReport, samples: string
 const describeSpread = (spread: number) =>
   spread === 0 ? 'are equal' : `differ by ${(100 * spread).toPrecision(2)} % of their norm`
 
+/** Scripts name a metric after its data, as in `val/loss` and `loss_train`. */
+const heldOutSplit = /(?<![a-z])(?:val|valid|validation|eval|test)(?![a-z])/i
+const trainingSplit = /(?<![a-z])train/i
+
 function describeQuality(peers: readonly MemberReport[], samples: string): string {
   const scored = peers.filter(({ accuracy, loss }) => accuracy !== null || loss !== null)
   // One range must not mix figures of tests with figures of training.
@@ -133,7 +137,9 @@ function describeQuality(peers: readonly MemberReport[], samples: string): strin
     return `${honestPeers(losses.length)} had a loss of ${range(losses, fourDigits)} on ${measured}`
   const honest = peers.filter((member) => member.honest)
   // A script may report only a metric of its own, such as the concordance of a survival model.
-  const [name] = honest.flatMap(({ metrics }) => Object.keys(metrics))
+  const names = honest.flatMap(({ metrics }) => Object.keys(metrics))
+  const name =
+    names.find((one) => heldOutSplit.test(one)) ?? names.find((one) => !trainingSplit.test(one)) ?? names[0]
   if (name === undefined) return `${honestPeers(honest.length)} reported no metrics`
   const values = honest.flatMap(({ metrics }) => metrics[name] ?? [])
   return `${honestPeers(values.length)} reported ${printable(name, 32)} ${range(values, fourDigits)}`

@@ -296,3 +296,10 @@ test('a later warning of a script does not replace an earlier one in the summary
   for (let i = 0; i < 100; i++) script.addOutput(`medoid: warning: ${i}`)
   assert.equal(script.all.length, 33)
 })
+
+test("the result quotes a script's metric of held-out data, not its first one", () => {
+  const resultOf = (metrics: Record<string, number>) =>
+    conclusionOf({ ...report, peers: report.peers.map((one) => ({ ...one, accuracy: null, metrics })) })
+  assert.match(resultOf({ 'train/loss': 1, interval: 3, 'val/loss': 2 }), /reported val\/loss 2\.000/)
+  assert.match(resultOf({ loss_train: 1, dice: 2 }), /reported dice 2\.000/)
+})
