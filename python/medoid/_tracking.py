@@ -2,7 +2,7 @@
 
 It reads one line of JSON for each request, and answers on file descriptor 3. The first request names the tracker. Each
 further one is a whole run (`TrackedRun` in src/commands/support/tracked-runs.ts). An answer has `written`, the number
-of new points, or else `missing` or `failure` with a reason.
+of new points, or else `missing` or `failure` with a reason. A failure may have a `remedy`.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ import os
 import sys
 from typing import Any, Callable, Protocol
 
-from ._tracking_curves import Run
+from ._tracking_curves import Run, TrackerError
 
 
 class Tracker(Protocol):
@@ -56,6 +56,8 @@ def main() -> None:
                     answer["written"] = tracker.write(request)
             except ImportError as error:
                 answer["missing"] = str(error)
+            except TrackerError as error:
+                answer.update(failure=" ".join(str(error).split()), remedy=error.remedy)
             except Exception as error:
                 answer["failure"] = " ".join(f"{type(error).__name__}: {error}".split())
             print(json.dumps(answer), file=answers, flush=True)

@@ -3,10 +3,19 @@
 from __future__ import annotations
 
 import hashlib
+import math
 import re
-from typing import Any, Callable, Dict, Iterable, NamedTuple
+from typing import Any, Callable, Container, Dict, Iterable, NamedTuple
 
 Run = Dict[str, Any]
+
+
+class TrackerError(Exception):
+    """A failure whose remedy is known."""
+
+    def __init__(self, reason: str, remedy: str) -> None:
+        super().__init__(reason)
+        self.remedy = remedy
 
 
 class Point(NamedTuple):
@@ -38,6 +47,19 @@ def _distinct(text: str) -> str:
     return f"{plain}.{hashlib.sha256(text.encode(errors='surrogatepass')).hexdigest()[:8]}"
 
 
+def _metric(name: str, known_metrics: Container[str]) -> str:
+    """Keeps a name such as `val/auc`, unless the tracker has the run's curve under the name with a digest."""
+    # MLflow takes a key for a path, so each dot or slash must stand between other characters.
+    is_allowed = re.fullmatch(r"[\w -]+([./][\w -]+)*", name) and len(_plain(name)) == len(name)
+    has_digest = re.search(r"\.[0-9a-f]{8}$", name)
+    escaped = _distinct(name)
+    return name if is_allowed and not has_digest and escaped not in known_metrics else escaped
+
+
+def _is_same(old: float, new: float) -> bool:
+    return old == new or (math.isnan(old) and math.isnan(new))
+
+
 def _site(label: str, name: str | None, known_sites: Iterable[str]) -> str:
     """Names are not unique, and may change. So a member is known by its id, and keeps its first name in the tracker."""
     if not label.startswith(_OTHER_MEMBER):
@@ -51,14 +73,16 @@ def find_changes(run: Run, stored: Curves, as_stored: Callable[[float], float] =
     known_sites = {key.rpartition("/")[2] for key in stored}
     labels = {point["curve"] for point in run["points"]}
     sites = {label: _site(label, run["names"].get(label), known_sites) for label in labels}
-    metrics = {name: _distinct(name) for name in {name for point in run["points"] for name in point["figures"]}}
+    known_metrics = {key.rpartition("/")[0] for key in stored}
+    names = {name for point in run["points"] for name in point["figures"]}
+    metrics = {name: _metric(name, known_metrics) for name in names}
     changes: Curves = {}
     for point in run["points"]:
         for name, figure in point["figures"].items():
-            value = as_stored(figure)
+            value = math.nan if figure is None else as_stored(figure)
             key = f"{metrics[name]}/{sites[point['curve']]}"
             old = stored.get(key, {}).get(point["step"])
-            if old is None or old.value != value:
+            if old is None or not _is_same(old.value, value):
                 changes.setdefault(key, {})[point["step"]] = Point(value, int(point["timeMs"]))
     return changes
 

@@ -5,14 +5,16 @@ from __future__ import annotations
 import contextlib
 import fcntl
 import os
+import re
 import time
 import uuid
 from typing import Any, Iterator
 
-from mlflow.entities import Metric, Param
+from mlflow.entities import LifecycleStage, Metric, Param
+from mlflow.exceptions import MlflowException
 from mlflow.tracking import MlflowClient
 
-from ._tracking_curves import Curves, Point, Run, add_changes, count_points, find_changes
+from ._tracking_curves import Curves, Point, Run, TrackerError, add_changes, count_points, find_changes
 
 _ID_TAG = "medoid.run"
 _SETTINGS_TAG = "medoid.settings"
@@ -33,7 +35,7 @@ class MlflowTracker:
         self._written: dict[str, Curves] = {}
 
     def write(self, run: Run) -> int:
-        with _lock(run["data"]):
+        with _lock(run["data"]), _with_remedies():
             found = self._find_or_create(run)
             run_id = found.info.run_id
             # After a failure, this entry is gone, because MLflow may have stored a part of the points.
@@ -58,11 +60,24 @@ class MlflowTracker:
             self._written[run_id] = stored
         return count_points(changes)
 
-    def _find_or_create(self, run: Run) -> Any:
+    def _experiment_id(self, swarm: str) -> str:
+        """A deleted experiment keeps its name, and takes no runs. So the default name then gets a number."""
+        chosen = os.environ.get("MLFLOW_EXPERIMENT_NAME")
         # The prefix keeps a founder from choosing one of the site's own experiments.
-        name = os.environ.get("MLFLOW_EXPERIMENT_NAME") or f"medoid {run['experiment']}"
-        experiment = self._client.get_experiment_by_name(name)
-        experiment_id = experiment.experiment_id if experiment else self._client.create_experiment(name)
+        name = chosen or f"medoid {swarm}"
+        number = 1
+        while experiment := self._client.get_experiment_by_name(name):
+            if experiment.lifecycle_stage == LifecycleStage.ACTIVE:
+                return str(experiment.experiment_id)
+            if chosen:
+                remedy = "Restore it, or name another one in MLFLOW_EXPERIMENT_NAME."
+                raise TrackerError(f"The experiment {name!r} is deleted", remedy)
+            number += 1
+            name = f"medoid {swarm} ({number})"
+        return str(self._client.create_experiment(name))
+
+    def _find_or_create(self, run: Run) -> Any:
+        experiment_id = self._experiment_id(run["experiment"])
         found = self._client.search_runs([experiment_id], f"tags.`{_ID_TAG}` = '{run['id']}'", max_results=1)
         if found:
             return found[0]
@@ -92,6 +107,18 @@ def _after_replaced_points(changes: Curves, stored: Curves) -> Curves:
         for step in points.keys() & stored.get(key, {}).keys():
             points[step] = Point(points[step].value, max(now_ms, stored[key][step].time_ms + 1))
     return changes
+
+
+@contextlib.contextmanager
+def _with_remedies() -> Iterator[None]:
+    try:
+        yield
+    except MlflowException as error:
+        # Some versions of MLflow have the status of a proxy only in their message.
+        if error.get_http_status_code() in (401, 403) or re.search(r"error code 40[13]\b", str(error)):
+            remedy = "Check MLFLOW_TRACKING_TOKEN, or MLFLOW_TRACKING_USERNAME and MLFLOW_TRACKING_PASSWORD."
+            raise TrackerError(str(error), remedy) from error
+        raise
 
 
 @contextlib.contextmanager

@@ -2,6 +2,7 @@
 
 TensorBoard needs the points of a curve in the order of their steps. So a point that is late or has changed starts a new
 file with the whole run, which replaces the old one. A TensorBoard that is running then drops what it has read before.
+A new parameter starts a new file too.
 """
 
 from __future__ import annotations
@@ -14,6 +15,7 @@ from typing import Iterator
 from tensorboard.backend.event_processing.event_file_loader import LegacyEventFileLoader
 from tensorboard.compat.proto.event_pb2 import Event, SessionLog
 from tensorboard.compat.proto.summary_pb2 import Summary
+from tensorboard.plugins.hparams import metadata
 from tensorboard.plugins.hparams.summary_v2 import hparams_pb
 from tensorboard.summary.writer.record_writer import RecordWriter
 
@@ -44,9 +46,10 @@ class TensorBoardTracker:
             changes = find_changes(run, stored, _float32)
             is_in_order = all(min(points) > max(stored.get(key, [-1])) for key, points in changes.items())
             add_changes(stored, changes)
-            if may_append and is_in_order:
+            lacks_parameters = bool(files) and not run["parameters"].keys() <= _parameter_names(max(files))
+            if may_append and is_in_order and not lacks_parameters:
                 _append(max(files), _scalar_events(changes))
-            elif changes:
+            elif changes or lacks_parameters:
                 _replace(folder, list(files), run, stored)
             if run["state"] == "running" and (may_append or changes):
                 self._written[run["id"]] = (_file_sizes(folder), stored)
@@ -70,6 +73,14 @@ def _read(files: list[Path]) -> Curves:
                     point = Point(value.simple_value, round(1000 * event.wall_time))
                     curves.setdefault(value.tag, {})[event.step] = point
     return curves
+
+
+def _parameter_names(path: Path) -> set[str]:
+    for event in LegacyEventFileLoader(str(path)).Load():
+        for value in event.summary.value:
+            if value.tag == metadata.SESSION_START_INFO_TAG:
+                return set(metadata.parse_session_start_info_plugin_data(value.metadata.plugin_data.content).hparams)
+    return set()
 
 
 def _scalar_events(curves: Curves) -> Iterator[Event]:

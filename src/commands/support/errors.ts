@@ -10,14 +10,19 @@ export type TrackerProblem =
       readonly python: string
       readonly reason: string
     }
-  | { readonly code: 'TRACKER_FAILED'; readonly tracker: TrackerName; readonly reason: string }
+  | {
+      readonly code: 'TRACKER_FAILED'
+      readonly tracker: TrackerName
+      readonly reason: string
+      readonly remedy?: string | undefined
+    }
 
 export const trackerSentences: Sentences<TrackerProblem> = {
   // medoid is not on PyPI, so a request for `medoid[...]` could install a stranger's package.
   TRACKER_NOT_INSTALLED: ({ tracker, python, reason }) =>
     `${python} cannot load ${trackerTitles[tracker]}: ${withFullStop(reason)} Name another Python in MEDOID_PYTHON, or run:\n  ${quoteWord(python)} -m pip install ${trackerPackages[tracker].join(' ')}`,
-  TRACKER_FAILED: ({ tracker, reason }) =>
-    `Cannot write to ${trackerTitles[tracker]}: ${withFullStop(reason, 600)} Check --${tracker}. Training is not affected, and the next copy that succeeds adds the missing points.`,
+  TRACKER_FAILED: ({ tracker, reason, remedy = `Check --${tracker}.` }) =>
+    `Cannot write to ${trackerTitles[tracker]}: ${withFullStop(reason, 600)} ${remedy} Training is not affected, and the next copy that succeeds adds the missing points.`,
 }
 
 export const trackerError = createErrorFactory(trackerSentences)

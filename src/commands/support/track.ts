@@ -58,6 +58,11 @@ function targetOf({ tensorboard, mlflow }: TrackFlags): TrackerTarget {
   if (tensorboard !== undefined && mlflow !== undefined)
     throw commandError({ code: 'COMMAND_CONFLICT', options: '--tensorboard and --mlflow' })
   if (tensorboard && !tensorboard.includes('://')) return { tracker: 'tensorboard', location: tensorboard }
+  // MLflow would take a host and a port for a folder.
+  if (mlflow && /^(?:[\w.-]+|\[[\da-f:]+\]):\d+(?:\/|$)/i.test(mlflow)) {
+    const allowed = `a URL with its scheme, such as http://${mlflow}`
+    throw commandError({ code: 'COMMAND_BAD_OPTION', option: '--mlflow', value: mlflow, allowed })
+  }
   if (mlflow) return { tracker: 'mlflow', location: mlflow }
   const allowed = 'a local log directory, or a tracking URI such as sqlite:///mlflow.db'
   const value = tensorboard ?? mlflow

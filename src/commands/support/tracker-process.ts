@@ -20,6 +20,7 @@ const answerSchema = z.object({
   written: z.int().default(0),
   missing: z.string().optional(),
   failure: z.string().optional(),
+  remedy: z.string().optional(),
 })
 
 /** Takes the working directory off the import path, because a file there may be named like a library. */
@@ -82,14 +83,14 @@ export class TrackerProcess implements Disposable {
     this.#child.stdin?.write(`${JSON.stringify(request)}\n`)
     const { done, value } = await abortable(this.#answers.next(), signal)
     this.#hasEnded = done === true
-    const { written, missing, failure } = done
+    const { written, missing, failure, remedy } = done
       ? await abortable(this.#end.promise, signal)
       : answerSchema.parse(JSON.parse(value))
     const tracker = this.#tracker
     if (missing !== undefined)
       throw trackerError({ code: 'TRACKER_NOT_INSTALLED', tracker, python: this.#python, reason: missing })
     if (failure !== undefined)
-      throw trackerError({ code: 'TRACKER_FAILED', tracker, reason: withoutCredentials(failure) })
+      throw trackerError({ code: 'TRACKER_FAILED', tracker, reason: withoutCredentials(failure), remedy })
     return written
   }
 
