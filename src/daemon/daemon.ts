@@ -286,6 +286,7 @@ async function startStatus(
   }
   const control = await serveControl(peer.socket, () => tracker.status(), votes)
   cleanup.add(() => control.close())
+  options.onSettings?.(swarm.settings)
   options.onRunning?.(() => tracker.status())
   return { tracker, privacy }
 }

@@ -91,6 +91,8 @@ export interface Evaluation {
     readonly metrics: Readonly<Record<string, number>>
     /** For the source `training`: the number of samples of that training. */
     readonly trainedSamples?: number
+    /** The metrics that were NaN or infinite. This tells such a loss from one that the script has not reported. */
+    readonly notFinite?: readonly string[]
     /** The metrics that each describe one class or group. */
     readonly perClass?: readonly string[]
     /** The number of samples of each class, from a script without the label check. It must not leave the member. */

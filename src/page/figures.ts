@@ -1,6 +1,6 @@
 /** Merges, averages and formats measurements such as loss and accuracy, for the page and its server. */
 
-import type { FiguresByName, PlottedPoint } from '../status/run-content.ts'
+import type { FiguresByName, PlottedPoint, ReportedFigures } from '../status/run-content.ts'
 import type { TestResult } from '../status/status.ts'
 import { joinCsv, metricTitles, spreadsheetText } from './csv.ts'
 
@@ -36,9 +36,45 @@ export function figuresOf({
     commonLoss: common?.loss,
   })
   if (fromScript !== 'training') return figures
-  const marked = Object.entries(figures).map(([name, value]) => [name + inTraining, value])
   // Programs read them under both names. The plain ones can mix with no test here.
-  return { ...(neverEvaluates && figures), ...Object.fromEntries(marked) }
+  return { ...(neverEvaluates && figures), ...markedAsTraining(figures) }
+}
+
+function markedAsTraining<T>(figures: Readonly<Record<string, T>> = {}): Record<string, T> {
+  return Object.fromEntries(Object.entries(figures).map(([name, value]) => [name + inTraining, value]))
+}
+
+function without(figures: FiguresByName, names: readonly string[] = []): FiguresByName {
+  return Object.fromEntries(Object.entries(figures).filter(([name]) => !names.includes(name)))
+}
+
+export function pointOf(curve: string, measurement: StepEvaluation): PlottedPoint {
+  const { step, samples, notFinite, fromScript } = measurement
+  const isTest = fromScript !== 'training'
+  return {
+    curve,
+    step,
+    timeMs: Date.now(),
+    figures: figuresOf(measurement),
+    ...(notFinite && { notFinite: notFinite.map((name) => (isTest ? name : name + inTraining)) }),
+    ...(isTest && { samples }),
+  }
+}
+
+/** Leaves out the plain names under which `figuresOf` repeats the figures of a script that never evaluates. */
+export function withoutAliases(figures: FiguresByName): FiguresByName {
+  const aliases = Object.keys(figures).filter((name) => name + inTraining in figures)
+  return without(figures, aliases)
+}
+
+/** Returns the figures of a point that the dashboard and the trackers show: those of tests and of training, each once. */
+export function shownFigures({ figures, notFinite = [], samples, training }: PlottedPoint): ReportedFigures {
+  const hasTest = samples !== undefined
+  return {
+    ...Object.fromEntries(notFinite.map((name) => [name, null])),
+    ...without(hasTest ? figures : withoutAliases(figures), ['bytesOut']),
+    ...markedAsTraining(training),
+  }
 }
 
 export const figureNames = (all: readonly FiguresByName[]): string[] => [...new Set(all.flatMap(Object.keys))]
@@ -61,8 +97,9 @@ export function mergePoints(points: readonly PlottedPoint[]): PlottedPoint[] {
   const merged = new Map<string, PlottedPoint>()
   for (const point of points) {
     const key = `${point.step} ${point.curve}`
-    const first = merged.get(key)
-    merged.set(key, first ? { ...first, figures: { ...first.figures, ...point.figures } } : point)
+    const first = merged.get(key) ?? point
+    const figures = { ...without(first.figures, point.notFinite), ...point.figures }
+    merged.set(key, { ...first, ...point, timeMs: first.timeMs, figures })
   }
   return [...merged.values()]
 }
@@ -76,8 +113,14 @@ export function formatCsv(
   points: readonly PlottedPoint[],
   members: ReadonlyMap<string, string> = new Map(),
 ): string {
-  const names = figureNames(points.map(({ figures }) => figures)).sort()
-  const rows = points.map(({ curve, step, timeMs, figures }) => [
+  const whole = points.map((point) => ({
+    ...point,
+    figures: finiteFigures({ ...point.figures, ...markedAsTraining(point.training) }),
+  }))
+  // The metrics of `send` come last, so that they move no other metric's column.
+  const sortedNames = (all: readonly PlottedPoint[]) => figureNames(all.map(({ figures }) => figures)).sort()
+  const names = [...new Set([...sortedNames(points), ...sortedNames(whole)])]
+  const rows = whole.map(({ curve, step, timeMs, figures }) => [
     ...[spreadsheetText(curve), `${step}`, new Date(timeMs).toISOString()],
     ...names.map((name) => `${figures[name] ?? ''}`),
     ...(members.size > 0 ? [members.get(curve) ?? ''] : []),

@@ -33,7 +33,7 @@ export interface RunWatcherOptions {
 export type PageListener = (...event: ['history', PageHistory] | ['update', RunContent]) => void
 
 const updateMs = 1000
-const recordMs = 5000
+export const recordMs = 5000
 
 export class RunWatcher implements Disposable {
   readonly record: RunRecord

@@ -1,9 +1,15 @@
 /** Collects the data that the page shows: the peers' current status, and new points for the charts. */
 
-import type { FiguresByName, PlottedPoint, ShownVerdict, WatchedPeer } from '../status/run-content.ts'
+import type {
+  PlottedPoint,
+  ReportedFigures,
+  RunNotes,
+  ShownVerdict,
+  WatchedPeer,
+} from '../status/run-content.ts'
 import type { DaemonStatus } from '../status/status.ts'
 import { describeModel } from '../util/format.ts'
-import { figuresOf, finiteFigures, type StepEvaluation } from './figures.ts'
+import { finiteFigures, pointOf, type StepEvaluation } from './figures.ts'
 import { shortPeer } from './member-view.ts'
 import type { RunSample, RunSource } from './run-watcher.ts'
 
@@ -23,6 +29,9 @@ export class SwarmSource implements RunSource {
   /** The highest step of each member's published results so far. */
   readonly #highestSteps = new Map<string, number>()
   readonly #verdicts = new Map<string, ShownVerdict>()
+  /** The trainings of this peer's script, by round, until that round is complete. A run may end before. */
+  readonly #trainings = new Map<number, PlottedPoint>()
+  #notes: RunNotes = {}
 
   /**
    * @param read returns the status of the peers
@@ -38,7 +47,18 @@ export class SwarmSource implements RunSource {
    * polling the status with `sample` would miss measurements in a fast run.
    */
   addMeasurement(curve: string, measurement: StepEvaluation): void {
-    this.#add('measured', curve, measurement.step, figuresOf(measurement))
+    // A script that was busy at the end is tested later, in the same step.
+    this.#add(measurement.fromScript ?? 'evaluation', pointOf(curve, measurement))
+  }
+
+  /** Adds the metrics that this peer's script has passed to `send`. Of several in one round, the last ones count. */
+  addTraining(step: number, training: ReportedFigures): void {
+    if (Object.keys(training).length === 0) return
+    this.#trainings.set(step, { curve: ownCurve, step, timeMs: Date.now(), figures: {}, training })
+  }
+
+  addNotes(notes: RunNotes): void {
+    this.#notes = { ...this.#notes, ...notes }
   }
 
   /** Adds points that a watched peer has recorded itself. */
@@ -68,8 +88,9 @@ export class SwarmSource implements RunSource {
       if (status === undefined || status.attack !== undefined) continue
       const { step, evaluation, gradient, model, bytesOut, members } = status
       if (evaluation !== undefined) this.addMeasurement(name, evaluation)
-      if (step > 0)
-        this.#add('step', name, step, finiteFigures({ spread: (gradient ?? model)?.before, bytesOut }))
+      const figures = finiteFigures({ spread: (gradient ?? model)?.before, bytesOut })
+      if (step > 0) this.#add('step', { curve: name, step, timeMs: Date.now(), figures })
+      this.#addDueTrainings(status)
       // A member may claim any step. Its claim is shown only when this peer has come that far.
       for (const { peer, published } of members) {
         if (published === undefined || watched.has(peer)) continue
@@ -80,7 +101,7 @@ export class SwarmSource implements RunSource {
     const settings = `${this.#describe(swarm)}, ${describeModel(swarm.model)}, ${swarm.steps} steps`
     return {
       run: { swarm: swarm.id, name: swarm.name, settings },
-      state: { kind: 'swarm', peers },
+      state: { kind: 'swarm', peers, ...this.#notes },
       points: this.#points.splice(0),
       isComplete: peers.some(({ status }) => status?.phase === 'done'),
     }
@@ -102,9 +123,19 @@ export class SwarmSource implements RunSource {
     return [...passed.slice(-1), ...due]
   }
 
-  #add(kind: 'measured' | 'step', curve: string, step: number, figures: FiguresByName): void {
-    if (this.#lastSteps.get(`${kind} ${curve}`) === step) return
-    this.#lastSteps.set(`${kind} ${curve}`, step)
-    this.#points.push({ curve, step, timeMs: Date.now(), figures })
+  #addDueTrainings({ step, failure }: DaemonStatus): void {
+    for (const [round, point] of this.#trainings) {
+      // The training of a round that has failed may show the cause.
+      if (round > step && failure === undefined) continue
+      this.#trainings.delete(round)
+      this.#points.push(point)
+    }
+  }
+
+  #add(kind: 'evaluation' | 'training' | 'step', point: PlottedPoint): void {
+    const key = `${kind} ${point.curve}`
+    if (this.#lastSteps.get(key) === point.step) return
+    this.#lastSteps.set(key, point.step)
+    this.#points.push(point)
   }
 }

@@ -176,7 +176,7 @@ async function readLastStart(data: string): Promise<LastStart | undefined> {
   // The directory of a demo or a sweep has no key.
   if (!existsSync(path) || !existsSync(keyPath(data))) return undefined
   const membership = await readMembership(data).catch(() => undefined)
-  using record = new RunRecord(path)
+  using record = RunRecord.forReading(path)
   const state = record.stateOf(record.currentRun(membership && swarmIdOf(membership.document)))
   const peer = state?.kind === 'swarm' ? state.peers[0] : undefined
   if (peer?.status === undefined) return undefined

@@ -24,6 +24,9 @@ export interface ShownVerdict {
 /** Measured values by name, such as `loss`, `accuracy` and `spread`. All are finite. */
 export type FiguresByName = Readonly<Record<string, number>>
 
+/** Like `FiguresByName`, but null stands for a value that is NaN or infinite, as in JSON. */
+export type ReportedFigures = Readonly<Record<string, number | null>>
+
 /** One arm of a simulated sweep, with all its seeds. */
 export interface SweepArm {
   /** The arm's number and label. This text is also the name of the arm's curve. */
@@ -44,8 +47,25 @@ export interface SweepState {
   readonly arms: readonly SweepArm[]
 }
 
+/** Facts for a tracker that no status has. A stored run may lack them. */
+export interface RunNotes {
+  readonly settings?: {
+    readonly seed: number
+    readonly config?: Readonly<Record<string, unknown>> | undefined
+  }
+  /** Whether the watched peer was started with `--publish-metrics`. */
+  readonly isPublishing?: boolean
+  /** How a rehearsal has ended early. Unlike a peer's run, it cannot be continued. */
+  readonly earlyEnd?: 'failed' | 'cancelled'
+}
+
+export interface SwarmState extends RunNotes {
+  readonly kind: 'swarm'
+  readonly peers: readonly WatchedPeer[]
+}
+
 /** A run at one moment. */
-export type RunState = { readonly kind: 'swarm'; readonly peers: readonly WatchedPeer[] } | SweepState
+export type RunState = SwarmState | SweepState
 
 /**
  * The measurements of one peer or arm at one step, such as loss and accuracy.
@@ -60,6 +80,12 @@ export interface PlottedPoint {
   /** The time of the measurement, in milliseconds since 1970. */
   readonly timeMs: number
   readonly figures: FiguresByName
+  /** The figures that were NaN or infinite. A value in `figures` is newer, as after a repeated round. */
+  readonly notFinite?: readonly string[]
+  /** The number of test samples. Present if the point has a test, and 0 if a script has not counted them. */
+  readonly samples?: number
+  /** The metrics that a script has passed to `send`. They are kept out of `figures`, which `medoid pack` passes on. */
+  readonly training?: ReportedFigures
 }
 
 export interface RecordedRun {

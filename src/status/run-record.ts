@@ -1,5 +1,7 @@
 /** The record of all runs: an SQLite file, which the page reads and other tools can open. */
-import { statfsSync } from 'node:fs'
+import { existsSync, mkdtempSync, readFileSync, rmSync, statfsSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import type { DatabaseSync } from 'node:sqlite'
 import { parseCheckedJson, withChecksum } from '../util/checksums/json-checksum.ts'
 import { loadSqlite } from '../util/file-lock.ts'
@@ -27,8 +29,29 @@ const schema = `
 `
 
 /**
+ * The optional fields of a `PlottedPoint`. Programs expect exactly five columns in `curves`, with finite figures. The
+ * first write creates this table, so a stored file may lack it.
+ */
+const detailsSchema = `
+  CREATE TABLE IF NOT EXISTS details (
+    run INTEGER NOT NULL, curve TEXT NOT NULL, step INTEGER NOT NULL, not_finite TEXT, samples REAL, training TEXT,
+    PRIMARY KEY (run, curve, step), FOREIGN KEY (run, curve, step) REFERENCES curves ON DELETE CASCADE
+  ) STRICT, WITHOUT ROWID`
+
+/** A null in `$patch` removes that figure. */
+const mergeFigures = `
+  INSERT INTO curves VALUES ($run, $curve, $step, $timeMs, json_patch('{}', $patch))
+  ON CONFLICT DO UPDATE SET figures = json_patch(figures, $patch)`
+
+const mergeDetails = `
+  INSERT INTO details VALUES (?, ?, ?, ?, ?, ?) ON CONFLICT DO UPDATE SET
+    not_finite = COALESCE(excluded.not_finite, not_finite),
+    samples = COALESCE(excluded.samples, samples),
+    training = COALESCE(excluded.training, training)`
+
+/**
  * SQL that downsamples a curve. It divides the steps into equal ranges, and keeps one point in each range: the first
- * point that has a loss value, or else the first point.
+ * point that has a loss value, or else the first with another measurement of the model, or else the first point.
  */
 const thinOut = `
   WITH own AS (SELECT step, figures FROM curves WHERE run = $run AND curve = $curve)
@@ -36,7 +59,7 @@ const thinOut = `
     SELECT step FROM (
       SELECT step, ROW_NUMBER() OVER (
         PARTITION BY step * ${maxPointsPerCurve / 2} / (SELECT MAX(step) FROM own)
-        ORDER BY figures ->> 'loss' IS NULL, step
+        ORDER BY figures ->> 'loss' IS NULL, json_remove(figures, '$.spread', '$.bytesOut') = '{}', step
       ) AS position FROM own
     ) WHERE position > 1
   )`
@@ -55,8 +78,45 @@ const remoteFileSystems = new Set([
   0x65735546,
 ])
 
+/** SQLite's result codes SQLITE_READONLY and SQLITE_CANTOPEN. */
+const accessErrors = new Set([8, 14])
+
+const isAccessError = (error: unknown) =>
+  error instanceof Error && 'errcode' in error && accessErrors.has(Number(error.errcode) & 0xff)
+
 export class RunRecord implements Disposable {
   readonly #database: DatabaseSync
+  /** The temporary folder of a record that is only a copy. */
+  #copyFolder: string | undefined
+
+  /**
+   * Opens an existing record, also in a read-only directory. In WAL mode even a reader must create files beside the
+   * database, so it then reads a copy.
+   */
+  static forReading(path: string, options: { readonly readOnly?: boolean } = {}): RunRecord {
+    try {
+      return new RunRecord(path, options)
+    } catch (error) {
+      if (!isAccessError(error)) throw error
+      return RunRecord.#openCopy(path)
+    }
+  }
+
+  static #openCopy(path: string): RunRecord {
+    const folder = mkdtempSync(join(tmpdir(), 'medoid-runs-'))
+    const copy = join(folder, 'runs.sqlite')
+    try {
+      const journals = ['-wal', '-journal'].filter((ending) => existsSync(path + ending))
+      // `copyFile` would keep the read-only mode.
+      for (const ending of ['', ...journals]) writeFileSync(copy + ending, readFileSync(path + ending))
+      const record = new RunRecord(copy)
+      record.#copyFolder = folder
+      return record
+    } catch (error) {
+      rmSync(folder, { recursive: true })
+      throw error
+    }
+  }
 
   /**
    * @param path the SQLite file, which is created if it does not exist
@@ -64,15 +124,23 @@ export class RunRecord implements Disposable {
    */
   constructor(path: string, { readOnly = false } = {}) {
     this.#database = new (loadSqlite().DatabaseSync)(path, { readOnly })
-    if (readOnly) {
+    try {
       this.#database.exec('PRAGMA busy_timeout = 1000')
-      return
+      // SQLite notices missing access only at the first read.
+      if (readOnly) this.#database.exec('PRAGMA schema_version')
+      else this.#prepareForWriting(path)
+    } catch (error) {
+      this.#database.close()
+      throw error
     }
+  }
+
+  #prepareForWriting(path: string): void {
     const isRemote = path !== ':memory:' && remoteFileSystems.has(statfsSync(path).type >>> 0)
     // In WAL mode, a write does not wait for the disk. A power failure can lose the last points, but does not damage
     // the file.
     this.#database.exec(
-      `PRAGMA busy_timeout = 1000; PRAGMA journal_mode = ${isRemote ? 'DELETE' : 'WAL'}; PRAGMA synchronous = NORMAL; ${schema}`,
+      `PRAGMA journal_mode = ${isRemote ? 'DELETE' : 'WAL'}; PRAGMA synchronous = NORMAL; ${schema}`,
     )
   }
 
@@ -115,16 +183,12 @@ export class RunRecord implements Disposable {
       : content
     if (state === undefined) return
     const count = database.prepare('SELECT COUNT(*) AS count FROM curves WHERE run = ? AND curve = ?')
-    const insert = database.prepare(
-      'INSERT INTO curves VALUES (?, ?, ?, ?, ?) ON CONFLICT DO UPDATE SET figures = json_patch(figures, excluded.figures)',
-    )
     database.exec('BEGIN IMMEDIATE')
     try {
       database
         .prepare('INSERT OR REPLACE INTO states VALUES (?, ?)')
         .run(run, withChecksum(JSON.stringify(state)))
-      for (const { curve, step, timeMs, figures } of points)
-        insert.run(run, curve, step, timeMs, JSON.stringify(figures))
+      this.#addPoints(run, points)
       for (const curve of new Set(points.map(({ curve }) => curve)))
         if (Number(count.get(run, curve)?.count) > maxPointsPerCurve)
           database.prepare(thinOut).run({ run, curve })
@@ -134,16 +198,36 @@ export class RunRecord implements Disposable {
     }
   }
 
+  #addPoints(run: number, points: readonly PlottedPoint[]): void {
+    this.#database.exec(detailsSchema)
+    const addFigures = this.#database.prepare(mergeFigures)
+    const addDetails = this.#database.prepare(mergeDetails)
+    const asJson = (value: object | undefined) => (value === undefined ? null : JSON.stringify(value))
+    for (const { curve, step, timeMs, figures, notFinite, samples = null, training } of points) {
+      const removed = Object.fromEntries(notFinite?.map((name) => [name, null]) ?? [])
+      addFigures.run({ run, curve, step, timeMs, patch: asJson({ ...removed, ...figures }) })
+      addDetails.run(run, curve, step, asJson(notFinite), samples, asJson(training))
+    }
+  }
+
   /** Begins the run of the swarm `next`, which goes on to step `steps`, with the curves of the swarm `earlier`. */
   carryOver(earlier: string, next: string, steps: number): void {
     const old = this.#database.prepare('SELECT * FROM runs WHERE swarm = ? ORDER BY id DESC').get(earlier)
     if (old === undefined) return
     const settings = String(old.settings).replace(/\d+ steps$/, `${steps} steps`)
-    this.#database
-      .prepare(
-        'INSERT OR IGNORE INTO curves SELECT ?, curve, step, time_ms, figures FROM curves WHERE run = ?',
-      )
-      .run(this.begin({ swarm: next, name: String(old.name), settings }), Number(old.id))
+    const run = this.begin({ swarm: next, name: String(old.name), settings })
+    const copyRows = (table: string, columns: string) =>
+      this.#database
+        .prepare(
+          `INSERT OR IGNORE INTO ${table} SELECT ?, curve, step, ${columns} FROM ${table} WHERE run = ?`,
+        )
+        .run(run, Number(old.id))
+    copyRows('curves', 'time_ms, figures')
+    if (this.#hasDetails()) copyRows('details', 'not_finite, samples, training')
+  }
+
+  #hasDetails(): boolean {
+    return this.#database.prepare("SELECT 1 FROM sqlite_schema WHERE name = 'details'").get() !== undefined
   }
 
   /** Returns the first of the runs whose curves `run` has carried over, or else `run` itself. */
@@ -191,13 +275,25 @@ export class RunRecord implements Disposable {
   read(run: number): RunContent | undefined {
     const state = this.stateOf(run)
     if (state === undefined) return undefined
-    const rows = this.#database.prepare('SELECT * FROM curves WHERE run = ? ORDER BY curve, step').all(run)
+    const tables = this.#hasDetails() ? 'curves LEFT JOIN details USING (run, curve, step)' : 'curves'
+    const rows = this.#database.prepare(`SELECT * FROM ${tables} WHERE run = ? ORDER BY curve, step`).all(run)
     const points = rows.map(
-      ({ curve, step, time_ms: timeMs, figures }): PlottedPoint => ({
+      ({
+        curve,
+        step,
+        time_ms: timeMs,
+        figures,
+        not_finite: notFinite,
+        samples,
+        training,
+      }): PlottedPoint => ({
         curve: String(curve),
         step: Number(step),
         timeMs: Number(timeMs),
         figures: JSON.parse(String(figures)),
+        ...(typeof notFinite === 'string' && { notFinite: JSON.parse(notFinite) }),
+        ...(typeof samples === 'number' && { samples }),
+        ...(typeof training === 'string' && { training: JSON.parse(training) }),
       }),
     )
     return { state, points }
@@ -205,6 +301,7 @@ export class RunRecord implements Disposable {
 
   [Symbol.dispose](): void {
     this.#database.close()
+    if (this.#copyFolder !== undefined) rmSync(this.#copyFolder, { recursive: true, force: true })
   }
 }
 
@@ -235,5 +332,5 @@ function withLaterResult(ended: RunState | undefined, later: RunState): RunState
     ...(failure && { failure }),
     ...(warnings && { warnings }),
   }
-  return { kind: 'swarm', peers: [{ ...peer, status }] }
+  return { ...ended, kind: 'swarm', peers: [{ ...peer, status }] }
 }

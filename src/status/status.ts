@@ -45,6 +45,8 @@ const testResult = z.object({
   samples: z.number(),
   /** The metrics that fit the task, such as `auc`, `meanAbsoluteError` or `perplexity`. */
   metrics: z.record(z.string(), z.number()).optional(),
+  /** The names of the metrics that were NaN or infinite. They are not published. */
+  notFinite: z.array(z.string()).optional(),
   /**
    * Present if a training script reported these figures, after an evaluation or after its training. Then `metrics` has
    * the script's own, such as `dice`.

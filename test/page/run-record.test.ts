@@ -97,3 +97,13 @@ test("a script's metrics get distinct columns, without control characters and fo
     "curve,step,time,?a,metric ?a,'=b,c;'=d,metric member,metric step,metric metric step,member",
   )
 })
+
+test('a long run keeps rare tests without a loss among the trainings of all rounds', () => {
+  using record = new RunRecord(':memory:')
+  const points = Array.from({ length: 3000 }, (_, step) => ({
+    ...pointAt(step, step % 300 === 1 ? { dice: 1 } : {}),
+    training: { loss: 1 },
+  }))
+  record.add(record.begin(run), { state, points })
+  assert.equal(record.read(1)?.points.filter(({ figures }) => 'dice' in figures).length, 10)
+})

@@ -86,5 +86,10 @@ test("the user's metric leads, names stay text, and a member's own result makes 
   const one = site('a', 5, { '\x1b[31m': 1, wer: 2 })
   assert.deepEqual(resultsTable([one], { step: 9, leadMetric: 'wer' })?.table[0]?.slice(3), ['wer', '?[31m'])
   assert.deepEqual(metricsOf([{ loss: 1, accuracy: 1, wer: 2 }], 'wer'), ['wer', 'accuracy', 'loss'])
+  assert.deepEqual(metricsOf([{ spread: 1, 'loss in training': 1, wer: 2 }]), [
+    'wer',
+    'loss in training',
+    'spread',
+  ])
   assert.equal(resultsTable([{ ...one, self: true }, { name: 'b' }], { step: 9 }), undefined)
 })

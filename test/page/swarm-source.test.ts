@@ -26,3 +26,31 @@ test('every result that a member publishes between two samples is plotted, once 
   for (const one of [1, 2, 3]) source.addPublished(peer, resultAt(one))
   assert.ok(Number(newSteps()?.length) <= 1)
 })
+
+test('a training is plotted once its round is complete, or has failed', () => {
+  let status = statusOf(0, 1)
+  const source = new SwarmSource(
+    () => [{ name: 'this peer', status }],
+    () => '',
+  )
+  const newTrainings = () => source.sample()?.points.flatMap(({ training }) => (training ? [training] : []))
+  source.addTraining(1, { loss: 1 })
+  source.addTraining(2, { loss: null })
+  assert.deepEqual([newTrainings(), newTrainings()], [[{ loss: 1 }], []])
+  status = { ...status, failure: { code: 'AGREEMENT_DIVERGED', message: '' } }
+  assert.deepEqual(newTrainings(), [{ loss: null }])
+})
+
+test('the last test of a script that was busy at the end is plotted', () => {
+  const result = { step: 3, accuracy: null, loss: 1, samples: 9, fromScript: 'evaluation' } as const
+  const status = { ...statusOf(0, 3), evaluation: result }
+  const source = new SwarmSource(
+    () => [{ name: 'this peer', status }],
+    () => '',
+  )
+  source.addMeasurement('this peer', { ...result, loss: 2, fromScript: 'training' })
+  assert.deepEqual(
+    source.sample()?.points.flatMap(({ figures }) => figures.loss ?? []),
+    [1],
+  )
+})

@@ -2,7 +2,9 @@
 
 import contextlib
 import fcntl
+import http.server
 import json
+import math
 import os
 import re
 import shutil
@@ -10,6 +12,7 @@ import signal
 import socket
 import subprocess
 import sys
+import threading
 import time
 from pathlib import Path
 
@@ -169,7 +172,7 @@ def test_half_an_event_from_a_killed_writer_hides_no_later_point(tensorboard, st
 
 def test_odd_names_get_curves_of_their_own(tracker, start_writer):
     metrics = ["a/b", "a_b", "a.b", "a b", "a b ", "../../x", "", "_", ".", "größe", "\ud800", "\n"]
-    metrics += ["界" * 63 + "1", "界" * 63 + "2"]
+    metrics += ["界" * 63 + "1", "界" * 63 + "2", "a//b", "/a", "a/", "a/./b", "a_.b3dda5b6"]
     names = {"…aaaaaa": "../a", "…bbbbbb": "../a", "…cccccc": "this peer", "…dddddd": "界" * 64}
     points = [
         (curve, 1, {metric: 100 * i + j for j, metric in enumerate(metrics)})
@@ -178,8 +181,44 @@ def test_odd_names_get_curves_of_their_own(tracker, start_writer):
     start_writer(tracker)(*points, names=names)
     (curves,) = tracker.curves()
     assert sorted(curves.values()) == sorted([(1, value)] for *_, figures in points for value in figures.values())
-    assert all(key.count("/") == 1 and ".." not in key for key in curves)
+    assert all(".." not in key for key in curves)
     assert "größe/this peer.cccccc" in curves
+
+
+def test_a_name_with_a_slash_stays_unless_its_curve_began_with_a_digest(tracker, start_writer, monkeypatch):
+    from medoid import _tracking_curves
+
+    points = [("this peer", 1, {"val/auc": 1}), ("this peer", 2, {"val/auc": 2, "val/mAP.5": 3})]
+    with monkeypatch.context() as patch:
+        patch.setattr(_tracking_curves, "_metric", lambda *_: "val_auc.7a8f0f0a", raising=False)
+        start_writer(tracker)(points[0])
+    start_writer(tracker)(*points)
+    assert tracker.curves() == [{"val_auc.7a8f0f0a/this peer": [(1, 1), (2, 2)], "val/mAP.5/this peer": [(2, 3)]}]
+
+
+def test_nan_is_written_once(tracker, start_writer):
+    assert [start_writer(tracker)(*losses(1), *losses(2, loss=None)) for _ in range(2)] == [2, 0]
+    first, last = tracker.curves()[0]["loss/this peer"]
+    assert first == (1, 0.5) and math.isnan(last[1])
+
+
+def test_a_copied_run_gains_a_new_parameter(tracker, start_writer):
+    start_writer(tracker)(*losses(1), parameters={"rule": "mean"})
+    start_writer(tracker)(*losses(1), parameters={"rule": "mean", "attack": "alie"})
+    assert tracker.parameters() == [{"rule": "mean", "attack": "alie"}]
+    assert tracker.curves() == [{"loss/this peer": [(1, 0.5)]}]
+
+
+def test_a_deleted_experiment_stays_deleted_and_blocks_no_run(mlflow, start_writer, monkeypatch):
+    write = start_writer(mlflow)
+    write(*losses(1))
+    mlflow.client.delete_experiment(mlflow.runs()[0].info.experiment_id)
+    assert [write(*losses(1)), write(*losses(1))] == [1, 0]
+    assert {one.name for one in mlflow.client.search_experiments()} == {"Default", "medoid heart (2)"}
+    monkeypatch.setenv("MLFLOW_EXPERIMENT_NAME", "medoid heart")
+    with pytest.raises(Exception, match="is deleted") as raised:
+        write(*losses(1))
+    assert "MLFLOW_EXPERIMENT_NAME" in raised.value.remedy
 
 
 def test_a_renamed_member_keeps_its_curve(tracker, start_writer):
@@ -207,13 +246,13 @@ def evaluate():
     loss = round(100 * model["w"][0]) + site
     with open(f"losses-{site}", "a") as file:
         print(loss, file=file)
-    return {"loss": loss, "samples": 50}
+    return {"loss": loss, "dice": 1 if loss < 50 else float("nan"), "samples": 50}
 with medoid.join(model, evaluate) as swarm:
     while swarm.receive():
         while os.path.exists(f"hold-{swarm.round}"):
             time.sleep(0.05)
         model["w"][0] += lr
-        swarm.send(samples=50)
+        swarm.send(samples=50, loss=-swarm.round)
 """
 SETTINGS = ["--set=f=0", "--set=evaluation.everySteps=1"]
 
@@ -319,6 +358,11 @@ def test_a_site_has_one_curve_across_a_restart_and_more_rounds(tmp_path, tensorb
         assert set(own.values()) == set(map(int, (tmp_path / "losses-1").read_text().split()))
         # Of a fast member's results, the daemon may record only the latest.
         assert curves[other] == [(step, own[step] + 1) for step in sorted({*dict(curves[other]), 2, 4, 6})]
+        assert curves["loss/pooled"] == [(step, loss - 0.5) for step, loss in curves[other]]
+        assert {(1, -1), (2, -2), (5, -5), (6, -6)} <= set(curves["loss in training/this peer"])
+        assert [key for key in curves if "in training" in key] == ["loss in training/this peer"]
+        assert math.isnan(dict(curves["dice/this peer"])[6])
+        assert float(tracker.parameters()[0]["seed"]) == 1
     assert mlflow.runs()[0].info.status == "FINISHED"
 
 
@@ -368,6 +412,19 @@ def test_an_absent_server_is_one_error_without_the_password(tmp_path, study):
         uri = f"http://site:opensesame@127.0.0.1:{unanswered.getsockname()[1]}"
         output = medoid(tmp_path, "track", f"--data={study}", "--mlflow", uri, code=1, no_proxy="127.0.0.1")
     assert output.startswith("TRACKER_FAILED") and output.count("\n") == 1 and "opensesame" not in output
+
+
+def test_a_refused_login_names_the_variable_for_the_token(tmp_path, study):
+    class Proxy(http.server.BaseHTTPRequestHandler):
+        def do_GET(self):
+            self.send_error(401)
+
+    with http.server.HTTPServer(("127.0.0.1", 0), Proxy) as server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        uri = f"http://127.0.0.1:{server.server_port}"
+        output = medoid(tmp_path, "track", f"--data={study}", "--mlflow", uri, code=1, no_proxy="127.0.0.1")
+        server.shutdown()
+    assert output.startswith("TRACKER_FAILED") and "MLFLOW_TRACKING_TOKEN" in output
 
 
 def test_mlflow_is_imported_without_telemetry(tmp_path, study):

@@ -1,5 +1,6 @@
 /** The processes of a rehearsal: starts them, shows their status and their warnings, and waits for their end. */
 import { setTimeout } from 'node:timers/promises'
+import { recordMs } from '../../page/run-watcher.ts'
 import { SwarmSource } from '../../page/swarm-source.ts'
 import type { DaemonReport, DaemonStatus } from '../../status/status.ts'
 import { abortable } from '../../util/signal.ts'
@@ -45,6 +46,9 @@ export class LocalSwarm implements AsyncDisposable {
   readonly #processes: MemberProcess[] = []
   /** The last status of each member, by its number. */
   readonly #latest = new Map<number, DaemonStatus>()
+  /** The last round of each member whose training is plotted. */
+  readonly #plottedRounds = new Map<RehearsalMember, number>()
+  readonly #trainingTimer = setInterval(() => this.#plotTrainings(), recordMs).unref()
   /** Aborts with the first failure of a member. */
   readonly #failed = new AbortController()
   readonly #diverged = Promise.withResolvers<void>()
@@ -102,6 +106,7 @@ export class LocalSwarm implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     this.#isStopped = true
     clearInterval(this.#timer)
+    clearInterval(this.#trainingTimer)
     this.#options.screen.show([])
     await stopMembers(this.#processes, memberGraceMs)
     this.#printLogs()
@@ -187,6 +192,22 @@ export class LocalSwarm implements AsyncDisposable {
   #record({ number, name }: RehearsalMember, status: DaemonStatus): void {
     this.#latest.set(number, status)
     if (status.evaluation !== undefined) this.source.addMeasurement(name, status.evaluation)
+  }
+
+  /** No status has the metrics of `send`, so they come from the members' records. */
+  #plotTrainings(): void {
+    for (const member of this.#options.members) {
+      const { step = 0, evaluation } = this.#latest.get(member.number) ?? {}
+      const plotted = this.#plottedRounds.get(member) ?? 0
+      if (evaluation?.fromScript === undefined || step <= plotted) continue
+      try {
+        const points = readMemberCurve(member).filter((point) => point.training && point.step > plotted)
+        this.source.addPoints(points)
+        this.#plottedRounds.set(member, points.at(-1)?.step ?? plotted)
+      } catch {
+        // The member may be creating its record. `#completeCurve` warns of a lasting failure.
+      }
+    }
   }
 
   /** A record that cannot be read must not cost the rehearsal's result. */

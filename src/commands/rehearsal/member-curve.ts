@@ -5,7 +5,7 @@ import { RunRecord } from '../../status/run-record.ts'
 import { recordPath } from '../shared/page.ts'
 import type { RehearsalMember } from './members.ts'
 
-/** Returns the curve that an ended member has recorded. Polls of its status miss most rounds of a fast run. */
+/** Returns the curve that a member has recorded. Polls of its status miss most rounds of a fast run. */
 export function readMemberCurve({ name, data }: RehearsalMember): PlottedPoint[] {
   if (!existsSync(recordPath(data))) return []
   using record = new RunRecord(recordPath(data), { readOnly: true })

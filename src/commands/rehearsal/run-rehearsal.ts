@@ -189,11 +189,16 @@ async function runMembers(
   const { threads = Math.max(1, Math.floor(availableParallelism() / members.length)) } = rehearsal
   const { neverPauses } = rehearsal
   await using swarm = new LocalSwarm({ members, options: upOptions(rehearsal), threads, screen, neverPauses })
+  const { seed, config } = rehearsal.swarm.settings
+  swarm.source.addNotes({ settings: { seed, config } })
   const directory = join(stateRoot, rehearsal.kind)
   const warn = (message: string) => screen.print(message)
   await using page = await watchRun(swarm.source, { directory, page: rehearsal.page, warn })
   if (page.url !== undefined) screen.print(`page: ${page.url} (after the run: ${medoidCommand('open')})`)
-  const endings = await swarm.run(swarmFile, signal)
+  const endings = await swarm.run(swarmFile, signal).catch((error: unknown) => {
+    swarm.source.addNotes({ earlyEnd: signal.aborted ? 'cancelled' : 'failed' })
+    throw error
+  })
   const seconds = (performance.now() - startedAt) / 1000
   const { baseline, own = true, trainer: command, trainerTimeout, backend } = rehearsal
   // A second run of a script may overwrite its files, so the script or its user must ask for that.

@@ -20,7 +20,7 @@ export async function readRecordedRun(data: string, id?: number): Promise<RunCon
   await checkStateFormat(data)
   const membership = await readMembership(data).catch(() => undefined)
   try {
-    using record = new RunRecord(recordPath(data))
+    using record = RunRecord.forReading(recordPath(data))
     return record.read(id ?? record.currentRun(membership && swarmIdOf(membership.document)))
   } catch (cause) {
     throw unreadableRuns(data, cause)

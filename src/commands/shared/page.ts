@@ -135,7 +135,7 @@ export async function open(
     return
   }
   await checkStateFormat(directory)
-  using record = new RunRecord(recordPath(directory))
+  using record = RunRecord.forReading(recordPath(directory))
   using watcher = new RunWatcher({ record })
   const { servePage } = await loadServer()
   // The address is a new one, so that the peer finds its own port free when it starts again.

@@ -35,7 +35,8 @@ export interface PackFlags {
 /** @throws COMMAND_NO_RUNS, COMMAND_BAD_OPTION, COMMAND_NOT_WRITTEN */
 export async function curves({ data, run, out }: CurvesFlags, print: (line: string) => void): Promise<void> {
   const directory = data ?? recentDirectories()[0] ?? stateRoot
-  const csv = await readCurves(directory, run)
+  const recorded = await readRecordedRun(directory, run)
+  const csv = recorded && formatCsv(recorded.points, curveNames(recorded.state))
   if (csv === undefined && run !== undefined) {
     const allowed = `the number of a run in ${directory}, as medoid open lists them`
     throw commandError({ code: 'COMMAND_BAD_OPTION', option: '--run', value: `${run}`, allowed })
@@ -55,9 +56,14 @@ async function refuseStateFile(out: string | undefined, data: string): Promise<v
   )
 }
 
-async function readCurves(data: string, id?: number): Promise<string | undefined> {
-  const run = await readRecordedRun(data, id)
-  return run && formatCsv(run.points, curveNames(run.state))
+/** Leaves out the metrics of `send`, because a pack leaves the site. */
+async function readPackedCurves(data: string): Promise<string | undefined> {
+  const run = await readRecordedRun(data)
+  if (run === undefined) return undefined
+  const points = run.points.flatMap(({ training, ...point }) =>
+    training && Object.keys(point.figures).length === 0 ? [] : point,
+  )
+  return formatCsv(points, curveNames(run.state))
 }
 
 /**
@@ -93,7 +99,7 @@ export async function pack(flags: PackFlags, print: (line: string) => void): Pro
       const membership = await readMembership(data)
       return membership && json(decodeSwarmDescription(membership.document.description))
     },
-    'curves.csv': () => readCurves(data),
+    'curves.csv': () => readPackedCurves(data),
   }
   const files: Record<string, Uint8Array> = {}
   const lines = [`packed ${data} into ${out}:`]

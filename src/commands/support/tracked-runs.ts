@@ -1,13 +1,13 @@
-/** Reads the runs of a peer or a study in the form that a tracker gets. It uses only what the dashboard shows. */
+/** Reads the runs of a peer or a study in the form that a tracker gets. */
 import { hash } from 'node:crypto'
 import { statSync } from 'node:fs'
-import { inTraining, mergePoints } from '../../page/figures.ts'
+import { mergePoints } from '../../page/figures.ts'
 import { curveNames, namesIn } from '../../page/member-view.ts'
-import { SwarmSource } from '../../page/swarm-source.ts'
+import { swarmIdOf } from '../../peer/membership/swarm-document.ts'
 import { checkStateFormat } from '../../state/format.ts'
-import type { PlottedPoint, RecordedRun, RunContent, WatchedPeer } from '../../status/run-content.ts'
+import { readMembership } from '../../state/state-directory.ts'
+import type { PlottedPoint, RecordedRun, RunNotes, SwarmState } from '../../status/run-content.ts'
 import { RunRecord } from '../../status/run-record.ts'
-import type { DaemonStatus } from '../../status/status.ts'
 import {
   hasEnded,
   hasResult,
@@ -17,8 +17,11 @@ import {
 } from '../../study/history.ts'
 import { compareRun, siteLabel } from '../../study/results/compare-run.ts'
 import { isStudyDirectory, runPaths, studyPaths } from '../../study/study-directory.ts'
+import { parseSwarmDescription } from '../../swarm/swarm-file.ts'
 import { unreadableRuns } from '../shared/last-run.ts'
 import { recordPath } from '../shared/page.ts'
+import { type TrackedPoint, trackedPoints, withLateResults } from './tracked-curves.ts'
+import { asParameters, parametersOf, type TrackedParameters } from './tracked-parameters.ts'
 
 export interface TrackedRun {
   /** Tells the run from all others, also from the same run at another site. It is a safe relative path. */
@@ -30,13 +33,25 @@ export interface TrackedRun {
   readonly title: string
   /** The settings in one line. Unlike `parameters`, they may change during the run. */
   readonly description: string
-  readonly parameters: Readonly<Record<string, string | number | boolean>>
+  readonly parameters: TrackedParameters
   readonly startedMs: number
   readonly endedMs?: number | undefined
   readonly state: 'running' | 'finished' | 'failed' | 'cancelled'
   /** The members' names, by the labels of their curves. */
   readonly names: Readonly<Record<string, string>>
+  readonly points: readonly TrackedPoint[]
+}
+
+/** A row of the record. `--rounds` adds a further one to the same tracked run. */
+interface RunPart extends Omit<TrackedRun, 'points'> {
+  readonly lastState: SwarmState
   readonly points: readonly PlottedPoint[]
+}
+
+/** The run of the swarm to which a state directory belongs now. */
+interface CurrentRun {
+  readonly id: number | undefined
+  readonly settings: NonNullable<RunNotes['settings']>
 }
 
 /** One state directory. */
@@ -80,86 +95,88 @@ const shortDigest = (...parts: readonly unknown[]) => hash('sha256', JSON.string
 /** Returns the oldest run first. A run that `--rounds` has continued is one run. */
 async function readRuns(data: string, path: string): Promise<TrackedRun[]> {
   await checkStateFormat(path)
+  // The curves stay readable although the membership is damaged.
+  const swarm = await readCurrentSwarm(path).catch(() => undefined)
   try {
-    using record = new RunRecord(recordPath(path), { readOnly: true })
-    const runs = record.runs().flatMap((run) => readRun(data, record, run) ?? [])
+    using record = RunRecord.forReading(recordPath(path), { readOnly: true })
+    const current = swarm && { id: record.lastRunOf(swarm.id), settings: swarm.settings }
+    const runs = record.runs().flatMap((run) => readPart(data, record, run, current) ?? [])
     const byId = Map.groupBy(runs.toReversed(), ({ id }) => id)
-    return [...byId.values()].flatMap((parts) =>
-      parts
-        .slice(-1)
-        .map((last) => ({ ...last, points: mergePoints(parts.flatMap(({ points }) => points)) })),
-    )
+    return [...byId.values()].flatMap((parts) => {
+      const points = mergePoints(parts.flatMap(({ points }) => points))
+      return parts.slice(-1).map(({ lastState, ...last }) => ({
+        ...last,
+        points: trackedPoints(points, lastState, last.state !== 'running'),
+      }))
+    })
   } catch (cause) {
     throw unreadableRuns(path, cause)
   }
 }
 
+async function readCurrentSwarm(path: string) {
+  const { document } = (await readMembership(path)) ?? {}
+  return (
+    document && { id: swarmIdOf(document), settings: parseSwarmDescription(document.description).settings }
+  )
+}
+
 /** Undefined for a sweep, whose curves are means that change with every seed. */
-function readRun(data: string, record: RunRecord, run: RecordedRun): TrackedRun | undefined {
+function readPart(
+  data: string,
+  record: RunRecord,
+  run: RecordedRun,
+  current: CurrentRun | undefined,
+): RunPart | undefined {
   const content = record.read(run.id)
-  const peers = content?.state.kind === 'swarm' ? content.state.peers : []
+  if (content?.state.kind !== 'swarm') return undefined
+  const lastState = { ...(run.id === current?.id && { settings: current.settings }), ...content.state }
+  const { peers } = lastState
   const status = peers.find((peer) => peer.status !== undefined)?.status
-  if (content === undefined || status === undefined) return undefined
+  if (status === undefined) return undefined
   // A rehearsal watches all members, and belongs to none of them.
   const site = peers.length === 1 ? status.peer : undefined
   const { swarm, startedMs } = record.originOf(run.id)
   const time = new Date(startedMs).toISOString().slice(0, 19)
-  const { protocol, rule, model } = status.swarm
   return {
     id: `${time.replaceAll(':', '')}Z-${shortDigest(swarm, startedMs, site)}`,
     data,
     experiment: run.name,
     title: `${time}Z ${site === undefined ? 'rehearsal' : `at ${namesIn(status)(site)}`}`,
     description: run.settings,
-    parameters: { protocol, ...(rule && { rule }), model },
+    parameters: parametersOf(lastState, status.swarm),
     startedMs,
     endedMs: run.endedMs,
-    state: stateOfRun(run, status),
-    names: Object.fromEntries(curveNames(content.state)),
-    points: plottedPoints(content, peers, run.endedMs ?? Date.now()),
+    state: stateOfRun(run, lastState, current),
+    names: Object.fromEntries(curveNames(lastState)),
+    lastState,
+    points: withLateResults(content.points, lastState, run.endedMs ?? Date.now()),
   }
 }
 
-/** An interrupted run counts as running, because a restart continues it. */
-function stateOfRun({ endedMs }: RecordedRun, { failure }: DaemonStatus): TrackedRun['state'] {
-  if (failure !== undefined) return 'failed'
-  return endedMs === undefined ? 'running' : 'finished'
-}
-
-/** @param timeMs the time of the results that only the last status has, because they came after the run's end */
-function plottedPoints(
-  { points }: RunContent,
-  peers: readonly WatchedPeer[],
-  timeMs: number,
-): PlottedPoint[] {
-  const source = new SwarmSource(
-    () => peers,
-    () => '',
-  )
-  // A daemon has recorded the spread and traffic of its own rounds. A fetched run's status is of a round that it missed.
-  const results = source.sample()?.points.filter(({ figures }) => !('bytesOut' in figures)) ?? []
-  const latest = results.map((point) => ({ ...point, timeMs }))
-  return mergePoints([...points, ...latest]).map(({ figures, ...point }) => {
-    const isPlotted = (name: string) => name !== 'bytesOut' && !(name + inTraining in figures)
-    return {
-      ...point,
-      figures: Object.fromEntries(Object.entries(figures).filter(([name]) => isPlotted(name))),
-    }
-  })
+/** A peer's interrupted run counts as running, because a restart continues it, until the peer joins another swarm. */
+function stateOfRun(
+  { id, endedMs }: RecordedRun,
+  { peers, earlyEnd }: SwarmState,
+  current: CurrentRun | undefined,
+): TrackedRun['state'] {
+  if (earlyEnd !== undefined) return earlyEnd
+  // A rehearsal succeeds although one of its attackers fails.
+  const judged = peers.filter(({ status }) => peers.length === 1 || status?.attack === undefined)
+  if (judged.some(({ status }) => status?.failure !== undefined)) return 'failed'
+  if (endedMs !== undefined && !peers.some(({ isUnfinished }) => isUnfinished)) return 'finished'
+  return id < (current?.id ?? 0) ? 'cancelled' : 'running'
 }
 
 function asStudyRun(tracked: TrackedRun, history: StudyHistory, run: StudyRun): TrackedRun {
   const { study, self } = history
   const { settings, f, from, evaluates, heldOut } = compareRun(history, run, undefined)
-  const parameters = Object.entries({ ...tracked.parameters, ...settings, f, from, evaluates, heldOut })
   return {
     ...tracked,
     id: `study-${shortDigest(study.id, self)}/run-${`${run.number}`.padStart(3, '0')}`,
     experiment: study.settings.name,
     title: `run ${run.number} at ${siteLabel(study, self)}`,
-    parameters: Object.fromEntries(
-      parameters.flatMap(([name, value]) => (value == null ? [] : [[name, value]])),
-    ),
+    parameters: { ...tracked.parameters, ...asParameters({ ...settings, f, from, evaluates, heldOut }) },
     endedMs: tracked.endedMs ?? run.endedAt,
     state: stateOfStudyRun(run),
   }

@@ -4,7 +4,7 @@ import { lstatSync } from 'node:fs'
 import type { StepEvaluation } from '../../page/figures.ts'
 import { ownCurve, SwarmSource } from '../../page/swarm-source.ts'
 import type { StoredRunState } from '../../state/run-state.ts'
-import type { WatchedPeer } from '../../status/run-content.ts'
+import type { ReportedFigures, RunNotes, WatchedPeer } from '../../status/run-content.ts'
 import type { DaemonStatus } from '../../status/status.ts'
 import { isCodedError } from '../../util/coded-error.ts'
 import { withoutCredentials } from '../../util/credentials.ts'
@@ -129,6 +129,13 @@ export class PeerWatch implements AsyncDisposable {
 
   readonly addPublished = (peer: string, evaluation: StepEvaluation): void =>
     this.#source.addPublished(peer, evaluation)
+
+  readonly addTraining = (round: number, metrics: ReportedFigures): void =>
+    this.#source.addTraining(round, metrics)
+
+  addNotes(notes: RunNotes): void {
+    this.#source.addNotes(notes)
+  }
 
   /** Notes why the peer ends before its run does. */
   noteFailure(error: unknown): void {

@@ -139,7 +139,10 @@ export async function up(words: UpFlags, context: UpContext): Promise<DaemonRepo
     checkSwarmId(typed, state, origin, log)
     const options = await readDaemonOptions(flags)
     const { trainer: command, dataset, name } = flags
-    const onStart = (started: Trainer) => (trainer = started)
+    const onStart = (started: Trainer) => {
+      trainer = started
+      trainer.onTrained = watch.addTraining
+    }
     const script = { timeoutMs: timeoutOf(flags), log, signal, data, dataset, name, phase, onStart }
     const run =
       command === undefined
@@ -152,6 +155,8 @@ export async function up(words: UpFlags, context: UpContext): Promise<DaemonRepo
       answerPoll: foundsStudyRun(origin) ? relayPollsToSupervisor() : undefined,
       onEvaluation: watch.addMeasurement,
       onPublished: watch.addPublished,
+      onSettings: ({ seed, config }) =>
+        watch.addNotes({ settings: { seed, config }, isPublishing: options.publishMetrics === true }),
       onRunning(status) {
         rememberFlags(data, status().swarm.id, flags, log)
         keepCurvesAfterMissedRun(data, origin, status().swarm)

@@ -5,6 +5,7 @@ import type { BackendChoice } from '../../model/learner-options.ts'
 import type { Certificate } from '../../peer/network/certificate.ts'
 import type { DaemonReport, DaemonStatus } from '../../status/status.ts'
 import type { OwnRuleCopy } from '../../swarm/own-rule-setting.ts'
+import type { SwarmSettings } from '../../swarm/swarm-schema.ts'
 import { type Log, silentLog } from '../../util/log.ts'
 import type { AttackChoice } from '../learner/attacker.ts'
 import type { KnownSwarm, SwarmOrigin } from '../membership/find-swarm.ts'
@@ -146,6 +147,8 @@ export interface DaemonOptions {
     | undefined
   /** @default no log */
   readonly log?: Log | undefined
+  /** Called once, just before `onRunning`. A joining peer has got the settings from the founder. */
+  readonly onSettings?: ((settings: SwarmSettings) => void) | undefined
   /** Called once, as soon as the swarm is known, with a function that returns the current status. */
   readonly onRunning?: ((status: () => DaemonStatus) => void) | undefined
   /**

@@ -502,10 +502,15 @@ function testResultOf({ accuracy, loss, samples, figures, fromScript }: Evaluati
   const finite = (value: number) => (Number.isFinite(value) ? value : null)
   const all = figures ?? fromScript?.metrics
   const metrics = Object.entries(all ?? {}).filter(([, value]) => Number.isFinite(value))
+  const measured = Object.entries(samples > 0 ? { ...figures, loss } : {})
+  const notFinite = fromScript
+    ? [...(fromScript.notFinite ?? [])]
+    : measured.flatMap(([name, value]) => (typeof value === 'number' && !Number.isFinite(value) ? name : []))
   const byClass = figures?.byClass
   return {
     ...{ accuracy: finite(accuracy), loss: finite(loss), samples },
     ...(all !== undefined && { metrics: Object.fromEntries(metrics) }),
+    ...(notFinite.length > 0 && { notFinite }),
     ...(fromScript !== undefined && { fromScript: fromScript.source }),
     ...(byClass !== undefined && byClass.length <= maxListedClasses && { byClass: [...byClass] }),
   }

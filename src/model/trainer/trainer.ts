@@ -98,6 +98,8 @@ export class Trainer implements ExternalLearner {
   readonly expectsFedAvg?: boolean
   /** Whether the script has reported weights that may differ between members. */
   keepsWeights?: boolean
+  /** Gets the metrics that the script has passed to `send`. They must not leave the member. */
+  onTrained?: (round: number, metrics: TrainerReport['metrics']) => void
   readonly #validates: boolean
   readonly #model: CurrentModel
   readonly #usage = new ScriptUsageTracker()
@@ -326,6 +328,7 @@ export class Trainer implements ExternalLearner {
       this.#steadySamples =
         this.#steadySamples === undefined || this.#steadySamples === samples ? samples : null
     this.#log.debug('trained', { step, samples, metrics: JSON.stringify(metrics) })
+    this.onTrained?.(round, metrics)
     this.warnings.addStep(hasMoved, round)
     this.warnings.addReport(report, round)
     this.#usage.add(report, 'training')
@@ -475,6 +478,7 @@ export function evaluationOf(
   const metrics = Object.fromEntries(
     Object.entries(others).map(([name, value]) => [name, value ?? Number.NaN]),
   )
+  const notFinite = Object.keys(all).filter((name) => all[name] === null)
   return {
     loss: loss ?? Number.NaN,
     accuracy: accuracy ?? Number.NaN,
@@ -483,6 +487,7 @@ export function evaluationOf(
       source,
       metrics,
       ...(source === 'training' && samples > 0 && { trainedSamples: samples }),
+      ...(notFinite.length > 0 && { notFinite }),
       ...(perClass && { perClass }),
       ...(classSizes && { classSizes }),
       ...(labelCounts && { labelCounts }),

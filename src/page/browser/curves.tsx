@@ -2,7 +2,7 @@
 import type { ComponentChildren } from 'preact'
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import type { PlottedPoint, RunContent } from '../../status/run-content.ts'
-import { formatCsv, meanFigures } from '../figures.ts'
+import { finiteFigures, formatCsv, inTraining, meanFigures, shownFigures } from '../figures.ts'
 import { rangeOfSites } from '../site-curves.ts'
 import { formatFigure, labelOf, metricsOf } from './format.ts'
 import { Card, Disclosure } from './parts.tsx'
@@ -37,11 +37,12 @@ export interface CurvesProps {
 }
 
 export function Curves(props: CurvesProps) {
-  const { points, names, compared, comparedName = '', steps = 0, lead, width, children } = props
+  const { names, compared, comparedName = '', steps = 0, lead, width, children } = props
   const { title = 'Is the model getting better?', isZoomed, own } = props
   const [chosen, setChosen] = useState('')
   const [switched, setSwitched] = useState<ReadonlyMap<string, boolean>>(new Map())
   const [cursor, setCursor] = useState<number>()
+  const points = useMemo(() => props.points.map(asDrawn), [props.points])
   const metrics = useMemo(
     () =>
       metricsOf(
@@ -62,6 +63,7 @@ export function Curves(props: CurvesProps) {
     )
     const groups = [
       isSummary ? [...summaryCurves(named, metric, all.length), ...ownCurves] : all,
+      trainingCurves(named, metric, isSummary ? ownCurves : all.filter(({ label }) => label === own)),
       compared ? comparedCurves(compared, comparedName, metric) : [],
     ]
     const curves = [
@@ -76,7 +78,7 @@ export function Curves(props: CurvesProps) {
     if (canvas) download(`medoid-${metric}.png`, pictureOf(canvas, content))
   }
   const saveTable = () =>
-    download('medoid-run.csv', URL.createObjectURL(new Blob([formatCsv(points, names)])))
+    download('medoid-run.csv', URL.createObjectURL(new Blob([formatCsv(props.points, names)])))
   const buttons = (
     <>
       <select
@@ -180,6 +182,23 @@ function usePlot(content: PlotContent, onCursor: (step: number | undefined) => v
   return frame
 }
 
+const asDrawn = (point: PlottedPoint): PlottedPoint => ({
+  ...point,
+  figures: finiteFigures(shownFigures(point)),
+})
+
+/** Returns a dotted curve of the same metric in training for each of the `tested` curves that has one. */
+function trainingCurves(points: readonly PlottedPoint[], metric: string, tested: readonly Curve[]): Curve[] {
+  const trained = points.flatMap((point) => {
+    const value = point.figures[metric + inTraining]
+    return value === undefined ? [] : { ...point, figures: { [metric]: value } }
+  })
+  return curvesOf(trained, metric).flatMap(({ label, points }) => {
+    const colour = tested.find((curve) => curve.label === label)?.colour
+    return colour === undefined ? [] : { label: label + inTraining, points, colour, dash: [2, 3] }
+  })
+}
+
 function curvesOf(points: readonly PlottedPoint[], metric: string): Curve[] {
   return [...Map.groupBy(points, ({ curve }) => curve)]
     .sort(([a], [b]) => a.localeCompare(b, 'en', { numeric: true }))
@@ -214,7 +233,7 @@ function comparedCurves({ state, points }: RunContent, name: string, metric: str
     curve: name,
     step,
     timeMs: 0,
-    figures: meanFigures(all.map(({ figures }) => figures)),
+    figures: meanFigures(all.map((point) => asDrawn(point).figures)),
   }))
   return curvesOf(means, metric).map((curve) => ({ ...curve, colour: '--text', dash }))
 }

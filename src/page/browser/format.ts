@@ -26,13 +26,15 @@ export function labelOf(name: string): string {
 
 /**
  * Returns the names of the metrics that can be plotted, the user's choice `lead` first, and then the most
- * informative. A training script's own metrics come last.
+ * informative. All metrics of tests come before those of training, and the spread is last.
  */
 export function metricsOf(all: readonly FiguresByName[], lead = ''): string[] {
-  const isPlotted = (name: string) => all.some((one) => name in one && !(name + inTraining in one))
-  const names = figureNames(all).filter((name) => name !== 'bytesOut' && isPlotted(name))
+  const names = figureNames(all).filter((name) => name !== 'bytesOut')
   const known = [lead, ...labels.keys()].flatMap((name) => [name, name + inTraining])
-  return [...new Set([...known, ...names])].filter((name) => names.includes(name))
+  const rank = (name: string) => (name === 'spread' ? 2 : Number(name.endsWith(inTraining)))
+  return [...new Set([...known, ...names])]
+    .filter((name) => names.includes(name))
+    .sort((a, b) => rank(a) - rank(b))
 }
 
 export const isShare = (name: string): boolean => /accuracy(?: in training)?$/i.test(name)

@@ -1,6 +1,7 @@
 /** The members of a swarm: their state, what the rule did with their vectors, and their faults. */
 import { describeMisses, formatBytes } from '../../util/format.ts'
 import { foldFaults } from '../attention.ts'
+import { withoutAliases } from '../figures.ts'
 import { maxListedMembers } from '../large-swarm.ts'
 import { countTimes, hasLeft, type MemberView } from '../member-view.ts'
 import { adviceOn, inPlainWords, type SwarmView } from '../swarm-view.ts'
@@ -12,7 +13,7 @@ const treatments = { c: 'counted', i: 'ignored', m: 'missed' }
 
 export function Members({ swarm }: { readonly swarm: SwarmView }) {
   const { members, figures, nameOf, status, isLarge, concerns } = swarm
-  const [metric = 'accuracy'] = metricsOf([figures], status.leadMetric)
+  const [metric = 'accuracy'] = metricsOf([withoutAliases(figures)], status.leadMetric)
   const longest = Math.max(...members.map(({ history }) => history?.recent.length ?? 0))
   const columns: Column<MemberView>[] = [
     {

@@ -2,7 +2,7 @@
 import type { ComponentChildren } from 'preact'
 import type { PlottedPoint, ShownVerdict } from '../../status/run-content.ts'
 import { describeModel, formatBytes, formatDuration, shownStep } from '../../util/format.ts'
-import { inTraining } from '../figures.ts'
+import { inTraining, withoutAliases } from '../figures.ts'
 import { listMembers, maxListedMembers } from '../large-swarm.ts'
 import { countTimes, hasLeft, listNames, vouchText } from '../member-view.ts'
 import { resultsTable } from '../site-results.ts'
@@ -24,7 +24,7 @@ interface SwarmProps {
 export function Swarm({ swarm, curves, badge, isRunning }: SwarmProps) {
   const { status, figures, members, summary, nameOf, isLarge } = swarm
   const { name, steps, n, servers } = status.swarm
-  const [metric = 'accuracy'] = metricsOf([figures], status.leadMetric)
+  const [metric = 'accuracy'] = metricsOf([withoutAliases(figures)], status.leadMetric)
   const own = curves.points
     .filter(({ curve }) => (curves.names.get(curve) ?? curve) === nameOf(status.peer))
     .sort((a, b) => a.step - b.step)

@@ -70,7 +70,7 @@ async function answer(request: PageRequest, source: StudySource): Promise<void> 
 async function answerForStudyRun(request: PageRequest, recordPath: string | undefined): Promise<void> {
   const { response } = request
   if (recordPath === undefined) return refuseRequest(response, 404, 'This run has not begun at this site.')
-  using record = new RunRecord(recordPath)
+  using record = RunRecord.forReading(recordPath)
   using watcher = new RunWatcher({ record })
   await answerForRun(request, watcher)
   if (!response.closed) await once(response, 'close')

@@ -1,7 +1,7 @@
 /** Gives a fetched run a last status, so that the tables, the dashboard and `medoid status` read it like any other run. */
 import type { StoredRecord } from '../../daemon/run/stored-record.ts'
 import type { Member, PeerId } from '../../mesh/mesh.ts'
-import { figuresOf } from '../../page/figures.ts'
+import { pointOf } from '../../page/figures.ts'
 import { shortPeer } from '../../page/member-view.ts'
 import { attendanceOf } from '../../record/attendance.ts'
 import { findVouchers } from '../../record/statement.ts'
@@ -30,9 +30,7 @@ export async function writeFetchedStatus(state: string, self: PeerId, fetched: F
     ...finalStatus(state, self, fetched, own?.status),
   }
   const points = status.members.flatMap(({ peer, self, published }) =>
-    published === undefined || self
-      ? []
-      : { curve: shortPeer(peer), step: published.step, timeMs: Date.now(), figures: figuresOf(published) },
+    published === undefined || self ? [] : pointOf(shortPeer(peer), published),
   )
   using database = new RunRecord(runDatabasePath(state))
   const run = database.begin({ swarm: status.swarm.id, name: status.swarm.name, settings: 'fetched' })

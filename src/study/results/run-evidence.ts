@@ -102,14 +102,14 @@ const maxCurvePoints = 200
 /** Returns the measurements of `site`, thinned evenly. The last one always stays. */
 export function readSiteCurve(directory: string, site: PeerId): PlottedPoint[] {
   if (!existsSync(runDatabasePath(directory))) return []
-  using record = new RunRecord(runDatabasePath(directory))
+  using record = RunRecord.forReading(runDatabasePath(directory))
   const { state, points = [] } = record.read(record.currentRun(undefined)) ?? {}
   const own = state?.kind === 'swarm' ? state.peers[0] : undefined
   const label = own?.status?.peer === site ? own.name : shortPeer(site)
   const measured = points
     .filter(({ curve }) => curve === label)
     .map(({ figures: { spread, bytesOut, ...figures }, ...point }) => ({ ...point, figures }))
-    .filter(({ figures }) => Object.keys(figures).length > 0)
+    .filter(({ figures, training }) => Object.keys({ ...figures, ...training }).length > 0)
   // Tests may be much rarer than the figures of training, so each kind of point is thinned by itself.
   const kinds = Map.groupBy(measured, ({ figures }) => Object.keys(figures).sort().join())
   return [...kinds.values()].flatMap((kind) => {

@@ -457,7 +457,11 @@ test('a script that changes only its buffers, or reports NaN, gets one warning o
     'MODEL_TRAINER_NAN_METRIC',
   ])
   assert.match(trainer.warnings.all[0]?.message ?? '', /in 3 of 3 rounds.*EarlyStopping/)
-  assert.deepEqual((await trainer.evaluate()).fromScript, { source: 'training', metrics: { dice: 0.5 } })
+  assert.deepEqual((await trainer.evaluate()).fromScript, {
+    source: 'training',
+    metrics: { dice: 0.5 },
+    notFinite: ['loss'],
+  })
   await trainer.close()
 })
 
