@@ -132,6 +132,7 @@ export class Libp2pMesh implements Mesh {
       },
       blame: (fault) => this.blame(fault),
       work: host.work,
+      uploads: host.uploads,
       onBusy: (refused) => this.#options.onDropped?.(refused),
       time: (transfer) => transfers.time(transfer),
     })

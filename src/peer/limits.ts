@@ -224,6 +224,12 @@ export const maxStrangers = 16
  */
 export const maxConnectionsPerMember = 4
 
+/**
+ * How often a member may move its downloads from one open connection to another, as it does after simultaneous dials.
+ * After that, this peer closes the connection that the member leaves (upload-shares.ts).
+ */
+export const connectionChangeAllowance: Allowance = { atOnce: 2, perSecond: 1 / 600 }
+
 /** Maximum number of connections of this peer: two for each member, and `maxStrangers` for strangers. */
 export const maxConnections = 2 * maxMembers + maxStrangers
 

@@ -55,7 +55,7 @@ export interface Consortium {
   /**
    * A `staller` uses up every wait. A `splitter` gets its updates and models to only one member in time. Only an
    * `equivocator` signs messages that prove its attack. A `framer` is punctual, and lies only by its norm and size.
-   * The last two are in false-returns.ts. @default discreet
+   * The last three are in false-returns.ts and flood.ts. @default discreet
    */
   readonly attackers?:
     | 'discreet'
@@ -65,6 +65,7 @@ export interface Consortium {
     | 'framer'
     | 'pretender'
     | 'restarter'
+    | 'flooder'
     | undefined
   readonly isListed?: boolean | undefined
   readonly roundLimitMs?: Milliseconds | undefined
@@ -84,7 +85,7 @@ export interface Consortium {
 export const lastTrainedRound = ({ rounds, stopsAt = rounds + 1 }: Consortium): Step => stopsAt - 1
 
 export const hasFalseReturns = ({ attackers }: Consortium): boolean =>
-  attackers === 'pretender' || attackers === 'restarter'
+  attackers === 'pretender' || attackers === 'restarter' || attackers === 'flooder'
 
 export const checkpointName = 'checkpoint.safetensors'
 

@@ -11,7 +11,7 @@ const roundsAfterReturn = 4
 
 const plots = [
   ...(['restart', 'restart', 'restart', 'restart', 'lateStart', 'lateStart', 'outage', 'outage'] as const),
-  ...(['freeze', 'pretender', 'restarter', 'stop'] as const),
+  ...(['freeze', 'pretender', 'restarter', 'flooder', 'stop'] as const),
 ]
 
 export function drawReturn(seed: number): Consortium {
@@ -43,6 +43,16 @@ export function drawReturn(seed: number): Consortium {
   }
   if (plot === 'pretender' || plot === 'restarter')
     return { ...common, sites: sitesEndingWith('attacker'), attackers: plot, accidents: [], rounds: 8 }
+  // On an unlimited link, a flood would only use up the CPU.
+  if (plot === 'flooder')
+    return {
+      ...common,
+      sites: sitesEndingWith('attacker'),
+      attackers: plot,
+      accidents: [],
+      rounds: 6,
+      mbitPerSecond: 1,
+    }
   if (plot === 'stop')
     return {
       ...common,

@@ -1,4 +1,5 @@
 /** Attackers that return again and again, to multiply the traffic of the honest members. */
+
 import { setTimeout } from 'node:timers/promises'
 import type { PeerId, Step } from '../../src/mesh/mesh.ts'
 import { sendFrame } from '../../src/peer/base/stream-io.ts'
@@ -8,6 +9,7 @@ import type { Machine } from '../virtual/machine.ts'
 import { currentProcess } from '../virtual/process.ts'
 import type { VirtualSwarm } from '../virtual/swarm.ts'
 import { type Consortium, checkpointName, minute, sitesWith } from './consortium.ts'
+import { flood } from './flood.ts'
 import type { RunLog } from './run-log.ts'
 
 /** All rounds but the first and the last. */
@@ -19,6 +21,7 @@ export function playFalseReturns(swarm: VirtualSwarm, log: RunLog): Disposable |
   const [site] = sitesWith(log.consortium, 'attacker')
   if (site === undefined) return undefined
   if (log.consortium.attackers === 'restarter') void restartOften(swarm.at(site), log)
+  if (log.consortium.attackers === 'flooder') return flood(swarm, swarm.at(site), log)
   return log.consortium.attackers === 'pretender' ? pretend(swarm.at(site), log) : undefined
 }
 

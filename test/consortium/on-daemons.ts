@@ -1,8 +1,10 @@
 /** Plays a consortium with whole daemons in virtual time (test/virtual). */
+
 import assert from 'node:assert/strict'
 import { setTimeout } from 'node:timers/promises'
 import { StatusTracker } from '../../src/daemon/status/status-tracker.ts'
 import { Libp2pMesh } from '../../src/peer/libp2p-mesh.ts'
+import { Fetcher } from '../../src/peer/pull/fetcher.ts'
 import type { Machine } from '../virtual/machine.ts'
 import { currentProcess } from '../virtual/process.ts'
 import { simulateDaemons, type VirtualSwarm } from '../virtual/swarm.ts'
@@ -91,6 +93,8 @@ async function play(swarm: VirtualSwarm, consortium: Consortium): Promise<Played
 function observeDaemons({ swarm, log, traffic }: PlayedRun): Disposable {
   const { publish, offer, ask } = Libp2pMesh.prototype
   const { recordStep } = StatusTracker.prototype
+  const { fetchAnnounced } = Fetcher.prototype
+  const currentSite = () => swarm.machines.indexOf(currentProcess()?.host as Machine)
   const senders = new Map<Libp2pMesh, Sender>()
   const senderOf = (mesh: Libp2pMesh) => {
     const sender =
@@ -107,19 +111,24 @@ function observeDaemons({ swarm, log, traffic }: PlayedRun): Disposable {
   }
   Libp2pMesh.prototype.ask = async function (peer, tag, options) {
     const [site, origin] = [log.peers.indexOf(this.self), log.peers.indexOf(tag.origin ?? peer)]
-    if (tag.kind === 'position' && swarm.at(site).isHostile)
-      traffic.askedForPositions.push(log.peers.indexOf(peer))
     const answer = await ask.call(this, peer, tag, options)
     if (tag.kind === 'position') traffic.positions.push({ site, origin, round: tag.step })
     return answer
   }
+  Fetcher.prototype.fetchAnnounced = async function (envelope, relay) {
+    const payload = await fetchAnnounced.call(this, envelope, relay)
+    const { from, tag } = envelope
+    if (tag.kind === 'update') traffic.noteDelivery(currentSite(), log.peers.indexOf(from), tag.step)
+    return payload
+  }
   StatusTracker.prototype.recordStep = function (report, ...rest) {
-    log.addReport(swarm.machines.indexOf(currentProcess()?.host as Machine), report)
+    log.addReport(currentSite(), report)
     recordStep.call(this, report, ...rest)
   }
   return {
     [Symbol.dispose]() {
       Object.assign(Libp2pMesh.prototype, { publish, offer, ask })
+      Object.assign(Fetcher.prototype, { fetchAnnounced })
       Object.assign(StatusTracker.prototype, { recordStep })
     },
   }

@@ -14,6 +14,8 @@ const maxRoundsToTrain = 2
 const spareCopies = 1
 /** Under false returns, an honest member may download this many states, beside twice its usual traffic. */
 const spareStates = 2
+/** One share is fair. An attacker also has the link to itself until the requests for these small updates arrive. */
+const maxShares = 2.5
 
 /** Each check yields a name whenever it has applied, and throws if the run breaks it. */
 type Check = (run: PlayedRun) => Iterable<string> | AsyncIterable<string>
@@ -25,6 +27,7 @@ export const returnChecks = {
   noPositions,
   backInTime,
   boundedTraffic,
+  fairUplink,
   damageNamed,
   stillAfterStop,
 } satisfies Record<string, Check>
@@ -192,13 +195,27 @@ function* boundedTraffic({ log, traffic }: PlayedRun) {
       const copies = traffic.copies(direction, site, Number(beginnings.get(1)), Number(beginnings.get(last)))
       const text = `${copies.toFixed(2)} copies go ${direction} m${site}, and ${usual.toFixed(2)} are usual`
       log.note(text)
-      // Any member can ask for states and positions. RECOVERY-REFERENCE.md states that limit.
-      const states = direction === 'from' ? falseReturnRounds(consortium).length : spareStates
-      const positions =
-        direction === 'from' ? traffic.askedForPositions.filter((one) => one === site).length : 0
+      const isUpload = direction === 'from'
+      // A flooder takes all the bandwidth that is free. `fairUplink` checks that it takes no more.
+      if (isUpload && consortium.attackers === 'flooder') continue
+      const states = isUpload ? falseReturnRounds(consortium).length : spareStates
+      // A new process may need the position of each member once.
+      const positions = isUpload && consortium.attackers === 'restarter' ? states : 0
       assert.ok(copies <= 2 * usual + states * stateCopiesOf(consortium) + positions, text)
     }
   yield 'traffic under false returns'
+}
+
+function* fairUplink({ log, traffic }: PlayedRun) {
+  if (!hasFalseReturns(log.consortium) || !log.consortium.mbitPerSecond) return
+  for (const attacker of sitesWith(log.consortium, 'attacker'))
+    for (const site of log.trainers) {
+      const share = traffic.shareOf(attacker, site)
+      const text = `the attacker takes ${share.toFixed(2)} shares of the uplink of m${site} while its updates are awaited`
+      log.note(text)
+      assert.ok(share <= maxShares, text)
+      yield 'uplinks under attack'
+    }
 }
 
 function* damageNamed({ damaged }: PlayedRun) {

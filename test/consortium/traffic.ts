@@ -23,8 +23,13 @@ const endlessStates = 25
 export class Traffic {
   /** The positions that have arrived at a site. */
   readonly positions: { readonly site: number; readonly origin: number; readonly round: Step }[] = []
-  /** The sites that an attacker has asked for a position, once for each request. */
-  readonly askedForPositions: number[] = []
+  /** The updates that honest trainers have pulled from each other, with the time from reveal to arrival. */
+  readonly deliveries: {
+    readonly site: number
+    readonly origin: number
+    readonly round: Step
+    readonly ms: Milliseconds
+  }[] = []
   readonly #transfers: Transfer[] = []
   readonly #listeners = new Set<(transfer: Transfer) => void>()
   readonly #log: RunLog
@@ -45,10 +50,35 @@ export class Traffic {
     }
   }
 
+  noteDelivery(site: number, origin: number, round: Step): void {
+    const log = this.#log
+    if (log.trainers.includes(site) && log.trainers.includes(origin))
+      this.deliveries.push({
+        site,
+        origin,
+        round,
+        ms: log.clock.now() - Number(log.revealedAt(origin, round)),
+      })
+  }
+
   copies(direction: 'from' | 'to', site: number, fromMs: Milliseconds, untilMs: Milliseconds): number {
     return this.#transfers
       .filter((one) => one[direction] === site && one.atMs >= fromMs && one.atMs <= untilMs)
       .reduce((sum, { copies }) => sum + copies, 0)
+  }
+
+  /** Returns how many bytes `origin` has sent to `rival` for each byte to an honest site that awaited its update. */
+  shareOf(rival: number, origin: number): number {
+    let [taken, awaited] = [0, 0]
+    for (const { site, round, ms } of this.deliveries.filter((one) => one.origin === origin)) {
+      const fromMs = Number(this.#log.revealedAt(origin, round))
+      for (const { from, to, atMs, copies } of this.#transfers) {
+        if (from !== origin || atMs < fromMs || atMs > fromMs + ms) continue
+        if (to === rival) taken += copies
+        if (to === site) awaited += copies
+      }
+    }
+    return taken / awaited
   }
 
   /** What a site receives in an undisturbed round: a compressed update of median size from every other. */

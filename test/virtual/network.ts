@@ -27,6 +27,8 @@ export class VirtualNetwork {
   bytesPerMs = Number.POSITIVE_INFINITY
   /** Whether `bytesPerMs` is also the download rate of each host. */
   limitsDownloads = false
+  /** The hosts whose own link has no limit. */
+  readonly fastHosts = new Set<Host>()
   /** Called when bytes of long writes arrive at another host. */
   onBulk: (from: Host, to: Host, bytes: number) => void = () => {}
   readonly sockets = new Set<VirtualSocket>()
@@ -36,6 +38,7 @@ export class VirtualNetwork {
   upload(process: VirtualProcess, to: Host, bytes: number, onSent: () => void): void {
     const { host, clock } = process
     const occupy = (links: Map<Host, number>, owner: Host) => {
+      if (this.fastHosts.has(owner)) return clock.now()
       const untilMs = Math.max(clock.now(), links.get(owner) ?? 0) + bytes / this.bytesPerMs
       links.set(owner, untilMs)
       return untilMs

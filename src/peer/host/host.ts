@@ -15,6 +15,7 @@ import { createLibp2p } from 'libp2p'
 import type { Sign } from '../../gossip/announcement.ts'
 import type { PeerId } from '../../mesh/mesh.ts'
 import { type ByteCounts, SocketMeter } from '../base/traffic.ts'
+import { UploadShares } from '../base/upload-shares.ts'
 import { WorkBudget } from '../base/work-budget.ts'
 import { type ConnectionRefusal, peerError } from '../errors.ts'
 import { createSigner } from '../identity.ts'
@@ -70,6 +71,7 @@ export interface Host {
   readonly gater: Gater
   readonly meter: SocketMeter
   readonly work: WorkBudget
+  readonly uploads: UploadShares
   readonly relay: Relay
   readonly links: Links
   /**
@@ -143,6 +145,7 @@ export async function createHost(options: HostOptions): Promise<Host> {
     gater,
     meter,
     work,
+    uploads: new UploadShares(),
     relay,
     links,
     forwarded,

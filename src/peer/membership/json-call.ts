@@ -78,7 +78,7 @@ export async function withRequest<T>(
 export async function serveRequests<Request>(
   { node, gater }: Host,
   protocol: Omit<CallProtocol<Request, unknown>, 'answer'>,
-  write: (request: Request, peer: PeerId, stream: Stream) => Promise<void>,
+  write: (request: Request, peer: PeerId, stream: Stream, connection: Connection) => Promise<void>,
   limits: StreamHandlerOptions = { maxInboundStreams: maxCallStreams },
 ): Promise<void> {
   await node.handle(protocolId(protocol.name), gater.membersOnly(requestHandler(protocol, write)), limits)
@@ -87,13 +87,13 @@ export async function serveRequests<Request>(
 /** Returns a handler that serves anybody's request. */
 export function requestHandler<Request>(
   { request: schema, maxBytes }: Omit<CallProtocol<Request, unknown>, 'answer'>,
-  write: (request: Request, peer: PeerId, stream: Stream) => Promise<void>,
+  write: (request: Request, peer: PeerId, stream: Stream, connection: Connection) => Promise<void>,
 ): StreamHandler {
-  return async (stream, { remotePeer }) => {
+  return async (stream, connection) => {
     try {
       const request = await readJson(stream, schema, maxBytes)
       endReading(stream)
-      await write(request, remotePeer.toString(), stream)
+      await write(request, connection.remotePeer.toString(), stream, connection)
       await closeWithin(stream, callTimeoutMs, callTimeoutMs)
     } catch (cause) {
       stream.abort(new Error('the request was not answered', { cause }))

@@ -3,6 +3,7 @@
  * - `pull` downloads a payload that has been announced. Under the protocol `mirror`, it waits for missing chunks;
  * - `ask` requests this peer's own message with a given tag.
  */
+
 import { setTimeout } from 'node:timers/promises'
 import type { Connection, Stream } from '@libp2p/interface'
 import { encode } from 'it-length-prefixed'
@@ -32,6 +33,7 @@ import {
   sendFrames,
   writeAll,
 } from '../base/stream-io.ts'
+import type { UploadShares } from '../base/upload-shares.ts'
 import type { WorkBudget } from '../base/work-budget.ts'
 import {
   maxMirrorRequests,
@@ -87,6 +89,7 @@ export interface PullServerOptions {
   readonly frameTimeoutMs: Milliseconds
   readonly source: PayloadSource
   readonly work: WorkBudget
+  readonly uploads: UploadShares
   readonly blame: (fault: Fault) => void
   /** Called when a request is refused because its sender has too many requests open. */
   readonly onBusy: (refused: Fault) => void
@@ -184,8 +187,9 @@ export class PullServer {
 
   async #answer(stream: Stream, request: RequestFrame, connection: Connection): Promise<void> {
     const peer: PeerId = connection.remotePeer.toString()
-    const { time } = this.#options
+    const { time, uploads } = this.#options
     if (request.kind === 'ask') return this.#answerAsk(stream, request, peer)
+    uploads.add(stream, connection)
     const upload = this.#uploadFor(stream, request, connection)
     const payload = await upload.payloadWith(0)
     if (payload === undefined) return this.#send(stream, [encodeAnswer('absent')])

@@ -91,21 +91,26 @@ export type FetchFile = (peer: PeerId, request: FileRequest) => Promise<Uint8Arr
 export async function serveFiles(host: Host, read: ReadFile): Promise<void> {
   const serving = new Map<PeerId, Stream>()
   const requests = new Map<PeerId, LeakyBucket>()
-  await serveRequests(host, fileProtocol, async ({ name, offset, blocks, digest }, peer, stream) => {
-    serving.get(peer)?.abort(new Error('the member asks for another file'))
-    serving.set(peer, stream)
-    const usage = requests.get(peer) ?? new LeakyBucket()
-    requests.set(peer, usage)
-    let isNeeded: boolean | undefined
-    for await (const piece of read(name, offset, blocks, { peer, digest })) {
-      isNeeded ??= usage.take(1, fileAllowance, systemClock.now())
-      for (const frame of framesOf(piece)) {
-        host.work.reward(peer, isNeeded ? frame.length : -frame.length)
-        await sendFrames(stream, [frame], callTimeoutMs)
+  await serveRequests(
+    host,
+    fileProtocol,
+    async ({ name, offset, blocks, digest }, peer, stream, connection) => {
+      host.uploads.add(stream, connection)
+      serving.get(peer)?.abort(new Error('the member asks for another file'))
+      serving.set(peer, stream)
+      const usage = requests.get(peer) ?? new LeakyBucket()
+      requests.set(peer, usage)
+      let isNeeded: boolean | undefined
+      for await (const piece of read(name, offset, blocks, { peer, digest })) {
+        isNeeded ??= usage.take(1, fileAllowance, systemClock.now())
+        for (const frame of framesOf(piece)) {
+          host.work.reward(peer, isNeeded ? frame.length : -frame.length)
+          await sendFrames(stream, [frame], callTimeoutMs)
+        }
       }
-    }
-    await sendFrames(stream, [new Uint8Array()], callTimeoutMs)
-  })
+      await sendFrames(stream, [new Uint8Array()], callTimeoutMs)
+    },
+  )
 }
 
 function* framesOf(piece: Uint8Array): Generator<Uint8Array, void> {

@@ -1,0 +1,51 @@
+/** An attacker asks for models and positions without a pause, on links of 1 Mbit/s. */
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { checkClaims } from '../consortium/claims.ts'
+import type { Accident, Site } from '../consortium/consortium.ts'
+import { largeDimension } from '../consortium/draw-return.ts'
+import { type PlayedRun, playOnDaemons } from '../consortium/on-daemons.ts'
+import { checkReturns, returnChecks } from '../consortium/returns.ts'
+
+function play(lastRole: Site['role'], accidents: Accident[] = []): Promise<PlayedRun> {
+  const roles = ['trainer', 'trainer', 'trainer', lastRole] as const
+  return playOnDaemons({
+    seed: 1,
+    f: 1,
+    rounds: 6,
+    dimension: largeDimension,
+    isLarge: true,
+    mbitPerSecond: 1,
+    saveEverySteps: 1,
+    attackers: 'flooder',
+    sites: roles.map((role) => ({ role, trainingMs: 1_500, size: 100 })),
+    accidents,
+  })
+}
+
+/** The mean virtual time in which the victim's updates arrive during the attack. */
+function deliveryMs({ traffic }: PlayedRun): number {
+  const deliveries = traffic.deliveries.filter(({ origin, round }) => origin === 0 && round > 1 && round < 6)
+  return deliveries.reduce((sum, { ms }) => sum + ms, 0) / deliveries.length
+}
+
+test('a flood of requests takes one share of the uplink, so honest updates arrive in time', async (t) => {
+  const [calm, flooded] = [await play('trainer'), await play('attacker')]
+  t.diagnostic(`${deliveryMs(calm)} ms without the attack, and ${deliveryMs(flooded)} ms with it`)
+  t.diagnostic(`the attacker takes ${flooded.traffic.shareOf(3, 0)} shares`)
+  const taken = ({ traffic }: PlayedRun) => traffic.copies('to', 3, 0, Number.POSITIVE_INFINITY)
+  assert.ok(taken(flooded) > 3 * taken(calm), 'the attack has not taken place')
+  assert.ok((await checkReturns(flooded)).includes('checked: uplinks under attack'))
+  assert.ok(checkClaims(flooded.log).includes('checked: rounds under claim 1'))
+  // On a busy link, the announcement and the answer of such a small update each wait for their turn too.
+  assert.ok(deliveryMs(flooded) < 2.5 * deliveryMs(calm))
+})
+
+test('a site that has lost its checkpoint gets the model in time during a flood', async () => {
+  const run = await play('attacker', [{ kind: 'restart', sites: [1], round: 3, afterMs: 500, damage: 'cut' }])
+  const { backInTime, damageNamed } = returnChecks
+  assert.deepEqual(await checkReturns(run, { backInTime, damageNamed }), [
+    'checked: returns within two rounds',
+    'checked: damaged checkpoints',
+  ])
+})
