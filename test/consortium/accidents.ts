@@ -21,6 +21,10 @@ async function playAccident(log: RunLog, accident: Accident, takeAway: TakeAway)
     .untilRound(round)
     .then(() => Promise.race([clock.sleep(afterMs), log.untilRound(round + 1)]))
   if (kind !== 'lateStart') await due
+  // A site can only restart once its previous restart is over.
+  const isAway = (one: Absence) =>
+    one.untilMs > clock.now() && one.kind === kind && one.sites.some((site) => sites.includes(site))
+  while (kind === 'restart' && log.absences.some(isAway)) await clock.sleep(250)
   log.note(`${kind} of ${sites} begins`)
   const bringBack = takeAway(accident)
   if (kind === 'death') return

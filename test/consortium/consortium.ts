@@ -35,6 +35,8 @@ export interface Accident {
   readonly afterMs: Milliseconds
   /** An outage, a freeze or a restart ends after this time, or after `maxAbsentRounds`. @default 0 */
   readonly forMs?: Milliseconds
+  /** Whether the sites of an outage also lose their links to each other. Only daemons play this. */
+  readonly isTotal?: boolean
   /** The connections of a returning site break once it has downloaded this share of the state. */
   readonly dropsAt?: number | undefined
   /** Before a restart, a byte of the first site's checkpoint is flipped, or the file is cut short. */

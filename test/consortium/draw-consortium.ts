@@ -158,6 +158,8 @@ export function featuresOf(consortium: Consortium): string[] {
     'large model': consortium.isLarge,
     streaming: sites.some(({ streams }) => streams),
     'broken transfer': accidents.some(({ dropsAt }) => dropsAt),
+    'repeated restarts': accidents.filter(({ kind }) => kind === 'restart').length > 1,
+    'shared outage': accidents.some(({ kind, sites }) => kind === 'outage' && sites.length > 1),
     'all scripts stop': consortium.stopsAt,
     'rounds of hours': Math.max(...speeds) >= hour,
     'hundredfold speeds': Math.max(...speeds) >= 100 * Math.min(...speeds),

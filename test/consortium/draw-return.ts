@@ -1,6 +1,6 @@
 /** Draws a consortium with a quantised model and short rounds, to which a site returns. Only daemons can play it. */
 import { type Random, seededRandom } from '../../src/util/prng.ts'
-import { type Accident, type Consortium, hour, maxAbsentRounds, type Site } from './consortium.ts'
+import { type Accident, type Consortium, hour, maxAbsentRounds, minute, type Site } from './consortium.ts'
 import { pickFrom } from './draw-consortium.ts'
 
 /** A copy has 128 KiB, so a transfer has several frames. */
@@ -12,6 +12,7 @@ const roundsAfterReturn = 4
 const plots = [
   ...(['restart', 'restart', 'restart', 'restart', 'lateStart', 'lateStart', 'outage', 'outage'] as const),
   ...(['freeze', 'pretender', 'restarter', 'flooder', 'stop'] as const),
+  ...(['restarts', 'restarts', 'restarts', 'sharedOutage', 'sharedOutage', 'sharedOutage'] as const),
 ]
 
 export function drawReturn(seed: number): Consortium {
@@ -61,6 +62,19 @@ export function drawReturn(seed: number): Consortium {
       stopsAt: 2 + random.below(3),
       rounds: 8,
     }
+  if (plot === 'restarts' || plot === 'sharedOutage') {
+    const accidents =
+      plot === 'restarts'
+        ? drawRestarts(random, count, slowestMs)
+        : [drawSharedOutage(random, count, slowestMs)]
+    return {
+      ...common,
+      f: pick([0, common.f, common.f, common.f]),
+      sites: sitesEndingWith('trainer'),
+      accidents,
+      rounds: Math.max(...accidents.map(({ round }) => round)) + 1 + roundsAfterReturn,
+    }
+  }
   const accident = drawAbsence(random, plot, count - 1, slowestMs)
   const crashes = random.below(6) === 0
   const crash: Accident = {
@@ -75,6 +89,38 @@ export function drawReturn(seed: number): Consortium {
     sites: sitesEndingWith(crashes ? 'casualty' : 'trainer'),
     accidents: crashes ? [accident, crash] : [accident],
     rounds: accident.round + (accident.forMs ? maxAbsentRounds : 1) + roundsAfterReturn,
+  }
+}
+
+/** Returns `wanted` neighbours among `count` sites. */
+function drawSites(random: Random, count: number, wanted: number): number[] {
+  const first = random.below(count)
+  return Array.from({ length: wanted }, (_, i) => (first + i) % count)
+}
+
+/** One site restarts again and again, as in a batch queue. Sometimes one or two others do so instead. */
+function drawRestarts(random: Random, count: number, slowestMs: number): Accident[] {
+  const queued = drawSites(random, count, 1)
+  const gap = 1 + random.below(2)
+  return Array.from({ length: pickFrom(random, [2, 2, 3, 3, 4, 8]) }, (_, i) => ({
+    kind: 'restart',
+    sites: random.below(3) === 0 ? drawSites(random, count, 1 + random.below(2)) : queued,
+    round: 2 + i * gap,
+    afterMs: Math.round(slowestMs * 1.5 * random.uniform()),
+    forMs: pickFrom(random, [0, 500]),
+  }))
+}
+
+/** Half of the sites or all of them lose their network, so the rounds pause. */
+function drawSharedOutage(random: Random, count: number, slowestMs: number): Accident {
+  const sites = drawSites(random, count, pickFrom(random, [Math.ceil(count / 2), count]))
+  return {
+    kind: 'outage',
+    sites,
+    isTotal: sites.length === count || random.below(2) === 0,
+    round: 2,
+    afterMs: Math.round(slowestMs * 1.5 * random.uniform()),
+    forMs: pickFrom(random, [15_000, 40_000, 2 * minute]),
   }
 }
 

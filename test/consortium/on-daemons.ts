@@ -23,6 +23,7 @@ import {
   sitesWith,
 } from './consortium.ts'
 import { playFalseReturns } from './false-returns.ts'
+import { type StoredFloor, watchFloors } from './floors.ts'
 import { RunLog } from './run-log.ts'
 import { Scripts } from './scripts.ts'
 import { Timetable } from './timetable.ts'
@@ -38,6 +39,7 @@ export interface PlayedRun {
   readonly swarm: VirtualSwarm
   readonly scripts: Scripts
   readonly traffic: Traffic
+  readonly floors: readonly StoredFloor[]
   /** The machines that have restarted with a damaged checkpoint. */
   readonly damaged: Machine[]
 }
@@ -64,7 +66,14 @@ async function play(swarm: VirtualSwarm, consortium: Consortium): Promise<Played
   const resolved = scriptSwarm(consortium, peers)
   const clock = { now: () => swarm.clock.now(), sleep: (ms: number) => setTimeout(ms) }
   const log = new RunLog(consortium, new Timetable(consortium, resolved, overstatement), peers, clock)
-  const run = { log, swarm, scripts: new Scripts(log), traffic: new Traffic(swarm, log), damaged: [] }
+  const run = {
+    log,
+    swarm,
+    scripts: new Scripts(log),
+    traffic: new Traffic(swarm, log),
+    floors: watchFloors(swarm, log, resolved),
+    damaged: [],
+  }
   using _observer = observeDaemons(run)
   using _attacker = playFalseReturns(swarm, log)
   const accidents = playAccidents(log, accidentsOn(run))
@@ -136,9 +145,10 @@ function observeDaemons({ swarm, log, traffic }: PlayedRun): Disposable {
 
 function accidentsOn(run: PlayedRun): TakeAway {
   const { swarm } = run
-  return ({ kind, sites, damage, dropsAt }) => {
+  return ({ kind, sites, damage, dropsAt, isTotal }) => {
     const machines = sites.map((site) => swarm.at(site))
-    const heal = kind === 'outage' ? swarm.partition(machines) : undefined
+    const sides = isTotal ? machines.map((machine) => [machine]) : [machines]
+    const heals = kind === 'outage' ? sides.map((side) => swarm.partition(side)) : []
     for (const machine of machines) {
       if (kind === 'death') machine.cutPower()
       if (kind === 'restart') machine.kill()
@@ -147,7 +157,7 @@ function accidentsOn(run: PlayedRun): TakeAway {
     if (damage && machines[0]) damageCheckpoint(run, machines[0], damage)
     swarm.idleTime.stayAwake(minute)
     return async () => {
-      heal?.()
+      for (const heal of heals) heal()
       for (const machine of machines) {
         if (dropsAt !== undefined) void breakTransfer(run, machine, dropsAt)
         if (kind === 'freeze') machine.life.process.wake()

@@ -23,6 +23,7 @@ type Check = (run: PlayedRun) => Iterable<string> | AsyncIterable<string>
 export const returnChecks = {
   sameModel,
   noOldRound,
+  noFloorAhead,
   oneDownload,
   noPositions,
   backInTime,
@@ -62,20 +63,10 @@ const roundAt = ({ beginnings }: RunLog, timeMs: Milliseconds): Step =>
 const largestGap = (a: Float32Array, b: Float32Array) =>
   a.reduce((gap, value, i) => Math.max(gap, Math.abs(value - Number(b[i]))), 0)
 
-/**
- * A site that fails while it sends can reach only some members, like an attacker. Their models then differ. So they may
- * after more than f sites were cut off together, because each ends that round with the first updates that it gets.
- */
+/** A site that fails while it sends can reach only some members, like an attacker. Their models then differ. */
 function firstSplitRound(log: RunLog): Step {
-  const endsPartition = (round: Step) =>
-    log.absences.some(
-      ({ sites, fromMs, backMs }) =>
-        sites.length > log.consortium.f && roundAt(log, fromMs) - 1 <= round && round <= roundAt(log, backMs),
-    )
   const viewsOf = (round: Step) =>
-    (endsPartition(round) ? log.trainers : bystandersOf(log)).flatMap(
-      (site) => log.result(site, round)?.arrived.join() ?? [],
-    )
+    bystandersOf(log).flatMap((site) => log.result(site, round)?.arrived.join() ?? [])
   return Math.min(...[...log.beginnings.keys()].filter((round) => new Set(viewsOf(round)).size > 1))
 }
 
@@ -102,6 +93,13 @@ function* noOldRound({ log, scripts }: PlayedRun) {
     const oldest = Math.max(current, roundAt(log, backMs))
     assert.ok(first.round >= oldest, `m${first.site} trains round ${first.round} during round ${oldest}`)
     yield 'first trainings of a new process'
+  }
+}
+
+function* noFloorAhead({ floors }: PlayedRun) {
+  for (const { site, floor, limit } of floors) {
+    assert.ok(floor <= limit, `m${site} reserves round ${floor}, and the honest block ends with ${limit}`)
+    yield 'stored floors'
   }
 }
 
@@ -199,8 +197,8 @@ function* boundedTraffic({ log, traffic }: PlayedRun) {
       // A flooder takes all the bandwidth that is free. `fairUplink` checks that it takes no more.
       if (isUpload && consortium.attackers === 'flooder') continue
       const states = isUpload ? falseReturnRounds(consortium).length : spareStates
-      // A new process may need the position of each member once.
-      const positions = isUpload && consortium.attackers === 'restarter' ? states : 0
+      // Each return may cost a member one position.
+      const positions = isUpload ? states : 0
       assert.ok(copies <= 2 * usual + states * stateCopiesOf(consortium) + positions, text)
     }
   yield 'traffic under false returns'

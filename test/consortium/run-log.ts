@@ -48,6 +48,8 @@ export class RunLog {
   readonly beginnings = new Map<Step, Milliseconds>()
   /** The verified records of the honest daemons, by site. */
   readonly records = new Map<number, RecordFindings>()
+  /** The latest round that a site other than an attacker has begun, or is about to begin. */
+  reached: Step = 1
   readonly #messages = new Map<string, SentMessage>()
   readonly #results = new Map<string, RoundResult>()
   /** The sites that have trained since their last commitment. */
@@ -76,6 +78,7 @@ export class RunLog {
   beginTraining(site: number, round: Step): void {
     if (this.trainers.includes(site) && !this.beginnings.has(round))
       this.beginnings.set(round, this.clock.now())
+    this.#reach(site, round)
     this.#changed(`m${site} trains round ${round}`)
   }
 
@@ -88,6 +91,8 @@ export class RunLog {
     // With f = 0, a round has no commitments.
     if (tag.kind === (this.consortium.f > 0 ? 'commit' : 'update') && this.#haveTrained.delete(site))
       this.#trainedUpdates.add(`${site} ${tag.step}`)
+    // The agreement on models after a round counts as the beginning of the next one.
+    if (tag.kind === 'update') this.#reach(site, tag.step + 1)
     this.#changed(`m${site} signs ${formatTag(tag)}`)
   }
 
@@ -101,6 +106,7 @@ export class RunLog {
       received: sitesOf(model.received),
     }
     this.#results.set(`${site} ${step}`, { atMs: this.clock.now(), counted, arrived, agreement })
+    this.#reach(site, step + 1)
     this.#changed(`m${site} ends round ${step} with the updates of ${counted}`)
   }
 
@@ -136,6 +142,10 @@ export class RunLog {
 
   untilRound(round: Step): Promise<void> {
     return this.until(() => Math.max(...this.beginnings.keys()) >= round)
+  }
+
+  #reach(site: number, round: Step): void {
+    if (this.consortium.sites[site]?.role !== 'attacker') this.reached = Math.max(this.reached, round)
   }
 
   #changed(line: string): void {
