@@ -22,6 +22,7 @@ import type { Edition } from '../util/editions/behaviours.ts'
 import type { ParameterInputs, ParameterSet, ParameterValues } from '../util/parameter.ts'
 import type { StoredBytes, Vector } from '../util/stored-data.ts'
 import type { OptimisedRounds } from './local-steps/optimiser/schedule.ts'
+import type { ResumedRound, RoundSaver } from './local-steps/returning/saved-round.ts'
 import type { ServerOptimiser } from './parse-optimiser.ts'
 import type { ReturnService } from './return-service.ts'
 
@@ -126,6 +127,10 @@ export interface ReturnOptions {
   readonly hasOlderMembers?: boolean | undefined
   /** @default a member that has missed rounds estimates the others' model from their positions */
   readonly returns?: ReturnService | undefined
+  /** @default rounds are not saved */
+  readonly saver?: RoundSaver | undefined
+  /** @default no earlier process has begun `firstStep` */
+  readonly resumed?: ResumedRound | undefined
 }
 
 /**
@@ -138,13 +143,7 @@ export interface CatchUp {
    * to learn how far the others are. A step counts as complete once 2f + 1 such messages have arrived.
    */
   readonly update: (step: Step) => Tag
-  /**
-   * How many steps a member reserves in advance with one write to disk.
-   *
-   * A member must never publish two different messages in the same step, not even after a restart. So it reserves a
-   * step on disk before it publishes, and after a restart it skips all reserved steps. A larger number saves disk
-   * writes, but makes a restarted member skip more steps.
-   */
+  /** The number of steps in a block. Members that give up a stuck step meet again at the start of the next block. */
   readonly blockSteps: number
   /** Wraps `mesh` so that the models that members exchange arrive as plain float32 vectors, however they were sent. */
   readonly decodeModels: (mesh: Mesh) => Mesh

@@ -47,5 +47,5 @@ export interface ReturnService {
     readonly step: Step
     readonly parameters: Float32Array
     readonly optimiserState?: ServerOptimiserState
-  }): void
+  }): Promise<void> | void
 }

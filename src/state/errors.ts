@@ -31,6 +31,8 @@ export type StateProblem =
       readonly newest: number
     }
   | { readonly code: 'DAEMON_CANNOT_STREAM'; readonly data: string; readonly reason: string }
+  | { readonly code: 'DAEMON_ROUND_NOT_SAVED'; readonly data: string; readonly reason: string }
+  | { readonly code: 'DAEMON_ROUND_NOT_RESUMED'; readonly path: string }
   | { readonly code: 'DAEMON_MODEL_NOT_SAVED'; readonly step: number; readonly reason: string }
 
 export const stateSentences: Sentences<StateProblem> = {
@@ -57,6 +59,10 @@ export const stateSentences: Sentences<StateProblem> = {
       : `${data} has format ${stored.format}, from medoid ${printable(String(stored.medoid))}, and this medoid reads formats up to ${newest}. Upgrade medoid, or choose another directory with --data. The number is in format.json.`,
   DAEMON_CANNOT_STREAM: ({ data, reason }) =>
     `Cannot keep the vectors of members in ${data}: ${printable(reason)}. Make room on the disk and start the peer again, or start it with --no-stream.`,
+  DAEMON_ROUND_NOT_SAVED: ({ data, reason }) =>
+    `Cannot save the current round in ${data}: ${printable(reason, 400)}. The peer goes on, but a restart could cost a round. Make room on the disk.`,
+  DAEMON_ROUND_NOT_RESUMED: ({ path }) =>
+    `${path} is missing or damaged, so this peer skips any round in which it has sent. Check the disk.`,
   DAEMON_MODEL_NOT_SAVED: ({ step, reason }) =>
     `The model of round ${step} could not be saved, and the peer goes on. Make room on the disk: the final model is kept in memory until it can be written. ${printable(reason, 400)}`,
 }

@@ -1,7 +1,7 @@
 /** The file with a script's tensors under `local=`. python/medoid/_local.py writes it, and marks it with the swarm's id. */
 
 import { createReadStream, existsSync } from 'node:fs'
-import { copyFile } from 'node:fs/promises'
+import { copyFile, stat } from 'node:fs/promises'
 import { text } from 'node:stream/consumers'
 import * as z from 'zod'
 import { verifyTensorFile } from '../model/files/tensor-checksum.ts'
@@ -11,6 +11,7 @@ import { decodeSwarmDescription } from '../swarm/swarm-file.ts'
 import { isCodedError } from '../util/coded-error.ts'
 import { hasBehaviour } from '../util/editions/behaviours.ts'
 import { valueAt } from '../util/settings-table.ts'
+import { unlessAbsent } from '../util/write-file.ts'
 import { throwIfUnreadable } from './damage/unreadable-file.ts'
 import { readMembership } from './state-directory.ts'
 import { statePath } from './state-files.ts'
@@ -67,9 +68,10 @@ export async function inheritLocalTensors(from: string, data: string): Promise<v
 }
 
 export async function findLocalTensors(data: string): Promise<{ path: string; swarm: string } | undefined> {
-  const path = [statePath(data, 'medoid-local.safetensors'), statePath(data, 'local.safetensors')].find(
-    existsSync,
-  )
+  const ifPresent = async (path: string) => (await stat(path).catch(unlessAbsent)) && path
+  const path =
+    (await ifPresent(statePath(data, 'medoid-local.safetensors'))) ??
+    (await ifPresent(statePath(data, 'local.safetensors')))
   if (path === undefined) return undefined
   const swarm = idPattern.exec(await text(createReadStream(path, idBytes)))?.[1]
   const swarms = await storedSwarms(data)

@@ -132,6 +132,13 @@ export const stateFiles = {
     about:
       'a round after which the peer has published nothing. It keeps a restarted peer from [signing a round twice](ARCHITECTURE.md#recovery)',
   },
+  'medoid-round.json': {
+    about: 'the [saved round](RECOVERY-REFERENCE.md#the-saved-round), with its small messages',
+  },
+  'medoid-round-*.bin': { about: 'its updates and other large messages' },
+  'medoid-round-positions.safetensors': { about: "all members' positions" },
+  'medoid-round-local.safetensors': { about: 'the local tensors before that round' },
+  'medoid-round-rule.safetensors': { about: "the rule's state before that round" },
   'addresses.json': {
     about: 'the latest addresses of the members, and those of `--join`',
     copiedBy: ['doctor'],
@@ -152,6 +159,7 @@ export const stateFiles = {
   },
   'privacy.ledger': { about: "the ledger of a private swarm on the demo's data" },
   'privacy.ledger.lock': { about: 'empty; locked while the ledger is in use' },
+  'medoid-withheld-*': { about: 'beside a ledger: marks a round that is paid for, but not sent' },
   'isolated-records': {
     about: 'empty; marks a private run that [reads each record on its own](DATA.md#in-a-private-swarm)',
     copiedBy: ['doctor'],

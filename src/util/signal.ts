@@ -52,3 +52,10 @@ export async function withChildSignal<T>(
 
 /** The abort reason when a scheduler announces a time limit (SIGUSR2). Unlike after Ctrl-C, nobody waits for the exit. */
 export const advanceWarning = new DOMException('This operation was aborted', 'AbortError')
+
+/** After such a warning, `medoid up` has ten minutes. It may use half for its round, and the rest to save. */
+export const warnedMs = 600_000
+export const lastRoundMs = warnedMs / 2
+
+/** The abort reason if a warned member has already used up the time for its round. */
+export const expiredWarning = new DOMException('This operation was aborted', 'AbortError')

@@ -6,6 +6,7 @@ import { runDaemon } from '../../daemon/daemon.ts'
 import { daemonError } from '../../daemon/errors.ts'
 import type { AttackChoice } from '../../daemon/learner/attacker.ts'
 import type { SwarmOrigin } from '../../daemon/membership/find-swarm.ts'
+import { RoundStop } from '../../daemon/recovery/resuming/round-stop.ts'
 import type { DaemonOptions } from '../../daemon/start/options.ts'
 import type { Kernels } from '../../gar/kernels/kernels.ts'
 import type { BackendChoice } from '../../model/learner-options.ts'
@@ -113,7 +114,7 @@ export interface UpContext {
 }
 
 export async function up(words: UpFlags, context: UpContext): Promise<DaemonReport> {
-  const { stdout, stderr, signal, phase, daemon = runDaemon } = context
+  const { stdout, stderr, phase, daemon = runDaemon } = context
   // Node.js would save its compiled code only at the exit. The next peer on this machine may start before that.
   flushCompileCache()
   const typed = withRunToContinue(words)
@@ -123,6 +124,10 @@ export async function up(words: UpFlags, context: UpContext): Promise<DaemonRepo
   const screen = new Screen(new LossyOutput(stdout))
   const output = openPeerOutput(typed, screen, stderr)
   const { log } = output
+  const roundStop = new RoundStop(context.signal, (ms) =>
+    log.info(`this peer has ${ms / 1000} s to finish its round`),
+  )
+  const { signal } = roundStop
   await using watch = new PeerWatch(output, screen)
   const runsScript = typed.trainer !== undefined && phase === undefined
   await using folderUse = runsScript ? await useFolder(process.cwd(), 'swarm') : undefined
@@ -151,7 +156,7 @@ export async function up(words: UpFlags, context: UpContext): Promise<DaemonRepo
     // The report's folder may be the state directory, or one that a founder's script creates.
     await checkOutputFile(flags.report)
     return await daemon({
-      ...{ ...run, ...options, ...programs, data, log, signal },
+      ...{ ...run, ...options, ...programs, data, log, signal, roundStop },
       answerPoll: foundsStudyRun(origin) ? relayPollsToSupervisor() : undefined,
       onEvaluation: watch.addMeasurement,
       onPublished: watch.addPublished,

@@ -106,11 +106,22 @@ function storedBytes(swarm: ResolvedSwarm, { best }: CostChoice): number {
   const formats = swarm.modelKind === 'own' ? 1 : 2
   const results = best === undefined ? 1 : 2
   // The first model, each result and its replacement, the checkpoint and its spare file.
-  return model + (results + 1) * formats * model + 2 * stateBytes(swarm)
+  return model + (results + 1) * formats * model + 2 * stateBytes(swarm) + savedRoundBytes(swarm)
+}
+
+/** Whether the members keep their round on disk, to go on with it after a restart. */
+export const savesRounds = ({ protocol, settings }: ResolvedSwarm): boolean =>
+  protocol.localSteps !== undefined && settings.saveEverySteps > 0
+
+/** The positions and their replacement, the updates of two rounds, and the model of an agreement. */
+function savedRoundBytes(swarm: ResolvedSwarm): number {
+  if (!savesRounds(swarm)) return 0
+  const { protocol, plan } = swarm
+  return (2 * plan.n + 1) * copyBytesOf(swarm) + 2 * (protocol.describeUpdates?.(plan).bytes ?? 0)
 }
 
 /** The model with the server optimiser's state. */
-const stateBytes = (swarm: ResolvedSwarm) =>
+export const stateBytes = (swarm: ResolvedSwarm): number =>
   (1 + stateVectorCount(swarm.plan.serverOptimiser)) * copyBytesOf(swarm)
 
 /** A protocol's rounds differ, but repeat. */

@@ -1,4 +1,5 @@
 /** A member's part in a private run: it pays for each step before it computes it, and stops when it may not pay. */
+
 import { isExternal, type Learner, wrapLearner } from '../../model/learner.ts'
 import { withBudget } from '../../model/private/budget.ts'
 import type { RealPrivacy } from '../../model/private/options.ts'
@@ -6,6 +7,7 @@ import { maxSafeNoiseRatio, noiseRatio } from '../../privacy/accountant.ts'
 import { privacyError } from '../../privacy/errors.ts'
 import type { Ledger } from '../../privacy/ledger.ts'
 import { epsilonOfRun, noiseWarning, type PlannedRun } from '../../privacy/spending.ts'
+import { WithheldRound } from '../../privacy/withheld-round.ts'
 import type { PrivacyStatus } from '../../status/status.ts'
 import { reasonOf } from '../../util/coded-error.ts'
 import { type Log, logLineOf } from '../../util/log.ts'
@@ -14,6 +16,8 @@ import { type Log, logLineOf } from '../../util/log.ts'
 export interface MemberPrivacy {
   /** How its learner must sample, clip and add noise. */
   readonly mechanism: RealPrivacy
+  /** Absent if the member keeps no ledger. */
+  readonly withheld?: WithheldRound
   /** Returns the only learner that a protocol may use. @param counts the noised counts that `learner` uses */
   guard(learner: Learner, counts: readonly number[]): Learner
   /** Undefined if the member promises nothing. */
@@ -40,6 +44,7 @@ type Spent = Pick<PrivacyStatus, 'epsilon' | 'total' | 'totalDelta' | 'runsLeft'
 
 export class PrivateRun implements MemberPrivacy {
   readonly mechanism: RealPrivacy
+  readonly withheld: WithheldRound
   readonly #options: PrivateRunOptions
   #spent: Spent
   #noiseRatio: number | undefined
@@ -51,6 +56,7 @@ export class PrivateRun implements MemberPrivacy {
     const { sampling, noise, countNoise } = run
     const counts = ledger.runOf(run.swarm)?.counts
     this.mechanism = { sampling, noise, countNoise, clip, counts, heldOutKey: ledger.heldOutKey }
+    this.withheld = new WithheldRound(ledger, run.swarm)
     this.#options = options
     this.#spent = this.#readSpent()
   }
@@ -101,6 +107,7 @@ export class PrivateRun implements MemberPrivacy {
   async #charge(counts: readonly number[], steps: number): Promise<boolean> {
     const { ledger, run, limit, mark, log } = this.#options
     if (this.#isClosed) return false
+    if (this.withheld.takePrepaid(steps)) return true
     if (!(await ledger.charge({ ...run, counts }, steps, limit))) {
       log.warn(...logLineOf(privacyError({ code: 'PRIVACY_STEPS_SPENT', steps: this.#spent.steps })))
       this.#spent = { ...this.#spent, isSpent: true }

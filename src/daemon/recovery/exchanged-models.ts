@@ -39,6 +39,8 @@ export interface ExchangedModelsOptions {
    * run is left to the state transfer.
    */
   readonly postponed?: Pick<PostponedPayloads, 'watch'> | undefined
+  /** A member with a saved round adopts nothing, because the others may still need its messages. @default false */
+  readonly isResuming?: () => boolean
 }
 
 /** For each step, the members whose message has arrived. */
@@ -87,6 +89,7 @@ export class ExchangedModels implements ModelSource {
   latest(oldest: Step): Step {
     for (const arrivals of [this.#models, this.#updates])
       for (const step of arrivals.keys()) if (step < oldest) arrivals.delete(step)
+    if (this.#options.isResuming?.()) return 0
     // The run ends with a model, so updates of the last step are not enough to complete this step.
     const followed = Math.min(this.#complete(this.#updates), this.#options.steps - 1)
     return Math.max(this.#complete(this.#models), followed)

@@ -13,9 +13,11 @@ import type { Greeter } from '../../peer/messages/greeter.ts'
 import type { PostponedPayloads } from '../../peer/pull/postponed-payloads.ts'
 import { withChildSignal } from '../../util/signal.ts'
 import { AwaitedMembers } from './awaited-members.ts'
+import { digestOfModel } from './model-digest.ts'
 import type { ModelSource, StepModel } from './model-source.ts'
 import { blockSteps, type RecoveryAction, type RecoveryRules, type WaitReason } from './recovery-rules.ts'
 import { type RejoinOptions, type RejoinRequest, rejoin, type Start } from './rejoin.ts'
+import type { Resuming } from './resuming/open-resuming.ts'
 
 export interface RecoveryOptions extends RejoinOptions {
   /** The mesh and the learner that the protocol uses. */
@@ -24,6 +26,8 @@ export interface RecoveryOptions extends RejoinOptions {
   readonly greeter: Pick<Greeter, 'states' | 'onChange' | 'greetAll' | 'completed'>
   readonly rules: RecoveryRules
   readonly source: ModelSource
+  /** @default this member saves no rounds */
+  readonly resuming?: Pick<Resuming, 'resume' | 'discard'> | undefined
   readonly postponed: Pick<PostponedPayloads, 'fetchFrom' | 'pause'>
   /** Called after each state transfer, once `onModel` has its result. */
   readonly saveTransferred?: () => Promise<void>
@@ -69,7 +73,7 @@ export interface RunFrom {
   /** Tells recovery whether the step waits for vectors that may never come. Only then may it give the step up. */
   readonly onAwaiting: (isAwaiting: boolean) => void
   /** Gives recovery the model after a step that the protocol does not report. */
-  readonly onReplayed: (model: StepModel) => void
+  readonly onReplayed: (model: StepModel) => Promise<void> | void
   /** Tells recovery that this member's model is not the others'. It may then abort `signal`. */
   readonly onDiverged: () => void
   readonly signal: AbortSignal
@@ -129,7 +133,7 @@ class Recovery {
     source.watch?.(() => mayAdopt() && this.#notify(), this.#signal).catch(() => {})
     let decision = rules.start()
     while (!this.#signal.aborted) {
-      if (decision.is === 'wait') this.#wait(decision.from, decision.why)
+      if (decision.is === 'wait') await this.#wait(decision.from, decision.why)
       else if (decision.is === 'adopt') {
         await this.#adopt(decision.step)
         if (rules.isDone) {
@@ -178,16 +182,31 @@ class Recovery {
     }
     const watching = watch()
     if (role === 'peer') void this.#announceIfStuck(finished.signal)
+    const leave = (skip: () => RecoveryAction) => {
+      decision ??= skip()
+      interruption.abort(interrupted)
+    }
     try {
-      const start = await this.#rejoin(firstStep, interruption.signal)
-      if (start === undefined) return rules.yieldStep()
+      const start = await (rules.isResuming
+        ? this.#resume(signal)
+        : this.#rejoin(firstStep, interruption.signal))
+      if (start === undefined) return rules.isResuming ? rules.skipReserved() : rules.yieldStep()
+      const { expected } = start
+      const complete = async (model: StepModel) => {
+        if (model.step === expected?.step && (await digestOfModel(model)) !== expected.digest) {
+          leave(() => rules.skipReserved())
+          // The protocol may have reused the memory of the model before.
+          this.#setModel(model)
+          throw interrupted
+        }
+        this.#complete(model)
+      }
       const reports = run(this.#protocolMesh(), {
         start,
-        onReplayed: (model) => this.#complete(model),
-        onDiverged() {
-          if (decision !== undefined || !rules.mayYieldStep) return
-          decision = rules.yieldStep()
-          interruption.abort(interrupted)
+        onReplayed: complete,
+        onDiverged: () => {
+          if (this.#model.step < (expected?.step ?? 0)) leave(() => rules.skipReserved())
+          else if (rules.mayYieldStep) leave(() => rules.yieldStep())
         },
         lastStep: rules.lastStep,
         onAwaiting: (isAwaiting) => {
@@ -203,7 +222,7 @@ class Recovery {
         const step =
           role === 'peer' ? report.step : Math.min(report.step - Number(role === 'worker'), steps - 1)
         const parameters = report.parameters ?? report.model?.after ?? (await learner.parameters())
-        this.#complete({ step, parameters, optimiserState: report.optimiserState })
+        await complete({ step, parameters, optimiserState: report.optimiserState })
         yield report
         if (handsOver && role !== 'worker' && report.step < steps) await this.#waitForMajority(signal)
       }
@@ -225,6 +244,18 @@ class Recovery {
     const { mesh, rules, greeter } = this.#options
     await mesh.clock.sleep(rules.stallMs, { signal })
     if (!signal.aborted && rules.announceSkippedSteps()) greeter.greetAll(rules.from)
+  }
+
+  /** Returns undefined if this member cannot go on from its saved round. */
+  async #resume(signal: AbortSignal): Promise<Start | undefined> {
+    const { resuming, postponed, onMissing, onLearn } = this.#options
+    const start = await resuming?.resume(this.#model, signal)
+    signal.throwIfAborted()
+    if (start === undefined) return undefined
+    postponed.fetchFrom(start.step)
+    onMissing([], false)
+    onLearn((start.resumed?.missedUntil ?? start.model.step) + 1, 0, false)
+    return start
   }
 
   /**
@@ -355,11 +386,12 @@ class Recovery {
     signal.throwIfAborted()
   }
 
-  #wait(from: Step, why: WaitReason): void {
-    const { greeter, mesh, postponed, onWait } = this.#options
+  async #wait(from: Step, why: WaitReason): Promise<void> {
+    const { greeter, mesh, rules, resuming, postponed, onWait } = this.#options
     postponed.pause()
+    if (!rules.isResuming) await resuming?.discard()
     this.#waitsSince = mesh.clock.now()
-    greeter.greetAll(from)
+    greeter.greetAll(rules.from)
     onWait(from, why)
   }
 

@@ -16,6 +16,8 @@
  * the steps are grouped into *blocks*: 1 to 8, 9 to 16, and so on. Before a member publishes in a block, it *reserves*
  * the block by writing the block's last step to disk. For example, a member that crashes in step 11 finds 16 on disk,
  * and publishes nothing before step 17.
+ *
+ * A member of local steps reserves single rounds. If it has also stored their messages, it skips nothing (resuming/).
  */
 import type { Milliseconds, PeerId, Step } from '../../mesh/mesh.ts'
 import { Quorums } from '../../mesh/quorums.ts'
@@ -80,7 +82,7 @@ export interface RecoverySettings {
    * @default 8
    */
   readonly blockSteps?: number
-  /** Whether a member may return in the middle of a block. @default false */
+  /** Whether a member reserves single steps, and may return in the middle of a block. @default false */
   readonly entersInAnyStep?: boolean
 }
 
@@ -93,6 +95,8 @@ export interface SavedState {
   readonly floor: Step | undefined
   /** The step after which the model was saved; 0 for the initial model. */
   readonly modelStep: Step
+  /** Present if this member can go on in `step`, because it has sent all its messages from the step `since` on again. */
+  readonly resumable?: { readonly step: Step; readonly since: Step } | undefined
 }
 
 /** What a member must do next. */
@@ -169,12 +173,16 @@ export class RecoveryRules {
   /** True once this waiting member has obtained the model that it needs to resume. Reset when a new wait begins. */
   #hasCaughtUp = false
   /**
-   * True once this process has published a message. Until then, any message with this member's signature must come from
-   * an earlier process.
+   * True once this process has published in a new step. Until then, any later message with this member's signature must
+   * come from an earlier process.
    */
   #hasPublished = false
+  /** The last step in which an earlier process may have published. */
+  readonly #savedFloor: Step
+  /** Undefined once this member has skipped. */
+  #resumable: SavedState['resumable']
 
-  constructor(settings: RecoverySettings, { floor, modelStep }: SavedState) {
+  constructor(settings: RecoverySettings, { floor, modelStep, resumable }: SavedState) {
     this.#settings = settings
     this.#blockSteps = settings.blockSteps ?? blockSteps
     const { members, servers, f, quorum } = settings
@@ -184,6 +192,8 @@ export class RecoveryRules {
       ...(servers === undefined ? [] : [{ ...servers, quorum: servers.members.length - servers.f }]),
     ]
     this.#floor = floor ?? 0
+    this.#savedFloor = floor ?? 0
+    this.#resumable = resumable
     this.#isFloorLost = floor === undefined
     this.#model = modelStep
     this.#at = 0
@@ -191,11 +201,24 @@ export class RecoveryRules {
   }
 
   /**
-   * Returns the first decision of a new process, which is always to wait. The member will resume after the last step in
-   * which an earlier process may have published.
+   * Returns the first decision of a new process, which is always to wait. To the others, a member with a saved round
+   * looks as if it had only been cut off.
    */
   start(): RecoveryAction {
+    if (this.#resumable === undefined) return this.skipReserved()
+    this.#at = this.#resumable.step
+    this.#from.set(this.#settings.self, this.#resumable.since)
+    return { is: 'wait', from: this.#at, why: 'start' }
+  }
+
+  /** Waits for the step after the last one in which this member may have published. */
+  skipReserved(): RecoveryAction {
     return this.#wait(this.#floor + 1, 'start')
+  }
+
+  /** Whether this member goes on from a saved round, and has skipped nothing since. */
+  get isResuming(): boolean {
+    return this.#resumable !== undefined
   }
 
   get mode(): 'WAIT' | 'LEARN' {
@@ -323,6 +346,7 @@ export class RecoveryRules {
    */
   announceSkippedSteps(): boolean {
     if (this.#mode !== 'LEARN' || this.#at !== this.#learnsFrom || this.from >= this.#at) return false
+    if (this.isResuming) return false
     this.#from.set(this.#settings.self, this.#at)
     return true
   }
@@ -375,9 +399,9 @@ export class RecoveryRules {
 
   /**
    * Reserves `step`, so that this member skips it after a crash. To save disk writes, a whole block of steps is
-   * reserved at once. For example, reserving step 3 reserves steps 1 to 8.
+   * reserved at once, except under `entersInAnyStep`. For example, reserving step 3 reserves steps 1 to 8.
    *
-   * @returns the block's last step, which the caller must write to disk before it publishes; undefined if the block was
+   * @returns the last reserved step, which the caller must write to disk before it publishes; undefined if `step` was
    * already reserved
    */
   reserve(step: Step): Step | undefined {
@@ -385,7 +409,7 @@ export class RecoveryRules {
     if (step <= this.#floor) return undefined
     // Count the block as reserved even before the write. After a crash, the disk may contain the old or the new
     // number.
-    this.#floor = this.#endOfBlock(step)
+    this.#floor = this.#settings.entersInAnyStep ? step : this.#endOfBlock(step)
     return this.#floor
   }
 
@@ -394,7 +418,7 @@ export class RecoveryRules {
    * message.
    */
   published(step: Step): void {
-    this.#hasPublished = true
+    this.#hasPublished ||= step > this.#savedFloor
     this.heardStep(this.#settings.self, step)
   }
 
@@ -411,8 +435,10 @@ export class RecoveryRules {
     // Another member has a message by this member that is later than the reservation on disk. So the state
     // directory was restored from a copy. Skip one more step, because this member may have published a message
     // that nobody received.
-    if (this.#shown >= this.#floor && this.#shown > 0 && !this.#hasPublished) {
-      const isOld = this.#shown > this.#floor
+    const isOld = this.#shown > this.#floor
+    // At the end of a block, a copy cannot be ruled out. With single steps, that would cost every restart a round.
+    const mayBeOld = this.#shown === this.#floor && this.#shown > 0 && !this.#settings.entersInAnyStep
+    if ((isOld || mayBeOld) && !this.#hasPublished) {
       // Members that skip together must meet at the start of a block. A single one need not.
       const entersAlone = this.#settings.entersInAnyStep && this.maySkipAlone(this.#shown + 1)
       this.#floor = entersAlone ? this.#shown + 1 : this.#endOfBlock(this.#shown + 1)
@@ -444,7 +470,7 @@ export class RecoveryRules {
     }
     if (this.#mode === 'LEARN' || !this.isQuorum((peer) => this.#from.has(peer)) || this.#isFloorLost)
       return { is: 'pause', until: leaveAt }
-    if (this.#hasCaughtUp) return this.#learn()
+    if (this.#hasCaughtUp || (!this.#isAtStart && (this.isResuming || this.#isInStep))) return this.#learn()
     return this.#begin(now, leaveAt)
   }
 
@@ -525,6 +551,14 @@ export class RecoveryRules {
     return this.isQuorum((peer) => [this.#from, this.#spoke].some((steps) => steps.get(peer) === this.#at))
   }
 
+  /** Whether a quorum has taken the step before, and this member has its model or is needed in any case. */
+  get #isInStep(): boolean {
+    const { self, f, entersInAnyStep } = this.#settings
+    if (!entersInAnyStep || this.#leftStep !== undefined || (f > 0 && this.#model < this.#at - 1))
+      return false
+    return this.isQuorum((peer) => peer === self || (this.#spoke.get(peer) ?? 0) >= this.#at - 1)
+  }
+
   get #isAtStart(): boolean {
     return this.#at === (this.#settings.firstStep ?? 1)
   }
@@ -543,11 +577,13 @@ export class RecoveryRules {
     return this.reached > ownStep ? 'behind' : why
   }
 
-  #wait(earliest: Step, why: WaitReason): RecoveryAction {
+  #wait(wanted: Step, why: WaitReason): RecoveryAction {
     const { steps, hasClosingStep } = this.#settings
+    const earliest = Math.max(wanted, this.#savedFloor + 1)
     // This member would train in the step in which the others exchange the final model.
     const from = hasClosingStep && earliest === steps + 1 ? this.#nextBlock(earliest) : earliest
     if (this.#mode === 'LEARN') this.#leftStep = this.#at
+    this.#resumable = undefined
     this.#mode = 'WAIT'
     this.#at = from
     this.#from.set(this.#settings.self, from)

@@ -1,11 +1,13 @@
 /**
- * The one way into a run. After a first start, a late start, a restart, a long absence, a change of the roster, and in a
- * continued run, a member gets its round, its model and the optimiser's state here. A first start is the case in which
+ * The way into a run without a saved round. After a first start, a late start, a long absence, a change of the roster, and
+ * in a continued run, a member gets its round, its model and the optimiser's state here. A first start is the case in which
  * all members attest step 0.
  */
+
 import type { Step } from '../../mesh/mesh.ts'
+import type { ResumedRound } from '../../protocols/local-steps/returning/saved-round.ts'
 import type { EntryRequest } from './entry-round.ts'
-import type { StepModel } from './model-source.ts'
+import type { Attestation, StepModel } from './model-source.ts'
 import type { ResumeOptions, Resumption } from './resume-model.ts'
 
 type TransferRequest = Pick<
@@ -38,6 +40,10 @@ export interface Start extends Resumption {
   readonly isBehind: boolean
   /** Whether `model` replaces this member's own. */
   readonly isTransferred: boolean
+  /** Present if this member goes on in the round of an earlier process. */
+  readonly resumed?: ResumedRound | undefined
+  /** A model that the others hold already, and at which this member must arrive. */
+  readonly expected?: Attestation | undefined
 }
 
 /** After this many attested models that have not arrived, a member takes a median. An attacker could withhold each. */

@@ -53,6 +53,7 @@ export async function finishRun(
   // 5. On a full disk, make up for stages 2 and 3. The others must not wait for that.
   if (!isSaved) {
     tracker.enterPhase('done', 'waiting for room to save the model')
+    await options.recovery?.resuming?.discard()
     await saveWhenPossible(save, step, { signal })
     await record.sign(step)
   }

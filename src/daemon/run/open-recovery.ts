@@ -10,12 +10,14 @@ import type { Greeter } from '../../peer/messages/greeter.ts'
 import type { PostponedPayloads } from '../../peer/pull/postponed-payloads.ts'
 import type { AskForAttestation } from '../../peer/services/attestations.ts'
 import type { FetchFile } from '../../peer/services/member-files.ts'
+import type { WithheldRound } from '../../privacy/withheld-round.ts'
 import { usesCommitments } from '../../protocols/protocol.ts'
 import { canReturn } from '../../protocols/recovery-method.ts'
 import { maxAttackersByRole, peersWithRole } from '../../protocols/roles.ts'
 import { readCheckpoint, writeCheckpoint } from '../../state/checkpoint.ts'
 import { keepForeignModel } from '../../state/foreign-files.ts'
 import { mergeReservations, stepToResumeAfter } from '../../state/reservation.ts'
+import { removeSavedRound } from '../../state/saved-round/round-file.ts'
 import { tolerateFullDisk } from '../../state/saving/save-model.ts'
 import {
   readReservation,
@@ -30,6 +32,7 @@ import { type Log, logLineOf } from '../../util/log.ts'
 import { withChildSignal } from '../../util/signal.ts'
 import { type StoredBytes, storeWithPauses } from '../../util/stored-data.ts'
 import { bytesOf, declareFrozen } from '../../util/typed-array.ts'
+import { savesRounds } from '../cost/predict-cost.ts'
 import { daemonError } from '../errors.ts'
 import type { KnownSwarm } from '../membership/find-swarm.ts'
 import { type ExactReturns, openExactReturns } from '../recovery/exact-returns.ts'
@@ -41,6 +44,8 @@ import { RecoveryRules, type RecoverySettings, type SavedState } from '../recove
 import { type RejoinOptions, rejoin, type StateTransfer } from '../recovery/rejoin.ts'
 import { reportDisagreement } from '../recovery/report-disagreement.ts'
 import { RequestedModels } from '../recovery/requested-models.ts'
+import { openResuming, type Resuming } from '../recovery/resuming/open-resuming.ts'
+import type { RoundStop } from '../recovery/resuming/round-stop.ts'
 import type { ServedModels } from '../recovery/served-models.ts'
 import { VouchedModels } from '../recovery/vouched-models.ts'
 import type { PeerContext } from '../start/open-peer.ts'
@@ -52,7 +57,7 @@ import type { RecordKeeper } from './record-keeper.ts'
 export interface Recovery {
   /**
    * The mesh that the protocol must use. It saves the step number to disk before it publishes a message. After a
-   * restart the peer continues with a later step, and so cannot equivocate by repeating a step.
+   * restart the peer repeats its stored messages or continues with a later step, and so cannot equivocate.
    */
   readonly mesh: Mesh
   readonly greeter: Greeter
@@ -62,6 +67,8 @@ export interface Recovery {
   readonly transfer: StateTransfer
   readonly chooseRound: RejoinOptions['chooseRound']
   readonly returns: ExactReturns['service'] | undefined
+  /** Undefined if this member saves no rounds. */
+  readonly resuming: Resuming | undefined
   /**
    * The final model, if this peer had already finished training before the roster changed. The peer then repeats the
    * last step, to help slower members reach their quorum.
@@ -118,6 +125,9 @@ export interface OpenRecoveryOptions {
   readonly changes: number
   /** Whether the members have ended the run early. */
   readonly isEnded: boolean
+  readonly isHonest: boolean
+  readonly withheld: WithheldRound | undefined
+  readonly stop: RoundStop | undefined
   readonly attendance?: Pick<RecoverySettings, 'isAbsent' | 'isLatecomer'> | undefined
 }
 
@@ -145,7 +155,8 @@ export async function openRecovery(
       ? storeWithPauses(scratch, bytesOf(await learner.parameters(buffer)))
       : learner.parameters())
   const { firstModel } = kept
-  const checkpoint = kept.latest === undefined ? await readCheckpoint(data, run, buffer, scratch) : undefined
+  const isNewProcess = kept.latest === undefined
+  const checkpoint = isNewProcess ? await readCheckpoint(data, run, buffer, scratch) : undefined
   let saved: StepModel | undefined = kept.latest ?? checkpoint
   const { steps } = settings.training
   // A model from before the decision to end is not closed, however many steps it has.
@@ -160,9 +171,16 @@ export async function openRecovery(
   const others = { ...options, connected: () => options.record.exchange.connected() }
   const witnesses = witnessesOf(others)
   const download = openStateTransfer(others, log)
-  const write = async (model: StepModel) => {
-    await keepForeignModel(data, 'checkpoint.safetensors')
-    await writeCheckpoint(data, model, { run, steps })
+  let writtenStep = isNewProcess ? (saved?.step ?? 0) : undefined
+  let writing = Promise.resolve()
+  const write = (model: StepModel) => {
+    const inTurn = async () => {
+      await keepForeignModel(data, 'checkpoint.safetensors')
+      await writeCheckpoint(data, model, { run, steps })
+      writtenStep = model.step
+    }
+    writing = writing.then(inTurn, inTurn)
+    return writing
   }
   const transfer: StateTransfer = async (own, request) => {
     const resumption = await download(own, request)
@@ -191,7 +209,33 @@ export async function openRecovery(
   let reserved =
     (await readReservation(data, run)) ?? (membership.hasBegun ? undefined : { floor: start, changes: 0 })
   if (reserved === undefined) log.warn(...logLineOf(daemonError({ code: 'DAEMON_LOST_FLOOR', data })))
+  const save = async () => {
+    // After a restart of all, nobody would observe the checkpoint's round again.
+    if (resuming?.isSaving()) await options.record.flush()
+    await write(latest)
+    kept.isUnsaved = false
+  }
+  const isTraining = options.isHonest && !options.isEnded && result === undefined
+  const resuming: Resuming | undefined =
+    savesRounds(swarm) && isTraining
+      ? await openResuming(
+          {
+            ...{ ...options, data, run, steps, witnesses, modelStep, log },
+            reserved: writtenStep === modelStep ? reserved : undefined,
+            floor: () => reserved?.floor ?? 0,
+            hasModelOf: (step) => latest.step === step && !latest.isBlend,
+            saveModel: async () => (writtenStep === latest.step && !kept.isUnsaved ? undefined : save()),
+            histories: tracker.histories,
+          },
+          { cleanup, signal },
+        )
+      : undefined
+  if (resuming === undefined) {
+    await removeSavedRound(data)
+    await options.withheld?.release()
+  }
   const rules = createRules(options, {
+    resumable: resuming?.resumable,
     floor: reserved && stepToResumeAfter(reserved, changes, Math.max(start, modelStep)),
     modelStep,
   })
@@ -212,17 +256,15 @@ export async function openRecovery(
   // Under the next roster, the floor is read again.
   let recording = Promise.resolve()
   cleanup.add(() => recording.catch(() => {}))
-  const save = async () => {
-    await write(latest)
-    kept.isUnsaved = false
-  }
   const latestModel = () => latest
   kept.returns = openExactReturns({ ...options, witnesses, rules, latestModel })
+  const reserving = publishReserved(mesh, rules, (floor) => (recording = record(floor)))
   return {
-    mesh: publishReserved(mesh, rules, (floor) => (recording = record(floor))),
+    mesh: resuming?.storing(reserving) ?? reserving,
+    resuming,
     greeter,
     rules,
-    source: withVouchedModels(createSource(options, log), options, {
+    source: withVouchedModels(createSource(options, rules, log), options, {
       isWaiting: () => rules.mode === 'WAIT' && result === undefined,
       log,
     }),
@@ -288,7 +330,7 @@ function createRules({ swarm, mesh, attendance }: OpenRecoveryOptions, saved: Sa
   const deadlineMs = fixedDeadlineMs(synchrony.deadlineMs)
   // DRACO takes steps with n - f workers even if these are fewer than 2f + 1.
   const quorum = servers.members.length > 0 ? settings.n - f : minVectors({ n: trainerCount(plan), f })
-  // All members then skip what a restarted one has reserved, so it reserves as little as possible.
+  // All members then skip what one gives up, so blocks are as short as possible.
   const isEveryoneNeeded = f === 0 && pausesInOutage(settings)
   return new RecoveryRules(
     {
@@ -331,6 +373,7 @@ function withVouchedModels(
 
 function createSource(
   { swarm, mesh, greeter, fetchFile, combine, postponed }: OpenRecoveryOptions,
+  rules: RecoveryRules,
   log: Log,
 ): ModelSource {
   const { protocol, plan, settings } = swarm
@@ -354,6 +397,7 @@ function createSource(
     updateDecoder: protocol.describeUpdates?.(plan).decoder,
     ...{ ...common, models, catchUp, combine, dimension: plan.dimension, quorum },
     evaluators: plan.evaluators,
+    isResuming: () => rules.isResuming,
     postponed: protocol.localSteps ? postponed : undefined,
     // The guard has checked the setting only if the protocol uses it.
     rule: protocol.rules.includes('modelRule') ? plan.modelRule : fallbackRule,

@@ -131,9 +131,12 @@ export class RecordKeeper {
       if (!received?.has(member)) received?.set(member, result)
     const watched = watchedBy(journal)
     journal.watched = watched
+    // A restarted member may observe its last round again.
+    const countedStep = watched.at(-1)?.[1]
     tracker.histories.onMark = (member, step, mark, old) => {
       noteTraining(journal, member, step, !isMiss(mark))
-      entryOf(journal, member).ignored += Number(isIgnored(mark)) - Number(isIgnored(old))
+      if (step !== countedStep)
+        entryOf(journal, member).ignored += Number(isIgnored(mark)) - Number(isIgnored(old))
       if (mark === 'failed') attendance?.noteFailure(member, step)
     }
     tracker.onStep = (step, influences, marks) => {
@@ -168,6 +171,11 @@ export class RecordKeeper {
     if (source === undefined) return
     this.#journal.source = source
     await this.#store()
+  }
+
+  /** Writes the observations that are still only in memory. */
+  flush(): Promise<void> {
+    return this.#timer === undefined ? this.#writing : this.#store()
   }
 
   /** The rounds that the model lacks. */

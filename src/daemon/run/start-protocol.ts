@@ -45,6 +45,7 @@ export function startProtocol(options: TrainOptions, signal: AbortSignal): Async
     postponed,
     transfer,
     chooseRound,
+    resuming: recovery.resuming,
     saveTransferred,
     savedStep,
     savedModel: recovery.latestModel,
@@ -95,6 +96,7 @@ function protocolRunner(
       ...round,
       ...startOptions(start),
       returns: isHonest ? recovery?.returns && { ...recovery.returns, onReplayed, onDiverged } : undefined,
+      saver: recovery?.resuming,
       wait: pace.rounds.isInUse ? reportingStalls(wait, onAwaiting) : wait,
       ...(recovery && startModels(recovery)),
       steps: lastStep,
@@ -117,6 +119,7 @@ function protocolRunner(
           !plan.evaluators?.has(mesh.self) &&
           progress.phase === 'gradient' &&
           progress.step > trainedStep &&
+          !(start?.resumed?.update && progress.step === start.step) &&
           progress.doing === 'exchange'
         )
           tracker.histories.addUntrained(progress.step, 'behind')
@@ -131,7 +134,7 @@ function protocolRunner(
 /** @param start undefined if the protocol does not let members return */
 function startOptions(start: Start | undefined): ReturnOptions & { readonly firstStep: Step } {
   if (start === undefined) return { firstStep: 1, modelStep: 0, isBehind: false, hasOlderMembers: false }
-  const { step, model, isBehind, isOutdated, hasOlderMembers } = start
+  const { step, model, isBehind, isOutdated, hasOlderMembers, resumed } = start
   return {
     firstStep: step,
     modelStep: model.step,
@@ -139,6 +142,7 @@ function startOptions(start: Start | undefined): ReturnOptions & { readonly firs
     isModelOutdated: isOutdated,
     isBehind,
     hasOlderMembers,
+    resumed,
   }
 }
 

@@ -437,6 +437,9 @@ async function trainAndSave(
       digest: () => digest(data),
       changes,
       isEnded,
+      isHonest: attack === undefined,
+      withheld: run.privacy?.withheld,
+      stop: options.roundStop,
       attendance: run.attendance,
     },
     lifetime,
@@ -458,9 +461,13 @@ async function trainAndSave(
     if (recovery !== undefined && !isLast && !modelFile.isDue) return recovery.save()
     // Even the same weights would get other metadata, and the files of today's release.
     const isStored = isFinished || step <= storedStep
-    if (!isStored) await saverOf(step)(data)
-    else if (isFinished && options.learner === undefined) await restoreOnnx(data, saverOf(step))
-    if (step > (recovery?.savedStep ?? 0) || !isStored) await recovery?.save()
+    try {
+      // A restart that found the final model's file without its checkpoint could neither measure nor sign it.
+      if (step > (recovery?.savedStep ?? 0) || !isStored) await recovery?.save()
+    } finally {
+      if (!isStored) await saverOf(step)(data)
+      else if (isFinished && options.learner === undefined) await restoreOnnx(data, saverOf(step))
+    }
     isSaved = true
     modelFile.noteWritten()
     log.info(isStored ? 'the stored model is kept' : 'model written', { step, path })

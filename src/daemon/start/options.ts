@@ -1,4 +1,5 @@
 /** The options of `runDaemon`, with their defaults. */
+
 import type { AggregatorOptions } from '../../gar/threads/aggregator.ts'
 import type { Learner } from '../../model/learner.ts'
 import type { BackendChoice } from '../../model/learner-options.ts'
@@ -9,6 +10,7 @@ import type { SwarmSettings } from '../../swarm/swarm-schema.ts'
 import { type Log, silentLog } from '../../util/log.ts'
 import type { AttackChoice } from '../learner/attacker.ts'
 import type { KnownSwarm, SwarmOrigin } from '../membership/find-swarm.ts'
+import type { RoundStop } from '../recovery/resuming/round-stop.ts'
 
 export interface DaemonOptions {
   /**
@@ -162,6 +164,11 @@ export interface DaemonOptions {
    * @default polls are not served
    */
   readonly answerPoll?: ((poll: string, caller: string) => Promise<string | undefined>) | undefined
+  /**
+   * For `medoid up`: delays `signal` after a scheduler's warning, until the round's update is safe.
+   * @default no delay
+   */
+  readonly roundStop?: RoundStop | undefined
   /**
    * When this signal aborts, the peer leaves the swarm, and `runDaemon` rejects with the signal's reason.
    * @default never aborts

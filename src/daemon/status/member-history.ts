@@ -118,6 +118,10 @@ export class MemberHistories {
     if (this.#untrained.size > maxNotedSteps) this.#untrained.delete(oldest)
   }
 
+  whyUntrained(step: Step): MissCause | undefined {
+    return this.#untrained.get(step)
+  }
+
   /** Records that a later part of `step` has trained after all. */
   addTrained(step: Step): void {
     this.#untrained.delete(step)

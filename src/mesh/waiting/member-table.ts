@@ -122,7 +122,8 @@ export class MemberTable {
     const { statementOf, graceMs, silenceMs } = this.#options
     const { isConnected, lostAt, heardAt, idleSince = never, committed } = this.#rowOf(peer)
     const statement = statementOf(peer, step)
-    // A member that stops cleanly says that it is idle, and then disconnects.
+    // A member that stops cleanly says that it is idle, and then disconnects. Several may be restarting together.
+    if (!isConnected && statement === 'idle') return Math.min(lostAt, this.#resumedAt) + graceMs
     if (!isConnected) return statement === 'working' ? Math.max(lostAt, heardAt) + silenceMs() : longAgo
     if (statement === 'skips') return longAgo
     return committed >= round ? never : idleSince + graceMs

@@ -13,7 +13,7 @@ import { setImmediate } from 'node:timers/promises'
 import type { CodedError } from '../../util/coded-error.ts'
 import { withoutCredentials } from '../../util/credentials.ts'
 import { hasBehaviour } from '../../util/editions/behaviours.ts'
-import { advanceWarning } from '../../util/signal.ts'
+import { advanceWarning, expiredWarning, lastRoundMs, warnedMs } from '../../util/signal.ts'
 import type { StoredBytes } from '../../util/stored-data.ts'
 import { makeSocketDirectory } from '../../util/temporary-directory.ts'
 import { allFinite } from '../../util/typed-array.ts'
@@ -91,10 +91,6 @@ const maxTimerMs = 2 ** 31 - 1
 
 /** After Ctrl-C, the script has this long to save its own files, plus the time of two trainings. */
 const minEndMs = 30_000
-
-/** After a scheduler's warning, `medoid up` has ten minutes. The script may use half for its round, and the rest to save. */
-const warnedMs = 600_000
-const lastRoundMs = warnedMs / 2
 
 /** How long the script may take to exit after an abort, and after it has closed its connection. */
 const abortMs = 5_000
@@ -278,8 +274,9 @@ export class TrainerScript {
     const abandoned = this.#abandoned
     if (abandoned === undefined || this.hasFailed) return this.#isIdle
     this.#isEnding = true
-    if (this.#isWarned) say(`the trainer has ${lastRoundMs / 1000} s to finish its round`)
-    const timer = setTimeout(abandoned.resolve, this.#isWarned ? lastRoundMs : 0, false)
+    const mayFinish = this.#options.signal.reason === advanceWarning
+    if (mayFinish) say(`the trainer has ${lastRoundMs / 1000} s to finish its round`)
+    const timer = setTimeout(abandoned.resolve, mayFinish ? lastRoundMs : 0, false)
     const hasAnswered = await abandoned.promise
     clearTimeout(timer)
     if (hasAnswered || this.hasFailed) return this.#isIdle
@@ -289,7 +286,7 @@ export class TrainerScript {
   }
 
   get #isWarned(): boolean {
-    return this.#options.signal.reason === advanceWarning
+    return [advanceWarning, expiredWarning].includes(this.#options.signal.reason)
   }
 
   /** In edition 1, Ctrl-C and SIGTERM kill a busy script. Its handler for SIGTERM has never run, and could replace a file. */

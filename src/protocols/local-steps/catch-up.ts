@@ -1,8 +1,10 @@
 /** Brings a member of robust local steps to the others' step and model, after an absence or a slow round. */
+
 import type { Step } from '../../mesh/mesh.ts'
 import { withChildSignal } from '../../util/signal.ts'
 import { chooseModel, isCoarse } from './coarse-positions.ts'
 import type { MissedRounds } from './returning/missed-rounds.ts'
+import type { ResumedRound } from './returning/saved-round.ts'
 import { agreeIfDue, approachOthers, type LocalStepsRun, loadModel } from './round.ts'
 
 export interface RoundStart {
@@ -46,6 +48,7 @@ export async function catchUp(
   const { mesh, exchange, options } = run
   const { firstStep = 1, modelStep = 0, isBehind } = options
   mesh.advance(next)
+  if (next === options.resumed?.step) return resume(run, rounds, options.resumed, own)
   const first = missed ?? next
   const isOvertaken = missed !== undefined || exchange.reached > next + 1
   const replayed = first > 0 ? await rounds.replay(first, own, isOvertaken) : { step: first, w: own }
@@ -62,6 +65,19 @@ export async function catchUp(
   const w = (await agreeIfDue(run, firstStep - 1, start.w))?.after ?? start.w
   await loadModel(run, w)
   return { ...start, w }
+}
+
+/** A member with a saved round never estimates. If it cannot replay what it has missed, it downloads the model. */
+async function resume(
+  { exchange, options }: LocalStepsRun,
+  rounds: MissedRounds,
+  { step, missedUntil }: ResumedRound,
+  w: Float32Array,
+): Promise<RoundStart> {
+  const place = missedUntil === undefined ? { step, w } : await rounds.replay(step, w, true)
+  if (place.step <= (missedUntil ?? 0)) options.returns?.onDiverged()
+  options.signal.throwIfAborted()
+  return { ...place, isInHurry: !exchange.beginTraining(place.step, undefined) }
 }
 
 /** Aggregates the others' latest positions. */

@@ -37,9 +37,9 @@ export type ErrorFeedback = (step: Step, start: Float32Array, rebases?: boolean)
 
 export function errorFeedback(
   store: Pick<RoundStore, 'format' | 'reserve'>,
-  options: FeedbackOptions,
+  options: FeedbackOptions & Pick<RunOptions, 'resumed'>,
 ): ErrorFeedback {
-  const { dimension, steps } = options
+  const { dimension, steps, resumed } = options
   const { bits } = store.format
   const length = quantisedLength(dimension, store.format)
   // An update holds twice the last error, less the one before. With 1 bit, errors would thus grow without bound.
@@ -47,7 +47,7 @@ export function errorFeedback(
 
   const savesBytes = choosesCompressibleScales(store.format, options)
   const error = store.reserve()
-  let lastStep = 0
+  let lastStep = resumed === undefined ? 0 : resumed.step - Number(resumed.update === undefined)
   let hasError = false
   return (step, start, rebases = false) => {
     const spansOneRound = rebases || step === lastStep + 1

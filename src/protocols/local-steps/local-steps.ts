@@ -32,7 +32,7 @@
 
 import type { StepReport } from '../../agreement/step-report.ts'
 import { StepTimer } from '../../agreement/step-timer.ts'
-import type { Mesh } from '../../mesh/mesh.ts'
+import type { Mesh, Step } from '../../mesh/mesh.ts'
 import type { Learner } from '../../model/learner.ts'
 import { stateVectorCount } from '../parse-optimiser.ts'
 import type { RunOptions } from '../protocol.ts'
@@ -48,9 +48,11 @@ import { PlainRounds } from './plain-rounds.ts'
 import { PublishedPositions } from './positions.ts'
 import { MissedRounds } from './returning/missed-rounds.ts'
 import { OwnBase } from './returning/own-base.ts'
+import type { BegunRound } from './returning/saved-round.ts'
 import {
   approachOthers,
   exchangePositions,
+  exchangeUpdate,
   finishRound,
   type LocalStepsOptions,
   type LocalStepsRun,
@@ -66,7 +68,7 @@ export async function* localSteps(
   learner: Learner,
   options: RunOptions & LocalStepsOptions,
 ): AsyncGenerator<StepReport, void, undefined> {
-  const { steps, bits } = options
+  const { steps, bits, saver, resumed } = options
   const end = new AbortController()
   const signal = AbortSignal.any([options.signal, end.signal])
   const timer = new StepTimer(mesh.clock)
@@ -76,6 +78,7 @@ export async function* localSteps(
   const first = await store.adopt(options.streamed?.firstModel ?? options.firstModel ?? w)
   const positions = new PublishedPositions(mesh, first, store, options.evaluators, usesCommitments(options))
   positions.idle.setModel(w)
+  if (resumed) positions.restore(await resumed.readPositions(store.reserve))
   options.onStart?.({
     firstModel: first.vector,
     model: w,
@@ -102,19 +105,33 @@ export async function* localSteps(
   try {
     const missedRounds = new MissedRounds(run, signal)
     const base = new OwnBase(run)
+    const exchangeTrained = async (step: Step, start: Float32Array, trained: Float32Array | undefined) => {
+      const rebases = await base.rebasesIn(step)
+      return exchangePositions(run, step, {
+        start,
+        trained,
+        rebases,
+        feedback: feedbackFor(step, start, rebases),
+      })
+    }
     let progress = firstProgress(run, w)
     if (options.returns) positions.beginAt(options.firstStep ?? 1)
     while (progress.next <= steps) {
       const { step, w: start, isInHurry } = await catchUp(run, missedRounds, progress)
       w = start
+      const begun: BegunRound = { step, isInHurry, withPositions: (use) => positions.withSaved(step, use) }
+      await saver?.beginRound(begun)
 
-      // 1. Train.
-      const u = isInHurry ? w : await takeLocalSteps(run, step, w)
+      // 1. Train, unless an earlier process has.
+      const stored = step === resumed?.step ? resumed.update : undefined
+      const u = isInHurry || stored ? w : await takeLocalSteps(run, step, w)
 
       // 2. and 3. Publish an update, and add those of the others to their positions.
-      const rebases = await base.rebasesIn(step)
-      const feedback = feedbackFor(step, start, rebases)
-      if (!(await exchangePositions(run, step, { start, trained: u, rebases, feedback }))) {
+      const isComplete = await (stored
+        ? exchangeUpdate(run, step, start, async () => stored)
+        : exchangeTrained(step, start, u))
+      await saver?.endExchange(begun)
+      if (!isComplete) {
         progress = { next: step + 1, w, missed: step }
         continue
       }
@@ -127,8 +144,8 @@ export async function* localSteps(
       const trained = async () =>
         u && u !== round.after ? u : learner.parameters(store.models.take(round.after))
       // A member that is alone has nothing to combine, so it need not accept the rounding of its update.
-      if (mesh.members.length === 1) w = yield* finishRound(run, step, round, await trained())
-      else if (isCoarse(run, step)) w = yield* finishCoarseRound(run, step, round, trained)
+      if (mesh.members.length === 1 && !stored) w = yield* finishRound(run, step, round, await trained())
+      else if (isCoarse(run, step) && !stored) w = yield* finishCoarseRound(run, step, round, trained)
       else w = yield* finishRound(run, step, round, round.after)
       progress = { next: step + 1, w }
     }

@@ -10,18 +10,20 @@
  * A process that has lost its position starts again from the model that it trains from (start-model.ts). One of 0.5.0
  * or earlier starts from the initial model (coarse-positions.ts).
  */
+
 import { type Decoder, decodeDelivery } from '../../mesh/codec.ts'
 import type { FaultKind } from '../../mesh/fault.ts'
 import type { Mesh, PeerId, Step, TagPattern } from '../../mesh/mesh.ts'
 import { sha256, toHex } from '../../util/digest.ts'
 import { lazy } from '../../util/lazy.ts'
 import { abortable } from '../../util/signal.ts'
-import type { StoredBytes, Vector } from '../../util/stored-data.ts'
+import { type StoredBytes, storedVector, type Vector } from '../../util/stored-data.ts'
 import { CommittedUpdates } from './commitments/committed-updates.ts'
 import type { Feedback } from './encode-pass.ts'
 import { fetchPosition, positionTags } from './fetch-position.ts'
 import { IdleRounds } from './optimiser/idle-rounds.ts'
 import { PositionRequests } from './position-requests.ts'
+import type { SavedPosition } from './returning/saved-round.ts'
 import type { RoundStore } from './round-store.ts'
 import { baseAt, isRebased } from './start-model.ts'
 import { digestPass, updateFaultPass } from './update-passes.ts'
@@ -122,6 +124,24 @@ export class PublishedPositions {
   /** Notes that the updates before `step` do not arrive, so that a gap among them is not worth a wait. */
   beginAt(step: Step): void {
     this.#firstStep = step
+  }
+
+  /** Lets `use` read the positions that have moved in the steps up to `last`. */
+  withSaved(last: Step, use: (positions: readonly SavedPosition[]) => Promise<void>): Promise<void> {
+    const saved = Array.from(this.#positions, ([peer, position]) => {
+      const { vector, trainedNorm = 0, isCoarse = false, isBelieved = false, ...rest } = position
+      return { ...rest, peer, trainedNorm, isCoarse, isBelieved, isIdle: this.idle.positions.has(vector) }
+    })
+    return this.keepUnchanged(() => use(saved.filter(({ step }) => step > 0 && step <= last)))
+  }
+
+  /** Takes over the positions of an earlier process. */
+  restore(saved: readonly SavedPosition[]): void {
+    for (const { peer, isIdle, ...position } of saved) {
+      const vector = storedVector(position.bytes)
+      if (isIdle) this.idle.positions.add(vector)
+      this.#move(peer, { ...position, vector }, position.step)
+    }
   }
 
   /** Sets this member's model before the current round. It must stay unchanged until the next call. */

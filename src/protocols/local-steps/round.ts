@@ -128,16 +128,26 @@ export async function exchangePositions(
   step: Step,
   { start, trained, rebases, feedback }: LocalTraining,
 ): Promise<boolean> {
-  const { learner, positions, optimiser, timer } = run
+  const { learner, positions, optimiser } = run
   const encode = async (model: Float32Array | StoredBytes) => {
     const update = await positions.encodeMove(model, learnerSize(learner), feedback, rebases)
     return update && optimiser.addTrainedNorm(update, start, model)
   }
+  return exchangeUpdate(run, step, start, () => (trained ? encode(trained) : learner.readInPlace?.(encode)))
+}
+
+/** Like `exchangePositions`, for the update that `encode` returns. */
+export async function exchangeUpdate(
+  { positions, exchange, timer }: LocalStepsRun,
+  step: Step,
+  start: Float32Array,
+  encode: () => Promise<Uint8Array | undefined> | undefined,
+): Promise<boolean> {
   positions.setStartModel(start)
   try {
-    const update = await (trained ? encode(trained) : learner.readInPlace?.(encode))
+    const update = await encode()
     if (update === undefined) throw agreementError({ code: 'AGREEMENT_DIVERGED', step, phase: 'model' })
-    return await timer.exchange(() => run.exchange.exchangeUpdates(step, update))
+    return await timer.exchange(() => exchange.exchangeUpdates(step, update))
   } finally {
     positions.setStartModel(undefined)
   }

@@ -24,6 +24,7 @@ import { readVerifiedRoster } from '../../../src/state/damage/signed-files.ts'
 import { checkStateFormat, recordStateFormat } from '../../../src/state/format.ts'
 import { readRuleState, writeRuleState } from '../../../src/state/rule-state-file.ts'
 import { readRunState } from '../../../src/state/run-state.ts'
+import { openPositions, writePositions } from '../../../src/state/saved-round/positions-file.ts'
 import {
   readMembership,
   readReservation,
@@ -245,6 +246,20 @@ export const stateKinds: Record<keyof typeof stateFiles, Kind | Kind[] | Exempti
   'medoid-findings.json': json,
   'medoid-local-from.json': json,
   'medoid-past-runs.json': json,
+  'medoid-round.json': json,
+  'medoid-round-positions.safetensors': atStart({
+    write({ data }) {
+      const flags = { isCoarse: false, isBelieved: false, isIdle: false }
+      const facts = { peer: 'a', digest: 'b', step: 6, size: 100, trainedNorm: 2, ...flags }
+      return writePositions(data, 6, [{ ...facts, bytes: bytesOf(values) }])
+    },
+    read: async ({ data }) =>
+      (await openPositions(data))?.readPositions(() => new Uint8Array(values.byteLength)),
+  }),
+  'medoid-round-*.bin': { testedIn: 'recovery/saved-rounds.test.ts' },
+  'medoid-round-local.safetensors': localTensors,
+  'medoid-round-rule.safetensors': { harmless: "it is read only as the rule's file, whose checksum it has" },
+  'medoid-withheld-*': { testedIn: 'privacy/withheld-round.test.ts' },
   'medoid-samples.json': plain(1234),
   'medoid-schedules.json': json,
   'medoid-source.json': json,

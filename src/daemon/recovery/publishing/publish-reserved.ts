@@ -3,7 +3,8 @@
  *
  * A peer that repeated a step would compute a different vector, and sign it under the same tag as before. The other
  * members would take the two signatures as proof of an attack. So the peer *reserves* each step: it writes the step's
- * number to disk before it publishes in the step. After a restart, the peer skips all reserved steps.
+ * number to disk before it publishes in the step. After a restart, the peer skips all reserved steps, unless
+ * it has stored their messages (publish-stored.ts).
  */
 import type { Mesh, Step, Tag } from '../../../mesh/mesh.ts'
 import { wrapMesh } from '../../../mesh/wrap-mesh.ts'
@@ -56,6 +57,6 @@ export function publishReserved(
 }
 
 /** Whether messages with this tag always have the same content. Sending them again after a restart is safe. */
-function isConstant({ step, phase }: Tag): boolean {
+export function isConstant({ step, phase }: Tag): boolean {
   return step === 0 || phase === 'done'
 }

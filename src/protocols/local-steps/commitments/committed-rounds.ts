@@ -60,6 +60,13 @@ export class CommittedRounds implements RoundExchange {
       graceMs: times.graceMs,
       silenceMs: () => pace.silenceMs,
     })
+    if (options.resumed) {
+      // After a power cut of all, the first members that are back must not go on without the rest.
+      const { senders } = options.resumed
+      const expected =
+        senders.length > 0 ? senders : quorums.trainers.filter((peer) => !options.isAbsent?.(peer))
+      this.#members.setConnected(new Set(expected), mesh.clock.now())
+    }
     this.#context = {
       mesh,
       positions,

@@ -26,7 +26,7 @@ import type { Position, Update } from '../updates.ts'
 export class IdleRounds {
   readonly #store: RoundStore
   /** The positions whose last update was idle. */
-  readonly #idle = new WeakSet<Vector>()
+  readonly positions = new WeakSet<Vector>()
   #model: Float32Array | undefined
 
   constructor(store: RoundStore) {
@@ -54,7 +54,7 @@ export class IdleRounds {
   async examine(base: Position, { payload, trainedNorm }: Update, moved: Position): Promise<void> {
     if (trainedNorm || this.#model === undefined) return
     const input = { position: base.bytes, model: bytesOf(this.#model), payload, format: this.#store.format }
-    if (await this.#store.run(idleUpdatePass, input)) this.#idle.add(moved.vector)
+    if (await this.#store.run(idleUpdatePass, input)) this.positions.add(moved.vector)
   }
 
   /**
@@ -62,7 +62,7 @@ export class IdleRounds {
    * inputs are 0. So ignoring f members discards no training, and attackers cannot keep the model moving.
    */
   isIdle(positions: readonly Pick<Position, 'vector'>[], { f, rule }: ProtocolPlan): boolean {
-    const trained = positions.filter(({ vector }) => !this.#idle.has(vector)).length
+    const trained = positions.filter(({ vector }) => !this.positions.has(vector)).length
     return trained <= (rule.isInHonestRange && positions.length > 2 * f ? f : 0)
   }
 }

@@ -45,7 +45,8 @@ export class MissedRounds {
     const isLate = positions.trainers.includes(mesh.self) && !positions.entersRule(mesh.self, step)
     const wasCutOff = await this.#waitIfCutOff(step)
     // Attackers alone cannot raise a doubt, so they cannot delay a member in this way.
-    this.#mayBeBehind = isLate || wasCutOff || this.#unsteady.size > options.f
+    this.#mayBeBehind =
+      isLate || wasCutOff || step === options.resumed?.step || this.#unsteady.size > options.f
     const inputs = this.#mayBeBehind ? await this.#ask(step, isLate) : await this.#inputsIfFewer(step)
     if (inputs !== undefined) await this.#leaveIfDiverged(step - 1)
     this.#unsteady.clear()
@@ -77,7 +78,7 @@ export class MissedRounds {
       if (inputs === undefined && exchange.reached <= step) w = (await agreeIfDue(run, step, w))?.after ?? w
       await loadModel(run, w)
       store.models.report(w)
-      this.#returns?.onReplayed({ step, parameters: w, ...optimiser.report() })
+      await this.#returns?.onReplayed({ step, parameters: w, ...optimiser.report() })
       step += 1
       mesh.advance(step)
     }

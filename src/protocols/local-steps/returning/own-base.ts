@@ -9,10 +9,11 @@ export class OwnBase {
   #usedStep: Step
 
   constructor(run: LocalStepsRun) {
-    const { firstStep = 1, hasOlderMembers } = run.options
+    const { firstStep = 1, hasOlderMembers, resumed } = run.options
+    const hasPosition = resumed?.senders.includes(run.mesh.self)
     this.#run = run
-    this.#lacksPosition = firstStep > 1 && !hasOlderMembers
-    this.#usedStep = firstStep
+    this.#lacksPosition = firstStep > 1 && !hasOlderMembers && !hasPosition
+    this.#usedStep = hasPosition ? Math.max(1, firstStep - 1) : firstStep
   }
 
   async rebasesIn(step: Step): Promise<boolean> {

@@ -1,0 +1,113 @@
+/** Connects the parts with which a member of local steps goes on in its round after a restart. */
+import type { Mesh, Milliseconds, Step } from '../../../mesh/mesh.ts'
+import type { Greeter } from '../../../peer/messages/greeter.ts'
+import type { RoundSaver } from '../../../protocols/local-steps/returning/saved-round.ts'
+import { removeSavedRound } from '../../../state/saved-round/round-file.ts'
+import type { ResolvedSwarm } from '../../../swarm/resolve-swarm.ts'
+import type { Lifetime } from '../../../util/cleanup.ts'
+import { copyBytesOf } from '../../cost/member-vectors.ts'
+import { stateBytes } from '../../cost/predict-cost.ts'
+import type { MemberHistories } from '../../status/member-history.ts'
+import type { StepModel } from '../model-source.ts'
+import { type MessageStore, publishStored } from '../publishing/publish-stored.ts'
+import type { Witnesses } from '../recent-rounds.ts'
+import type { SavedState } from '../recovery-rules.ts'
+import type { Start } from '../rejoin.ts'
+import { type EarlierRoundOptions, findEarlierRound } from './earlier-round.ts'
+import { resumeRound } from './resume-round.ts'
+import type { RoundStop } from './round-stop.ts'
+import { isUpdate, SavedRounds, type SavedRoundsOptions } from './saved-rounds.ts'
+
+export interface Resuming extends RoundSaver {
+  /** The round of an earlier process in which this one may go on. */
+  readonly resumable: SavedState['resumable']
+  readonly isSaving: () => boolean
+  /** Returns the mesh that the protocol must use. */
+  readonly storing: (mesh: Mesh) => Mesh
+  /** See `resumeRound`. */
+  readonly resume: (own: StepModel, signal: AbortSignal) => Promise<Start | undefined>
+  /** See `SavedRounds.discard`. */
+  readonly discard: () => Promise<void>
+}
+
+interface ResumingOptions extends EarlierRoundOptions, Omit<SavedRoundsOptions, 'bytes' | 'clock'> {
+  readonly swarm: ResolvedSwarm
+  readonly witnesses: Witnesses
+  readonly greeter: Pick<Greeter, 'states'>
+  readonly histories: MemberHistories
+  readonly stop: RoundStop | undefined
+}
+
+export async function openResuming(
+  options: ResumingOptions,
+  { cleanup, signal }: Lifetime,
+): Promise<Resuming> {
+  const { data, swarm, mesh, steps, witnesses, histories, withheld, stop } = options
+  const earlier = await findEarlierRound(options)
+  if (earlier === undefined) {
+    await removeSavedRound(data)
+    await withheld?.release()
+  } else await earlier.takeUp()
+  if (earlier?.stored.untrained) histories.addUntrained(earlier.stored.step, earlier.stored.untrained)
+
+  const bytes = stateBytes(swarm) + mesh.members.length * copyBytesOf(swarm)
+  const rounds = new SavedRounds({ ...options, bytes, clock: mesh.clock }, earlier?.stored)
+  const { beginRound, endExchange, store } = delayingStop(rounds, options, signal)
+  cleanup.add(() => rounds.close())
+  cleanup.add(() => stop?.release())
+  const maxReplayed = replayableRounds(swarm)
+  return {
+    resumable: earlier && { step: earlier.step, since: earlier.stored.since },
+    beginRound,
+    endExchange,
+    isSaving: () => rounds.isSaving,
+    storing: (inner) => publishStored(inner, { store, isResent: (tag) => earlier?.isResent(tag) ?? false }),
+    resume: async (own, signal) =>
+      earlier && resumeRound(own, { earlier, witnesses, steps, maxReplayed }, signal),
+    discard() {
+      stop?.release()
+      return rounds.discard()
+    },
+  }
+}
+
+/** Returns how many rounds' updates are no larger than a state transfer, and safely within the others' window. */
+function replayableRounds(swarm: ResolvedSwarm): number {
+  const { protocol, plan, window } = swarm
+  const updateBytes = protocol.describeUpdates?.(plan).bytes ?? copyBytesOf(swarm)
+  return Math.min(window / 2, stateBytes(swarm) / ((plan.n - 1) * updateBytes))
+}
+
+/** Holds `stop` from the start of each training until the update is safe. */
+function delayingStop(
+  rounds: SavedRounds,
+  { witnesses, greeter, stop }: ResumingOptions,
+  signal: AbortSignal,
+): RoundSaver & Pick<MessageStore, 'store'> {
+  const { self, trainers, quorum, isConnected, graceMs, clock } = witnesses
+  let storedAt: Milliseconds = 0
+  /** Such a round would go on without a member that left now. */
+  const isAboutToEnd = (step: Step) => {
+    const others = trainers.filter((peer) => peer !== self && isConnected(peer))
+    return others.length >= quorum && others.every((peer) => (greeter.states.get(peer)?.reached ?? 0) >= step)
+  }
+  return {
+    async beginRound(round) {
+      await rounds.beginRound(round)
+      if (!rounds.hasUpdateOf(round.step)) stop?.hold()
+    },
+    async store(messages) {
+      await rounds.store(messages)
+      const update = messages.find(({ tag }) => isUpdate(tag))
+      if (update === undefined) return
+      storedAt = clock.now()
+      if (!isAboutToEnd(update.tag.step)) stop?.release()
+    },
+    async endExchange(round) {
+      await rounds.endExchange(round)
+      // The others' downloads get twice the time of this member's own.
+      if (stop?.isRequested) await clock.sleep(graceMs + clock.now() - storedAt, { signal })
+      stop?.release()
+    },
+  }
+}

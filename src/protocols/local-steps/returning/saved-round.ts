@@ -1,0 +1,47 @@
+/** What local steps and a daemon tell each other, so that a restarted member goes on in the round that it was in. */
+import type { PeerId, Step } from '../../../mesh/mesh.ts'
+import type { BytesOrFile } from '../../../util/stored-data.ts'
+import type { RoundStore } from '../round-store.ts'
+
+/** All that a member knows of a position, apart from its values. */
+export interface PositionFacts {
+  readonly peer: PeerId
+  readonly digest: string
+  readonly step: Step
+  readonly size: number
+  readonly trainedNorm: number
+  readonly isCoarse: boolean
+  readonly isBelieved: boolean
+  readonly isIdle: boolean
+}
+
+export interface SavedPosition extends PositionFacts {
+  readonly bytes: BytesOrFile
+}
+
+export interface BegunRound {
+  readonly step: Step
+  /** Whether this member is too late to train. */
+  readonly isInHurry: boolean
+  /** Keeps the positions unchanged while `use` runs. */
+  readonly withPositions: (use: (positions: readonly SavedPosition[]) => Promise<void>) => Promise<void>
+}
+
+export interface RoundSaver {
+  /** Call this before the training. The round's model and update must then stay unchanged until `endExchange`. */
+  beginRound(round: BegunRound): Promise<void>
+  /** Call this when the round's updates have moved the positions, and before its rule. */
+  endExchange(round: BegunRound): Promise<void>
+}
+
+/** A round that an earlier process has begun. */
+export interface ResumedRound {
+  readonly step: Step
+  /** The update that it has fixed, if it came so far. */
+  readonly update: Uint8Array | undefined
+  /** The members whose updates it has got lately. They may be restarting too. */
+  readonly senders: readonly PeerId[]
+  /** If present, the others have completed the rounds up to this one, and this member must replay them. */
+  readonly missedUntil?: Step | undefined
+  readPositions(reserve: RoundStore['reserve']): Promise<readonly SavedPosition[]>
+}
