@@ -1,0 +1,63 @@
+/** The accidents that the oracle enumerates. Each adds what it has done to `happened`, which stays empty after the last point. */
+import { setTimeout } from 'node:timers/promises'
+import { systemError } from '../../virtual/process.ts'
+import type { Stage } from './oracle.ts'
+import { watchCalls, watchMessages, watchReads, watchWrites } from './points.ts'
+import type { Setup } from './sites.ts'
+
+export type Accident = (stage: Stage, setup: Setup, point: number, happened: string[]) => void
+
+/** Crashes the victims once in every round. The points of the last round reach to the end of the process. */
+export const crashInEachRound: Accident = (stage, { victims, crash = 'kill' }, point, happened) => {
+  const { swarm, patches } = stage
+  const [first = 0] = victims
+  let round = 0
+  let passed = 0
+  const onPoint = (description: string) => {
+    if (round === 0 || passed++ !== point) return
+    happened.push(`round ${round} ${description}`)
+    for (const site of victims) swarm.at(site)[crash]()
+  }
+  stage.onTraining = (site, begun) => {
+    if (site !== first || begun === round) return
+    round = begun
+    passed = 0
+    void setTimeout(100).then(() => onPoint('in the training'))
+  }
+  watchWrites(swarm.at(first), onPoint)
+  patches.use(watchMessages(swarm.at(first), onPoint))
+}
+
+export const failCall: Accident = (stage, setup, point, happened) => {
+  const { machine, isDue } = restartAfterCommitment(stage, setup, point)
+  const onCall = (protocol: string) => {
+    if (!isDue()) return
+    happened.push(protocol)
+    throw new Error('the stream was reset')
+  }
+  stage.patches.use(watchCalls(machine, onCall))
+}
+
+/** The daemon may end with an error that names the file. It is then started again. */
+export const failRead: Accident = (stage, setup, point, happened) => {
+  const { machine, isDue } = restartAfterCommitment(stage, setup, point)
+  watchReads(machine, (name) => {
+    if (!isDue()) return
+    happened.push(name)
+    stage.mayEndWith = (_, log) => machine.lives.length === 2 && log.includes(name)
+    throw systemError('EIO', `${machine.disk.directory}/${name}`)
+  })
+}
+
+/** Kills the first victim once it has sent in round 2. `isDue` counts the points from then until it trains again. */
+function restartAfterCommitment(stage: Stage, { victims: [victim = 0] }: Setup, point: number) {
+  const machine = stage.swarm.at(victim)
+  let passed = 0
+  let isBack = false
+  stage.onTraining = (site, round) => {
+    if (site !== victim) return
+    if (round === 2 && machine.lives.length === 1) void setTimeout(900).then(() => machine.kill())
+    isBack = round > 2
+  }
+  return { machine, isDue: () => machine.lives.length === 2 && !isBack && passed++ === point }
+}

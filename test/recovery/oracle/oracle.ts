@@ -1,0 +1,135 @@
+/**
+ * The oracle for restarts. Nobody attacks, the disks stay intact, and each accident ends while the others wait. Then:
+ * - every round of every site counts, also in each signed record;
+ * - all members train from equal models in every round, and end with equal models;
+ * - without quantisation, the final model has the bits of the undisturbed run.
+ */
+import assert from 'node:assert/strict'
+import { setTimeout } from 'node:timers/promises'
+import { StatusTracker } from '../../../src/daemon/status/status-tracker.ts'
+import type { Learner } from '../../../src/model/learner.ts'
+import { sha256, toHex } from '../../../src/util/digest.ts'
+import { bytesOf } from '../../../src/util/typed-array.ts'
+import { recordOf } from '../../virtual/listed-swarm.ts'
+import { simulateDaemons, type VirtualSwarm } from '../../virtual/swarm.ts'
+import { consortiumOf, type Setup, startScript, swarmOf } from './sites.ts'
+
+export interface Stage {
+  readonly swarm: VirtualSwarm
+  /** Undoes changes to prototypes after the run. */
+  readonly patches: DisposableStack
+  /** Called when a site begins to train. */
+  onTraining: (site: number, round: number) => void
+  /** Whether the operator starts a daemon again that has ended in this way. */
+  mayEndWith: (outcome: string, log: string) => boolean
+  /** Whether a site must stay down for now. */
+  isHeld: (site: number) => boolean
+}
+
+export interface Outcome {
+  /** The digest of the final model. */
+  readonly model: string
+  /** For each round that has lacked updates at some member, their sites. */
+  readonly missing: ReadonlyMap<number, readonly number[]>
+  /** For each site's record, the number of rounds that it confirms for each member. */
+  readonly recorded: readonly (readonly (number | undefined)[])[]
+}
+
+const digestOf = (model: Float32Array) => toHex(sha256(bytesOf(model)))
+
+/** Stopped sites come back one by one, at this interval. */
+const restartMs = 300
+
+/** Rejects unless all sites finish, with equal models throughout. @param prepare arranges the accidents */
+export async function play(setup: Setup, prepare: (stage: Stage) => void = () => {}): Promise<Outcome> {
+  const outcome = Promise.withResolvers<Outcome>()
+  await simulateDaemons(1, async (swarm) => {
+    using patches = new DisposableStack()
+    const stage: Stage = { swarm, patches, onTraining() {}, mayEndWith: () => false, isHeld: () => false }
+    const learners = await addSites(setup, stage)
+    const missing = watchMissing(stage)
+    prepare(stage)
+    const peers = swarm.machines.map(({ id }) => id)
+    for (const [site, machine] of swarm.machines.entries()) {
+      machine.start(site === 0 ? { kind: 'found', swarm: swarmOf(setup, peers) } : swarm.at(0).invitation)
+      await setTimeout(100)
+    }
+    await restartUntilDone(stage)
+
+    const [model = '', ...others] = await Promise.all(
+      learners.map(async (one) => digestOf(await one.parameters())),
+    )
+    assert.ok(
+      others.every((other) => other === model),
+      'the final models differ',
+    )
+    const records = await Promise.all(swarm.machines.map(recordOf))
+    const recorded = records.map(({ members }) => members.map(({ observed }) => observed?.trained))
+    outcome.resolve({ model, missing, recorded })
+  })
+  return outcome.promise
+}
+
+export function assertUnchanged(
+  setup: Setup,
+  { model, missing, recorded }: Outcome,
+  undisturbed: Outcome,
+): void {
+  assert.deepEqual(missing, new Map())
+  assert.deepEqual(new Set(recorded.flat()), new Set([consortiumOf(setup).rounds]))
+  if (!setup.isQuantised) assert.equal(model, undisturbed.model, 'the final model has changed')
+}
+
+/** Returns a list that always has the learner of each site's latest process. */
+async function addSites(setup: Setup, stage: Stage): Promise<Learner[]> {
+  const { swarm } = stage
+  const learners: Learner[] = []
+  const startModels = new Map<number, string>()
+  for (let site = 0; site < setup.sites; site++) {
+    const machine = await swarm.add()
+    const onTraining = (round: number, model: Float32Array) => {
+      if (!startModels.has(round)) startModels.set(round, digestOf(model))
+      if (startModels.get(round) !== digestOf(model))
+        swarm.violations.push(`${machine.name} trains round ${round} from another model`)
+      stage.onTraining(site, round)
+    }
+    machine.optionsFor = () => {
+      learners[site] = startScript(setup, site, machine, onTraining)
+      const ledger = setup.isPrivate ? `${machine.disk.directory}/ledger` : undefined
+      return { learner: learners[site], stream: setup.streams, ledger }
+    }
+  }
+  return learners
+}
+
+function watchMissing({ swarm, patches }: Stage): Outcome['missing'] {
+  const missing = new Map<number, number[]>()
+  const { recordStep } = StatusTracker.prototype
+  StatusTracker.prototype.recordStep = function (report, ...rest) {
+    const sites = swarm.machines.flatMap(({ id }, site) =>
+      report.gradient?.missing.includes(id) ? site : [],
+    )
+    if (sites.length > 0) missing.set(report.step, sites)
+    recordStep.call(this, report, ...rest)
+  }
+  patches.defer(() => Object.assign(StatusTracker.prototype, { recordStep }))
+  return missing
+}
+
+async function restartUntilDone(stage: Stage): Promise<void> {
+  const { swarm } = stage
+  const findStopped = () =>
+    swarm.machines.find(({ life }, site) => (life.outcome ?? 'done') !== 'done' && !stage.isHeld(site))
+  for (;;) {
+    await swarm.until(() => findStopped() ?? swarm.machines.every(({ life }) => life.outcome === 'done'))
+    const machine = findStopped()
+    if (machine === undefined) return
+    const { outcome = '', log } = machine.life
+    assert.ok(
+      outcome === 'killed' || stage.mayEndWith(outcome, log),
+      `${machine.name} has ended with ${outcome}`,
+    )
+    await setTimeout(restartMs)
+    machine.start()
+  }
+}

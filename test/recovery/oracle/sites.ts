@@ -1,0 +1,104 @@
+/** The swarms of the oracle, and their deterministic scripts. */
+import { setTimeout } from 'node:timers/promises'
+import { privateRule } from '../../../src/commands/swarm/defaults/private-defaults.ts'
+import { layoutOf } from '../../../src/model/flatten.ts'
+import { type ExternalLearner, wrapLearner } from '../../../src/model/learner.ts'
+import { storedSwarms } from '../../../src/state/local-tensors.ts'
+import { readIfExists } from '../../../src/state/stored-file.ts'
+import { type ResolvedSwarm, resolveSwarm } from '../../../src/swarm/resolve-swarm.ts'
+import { writeFileAtomic } from '../../../src/util/write-file.ts'
+import {
+  type Consortium,
+  firstModel,
+  scriptModelOf,
+  scriptSwarm,
+  siteLearner,
+} from '../../consortium/consortium.ts'
+import type { Machine } from '../../virtual/machine.ts'
+
+export interface Setup {
+  readonly sites: number
+  /** The sites that crash together. The points are those of the first. */
+  readonly victims: readonly number[]
+  readonly isQuantised?: boolean
+  readonly streams?: boolean
+  readonly hasLocalTensors?: boolean
+  readonly isPrivate?: boolean
+  /** The number of rounds from one agreement on models to the next. */
+  readonly every?: number
+  readonly crash?: 'kill' | 'cutPower'
+  /** @default a first, a middle and a last round */
+  readonly rounds?: number
+  readonly slowestMs?: number
+}
+
+export function consortiumOf({
+  sites,
+  isQuantised,
+  every,
+  rounds = 3,
+  slowestMs = 1_500,
+}: Setup): Consortium {
+  // Site 0 has committed before site 1 is back from any crash, and site 2 still trains when site 1 has committed.
+  const trainingMs = [300, 700, slowestMs]
+  return {
+    seed: 1,
+    f: Math.floor((sites - 1) / 3),
+    rounds,
+    every,
+    dimension: isQuantised ? 10_240 : 8,
+    isLarge: isQuantised ?? false,
+    sites: Array.from({ length: sites }, (_, site) => ({
+      role: 'trainer',
+      trainingMs: trainingMs[site] ?? 500,
+      size: 100 + 10 * site,
+    })),
+    accidents: [],
+  }
+}
+
+export function swarmOf(setup: Setup, peers: readonly string[]): ResolvedSwarm {
+  const swarm = scriptSwarm(consortiumOf(setup), peers)
+  if (!setup.isPrivate) return swarm
+  const { agreement, f } = swarm.settings
+  const rule = f > 0 ? privateRule : agreement.rule
+  return resolveSwarm({ ...swarm.settings, privacy: { epsilon: 3 }, agreement: { ...agreement, rule } })
+}
+
+/** A private script adds no noise, so that runs can be compared. Its ledger is charged as usual. */
+export function startScript(
+  setup: Setup,
+  site: number,
+  { disk }: Machine,
+  onTraining: (round: number, model: Float32Array) => void,
+): ExternalLearner {
+  const consortium = consortiumOf(setup)
+  const learner = siteLearner(consortium, site)
+  const timed = wrapLearner(learner, {
+    size: () => Number(consortium.sites[site]?.size),
+    async gradient(options) {
+      onTraining(options.step, await learner.parameters())
+      const gradient = await learner.gradient(options)
+      await setTimeout(consortium.sites[site]?.trainingMs)
+      const scale = setup.hasLocalTensors ? await trainLocalTensor(disk.directory) : 1
+      return gradient.map((value) => scale * value)
+    },
+  })
+  return {
+    ...timed,
+    firstModel,
+    layout: layoutOf([{ name: 'weights', shape: [consortium.dimension] }]),
+    script: scriptModelOf(consortium),
+    ...(setup.isPrivate && { isPrivate: true, keepPrivate: async (choose) => void choose(1_000) }),
+  }
+}
+
+/** Counts the trainings in a file that begins like a client's, and saves it before the answer, as a client does. */
+async function trainLocalTensor(data: string): Promise<number> {
+  const path = `${data}/local.safetensors`
+  const [swarm] = await storedSwarms(data)
+  const header = `${' '.repeat(8)}{"__metadata__": {"swarm": "${swarm}"}}`
+  const count = Number((await readIfExists(path))?.slice(header.length) ?? 0) + 1
+  await writeFileAtomic(path, header + count)
+  return count
+}
