@@ -28,6 +28,8 @@ export interface AttackContext {
   readonly modelAccess?: (() => ModelAccess) | undefined
   /** The model's tensors. @default one tensor */
   readonly layout?: Layout | undefined
+  /** How many of the model's last coordinates are buffers. @default 0 */
+  readonly buffers?: number | undefined
   /** Present in the simulator. */
   readonly team?: AttackTeam | undefined
   /** Waits for an async attack. In the simulator, no virtual time passes meanwhile. @default `Clock.hold` */

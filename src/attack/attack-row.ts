@@ -12,6 +12,8 @@ export interface AttackRow {
   readonly about: string
   /** The attack's parameters, in the order in which they are printed in a text such as `ipm:tau=0.5`. */
   readonly parameters: ParameterSet
+  /** Parameters that the attack's text omits unless the user wrote them. Programs compare that text. */
+  readonly printedIfGiven?: readonly string[]
   readonly poison?: Poison
   /** Whether the attacker trains without noise in a private swarm. */
   readonly skipsNoise?: true

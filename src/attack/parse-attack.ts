@@ -19,7 +19,7 @@ import type { VectorAttack } from './vector-attack.ts'
 export interface Attack {
   readonly name: string
   /**
-   * The attack as reports print it, such as `ipm:tau=0.5`. It lists all of the attack's own parameters, including those
+   * The attack as reports print it, such as `ipm:tau=0.5`. It lists the attack's own parameters, including those
    * left at their defaults.
    */
   readonly text: string
@@ -166,8 +166,8 @@ interface ParsedAttackParameters {
   /** Replaces `AttackContext.rushMs`. */
   readonly rushMs: number | undefined
   /**
-   * The parameters to print, each as `name=value`. The attack's own parameters are always listed. Those that
-   * all attacks share, such as `from`, are listed only if the user wrote them.
+   * The parameters to print, each as `name=value`. The attack's own parameters are listed. Those that all attacks
+   * share, such as `from`, and those of `printedIfGiven` are listed only if the user wrote them.
    */
   readonly written: readonly string[]
 }
@@ -190,6 +190,7 @@ function parseAttackParameters(attack: string, row: AttackRow, text: string): Pa
     const { name: parameter, value, allowed } = problem
     throw attackError({ code: 'ATTACK_BAD_VALUE', attack, parameter, value, allowed })
   })
+  const isAlwaysPrinted = (name: string) => name in row.parameters && !row.printedIfGiven?.includes(name)
   const isScheduled = given.has('from') || given.has('until') || given.has('every')
   return {
     values,
@@ -199,7 +200,7 @@ function parseAttackParameters(attack: string, row: AttackRow, text: string): Pa
     claim: given.has('claim') || 'claim' in row.parameters ? (values.claim as Claim) : undefined,
     rushMs: given.has('rush') ? Number(values.rush) : undefined,
     written: Object.entries(all).flatMap(([name, { default: byDefault }]) =>
-      given.has(name) || name in row.parameters ? [`${name}=${given.get(name) ?? byDefault}`] : [],
+      given.has(name) || isAlwaysPrinted(name) ? [`${name}=${given.get(name) ?? byDefault}`] : [],
     ),
   }
 }

@@ -1,6 +1,7 @@
 /** The attacks `ascent` and `margin`, and the gradients of users' attacks, on tasks without data. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { scriptLearner } from '../../bench/fedavg/script-swarm.ts'
 import { describeCounts } from '../../src/attack/attack-log.ts'
 import { UpdateForecast } from '../../src/attack/gradient/update-forecast.ts'
 import { ownAttack } from '../../src/attack/own-attack.ts'
@@ -8,6 +9,7 @@ import { type Attack, parseAttack, requireOwnSamples } from '../../src/attack/pa
 import type { AsyncAttackFactory } from '../../src/attack/vector-attack.ts'
 import { parseRule } from '../../src/gar/pipeline.ts'
 import { runSimulatedSwarm, type SimulatedSwarmOptions } from '../../src/lab/run/simulated-swarm.ts'
+import { layoutOf } from '../../src/model/flatten.ts'
 import { type Learner, type ProbeOptions, wrapLearner } from '../../src/model/learner.ts'
 import { quadraticLearner } from '../../src/model/quadratic-learner.ts'
 import { parseProtocol } from '../../src/protocols/protocol-table.ts'
@@ -184,4 +186,33 @@ test('the forecast averages out noise, and follows a sudden fall of the learning
     const error = relativeDistance(first as Float32Array, updateOf(0, round))
     assert.ok(error < 0.57, `round ${round}: ${error}`)
   }
+})
+
+/** Two channels, with the scales 1 and -1. The loss rises with each scale and bias. Site i measures statistics of i + 1. */
+async function statisticsUnder(attack: string) {
+  const names = ['weight', 'bias', 'running_mean', 'running_var']
+  const layout = layoutOf(names.map((name) => ({ name: `norm.${name}`, shape: [2] })))
+  const first = Float32Array.of(1, -1, 0, 0, 3, 3, 3, 3)
+  const probe = async () => ({ loss: 1, gradient: Float32Array.of(1, 1, 1, 1, 0, 0, 0, 0) })
+  const learner = (site: number) =>
+    wrapLearner(
+      scriptLearner(first, 1, async (model) => model.slice().fill(site + 1, 4)),
+      { probe },
+    )
+  const { models } = await run(parseAttack(attack), {
+    learner,
+    layout,
+    buffers: 4,
+    steps: 2,
+    commitReveal: true,
+  })
+  return [...(models.get(0)?.subarray(4) ?? [])]
+}
+
+test("the attacks push BatchNorm's statistics as far as the trimmed mean allows", async () => {
+  assert.deepEqual(await statisticsUnder('margin:buffers=none'), [3, 3, 3, 3])
+  assert.deepEqual(await statisticsUnder('margin'), [2, 4, 2, 4])
+  assert.deepEqual(await statisticsUnder('ascent:buffers=low'), [2, 2, 2, 2])
+  assert.deepEqual(await statisticsUnder('ascent:buffers=high'), [4, 4, 4, 4])
+  assert.equal(parseAttack('margin').text, 'margin:ahead=2,steady=0.6,samples=own')
 })

@@ -4,7 +4,8 @@
  * 1. takes the honest updates, or predicts them if members commit first (update-forecast.ts, twins.ts);
  * 2. differentiates its objective on its samples, at the model to which the honest updates lead;
  * 3. adds that gradient to a running mean, the direction;
- * 4. sends the vector that moves the rule's result furthest in that direction (mix-search.ts).
+ * 4. sends the vector that moves the rule's result furthest in that direction (mix-search.ts);
+ * 5. pushes the running statistics of BatchNorm, which bypass the rule (push-statistics.ts).
  */
 import type { ProbeOptions } from '../../model/learner.ts'
 import { between, oneOf } from '../../util/parameter.ts'
@@ -14,6 +15,7 @@ import type { AsyncVectorAttack, AttackView } from '../vector-attack.ts'
 import { needsTwins, type ProbedSamples } from './attack-team.ts'
 import { combine32, mean32, norm32, withNorm } from './float32-vectors.ts'
 import { MixSearch } from './mix-search.ts'
+import { pushStatistics, type StatisticsPush, statisticsPushes } from './push-statistics.ts'
 import type { TwinTraining } from './twins.ts'
 import { type Forecast, UpdateForecast } from './update-forecast.ts'
 
@@ -26,11 +28,23 @@ export interface GradientAttackOptions extends Pick<ProbeOptions, 'objective'> {
   readonly areDifferences?: boolean
   /** Predicts the honest updates, in place of the forecast from earlier rounds. */
   readonly trainTwins?: TwinTraining | undefined
+  /** How many of the model's last coordinates are buffers. @default 0 */
+  readonly buffers?: number | undefined
+  /** @default gradient */
+  readonly push?: StatisticsPush
 }
 
 /** Returns the attack for one phase. Without a gradient, it takes the attackers' honest vectors as the way down. */
 export function gradientAttack(options: GradientAttackOptions): AsyncVectorAttack {
-  const { objective, ahead, steady, areDifferences = false, trainTwins } = options
+  const {
+    objective,
+    ahead,
+    steady,
+    areDifferences = false,
+    trainTwins,
+    buffers = 0,
+    push = 'gradient',
+  } = options
   const forecast = new UpdateForecast()
   const search = new MixSearch()
   let direction: Float32Array | undefined
@@ -64,7 +78,7 @@ export function gradientAttack(options: GradientAttackOptions): AsyncVectorAttac
 
   return async (view) => {
     const honest = await honestIn(view)
-    const { round = 0, model, phase } = view
+    const { round = 0, model, phase, layout } = view
     // An agreement has several exchanges in one round, and one gradient serves them all.
     if (direction === undefined || last?.round !== round) {
       const way = await harmfulWay(view, honest.expected)
@@ -73,7 +87,10 @@ export function gradientAttack(options: GradientAttackOptions): AsyncVectorAttac
       last = { round, model }
     }
     const revealed = view.isHonestOld ? view.honest : undefined
-    return search.find({ ...view, ...honest, revealed, direction, areModels: phase === 'model' })
+    const forged = search.find({ ...view, ...honest, revealed, direction, areModels: phase === 'model' })
+    if (phase !== 'model' && model && layout)
+      pushStatistics(forged, { push, layout, buffers, model, direction })
+    return forged
   }
 }
 
@@ -81,27 +98,30 @@ const parameters = {
   ahead: between(0, 10, 2),
   steady: between(0, 0.99, 0.6),
   samples: oneOf('own', 'all', 'twins', 'batch'),
+  buffers: oneOf(...statisticsPushes),
 }
 
 export function gradientAttackRow(about: string, objective: ProbeOptions['objective']): AttackRow {
   return {
     about,
     parameters,
+    printedIfGiven: ['buffers'],
     changesMessages: true,
     isForgedOnce: false,
     sharesView: 'always',
     make(values) {
-      const options = { objective, ahead: Number(values.ahead), steady: Number(values.steady) }
+      const push = values.buffers as StatisticsPush
+      const options = { objective, ahead: Number(values.ahead), steady: Number(values.steady), push }
       const samples = values.samples as ProbedSamples
       const name = JSON.stringify([options, samples])
       return {
         samples,
         forgeAtLearner: () => gradientAttack(options),
         wrapMesh(mesh, context) {
-          const { team, updates } = context
+          const { team, updates, buffers } = context
           const trainTwins = needsTwins(samples) ? team?.trainTwins : undefined
           const create = () =>
-            gradientAttack({ ...options, areDifferences: updates !== undefined, trainTwins })
+            gradientAttack({ ...options, areDifferences: updates !== undefined, trainTwins, buffers })
           return forgingMesh(mesh, () => team?.join(name, create) ?? create(), context)
         },
       }

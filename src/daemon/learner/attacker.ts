@@ -112,6 +112,7 @@ function attackContext(
     rushMs: Math.min(1000, fixedDeadlineMs(settings.synchrony.deadlineMs) / 4),
     rounds: settings.training.steps,
     evaluators: plan.evaluators,
+    buffers: plan.buffers,
     aggregateOf: (phase) => attackedRule(phase === 'gradient' ? rule : plan.modelRule, plan.f),
   }
 }

@@ -87,6 +87,7 @@ export function startAttackers(world: SimWorld, options: SimulatedAttackerOption
     colluders,
     team,
     layout: options.layout,
+    buffers: plan.buffers,
     rushMs: deadlineMs / 2,
     rounds: options.steps,
     evaluators: plan.evaluators,
