@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import numbers
 import operator
 import os
 import sys
@@ -61,6 +62,22 @@ def positive_count(argument: str, given: Any, meaning: str = "a whole number abo
     if count < 1 or isinstance(given, bool):
         raise ValueError(f"{argument} is {given!r}. Set it to {meaning}.")
     return count
+
+
+def freeze_round(given: object, model: object, is_private: bool) -> bool | int | None:
+    """Reads `freeze_batch_norm`. None means never, because 0 means from the start."""
+    if given is False or given is None:
+        return None
+    if not isinstance(given, numbers.Integral) or int(given) < 0:
+        raise ValueError(f"freeze_batch_norm is {given!r}. Pass True, or the round after which to freeze.")
+    if not is_instance(model, "torch.nn", "Module") or is_instance(model, "keras", "Layer"):
+        raise TypeError(
+            f"freeze_batch_norm cannot freeze a {type(model).__name__}. Pass a PyTorch module to medoid.join. "
+            "For Keras and JAX, follow examples/batch-norm/README.md."
+        )
+    if is_private:
+        raise ValueError("A private script exchanges no statistics. Remove freeze_batch_norm.")
+    return True if given is True else int(given)
 
 
 def _instances(argument: str, given: object, module: str, kind: str, remedy: str) -> list[Any]:

@@ -60,6 +60,7 @@ class Request(TypedDict, total=False):
     step: int
     round: int
     steps: int
+    continuesAfter: int
     member: int
     name: str
     reason: str

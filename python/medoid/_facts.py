@@ -24,6 +24,8 @@ _MAX_FACTS, _MAX_NAME_LENGTH, _SKETCH_LENGTH = 32, 64, 16
 _MAX_VALUES = 4_000_000
 #: Enough for the class of a Pipeline's step, and the beginning of its digest.
 _STEP_PREVIEW_LENGTH = 32
+#: States when the script freezes BatchNorm. Unlike other facts, all members must have it, or none.
+FREEZE_FACT = "medoid.freeze_batch_norm"
 
 
 def check_facts(given: object) -> None:

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import array
 import math
+import re
 from typing import Mapping
 
 from ._environment import some_of, warn
@@ -20,6 +21,7 @@ _TOLERANCE = 1e-4
 _CHANGES_TO_JUDGE = 4
 #: A layer in eval mode may get a pretrained founder's statistics in place of these initial ones.
 _UNFITTED = {"running_mean": 0.0, "moving_mean": 0.0, "running_var": 1.0, "moving_variance": 1.0}
+_STATISTIC = re.compile(r"\b(running_|moving_)?(mean|var|variance)$")
 
 
 class ReplacedConstants:
@@ -61,6 +63,11 @@ class ReplacedConstants:
             f"new swarm, and compute them from medoid.common_statistics, or keep them with local={patterns}. "
             f"If all members should use the founder's values, pass exchange={patterns}."
         )
+
+
+def without_statistics(places: Mapping[str, slice]) -> dict[str, slice]:
+    """To a script that restarts after the freeze of BatchNorm, the swarm's statistics look like replaced constants."""
+    return {name: place for name, place in places.items() if not _STATISTIC.search(name)}
 
 
 def _sample(memory: memoryview) -> bytes:

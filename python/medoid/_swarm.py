@@ -12,7 +12,15 @@ from types import SimpleNamespace, TracebackType
 from typing import TYPE_CHECKING, Any, Callable, Mapping, Sequence, SupportsFloat, TypeVar
 
 from . import _environment
-from ._arguments import ignores_local, local_names, optimizer_list, positive_count, scheduler_list, tensor_names
+from ._arguments import (
+    freeze_round,
+    ignores_local,
+    local_names,
+    optimizer_list,
+    positive_count,
+    scheduler_list,
+    tensor_names,
+)
 from ._balanced_loss import forbid_balanced_loss
 from ._checkpoints import checkpoint_watch
 from ._config import config
@@ -20,7 +28,7 @@ from ._connection import Report, Request, map_memory, planned_steps, say_alone
 from ._device import with_device
 from ._ending import watch_final
 from ._exchange import Exchange, exchange_of
-from ._facts import check_facts, stated_facts
+from ._facts import FREEZE_FACT, check_facts, stated_facts
 from ._fallback import has_own_fallback, script_frame
 from ._farewell import Farewell
 from ._files import FileWatch
@@ -30,7 +38,7 @@ from ._local import LocalTensors
 from ._metrics import entry_names, flat_metrics, sample_count
 from ._model import is_instance
 from ._ranks import connect, rank_and_count
-from ._replaced import ReplacedConstants
+from ._replaced import ReplacedConstants, without_statistics
 from ._statistics import statistics_for_hello
 from ._swarm_seed import swarm_seed
 from ._unfrozen import CodeWatch
@@ -42,6 +50,7 @@ if TYPE_CHECKING:
     from torch.optim import Optimizer
     from torch.optim.lr_scheduler import LRScheduler
 
+    from ._batch_norm import BatchNormFreeze
     from ._gradients import Batch
     from ._outside import OutsideWeights
     from ._private import PrivateModule
@@ -69,6 +78,7 @@ def join(
     schedules: Sequence[LRScheduler] | None = None,
     facts: Mapping[str, object] | None = None,
     stable_names: bool = False,
+    freeze_batch_norm: bool | int = False,
 ) -> Swarm:
     """Connects the script to medoid and registers its initial model. Under torchrun, every rank must call it.
 
@@ -99,6 +109,8 @@ def join(
         out, also one that medoid would add.
     stable_names: whether to name a Keras model's weights `w0.kernel`, `w1.bias` and so on, however it was built or
         loaded, and on every backend. All members must agree on it. Other models keep their names.
+    freeze_batch_norm: True freezes a PyTorch module's running statistics after half of the rounds, and a number after
+        that round. Attackers then cannot move them. All members must agree on it.
     """
     return Swarm(
         model,
@@ -114,6 +126,7 @@ def join(
         schedules=schedules,
         facts=facts,
         stable_names=stable_names,
+        freeze_batch_norm=freeze_batch_norm,
     )
 
 
@@ -151,6 +164,7 @@ class Swarm:
         schedules: Sequence[LRScheduler] | None = None,
         facts: Mapping[str, object] | None = None,
         stable_names: bool = False,
+        freeze_batch_norm: bool | int = False,
     ) -> None:
         self.__ignores_local: bool = ignores_local(local)
         exchange, local, tables = tensor_names("exchange", exchange), local_names(local), tensor_names("tables", tables)
@@ -160,6 +174,9 @@ class Swarm:
         if private_records is not None:
             private_records = positive_count("private_records", private_records, "the number of training records")
         check_facts(facts)
+        self.__freeze_after = freeze_round(freeze_batch_norm, model, is_private=private_records is not None)
+        if self.__freeze_after is not None:
+            facts = {**(facts or {}), FREEZE_FACT: self.__freeze_after}
         if validate is not None:
             _check_validate(validate, evaluate, local)
         elif (
@@ -198,6 +215,7 @@ class Swarm:
         self.__schedules = _schedules(schedules)
         self.__watch: StepWatch | FileWatch | None = None
         self.__probe: Probe | None = None
+        self.__freeze: BatchNormFreeze | None = None
         self.__code = CodeWatch()
         if self.__model.has_shapes:
             self.__connect()
@@ -217,6 +235,8 @@ class Swarm:
 
     def __exit__(self, kind: type | None, error: BaseException | None, trace: TracebackType | None) -> None:
         self.__end_probe()
+        if self.__freeze is not None:
+            self.__freeze.release()
         if error is None:
             Swarm.leave(self)
         elif self.__model.has_shapes and not self.__has_ended:
@@ -236,6 +256,10 @@ class Swarm:
         self.__exchange = exchange_of(self.__model, *self.__patterns)
         self.__exchange.check()
         self.__exchange.make_exact(self.__exact)
+        if self.__freeze_after is not None:
+            from ._batch_norm import BatchNormFreeze
+
+            self.__freeze = BatchNormFreeze(self.__given, self.__freeze_after, self.__exchange.names)
         hello: dict[str, object] = {"tensors": self.__exchange.listing(), **statistics_for_hello()}
         hello["evaluates"] = self.__measures["evaluate"] is not None
         if self.__measures["validate"] is not None:
@@ -267,6 +291,8 @@ class Swarm:
         if self.__reads_model:
             self.__exchange.store_first(self.__memory)
         constants = self.__exchange.possible_constants if self.__is_leader else {}
+        if FREEZE_FACT in self.__stated:
+            constants = without_statistics(constants)
         self.__replaced = ReplacedConstants(self.__memory, constants, self.__exchange.names)
         self.__watch = self.__round_watch()
         self.__outside = self.__outside_weights()
@@ -356,6 +382,8 @@ class Swarm:
             if "privacy" not in request:
                 raise RuntimeError("The script is private, but the swarm is not. Use medoid init --private.")
             self.__private.allow(request["privacy"])
+        if self.__freeze is not None:
+            self.__freeze.begin_round(self.__facts.round, self.__facts.rounds, request.get("continuesAfter"))
         if self.__watch is not None:
             self.__watch.begin(self.__facts.round)
         if self.__outside is not None:
@@ -405,6 +433,8 @@ class Swarm:
         self.__is_training = False
         if self.__model.has_shapes:
             self.__farewell.end_round()
+            if self.__freeze is not None:
+                self.__freeze.end_round()
             if self.__watch is not None:
                 self.__watch.finish()
             if self.__outside is not None:
@@ -442,6 +472,8 @@ class Swarm:
         self.__has_ended = True
         self.__farewell.end_loop()
         self.__replaced.report()
+        if self.__freeze is not None:
+            self.__freeze.end_run()
         if self.__checkpoints is not None:
             self.__checkpoints.end_loop()
         self.__local.warn_of_missing(is_first_round=False)

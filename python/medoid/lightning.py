@@ -58,6 +58,7 @@ class SwarmCallback(Callback):
         local: Sequence[str] = (),
         exact: Sequence[str] = (),
         facts: Mapping[str, object] | None = None,
+        freeze_batch_norm: bool | int = False,
     ) -> None:
         if epochs < 1:
             raise ValueError(f"epochs is {epochs}. A round needs at least 1.")
@@ -67,6 +68,7 @@ class SwarmCallback(Callback):
         self.__exact: Sequence[str] = exact
         self._validate = validate
         self.__facts = facts
+        self.__freeze_batch_norm = freeze_batch_norm
         self._is_training = False
         self._epochs_done = self._samples = self._batches = 0
         self._loss: torch.Tensor | float = 0.0
@@ -115,6 +117,7 @@ class SwarmCallback(Callback):
             exact=self.__exact,
             schedules=schedules,
             facts=self.__facts,
+            freeze_batch_norm=self.__freeze_batch_norm,
         )
         if schedules is not None:
             # No watcher needs to inspect the script. `on_train_end` stands for the end of the block.

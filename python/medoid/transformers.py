@@ -57,6 +57,7 @@ class SwarmCallback(TrainerCallback):
         local: Sequence[str] = (),
         exact: Sequence[str] = (),
         facts: Mapping[str, object] | None = None,
+        freeze_batch_norm: bool | int = False,
     ) -> None:
         if epochs is not None and steps is not None:
             raise ValueError("A round has either epochs or steps. Pass only one of them.")
@@ -68,6 +69,7 @@ class SwarmCallback(TrainerCallback):
         self.__exact: Sequence[str] = exact
         self._epochs, self._steps, self._size = epochs, steps, samples
         self.__facts = facts
+        self.__freeze_batch_norm = freeze_batch_norm
         self._trainer: Trainer = None
         self._is_training = self._must_evaluate = self._must_save = self._has_voted = False
         #: The epochs in a row without a step, counting the current one.
@@ -148,6 +150,7 @@ class SwarmCallback(TrainerCallback):
                 exact=self.__exact,
                 schedules=[],
                 facts=self.__facts,
+                freeze_batch_norm=self.__freeze_batch_norm,
             )
             self.swarm = swarm.__enter__()
             self._is_training = self.swarm.receive()

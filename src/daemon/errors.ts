@@ -110,6 +110,7 @@ export type DaemonProblem =
       readonly cause?: keyof typeof firstModelRemedies
     }
   | { readonly code: 'DAEMON_OTHER_START'; readonly member: string }
+  | { readonly code: 'DAEMON_OTHER_FREEZE'; readonly here: string | undefined; readonly isSigned: boolean }
   | { readonly code: 'DAEMON_OTHER_FACT'; readonly facts: string[]; readonly member: string | undefined }
   | {
       readonly code: 'DAEMON_OTHER_STATISTICS'
@@ -277,6 +278,12 @@ export const daemonSentences: Sentences<DaemonProblem> = {
       : `This swarm would train on this peer's data. Ask the founder for a swarm without privacy that counts this peer in n, and has membership.evaluators: [${peer}]`,
   DAEMON_OTHER_FACT: ({ facts, member }) =>
     `This peer's script and ${member ? `that of ${member}` : 'the one that founded the swarm'} differ in the ${facts.length > 1 ? 'facts' : 'fact'} ${printable(facts.join(', '), 1024)}. So the same weights may mean different things. Either script may be the wrong one: agree on the values and their order.${facts.some((fact) => fact.startsWith('"pipeline step')) ? " Fit a Pipeline's preprocessing once, and give every member that file (docs/guides/FRAMEWORKS.md)." : ''}${member ? '' : " If the founder's must change, it founds a new swarm, with another --data."}`,
+  DAEMON_OTHER_FREEZE: ({ here, isSigned }) => {
+    const own = here === undefined ? 'no freeze_batch_norm' : `freeze_batch_norm=${printable(here, 40)}`
+    return isSigned
+      ? `This peer's script has ${own}, unlike the one that founded the swarm. All members must freeze BatchNorm in the same round. Pass the founder's value to medoid.join.`
+      : `This peer's script has ${own}, but the swarm's settings lack it. Remove it, or found a new swarm with it: with a new file from medoid init --script, and another --data.`
+  },
   DAEMON_OTHER_FROZEN_WEIGHTS: ({ found, frozen }) =>
     `This peer's trainer has other frozen weights (${found.slice(0, 16)}) than the founder's (${frozen.slice(0, 16)}). They are not exchanged, so load the same checkpoint, in the same precision, at every member. Name frozen tensors with random values in the option exchange of medoid.join.`,
   DAEMON_TENSOR_HELD: ({ tensors, areTables }) =>

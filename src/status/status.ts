@@ -433,6 +433,8 @@ export interface DaemonReport extends DaemonStatus {
   readonly validates?: boolean
   /** True if that script has weights that are not exchanged, and may differ between members. */
   readonly keepsWeights?: boolean
+  /** True if that script has changed the statistics of BatchNorm until the end, without `freeze_batch_norm`. */
+  readonly movesStatistics?: boolean
   /** For `medoid up --trainer`: the settings that the script has never read, and whether it left a study's frozen code. */
   readonly scriptUsage?: ScriptUsage
   /** The duration of the whole run, in seconds, from the call of `runDaemon`. */

@@ -24,7 +24,7 @@ model.tied.weight = model.body.weight
 model.register_buffer("mask", nn.Transformer.generate_square_subsequent_mask(4))
 model.register_buffer("order", torch.tensor([2, 0, 1]))
 optimizer = torch.optim.SGD(model.parameters(), 0.1)
-swarm = medoid.join(model, local=["site_*"])
+swarm = medoid.join(model, local=["site_*"], freeze_batch_norm=True)
 is_first = True
 while swarm.receive():
     if is_first:
@@ -61,9 +61,11 @@ def test_more_rounds_and_a_new_swarm_begin_with_the_last_tensors(tmp_path: Path)
     initial, trained = train("--swarm=a.yaml", "--data=a")
     assert set(initial) - differing(initial, trained) == {"frozen.weight", "frozen.bias", "mask", "order"}
 
-    resumed, extended = train("--data=a", "--rounds=4")
+    resumed, extended = train("--data=a", "--rounds=8")
     assert differing(resumed, trained) == NOT_KEPT
+    # Rounds 3 and 4 are now in the first half, but the statistics stay frozen.
+    assert differing(extended, trained) & {"norm.weight", "norm.running_var"} == {"norm.weight"}
 
     run("init", "b.yaml", "--data=b", "--from=a")
     inherited, _ = train("--swarm=b.yaml", "--data=b")
-    assert differing(inherited, extended) == NOT_KEPT
+    assert not differing(inherited, extended)

@@ -82,6 +82,7 @@ export const table: readonly Row[] = [
     'test/verdict/script-files.test.ts': 4,
     'test/daemon/{damaged-state,names,record,return}.test.ts': 15,
     'test/daemon/roster-changes.test.ts': 15,
+    'test/daemon/learner/batch-norm.test.ts': 4,
     'test/daemon/membership/{absent-members,dishonest-founder,large-swarm-log,moved-members}.test.ts': 4,
     'test/daemon/start/{open-peer,preflight,warn-of-open-swarm}.test.ts': 4,
     'test/state/{format,member-ips,state-directory}.test.ts': 4,

@@ -134,6 +134,30 @@ test("the README's three lines fit a line, without a fix of their own for the bi
   assert.equal(await end(model), undefined)
 })
 
+test('the recipe for BatchNorm stops the statistics after its round, and the scale trains on', async (t) => {
+  const recipe = blocksOf('examples/batch-norm/README.md').find(({ language }) => language === 'js')
+  const program = `import * as tf from '@tensorflow/tfjs'
+    import * as medoid from 'medoid/client'
+    const base = tf.sequential({ layers: [tf.layers.batchNormalization({ inputShape: [2, 2, 3] })] })
+    const model = tf.sequential({ layers: [base, tf.layers.flatten(), tf.layers.dense({ units: 1 })] })
+    model.compile({ optimizer: 'sgd', loss: 'meanSquaredError' })
+    const [xs, ys] = [tf.randomNormal([8, 2, 2, 3]), tf.randomNormal([8, 1])]
+    ${recipe?.code}`
+  const path = join(project, 'freeze.mjs')
+  await writeFile(path, program)
+  const { script, train, end, warnings } = await startScript(t, nodeCommand(path), { run: { steps: 20 } })
+  const first = await script.readFirstModel()
+  const unchangedIn = async (round: number) => {
+    const { model } = await train(first, round)
+    return script.tensors.layout
+      .filter(({ start }) => model[start] === first[start])
+      .map(({ name }) => name.split('.').at(-1))
+  }
+  assert.deepEqual(await unchangedIn(10), [])
+  assert.deepEqual(await unchangedIn(11), ['moving_mean', 'moving_variance'])
+  assert.deepEqual([await end(first), warnings()], [undefined, ''])
+})
+
 test("the client's types accept those of TensorFlow.js", async () => {
   const program = `import * as tf from '@tensorflow/tfjs'
     import * as medoid from 'medoid/client'

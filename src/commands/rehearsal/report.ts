@@ -16,6 +16,8 @@ export interface RehearsalReport {
   readonly failure: DaemonReport['failure'] | null
   /** True if the sites' class frequencies differ, and their script could use the balanced loss. Otherwise absent. */
   readonly suggestsBalancedLoss?: boolean
+  /** True if attackers could move the statistics of BatchNorm in the final model. Otherwise absent. */
+  readonly suggestsFrozenBatchNorm?: boolean
   /** The members, in the order of the roster. */
   readonly peers: readonly MemberReport[]
 }
@@ -77,7 +79,12 @@ export interface MemberReport {
 
 /** A member's report, or its last status if the member was stopped before it wrote a report. */
 export type FinalStatus = DaemonStatus &
-  Partial<Pick<DaemonReport, 'stepMs' | 'modelPath' | 'failure' | 'warnings' | 'validates' | 'keepsWeights'>>
+  Partial<
+    Pick<
+      DaemonReport,
+      'stepMs' | 'modelPath' | 'failure' | 'warnings' | 'validates' | 'keepsWeights' | 'movesStatistics'
+    >
+  >
 
 export function reportMember(
   { attack, role, dataset }: RehearsalMember,

@@ -24,6 +24,7 @@ import { checkOutputFile, writeOutputFile } from '../shared/output-file.ts'
 import { watchRun } from '../shared/page.ts'
 import type { Screen } from '../shared/terminal.ts'
 import { readMeasuredRun, roundLimitAdvice } from '../waiting/suggest-limit.ts'
+import { batchNormAdvice, needsFrozenBatchNorm } from './batch-norm.ts'
 import { dominantSiteAdvice } from './dominant-site.ts'
 import { glossaryLines } from './glossary.ts'
 import { labelSkewAdvice, needsBalancedLoss } from './label-skew.ts'
@@ -133,6 +134,7 @@ export async function runRehearsal(
     const claims = endings.find(({ attack }) => attack === undefined)?.members ?? []
     const advice = trainer === undefined ? [] : dominantSiteAdvice(report.swarm.f, report.peers, claims)
     if (report.suggestsBalancedLoss) advice.push(labelSkewAdvice)
+    if (report.suggestsFrozenBatchNorm) advice.push(batchNormAdvice)
     const [founder] = members
     if (kind === 'rehearsal' && founder !== undefined)
       advice.push(...roundLimitAdvice([await readMeasuredRun(founder.data, endings)]))
@@ -270,6 +272,7 @@ async function reportOf(
     spread: hasDiverged ? null : await modelSpread(honest.flatMap(({ modelPath }) => modelPath ?? [])),
     failure,
     ...(needsBalancedLoss(honest) && { suggestsBalancedLoss: true }),
+    ...(needsFrozenBatchNorm(f, honest) && { suggestsFrozenBatchNorm: true }),
     peers,
   }
 }

@@ -2,6 +2,7 @@
 import { drawBars } from '../../lab/report/charts.ts'
 import { printable } from '../../util/coded-error.ts'
 import { alignColumns } from '../../util/format.ts'
+import { batchNormAdvice } from '../rehearsal/batch-norm.ts'
 import { labelSkewAdvice } from '../rehearsal/label-skew.ts'
 import { isMisbehaviour, isSameCase, type Method, methods } from './cases.ts'
 import type { StressRun } from './report.ts'
@@ -51,6 +52,7 @@ export function summaryLines(summary: Summary, runs: readonly StressRun[]): stri
     ...worst,
     ...describeStrongestAttack(summary.strongestAttack),
     ...(runs[0]?.suggestsBalancedLoss ? [labelSkewAdvice] : []),
+    ...(runs[0]?.suggestsFrozenBatchNorm ? [batchNormAdvice] : []),
     ...methodNotes(summary, runs),
     caution,
   ]

@@ -90,9 +90,17 @@ export async function runStressCase(
 async function measure(
   rehearsal: Rehearsal,
   context: RehearsalContext,
-): Promise<Pick<StressRun, 'outcome' | 'notes' | 'sites' | 'gradient' | 'isLate' | 'suggestsBalancedLoss'>> {
+): Promise<
+  Pick<
+    StressRun,
+    'outcome' | 'notes' | 'sites' | 'gradient' | 'isLate' | 'suggestsBalancedLoss' | 'suggestsFrozenBatchNorm'
+  >
+> {
   try {
-    const { failure, peers, suggestsBalancedLoss } = await runRehearsal(rehearsal, context)
+    const { failure, peers, suggestsBalancedLoss, suggestsFrozenBatchNorm } = await runRehearsal(
+      rehearsal,
+      context,
+    )
     const [attack = ''] = rehearsal.attacks
     const attacker = peers.find(({ honest }) => !honest)
     const gradient = gradientUsed(attack, attacker)
@@ -106,6 +114,7 @@ async function measure(
       gradient,
       ...(misses && { isLate: true }),
       ...(suggestsBalancedLoss && { suggestsBalancedLoss }),
+      ...(suggestsFrozenBatchNorm && { suggestsFrozenBatchNorm }),
       sites: peers.flatMap((peer, i) => (peer.honest ? resultOf(peer, siteAt(i, rehearsal.leftOut)) : [])),
     }
   } catch (error) {

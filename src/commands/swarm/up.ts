@@ -333,6 +333,7 @@ async function conclude(
     ...(warnings && { warnings }),
     ...(trainer?.validates && { validates: true }),
     ...(trainer?.keepsWeights && { keepsWeights: true }),
+    ...(trainer?.movesStatistics && { movesStatistics: true }),
     ...(trainer && { scriptUsage: trainer.usage }),
   }
   for (const line of conclusionLines(report)) say(line)

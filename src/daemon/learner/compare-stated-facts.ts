@@ -4,7 +4,13 @@
  * Facts may depend on records, so a private member does neither.
  */
 import type { Learner } from '../../model/learner.ts'
-import { differingFacts, type StatedFacts, sharedFactsSchema } from '../../model/trainer/stated-facts.ts'
+import {
+  differingFacts,
+  freezeFact,
+  freezesDifferently,
+  type StatedFacts,
+  sharedFactsSchema,
+} from '../../model/trainer/stated-facts.ts'
 import { Trainer } from '../../model/trainer/trainer.ts'
 import type { Host } from '../../peer/host/host.ts'
 import { maxStatedFactsBytes } from '../../peer/limits.ts'
@@ -28,7 +34,12 @@ function otherFacts(own: StatedFacts, names: readonly string[], member?: string,
   return daemonError({ code: 'DAEMON_OTHER_FACT', facts, member })
 }
 
-/** Checks this start of the script, and each later one. @throws DAEMON_OTHER_FACT */
+function otherFreeze(own: StatedFacts, signed: StatedFacts) {
+  const here = own[freezeFact] && (own[freezeFact].preview ?? 'a value')
+  return daemonError({ code: 'DAEMON_OTHER_FREEZE', here, isSigned: freezeFact in signed })
+}
+
+/** Checks this start of the script, and each later one. @throws DAEMON_OTHER_FACT, DAEMON_OTHER_FREEZE */
 export async function requireSignedFacts(
   settings: SwarmSettings,
   script: Learner | undefined,
@@ -44,8 +55,11 @@ export async function requireSignedFacts(
   // Even a refusal would tell the founder of a private swarm whether it has guessed a fact.
   const signed = (!settings.privacy && settings.scriptModel?.facts) || {}
   const contradicted = (own: StatedFacts) =>
-    differingFacts(own, signed).find((name) => own[name] && own[name].terms === signed[name]?.terms)
+    freezesDifferently(own, signed)
+      ? freezeFact
+      : differingFacts(own, signed).find((name) => own[name] && own[name].terms === signed[name]?.terms)
   const refusalOf = (own: StatedFacts) => {
+    if (freezesDifferently(own, signed)) return otherFreeze(own, signed)
     const names = differingFacts(own, signed)
     if (contradicted(own)) return otherFacts(own, names)
     if (names.length > 0) warnings.add(otherFacts(own, names))

@@ -40,6 +40,7 @@ export function scriptFacts(
     members: settings.n,
     shares: sharesVariable(settings, membership).MEDOID_SHARES,
     steps: settings.studyRun?.scriptSteps ?? settings.training.steps,
+    continuesAfter: settings.continues?.step,
     local: parseProtocol(scriptProtocol(settings)).localSteps ?? 1,
     frozen: runs.flatMap(({ scriptModel }) => scriptModel?.frozen ?? []),
     oldestMember: oldestMember === '0.4.0' ? undefined : oldestMember,

@@ -138,6 +138,8 @@ export interface ScriptRunFacts {
   readonly shares: string | undefined
   /** The number of rounds. */
   readonly steps: number
+  /** After `up --rounds`: the last round of the run that this one continues. */
+  readonly continuesAfter?: number | undefined
   /** The requests to train in a round. */
   readonly local: number
   /** The digests of the frozen weights of the stored runs that the script may belong to. */
@@ -192,7 +194,7 @@ export type TrainerRequest =
       readonly last?: boolean | undefined
       /** Asks for the raw gradients of the first batches, because this member stages an attack. */
       readonly probe?: true
-    } & Partial<Pick<ScriptRunFacts, 'steps' | 'member' | 'name' | 'seed'>>)
+    } & Partial<Pick<ScriptRunFacts, 'steps' | 'continuesAfter' | 'member' | 'name' | 'seed'>>)
   /** Evaluate the model in the shared memory. */
   | { readonly kind: 'evaluate' }
   /** The same, on training records that the script has held out. */

@@ -1,6 +1,9 @@
 /** Facts that a script states, and that must be equal at all members. python/medoid/_facts.py computes their form. */
 import * as z from 'zod'
 
+/** States when a script freezes the statistics of BatchNorm. A script without this fact never does. */
+export const freezeFact = 'medoid.freeze_batch_norm'
+
 /** A shorter sketch has single values. A full one has sums, which may cancel. */
 const fullSketch = 16
 
@@ -51,4 +54,9 @@ function isSame(one: Fact, other: Fact | undefined): boolean {
 /** Returns the names of the `wanted` facts that `own` lacks, or has with another value. */
 export function differingFacts(own: StatedFacts, wanted: StatedFacts): string[] {
   return Object.entries(wanted).flatMap(([name, one]) => (isSame(one, own[name]) ? [] : name))
+}
+
+/** Unlike other facts, this one also differs if only one side states it. */
+export function freezesDifferently(own: StatedFacts, signed: StatedFacts): boolean {
+  return own[freezeFact]?.digest !== signed[freezeFact]?.digest
 }

@@ -73,6 +73,8 @@ export interface Training extends ScriptResult {
   readonly report: TrainerReport
   /** Whether the script has changed a parameter. Running statistics also change if the optimiser never takes a step. */
   readonly hasMoved: boolean
+  /** Whether it has changed a running variance, as BatchNorm does in training mode. */
+  readonly hasMovedStatistics: boolean
   /** Whether the last few results have not depended on the swarm's model. */
   readonly ignoresModel: boolean
   /** Reads the raw gradients that the script has appended to the model. */
@@ -195,19 +197,25 @@ export class TrainerScript {
   ): Promise<T> {
     return this.#inTurn(async () => {
       const { run } = this.#options
-      const facts = run && { steps: run.steps, member: run.member, name: run.name, seed: run.seed }
+      const facts = run && {
+        steps: run.steps,
+        continuesAfter: run.continuesAfter,
+        member: run.member,
+        name: run.name,
+        seed: run.seed,
+      }
       // After a restart, the last round may have a later number. A script's schedule ends with the planned rounds.
       const round = Math.min(request.round, run?.steps ?? request.round)
       constraints?.receive(model)
       const startedAt = performance.now()
       const report = await this.#ask(model, { kind: 'train', ...request, ...facts, round }, 'trained')
       this.#longestTrainingMs = Math.max(this.#longestTrainingMs ?? 0, performance.now() - startedAt)
-      const { hasMoved, start, result } = await this.#checkModel(model, constraints)
+      const { hasMoved, hasMovedStatistics, start, result } = await this.#checkModel(model, constraints)
       const ignoresModel = hasMoved && this.#discardWatch.add(start, result, request.round)
       const bytes = (this.#memory as SharedModel).inPlace(this.tensors.stretches)
       const read = (into: Float32Array) => this.#read(0, into)
       const readGradients = () => this.#readGradients(report.gradients ?? [])
-      return take({ report, hasMoved, ignoresModel, bytes, read, readGradients })
+      return take({ report, hasMoved, hasMovedStatistics, ignoresModel, bytes, read, readGradients })
     })
   }
 

@@ -33,7 +33,7 @@ import { ScriptSupervisor, type TrainerOptions } from './script-supervisor.ts'
 import { firstModelDigest } from './script-tensors.ts'
 import { type ScriptUsage, ScriptUsageTracker } from './script-usage.ts'
 import type { ScriptWarnings } from './script-warnings.ts'
-import type { StatedFacts } from './stated-facts.ts'
+import { freezeFact, type StatedFacts } from './stated-facts.ts'
 import { fillStatisticsTensors, type StatisticsTensors } from './statistics-tensors.ts'
 import type { TrainerScript, Training } from './trainer-script.ts'
 import { isRestored } from './ways-back.ts'
@@ -100,6 +100,8 @@ export class Trainer implements ExternalLearner {
   keepsWeights?: boolean
   /** Gets the metrics that the script has passed to `send`. They must not leave the member. */
   onTrained?: (round: number, metrics: TrainerReport['metrics']) => void
+  /** Whether the latest training has changed the statistics of BatchNorm, and the script states no round to freeze them. */
+  movesStatistics?: boolean
   readonly #validates: boolean
   readonly #model: CurrentModel
   readonly #usage = new ScriptUsageTracker()
@@ -317,7 +319,11 @@ export class Trainer implements ExternalLearner {
     return answer
   }
 
-  #record({ report, hasMoved, ignoresModel }: Training, step: number, round: number): void {
+  #record(
+    { report, hasMoved, hasMovedStatistics, ignoresModel }: Training,
+    step: number,
+    round: number,
+  ): void {
     if (++this.#answersInRow >= steadySteps) this.#lostSteps = 0
     this.#hasTrained = true
     this.#hasSkipped = !hasMoved && report.samples === 0
@@ -333,6 +339,7 @@ export class Trainer implements ExternalLearner {
     this.warnings.addReport(report, round)
     this.#usage.add(report, 'training')
     if (report.keepsWeights || this.trainsLocal) this.keepsWeights = true
+    if (hasMoved) this.movesStatistics = hasMovedStatistics && this.facts?.[freezeFact] === undefined
     if (ignoresModel) this.warnings.add(modelError({ code: 'MODEL_TRAINER_IGNORES_MODEL', round }))
   }
 

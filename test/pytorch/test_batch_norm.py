@@ -1,0 +1,203 @@
+"""`freeze_batch_norm`, and the recipes for other frameworks."""
+
+import copy
+import os
+import pickle
+import re
+import subprocess
+import sys
+from pathlib import Path
+
+import lightning
+import medoid
+import medoid.lightning
+import medoid.transformers
+import numpy
+import pytest
+import torch
+import transformers
+from test_lightning import DATA, QUIET, module_of
+from test_torchrun import TORCHRUN
+from torch import nn
+
+RECIPES = Path(__file__).parents[2] / "examples/batch-norm/README.md"
+KERAS_RECIPE, JAX_RECIPE = re.findall(r"```python\n(.*?)```", RECIPES.read_text(encoding="utf-8"), re.DOTALL)
+
+
+def rounds(*numbers, of=4, **fields):
+    return [*({"kind": "train", "step": number, "steps": of, **fields} for number in numbers), "end"]
+
+
+def changes(mock, ending):
+    """For each round, whether training has changed a tensor whose name ends so."""
+    sizes = [numpy.prod(tensor["shape"]) for tensor in mock.hello["tensors"]]
+    chosen = numpy.repeat([name.endswith(ending) for name in mock.names], sizes)
+    assert chosen.any()
+    return [bool((sent != returned)[chosen].any()) for sent, returned in zip(mock.sent, mock.returned)]
+
+
+def network():
+    return nn.Sequential(nn.Linear(2, 2), nn.BatchNorm1d(2), nn.Dropout(0.1))
+
+
+def step(model):
+    model.train().zero_grad()
+    model(torch.randn(8, 2)).square().mean().backward()
+    torch.optim.SGD(model.parameters(), 0.1).step()
+    return model
+
+
+@pytest.mark.parametrize(
+    ("value", "requests", "expected"),
+    [
+        (False, rounds(1, 4), [True, True]),
+        (True, rounds(1, 2, 3, 4), [True, True, False, False]),
+        (True, rounds(3, 4, of=5), [True, False]),
+        (True, rounds(5, 6, of=100, continuesAfter=4), [False, False]),
+        (1, rounds(1, 2), [True, False]),
+        (0, rounds(1), [False]),
+    ],
+)
+def test_statistics_stop_and_the_scale_trains_on(play, capsys, value, requests, expected):
+    model = network()
+    mock = play(model, *requests, train=lambda: step(model), freeze_batch_norm=value)
+    assert changes(mock, ("running_mean", "running_var")) == expected
+    assert all(changes(mock, "1.weight")) and model[2].training
+    assert ("facts" in mock.hello) == (value is not False)
+    assert "warning" not in capsys.readouterr().err
+    assert model.train()[1].training
+
+
+def test_a_restart_keeps_the_swarms_statistics_without_a_warning(play, capsys):
+    model = step(network())
+    first, *later = rounds(3, 4)
+    mock = play(model, (first, numpy.ones_like), *later, train=lambda: step(model), freeze_batch_norm=True)
+    assert changes(mock, "running_var") == [False, False]
+    assert "warning" not in capsys.readouterr().err
+
+
+def test_a_personalised_model_keeps_the_swarms_statistics(play, monkeypatch):
+    monkeypatch.setattr("medoid._environment.phase", "own")
+    model = network()
+    assert changes(play(model, *rounds(1), train=lambda: step(model), freeze_batch_norm=3), "running_var") == [False]
+
+
+@pytest.mark.parametrize("wrap", [torch.jit.script, lambda model: torch.compile(model, backend="eager")])
+def test_compiled_code_follows(play, wrap):
+    model = wrap(network())
+    mock = play(model, *rounds(2, 3, 4), train=lambda: step(model), freeze_batch_norm=True)
+    assert changes(mock, "running_var") == [True, False, False]
+
+
+def test_local_layers_and_saved_models_are_not_frozen(daemon, monkeypatch, tmp_path):
+    monkeypatch.setattr("medoid._environment.state_directory", tmp_path)
+    model = nn.Sequential(nn.BatchNorm1d(2), nn.BatchNorm1d(2))
+    daemon(*rounds(3))
+    with medoid.join(model, local=["1.*"], check_output=False, freeze_batch_norm=True) as swarm:
+        swarm.receive()
+        assert [layer.training for layer in model.train()] == [False, True]
+        assert pickle.loads(pickle.dumps(model)).train()[0].training
+
+
+def test_a_freeze_without_effect_gets_a_warning(play, capsys):
+    model = network()
+
+    def train_a_copy():
+        model.load_state_dict(step(copy.deepcopy(model)).state_dict())
+
+    play(model, *rounds(3, 4), train=train_a_copy, freeze_batch_norm=True)
+    assert capsys.readouterr().err.count("changes 1.running_var despite freeze_batch_norm") == 1
+    play(model, *rounds(1), train=lambda: step(model), freeze_batch_norm=True)
+    assert "ended before freeze_batch_norm" in capsys.readouterr().err
+
+
+def test_bad_uses_are_refused():
+    for value in (0.5, -1, "true"):
+        with pytest.raises(ValueError, match="Pass True, or the round"):
+            medoid.join(network(), freeze_batch_norm=value)
+    with pytest.raises(TypeError, match="Pass a PyTorch module"):
+        medoid.join(network().state_dict(), freeze_batch_norm=True)
+    with pytest.raises(ValueError, match="no running statistics"):
+        medoid.join(nn.BatchNorm1d(2, track_running_stats=False), freeze_batch_norm=True)
+    with pytest.raises(ValueError, match="private script"):
+        medoid.join(network(), private_records=9, freeze_batch_norm=True)
+
+
+def test_lightning_does_not_thaw_by_validating(daemon):
+    mock, model = daemon(*rounds(1, 2, 3, 4)), module_of(lightning)
+    type(model).validation_step = lambda self, batch, _: self.net(batch)
+    callback = medoid.lightning.SwarmCallback(epochs=2, freeze_batch_norm=True)
+    lightning.Trainer(max_epochs=8, callbacks=[callback], **QUIET).fit(model, DATA, DATA)
+    assert changes(mock, "running_var") == [True, True, False, False] and all(changes(mock, "1.weight"))
+
+
+def test_a_resnet_in_the_trainer_of_transformers(daemon, monkeypatch, tmp_path):
+    monkeypatch.setenv("MEDOID_STEPS", "4")
+    mock = daemon(*rounds(1, 2, 3, 4))
+    config = transformers.ResNetConfig(embedding_size=4, hidden_sizes=[4], depths=[1], layer_type="basic")
+    transformers.Trainer(
+        transformers.ResNetForImageClassification(config),
+        transformers.TrainingArguments(str(tmp_path), save_strategy="no", use_cpu=True, disable_tqdm=True),
+        train_dataset=[{"pixel_values": torch.randn(3, 8, 8), "labels": i % 2} for i in range(8)],
+        callbacks=[medoid.transformers.SwarmCallback(freeze_batch_norm=True)],
+    ).train()
+    assert changes(mock, "running_var") == [True, True, False, False] and all(changes(mock, "normalization.bias"))
+
+
+def test_every_rank_of_ddp_freezes(daemon, tmp_path):
+    script = """
+import medoid, torch
+
+torch.distributed.init_process_group("gloo")
+model = torch.nn.parallel.DistributedDataParallel(torch.nn.BatchNorm1d(2))
+with medoid.join(model, freeze_batch_norm=True) as swarm:
+    while swarm.receive():
+        model.train()(torch.randn(8, 2)).sum().backward()
+        assert model.module.training == (swarm.round == 2)
+        swarm.send()
+torch.distributed.destroy_process_group()
+"""
+    (tmp_path / "train.py").write_text(script)
+    mock = daemon(*rounds(2, 3))
+    subprocess.run(TORCHRUN, cwd=tmp_path, check=True, timeout=300)
+    assert changes(mock, "running_var") == [True, False]
+
+
+KERAS_MODEL = """
+import keras, medoid, numpy
+
+base = keras.Sequential([keras.layers.BatchNormalization()])
+model = keras.Sequential([keras.Input([2]), base, keras.layers.Dense(1)])
+model.compile("adam", "mse")
+x, y = numpy.random.rand(8, 2), numpy.random.rand(8)
+"""
+
+JAX_MODEL = """
+import functools, jax, medoid
+
+x = jax.numpy.arange(8.0)
+params, batch_stats = {"scale": jax.numpy.ones(1)}, {"mean": jax.numpy.zeros(1), "var": jax.numpy.ones(1)}
+
+@functools.partial(jax.jit, static_argnames="use_running_average")
+def train_one_epoch(tree, use_running_average):
+    used = tree["batch_stats"] if use_running_average else {"mean": x.mean(), "var": x.var()}
+    loss = lambda params: ((params["scale"] * jax.nn.standardize(x, 0, used["mean"], used["var"])) ** 2).mean()
+    return {
+        "params": jax.tree.map(lambda w, g: w - 0.01 * g, tree["params"], jax.grad(loss)(tree["params"])),
+        "batch_stats": jax.tree.map(lambda old, new: old + 0.1 * (new - old), tree["batch_stats"], used),
+    }
+"""
+
+
+@pytest.mark.parametrize(
+    ("backend", "script"),
+    [("jax", KERAS_MODEL + KERAS_RECIPE), ("torch", KERAS_MODEL + KERAS_RECIPE), ("", JAX_MODEL + JAX_RECIPE)],
+    ids=["Keras on JAX", "Keras on PyTorch", "JAX"],
+)
+def test_the_recipes_as_printed(daemon, tmp_path, backend, script):
+    mock = daemon(*rounds(10, 11, 12, of=20))
+    environment = {**os.environ, "KERAS_BACKEND": backend, "KERAS_HOME": str(tmp_path)}
+    done = subprocess.run([sys.executable, "-c", script], cwd=tmp_path, env=environment, capture_output=True, text=True)
+    assert done.returncode == 0 and "medoid: warning" not in done.stderr, done.stderr
+    assert changes(mock, tuple(mock.buffers)) == [True, False, False] and all(changes(mock, ("gamma", "scale")))
+    assert list(mock.hello["facts"]) == ["medoid.freeze_batch_norm"]
