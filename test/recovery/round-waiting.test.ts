@@ -240,7 +240,7 @@ for (const [n, f] of [
 
 test('the downtime of a site is not reported as slow training', () =>
   play(async (swarm) => {
-    const limited = () => ({ synchrony: { roundLimitMs: 600_000 } })
+    const limited = () => ({ synchrony: { roundLimitMs: 600_000 }, limits: { readyTimeoutMs: 5000 } })
     const [first, , , last] = await gather(swarm, Array(4).fill(2000), limited)
     await trains(swarm, last, 1)
     await setTimeout(1000)

@@ -22,6 +22,7 @@ import {
   readMembership,
   writeChanges,
   writeMembership,
+  writePatience,
 } from '../../../src/state/state-directory.ts'
 import { formatSwarmDescription } from '../../../src/swarm/swarm-file.ts'
 import { isCodedError } from '../../../src/util/coded-error.ts'
@@ -222,4 +223,18 @@ test('a member that has lost its checkpoint keeps its result when it joins the n
   const address = `/ip4/127.0.0.1/tcp/1/p2p/${(await newIdentity()).peer}`
   await dryUp({ data, rounds: 30, join: address, swarmId: 'ab'.repeat(32) })
   assert.ok(existsSync(modelPath(join(data, 'round-20'))))
+})
+
+test('--from keeps a voted limit, and says so if other votes end', async (t) => {
+  const data = await temporaryFolder(t)
+  await restoreDirectory('616f8cde', 'finished', data)
+  const takenOver = async () => {
+    const { settings, voteNotes = [] } = await readEarlierRun(data)
+    return `${settings.synchrony.roundLimitMs}: ${voteNotes}`
+  }
+  assert.equal(await takenOver(), 'undefined: ')
+  await writePatience(data, { run: 'any', voteMs: null, limitVoteMs: 60_000 })
+  assert.match(await takenOver(), /^undefined: the votes on waiting have ended/)
+  await recorded('status.roundLimit', { ms: 60_000, isAgreed: true })(data)
+  assert.match(await takenOver(), /^60000: .* voted for a round limit of 60 s/)
 })

@@ -4,7 +4,7 @@ import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { checkLine } from '../../../src/commands/doctor/line.ts'
-import { judgeWaiting } from '../../../src/commands/doctor/trainer.ts'
+import { judgeWaiting, ScriptWatch, tryRound } from '../../../src/commands/doctor/trainer.ts'
 import { check } from '../../../src/commands/swarm/check.ts'
 import { init, newSwarm } from '../../../src/commands/swarm/init.ts'
 import { type InitStudyFlags, initStudy } from '../../../src/commands/swarm/init-study.ts'
@@ -13,6 +13,7 @@ import { longestRun } from '../../../src/commands/waiting/longest-run.ts'
 import { roundLimitAdvice } from '../../../src/commands/waiting/suggest-limit.ts'
 import { tableNotes } from '../../../src/lab/report/summary.ts'
 import { checkScenario } from '../../../src/lab/scenario/scenario.ts'
+import type { Trainer } from '../../../src/model/trainer/trainer.ts'
 import { parseSwarmFile } from '../../../src/swarm/swarm-file.ts'
 import { makeTemporaryDirectory } from '../../../src/util/temporary-directory.ts'
 
@@ -152,4 +153,16 @@ test('a scenario warns of a limit that no arm uses', () => {
   }
   assert.match(notes(false), /roundLimitMs has no effect.*minMbitPerSecond has no effect/)
   assert.equal(notes(true), '')
+})
+
+test("doctor's trial round includes the evaluation", async (t) => {
+  let now = 0
+  t.mock.method(performance, 'now', () => now)
+  const taking = (ms: number) => async () => {
+    now += ms
+  }
+  const trainer = { descend: taking(second), evaluate: taking(minute), whenReady: taking(0) }
+  const swarm = swarmOf('agreement.protocol=local-steps:local=1')
+  const { ms } = await tryRound(trainer as unknown as Trainer, swarm, { watch: new ScriptWatch(t.signal) })
+  assert.equal(ms, second + minute)
 })
