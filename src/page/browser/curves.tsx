@@ -109,9 +109,8 @@ export function Curves(props: CurvesProps) {
   const legendOf = (all: readonly Curve[]) => (
     <ul class="legend">
       {all.map((curve) => {
-        const { label, colour, dash, points } = curve
+        const { label, colour, dash } = curve
         const isShown = content.curves.includes(curve)
-        const point = points.findLast(({ step }) => step <= (cursor ?? step))
         return (
           <li key={label}>
             <button
@@ -127,7 +126,7 @@ export function Curves(props: CurvesProps) {
                   stroke-dasharray={dash.join(' ')}
                 />
               </svg>
-              {label} <span class="muted">{formatFigure(metric, point?.figures[metric])}</span>
+              {label} <span class="muted">{formatFigure(metric, latestValue(curve, metric, cursor))}</span>
             </button>
           </li>
         )
@@ -182,20 +181,37 @@ function usePlot(content: PlotContent, onCursor: (step: number | undefined) => v
   return frame
 }
 
-const asDrawn = (point: PlottedPoint): PlottedPoint => ({
-  ...point,
-  figures: finiteFigures(shownFigures(point)),
-})
+/** Returns a curve's last value up to `lastStep`. It is NaN if the metric has not been finite since. */
+function latestValue(
+  { points, notFiniteSteps = [] }: Curve,
+  metric: string,
+  lastStep = Number.POSITIVE_INFINITY,
+) {
+  const point = points.findLast(({ step }) => step <= lastStep)
+  const isOutdated = notFiniteSteps.some((step) => step <= lastStep && step > (point?.step ?? -1))
+  return isOutdated ? Number.NaN : point?.figures[metric]
+}
+
+function asDrawn(point: PlottedPoint): PlottedPoint {
+  const shown = shownFigures(point)
+  return {
+    ...point,
+    figures: finiteFigures(shown),
+    notFinite: Object.keys(shown).filter((name) => shown[name] === null),
+  }
+}
 
 /** Returns a dotted curve of the same metric in training for each of the `tested` curves that has one. */
 function trainingCurves(points: readonly PlottedPoint[], metric: string, tested: readonly Curve[]): Curve[] {
-  const trained = points.flatMap((point) => {
-    const value = point.figures[metric + inTraining]
-    return value === undefined ? [] : { ...point, figures: { [metric]: value } }
-  })
-  return curvesOf(trained, metric).flatMap(({ label, points }) => {
+  return curvesOf(points, metric + inTraining).flatMap(({ label, points: trained, notFiniteSteps }) => {
+    const points = trained.map(({ step, figures }) => ({
+      step,
+      figures: finiteFigures({ [metric]: figures[metric + inTraining] }),
+    }))
     const colour = tested.find((curve) => curve.label === label)?.colour
-    return colour === undefined ? [] : { label: label + inTraining, points, colour, dash: [2, 3] }
+    return colour === undefined
+      ? []
+      : { label: label + inTraining, points, notFiniteSteps, colour, dash: [2, 3] }
   })
 }
 
@@ -205,6 +221,7 @@ function curvesOf(points: readonly PlottedPoint[], metric: string): Curve[] {
     .map(([label, own], i) => ({
       label,
       points: own.filter(({ figures }) => metric in figures).sort((a, b) => a.step - b.step),
+      notFiniteSteps: own.flatMap(({ step, notFinite }) => (notFinite?.includes(metric) ? step : [])),
       colour: `--curve-${i % colours}`,
       dash: i < colours ? [] : [2, 2],
     }))

@@ -11,6 +11,8 @@ export interface Curve {
   readonly colour: string
   /** Lengths of dashes and gaps, in pixels. */
   readonly dash: readonly number[]
+  /** The steps at which the metric was NaN or infinite. They are not drawn. */
+  readonly notFiniteSteps?: readonly number[] | undefined
 }
 
 export interface PlotContent {
