@@ -1,10 +1,10 @@
 /** The record of all runs: an SQLite file, which the page reads and other tools can open. */
-import { existsSync, mkdtempSync, readFileSync, rmSync, statfsSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { existsSync, readFileSync, statfsSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { DatabaseSync } from 'node:sqlite'
 import { parseCheckedJson, withChecksum } from '../util/checksums/json-checksum.ts'
 import { loadSqlite } from '../util/file-lock.ts'
+import { makeTemporaryDirectorySync } from '../util/temporary-directory.ts'
 import type { PlottedPoint, RecordedRun, RunContent, RunState } from './run-content.ts'
 
 /**
@@ -86,8 +86,8 @@ const isAccessError = (error: unknown) =>
 
 export class RunRecord implements Disposable {
   readonly #database: DatabaseSync
-  /** The temporary folder of a record that is only a copy. */
-  #copyFolder: string | undefined
+  /** Present if this record is only a temporary copy. */
+  #removeCopy: (() => void) | undefined
 
   /**
    * Opens an existing record, also in a read-only directory. In WAL mode even a reader must create files beside the
@@ -103,17 +103,17 @@ export class RunRecord implements Disposable {
   }
 
   static #openCopy(path: string): RunRecord {
-    const folder = mkdtempSync(join(tmpdir(), 'medoid-runs-'))
-    const copy = join(folder, 'runs.sqlite')
+    const folder = makeTemporaryDirectorySync('medoid-runs-')
+    const copy = join(folder.path, 'runs.sqlite')
     try {
       const journals = ['-wal', '-journal'].filter((ending) => existsSync(path + ending))
       // `copyFile` would keep the read-only mode.
       for (const ending of ['', ...journals]) writeFileSync(copy + ending, readFileSync(path + ending))
       const record = new RunRecord(copy)
-      record.#copyFolder = folder
+      record.#removeCopy = folder.remove
       return record
     } catch (error) {
-      rmSync(folder, { recursive: true })
+      folder.remove()
       throw error
     }
   }
@@ -301,7 +301,7 @@ export class RunRecord implements Disposable {
 
   [Symbol.dispose](): void {
     this.#database.close()
-    if (this.#copyFolder !== undefined) rmSync(this.#copyFolder, { recursive: true, force: true })
+    this.#removeCopy?.()
   }
 }
 

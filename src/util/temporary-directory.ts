@@ -3,6 +3,7 @@
  * created under a new name.
  */
 import { spawn } from 'node:child_process'
+import { mkdtempSync, rmSync } from 'node:fs'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
@@ -19,6 +20,15 @@ export async function makeTemporaryDirectory(prefix: string, parent = tmpdir()):
   const path = await mkdtemp(join(resolve(parent), prefix))
   const remove = () => rm(path, { recursive: true, force: true })
   return { path, remove, [Symbol.asyncDispose]: remove }
+}
+
+/** Like `makeTemporaryDirectory`, for a caller that cannot wait. */
+export function makeTemporaryDirectorySync(prefix: string): {
+  readonly path: string
+  readonly remove: () => void
+} {
+  const path = mkdtempSync(join(resolve(tmpdir()), prefix))
+  return { path, remove: () => rmSync(path, { recursive: true, force: true }) }
 }
 
 /** Creates a temporary directory for a socket, whose path has at most 103 bytes on macOS, and 107 on Linux. */

@@ -5,7 +5,7 @@ import { withoutCredentials } from '../../util/credentials.ts'
 
 export type TrackedParameters = Readonly<Record<string, string | number | boolean>>
 
-export function parametersOf(
+export function trackedParameters(
   { peers, settings }: SwarmState,
   swarm: DaemonStatus['swarm'],
 ): TrackedParameters {

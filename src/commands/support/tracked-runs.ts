@@ -21,7 +21,7 @@ import { parseSwarmDescription } from '../../swarm/swarm-file.ts'
 import { unreadableRuns } from '../shared/last-run.ts'
 import { recordPath } from '../shared/page.ts'
 import { type TrackedPoint, trackedPoints, withLateResults } from './tracked-curves.ts'
-import { asParameters, parametersOf, type TrackedParameters } from './tracked-parameters.ts'
+import { asParameters, type TrackedParameters, trackedParameters } from './tracked-parameters.ts'
 
 export interface TrackedRun {
   /** Tells the run from all others, also from the same run at another site. It is a safe relative path. */
@@ -144,7 +144,7 @@ function readPart(
     experiment: run.name,
     title: `${time}Z ${site === undefined ? 'rehearsal' : `at ${namesIn(status)(site)}`}`,
     description: run.settings,
-    parameters: parametersOf(lastState, status.swarm),
+    parameters: trackedParameters(lastState, status.swarm),
     startedMs,
     endedMs: run.endedMs,
     state: stateOfRun(run, lastState, current),
