@@ -13,16 +13,8 @@ import { lastTrainedRound, sitesWith } from './consortium.ts'
 import type { Absence, RunLog } from './run-log.ts'
 import { maxLatencyMs } from './timetable.ts'
 
-/**
- * How many of the rounds that begin after a site's return may lack an honest update. A new process also skips the
- * rounds that its predecessor may have signed, up to the end of a block of two.
- */
-export const roundsToReturn: Record<Absence['kind'], number> = {
-  outage: 1,
-  freeze: 1,
-  restart: 3,
-  lateStart: 1,
-}
+/** How many of the rounds that begin after a site's return may lack an honest update. */
+export const roundsToReturn = 1
 
 /** Returns a name for each check that applied. Throws if one fails. */
 export function checkClaims(log: RunLog): string[] {
@@ -48,8 +40,8 @@ export function claimFor(log: RunLog, round: Step): 'claim 1' | 'claim 3' | unde
   const endMs = Math.max(...honest.map((site) => log.result(site, round)?.atMs ?? Number.POSITIVE_INFINITY))
   const earlier = log.absences.filter(({ fromMs }) => fromMs <= endMs)
   if (earlier.length === 0) return spareMs >= 0 ? 'claim 1' : undefined
-  const isOver = ({ kind, untilMs }: Absence) =>
-    [...log.beginnings].some(([begun, atMs]) => atMs >= untilMs && begun + roundsToReturn[kind] <= round)
+  const isOver = ({ untilMs }: Absence) =>
+    [...log.beginnings].some(([begun, atMs]) => atMs >= untilMs && begun + roundsToReturn <= round)
   return earlier.every(isOver) && spareMs >= slowestMs + times.updatesMs ? 'claim 3' : undefined
 }
 

@@ -135,7 +135,7 @@ function drawAccidents(
 function roundsToCover({ kind, round, forMs = 0 }: Accident, slowestMs: number): number {
   if (kind === 'death' || kind === 'hang' || kind === 'crash') return round + 1
   const absent = kind === 'lateStart' ? 1 : Math.min(maxAbsentRounds, Math.ceil(forMs / slowestMs))
-  return round + absent + roundsToReturn[kind] + 2
+  return round + absent + roundsToReturn + 2
 }
 
 /** Names what has been drawn, for the totals of a search. */

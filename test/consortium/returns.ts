@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import type { Milliseconds, Step } from '../../src/mesh/mesh.ts'
 import { fileFrameBytes } from '../../src/peer/limits.ts'
-import { checkpointName, hasFalseReturns, lastTrainedRound, sitesWith } from './consortium.ts'
+import { type Accident, checkpointName, hasFalseReturns, lastTrainedRound, sitesWith } from './consortium.ts'
 import { falseReturnRounds } from './false-returns.ts'
 import type { PlayedRun } from './on-daemons.ts'
 import type { Absence, RunLog } from './run-log.ts'
@@ -10,6 +10,7 @@ import { stateCopiesOf } from './traffic.ts'
 
 /** A site that comes back in round r trains again in round r + 2 at the latest. */
 const maxRoundsToTrain = 2
+const briefMs: Milliseconds = 1_000
 /** A return may download this many copies of the model beside the state and the usual updates. */
 const spareCopies = 1
 /** Under false returns, an honest member may download this many states, beside twice its usual traffic. */
@@ -27,6 +28,7 @@ export const returnChecks = {
   oneDownload,
   noPositions,
   backInTime,
+  noRoundLost,
   boundedTraffic,
   fairUplink,
   damageNamed,
@@ -131,28 +133,8 @@ function* oneDownload({ log, traffic }: PlayedRun) {
   }
 }
 
-/**
- * On the slowest links, a member can train faster than a return is announced. A site that has let one round pass lets no
- * second one pass for f members, and takes their positions instead.
- */
-function isOutrun({ log, scripts, traffic: { positions } }: PlayedRun): boolean {
-  const { mbitPerSecond, f } = log.consortium
-  if (mbitPerSecond !== 0.25 || positions.length === 0 || positions.length > f) return false
-  return positions.every(({ site, round }) =>
-    log.absences.some(({ sites, backMs }) => {
-      const first = scripts.trainings.find((one) => one.site === site && one.atMs >= backMs)
-      return sites.includes(site) && first?.round === round && round > roundAt(log, backMs)
-    }),
-  )
-}
-
-function* noPositions(run: PlayedRun) {
-  const { log, traffic } = run
+function* noPositions({ log, traffic }: PlayedRun) {
   if (hasAttacker(log) || !log.consortium.isLarge || Number.isFinite(firstSplitRound(log))) return
-  if (isOutrun(run)) {
-    yield 'returns that a fast member has outrun'
-    return
-  }
   const downloads = traffic.positions.map(({ site, origin, round }) => `m${site} of m${origin} in ${round}`)
   assert.ok(downloads.length === 0, `${downloads.length} downloads: ${downloads.slice(0, 4).join(', ')}`)
   yield 'runs without a position'
@@ -168,9 +150,6 @@ function* backInTime({ log }: PlayedRun) {
     const disturbs = ({ fromMs, untilMs }: Absence) =>
       untilMs > absence.untilMs && roundAt(log, fromMs) <= due + 1
     if (due > lastTrainedRound(log.consortium) || log.absences.some(disturbs)) continue
-    // While more than f sites are out or silent, all skip to the next block of rounds.
-    const out = absence.sites.length + sitesWith(log.consortium, 'casualty', 'attacker').length
-    if (out > log.consortium.f && !log.trainers.some((site) => log.result(site, due))) continue
     for (const site of absence.sites.filter((one) => log.trainers.includes(one))) {
       assert.ok(
         counts(site, due),
@@ -179,6 +158,22 @@ function* backInTime({ log }: PlayedRun) {
       yield 'returns within two rounds'
     }
   }
+}
+
+/** Restarts that leave the disk intact, and end within the others' grace period, cost nothing. */
+function* noRoundLost({ log }: PlayedRun) {
+  const { accidents, rounds } = log.consortium
+  const isBriefRestart = ({ kind, damage, dropsAt, forMs = 0 }: Accident) =>
+    kind === 'restart' && !damage && !dropsAt && forMs <= briefMs
+  if (hasAttacker(log) || accidents.length === 0 || !accidents.every(isBriefRestart)) return
+  for (let round = 1; round <= rounds; round++) {
+    const views = log.trainers.flatMap((site) => log.result(site, round) ?? [])
+    for (const site of log.trainers) {
+      const counts = views.length > 0 && views.every(({ arrived }) => arrived.includes(site))
+      assert.ok(counts && log.hasTrained(site, round), `round ${round} lacks the training of m${site}`)
+    }
+  }
+  yield 'runs whose restarts cost nothing'
 }
 
 function* boundedTraffic({ log, traffic }: PlayedRun) {
