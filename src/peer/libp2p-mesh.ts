@@ -329,7 +329,8 @@ export class Libp2pMesh implements Mesh {
   #deliverToSelf(claim: MessageClaim, payload: BytesOrFile | undefined): void {
     const { tag } = claim
     const verdict = this.#parts.inbox.claim(claim)
-    if (verdict === 'accept' && payload !== undefined)
+    // The inbox may have only the announcement of an earlier process. It ignores a second delivery.
+    if ((verdict === 'accept' || verdict === 'MESH_REPLAY') && payload !== undefined)
       this.#parts.inbox.deliver(deliveryOf(this.self, tag, payload))
     else if (verdict !== 'accept' && verdictOf(verdict) === 'reject')
       this.blame({ peer: this.self, kind: verdict, tag })

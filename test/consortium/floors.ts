@@ -29,7 +29,9 @@ export function watchFloors(swarm: VirtualSwarm, log: RunLog, { protocol }: Reso
       if (!file || file === seen) return
       seen = file
       const { floor } = parseJson(file.toString()) as Reservation
-      floors.push({ site, floor, limit: Math.ceil(log.reached / blockSteps) * blockSteps })
+      // If a restarted site skips a round that needs it, all go on with the next one.
+      const reached = log.reached + Number(log.absences.some(({ kind }) => kind === 'restart'))
+      floors.push({ site, floor, limit: Math.ceil(reached / blockSteps) * blockSteps })
     }
   }
   return floors

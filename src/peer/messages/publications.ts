@@ -170,17 +170,22 @@ export class Publisher {
     this.#hashes.set(bytes, hashing)
     const hashes = await hashing
     const digest = payloadDigest(hashes, bytes.byteLength)
-    const known = publications.find(self, tag, digest)
-    if (known !== undefined) return known
-    const envelope = { rosterDigest, from: self, tag, digest, byteLength: bytes.byteLength }
     // A slow pull must not keep the file of a forgotten publication on disk.
     const isForgotten = () =>
       !(bytes instanceof Uint8Array) && publications.find(self, tag, digest) === undefined
+    const payload = { bytes, hashes, isForgotten }
+    const known = publications.find(self, tag, digest)
+    if (known !== undefined) {
+      // After a restart, members relay this peer's old announcement to it, even if none of them has the payload.
+      known.payload ??= payload
+      return known
+    }
+    const envelope = { rosterDigest, from: self, tag, digest, byteLength: bytes.byteLength }
     const publication: Publication = {
       envelope,
       signed: signEnvelope(envelope, sign),
       readers: describe(tag)?.audience === 'all' ? 'all' : new Set<PeerId>(),
-      payload: { bytes, hashes, isForgotten },
+      payload,
     }
     publications.add(publication)
     return publication

@@ -28,3 +28,16 @@ test('an offer in a file is read once, under however many tags members ask for i
   }
   assert.equal(offer.read.mock.callCount(), 1)
 })
+
+test('a restarted peer serves its message, although the old announcement has reached it first', async () => {
+  const tag = { step: 1, phase: 'gradient', kind: 'update', round: 0 }
+  const bytes = Uint8Array.of(1, 2, 3)
+  const peer = { self: 'a', rosterDigest: new Uint8Array(32), sign: () => new Uint8Array(64) }
+  const publishTo = (publications: PublicationStore) =>
+    new Publisher({ ...peer, describe: () => undefined, publications }).publish(tag, bytes)
+  const old = await publishTo(new PublicationStore(4))
+  const restarted = new PublicationStore(4)
+  restarted.add({ ...old, payload: undefined })
+  await publishTo(restarted)
+  assert.equal(restarted.find('a', tag, old.envelope.digest)?.payload?.bytes, bytes)
+})
