@@ -65,6 +65,8 @@ export class SavedRounds implements RoundSaver {
   /** The last round that is saved from its start. */
   #savesUntil: Step | undefined
   #roundSince: Milliseconds | undefined
+  /** The part of the round that went into saving. On a slow disk, it must not make every round look long. */
+  #savingMs: Milliseconds = 0
   #timer: AbortController | undefined
   #lastWork: Promise<unknown> = Promise.resolve()
   #hasWarned = false
@@ -101,9 +103,10 @@ export class SavedRounds implements RoundSaver {
 
   endExchange(round: BegunRound): Promise<void> {
     const { steps, bytes, clock } = this.#options
-    const roundMs = clock.now() - (this.#roundSince ?? 0)
+    const roundMs = clock.now() - (this.#roundSince ?? 0) - this.#savingMs
     if (roundMs >= shortestSavedMs(bytes)) this.#savesUntil = round.step + roundsAfterLong
     this.#roundSince = clock.now()
+    this.#savingMs = 0
     this.#timer?.abort()
     return this.#inTurn(async () => {
       if (!this.isSaving || round.step === steps) return
@@ -197,7 +200,13 @@ export class SavedRounds implements RoundSaver {
 
   /** Runs `work` after all earlier work. If it fails, the member goes on without a saved round. */
   #inTurn(work: () => Promise<void>): Promise<void> {
-    const done = this.#lastWork.then(work).catch((error: unknown) => this.#giveUp(reasonOf(error)))
+    const { clock } = this.#options
+    const timed = async () => {
+      const startedAt = clock.now()
+      await work()
+      this.#savingMs += clock.now() - startedAt
+    }
+    const done = this.#lastWork.then(timed).catch((error: unknown) => this.#giveUp(reasonOf(error)))
     this.#lastWork = done.catch(() => {})
     return done
   }
