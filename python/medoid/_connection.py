@@ -81,6 +81,7 @@ class Report(TypedDict, total=False):
     unread: list[str]
     unfrozen: bool
     keepsWeights: bool
+    freshOptimiser: bool
     labelled: object
     labelCounts: list[int]
     gradients: list[str]

@@ -15,6 +15,7 @@ from ._environment import some_of, warn
 from ._gradients import Batch, Gradients
 from ._model import Role, Use, is_instance
 from ._modules import Module, unwrapped
+from ._optimiser_state import OptimiserState
 from ._records import Reader, Records
 from ._torch import TorchTensor
 from ._trial import Trial
@@ -34,6 +35,7 @@ class PrivateModule(Module):
         self._buffers = self._checksums()
         self._privacy: Privacy | None = None
         self._steps = 0
+        self.optimiser_state = OptimiserState()
         self._hooks: list[torch.utils.hooks.RemovableHandle] = []
         #: The loss and the model of the last step, as far as they decide the memory that a record needs.
         self._setting: object = None

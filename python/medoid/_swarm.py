@@ -531,6 +531,8 @@ class Swarm:
             report = with_device(report, self.__model)
             if self.__exchange.keeps_weights or (self.__outside is not None and self.__outside.has_found):
                 report["keepsWeights"] = True
+            if self.__private is not None and self.__private.optimiser_state.is_fresh:
+                report["freshOptimiser"] = True
         if (probe := self.__end_probe()) is not None:
             report["gradients"] = probe.write(self.__memory_file)
         self.__connection.answer(report)

@@ -189,6 +189,8 @@ export interface ExternalLearner extends Learner {
   descend?(options: GradientOptions, isLate: () => boolean): Promise<Float32Array | undefined>
   /** Calls `use` with the parameters, without a copy. `use` must not change them. */
   readParameters?<T>(use: (parameters: Float32Array) => Promise<T>): Promise<T>
+  /** Whether its last result may depend on steps of an earlier process, through a state that it has loaded. @default false */
+  mayRecallLostSteps?(): boolean
 }
 
 /**

@@ -24,6 +24,7 @@ export class WithheldRound {
   readonly #path: string
   /** The steps that an earlier process has paid for, and that this one may compute. */
   #prepaid = 0
+  #taken = 0
   #mayExist = true
 
   constructor(ledger: Ledger, swarm: string) {
@@ -41,6 +42,7 @@ export class WithheldRound {
 
   /** Call this before anything that depends on a training leaves the member. @throws PRIVACY_LEDGER_FAILED */
   async release(): Promise<void> {
+    this.#taken = 0
     if (!this.#mayExist) return
     await accessing(this.#path, async () => {
       await rm(this.#path, { force: true })
@@ -61,7 +63,16 @@ export class WithheldRound {
   takePrepaid(steps: number): boolean {
     if (this.#prepaid < steps) return false
     this.#prepaid -= steps
+    this.#taken += steps
     return true
+  }
+
+  /** Gives up the prepaid steps. Returns how many of them this round has taken already, which must be charged now. */
+  forfeit(): number {
+    const taken = this.#taken
+    this.#prepaid = 0
+    this.#taken = 0
+    return taken
   }
 
   get #charged(): number {

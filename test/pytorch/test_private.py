@@ -174,6 +174,7 @@ def test_no_buffer_and_no_figure_is_sent(daemon):
     assert (started.hello["private"], started.hello["records"]) == (True, 4)
     assert started.names == ["0.weight", "0.bias", "1.weight", "1.bias"]
     assert set(started.reports[0].pop("unread")) <= {"seed"}
+    started.reports[0].pop("freshOptimiser", None)
     assert started.reports == [{"kind": "trained", "samples": 0, "metrics": {}, "nanOutput": False}]
     model(DATA.tensors[0]).sum().backward()
 
@@ -222,3 +223,19 @@ def test_the_generator_of_intels_gpu_gets_a_secret_seed(monkeypatch):
     monkeypatch.setattr(torch.xpu, "default_generators", (generator,))
     Generators([]).seed()
     assert generator.initial_seed() != 0
+
+
+@pytest.mark.skipif(torch.__version__ < "2", reason="PyTorch has no hook for all optimisers")
+@pytest.mark.parametrize("has_loaded", [False, True])
+def test_an_optimiser_that_begins_with_a_state_is_not_fresh(daemon, has_loaded):
+    model, data = nn.Linear(2, 2), TensorDataset(torch.ones(4, 2), torch.zeros(4, dtype=torch.long))
+    optimizer = torch.optim.SGD(model.parameters(), lr=0.1, momentum=0.9)
+    if has_loaded:
+        optimizer.state[model.bias]["momentum_buffer"] = torch.ones_like(model.bias)
+    started = daemon(train(), train(), "end")
+    swarm = medoid.join(model, private_records=len(data))
+    while swarm.receive():
+        swarm.private_gradient(loss_for(model), data)
+        optimizer.step()
+        swarm.send()
+    assert [report.get("freshOptimiser", False) for report in started.reports] == [not has_loaded] * 2

@@ -124,14 +124,16 @@ export async function up(words: UpFlags, context: UpContext): Promise<DaemonRepo
   const screen = new Screen(new LossyOutput(stdout))
   const output = openPeerOutput(typed, screen, stderr)
   const { log } = output
-  const roundStop = new RoundStop(context.signal, (ms) =>
-    log.info(`this peer has ${ms / 1000} s to finish its round`),
-  )
+  let trainer: Trainer | undefined
+  const roundStop: RoundStop = new RoundStop(context.signal, (ms) => {
+    if (trainer?.health() === 'restarting') return roundStop.release()
+    log.info(`this peer has ${ms / 1000} s to finish its round`)
+    for (const name of ['SIGINT', 'SIGTERM']) process.once(name, () => roundStop.release())
+  })
   const { signal } = roundStop
   await using watch = new PeerWatch(output, screen)
   const runsScript = typed.trainer !== undefined && phase === undefined
   await using folderUse = runsScript ? await useFolder(process.cwd(), 'swarm') : undefined
-  let trainer: Trainer | undefined
   let directory: string | undefined
   try {
     const data = await findDirectory(origin, { flags: typed, output, signal })

@@ -113,11 +113,14 @@ function storedBytes(swarm: ResolvedSwarm, { best }: CostChoice): number {
 export const savesRounds = ({ protocol, settings }: ResolvedSwarm): boolean =>
   protocol.localSteps !== undefined && settings.saveEverySteps > 0
 
-/** The positions and their replacement, the updates of two rounds, and the model of an agreement. */
+/** The positions and their replacement, the updates of two rounds, the vectors of two agreements, and a rule's earlier state. */
 function savedRoundBytes(swarm: ResolvedSwarm): number {
   if (!savesRounds(swarm)) return 0
   const { protocol, plan } = swarm
-  return (2 * plan.n + 1) * copyBytesOf(swarm) + 2 * (protocol.describeUpdates?.(plan).bytes ?? 0)
+  const copies = (plan.rule.withRound ? 3 : 2) * plan.n
+  return (
+    copies * copyBytesOf(swarm) + 2 * stateBytes(swarm) + 2 * (protocol.describeUpdates?.(plan).bytes ?? 0)
+  )
 }
 
 /** The model with the server optimiser's state. */

@@ -67,17 +67,23 @@ export class PrivateRun implements MemberPrivacy {
     // A script can fail at any step, so it pays for one at a time. Any other learner pays for a round at once.
     const script = isExternal(learner) ? learner : undefined
     const steps = script ? 1 : local
-    const charge = () => {
-      if (script?.health?.() === 'left') return false
-      const charged = this.#charge(counts, steps)
+    const pay = (count: number) => {
+      const charged = this.#charge(counts, count)
       this.#charging = charged.catch(() => {})
       return charged
+    }
+    const charge = () => script?.health?.() !== 'left' && pay(steps)
+    // Lost steps that a script remembers are released after all, so their charges cannot pay for others.
+    const settle = async () => {
+      const owed = script?.mayRecallLostSteps?.() ? this.withheld.forfeit() : 0
+      return owed === 0 || pay(owed)
     }
     // The gradient of a probe has no noise, and nobody pays for it.
     const sealed = wrapLearner(learner, { probe: undefined })
     return withBudget(withQuietEvaluation(sealed, log), {
       steps,
       charge,
+      settle,
       whenReady: script?.whenReady?.bind(script),
     })
   }

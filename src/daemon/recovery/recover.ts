@@ -129,7 +129,7 @@ class Recovery {
     greeter.onChange = () => this.#notify()
     if (rules.isDone) return
     this.#watchPresence().catch(() => {})
-    const mayAdopt = () => rules.mode === 'WAIT' || rules.isRepeatingLastStep
+    const mayAdopt = () => rules.mode === 'WAIT' || rules.isRepeatingLastStep || rules.isStranded
     source.watch?.(() => mayAdopt() && this.#notify(), this.#signal).catch(() => {})
     let decision = rules.start()
     while (!this.#signal.aborted) {

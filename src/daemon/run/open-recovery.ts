@@ -265,7 +265,7 @@ export async function openRecovery(
     greeter,
     rules,
     source: withVouchedModels(createSource(options, rules, log), options, {
-      isWaiting: () => rules.mode === 'WAIT' && result === undefined,
+      isWaiting: () => (rules.mode === 'WAIT' || rules.isStranded) && result === undefined,
       log,
     }),
     postponed: options.postponed,

@@ -3,6 +3,7 @@
  * mesh and joins the new one as if returning from an absence. It keeps its connections, its learner and its model.
  */
 
+import { removeSavedRound } from '../../state/saved-round/round-file.ts'
 import { minimumOf } from '../../data/common/minimum-count.ts'
 import type { Mesh, PeerId, Step } from '../../mesh/mesh.ts'
 import { modelShape, readModel } from '../../model/files/model-file.ts'
@@ -549,6 +550,7 @@ async function endWithoutCheckpoint({ peer, tracker }: Run, step: Step): Promise
     const shape = { ...modelShape(learner.dimension), ...(isExternal(learner) && { layout: learner.layout }) }
     await learner.load((await readModel(path, shape)).parameters)
   }
+  await removeSavedRound(data)
   log.warn('the run is finished, but its last checkpoint is lost, so the model is not measured again', {
     path,
   })

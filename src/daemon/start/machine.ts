@@ -65,6 +65,7 @@ export async function hasDiskFor({ freeDisk }: Machine, need: DiskNeed, data: st
     'first-model.onnx',
     'checkpoint.safetensors',
     'model.safetensors',
+    'medoid-round-positions.safetensors',
   ] as const) {
     const file = await stat(statePath(data, name)).catch(() => undefined)
     missing -= file?.size ?? 0

@@ -5,6 +5,8 @@ export interface Budget {
   readonly steps: number
   /** Records the cost of `steps` more gradients. Returns false, and records nothing, if the run has no steps left. */
   charge(): boolean | Promise<boolean>
+  /** Called after each gradient. Returns false if it has turned out to be unpaid, and cannot be paid for. */
+  readonly settle?: (() => Promise<boolean>) | undefined
   /** Resolves when the learner can compute. Nothing is charged before. */
   readonly whenReady?: (() => Promise<void>) | undefined
 }
@@ -30,7 +32,11 @@ export function withBudget(learner: Learner, budget: Budget): Learner {
     async gradient(options) {
       // A cancelled round can still be waiting for its charge when the next one begins.
       lastPayment = lastPayment.then(pay, pay)
-      return (await lastPayment) ? learner.gradient(options) : new Float32Array(learner.dimension)
+      if (!(await lastPayment)) return new Float32Array(learner.dimension)
+      const gradient = await learner.gradient(options)
+      if ((await budget.settle?.()) !== false) return gradient
+      isSpent = true
+      return new Float32Array(learner.dimension)
     },
     apply: async (direction, step) => (isSpent ? undefined : learner.apply(direction, step)),
   })

@@ -83,6 +83,7 @@ const scriptMessage = z.discriminatedUnion('kind', [
     device: z.string().max(256).optional(),
     /** Whether the script has weights that are neither exchanged nor known to be equal at all members. */
     keepsWeights: z.boolean().optional(),
+    freshOptimiser: z.boolean().optional(),
     /** Whether the script has left its loop. It has not trained, and waits for the final model. */
     left: z.boolean().optional(),
     /** The objectives whose gradients follow the model in the shared memory's file, if medoid has asked for them. */
@@ -120,6 +121,7 @@ export type TrainerReport = Pick<
   | 'unread'
   | 'unfrozen'
   | 'keepsWeights'
+  | 'freshOptimiser'
 > &
   Pick<Extract<ScriptMessage, { kind: 'evaluated' }>, 'labelled' | 'classSizes' | 'labelCounts'>
 

@@ -380,6 +380,10 @@ export class Trainer implements ExternalLearner {
     return this.#steadySamples
   }
 
+  mayRecallLostSteps(): boolean {
+    return this.#lastReport.freshOptimiser !== true
+  }
+
   /** Returns the `samples` of the script's last training. */
   size(): number {
     return this.#lastReport.samples

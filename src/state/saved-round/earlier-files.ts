@@ -2,6 +2,7 @@
  * The training replaces the file of the local tensors, and a rule replaces that of its state. A restarted member that
  * repeats either must find the file as it was, or the round would count twice.
  */
+import { isDamagedTensorFile } from '../../model/files/tensor-checksum.ts'
 import { copyFile, link, open, rename, rm, stat } from 'node:fs/promises'
 import { syncDirectory, unlessAbsent } from '../../util/write-file.ts'
 import { findLocalTensors } from '../local-tensors.ts'
@@ -28,11 +29,16 @@ export async function keepEarlierFiles(data: string): Promise<Earlier> {
   return { local: await keep('local'), rule: await keep('rule') }
 }
 
-export async function restoreEarlierFile(data: string, kind: Kind, earlier: Earlier): Promise<void> {
+/** If the earlier file was damaged or lost, the present one stays. The user may have put a backup there. */
+export async function restoreEarlierFile(
+  data: string,
+  kind: Kind,
+  { step, earlier }: StoredRound,
+): Promise<void> {
   const path = await findFile(data, kind)
-  if (path === undefined) return
+  if (path === undefined || (await isDamagedTensorFile(keptPath(data, kind)))) return
   if (earlier[kind]) await duplicate(keptPath(data, kind), path).catch(unlessAbsent)
-  else await rm(path)
+  else if (step === 1) await rm(path)
   await syncDirectory(data)
 }
 

@@ -11,7 +11,7 @@ import { makeTemporaryDirectory } from '../../../src/util/temporary-directory.ts
 const swarmOf = (members: number, parameters: number, ...settings: string[]) =>
   newSwarm([`n=${members}`, `model=${parameters}`, 'agreement.protocol=local-steps:local=1', ...settings])
 
-const machine = { memory: 16e9, freeMemory: 16e9, freeDisk: 1.1e9 }
+const machine = { memory: 16e9, freeMemory: 16e9, freeDisk: 2.7e9 }
 
 test('doctor and up warn of a disk that streaming would fill', async () => {
   await using folder = await makeTemporaryDirectory('medoid-cost-')

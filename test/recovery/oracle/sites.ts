@@ -97,8 +97,8 @@ export function startScript(
 async function trainLocalTensor(data: string): Promise<number> {
   const path = `${data}/local.safetensors`
   const [swarm] = await storedSwarms(data)
-  const header = `${' '.repeat(8)}{"__metadata__": {"swarm": "${swarm}"}}`
-  const count = Number((await readIfExists(path))?.slice(header.length) ?? 0) + 1
-  await writeFileAtomic(path, header + count)
+  const count = Number((await readIfExists(path))?.match(/"count": "(\d+)"/)?.[1] ?? 0) + 1
+  const header = Buffer.from(`{"__metadata__": {"swarm": "${swarm}", "count": "${count}"}}`)
+  await writeFileAtomic(path, [new Uint8Array(BigUint64Array.of(BigInt(header.length)).buffer), header])
   return count
 }

@@ -30,14 +30,15 @@ export async function findEarlierRound(options: EarlierRoundOptions): Promise<Ea
   const { data, run, changes, steps, reserved, modelStep, log } = options
   const stored = await roundFile(data).read()
   if (stored?.run !== run || stored.changes !== changes || reserved === undefined) return undefined
-  const hasAllMessages = reserved.changes <= changes && reserved.floor <= stored.floor
+  const hasAllMessages =
+    reserved.changes <= changes && stored.since <= stored.step && reserved.floor <= stored.floor
   if (!hasAllMessages || ![stored.step - 1, stored.step].includes(modelStep)) return undefined
   const positions = await openPositions(data)
   if (positions === undefined) return undefined
   if (modelStep < steps && ![modelStep, modelStep + 1].includes(positions.step)) return undefined
 
   // A step is reserved before anything is signed in it. So of a later step, only the update is worth keeping.
-  const messages = stored.messages.filter(({ tag }) => tag.step <= reserved.floor || isUpdate(tag))
+  const messages = stored.messages.filter(({ tag }) => isReserved(tag.step, options) || isUpdate(tag))
   for (const message of messages) {
     if ((await readPayload(data, message)) !== undefined) continue
     log.warn(
@@ -46,6 +47,11 @@ export async function findEarlierRound(options: EarlierRoundOptions): Promise<Ea
     return undefined
   }
   return new EarlierRound({ ...stored, messages }, positions, options)
+}
+
+/** The floor of an earlier roster reserves nothing under this one. */
+function isReserved(step: Step, { reserved, changes }: EarlierRoundOptions): boolean {
+  return reserved?.changes === changes && step <= reserved.floor
 }
 
 export class EarlierRound {
@@ -74,9 +80,9 @@ export class EarlierRound {
   async takeUp(): Promise<void> {
     const { data, mesh, withheld } = this.#options
     const isBegun = this.step === this.stored.step
-    if (isBegun) await restoreEarlierFile(data, 'rule', this.stored.earlier)
+    if (isBegun) await restoreEarlierFile(data, 'rule', this.stored)
     if (isBegun && !this.hasUpdate) {
-      await restoreEarlierFile(data, 'local', this.stored.earlier)
+      await restoreEarlierFile(data, 'local', this.stored)
       await withheld?.reclaim(this.step)
     } else await withheld?.release()
     mesh.advance(this.step)
@@ -95,7 +101,7 @@ export class EarlierRound {
     const round = { step, senders, readPositions, missedUntil, update: undefined }
     if (this.#update === undefined) return round
     if (missedUntil === undefined) return { ...round, update: await this.#read(this.#update) }
-    if (step <= (this.#options.reserved?.floor ?? 0)) await this.#resend(this.#update)
+    if (isReserved(step, this.#options)) await this.#resend(this.#update)
     return round
   }
 

@@ -94,14 +94,14 @@ function delayingStop(
   return {
     async beginRound(round) {
       await rounds.beginRound(round)
-      if (!rounds.hasUpdateOf(round.step)) stop?.hold()
+      if (trainers.includes(self) && !rounds.hasUpdateOf(round.step)) stop?.hold()
     },
     async store(messages) {
       await rounds.store(messages)
       const update = messages.find(({ tag }) => isUpdate(tag))
       if (update === undefined) return
       storedAt = clock.now()
-      if (!isAboutToEnd(update.tag.step)) stop?.release()
+      if (rounds.isSaving && !isAboutToEnd(update.tag.step)) stop?.release()
     },
     async endExchange(round) {
       await rounds.endExchange(round)

@@ -137,11 +137,12 @@ export class SavedRounds implements RoundSaver {
     await this.#lastWork
   }
 
-  /** An update stays unchanged for its round. A whole model does not, and is too large to copy just in case. */
+  /** An update stays unchanged for its round. A whole model does not, and is copied only if its round will be saved. */
   #keep(message: NewMessage): void {
     const { tag, bytes } = message
     if (this.isSaving || isUpdate(tag)) this.#messages.add(message)
-    else if (bytes.length <= maxInlineBytes) this.#messages.add({ ...message, bytes: copyBytes(bytes) })
+    else if (bytes.length <= maxInlineBytes || tag.step <= (this.#savesUntil ?? 0))
+      this.#messages.add({ ...message, bytes: copyBytes(bytes) })
     else this.#messages.forgetBefore(tag.step + 1)
   }
 
@@ -161,7 +162,7 @@ export class SavedRounds implements RoundSaver {
   async #saveRound(round: BegunRound): Promise<void> {
     const { data, saveModel, withheld } = this.#options
     const { step, isInHurry } = round
-    if (this.#saved?.step === step) return
+    if (this.#saved?.step === step || step < this.#messages.since) return
     await this.#savePositions(round, step - 1)
     await saveModel()
     if (!this.hasUpdateOf(step)) await withheld?.begin(step)
