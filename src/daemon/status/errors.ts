@@ -59,7 +59,7 @@ export const findingSentences: Sentences<SiteFinding> = {
   FINDING_OVERSIZED: ({ member, oversized, steps }) =>
     `${member === undefined ? 'This peer' : `The member ${member}`} has sent updates over ${oversizedFactor} times as large as its number of samples explains, in ${oversized} of the first ${steps} rounds. An attack can cause this, but so can a mistake or unusual data. Compare its learning rate, its optimiser steps per round, its labels and its units with the others'.`,
   FINDING_LEFT_OUT: ({ member, ignored, steps }) =>
-    `The member ${member} differs from the others: the rule gave it little or no weight in ${ignored} of ${steps} rounds. Ask its operator to compare labels and units with yours. ${noAccusation}`,
+    `The member ${member} got little or no weight from the rule in ${ignored} of ${steps} rounds. This accuses nobody: it may be honest, and the victim of attackers that crowd out its updates. Its data may also differ, so compare labels and units with its operator.`,
   FINDING_REPORTED: ({ member, codes }) =>
     `The member ${member} reports that ${codes.map((code) => publishedFindings.get(code)).join(', and that ')}. Ask its operator, whose medoid status has the evidence. ${noAccusation}`,
   FINDING_ATTACKER: ({ member, command }) =>
