@@ -1,11 +1,17 @@
 /** A model file as it leaves a site. Its metadata lose the site's own results, so all sites have the same header. */
+import { createReadStream } from 'node:fs'
 import { open } from 'node:fs/promises'
 import { readExactly } from '../data/formats/byte-source.ts'
+import { formatNote } from '../model/files/model-file.ts'
 import { dataStartOf, decodeHeader, lengthBytes, safetensorsHeader } from '../model/files/safetensors.ts'
 import { sha256, toHex } from '../util/digest.ts'
+import { writeFileAtomic } from '../util/write-file.ts'
 
-/** A list of the common notes, so that a note of a later release stays private until somebody has thought about it. */
-const sharedNotes = new Set(['producer', 'format', 'swarm', 'model', 'step', 'steps', 'seed', 'statistics'])
+/**
+ * A list of the common notes, so that a note of a later release stays private until somebody has thought about it.
+ * Not every release writes `format`, so the receiver adds it.
+ */
+const sharedNotes = new Set(['producer', 'swarm', 'model', 'step', 'steps', 'seed', 'statistics'])
 
 export interface PortableModel extends AsyncDisposable {
   readonly bytes: number
@@ -16,6 +22,8 @@ export interface PortableModel extends AsyncDisposable {
   /** The common statistics of a script, as JSON. */
   readonly statistics: string | undefined
   read(offset: number, maxBytes: number): Promise<Uint8Array>
+  /** Writes a copy that the user's libraries can load. */
+  saveAs(path: string): Promise<void>
 }
 
 /** @throws MODEL_SAFETENSORS_*, and the errors of the file system */
@@ -26,10 +34,17 @@ export async function openPortableModel(path: string): Promise<PortableModel> {
   const start = dataStartOf(await readExactly(file, 0, Math.min(lengthBytes, size), path), size)
   const storedHeader = await readExactly(file, 0, start, path)
   const { places, metadata } = decodeHeader(storedHeader, size)
-  const header = safetensorsHeader(
-    places.map(({ name, shape, begin, end }) => ({ name, shape, values: { length: (end - begin) / 4 } })),
-    Object.fromEntries(Object.entries(metadata).filter(([name]) => sharedNotes.has(name))),
-  )
+  const tensors = places.map(({ name, shape, begin, end }) => ({
+    name,
+    shape,
+    values: { length: (end - begin) / 4 },
+  }))
+  const notes = Object.fromEntries(Object.entries(metadata).filter(([name]) => sharedNotes.has(name)))
+  const header = safetensorsHeader(tensors, notes)
+  async function* loadableParts(): AsyncIterable<Uint8Array> {
+    yield safetensorsHeader(tensors, { ...formatNote, ...notes })
+    yield* createReadStream(path, { start })
+  }
   const bytes = header.length + size - start
   const opened = cleanup.move()
   return {
@@ -43,6 +58,7 @@ export async function openPortableModel(path: string): Promise<PortableModel> {
       const data = end > from ? [await readExactly(file, start + from - header.length, end - from, path)] : []
       return Buffer.concat([header.subarray(offset, end), ...data])
     },
+    saveAs: (target) => writeFileAtomic(target, loadableParts()),
     [Symbol.asyncDispose]: () => opened.disposeAsync(),
   }
 }

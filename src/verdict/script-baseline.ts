@@ -18,7 +18,7 @@ import { ownName } from '../daemon/membership/member-names.ts'
 import { memberNumber } from '../daemon/membership/member-number.ts'
 import { readTakenRun } from '../daemon/membership/next-run.ts'
 import { modelError } from '../model/errors.ts'
-import { readModel, writeModel } from '../model/files/model-file.ts'
+import { formatNote, readModel, writeModel } from '../model/files/model-file.ts'
 import { LeftMark } from '../model/trainer/left-mark.ts'
 import type { ScriptPhase, ScriptRunFacts, TrainerReport } from '../model/trainer/messages.ts'
 import { firstModelDigest } from '../model/trainer/script-tensors.ts'
@@ -187,12 +187,10 @@ export async function measureScript(
   const { model, report, ...candidate } = best
   const ownModel: OwnModel = { ...candidate, heldOut: report.samples || null, path: ownPath(data) }
   await keepForeignModel(data, 'own.safetensors')
-  await writeModel(
-    ownModel.path,
-    shape,
-    model,
-    await ownNotes(data, candidate, settings.privacy !== undefined),
-  )
+  await writeModel(ownModel.path, shape, model, {
+    ...formatNote,
+    ...(await ownNotes(data, candidate, settings.privacy !== undefined)),
+  })
   // A script that has diverged is ended, so a new one must measure.
   const test = ownTest ?? (await withScript('own', rounds, (script) => script.evaluate(model)))
   return { ...baseline, own: measured(test), ownModel }

@@ -29,3 +29,20 @@ test("a script's weights are found by name, may lack buffers, and must fit and b
   })
   await assert.rejects(readScriptWeights(path, layoutFor({ bad: [1] }), into, 0), { message: /NaN/ })
 })
+
+test('an adapter of PEFT fits the names of its model, unless that has two adapters', async (t) => {
+  const directory = await mkdtemp(join(tmpdir(), 'medoid-adapter-'))
+  t.after(() => rm(directory, { recursive: true }))
+  const path = join(directory, 'adapter_model.safetensors')
+  const named = (prefix: string, ...names: string[]) =>
+    layoutOf(names.map((name) => ({ name: prefix + name, shape: [1] })))
+  const layout = named('base_model.model.', 'q.lora_A.weight', 'head.bias')
+  await writeModel(path, { name: 'adapter', layout, dimension: 2 }, Float32Array.of(1, 2), {})
+  for (const prefix of ['base_model.model.', '']) {
+    const into = new Float32Array(2)
+    const script = named(prefix, 'head.modules_to_save.mine.bias', 'q.lora_A.mine.weight')
+    assert.deepEqual([await readScriptWeights(path, script, into, 0), [...into]], [[], [2, 1]])
+    const twice = named(prefix, 'q.lora_A.default.weight', 'q.lora_A.mine.weight')
+    await assert.rejects(readScriptWeights(path, twice, into, 0), { code: 'MODEL_OTHER_WEIGHTS' })
+  }
+})

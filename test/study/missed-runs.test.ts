@@ -89,7 +89,7 @@ test('a site that was switched off gets the model, the record and only the publi
   )
   assert.deepEqual(await readTensorFile(modelPath(stateOf(sites, 'Zurich'))), {
     tensors: tensorsOf(1),
-    metadata: { step: '5', statistics: 'common' },
+    metadata: { format: 'pt', step: '5', statistics: 'common' },
   })
   assert.equal(await readFile(statisticsPath(stateOf(sites, 'Zurich')), 'utf8'), 'common')
   assert.deepEqual(row.attendance, { absent: ['Zurich'], late: [], toleratedAttackers: 0 })

@@ -7,7 +7,7 @@ import type { Attack } from '../../attack/parse-attack.ts'
 import { type DataSettings, mnistSettings } from '../../data/data-settings.ts'
 import { type DataSummary, emptySummary } from '../../data/shared-facts.ts'
 import type { Member, PeerId } from '../../mesh/mesh.ts'
-import { type ModelShape, modelShape, writeModel } from '../../model/files/model-file.ts'
+import { formatNote, type ModelShape, modelShape, writeModel } from '../../model/files/model-file.ts'
 import { unflatten } from '../../model/flatten.ts'
 import { isExternal, type Learner, wrapLearner } from '../../model/learner.ts'
 import type {
@@ -200,7 +200,7 @@ function storeParameters(learner: Learner, shape: ModelShape): Pick<OpenedLearne
   return {
     async save(directory, notes) {
       await keepForeignModel(directory, 'model.safetensors')
-      await read((values) => writeModel(modelPath(directory), shape, values, notes))
+      await read((values) => writeModel(modelPath(directory), shape, values, { ...formatNote, ...notes }))
     },
     digest: () => read((values) => digestOfTensors(unflatten(values, shape.layout))),
   }

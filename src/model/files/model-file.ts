@@ -11,6 +11,9 @@ import { decodeVerified, partsWithChecksum } from './tensor-checksum.ts'
 /** The size of the largest file that Node.js can read at once, in bytes. */
 const maxReadBytes = 2 ** 31 - 1
 
+/** Accelerate and transformers refuse a file whose metadata lack this entry. */
+export const formatNote = { format: 'pt' } as const
+
 /** The tensors of a model, with their positions in the flat vector of all parameters. */
 export interface ModelShape {
   readonly name: string

@@ -7,6 +7,7 @@ import { modelError } from '../errors.ts'
 import type { Layout, NamedTensor } from '../flatten.ts'
 import type { Graph, Tensor } from '../graph/graph.ts'
 import { isGeneratedName, parametersOf, separateMerged } from '../graph/parameters.ts'
+import { findAdapterNames } from './adapter-names.ts'
 import type { TensorFile } from './safetensors.ts'
 import { readWeights } from './weight-files.ts'
 
@@ -147,14 +148,18 @@ export async function readScriptWeights(
   into: Float32Array,
   buffers: number,
 ): Promise<string[]> {
-  const wanted = new Set(layout.map(({ name }) => name))
-  const { names, tensors } = await readWeights(file, wanted)
+  const { names } = await readWeights(file, new Set())
+  const own = layout.map(({ name }) => name)
+  const adapterNames = findAdapterNames(own, names)
+  const inFile = (name: string) => adapterNames.get(name) ?? name
+  const wanted = new Set(own.map(inFile))
+  const { tensors } = await readWeights(file, wanted)
   const unused = names.filter((name) => !wanted.has(name))
   refuseScaled(unused, wanted)
   const found = new Map(tensors.map((tensor) => [tensor.name, tensor]))
   const missing: string[] = []
   for (const { name, shape, start } of layout) {
-    const tensor = found.get(name)
+    const tensor = found.get(inFile(name))
     if (tensor?.shape.join() === shape.join()) into.set(tensor.values, start)
     else if (tensor)
       missing.push(`${name} with the shape ${shape.join(' x ')}, not ${tensor.shape.join(' x ')}`)

@@ -8,7 +8,7 @@ import { withoutRandomMasks } from '../graph/fixed-layers.ts'
 import type { Graph, Node } from '../graph/graph.ts'
 import type { Loss } from '../graph/losses.ts'
 import { graphParts } from '../graph/write.ts'
-import { writeModelFile } from './model-file.ts'
+import { formatNote, writeModelFile } from './model-file.ts'
 import { stateDictOf } from './state-dict.ts'
 import { partsWithChecksum } from './tensor-checksum.ts'
 
@@ -23,8 +23,7 @@ export const onnxName = 'model.onnx'
 export async function writeTrainedModel(directory: string, model: Graph): Promise<void> {
   const { tensors, exporterNames } = stateDictOf(model)
   const metadata = {
-    // Libraries of Hugging Face expect this entry.
-    format: 'pt',
+    ...formatNote,
     ...Object.fromEntries(model.notes ?? []),
     ...(exporterNames.length > 0 && { exporterNames: JSON.stringify(exporterNames) }),
   }

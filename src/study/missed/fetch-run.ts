@@ -72,17 +72,20 @@ export async function fetchResult(site: StudySite, number: number, download: Dow
   const summaries = await readSummaries(data, number)
   const form = agreeOnForm(record, summaries)
 
+  const draft = join(runPaths(data, number).folder, 'fetched.tmp')
   let weights = await findFinalWeights(modelPath(state), record, form, true)
   if (weights === undefined) {
-    const draft = join(runPaths(data, number).folder, 'fetched.tmp')
     const present = (await stat(draft).catch(() => undefined))?.size ?? 0
-    await requireStudyRoom(data, text.length + form.bytes - present, maxDiskBytes)
+    // The draft and its copy exist together for a moment.
+    await requireStudyRoom(data, text.length + 2 * form.bytes - present, maxDiskBytes)
     weights = await downloadModel(draft, present, { record, form, download })
     await makeStateDirectory(state)
     if (existsSync(modelPath(state)))
       await rename(modelPath(state), statePath(state, 'medoid-unfinished.safetensors'))
-    await rename(draft, modelPath(state))
+    await using fetched = await openPortableModel(draft)
+    await fetched.saveAs(modelPath(state))
   }
+  await rm(draft, { force: true })
   if (isNew) {
     if (!existsSync(keyPath(state)))
       await writeFileAtomic(keyPath(state), await readFile(keyPath(data)), { mode: 0o600 })
