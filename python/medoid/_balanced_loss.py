@@ -6,22 +6,27 @@ No message of this file may quote a count or a label, because messages go into t
 
 from __future__ import annotations
 
+import contextlib
 import math
 import numbers
 from typing import Any, Sequence
 
 from ._fact_labels import split_labels
+from ._label_tally import LabelTally
 from ._model import is_instance
 
 #: A site must still resist when an attacker confuses its classes with one that it lacks.
 _LOWEST_OFFSET = -4.0
-#: PyTorch's label for a sample that does not count.
-_IGNORED = -100
 #: Under this key, the loss's node in PyTorch's graph holds its offsets. A staged attack removes them.
 OFFSETS_KEY = "medoid.offsets"
 
 _COUNTING = "Pass the number of training samples of each class, such as numpy.bincount(labels, minlength=classes)."
 _NO_LOGITS = "The balanced loss needs logits, and got probabilities. Remove the last layer's softmax."
+_SEVERAL_LABELS = (
+    "A sample has several labels, but the balanced loss needs one class for each. "
+    "Use a binary cross-entropy, or one balanced_loss([negatives, positives]) for each logit."
+)
+_NO_SMOOTHING = "Smoothed labels would make the balanced loss overstate rare classes. Remove label_smoothing."
 _NOT_PRIVATE = (
     "A private script cannot use medoid.balanced_loss, because its counts depend on all records and get no noise. "
     "Use a plain loss, such as cross_entropy."
@@ -31,15 +36,19 @@ _is_used = False
 _is_forbidden = False
 
 
-def balanced_loss(counts: Any) -> BalancedLoss:
+def balanced_loss(counts: Any, *, ignore_index: int = -100, label_smoothing: float = 0) -> BalancedLoss:
     """Returns a cross-entropy for sites whose class frequencies differ. Use it at all sites, and only for training.
 
     The model then predicts as if all classes were equally frequent. A private swarm refuses the call.
 
     counts: this site's number of training samples of each class, in the order of the logits, with 0 for a class that
         it lacks. For one logit, pass `[negatives, positives]`. medoid does not send them.
+    ignore_index: the label of samples that do not count, in PyTorch.
+    label_smoothing: must be 0.
     """
-    return BalancedLoss(counts)
+    if label_smoothing:
+        raise ValueError(_NO_SMOOTHING)
+    return BalancedLoss(counts, ignore_index=ignore_index)
 
 
 class BalancedLoss:
@@ -53,7 +62,7 @@ class BalancedLoss:
     #: The loss adds these to the logits. One logit gets `offsets[1] - offsets[0]`.
     offsets: list[float]
 
-    def __init__(self, counts: Any) -> None:
+    def __init__(self, counts: Any, *, ignore_index: int = -100) -> None:
         global _is_used
         if _is_forbidden:
             raise RuntimeError(_NOT_PRIVATE)
@@ -63,9 +72,18 @@ class BalancedLoss:
         scale, largest = sum(sizes) / sum(roots), max(roots)
         self.weights = [scale / max(root, 1) for root in roots]
         self.offsets = [max(math.log(root / largest), _LOWEST_OFFSET) if root else _LOWEST_OFFSET for root in roots]
+        self._ignored, self._tally = ignore_index, LabelTally(sizes)
         _is_used = True
 
-    def __call__(self, logits: Any, labels: Any) -> Any:
+    def to(self, *args: Any, **kwargs: Any) -> BalancedLoss:
+        """Returns the loss, which works on any device."""
+        return self
+
+    cuda = cpu = to
+
+    def __call__(self, logits: Any, labels: Any, *, ignore_index: int | None = None, label_smoothing: float = 0) -> Any:
+        if label_smoothing:
+            raise ValueError(_NO_SMOOTHING)
         are_tensors = is_instance(logits, "torch", "Tensor") and is_instance(labels, "torch", "Tensor")
         if not are_tensors or not logits.is_floating_point() or (labels.requires_grad and not logits.requires_grad):
             raise TypeError(
@@ -75,23 +93,51 @@ class BalancedLoss:
         from torch.nn import functional
 
         logits = _widened(logits)
+        ignored = self._ignored if ignore_index is None else ignore_index
         if self._is_one_logit(logits.shape):
-            return self._of_one_logit(logits, labels)
+            return self._of_one_logit(logits, labels, ignored)
+        # Under `vmap`, the labels have no values to read. PyTorch reports invalid ones itself.
+        with contextlib.suppress(RuntimeError):
+            self._inspect(logits, labels, ignored)
         offsets, weights = logits.new_tensor(self.offsets), logits.new_tensor(self.weights)
         adjusted = logits + _along_classes(offsets, logits)
         if labels.is_floating_point():
             return functional.cross_entropy(adjusted, labels, weights)
-        total = functional.cross_entropy(adjusted, labels, weights, reduction="sum")
-        return _marked(total, offsets) / (labels.long() != _IGNORED).sum().clamp(min=1)
+        total = functional.cross_entropy(adjusted, labels, weights, ignore_index=ignored, reduction="sum")
+        return _marked(total, offsets) / (labels.long() != ignored).sum().clamp(min=1)
 
-    def _of_one_logit(self, logits: Any, labels: Any) -> Any:
+    def _inspect(self, logits: Any, labels: Any, ignored: int) -> None:
+        if labels.shape == logits.shape:
+            is_chosen = labels > 0.5
+            if (is_chosen.sum(1) > 1).any():
+                raise ValueError(_SEVERAL_LABELS)
+            if self._is_counting(logits):
+                self._tally.add(is_chosen.transpose(0, 1).flatten(1).sum(1).tolist(), len(logits))
+        elif self._is_counting(logits):
+            classes = labels.cpu().long()
+            self._tally.add(classes[classes != ignored].bincount(minlength=len(self.weights)).tolist(), len(logits))
+
+    def _is_counting(self, logits: Any) -> bool:
+        """Only training needs a gradient. Test data may have other frequencies."""
+        return bool(logits.requires_grad) and not self._tally.is_complete()
+
+    def _of_one_logit(self, logits: Any, labels: Any, ignored: int) -> Any:
         from torch.nn import functional
 
-        if labels.squeeze().shape != logits.squeeze().shape or ((labels < 0) | (labels > 1)).any():
+        labels = labels.to(logits)
+        is_kept = labels != ignored
+        if labels.squeeze().shape != logits.squeeze().shape or (is_kept & ((labels < 0) | (labels > 1))).any():
             raise ValueError("The labels do not fit a model with one logit. Pass one label, 0 or 1, for each logit.")
+        samples = len(logits) if logits.ndim else 1
+        logits, labels = logits[is_kept.reshape(logits.shape)], labels[is_kept]
+        if len(labels) == 0:
+            return logits.sum()
+        if self._is_counting(logits):
+            positives = int((labels > 0.5).sum())
+            self._tally.add([len(labels) - positives, positives], samples)
         offset, (negative, positive) = self.offsets[1] - self.offsets[0], self.weights
         mean = functional.binary_cross_entropy_with_logits(
-            logits + offset, labels.reshape(logits.shape).to(logits), pos_weight=logits.new_tensor(positive / negative)
+            logits + offset, labels, pos_weight=logits.new_tensor(positive / negative)
         )
         return negative * _marked(mean, offset)
 
@@ -116,6 +162,7 @@ class BalancedLoss:
             logits, labels = ops.stack([ops.zeros_like(logits), logits], -1), ops.stack([1 - labels, labels], -1)
         elif tuple(labels.shape[1:]) != tuple(logits.shape[1:]):
             labels = ops.one_hot(ops.reshape(ops.cast(labels, "int32"), ops.shape(logits)[:-1]), len(self.weights))
+        logits = refused_if(ops.any(ops.sum(ops.cast(labels > 0.5, "int32"), -1) > 1), logits, _SEVERAL_LABELS)
         logarithms = ops.log_softmax(logits + ops.convert_to_tensor(self.offsets))
         return -ops.sum(labels * ops.convert_to_tensor(self.weights) * logarithms, -1)
 

@@ -53,3 +53,23 @@ test('on WebGPU, tensors are refused and lists still work', (t) => {
   assert.throws(() => loss(labels, single), { code: 'CLIENT_UNSUPPORTED' })
   assert.deepEqual(balancedLoss([1, 1]).probabilities([0]), [0.5])
 })
+
+test('several labels for one sample are refused by name', () => {
+  assert.throws(() => loss(tf.ones([4, 2]), withZeros(single)), /several labels/)
+})
+
+test('balanced batches get one warning, but sorted batches and evaluations get none', (t) => {
+  const written = t.mock.method(process.stderr, 'write', () => true)
+  const warnings = () => written.mock.calls.filter((call) => /sampler/.test(`${call.arguments[0]}`)).length
+  const feed = (positives: number, isTraining: boolean) => {
+    const own = balancedLoss([380, 20])
+    const sorted = tf.tensor(Array.from({ length: 1200 }, (_, i) => Number(i % 400 < positives)))
+    for (const batch of tf.split(sorted, 20)) {
+      const objective = (logits: tf.Tensor) => own(batch, logits)
+      const compute = isTraining ? tf.grad(objective) : objective
+      compute(tf.zeros([60]))
+    }
+    return warnings()
+  }
+  assert.deepEqual([feed(20, true), feed(200, false), feed(200, true)], [0, 0, 1])
+})

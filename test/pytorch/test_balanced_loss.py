@@ -52,6 +52,11 @@ def test_all_forms_of_a_batch_have_the_same_loss():
         loss(logits, functional.one_hot(labels).float()),
         loss(logits.T.reshape(1, 2, 2, 3), labels.reshape(1, 2, 3)),
         loss(logits.repeat(2, 1), functional.pad(labels, (0, 6), value=-100)),
+        loss(single.repeat(2), functional.pad(labels, (0, 6), value=-100)),
+        loss.to("cpu")(single.repeat(2), functional.pad(labels, (0, 6), value=255), ignore_index=255),
+        medoid.balanced_loss([50, 3], ignore_index=9)(logits.repeat(2, 1), functional.pad(labels, (0, 6), value=9)),
+        2 * loss(logits.repeat(2, 1), functional.pad(functional.one_hot(labels).float(), (0, 0, 0, 6))),
+        torch.vmap(loss)(logits[:, None], functional.one_hot(labels).float()[:, None]).mean(),
         loss(logits.half().repeat(50_000, 1), labels.repeat(50_000)),
         sum(map(loss, logits.split(1), labels.split(1))) / 6,
     ]
@@ -68,6 +73,31 @@ def test_counts_and_labels_that_would_mislead_are_refused():
         loss(torch.zeros(2), torch.tensor([-1, 1]))
     with pytest.raises(TypeError, match="and then the labels"):
         loss(torch.zeros(2), torch.zeros(2, requires_grad=True))
+
+
+def test_several_labels_and_label_smoothing_are_refused():
+    loss, logits = medoid.balanced_loss([5, 3, 2]), torch.zeros(2, 3)
+    for dtype in (torch.float, torch.long, torch.bool):
+        with pytest.raises(ValueError, match="several labels"):
+            loss(logits, torch.tensor([[0, 0, 1], [1, 1, 0]], dtype=dtype))
+    with pytest.raises(ValueError, match="Remove label_smoothing"):
+        loss(logits, torch.tensor([0, 1]), label_smoothing=0.1)
+
+
+@pytest.mark.parametrize(("width", "encode"), [(1, torch.clone), (2, torch.clone), (2, torch.eye(2).__getitem__)])
+def test_only_training_batches_that_contradict_the_counts_get_a_warning(width, encode, capsys, monkeypatch):
+    labels = (torch.arange(400) < 20).long()
+
+    def warnings(rows, is_training=True):
+        loss = medoid.balanced_loss(labels.bincount())
+        for batch in rows.split(60):
+            loss(torch.zeros(len(batch), width, requires_grad=is_training), encode(labels[batch]))
+        return capsys.readouterr().err.count("sampler")
+
+    monkeypatch.setattr("medoid._label_tally.LabelTally.has_warned", False)
+    balanced = torch.multinomial(1 / labels.bincount()[labels], 1200, True)
+    assert warnings(torch.arange(1200) % 400) == warnings(torch.randint(400, [1200])) == warnings(balanced, False) == 0
+    assert [warnings(balanced), warnings(balanced)] == [1, 0]
 
 
 @pytest.mark.parametrize("shape", [(5, 2), (5, 2, 3), (5, 2, 3, 4), (5,)])
@@ -106,11 +136,12 @@ for x, y in [(single, labels), (both, labels), (both, numpy.eye(2)[labels])]:
     model = keras.Sequential([keras.layers.Dense(x.shape[1], kernel_initializer="identity")])
     model.compile("sgd", medoid.balanced_loss([50, 3]).for_keras)
     print(model.fit(x, y, verbose=0).history["loss"][0])
-for activation, label, remedy in [("softmax", 1, "Remove the last"), (None, 2, "from 0 to 1")]:
+mistakes = [("softmax", 1, "Remove the last"), (None, 2, "from 0 to 1"), (None, [1, 1], "several labels")]
+for activation, label, remedy in mistakes:
     model = keras.Sequential([keras.layers.Dense(2, activation)])
     model.compile("sgd", medoid.balanced_loss([50, 3]).for_keras)
     with pytest.raises(Exception, match=remedy):
-        model.fit(numpy.ones((4, 2)), numpy.full(4, label), verbose=0)
+        model.fit(numpy.ones((4, 2)), numpy.array([label] * 4), verbose=0)
 """
 
 

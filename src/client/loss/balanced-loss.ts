@@ -3,6 +3,7 @@
  * Class weights remove half of a site's imbalance, and logit adjustment (Menon et al., ICLR 2021) removes the rest.
  */
 import { isTfTensor, requireTfEngine, type TfTensor } from '../tf-engine.ts'
+import { LabelTally } from './label-tally.ts'
 import { type BatchValues, checkedCounts, logitRows, shapeOfBatch, targetRows } from './loss-inputs.ts'
 
 /** Logits have the samples on their first axis, and the classes on their last. One logit needs no axis of classes. */
@@ -46,13 +47,14 @@ export function balancedLoss(counts: ArrayLike<number> | TfTensor): BalancedLoss
     offsets: roots.map((root) => Math.max(Math.log(root / largest), lowestOffset)),
   }
   isUsed = true
-  const loss = (labels: TfTensor, logits: TfTensor) => lossTensor(terms, labels, logits)
+  const tally = new LabelTally(sizes)
+  const loss = (labels: TfTensor, logits: TfTensor) => lossTensor(terms, tally, labels, logits)
   const probabilities = (logits: BatchValues): unknown => siteProbabilities(terms, logits)
   return Object.assign(loss, terms, { probabilities }) as BalancedLoss
 }
 
 /** The client has no TensorFlow.js of its own, so it computes the loss and its gradient from plain numbers. */
-function lossTensor(terms: ClassTerms, labels: TfTensor, logits: TfTensor): TfTensor {
+function lossTensor(terms: ClassTerms, tally: LabelTally, labels: TfTensor, logits: TfTensor): TfTensor {
   const targets = targetRows(labels, logits, terms.weights.length)
   const { rows, width } = logitRows(logits, terms.weights.length)
   const samples = rows.map((row, i) => sampleLoss(terms, row, targets[i] as number[]))
@@ -60,6 +62,8 @@ function lossTensor(terms: ClassTerms, labels: TfTensor, logits: TfTensor): TfTe
   const slopes = samples.flatMap(({ gradient }) => gradient.slice(-width))
   const engine = requireTfEngine()
   const gradFunc = (upstream: TfTensor) => {
+    // Only training asks for a gradient. Test data may have other frequencies.
+    tally.add(targets, shapeOfBatch(logits)[0] ?? 1)
     const factor = Number(upstream.dataSync()[0]) / samples.length
     const gradient = Float32Array.from(slopes, (slope) => slope * factor)
     return engine.makeTensor(gradient, shapeOfBatch(logits), 'float32')

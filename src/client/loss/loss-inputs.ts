@@ -62,6 +62,11 @@ export function targetRows(labels: TfTensor, logits: TfTensor, classes: number):
     width === 1 ? [1 - label, label] : Array.from({ length: classes }, (_, i) => Number(i === label))
   const values = valuesOf(labels)
   const rows = values.length === samples ? Array.from(values, rowOf) : inRows(labels, width)
+  if (rows.some((row) => row.filter((value) => value === 1).length > 1))
+    throw refuse(
+      'A sample has several labels, but the balanced loss needs one class for each',
+      'Use a binary cross-entropy, or one balancedLoss([negatives, positives]) for each logit',
+    )
   if (rows.length !== samples || !rows.every((row) => row.length === classes && isDistribution(row)))
     throw refuse(
       'The labels do not fit the logits',
