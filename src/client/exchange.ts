@@ -6,7 +6,7 @@ import { bytesOf } from '../util/typed-array.ts'
 import type { ClientOptions } from './api.ts'
 import { clientError, someOf } from './errors.ts'
 import type { ModelMemory } from './model-memory.ts'
-import { downloadValues, listTensors, type ScriptTensor, sizeOfShape } from './model-tensors.ts'
+import { downloadValues, listTensors, type Naming, type ScriptTensor, sizeOfShape } from './model-tensors.ts'
 import { warn } from './output.ts'
 
 /** The values of some tensors at one time. */
@@ -33,10 +33,10 @@ export class TensorExchange {
       local = [],
       tables = [],
       exact = [],
-      stableNames = false,
-    }: Omit<ClientOptions, 'evaluate' | 'validate'>,
+      ...naming
+    }: Omit<ClientOptions, 'evaluate' | 'validate'> & Naming,
   ) {
-    const tensors = listTensors(model, stableNames)
+    const tensors = listTensors(model, naming)
     const [unfrozen, kept] = [matching(tensors, exchange), matching(tensors, local)]
     const namedTables = matching(tensors, tables)
     const isTrained = (tensor: ScriptTensor) => tensor.role !== 'frozen' || unfrozen.has(tensor)
@@ -46,6 +46,7 @@ export class TensorExchange {
     if (!parameters.some(({ shape }) => sizeOfShape(shape) > 0)) throw nothingToTrain(tensors, kept)
     const exactNames = new Set(exact.flatMap((pattern) => exactMatches(tensors, exchanged, pattern)))
     const tableNames = parameters.filter((one) => one.isTable || namedTables.has(one)).map(({ name }) => name)
+    const hasWrapped = tensors.some(({ isWrapped }) => isWrapped)
     this.description = {
       tensors: exchanged.map(({ name, shape, role }) => ({
         name,
@@ -54,14 +55,14 @@ export class TensorExchange {
         ...(exactNames.has(name) && { exact: true }),
       })),
       ...(tableNames.length > 0 && { tables: tableNames }),
-      ...(frozen.length > 0 && { frozen: frozenDigest(frozen) }),
+      ...((frozen.length > 0 || hasWrapped) && { frozen: frozenDigest(frozen, hasWrapped) }),
       ...([...kept].some(isTrained) && { trainsLocal: true }),
     }
     for (const { name, shape } of exchanged) {
       this.offsets.set(name, this.dimension)
       this.dimension += sizeOfShape(shape)
     }
-    this.#list = () => listTensors(model, stableNames)
+    this.#list = () => listTensors(model, naming)
     this.#shapes = shapesOf(tensors)
     this.#local = new Set(Array.from(kept, ({ name }) => name))
     this.#frozen = fingerprintsOf(frozen)
@@ -159,8 +160,10 @@ const checksumOf = (values: ArrayBufferView) => crc32(bytesOf(values))
 const fingerprintsOf = (tensors: readonly ScriptTensor[]): Fingerprints =>
   new Map(tensors.map(({ name, version, borrow }) => [name, { version, checksum: borrow(checksumOf) }]))
 
-function frozenDigest(tensors: readonly ScriptTensor[]): string {
+/** The swarm signs this digest, so it also marks the order of wrapped weights. */
+function frozenDigest(tensors: readonly ScriptTensor[], hasWrapped: boolean): string {
   const hash = createHash('sha256')
+  if (hasWrapped) hash.update('wrapped weights by layer')
   for (const { name, shape, read } of tensors)
     hash.update(JSON.stringify([name, shape])).update(bytesOf(read()))
   return hash.digest('hex')

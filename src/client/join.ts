@@ -4,12 +4,12 @@ import type { ClientOptions, Swarm } from './api.ts'
 import { DaemonLink } from './daemon-link.ts'
 import { phase } from './environment.ts'
 import { clientError } from './errors.ts'
-import { TensorExchange } from './exchange.ts'
 import { downloadValues, listTensors } from './model-tensors.ts'
 import type { ModelInput } from './model-types.ts'
 import { warnOfOldNode } from './node-version.ts'
 import { isPlainObject } from './plain-object.ts'
 import { SwarmLoop } from './swarm-loop.ts'
+import { openExchange } from './wrapped/open-exchange.ts'
 
 const flagOptions = ['stableNames']
 const functionOptions = ['evaluate', 'validate']
@@ -49,7 +49,7 @@ export async function joinSwarm<Parts = never, Evaluated = never, Validated = ne
   checkOptions(options)
   const { evaluate, validate } = options
   await downloadValues(listTensors(model))
-  const exchange = new TensorExchange(model, options)
+  const exchange = openExchange(model, options)
   const socket = process.env.MEDOID_SOCKET
   const link = socket ? await DaemonLink.open(socket) : new AloneLink()
   const memory = await link.greet({

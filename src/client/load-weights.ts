@@ -4,8 +4,9 @@ import { modelError } from '../model/errors.ts'
 import { decodeVerified } from '../model/files/tensor-checksum.ts'
 import { reasonOf } from '../util/coded-error.ts'
 import { clientError, someOf } from './errors.ts'
-import { listTensors } from './model-tensors.ts'
+import { listTensors, type ScriptTensor } from './model-tensors.ts'
 import type { ModelInput } from './model-types.ts'
+import { warn } from './output.ts'
 
 /**
  * Loads files such as `model.safetensors` into a model that is built like the one that has trained them. Together
@@ -20,9 +21,7 @@ export async function loadWeights<Parts = never>(
 ): Promise<void> {
   const files = await Promise.all(paths.map(readTensors))
   const stored = new Map(files.flat().map((tensor) => [tensor.name, tensor]))
-  const [usual, stable] = [listTensors(model), listTensors(model, true)]
-  const hasStableNames = stable.some(({ name }, i) => stored.has(name) && name !== usual[i]?.name)
-  const tensors = new Map((hasStableNames ? stable : usual).map((tensor) => [tensor.name, tensor]))
+  const tensors = new Map(namedLike(stored, model).map((tensor) => [tensor.name, tensor]))
   const refuse = (reason: string, remedy: string) => clientError({ code: 'CLIENT_BAD_MODEL', reason, remedy })
 
   const unfit = [...stored.values()].filter(
@@ -37,7 +36,22 @@ export async function loadWeights<Parts = never>(
     const remedy = 'Freeze the layers that were frozen in training, or also pass local.safetensors'
     throw refuse(`No file has the tensor ${someOf(missing.map(({ name }) => name))}`, remedy)
   }
+  if (listTensors(model).some(isWrapped) && ![...tensors.values()].some(isWrapped))
+    warn(
+      'The file orders the weights of a wrapped model by their creation. Build or load that model as in training, or they may be swapped.',
+    )
   for (const [name, { values }] of stored) tensors.get(name)?.write((into) => into.set(values))
+}
+
+const isWrapped = (tensor: ScriptTensor) => tensor.isWrapped === true
+
+/** Lists the model's tensors under the kind of names that fits the most stored ones. */
+function namedLike(stored: ReadonlyMap<string, unknown>, model: unknown): ScriptTensor[] {
+  const lists = [false, true].flatMap((inCreationOrder) =>
+    [false, true].map((stableNames) => listTensors(model, { stableNames, inCreationOrder })),
+  )
+  const matches = (tensors: ScriptTensor[]) => tensors.filter(({ name }) => stored.has(name)).length
+  return lists.reduce((best, list) => (matches(list) > matches(best) ? list : best))
 }
 
 async function readTensors(path: string) {

@@ -4,6 +4,7 @@ import type { ShapedArray, TfLayer, TfLayersModel, TfVariable, TfWeight } from '
 import { filledTensor, withValues } from './native-tensors.ts'
 import { isPlainObject } from './plain-object.ts'
 import { downloadTensors, isTfTensor } from './tf-engine.ts'
+import { byCreation, byWrappedLayers } from './wrapped/weight-order.ts'
 
 export type FloatArray = Float32Array | Float64Array
 
@@ -19,12 +20,20 @@ export interface ScriptTensor {
   readonly version: object | undefined
   readonly role: 'parameter' | 'buffer' | 'frozen'
   readonly isTable: boolean
+  /** Whether its name follows the layers of a wrapped model. */
+  readonly isWrapped?: boolean
   /** The caller must not change the result. */
   read(): FloatArray
   /** Like `read`, but the values may be freed when `use` returns. */
   borrow<T>(use: (values: FloatArray) => T): T
   /** Replaces the values by those that `fill` writes. */
   write(fill: (values: FloatArray) => void): void
+}
+
+export interface Naming {
+  readonly stableNames?: boolean | undefined
+  /** Orders the weights of a wrapped model as in swarms and files of earlier releases. */
+  readonly inCreationOrder?: boolean
 }
 
 /** TensorFlow.js updates these statistics in every training, even if their layer is frozen. */
@@ -34,22 +43,27 @@ export const statisticsPattern = /(?:^|[./_])(?:moving_?(?:mean|variance)|runnin
 const maxDepth = 16
 
 /** Returns the tensors as they are now, because a script may replace them. @throws CLIENT_BAD_MODEL */
-export function listTensors(model: unknown, stableNames = false): ScriptTensor[] {
+export function listTensors(model: unknown, naming: Naming = {}): ScriptTensor[] {
   if (!isLayersModel(model) && entriesOf(model) === undefined) throw unknownPart('The model', model)
   const bySource = new Map<object, ScriptTensor>()
-  for (const tensor of tensorsIn(model, [], stableNames)) {
+  for (const tensor of tensorsIn(model, [], naming)) {
     const first = bySource.get(tensor.source)
     if (first === undefined) bySource.set(tensor.source, tensor)
     else first.aliases.push(tensor.name, ...tensor.aliases)
   }
-  return [...bySource.values()]
+  const tensors = [...bySource.values()]
+  // A script's options may still name wrapped weights in the order of their creation.
+  if (tensors.some(({ isWrapped }) => isWrapped))
+    for (const { source, name, aliases } of listTensors(model, { ...naming, inCreationOrder: true }))
+      bySource.get(source)?.aliases.push(name, ...aliases)
+  return tensors
 }
 
 /** Lets the tensors be read, on a backend that needs it. */
 export const downloadValues = (tensors: readonly ScriptTensor[]): Promise<void> =>
   downloadTensors(tensors.map(({ source }) => source))
 
-function tensorsIn(part: unknown, path: readonly string[], stableNames: boolean): ScriptTensor[] {
+function tensorsIn(part: unknown, path: readonly string[], naming: Naming): ScriptTensor[] {
   const name = path.join('.')
   if (isLayersModel(part) || isBuiltLayer(part)) {
     const tensors = layerTensors(
@@ -57,8 +71,9 @@ function tensorsIn(part: unknown, path: readonly string[], stableNames: boolean)
       path,
       [],
       new Set(part.trainableWeights.map((weight) => weight.read())),
+      naming,
     )
-    return stableNames ? numbered(tensors, path) : tensors
+    return naming.stableNames ? numbered(tensors, path) : tensors
   }
   if (isVariable(part) && part.dtype === 'float32')
     return [variableTensor(part, name, [part.name], part.trainable)]
@@ -67,7 +82,7 @@ function tensorsIn(part: unknown, path: readonly string[], stableNames: boolean)
   if (isShapedArray(part)) return [arrayTensor(part, name)]
   const entries = path.length < maxDepth ? entriesOf(part) : undefined
   if (entries === undefined) throw unknownPart(`The model's entry ${name}`, part)
-  return entries.flatMap(([key, entry]) => tensorsIn(entry, [...path, key], stableNames))
+  return entries.flatMap(([key, entry]) => tensorsIn(entry, [...path, key], naming))
 }
 
 /** `kind` is a weight's name within its layer, such as `kernel`. */
@@ -89,26 +104,33 @@ function layerTensors(
   path: readonly string[],
   owners: readonly string[],
   trainable: ReadonlySet<unknown>,
+  naming: Naming,
 ): LayerTensor[] {
   if (isLayersModel(layer))
     return layer.layers.flatMap((inner, i) =>
-      layerTensors(inner, [...path, `${i}`], [...owners, inner.name], trainable),
+      layerTensors(inner, [...path, `${i}`], [...owners, inner.name], trainable, naming),
     )
+  const wrapped = naming.inCreationOrder ? undefined : byWrappedLayers(layer)
+  // The prefix keeps a file with one order from fitting a model with the other.
+  const prefix = wrapped ? 'layer.' : ''
   const counts = new Map<string, number>()
-  // The order of `weights` depends on which are frozen.
-  const weights = layer.weights.toSorted((a, b) => a.id - b.id)
-  return weights.flatMap((weight) => {
+  return (wrapped ?? byCreation(layer)).flatMap((weight) => {
     const variable = weight.read() as TfVariable
     if (variable.dtype !== 'float32') return []
     const kind = kindOf(weight)
     // A bidirectional layer, for example, has two kernels.
     const count = counts.get(kind) ?? 0
     counts.set(kind, count + 1)
-    const ownName = count === 0 ? kind : `${kind}_${count}`
+    const ownName = prefix + (count === 0 ? kind : `${kind}_${count}`)
     const aliases = owners.map((_, i) => [...owners.slice(i), ownName].join('/'))
     const isTrainable = trainable.has(variable) && variable.trainable
     const tensor = variableTensor(variable, [...path, ownName].join('.'), aliases, isTrainable)
-    return { ...tensor, kind, isTable: kind === 'embeddings' }
+    return {
+      ...tensor,
+      kind: prefix + kind,
+      isTable: kind === 'embeddings',
+      isWrapped: wrapped !== undefined,
+    }
   })
 }
 

@@ -177,3 +177,30 @@ test("the client's types accept those of TensorFlow.js", async () => {
   const flags = '--strict --noEmit --skipLibCheck --module nodenext program.mts'
   await run(tsc, flags.split(' '), { cwd: project }).catch(({ stdout }) => assert.fail(stdout))
 })
+
+test('the branches of a wrapped model are not swapped, and earlier swarms and files keep their order', async (t) => {
+  const receive = async (words: string[], frozen: string[] = []) => {
+    const command = nodeCommand(join(project, 'wrapped.mjs'), ...words)
+    const { script, train, end, warnings } = await startScript(t, command, { run: { frozen } })
+    const first = [...(await script.readFirstModel())]
+    const { metrics } = (await train([2, 3])).report
+    await end([2, 3])
+    return { first, metrics, tensors: script.tensors, warnings: warnings() }
+  }
+  const file = join(project, 'earlier.safetensors')
+  const tensors = [
+    { name: '0.kernel', shape: [1, 1], values: Float32Array.of(5) },
+    { name: '0.kernel_1', shape: [1, 1], values: Float32Array.of(7) },
+  ]
+  await writeFile(file, encodeSafetensors({ tensors, metadata: {} }))
+  const built = await receive(['built', file])
+  const loaded = await receive(['loaded'], [built.tensors.script?.frozen ?? ''])
+  for (const { metrics } of [built, loaded]) assert.deepEqual(metrics, { left: 2, right: 3 })
+  assert.deepEqual([loaded.tensors, loaded.warnings], [built.tensors, ''])
+  assert.deepEqual(built.first, [7, 5])
+
+  const earlier = await receive(['built'], ['none'])
+  assert.deepEqual([earlier.metrics, earlier.tensors.script?.frozen], [{ left: 3, right: 2 }, 'none'])
+  assert.equal(earlier.tensors.layout.map(({ name }) => name).join(), '0.kernel,0.kernel_1')
+  assert.match(earlier.warnings, /may be swapped/)
+})
