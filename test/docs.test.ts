@@ -240,7 +240,8 @@ function problemOf(command: string): string | undefined {
   if (program === 'medoid') return problemOfMedoid(words.slice(1))
   if (program === 'node')
     return words.slice(1).find((word) => /[\w-]\/[\w.-]/.test(word) && !existsSync(join(root, word)))
-  if (program !== 'npm' || ['audit', 'ci', 'install', 'outdated', 'pack'].includes(first)) return undefined
+  const ownCommands = ['audit', 'ci', 'install', 'install-scripts', 'outdated', 'pack', 'rebuild']
+  if (program !== 'npm' || ownCommands.includes(first)) return undefined
   const script = first === 'run' ? second : first
   const { scripts } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as { scripts: object }
   if (!(script in scripts)) return `there is no script ${script}`

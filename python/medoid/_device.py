@@ -1,8 +1,7 @@
-"""Tells `medoid doctor` where a script trains."""
+"""Tells medoid where a script trains."""
 
 from __future__ import annotations
 
-import os
 import sys
 from types import ModuleType
 from typing import Any, cast
@@ -23,9 +22,7 @@ def started_backends(torch: ModuleType) -> dict[str, Any]:
 
 
 def with_device(report: Report, model: Model) -> Report:
-    """Adds the field `device` in the trial round of `medoid doctor`."""
-    if os.environ.get("MEDOID_PHASE") != "doctor":
-        return report
+    """Adds the field `device`."""
     devices = {tensor.device for tensor in model.tensors().values()} - {"meta"}
     torch = sys.modules.get("torch")
     # A Flower client hands over NumPy arrays, wherever its model is.

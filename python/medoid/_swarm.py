@@ -217,6 +217,7 @@ class Swarm:
         self.__probe: Probe | None = None
         self.__freeze: BatchNormFreeze | None = None
         self.__code = CodeWatch()
+        self.__has_named_device = False
         if self.__model.has_shapes:
             self.__connect()
 
@@ -528,7 +529,9 @@ class Swarm:
         self.__connection.loaded()
         if kind == "trained":
             self.__store()
-            report = with_device(report, self.__model)
+            if not self.__has_named_device:
+                report = with_device(report, self.__model)
+                self.__has_named_device = True
             if self.__exchange.keeps_weights or (self.__outside is not None and self.__outside.has_found):
                 report["keepsWeights"] = True
             if self.__private is not None and self.__private.optimiser_state.is_fresh:

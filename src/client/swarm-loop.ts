@@ -132,11 +132,10 @@ export class SwarmLoop implements Swarm {
     this.#outside.report(exchange.allTensors())
     const keepsWeights = exchange.keepsWeights || this.#outside.hasFound
     await this.#local.save()
-    const device = phase === 'doctor' ? tfDevice() : undefined
     link.write({
       kind: 'trained',
       ...report,
-      device,
+      device: tfDevice(),
       keepsWeights,
       gradients: memory && recorder?.write(memory),
     })

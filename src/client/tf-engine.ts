@@ -53,7 +53,7 @@ export function requireTfEngine(): TfEngine {
   })
 }
 
-/** Returns where TensorFlow.js computes, for `medoid doctor`. */
+/** Returns where TensorFlow.js computes. */
 export function tfDevice(): string | undefined {
   const engine = findTfEngine()
   if (engine === undefined) return undefined

@@ -53,6 +53,7 @@ export type ModelProblem =
       readonly alone: number
     }
   | { readonly code: 'MODEL_TRAINER_LOST_ROUND'; readonly round: number }
+  | { readonly code: 'MODEL_TRAINER_UNUSED_GPU'; readonly gpu: number; readonly device: string }
   | { readonly code: 'MODEL_TRAINER_REPLACED'; readonly text: string }
   | { readonly code: 'MODEL_TRAINER_IGNORES_MODEL'; readonly round: number }
   | {
@@ -168,6 +169,8 @@ export const modelSentences: Sentences<ModelProblem> = {
   MODEL_TRAINER_UNCHANGED: (p) =>
     `The trainer returned the parameters unchanged in ${(p.steps ?? 0) > p.rounds ? `${p.unchangedSteps} of ${p.steps} steps, in ` : ''}${p.unchanged} of ${p.rounds} rounds. Check that it trains the object that it passed to medoid.join, in every round, and that no callback such as EarlyStopping restores earlier weights. In Python, a Lightning Trainer fits only once. List a site that only evaluates in membership.evaluators.`,
   MODEL_TRAINER_WARNING: (p) => `The trainer warns: ${printable(p.text, 1024)}`,
+  MODEL_TRAINER_UNUSED_GPU: ({ gpu, device }) =>
+    `The script's model is on ${printable(device)}, despite --gpu ${gpu}. That option only selects the GPU that CUDA sees. Move the model there in the script, and check that the NVIDIA driver supports your framework's CUDA version.`,
   MODEL_TRAINER_REPLACED: (p) => printable(p.text, 1024),
   MODEL_TRAINER_IGNORES_MODEL: (p) =>
     `In several rounds up to round ${p.round}, the trainer's results did not depend on the swarm's model, so this member trains alone. Check that the script does not replace that model after receive, for example with a checkpoint, a copy of its own, or a callback such as EarlyStopping that restores weights. If it trains until it converges, train less in a round.`,

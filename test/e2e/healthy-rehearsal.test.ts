@@ -19,7 +19,10 @@ const expectedLines = [
   /^peer(?: \d)? {2}/,
   /^All 4 peers were honest; their models are equal\.$/,
 ]
-const linesOfScripts = [/^To compare with training alone, add --baseline\./]
+const linesOfScripts = [
+  /^To compare with training alone, add --baseline\./,
+  /^peers? [\d, ]+: the script trains on cpu/,
+]
 const linesOfVerdicts = [
   /^Each honest peer now trains alone/,
   /^The swarm .* peer \d/,

@@ -26,8 +26,7 @@ def test_its_generator_gets_a_secret_seed(generator):
 
 
 @pytest.mark.parametrize(("allocated", "device"), [(0, "cpu"), (256, "cpu and mps:0")])
-def test_doctor_learns_that_an_app_has_tensors_there(monkeypatch, allocated, device):
-    monkeypatch.setenv("MEDOID_PHASE", "doctor")
+def test_medoid_learns_that_an_app_has_tensors_there(monkeypatch, allocated, device):
     monkeypatch.setattr(torch.mps, "current_allocated_memory", lambda: allocated)
     arrays = types.SimpleNamespace(tensors=lambda: {"w": types.SimpleNamespace(device="cpu")})
     assert with_device({}, arrays) == {"device": device}

@@ -8,9 +8,9 @@ import { delayBudgetMs } from '../../mesh/adaptive-deadline.ts'
 import type { PeerId } from '../../mesh/mesh.ts'
 import { maxStretch, tolerance } from '../../mesh/patience.ts'
 import type { WaitSettings, WaitTimes } from '../../mesh/waiting/wait-times.ts'
-import { findGraphicsCards } from '../../model/engines/graphics-cards.ts'
 import { startPrivate } from '../../model/private/own-learner.ts'
 import { encodeFeatureStatistics } from '../../model/trainer/feature-statistics.ts'
+import { findUnusedGpu } from '../../model/trainer/script-device.ts'
 import { startTrainer, type Trainer } from '../../model/trainer/trainer.ts'
 import { memberCount } from '../../peer/membership/roster.ts'
 import { planRun } from '../../privacy/spending.ts'
@@ -106,11 +106,10 @@ export function reportRound(
 ): void {
   const { device, dimension, warnings } = trainer
   const model = `${dimension.toLocaleString('en')} numbers are exchanged`
-  const card =
-    device === 'cpu' ? findGraphicsCards().find(({ obstacle }) => obstacle === undefined) : undefined
+  const card = findUnusedGpu(device)
   if (device === undefined) say('ok', `${model}; the script does not name the device of its model`)
   else if (card === undefined) say('ok', `${model}; the model is on the device ${printable(device)}`)
-  else say('warning', `${model}; the model is on the device cpu, although this machine has ${card.name}`)
+  else say('warning', `${model}; the model is on the device cpu, although this machine has ${card}`)
   const samples = trainer.size() > 0 ? `, for ${trainer.size()} samples` : ''
   say('ok', `a round takes ${formatMs(ms)}${samples}`)
   for (const { message } of warnings.all) say('warning', message)

@@ -1,6 +1,7 @@
 /** Reads the logs of a rehearsal's members. It selects the lines for the user, and finds out why a member failed. */
 
 import * as z from 'zod'
+import { deviceLineStart } from '../../model/trainer/script-device.ts'
 import { printable } from '../../util/coded-error.ts'
 import { asStaged } from '../../util/format.ts'
 import type { RehearsalMember } from './members.ts'
@@ -38,8 +39,8 @@ interface MemberLog {
 export class MemberLogs {
   readonly #members: readonly Named[]
   readonly #logs = new Map<number, MemberLog>()
-  /** The warnings that have not been shown yet, each with the numbers of the members that logged it. */
-  readonly #warnings = new Map<string, number[]>()
+  /** The warnings and devices that have not been shown yet, each with the numbers of the members that logged it. */
+  readonly #notices = new Map<string, number[]>()
   readonly #seen = new Set<string>()
 
   constructor(members: readonly Named[]) {
@@ -57,6 +58,7 @@ export class MemberLogs {
     const { level, time: _, msg, code, restartsInMs, times: _times, ...fields } = entry
     if (msg === 'trained') failures.length = 0
     if (level === 'info' && msg.startsWith('trainer: ')) output.push(msg.slice('trainer: '.length))
+    if (msg.startsWith(deviceLineStart)) this.#addNotice(number, this.#readable(msg), `${number} ${msg}`)
     if (level !== 'warn' && level !== 'error') return
     // Honest members may finish without an attacker, which then misses them. They report a real problem themselves.
     if (attack !== undefined && (code === 'DAEMON_STALLED' || code === 'DAEMON_UNPROVEN_ROUND')) return
@@ -72,7 +74,7 @@ export class MemberLogs {
     // A fault of a member is one piece of news, however many members see it, and however often.
     const topic =
       code !== undefined && fields.peer !== undefined ? `${code} ${fields.peer}` : `${number} ${text}`
-    this.#addWarning(number, `${level === 'warn' ? 'warning' : 'error'}: ${text}`, topic)
+    this.#addNotice(number, `${level === 'warn' ? 'warning' : 'error'}: ${text}`, topic)
   }
 
   /**
@@ -85,12 +87,12 @@ export class MemberLogs {
         .output.splice(0)
         .map((line) => `${name} | ${line}`),
     )
-    const warnings = [...this.#warnings].map(([text, numbers]) => {
+    const notices = [...this.#notices].map(([text, numbers]) => {
       const who = numbers.sort((a, b) => a - b).join(', ')
       return `${numbers.length === 1 ? 'peer' : 'peers'} ${who}: ${text}`
     })
-    this.#warnings.clear()
-    return [...output, ...warnings]
+    this.#notices.clear()
+    return [...output, ...notices]
   }
 
   /** Returns the error with which the member's daemon ended; empty if it printed none. */
@@ -103,12 +105,12 @@ export class MemberLogs {
     return this.#logOf(number).failures
   }
 
-  #addWarning(number: number, text: string, topic: string): void {
-    const waiting = this.#warnings.get(text)
+  #addNotice(number: number, text: string, topic: string): void {
+    const waiting = this.#notices.get(text)
     if (waiting?.includes(number) ?? this.#seen.has(topic)) return
     if (this.#seen.size >= maxRemembered) this.#seen.clear()
     this.#seen.add(topic)
-    this.#warnings.set(text, [...(waiting ?? []), number])
+    this.#notices.set(text, [...(waiting ?? []), number])
   }
 
   /** Replaces peer ids with the members' names. */

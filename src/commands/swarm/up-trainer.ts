@@ -32,7 +32,8 @@ import { commandError } from '../shared/errors.ts'
 import { type ChoiceOptions, chooseStateDirectory, readFoundedRuns } from './choose-state-directory.ts'
 import { awaitsScript, type FoundingModel, foundingModel } from './founding-model.ts'
 
-export interface TrainerFlags extends Pick<TrainerOptions, 'command' | 'timeoutMs' | 'log' | 'signal'> {
+export interface TrainerFlags
+  extends Pick<TrainerOptions, 'command' | 'timeoutMs' | 'gpu' | 'log' | 'signal'> {
   /** The state directory. It must exist. */
   readonly data: string
   readonly dataset: string | undefined

@@ -61,6 +61,7 @@ export interface UpFlags extends ContinueFlags, NetworkFlags, PrivacyFlags {
   readonly from?: string
   readonly name?: string
   readonly dataset?: string
+  readonly gpu?: number
   readonly commonTest?: string
   readonly calibration?: boolean
   /** Whether to train alone after the run, for comparison. @default if that is cheap, or if the script validates */
@@ -154,7 +155,7 @@ export async function up(words: UpFlags, context: UpContext): Promise<DaemonRepo
     const run =
       command === undefined
         ? { origin }
-        : await prepareScript(origin, { ...script, command, onWarning: watch.warn })
+        : await prepareScript(origin, { ...script, command, gpu: flags.gpu, onWarning: watch.warn })
     // The report's folder may be the state directory, or one that a founder's script creates.
     await checkOutputFile(flags.report)
     return await daemon({

@@ -36,6 +36,8 @@ export interface TrainerOptions
    * @default one second
    */
   readonly pauseMs?: number | undefined
+  /** The GPU that the user has selected. A script that trains elsewhere gets a warning. */
+  readonly gpu?: number | undefined
   readonly log: Log
   /** Aborting this signal rejects pending calls with the signal's reason. A started script runs until `close`. */
   readonly signal?: AbortSignal | undefined

@@ -28,6 +28,7 @@ import { ConstraintWatch } from './constraint-watch.ts'
 import { CurrentModel } from './current-model.ts'
 import type { FeatureStatistics } from './feature-statistics.ts'
 import type { ScriptPrivacy, TrainerReport } from './messages.ts'
+import { ScriptDevice } from './script-device.ts'
 import { ScriptGradients } from './script-gradients.ts'
 import { ScriptSupervisor, type TrainerOptions } from './script-supervisor.ts'
 import { firstModelDigest } from './script-tensors.ts'
@@ -57,7 +58,7 @@ export async function startTrainer(options: TrainerOptions): Promise<Trainer> {
     await supervisor.end(async () => undefined)
     throw error
   })
-  return new Trainer(script, model, supervisor, options.log)
+  return new Trainer(script, model, supervisor, options.log, options.gpu)
 }
 
 interface TrainingOptions extends GradientOptions {
@@ -88,6 +89,7 @@ export class Trainer implements ExternalLearner {
   readonly wantsToEnd: Promise<void>
   readonly #supervisor: ScriptSupervisor
   readonly #log: Log
+  readonly #device: ScriptDevice
   /** Whether the script can measure the model. */
   readonly evaluates: boolean
   /** Whether the script trains tensors that it keeps at this member. */
@@ -127,7 +129,13 @@ export class Trainer implements ExternalLearner {
   /** The gradients that `descend` has returned. */
   readonly #late = new WeakSet<Float32Array>()
 
-  constructor(script: TrainerScript, model: Float32Array, supervisor: ScriptSupervisor, log: Log) {
+  constructor(
+    script: TrainerScript,
+    model: Float32Array,
+    supervisor: ScriptSupervisor,
+    log: Log,
+    gpu?: number,
+  ) {
     this.tables = script.tensors.tables
     this.layout = script.tensors.layout
     this.dimension = script.tensors.dimension
@@ -135,6 +143,7 @@ export class Trainer implements ExternalLearner {
     this.firstModel = firstModelDigest(script.tensors, model)
     this.facts = script.facts
     this.warnings = supervisor.warnings
+    this.#device = new ScriptDevice(gpu, log, this.warnings)
     this.isPrivate = script.privateRecords !== undefined
     this.privateRecords = script.privateRecords
     this.evaluates = script.evaluates
@@ -335,6 +344,7 @@ export class Trainer implements ExternalLearner {
         this.#steadySamples === undefined || this.#steadySamples === samples ? samples : null
     this.#log.debug('trained', { step, samples, metrics: JSON.stringify(metrics) })
     this.onTrained?.(round, metrics)
+    this.#device.observe(report.device)
     this.warnings.addStep(hasMoved, round)
     this.warnings.addReport(report, round)
     this.#usage.add(report, 'training')
@@ -370,9 +380,9 @@ export class Trainer implements ExternalLearner {
     return this.#usage.usage
   }
 
-  /** Where the model was in the last training, if the script has said so. */
+  /** Where the script trains, if it has said so. */
   get device(): string | undefined {
-    return this.#lastReport.device
+    return this.#device.name
   }
 
   /** The `samples` that every training has had; null if they varied, and undefined before the first. */

@@ -1,0 +1,44 @@
+/** Reports the device on which a script trains. A script that finds no working GPU usually falls back to the CPU. */
+import { printable } from '../../util/coded-error.ts'
+import type { Log } from '../../util/log.ts'
+import { findGraphicsCards } from '../engines/graphics-cards.ts'
+import { modelError } from '../errors.ts'
+import type { ScriptWarnings } from './script-warnings.ts'
+
+/** A rehearsal knows the log's line by these first words. */
+export const deviceLineStart = 'the script trains on '
+
+export class ScriptDevice {
+  readonly #gpu: number | undefined
+  readonly #log: Log
+  readonly #warnings: ScriptWarnings
+  #name: string | undefined
+
+  /** @param gpu the value of `--gpu` */
+  constructor(gpu: number | undefined, log: Log, warnings: ScriptWarnings) {
+    this.#gpu = gpu
+    this.#log = log
+    this.#warnings = warnings
+  }
+
+  get name(): string | undefined {
+    return this.#name
+  }
+
+  /** Takes the device of a training. It can change when the script restarts. */
+  observe(device: string | undefined): void {
+    if (!device || device === this.#name) return
+    this.#name = device
+    const unused = findUnusedGpu(device)
+    this.#log.info(
+      deviceLineStart + printable(device) + (unused ? `, although this machine has ${unused}` : ''),
+    )
+    // WebGPU chooses its GPU itself.
+    if (this.#gpu !== undefined && !/\b(?:cuda|gpu)\b/i.test(device))
+      this.#warnings.add(modelError({ code: 'MODEL_TRAINER_UNUSED_GPU', gpu: this.#gpu, device }))
+  }
+}
+
+/** Returns the name of a GPU that is ready, if the script trains on the CPU. */
+export const findUnusedGpu = (device: string | undefined): string | undefined =>
+  device === 'cpu' ? findGraphicsCards().find(({ obstacle }) => obstacle === undefined)?.name : undefined
