@@ -5,7 +5,6 @@
 import type { Mesh } from '../../mesh/mesh.ts'
 import type { AnnouncedSkips } from '../../mesh/waiting/round-waiting.ts'
 import type { Greeter } from '../../peer/messages/greeter.ts'
-import { commitTags } from '../../protocols/local-steps/commitments/commitment-messages.ts'
 import type { RecoveryRules } from '../recovery/recovery-rules.ts'
 
 interface Hellos {
@@ -16,12 +15,12 @@ interface Hellos {
 export function announcedSkips(mesh: Pick<Mesh, 'blame'>, { greeter, rules }: Hellos): AnnouncedSkips {
   return {
     of: (step) => [...greeter.states.keys()].filter((peer) => rules.firstStepOf(peer) > step),
-    refute(peer, step) {
+    refute(peer, tag) {
+      const { step } = tag
       const hello = greeter.states.get(peer)
       if (hello === undefined) return
       // After another restart, an honest member may take part earlier than it has said. It then greets anew.
-      if (hello.isGreeted && hello.from > step)
-        mesh.blame({ peer, kind: 'AGREEMENT_FALSE_SKIP', tag: { ...commitTags, step } })
+      if (hello.isGreeted && hello.from > step) mesh.blame({ peer, kind: 'AGREEMENT_FALSE_SKIP', tag })
       hello.from = Math.min(hello.from, step)
       rules.cancelSkip(peer, step)
       greeter.onChange()

@@ -1,5 +1,5 @@
 /** What the rounds with commitments get from the process that runs them, and what they tell it. */
-import type { Milliseconds, PeerId, Step } from '../mesh.ts'
+import type { Milliseconds, PeerId, Step, Tag } from '../mesh.ts'
 import type { WorkStatement } from './member-table.ts'
 import type { RoundWait, Wait } from './round-wait.ts'
 import type { LimitWishes, WaitSettings } from './wait-times.ts'
@@ -9,8 +9,8 @@ import type { WorkTimer } from './work-timer.ts'
 export interface AnnouncedSkips {
   /** Returns the members that skip `step`. */
   of(step: Step): readonly PeerId[]
-  /** Call this if `peer` has committed in `step`, provably after it said that it skips that step. */
-  refute(peer: PeerId, step: Step): void
+  /** Call this if `peer` has committed under `tag`, provably after it said that it skips that step. */
+  refute(peer: PeerId, tag: Tag): void
 }
 
 export interface RoundWaiting {

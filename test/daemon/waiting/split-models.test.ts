@@ -9,7 +9,7 @@ function memberWith(weights: readonly number[]) {
   const roster = () => ({ members, f: 1 })
   const models = new SplitModels({ roster, warn: ({ message }) => warnings.push(message) })
   for (const [i, weight] of weights.entries())
-    models.addRound({ step: i + 1, parameters: Float32Array.of(weight) })
+    models.addRound({ step: i + 1, parameters: Float32Array.of(weight), gradient: undefined })
   return { models, warnings }
 }
 
@@ -26,7 +26,7 @@ test('a member warns once, when more than f members have had other models for th
   models.hear('c', fingerprintsOf([1, 8, 9]))
   models.hear('b', fingerprintsOf([1, 8, 9, 10]))
   assert.equal(warnings.length, 0)
-  models.addRound({ step: 4, parameters: Float32Array.of(4) })
+  models.addRound({ step: 4, parameters: Float32Array.of(4), gradient: undefined })
   models.hear('c', fingerprintsOf([1, 8, 9, 10]))
   assert.equal(warnings.length, 1)
   assert.match(warnings.join(), /another model than b, d\./)

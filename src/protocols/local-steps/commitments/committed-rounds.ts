@@ -80,7 +80,7 @@ export class CommittedRounds implements RoundExchange {
       },
       onChange: () => this.#alarm.ringSoon(),
       onWait: (wait, tag) => this.#report(wait, tag),
-      onFalseSkip: (peer, step) => waiting.skips?.refute(peer, step),
+      onFalseSkip: (peer, step) => waiting.skips?.refute(peer, { ...commitTags, step }),
       fail: (error) => failure.abort(error),
       signal,
     }

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { parseAgreementRule } from '../../../../src/agreement/rule.ts'
+import type { Tag } from '../../../../src/mesh/mesh.ts'
 import { WorkTimer } from '../../../../src/mesh/waiting/work-timer.ts'
 import { encodeList } from '../../../../src/protocols/local-steps/commitments/commitment-messages.ts'
 import { updateWindow } from '../../../../src/protocols/local-steps/positions.ts'
@@ -80,7 +81,8 @@ test("a member that has lost its connection is awaited for two rounds' time", as
 })
 
 test('statements count only for the other members', async () => {
-  const statementOf = (peer: string) => (peer === a ? assert.fail('it has read its own statement') : 'skips')
+  const statementOf = (peer: string): 'skips' =>
+    peer === a ? assert.fail('it has read its own statement') : 'skips'
   const { begin, latest } = await scriptedRounds({ waiting: { statementOf } })
   await begin()
   assert.deepEqual(latest.wait?.peers, [])
@@ -286,7 +288,7 @@ test('a commitment refutes a skip only if it must be younger than the hello', as
   const refuted: number[] = []
   const refutedAfterHelloIn = async (helloStep: number) => {
     let skipping: string[] = []
-    const skips = { of: () => skipping, refute: (_: string, step: number) => refuted.push(step) }
+    const skips = { of: () => skipping, refute: (_: string, { step }: Tag) => refuted.push(step) }
     const { complete } = await scriptedRounds({ waiting: { skips } })
     for (const step of [1, 2, 3, 4, 5]) {
       if (step === helloStep) skipping = [d]
