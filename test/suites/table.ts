@@ -218,5 +218,6 @@ export const table: readonly Row[] = [
   row('manual', 'mixed', 'node "$@" CLONE', { 'test/e2e/releases/mixed-members.ts': 240 }),
   row('manual', 'five-sites', 'test/tensorflow/run "$@"', { 'test/tensorflow/five-sites.ts': 120 }),
   row('manual', 'upnp', 'npm run test:upnp', { 'test/hosts/upnp.ts': 60 }),
+  row('manual', 'restarts', 'node "$@"', { 'test/recovery/real-restarts.ts': 150 }),
   row('manual', 'processes', 'npm run test:recovery:processes', { 'test/recovery/real-processes.ts': 600 }),
 ]
