@@ -9,9 +9,9 @@ import { deadlineMs, simulateDaemons, underLearn, type VirtualSwarm } from '../v
 import { classifier, dimension } from './classifier.ts'
 import { shortOrFull } from './length.ts'
 
-const { saveEverySteps, savedStep, cutStep, nextBlock, steps } = shortOrFull(
-  { saveEverySteps: 4, savedStep: 4, cutStep: 7, nextBlock: 9, steps: 12 },
-  { saveEverySteps: 100, savedStep: 200, cutStep: 255, nextBlock: 257, steps: 300 },
+const { saveEverySteps, savedStep, cutStep, nextStep, steps } = shortOrFull(
+  { saveEverySteps: 4, savedStep: 4, cutStep: 7, nextStep: 8, steps: 12 },
+  { saveEverySteps: 100, savedStep: 200, cutStep: 255, nextStep: 256, steps: 300 },
 )
 
 async function gather(swarm: VirtualSwarm, lastStep: number, attack?: string): Promise<void> {
@@ -20,6 +20,7 @@ async function gather(swarm: VirtualSwarm, lastStep: number, attack?: string): P
     { model: dimension, saveEverySteps, training: { steps: lastStep }, evaluation: { everySteps: 0 } },
     attack,
   )
+  for (const { disk } of swarm.machines) disk.savesRounds = false
 }
 
 async function killAll(swarm: VirtualSwarm): Promise<void> {
@@ -33,7 +34,7 @@ async function finalAccuracy(swarm: VirtualSwarm): Promise<number> {
 }
 
 for (const attack of [undefined, 'sign-flip', 'equivocate', 'silent'])
-  test(`all members go on in the next block with their saved models (${attack ?? 'no attacker'})`, async (t) => {
+  test(`after short rounds, all members go on in the next round with their saved models (${attack ?? 'no attacker'})`, async (t) => {
     let accuracy = 0
     await simulateDaemons(3, async (swarm) => {
       await gather(swarm, steps, attack)
@@ -43,7 +44,7 @@ for (const attack of [undefined, 'sign-flip', 'equivocate', 'silent'])
         swarm.at(position).start()
       }
       accuracy = await finalAccuracy(swarm)
-      const resumed = swarm.honest.filter(({ life }) => life.gradients[0]?.step === nextBlock)
+      const resumed = swarm.honest.filter(({ life }) => life.gradients[0]?.step === nextStep)
       // n - f members do not wait for the last one, which then takes over their model.
       assert.ok(resumed.length >= swarm.honest.length - 1)
       // Equivocation can leave honest members with two models of that step, and f + 1 members can attest either.
@@ -52,7 +53,7 @@ for (const attack of [undefined, 'sign-flip', 'equivocate', 'silent'])
       for (const { life } of resumed) assert.ok(saved.has(`${life.gradients[0]?.model}`))
     })
     await simulateDaemons(3, async (swarm) => {
-      await gather(swarm, steps - (nextBlock - savedStep), attack)
+      await gather(swarm, steps - (nextStep - savedStep), attack)
       const undisturbed = await finalAccuracy(swarm)
       t.diagnostic(`accuracy ${accuracy}; without the power cut and the lost steps ${undisturbed}`)
       assert.ok(accuracy > undisturbed - shortOrFull(0.05, 0.01))
@@ -70,8 +71,8 @@ test('two members wait and skip nothing, three go on, and the fourth returns lat
       assert.match(swarm.at(0).life.log, new RegExp(`DAEMON_STALLED .*${id}`))
     swarm.at(2).start()
     await swarm.learnTogether(three, 2 * deadlineMs)
-    for (const { life } of three) assert.equal(life.gradients[0]?.step, nextBlock)
-    await swarm.until(() => swarm.at(0).step >= nextBlock + shortOrFull(6, 100))
+    for (const { life } of three) assert.equal(life.gradients[0]?.step, nextStep)
+    await swarm.until(() => swarm.at(0).step >= nextStep + shortOrFull(6, 100))
     for (const machine of swarm.machines) machine.gradientMs = 500
     const { step } = swarm.at(0)
     swarm.at(3).start()

@@ -159,7 +159,7 @@ test('each damaged file is made up for, or named together with a command', () =>
     { cheapCrypto: false },
   ))
 
-test('a member that cannot reserve a block publishes nothing of it, and returns when there is room', () =>
+test('a member that cannot reserve a round publishes nothing of it, and returns when there is room', () =>
   simulateDaemons(16, async (swarm) => {
     await swarm.learnTogether(await swarm.gather({ training: { steps: 12 } }))
     const machine = swarm.at(3)
@@ -167,7 +167,7 @@ test('a member that cannot reserve a block publishes nothing of it, and returns 
       if (operation === 'write') throw systemError('ENOSPC', name)
     }
     await swarm.until(() => machine.life.outcome)
-    assert.deepEqual([machine.life.outcome, machine.step], ['DAEMON_CANNOT_RECORD', block])
+    assert.deepEqual([machine.life.outcome, machine.step], ['DAEMON_CANNOT_RECORD', 1])
     machine.disk.beforeOperation = () => {}
     machine.start()
     await assertReturn(swarm, machine)

@@ -13,6 +13,7 @@ const checkpoint = 'checkpoint.safetensors'
 async function gather(swarm: VirtualSwarm, settings: SwarmInput = {}) {
   const machines = await swarm.gather(settings)
   for (const machine of machines) machine.gradientMs = 1_000
+  for (const { disk } of machines) disk.savesRounds = false
   return machines as [Machine, Machine, Machine, Machine]
 }
 

@@ -16,6 +16,7 @@ for (const hasCheckpoint of [true, false])
     simulateDaemons(1, async (swarm) => {
       swarm.createLearner = () => quadraticLearner({ center, schedule: { kind: 'constant', rate: 0.5 } })
       const machines = await swarm.gather({ model: center.length })
+      for (const { disk } of machines) disk.savesRounds = false
       const [early, late] = [machines.slice(0, 3), swarm.at(3)]
       for (const machine of machines) machine.gradientMs = 1_000
       await swarm.until(() => machines.every(({ step }) => step >= 12))

@@ -193,12 +193,8 @@ test('an honest site with twenty times the data causes no warning, also in its f
     for (const { life } of machines) assert.doesNotMatch(life.log, /warn +PEER_(SLOW|LONG)/)
   }))
 
-// Two different members are more than f, and neither may sign in a round that it has reserved before its restart.
-for (const { restarted, lost } of [
-  { restarted: [3, 3], lost: 0 },
-  { restarted: [2, 3], lost: 1 },
-])
-  test(`short restarts of the members ${restarted.join(' and ')} within one round cost ${lost === 0 ? 'no' : 'only that'} round`, () =>
+for (const restarted of [[3, 3], [2, 3]])
+  test(`short restarts of the members ${restarted.join(' and ')} within one round cost no round`, () =>
     play(async (swarm) => {
       const [first] = await gather(swarm, Array(4).fill(30_000), () => ({ training: { steps: 6 } }))
       await trains(swarm, first, 4)
@@ -210,7 +206,7 @@ for (const { restarted, lost } of [
       }
       await swarm.finish()
       const { lostSteps = 0, unobservedSteps = 0 } = first.status?.record ?? assert.fail()
-      assert.equal(lostSteps + unobservedSteps, lost)
+      assert.equal(lostSteps + unobservedSteps, 0)
     }))
 
 for (const [n, f] of [

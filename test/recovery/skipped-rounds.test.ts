@@ -1,4 +1,4 @@
-/** What a restart of more than f members costs, and which models and round numbers users see afterwards. */
+/** What a restart of more than f members costs without saved rounds, and which models and round numbers users see afterwards. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { conclusionLines } from '../../src/commands/shared/peer-lines.ts'
@@ -11,14 +11,20 @@ import { simulateDaemons, type VirtualSwarm } from '../virtual/swarm.ts'
 const steps = 8
 const quantised = maxExactParameters + 1
 
-/** Runs a swarm in which f + 1 members are killed while they train for `round`, and return once it has stalled. */
+/** Runs a swarm in which f + 1 members are killed once they have reserved `round`, and return once it has stalled. */
 async function restartIn(swarm: VirtualSwarm, round: number, settings: SwarmInput = {}): Promise<void> {
   const { f = 0 } = settings
   const machines = await swarm.gather({ n: 2, f, training: { steps }, ...settings })
   const away = machines.slice(-(f + 1))
+  for (const { disk } of machines) disk.savesRounds = false
   for (const machine of machines) machine.gradientMs = 1000
   await swarm.until(() => away.every(({ life }) => life.gradients.length === round))
-  for (const machine of away) machine.kill()
+  for (const machine of away)
+    machine.disk.beforeOperation = () => {
+      const floor = `${machine.disk.backUp().get('floor.json')}`
+      if (machine.lives.length === 1 && JSON.parse(floor).floor === round) machine.kill()
+    }
+  await swarm.until(() => away.every(({ life }) => life.outcome))
   // Without deadlines, a swarm reports no stall.
   if (settings.synchrony?.policy !== 'quorum') await swarm.until(() => swarm.at(0).status?.stalled)
   for (const machine of away) machine.start()

@@ -1,4 +1,4 @@
-/** The model from which members resume, counted in rounds, and what they say about rounds that it lacks. */
+/** The model from which members resume without saved rounds, counted in rounds, and what they say about rounds that it lacks. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { conclusionLines } from '../../src/commands/shared/peer-lines.ts'
@@ -18,6 +18,7 @@ async function gather(swarm: VirtualSwarm, settings: SwarmInput & { model: numbe
   swarm.observer = watchForLostTraining(swarm, settings.f ?? 1, () => {}, roundLength)
   const machines = await swarm.gather(settings)
   for (const machine of machines) machine.gradientMs = 1_500
+  for (const { disk } of machines) disk.savesRounds = false
   return machines
 }
 
@@ -70,13 +71,24 @@ for (const [encoding, model] of Object.entries(encodings))
       await untilTraining(swarm, 7)
       for (const machine of machines.slice(2)) machine.kill()
       for (const machine of machines.slice(2)) machine.start()
-      await untilTraining(swarm, 10)
-      // One of the two may return a round before the other.
-      assert.equal(Math.min(...machines.slice(2).map(resumedFrom)), 6)
+      await untilTraining(swarm, 8)
+      assert.deepEqual(machines.slice(2).map(resumedFrom), [6, 6])
       const [first, ...others] = machines.map(({ life }) => life.gradients.at(-1)?.model)
       for (const other of others) assert.deepEqual(other, first)
-      assert.equal(roundsIn(first), 1 + Math.max(...machines.slice(2).map(resumedFrom)))
+      assert.equal(roundsIn(first), 7)
     }))
+
+test('after three of four crash with old checkpoints, the fourth does not train on from its own model', () =>
+  simulateDaemons(1, async (swarm) => {
+    const machines = await gather(swarm, { model: encodings.exact, saveEverySteps: 2 })
+    await untilTraining(swarm, 4)
+    for (const machine of machines.slice(1)) machine.kill()
+    for (const machine of machines.slice(1)) machine.start()
+    await untilTraining(swarm, 5)
+    const [first, ...others] = machines.map(({ life }) => life.gradients.at(-1)?.model)
+    for (const other of others) assert.deepEqual(other, first)
+    for (const { life } of machines) assert.match(life.log, /DAEMON_ROUNDS_LOST/)
+  }))
 
 test('a transferred model survives a power cut of all, although no checkpoint has been due since', () =>
   simulateDaemons(1, async (swarm) => {

@@ -20,6 +20,8 @@ export class VirtualDisk {
   syncsDirectory = true
   /** If false, the disk ignores syncs of files to which bytes were appended. */
   syncsAppends = true
+  /** If false, the disk has no room for a saved round, so that restarts take the way of very short rounds. */
+  savesRounds = true
   /** The number of renames that power cuts have undone. */
   lostRenames = 0
   #files = new Map<string, File>()
@@ -82,6 +84,7 @@ export class VirtualDisk {
     link: (from: string, to: string) =>
       this.#operate('link', to, () => this.#files.set(basename(to), this.#file(from))),
     open: async (path: string, flags?: string) => {
+      if (flags === 'w' && !this.savesRounds && path.includes('medoid-round')) throw systemError('ENOSPC', path)
       if (flags === 'w')
         await this.#operate('create', path, () =>
           this.#files.set(basename(path), { content: Buffer.of(), synced: Buffer.of() }),

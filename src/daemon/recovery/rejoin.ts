@@ -5,7 +5,7 @@
  */
 
 import type { Step } from '../../mesh/mesh.ts'
-import type { ResumedRound } from '../../protocols/local-steps/returning/saved-round.ts'
+import type { ResumedRound } from '../../protocols/saved-round.ts'
 import type { EntryRequest } from './entry-round.ts'
 import type { Attestation, StepModel } from './model-source.ts'
 import type { ResumeOptions, Resumption } from './resume-model.ts'
@@ -73,6 +73,10 @@ export async function rejoin(
     // A member that has finished keeps its result. It only repeats the last step to help the others.
     const model = own.step < steps ? resumption.model : own
     const isBehind = isUnderWay || Math.min(model.step, steps - 1) >= step
+    // Too few members hold the model before this round, but those would train from it. Once the round is skipped, they
+    // choose a model like all others.
+    const wouldSplit = !isBehind && model.step < step - 1 && resumption.claims.some((claim) => claim.step === step - 1)
+    if (wouldSplit && chooseRound !== undefined && entry.yielded === 0 && step < steps) return undefined
     return { ...resumption, step, model, isBehind, isTransferred: model !== own }
   }
 }

@@ -32,7 +32,7 @@ import { type Log, logLineOf } from '../../util/log.ts'
 import { withChildSignal } from '../../util/signal.ts'
 import { type StoredBytes, storeWithPauses } from '../../util/stored-data.ts'
 import { bytesOf, declareFrozen } from '../../util/typed-array.ts'
-import { savesRounds } from '../cost/predict-cost.ts'
+import { savesRounds, stateBytes } from '../cost/predict-cost.ts'
 import { daemonError } from '../errors.ts'
 import type { KnownSwarm } from '../membership/find-swarm.ts'
 import { type ExactReturns, openExactReturns } from '../recovery/exact-returns.ts'
@@ -222,6 +222,7 @@ export async function openRecovery(
           {
             ...{ ...options, data, run, steps, witnesses, modelStep, log },
             reserved: writtenStep === modelStep ? reserved : undefined,
+            stateBytes: stateBytes(swarm),
             floor: () => reserved?.floor ?? 0,
             hasModelOf: (step) => latest.step === step && !latest.isBlend,
             saveModel: async () => (writtenStep === latest.step && !kept.isUnsaved ? undefined : save()),

@@ -48,7 +48,7 @@ import { PlainRounds } from './plain-rounds.ts'
 import { PublishedPositions } from './positions.ts'
 import { MissedRounds } from './returning/missed-rounds.ts'
 import { OwnBase } from './returning/own-base.ts'
-import type { BegunRound } from './returning/saved-round.ts'
+import type { BegunRound } from '../saved-round.ts'
 import {
   approachOthers,
   exchangePositions,

@@ -11,9 +11,10 @@
  * or earlier starts from the initial model (coarse-positions.ts).
  */
 
+import { updateTags } from '../tags.ts'
 import { type Decoder, decodeDelivery } from '../../mesh/codec.ts'
 import type { FaultKind } from '../../mesh/fault.ts'
-import type { Mesh, PeerId, Step, TagPattern } from '../../mesh/mesh.ts'
+import type { Mesh, PeerId, Step } from '../../mesh/mesh.ts'
 import { sha256, toHex } from '../../util/digest.ts'
 import { lazy } from '../../util/lazy.ts'
 import { abortable } from '../../util/signal.ts'
@@ -23,7 +24,7 @@ import type { Feedback } from './encode-pass.ts'
 import { fetchPosition, positionTags } from './fetch-position.ts'
 import { IdleRounds } from './optimiser/idle-rounds.ts'
 import { PositionRequests } from './position-requests.ts'
-import type { SavedPosition } from './returning/saved-round.ts'
+import type { SavedPosition } from '../saved-round.ts'
 import type { RoundStore } from './round-store.ts'
 import { baseAt, isRebased } from './start-model.ts'
 import { digestPass, updateFaultPass } from './update-passes.ts'
@@ -58,7 +59,7 @@ interface DueUpdate {
   readonly update: Update
 }
 
-export const updateTags = { phase: 'gradient', kind: 'update', round: 0 } as const satisfies TagPattern
+export { updateTags }
 
 /** Number of steps for which the mesh must keep updates. After that, a missing update cannot arrive any more. */
 export const updateWindow = 8

@@ -1,7 +1,7 @@
 /** Lets a restarted member of local steps take a round again without contradicting itself. */
 import type { Mesh, Tag } from '../../../mesh/mesh.ts'
 import { wrapMesh } from '../../../mesh/wrap-mesh.ts'
-import { updateTags } from '../../../protocols/local-steps/positions.ts'
+import { updateTags } from '../../../protocols/tags.ts'
 import { copyBytes } from '../../../util/typed-array.ts'
 import type { NewMessage } from '../resuming/sent-messages.ts'
 import { isConstant } from './publish-reserved.ts'

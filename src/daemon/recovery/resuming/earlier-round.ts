@@ -1,7 +1,7 @@
 /** Takes up the round that an earlier process has saved (saved-rounds.ts). */
 import type { Mesh, Step, Tag } from '../../../mesh/mesh.ts'
 import { formatTag } from '../../../mesh/tag.ts'
-import type { ResumedRound } from '../../../protocols/local-steps/returning/saved-round.ts'
+import type { ResumedRound } from '../../../protocols/saved-round.ts'
 import { stateError } from '../../../state/errors.ts'
 import type { Reservation } from '../../../state/reservation.ts'
 import { restoreEarlierFile } from '../../../state/saved-round/earlier-files.ts'

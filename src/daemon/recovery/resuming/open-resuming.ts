@@ -1,12 +1,10 @@
 /** Connects the parts with which a member of local steps goes on in its round after a restart. */
 import type { Mesh, Milliseconds, Step } from '../../../mesh/mesh.ts'
 import type { Greeter } from '../../../peer/messages/greeter.ts'
-import type { RoundSaver } from '../../../protocols/local-steps/returning/saved-round.ts'
+import type { RoundSaver } from '../../../protocols/saved-round.ts'
 import { removeSavedRound } from '../../../state/saved-round/round-file.ts'
 import type { ResolvedSwarm } from '../../../swarm/resolve-swarm.ts'
 import type { Lifetime } from '../../../util/cleanup.ts'
-import { copyBytesOf } from '../../cost/member-vectors.ts'
-import { stateBytes } from '../../cost/predict-cost.ts'
 import type { MemberHistories } from '../../status/member-history.ts'
 import type { StepModel } from '../model-source.ts'
 import { type MessageStore, publishStored } from '../publishing/publish-stored.ts'
@@ -32,6 +30,8 @@ export interface Resuming extends RoundSaver {
 
 interface ResumingOptions extends EarlierRoundOptions, Omit<SavedRoundsOptions, 'bytes' | 'clock'> {
   readonly swarm: ResolvedSwarm
+  /** The size of the model with the server optimiser's state. */
+  readonly stateBytes: number
   readonly witnesses: Witnesses
   readonly greeter: Pick<Greeter, 'states'>
   readonly histories: MemberHistories
@@ -50,12 +50,12 @@ export async function openResuming(
   } else await earlier.takeUp()
   if (earlier?.stored.untrained) histories.addUntrained(earlier.stored.step, earlier.stored.untrained)
 
-  const bytes = stateBytes(swarm) + mesh.members.length * copyBytesOf(swarm)
+  const bytes = options.stateBytes + mesh.members.length * 4 * swarm.plan.dimension
   const rounds = new SavedRounds({ ...options, bytes, clock: mesh.clock }, earlier?.stored)
   const { beginRound, endExchange, store } = delayingStop(rounds, options, signal)
   cleanup.add(() => rounds.close())
   cleanup.add(() => stop?.release())
-  const maxReplayed = replayableRounds(swarm)
+  const maxReplayed = replayableRounds(options)
   return {
     resumable: earlier && { step: earlier.step, since: earlier.stored.since },
     beginRound,
@@ -72,10 +72,10 @@ export async function openResuming(
 }
 
 /** Returns how many rounds' updates are no larger than a state transfer, and safely within the others' window. */
-function replayableRounds(swarm: ResolvedSwarm): number {
+function replayableRounds({ swarm, stateBytes }: ResumingOptions): number {
   const { protocol, plan, window } = swarm
-  const updateBytes = protocol.describeUpdates?.(plan).bytes ?? copyBytesOf(swarm)
-  return Math.min(window / 2, stateBytes(swarm) / ((plan.n - 1) * updateBytes))
+  const updateBytes = protocol.describeUpdates?.(plan).bytes ?? stateBytes
+  return Math.min(window / 2, stateBytes / ((plan.n - 1) * updateBytes))
 }
 
 /** Holds `stop` from the start of each training until the update is safe. */

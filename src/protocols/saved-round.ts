@@ -1,7 +1,6 @@
 /** What local steps and a daemon tell each other, so that a restarted member goes on in the round that it was in. */
-import type { PeerId, Step } from '../../../mesh/mesh.ts'
-import type { BytesOrFile } from '../../../util/stored-data.ts'
-import type { RoundStore } from '../round-store.ts'
+import type { PeerId, Step } from '../mesh/mesh.ts'
+import type { BytesOrFile, ReservedFile } from '../util/stored-data.ts'
 
 /** All that a member knows of a position, apart from its values. */
 export interface PositionFacts {
@@ -43,5 +42,5 @@ export interface ResumedRound {
   readonly senders: readonly PeerId[]
   /** If present, the others have completed the rounds up to this one, and this member must replay them. */
   readonly missedUntil?: Step | undefined
-  readPositions(reserve: RoundStore['reserve']): Promise<readonly SavedPosition[]>
+  readPositions(reserve: () => Uint8Array | ReservedFile): Promise<readonly SavedPosition[]>
 }
