@@ -87,6 +87,9 @@ export class RunLog {
   }
 
   addMessage(site: number, tag: Tag, payload: Uint8Array): void {
+    // A restarted site sends its saved messages again. Their first time counts.
+    const first = this.message(site, tag)
+    if (first !== undefined && Buffer.compare(first.payload, payload) === 0) return
     this.#messages.set(`${site} ${formatTag(tag)}`, { atMs: this.clock.now(), payload: payload.slice() })
     // With f = 0, a round has no commitments.
     if (tag.kind === (this.consortium.f > 0 ? 'commit' : 'update') && this.#haveTrained.delete(site))
