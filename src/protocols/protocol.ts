@@ -22,9 +22,9 @@ import type { Edition } from '../util/editions/behaviours.ts'
 import type { ParameterInputs, ParameterSet, ParameterValues } from '../util/parameter.ts'
 import type { StoredBytes, Vector } from '../util/stored-data.ts'
 import type { OptimisedRounds } from './local-steps/optimiser/schedule.ts'
-import type { ResumedRound, RoundSaver } from './saved-round.ts'
 import type { ServerOptimiser } from './parse-optimiser.ts'
 import type { ReturnService } from './return-service.ts'
+import type { ResumedRound, RoundSaver } from './saved-round.ts'
 
 /** The settings of a swarm that determine a protocol's guarantee, messages and costs. */
 export interface ProtocolPlan extends AgreementPlan {

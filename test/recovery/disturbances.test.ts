@@ -10,8 +10,9 @@ import { simulateDaemons } from '../virtual/swarm.ts'
 test('a member whose connections are reset for 13 seconds takes part again', (t) =>
   simulateDaemons(1, async (swarm) => {
     const { mock } = t.mock.method(swarm.network, 'connect')
-    await swarm.learnTogether(await swarm.gather())
-    for (const machine of swarm.machines) machine.gradientMs = 200
+    await swarm.gather()
+    await swarm.until(() => swarm.machines.every(({ step }) => step >= 2))
+    for (const machine of swarm.machines) machine.gradientMs = 250
     const victim = swarm.at(2)
     for (let ms = 0; ms < 13_000; ms += await setTimeout(10, 10))
       for (const { result: socket } of mock.calls)

@@ -61,6 +61,8 @@ test('after fifteen restarts among three daemons, all sixty updates count', asyn
       members.map(({ observed }) => observed.trained),
       Array(3).fill(rounds),
     )
-    await new Medoid(['verify', join(data, 'record.json'), join(data, 'model.safetensors')], { cli }).succeeds()
+    await new Medoid(['verify', join(data, 'record.json'), join(data, 'model.safetensors')], {
+      cli,
+    }).succeeds()
   }
 })

@@ -193,7 +193,10 @@ test('an honest site with twenty times the data causes no warning, also in its f
     for (const { life } of machines) assert.doesNotMatch(life.log, /warn +PEER_(SLOW|LONG)/)
   }))
 
-for (const restarted of [[3, 3], [2, 3]])
+for (const restarted of [
+  [3, 3],
+  [2, 3],
+])
   test(`short restarts of the members ${restarted.join(' and ')} within one round cost no round`, () =>
     play(async (swarm) => {
       const [first] = await gather(swarm, Array(4).fill(30_000), () => ({ training: { steps: 6 } }))

@@ -84,7 +84,8 @@ export class VirtualDisk {
     link: (from: string, to: string) =>
       this.#operate('link', to, () => this.#files.set(basename(to), this.#file(from))),
     open: async (path: string, flags?: string) => {
-      if (flags === 'w' && !this.savesRounds && path.includes('medoid-round')) throw systemError('ENOSPC', path)
+      if (flags === 'w' && !this.savesRounds && path.includes('medoid-round'))
+        throw systemError('ENOSPC', path)
       if (flags === 'w')
         await this.#operate('create', path, () =>
           this.#files.set(basename(path), { content: Buffer.of(), synced: Buffer.of() }),

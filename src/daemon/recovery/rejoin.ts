@@ -75,7 +75,8 @@ export async function rejoin(
     const isBehind = isUnderWay || Math.min(model.step, steps - 1) >= step
     // Too few members hold the model before this round, but those would train from it. Once the round is skipped, they
     // choose a model like all others.
-    const wouldSplit = !isBehind && model.step < step - 1 && resumption.claims.some((claim) => claim.step === step - 1)
+    const wouldSplit =
+      !isBehind && model.step < step - 1 && resumption.claims.some((claim) => claim.step === step - 1)
     if (wouldSplit && chooseRound !== undefined && entry.yielded === 0 && step < steps) return undefined
     return { ...resumption, step, model, isBehind, isTransferred: model !== own }
   }

@@ -2,9 +2,9 @@
 
 import type { Step } from '../../mesh/mesh.ts'
 import { withChildSignal } from '../../util/signal.ts'
+import type { ResumedRound } from '../saved-round.ts'
 import { chooseModel, isCoarse } from './coarse-positions.ts'
 import type { MissedRounds } from './returning/missed-rounds.ts'
-import type { ResumedRound } from '../saved-round.ts'
 import { agreeIfDue, approachOthers, type LocalStepsRun, loadModel } from './round.ts'
 
 export interface RoundStart {

@@ -37,6 +37,7 @@ import type { Learner } from '../../model/learner.ts'
 import { stateVectorCount } from '../parse-optimiser.ts'
 import type { RunOptions } from '../protocol.ts'
 import { usesCommitments } from '../protocol.ts'
+import type { BegunRound } from '../saved-round.ts'
 import { diskStore, pausingStore } from './block-store.ts'
 import { catchUp, firstProgress } from './catch-up.ts'
 import { finishCoarseRound, isCoarse } from './coarse-positions.ts'
@@ -48,7 +49,6 @@ import { PlainRounds } from './plain-rounds.ts'
 import { PublishedPositions } from './positions.ts'
 import { MissedRounds } from './returning/missed-rounds.ts'
 import { OwnBase } from './returning/own-base.ts'
-import type { BegunRound } from '../saved-round.ts'
 import {
   approachOthers,
   exchangePositions,

@@ -11,7 +11,6 @@
  * or earlier starts from the initial model (coarse-positions.ts).
  */
 
-import { updateTags } from '../tags.ts'
 import { type Decoder, decodeDelivery } from '../../mesh/codec.ts'
 import type { FaultKind } from '../../mesh/fault.ts'
 import type { Mesh, PeerId, Step } from '../../mesh/mesh.ts'
@@ -19,12 +18,13 @@ import { sha256, toHex } from '../../util/digest.ts'
 import { lazy } from '../../util/lazy.ts'
 import { abortable } from '../../util/signal.ts'
 import { type StoredBytes, storedVector, type Vector } from '../../util/stored-data.ts'
+import type { SavedPosition } from '../saved-round.ts'
+import { updateTags } from '../tags.ts'
 import { CommittedUpdates } from './commitments/committed-updates.ts'
 import type { Feedback } from './encode-pass.ts'
 import { fetchPosition, positionTags } from './fetch-position.ts'
 import { IdleRounds } from './optimiser/idle-rounds.ts'
 import { PositionRequests } from './position-requests.ts'
-import type { SavedPosition } from '../saved-round.ts'
 import type { RoundStore } from './round-store.ts'
 import { baseAt, isRebased } from './start-model.ts'
 import { digestPass, updateFaultPass } from './update-passes.ts'

@@ -2,8 +2,9 @@
  * The training replaces the file of the local tensors, and a rule replaces that of its state. A restarted member that
  * repeats either must find the file as it was, or the round would count twice.
  */
-import { isDamagedTensorFile } from '../../model/files/tensor-checksum.ts'
+
 import { copyFile, link, open, rename, rm, stat } from 'node:fs/promises'
+import { isDamagedTensorFile } from '../../model/files/tensor-checksum.ts'
 import { syncDirectory, unlessAbsent } from '../../util/write-file.ts'
 import { findLocalTensors } from '../local-tensors.ts'
 import { ruleStatePath } from '../rule-state-file.ts'

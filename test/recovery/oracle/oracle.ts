@@ -44,6 +44,7 @@ const restartMs = 300
 export async function play(setup: Setup, prepare: (stage: Stage) => void = () => {}): Promise<Outcome> {
   const outcome = Promise.withResolvers<Outcome>()
   await simulateDaemons(1, async (swarm) => {
+    swarm.network.bytesPerMs = setup.bytesPerMs ?? Number.POSITIVE_INFINITY
     using patches = new DisposableStack()
     const stage: Stage = { swarm, patches, onTraining() {}, mayEndWith: () => false, isHeld: () => false }
     const learners = await addSites(setup, stage)

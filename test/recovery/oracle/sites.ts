@@ -21,6 +21,8 @@ export interface Setup {
   /** The sites that crash together. The points are those of the first. */
   readonly victims: readonly number[]
   readonly isQuantised?: boolean
+  /** The upload rate of each site. @default unlimited */
+  readonly bytesPerMs?: number
   readonly streams?: boolean
   readonly hasLocalTensors?: boolean
   readonly isPrivate?: boolean
