@@ -1,7 +1,7 @@
 /** Sites that are away: runs start without them, and they fetch the results later. */
 import assert from 'node:assert/strict'
 import { existsSync } from 'node:fs'
-import { readFile, rm, writeFile } from 'node:fs/promises'
+import { readFile, rename, rm, symlink, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test as nodeTest, type TestContext } from 'node:test'
 import { studyLines } from '../../src/commands/study/list.ts'
@@ -127,6 +127,24 @@ test('the figures of a site that has stopped publishing go no further, also thos
   await sites.stop('Geneva', 'Lugano')
   await sites.start(['Zurich'], roomy)
   assert.deepEqual(accuracies(await fetchedRow(sites, 'Zurich')), [undefined, 0.2, undefined, undefined])
+})
+
+test('a site signs no summary while its model is unreadable', async (t) => {
+  const sites = await runWithoutZurich(t)
+  await sites.stop('Lugano')
+  const path = modelPath(stateOf(sites, 'Lugano'))
+  await rename(path, `${path}.kept`)
+  // Not even root can read a link to itself.
+  await symlink(path, path)
+  const warnings: string[] = []
+  const log = { ...silentLog, warn: (text: string) => warnings.push(text) }
+  await sites.start(['Lugano'], { ...roomy, isPublishing: false, log })
+  const stored = async () => (await readSummaries(sites.data('Bern'), 1)).get(keys.Lugano.peer)
+  const isReplaced = async () => (await stored())?.isPublishing === false
+  await sites.until(async () => /DAEMON_FILE_UNREADABLE/.test(`${warnings}`) || (await isReplaced()))
+  await rename(`${path}.kept`, path)
+  await sites.until(isReplaced)
+  assert.ok((await stored())?.model)
 })
 
 test("a founder can forge neither the weights, nor the statistics, nor another site's figures", async (t) => {

@@ -1,6 +1,7 @@
 /** A site's side of the transfers: it answers the founder's requests, and fetches from the founder what it has missed. */
 import { setImmediate } from 'node:timers/promises'
-import { hasEnded } from '../history.ts'
+import { reasonOf } from '../../util/coded-error.ts'
+import { hasEnded, type StudyRun } from '../history.ts'
 import type { StudySite } from '../site.ts'
 import { RunFetcher } from './run-fetcher.ts'
 import { readPiece } from './serve-run.ts'
@@ -18,6 +19,7 @@ export class MemberTransfers {
   /** The founder's last answer. Undefined while it is away, or runs 0.5.0. */
   #asked: FounderTransfer | undefined
   #pieceBytes = maxFilePieceBytes
+  #unsignedRun: number | undefined
 
   constructor(site: StudySite) {
     this.#site = site
@@ -28,7 +30,8 @@ export class MemberTransfers {
 
   /** Whether either side waits for the other's next message. */
   get isBusy(): boolean {
-    return this.isMovingFile || this.#asked?.wantsSummary !== undefined
+    const wanted = this.#asked?.wantsSummary
+    return this.isMovingFile || (wanted !== undefined && wanted !== this.#unsignedRun)
   }
 
   get isMovingFile(): boolean {
@@ -50,7 +53,20 @@ export class MemberTransfers {
       isPublishing: options.isPublishing ?? false,
       request: this.#ownRequest,
       piece: request && (await readPiece(this.#site, request, { pieceBytes, isCurrent: () => false })),
-      summary: run && hasEnded(run.state) ? await signOwnSummary(options, run) : undefined,
+      summary: run && hasEnded(run.state) ? await this.#signSummary(run) : undefined,
+    }
+  }
+
+  /** An unreadable file must not fail the poll. The founder asks again until it gets the summary. */
+  async #signSummary(run: StudyRun): Promise<SiteTransfer['summary']> {
+    const { options } = this.#site
+    try {
+      return await signOwnSummary(options, run)
+    } catch (error) {
+      if (this.#unsignedRun !== run.number)
+        options.log.warn(`the summary of run ${run.number} cannot be signed yet: ${reasonOf(error)}`)
+      this.#unsignedRun = run.number
+      return undefined
     }
   }
 

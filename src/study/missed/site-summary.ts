@@ -12,6 +12,7 @@ import { digestSchema } from '../../peer/membership/swarm-document.ts'
 import { measurementSchema } from '../../peer/services/published-metrics.ts'
 import { journalName, journalSchema } from '../../record/journal.ts'
 import { openPortableModel } from '../../record/portable-model.ts'
+import { throwIfUnreadable } from '../../state/damage/unreadable-file.ts'
 import { readRunState } from '../../state/run-state.ts'
 import { modelPath } from '../../state/state-directory.ts'
 import { jsonFile, parseJson } from '../../state/stored-file.ts'
@@ -42,17 +43,17 @@ const signedBytes = (study: string, run: number, text: string) =>
 export const hasSummary = (site: SiteState | undefined): boolean =>
   hasEnded(site?.state) && site?.code !== undefined
 
-/** A missing or damaged file leaves its part out. */
+/** A missing or damaged file leaves its part out. @throws DAEMON_FILE_UNREADABLE, because a site is asked only once */
 export async function signOwnSummary(options: SiteOptions, run: StudyRun): Promise<SignedSummary> {
   const { data, study, identity, isPublishing = false } = options
   const { state } = runPaths(data, run.number)
   const journal = await jsonFile(state, journalName, journalSchema)
     .read()
-    .catch(() => undefined)
+    .catch(throwIfUnreadable(join(state, journalName)))
   const summary: SiteSummary = {
     isPublishing,
     measurement: isPublishing ? journal?.published?.[identity.peer] : undefined,
-    ...(run.state === 'finished' && (await describeResult(state).catch(() => undefined))),
+    ...(run.state === 'finished' && (await describeResult(state).catch(throwIfUnreadable(modelPath(state))))),
   }
   const text = JSON.stringify(summary)
   const signature = await signDocumentBytes(identity, 'study', signedBytes(study.id, run.number, text))
