@@ -5,6 +5,7 @@ import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { promisify } from 'node:util'
+import { environmentForWeights } from '../../src/commands/swarm/founding-model.ts'
 import { encodeSafetensors } from '../../src/model/files/safetensors.ts'
 import { startScript } from '../client/scripts.ts'
 import { blocksOf } from '../pages/follow-page.ts'
@@ -179,9 +180,9 @@ test("the client's types accept those of TensorFlow.js", async () => {
 })
 
 test('the branches of a wrapped model are not swapped, and earlier swarms and files keep their order', async (t) => {
-  const receive = async (words: string[], frozen: string[] = []) => {
+  const receive = async (words: string[], frozen: string[] = [], environment: NodeJS.ProcessEnv = {}) => {
     const command = nodeCommand(join(project, 'wrapped.mjs'), ...words)
-    const { script, train, end, warnings } = await startScript(t, command, { run: { frozen } })
+    const { script, train, end, warnings } = await startScript(t, command, { run: { frozen }, environment })
     const first = [...(await script.readFirstModel())]
     const { metrics } = (await train([2, 3])).report
     await end([2, 3])
@@ -203,4 +204,7 @@ test('the branches of a wrapped model are not swapped, and earlier swarms and fi
   assert.deepEqual([earlier.metrics, earlier.tensors.script?.frozen], [{ left: 3, right: 2 }, 'none'])
   assert.equal(earlier.tensors.layout.map(({ name }) => name).join(), '0.kernel,0.kernel_1')
   assert.match(earlier.warnings, /may be swapped/)
+
+  const founder = await receive(['built'], [], await environmentForWeights(file))
+  assert.deepEqual(founder.tensors, earlier.tensors)
 })

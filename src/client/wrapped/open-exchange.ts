@@ -16,9 +16,10 @@ export function openExchange(
   const earlier = new TensorExchange(model, { ...options, inCreationOrder: true })
   // Such a swarm has signed no digest.
   const isPlain = process.env.MEDOID_TENSORS === 'state_dict'
-  if (!isPlain && !fitsSwarm(earlier)) return exchange
+  const isRequested = process.env.MEDOID_WRAPPED_ORDER === 'creation'
+  if (!isPlain && !isRequested && !fitsSwarm(earlier)) return exchange
   warn(
-    `This swarm orders the weights of a wrapped model by their creation. Unless all sites build or load it in the same way, ${someOf(wrapped.map(({ name }) => name))} may be swapped. A new swarm from medoid init --script prevents that.`,
+    `This swarm orders the weights of a wrapped model by their creation. Unless all sites build or load it in the same way, ${someOf(wrapped.map(({ name }) => name))} may be swapped. A new swarm from medoid init --script prevents that, if its script reads earlier weights with loadWeights.`,
   )
   return earlier
 }

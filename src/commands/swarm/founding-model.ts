@@ -1,5 +1,6 @@
 /** Chooses the first model of a founder with a script: that of its stored run, of `weights`, or of the script itself. */
 
+import { existsSync } from 'node:fs'
 import { daemonError } from '../../daemon/errors.ts'
 import { digestOfScriptModel, modelFileOf, readScriptModel } from '../../daemon/learner/script-model.ts'
 import type { PeerId } from '../../mesh/mesh.ts'
@@ -89,6 +90,17 @@ export async function foundingModel(
   const mayLeak =
     privacy !== undefined || isFold(swarm.settings) || membership.evaluators?.some((peer) => peer === founder)
   return mayLeak || swarm.oldestMember === 'f7370257' ? own : { ...own, modelFile: modelFileOf(learner) }
+}
+
+/**
+ * Asks a TensorFlow.js script to order the weights of a wrapped model as the file `weights` does. In the order of the
+ * layers, they have names such as `0.layer.kernel` (client/model-tensors.ts).
+ */
+export async function environmentForWeights(weights: string): Promise<NodeJS.ProcessEnv> {
+  // `foundingModel` reports a missing file.
+  if (weights === 'none' || !existsSync(weights)) return {}
+  const { names } = await readWeights(weights, new Set())
+  return names.some((name) => /(?:^|\.)layer\.[^.]+$/.test(name)) ? {} : { MEDOID_WRAPPED_ORDER: 'creation' }
 }
 
 /** Trained weights fit only the statistics of their own run. @param columns the digest of the script's columns */

@@ -30,7 +30,7 @@ import { settleAbandonedBackups } from '../../verdict/file-backup.ts'
 import { noteFirstStart } from '../../verdict/script-notes.ts'
 import { commandError } from '../shared/errors.ts'
 import { type ChoiceOptions, chooseStateDirectory, readFoundedRuns } from './choose-state-directory.ts'
-import { awaitsScript, type FoundingModel, foundingModel } from './founding-model.ts'
+import { awaitsScript, environmentForWeights, type FoundingModel, foundingModel } from './founding-model.ts'
 
 export interface TrainerFlags
   extends Pick<TrainerOptions, 'command' | 'timeoutMs' | 'gpu' | 'log' | 'signal'> {
@@ -79,12 +79,14 @@ async function found(given: ResolvedSwarm, options: TrainerFlags): Promise<Scrip
   for (const warning of idleSettingWarnings(given)) options.log[level](...logLineOf(warning))
   const membership = await readMembership(options.data)
   const stored = membership && storedSettings(membership)
+  const environment = await environmentForWeights(settings.weights)
   const startAs = (isPlain: boolean) =>
     start(options, {
       settings,
       oldestMember,
       membership: stored && membership,
       isPlain,
+      environment,
       member: 1,
       runs: stored && [stored],
     })
@@ -173,7 +175,7 @@ function isRunOf({ settings }: ResolvedSwarm, stored: SwarmSettings): boolean {
   return formatSwarmDescription(settings) === formatSwarmDescription(stored)
 }
 
-interface KnownRun extends ScriptSwarm {
+interface KnownRun extends ScriptSwarm, Pick<TrainerOptions, 'environment'> {
   readonly isPlain: boolean
   readonly member?: number
   readonly founder?: string
@@ -183,7 +185,7 @@ async function start(
   { data, dataset, name, phase, onStart, onWarning, ...options }: TrainerFlags,
   swarm: KnownRun,
 ): Promise<Trainer> {
-  const { settings, isPlain, membership } = swarm
+  const { settings, isPlain, environment, membership } = swarm
   const { peer } = await openKey(data, options.log)
   if (settings.privacy !== undefined) await turnTf32Off()
   const member =
@@ -195,7 +197,13 @@ async function start(
   await writingDirectory(data, () => noteFirstStart(data))
   // The script must not resume from a file that a killed second run has left.
   await settleAbandonedBackups(data, onWarning ?? (({ message }) => options.log.warn(message)))
-  const trainer = await startTrainer({ ...options, isPlain, run, swarms: () => storedSwarms(data) })
+  const trainer = await startTrainer({
+    ...options,
+    isPlain,
+    environment,
+    run,
+    swarms: () => storedSwarms(data),
+  })
   onStart(trainer)
   return trainer
 }
