@@ -80,7 +80,9 @@ function trainingCopies({ protocol: { localSteps }, modelKind, settings }: Resol
   const ofEngine = modelKind === 'own' ? 0 : 4
   // Other protocols allocate their gradients and aggregates anew in each step.
   if (localSteps === undefined) return ofEngine + 6
-  return ofEngine + (localSteps > 1 ? 1 : 0) + (settings.training.scriptMomentum ? 3 : 0)
+  // A script also keeps the round's first model, in case the round closes early.
+  const ofSteps = localSteps === 1 ? 0 : modelKind === 'own' ? 2 : 1
+  return ofEngine + ofSteps + (settings.training.scriptMomentum ? 3 : 0)
 }
 
 function predictDisk(swarm: ResolvedSwarm, choice: CostChoice): DiskNeed {

@@ -2,6 +2,7 @@
  * Sets up a member's learner, the object that holds the model and computes gradients. The caller may supply its own.
  * Otherwise medoid starts a learner that trains the swarm's model on this member's data.
  */
+
 import { dirname } from 'node:path'
 import type { Attack } from '../../attack/parse-attack.ts'
 import { type DataSettings, mnistSettings } from '../../data/data-settings.ts'
@@ -22,6 +23,7 @@ import { startPrivate } from '../../model/private/own-learner.ts'
 import { startLearner } from '../../model/thread/worker-learner.ts'
 import { Trainer } from '../../model/trainer/trainer.ts'
 import { withMomentumAt } from '../../model/training/momentum.ts'
+import { usesCommitments } from '../../protocols/protocol.ts'
 import { peersWithRole } from '../../protocols/roles.ts'
 import { digestOfTensors, openWeightFile } from '../../record/weights.ts'
 import { learnerSettings } from '../../settings/training.ts'
@@ -32,6 +34,7 @@ import type { ResolvedSwarm } from '../../swarm/resolve-swarm.ts'
 import { copyVector } from '../../util/block-pass.ts'
 import type { Cleanup } from '../../util/cleanup.ts'
 import { daemonError } from '../errors.ts'
+import { carryLateSteps } from './late-steps.ts'
 import type { MemberPrivacy } from './private-run.ts'
 import { checkScriptModel } from './script-model.ts'
 
@@ -48,6 +51,8 @@ export interface OpenLearnerOptions {
   readonly learner?: Learner | undefined
   /** Wraps `learner` if it is a script, so that the member stays in step while the script is slow or down. */
   readonly keepUp?: ((script: Learner) => Learner) | undefined
+  /** Whether an update would be too late for the current round. @default never */
+  readonly isRoundClosed?: () => boolean
   readonly backend: BackendChoice
   /** The file or directory with this peer's own data. It replaces the data that the swarm names. */
   readonly dataset?: string | undefined
@@ -131,7 +136,7 @@ function guarded({ swarm, privacy }: OpenLearnerOptions, learner: Learner, count
 }
 
 async function openGiven(options: OpenLearnerOptions, given: Learner): Promise<OpenedLearner> {
-  const { swarm, members, self, privacy, keepUp = (learner) => learner } = options
+  const { swarm, members, self, privacy, isRoundClosed, keepUp = (learner) => learner } = options
   const { settings, protocol, plan } = swarm
   // An attack that reads the model may also ask for its gradient.
   if (given instanceof Trainer && options.attack?.kind.readsModel) given.recordGradients()
@@ -139,16 +144,21 @@ async function openGiven(options: OpenLearnerOptions, given: Learner): Promise<O
   const paying = guarded(options, given, privacy && (await startPrivate(given, privacy.mechanism)))
   const shape = modelShape(plan.dimension)
   const { momentum, scriptMomentum } = settings.training
+  const learner = withMomentumAt(
+    protocol.momentum ?? 'worker',
+    isExternal(given) ? keepUp(paying) : withOwnCopies(paying),
+    {
+      momentum: (isExternal(given) ? scriptMomentum : undefined) ?? momentum,
+      isServer: !peersWithRole(members, protocol.trainer).includes(self),
+      buffers: plan.buffers,
+    },
+  )
+  const mayBeCutShort = isExternal(given) && usesCommitments(plan) && (protocol.localSteps ?? 1) > 1
   return {
-    learner: withMomentumAt(
-      protocol.momentum ?? 'worker',
-      isExternal(given) ? keepUp(paying) : withOwnCopies(paying),
-      {
-        momentum: (isExternal(given) ? scriptMomentum : undefined) ?? momentum,
-        isServer: !peersWithRole(members, protocol.trainer).includes(self),
-        buffers: plan.buffers,
-      },
-    ),
+    learner:
+      mayBeCutShort && isRoundClosed
+        ? carryLateSteps(learner, { isRoundClosed, buffers: plan.buffers ?? 0 })
+        : learner,
     ...(isExternal(given) && { layout: given.layout }),
     ...storeParameters(given, isExternal(given) ? { ...shape, layout: given.layout } : shape),
   }

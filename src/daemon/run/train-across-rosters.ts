@@ -3,7 +3,6 @@
  * mesh and joins the new one as if returning from an absence. It keeps its connections, its learner and its model.
  */
 
-import { removeSavedRound } from '../../state/saved-round/round-file.ts'
 import { minimumOf } from '../../data/common/minimum-count.ts'
 import type { Mesh, PeerId, Step } from '../../mesh/mesh.ts'
 import { modelShape, readModel } from '../../model/files/model-file.ts'
@@ -27,6 +26,7 @@ import { combineFor } from '../../protocols/run-options.ts'
 import type { BestRound } from '../../state/best-round.ts'
 import { findDamagedCheckpoint } from '../../state/damage/damaged-files.ts'
 import { readRunState, type StoredRunState } from '../../state/run-state.ts'
+import { removeSavedRound } from '../../state/saved-round/round-file.ts'
 import { ModelFilePace } from '../../state/saving/model-file-pace.ts'
 import { logFailedSave, tolerateFullDisk } from '../../state/saving/save-model.ts'
 import {
@@ -360,15 +360,17 @@ async function loadLearner(run: Run, term: Term): Promise<OpenedLearner> {
       ? undefined
       : await receiveFirstModel(mesh, swarm, receiving)
   tracker.enterPhase('loading', 'loading data and model')
+  const isRoundClosed = () => run.pace.rounds.isRoundClosed
   const opened = await openLearner(
     {
       ...options,
       isUncalibrated: run.membership.hasBegun && hasUncalibratedModel(data),
+      isRoundClosed,
       keepUp: (script) =>
         tolerateSlowTrainer(script, {
           mesh: currentMesh(run, term),
           maxAttackers,
-          isRoundClosed: () => run.pace.rounds.isRoundClosed,
+          isRoundClosed,
           onStep: run.pace.onScriptStep,
           hasRoundLimit: usesCommitments(swarm.plan),
           log,
