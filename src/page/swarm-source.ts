@@ -29,7 +29,7 @@ export class SwarmSource implements RunSource {
   /** The highest step of each member's published results so far. */
   readonly #highestSteps = new Map<string, number>()
   readonly #verdicts = new Map<string, ShownVerdict>()
-  /** The trainings of this peer's script, by round, until that round is complete. A run may end before. */
+  /** The trainings of this peer's script, by round, until that round's update is sent. A run may end before. */
   readonly #trainings = new Map<number, PlottedPoint>()
   #notes: RunNotes = {}
 
@@ -55,6 +55,12 @@ export class SwarmSource implements RunSource {
   addTraining(step: number, training: ReportedFigures): void {
     if (Object.keys(training).length === 0) return
     this.#trainings.set(step, { curve: ownCurve, step, timeMs: Date.now(), figures: {}, training })
+  }
+
+  /** Call this when the peer stops. After a restart, it sends its last training without repeating it. */
+  keepOpenTrainings(): void {
+    this.addPoints([...this.#trainings.values()])
+    this.#trainings.clear()
   }
 
   addNotes(notes: RunNotes): void {
@@ -123,10 +129,11 @@ export class SwarmSource implements RunSource {
     return [...passed.slice(-1), ...due]
   }
 
-  #addDueTrainings({ step, failure }: DaemonStatus): void {
+  #addDueTrainings({ step, doing, failure }: DaemonStatus): void {
+    const sentStep = doing === 'exchanging gradients' ? step + 1 : step
     for (const [round, point] of this.#trainings) {
       // The training of a round that has failed may show the cause.
-      if (round > step && failure === undefined) continue
+      if (round > sentStep && failure === undefined) continue
       this.#trainings.delete(round)
       this.#points.push(point)
     }

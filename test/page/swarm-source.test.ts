@@ -54,3 +54,18 @@ test('the last test of a script that was busy at the end is plotted', () => {
     [1],
   )
 })
+
+test('a training whose update a restart will send is plotted before its round ends', () => {
+  let status = { ...statusOf(0, 1), doing: 'computing' }
+  const source = new SwarmSource(
+    () => [{ name: 'this peer', status }],
+    () => '',
+  )
+  const plottedRounds = () => source.sample()?.points.flatMap(({ step, training }) => (training ? step : []))
+  source.addTraining(2, { loss: 1 })
+  source.keepOpenTrainings()
+  assert.deepEqual(plottedRounds(), [2])
+  source.addTraining(3, { loss: 1 })
+  status = { ...statusOf(0, 2), doing: 'exchanging gradients' }
+  assert.deepEqual(plottedRounds(), [3])
+})

@@ -141,6 +141,7 @@ export class PeerWatch implements AsyncDisposable {
   noteFailure(error: unknown): void {
     if (!this.#isUnfinished || this.#read === undefined) return
     this.#settle()
+    this.#source.keepOpenTrainings()
     if (isCodedError(error)) this.#failure = problemOf(error)
     const path = this.#reportPath
     if (path !== undefined && lstatSync(path, { throwIfNoEntry: false })?.isFile())
