@@ -295,7 +295,7 @@ export const daemonSentences: Sentences<DaemonProblem> = {
   DAEMON_SCRIPT_MOMENTUM: ({ momentum }) =>
     `The swarm adds a momentum of ${momentum} to the optimiser of a training script, which can ruin the model. Set training.scriptMomentum to 0 in the swarm file and start a new run, or set it to ${momentum} if that is intended.`,
   DAEMON_OVERDUE: ({ ms }) =>
-    `This member has trained for more than ${formatDuration(ms)} in one round, so the others wait for it only if they lack a quorum. Check whether the training hangs. If it needs that long, members can vote to wait longer: ${voteToWaitLonger(true)}`,
+    `This member has trained or evaluated for more than ${formatDuration(ms)} in one round, so the others wait for it only if they lack a quorum. Check whether the training hangs. If it needs that long, members can vote to wait longer: ${voteToWaitLonger(true)}`,
   DAEMON_OVERTAKEN: ({ step, hasRoundLimit = false }) =>
     `The others finished round ${step} while the trainer was still working or restarting. Until it answers, this peer goes on with the others and adds nothing to their rounds. Members can vote to wait longer: ${voteToWaitLonger(hasRoundLimit)}`,
   DAEMON_NOT_RUNNING: ({ data }) =>

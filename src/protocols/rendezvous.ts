@@ -10,7 +10,7 @@
  * - So many members have sent messages of step 1 that one of them must be honest. Training has then begun.
  *
  * Finish: after its last step, a member stays to help slower members. It leaves as soon as one of these holds:
- * - n - f members have finished, and none of the unfinished members is connected.
+ * - n - f members have finished, and none of the unfinished members is connected or `mayReturn`.
  * - n - f members have finished, and half of the timeout has passed.
  * - The whole timeout has passed. It may begin anew while the connected members could still complete n - f.
  */
@@ -71,6 +71,8 @@ export interface FinishOptions extends RendezvousOptions {
   readonly maxTimeouts?: number
   /** Whether a member has worked or waited for others after the time `since`. It then gets another timeout. @default false */
   readonly wasHeldUp?: (peer: PeerId, since: Milliseconds) => boolean
+  /** Whether a disconnected member may only be restarting. If it is back within the timeout, it gets another one, once. @default false */
+  readonly mayReturn?: (peer: PeerId) => boolean
 }
 
 /** Waits for the other members to finish. Returns the members that have not reported finishing. */
@@ -80,11 +82,41 @@ export async function waitForFinish(
   options: FinishOptions,
 ): Promise<readonly PeerId[]> {
   await announce(mesh, 'done', lastStep)
+  const returned = new Set<PeerId>()
   for (;;) {
     const since = mesh.clock.now()
     const missing = await linger(mesh, lastStep, options)
-    if (!missing.some((peer) => options.wasHeldUp?.(peer, since))) return missing
+    if (missing.some((peer) => options.wasHeldUp?.(peer, since))) continue
+    const expected = missing.filter((peer) => options.mayReturn?.(peer) && !returned.has(peer))
+    const peer = await waitForReturn(mesh, expected, since + options.timeoutMs, options.signal)
+    if (peer === undefined) return missing
+    returned.add(peer)
   }
+}
+
+/** Returns the first of `peers` that is disconnected now, and connects before the time `until`. */
+async function waitForReturn(
+  mesh: Mesh,
+  peers: readonly PeerId[],
+  until: Milliseconds,
+  parent: AbortSignal,
+): Promise<PeerId | undefined> {
+  if (peers.length === 0 || mesh.clock.now() >= until) return undefined
+  return withChildSignal(parent, (signal) => {
+    const watch = async () => {
+      let away: readonly PeerId[] | undefined
+      for await (const present of mesh.presence({ signal })) {
+        away ??= peers.filter((peer) => !present.has(peer))
+        const back = away.find((peer) => present.has(peer))
+        if (back !== undefined || away.length === 0) return back
+      }
+      return undefined
+    }
+    return Promise.race([
+      watch(),
+      mesh.clock.sleep(until - mesh.clock.now(), { signal }).then(() => undefined),
+    ])
+  })
 }
 
 function linger(mesh: Mesh, lastStep: Step, options: FinishOptions): Promise<readonly PeerId[]> {

@@ -45,15 +45,18 @@ export async function finishRun(
     return isSaved
   })
 
-  // 4. Deliver the published metrics, and wait for the others. A restart waits only for those that lack the model.
-  if (isRepeated) await stayForLateMembers(options, signal)
-  if (isRepeated || options.recovery?.source.isFromRestartedMember) await tracker.published?.settle()
+  // 4. Deliver the published metrics, and wait for the others. Once a process has got past this, a restart waits only
+  // for those that lack the model.
+  const isOver = isRepeated ? !hasRestartedAtEnd(options) : options.recovery?.source.isFromRestartedMember
+  if (isOver && isRepeated) await stayForLateMembers(options, signal)
+  if (isOver) await tracker.published?.settle()
   else await stayForOthers(options, step, untilOutdated)
+  // Until now, another member could have needed the saved messages.
+  await options.recovery?.resuming?.discard()
 
   // 5. On a full disk, make up for stages 2 and 3. The others must not wait for that.
   if (!isSaved) {
     tracker.enterPhase('done', 'waiting for room to save the model')
-    await options.recovery?.resuming?.discard()
     await saveWhenPossible(save, step, { signal })
     await record.sign(step)
   }
@@ -90,8 +93,13 @@ async function measure(
   await keepIfBest?.(step, script ? evaluation : await learner.evaluate({ samples }))
 }
 
+/** Whether the previous process was in the last round, or past it, and did not live to the run's end. */
+function hasRestartedAtEnd({ recovery, swarm }: TrainOptions): boolean {
+  return (recovery?.resuming?.resumable?.step ?? 0) >= swarm.settings.training.steps
+}
+
 async function stayForOthers(options: TrainOptions, step: Step, signal: AbortSignal): Promise<void> {
-  const { mesh, swarm, tracker, pace, log } = options
+  const { mesh, swarm, tracker, pace, recovery, log } = options
   tracker.enterPhase('done', 'staying for those who are not done')
   const { lingerMs } = swarm.settings.limits
   const isPatient = hasBehaviour(swarm.settings, 'finishWithQuorum') && isLargeSwarm(mesh.members.length)
@@ -101,6 +109,10 @@ async function stayForOthers(options: TrainOptions, step: Step, signal: AbortSig
       maxTimeouts: isPatient ? maxLingersForQuorum : 1,
       wasHeldUp: (peer, since) =>
         pace.rounds.wasAgreeing(peer, since) || pace.rounds.wasMeasuring(peer, since),
+      // Such a member has taken part in the closing agreement. After a restart of all, nobody knows who has.
+      mayReturn: (peer) =>
+        recovery?.resuming !== undefined &&
+        (hasRestartedAtEnd(options) || (recovery.greeter.states.get(peer)?.reached ?? 0) > step),
       // Training is over, so a long wait is no stall.
       onWaiting: (waitingFor) => tracker.setWaitingFor(waitingFor),
     })

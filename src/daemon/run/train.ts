@@ -63,8 +63,7 @@ async function runPhases(
   if (diverged === undefined) await finishRun(options, { hasModel, isRepeated }, { signal, outdated })
   // After divergence, this peer has nothing to save, and no vector that another member needs.
   else if (hasModel) tracker.recordEvaluation(tracker.step, await learner.evaluate())
-  // Until now, another member could have needed the saved messages.
-  await recovery?.resuming?.discard()
+  if (diverged !== undefined) await recovery?.resuming?.discard()
   return diverged
 }
 

@@ -69,13 +69,15 @@ export async function catchUp(
 
 /** A member with a saved round never estimates. If it cannot replay what it has missed, it downloads the model. */
 async function resume(
-  { exchange, options }: LocalStepsRun,
+  { mesh, exchange, options }: LocalStepsRun,
   rounds: MissedRounds,
   { step, missedUntil }: ResumedRound,
   w: Float32Array,
 ): Promise<RoundStart> {
   const place = missedUntil === undefined ? { step, w } : await rounds.replay(step, w, true)
   if (place.step <= (missedUntil ?? 0)) options.returns?.onDiverged()
+  // The exchange must first read the closings that lie in the inbox.
+  await mesh.clock.sleep(1, { signal: options.signal })
   options.signal.throwIfAborted()
   return { ...place, isInHurry: !exchange.beginTraining(place.step, undefined) }
 }

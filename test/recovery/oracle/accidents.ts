@@ -7,14 +7,15 @@ import type { Setup } from './sites.ts'
 
 export type Accident = (stage: Stage, setup: Setup, point: number, happened: string[]) => void
 
-/** Crashes the victims once in every round. The points of the last round reach to the end of the process. */
+/** Crashes the victims once in every round. The points end when a member says that it is done, and is no longer awaited. */
 export const crashInEachRound: Accident = (stage, { victims, crash = 'kill' }, point, happened) => {
   const { swarm, patches } = stage
   const [first = 0] = victims
+  const isDone = (site: number) => swarm.at(site).life.signed.some(({ phase }) => phase === 'done')
   let round = 0
   let passed = 0
   const onPoint = (description: string) => {
-    if (round === 0 || passed++ !== point) return
+    if (round === 0 || victims.some(isDone) || passed++ !== point) return
     happened.push(`round ${round} ${description}`)
     for (const site of victims) swarm.at(site)[crash]()
   }

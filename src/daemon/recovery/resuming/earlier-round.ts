@@ -100,7 +100,10 @@ export class EarlierRound {
     const senders = positions.filter((position) => position.step >= step - 1).map(({ peer }) => peer)
     const round = { step, senders, readPositions, missedUntil, update: undefined }
     if (this.#update === undefined) return round
-    if (missedUntil === undefined) return { ...round, update: await this.#read(this.#update) }
+    if (missedUntil === undefined) {
+      this.#options.log.info('the update of this round was saved, so it is not trained again', { step })
+      return { ...round, update: await this.#read(this.#update) }
+    }
     if (isReserved(step, this.#options)) await this.#resend(this.#update)
     return round
   }
