@@ -28,7 +28,7 @@ test('every result that a member publishes between two samples is plotted, once 
 })
 
 test('a training is plotted once its round is complete, or has failed', () => {
-  let status = statusOf(0, 1)
+  let status = { ...statusOf(0, 1), doing: 'computing' }
   const source = new SwarmSource(
     () => [{ name: 'this peer', status }],
     () => '',

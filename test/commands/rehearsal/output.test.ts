@@ -161,7 +161,7 @@ test('a finding about a staged attacker gives no advice', () => {
       ])
       const [result, live] = [resultLines({ ...report, peers }), logs.takeLines()]
       if (attack) {
-        assert.match(result.join('\n'), /^Peer 2 attacked\.\n {2}Caught: it (?:has|differs) .*\w\.$/m)
+        assert.match(result.join('\n'), /^Peer 2 attacked\.\n {2}Caught: it (?:got|has|differs) .*\w\.$/m)
         assert.doesNotMatch(result.join('\n'), /warning|FINDING|Ask|Compare|remove/)
         assert.deepEqual(live, [])
         assert.match(`${view?.findings.join('\n')}`, /\. Its attack is staged\.$/m)
