@@ -23,7 +23,7 @@ export const shownStep = ({ step, swarm }: { step: number; swarm: { steps: numbe
 /** Words a finding about a rehearsal's attacker, which has no operator to ask and need not be removed. */
 export const asStaged = (finding: string): string =>
   finding.replace(
-    /\. (?:An attack can cause|Ask its operator|Compare its|This command removes).*/s,
+    /\. (?:An attack can cause|Ask its operator|Compare its|This accuses nobody|This command removes).*/s,
     '. Its attack is staged.',
   )
 

@@ -95,7 +95,7 @@ export const table: readonly Row[] = [
     'test/model/graph/constants.test.ts': 4,
     'test/model/private/private-learner.test.ts': 4,
     'test/model/trainer/phases.test.ts': 15,
-    'test/model/trainer/{script-gradients,stopping}.test.ts': 4,
+    'test/model/trainer/{script-device,script-gradients,stopping}.test.ts': 4,
     'test/model/trainer/trainer.test.ts': 40,
     'test/package/{earlier-installations,pinned-node,set-up,trim}.test.ts': 4,
     'test/package/built.test.ts': 15,

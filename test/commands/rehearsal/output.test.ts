@@ -167,7 +167,7 @@ test('a finding about a staged attacker gives no advice', () => {
         assert.match(`${view?.findings.join('\n')}`, /\. Its attack is staged\.$/m)
         assert.doesNotMatch(`${view?.findings}`, /a mistake/)
       } else
-        for (const lines of [result, live, view?.findings]) assert.match(`${lines}`, /Ask|Compare|remove/)
+        for (const lines of [result, live, view?.findings]) assert.match(`${lines}`, /Ask|[Cc]ompare|remove/)
     }
 })
 
