@@ -26,6 +26,10 @@ export interface ScriptOptions {
   readonly rounds: number
   /** Whether the sites train with `medoid.balanced_loss`. */
   readonly balanced?: boolean
+  /** The round after which the sites freeze the statistics of BatchNorm, as with `freeze_batch_norm`. */
+  readonly frozenAfter?: number
+  /** The number of rounds between two points of the curve. @default 2 */
+  readonly scoredEvery?: number
 }
 
 interface Started {
@@ -53,7 +57,7 @@ export class ScriptTask implements Task {
   }
 
   async run({ method, seed, attack }: Run, data: string): Promise<Outcome> {
-    const { module, folder, n, f, balanced = false } = this.#options
+    const { module, folder, n, f, balanced = false, frozenAfter, scoredEvery = 2 } = this.#options
     if (attack?.poison) throw new Error(`${attack.text} changes the data, which only Python has.`)
     this.#python ??= new PythonSites(module, join(data, folder))
     const python = this.#python
@@ -64,6 +68,7 @@ export class ScriptTask implements Task {
       honest: n - f,
       pooled: method.sites === 'pooled',
       balanced,
+      frozen_after: frozenAfter,
     }
     const { fields, vector: first } = await python.call<Started>(start)
     const { sizes, layout, tables, buffers } = fields
@@ -93,7 +98,7 @@ export class ScriptTask implements Task {
       measure: 'nothing',
       observer,
       onStep(site, { step }) {
-        if (site > 0 || step >= steps || step % 2 > 0) return undefined
+        if (site > 0 || step >= steps || step % scoredEvery > 0) return undefined
         return learners[0]?.parameters().then(async (model) => void (await measure(step, model)))
       },
       onEnd(counts) {

@@ -64,6 +64,14 @@ const withBothLosses = (name: string, options: ScriptOptions) => ({
   [`${name}-balanced`]: new ScriptTask({ ...options, balanced: true }),
 })
 
+/** Adds `NAME-frozen` with `freeze_batch_norm=True`, for both losses. */
+const withFreezing = (name: string, options: ScriptOptions) => ({
+  ...withBothLosses(name, options),
+  ...withBothLosses(`${name}-frozen`, { ...options, frozenAfter: Math.ceil(options.rounds / 2) }),
+})
+
+const smallImages = { folder: 'fashion-mnist', n: 7, f: 2, rounds: 20, scoredEvery: 10 }
+
 export const tasks: Readonly<Record<string, Task>> = {
   fashion: fashion(0.1),
   hospitals,
@@ -71,7 +79,11 @@ export const tasks: Readonly<Record<string, Task>> = {
   ...withBothLosses('words', { module: 'embeddings', folder: 'banking', n: 5, f: 1, rounds: 20 }),
   ...withBothLosses('bert', { module: 'pretrained', folder: 'banking', n: 7, f: 2, rounds: 12 }),
   letters,
-  ...withBothLosses('satellite', { module: 'satellite', folder: 'satellite', n: 7, f: 2, rounds: 20 }),
+  ...withFreezing('satellite', { module: 'satellite', folder: 'satellite', n: 7, f: 2, rounds: 20 }),
+  ...withFreezing('clothes', { ...smallImages, module: 'clothes' }),
+  ...withFreezing('resnet', { ...smallImages, module: 'resnet' }),
+  'resnet-frozen-0': new ScriptTask({ ...smallImages, module: 'resnet', frozenAfter: 0 }),
+  'resnet-long-frozen': new ScriptTask({ ...smallImages, module: 'resnet', rounds: 40, frozenAfter: 10 }),
   ...withBothLosses('cifar', { module: 'cifar', folder: 'cifar', n: 7, f: 2, rounds: 20 }),
   ...withBothLosses('landmine', { module: 'landmine', folder: 'landmine', n: 29, f: 5, rounds: 20 }),
   'fashion-0.5': fashion(0.5),

@@ -26,6 +26,8 @@ class Run:
     pooled: bool
     #: Whether the sites train with `medoid.balanced_loss`.
     balanced: bool = False
+    #: The round after which the sites freeze the statistics of BatchNorm, if they do.
+    frozen_after: int | None = None
 
 
 def deal(

@@ -1,4 +1,4 @@
-"""Classifiers in PyTorch. In a round, each site trains one epoch with an AdamW whose state it keeps."""
+"""Classifiers in PyTorch. In a round, each site trains one epoch with an optimiser whose state it keeps."""
 
 from __future__ import annotations
 
@@ -9,6 +9,7 @@ import medoid
 import numpy
 import torch
 from calibration import calibration_error, mean_auc
+from medoid._batch_norm import held_in_eval_mode, norm_layers
 from sites import TEMPERATURE, Run, Sites, deal
 from torch import Tensor, nn
 
@@ -58,15 +59,25 @@ class TorchSites(Sites):
         self.shares = [numpy.concatenate(shares)] if run.pooled else shares
         self.orders = [numpy.random.default_rng([run.seed, index + 1]) for index in range(len(self.shares))]
         self.models = [copy.deepcopy(model) for _ in self.shares]
-        self.optimizers = [torch.optim.AdamW(trained(one).values(), rate, fused=True) for one in self.models]
+        self.optimizers = [self.optimizer(one, rate) for one in self.models]
+        self.frozen_after, self.rounds = run.frozen_after, [0] * len(self.shares)
         self.first = flatten(model)
         self.shapes = {name: one.shape for name, one in shared(model).items()}
         self.buffers = self.first.size - sum(one.numel() for one in trained(model).values())
+
+    def optimizer(self, model: nn.Module, rate: float) -> torch.optim.Optimizer:
+        return torch.optim.AdamW(trained(model).values(), rate, fused=True)
 
     def counts(self, rows: numpy.ndarray) -> Tensor:
         return self.y[rows].bincount(minlength=int(self.y.max()) + 1)
 
     def train(self, site: int, model: numpy.ndarray) -> numpy.ndarray:
+        self.rounds[site] += 1
+        is_frozen = self.frozen_after is not None and self.rounds[site] > self.frozen_after
+        with held_in_eval_mode(norm_layers(self.models[site]).values() if is_frozen else ()):
+            return self.train_epoch(site, model)
+
+    def train_epoch(self, site: int, model: numpy.ndarray) -> numpy.ndarray:
         network, optimizer = loaded(self.models[site], model).train(), self.optimizers[site]
         rows = torch.from_numpy(self.orders[site].permutation(self.shares[site]))
         loss = medoid.balanced_loss(self.counts(self.shares[site])) if self.is_balanced else plain_loss
