@@ -96,9 +96,12 @@ test("daemons agree with the simulator, and a rule's state survives a kill", asy
 
   const ages = (await readFile(`${killed}.ages`, 'utf8')).trim().split(' ').map(Number)
   assert.ok(ages.length > 5, 'the member took part again')
+  // The restart may take its last round again, with the state from before that round.
+  const distinct = ages.filter((age, i) => age !== ages[i - 1])
+  assert.ok(ages.length - distinct.length <= 1)
   assert.deepEqual(
-    ages,
-    ages.map((_, i) => i + 1),
+    distinct,
+    distinct.map((_, i) => i + 1),
   )
   const { attackCounts } = await readReport(attacker)
   assert.ok(Number(attackCounts?.forged) > steps / 2, JSON.stringify(attackCounts))

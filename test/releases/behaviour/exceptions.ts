@@ -75,6 +75,12 @@ export const corrections: readonly Correction[] = [
       'After a skipped round, the `done` line lost the shape that it has in every other run since 0.1.0.',
     differences: ['up > done > 1: was "done    N of N steps on record", is "done    N steps"'],
   },
+  ...['1942febc', '616f8cde'].map((release) => ({
+    release,
+    probe: 'lines-after-a-restart',
+    reason: 'The clause reports a skipped round, and this restart now skips none.',
+    differences: ['up > done > 6: is gone'],
+  })),
   ...Object.entries({
     'two-scripts': ['waits > phase swarm', 'protocol'],
     'failing-scripts': ['catches > phase swarm', 'crashes > phase swarm'],
