@@ -29,7 +29,7 @@ export interface BegunRound {
 export interface RoundSaver {
   /** Call this before the training. The round's model and update must then stay unchanged until `endExchange`. */
   beginRound(round: BegunRound): Promise<void>
-  /** Call this when the round's updates have moved the positions, and before its rule. */
+  /** Call this when the round's updates have moved the positions, and before the model changes. */
   endExchange(round: BegunRound): Promise<void>
 }
 

@@ -27,7 +27,7 @@ export interface RecoveryOptions extends RejoinOptions {
   readonly rules: RecoveryRules
   readonly source: ModelSource
   /** @default this member saves no rounds */
-  readonly resuming?: Pick<Resuming, 'resume' | 'discard'> | undefined
+  readonly resuming?: Pick<Resuming, 'resume' | 'discard' | 'reserve'> | undefined
   readonly postponed: Pick<PostponedPayloads, 'fetchFrom' | 'pause'>
   /** Called after each state transfer, once `onModel` has its result. */
   readonly saveTransferred?: () => Promise<void>
@@ -391,6 +391,8 @@ class Recovery {
     postponed.pause()
     if (!rules.isResuming) await resuming?.discard()
     this.#waitsSince = mesh.clock.now()
+    // After a restart of all, the others would go on in this round, and no hello would quote it any more.
+    if (why === 'old-state') await resuming?.reserve(from - 1)
     greeter.greetAll(rules.from)
     onWait(from, why)
   }

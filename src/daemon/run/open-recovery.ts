@@ -223,6 +223,7 @@ export async function openRecovery(
             ...{ ...options, data, run, steps, witnesses, modelStep, log },
             reserved: writtenStep === modelStep ? reserved : undefined,
             stateBytes: stateBytes(swarm),
+            reserve: (floor) => (recording = record(floor)),
             floor: () => reserved?.floor ?? 0,
             hasModelOf: (step) => latest.step === step && !latest.isBlend,
             saveModel: async () => (writtenStep === latest.step && !kept.isUnsaved ? undefined : save()),

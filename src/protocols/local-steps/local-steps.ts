@@ -130,8 +130,8 @@ export async function* localSteps(
       const isComplete = await (stored
         ? exchangeUpdate(run, step, start, async () => stored)
         : exchangeTrained(step, start, u))
-      await saver?.endExchange(begun)
       if (!isComplete) {
+        await saver?.endExchange(begun)
         progress = { next: step + 1, w, missed: step }
         continue
       }
@@ -139,6 +139,7 @@ export async function* localSteps(
       // 4. Move towards the positions.
       const inputs = await missedRounds.inputsIfInDoubt(step, w)
       const round = await approachOthers(run, step, w, { ...memory, inputs })
+      await saver?.endExchange(begun)
       if (!round.missing.includes(mesh.self)) base.noteUsed(step)
       // The result may have taken the place of `u`. The learner still has that model.
       const trained = async () =>

@@ -24,6 +24,8 @@ export interface Resuming extends RoundSaver {
   readonly storing: (mesh: Mesh) => Mesh
   /** See `resumeRound`. */
   readonly resume: (own: StepModel, signal: AbortSignal) => Promise<Start | undefined>
+  /** Writes to disk that this member may have signed in the steps up to `floor`. */
+  readonly reserve: (floor: Step) => Promise<void>
   /** See `SavedRounds.discard`. */
   readonly discard: () => Promise<void>
 }
@@ -32,6 +34,7 @@ interface ResumingOptions extends EarlierRoundOptions, Omit<SavedRoundsOptions, 
   readonly swarm: ResolvedSwarm
   /** The size of the model with the server optimiser's state. */
   readonly stateBytes: number
+  readonly reserve: Resuming['reserve']
   readonly witnesses: Witnesses
   readonly greeter: Pick<Greeter, 'states'>
   readonly histories: MemberHistories
@@ -60,6 +63,7 @@ export async function openResuming(
     resumable: earlier && { step: earlier.step, since: earlier.stored.since },
     beginRound,
     endExchange,
+    reserve: options.reserve,
     isSaving: () => rounds.isSaving,
     storing: (inner) => publishStored(inner, { store, isResent: (tag) => earlier?.isResent(tag) ?? false }),
     resume: async (own, signal) =>
