@@ -175,7 +175,8 @@ def test_no_buffer_and_no_figure_is_sent(daemon):
     assert started.names == ["0.weight", "0.bias", "1.weight", "1.bias"]
     assert set(started.reports[0].pop("unread")) <= {"seed"}
     started.reports[0].pop("freshOptimiser", None)
-    assert started.reports == [{"kind": "trained", "samples": 0, "metrics": {}, "nanOutput": False, "device": "cpu"}]
+    assert started.reports[0].pop("device") == str(model[1].weight.device)
+    assert started.reports == [{"kind": "trained", "samples": 0, "metrics": {}, "nanOutput": False}]
     model(DATA.tensors[0]).sum().backward()
 
 

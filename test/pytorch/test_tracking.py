@@ -403,7 +403,8 @@ def test_a_follower_warns_of_a_failing_tracker_and_catches_up(tmp_path, study, t
     follower.wait_for("warning: TRACKER_FAILED")
     folder.unlink()
     follower.wait_for("up to date again")
-    assert tensorboard.curves() == expected
+    # As text, because NaN differs from itself.
+    assert json.dumps(tensorboard.curves(), sort_keys=True) == json.dumps(expected, sort_keys=True)
 
 
 def test_an_absent_server_is_one_error_without_the_password(tmp_path, study):
