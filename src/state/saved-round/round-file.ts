@@ -45,11 +45,14 @@ export const roundFile = (data: string): JsonFile<StoredRound> =>
 /** Commitments and closings lie in the round's file itself, which saves a write for each. */
 export const maxInlineBytes = 4096
 
-/** Begins the names of all other files of a saved round. */
-const prefix = 'medoid-round-'
+/** The other files of a saved round. A script may keep its own beside them, such as `medoid-round-5.bin`. */
+const ownNames = [
+  /^medoid-round-(?:positions|local|rule)\.safetensors$/,
+  /^medoid-round-\d+-(?:gradient-[a-z-]+|[a-z-]+-value)-\d+\.bin$/,
+]
 
 export const payloadPath = (data: string, { step, phase, kind, round }: Tag): string =>
-  join(data, `${prefix}${step}-${phase}-${kind}-${round}.bin`)
+  join(data, `medoid-round-${step}-${phase}-${kind}-${round}.bin`)
 
 export async function writePayload(
   data: string,
@@ -89,5 +92,6 @@ export async function removeSavedRound(data: string): Promise<void> {
     await rm(statePath(data, 'medoid-round.json'))
     await syncDirectory(data)
   }
-  for (const name of names) if (name.startsWith(prefix)) await rm(join(data, name), { force: true })
+  for (const name of names)
+    if (ownNames.some((pattern) => pattern.test(name))) await rm(join(data, name), { force: true })
 }
