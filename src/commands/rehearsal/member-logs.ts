@@ -5,7 +5,7 @@ import { deviceLineStart } from '../../model/trainer/script-device.ts'
 import { printable } from '../../util/coded-error.ts'
 import { asStaged } from '../../util/format.ts'
 import type { RehearsalMember } from './members.ts'
-import { isDetection } from './staged-attack.ts'
+import { isDetection, stagedSplit } from './staged-attack.ts'
 
 const logLine = z.looseObject({
   level: z.string(),
@@ -62,6 +62,10 @@ export class MemberLogs {
     if (level !== 'warn' && level !== 'error') return
     // Honest members may finish without an attacker, which then misses them. They report a real problem themselves.
     if (attack !== undefined && (code === 'DAEMON_STALLED' || code === 'DAEMON_UNPROVEN_ROUND')) return
+    if (code === 'DAEMON_MODELS_SPLIT' && this.#members.some((member) => member.attack)) {
+      this.#addNotice(number, stagedSplit, code)
+      return
+    }
     const details = Object.entries(fields).map(([name, value]) => `${name}=${value}`)
     const isStaged = this.#members.some(
       ({ peer, attack }) => attack && (fields.peer === peer || msg.includes(peer)),

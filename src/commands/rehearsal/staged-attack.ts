@@ -15,6 +15,9 @@ const maxEvidenceLength = 256
 /** Whether a warning with this code about an attacker means that its attack was detected. */
 export const isDetection = (code: string): boolean => findingsOfAttacks.includes(code) || isViolation(code)
 
+/** Replaces DAEMON_MODELS_SPLIT, whose advice is for a real swarm. */
+export const stagedSplit = "the peers' models differ for now, probably because of the staged attack"
+
 /** Returns the lines on each attacker, and the warnings that these lines replace. */
 export function reportAttacks(peers: readonly MemberReport[]): { lines: string[]; explained: Set<Warning> } {
   const lines: string[] = []

@@ -303,3 +303,15 @@ test("the result quotes a script's metric of held-out data, not its first one", 
   assert.match(resultOf({ 'train/loss': 1, interval: 3, 'val/loss': 2 }), /reported val\/loss 2\.000/)
   assert.match(resultOf({ loss_train: 1, dice: 2 }), /reported dice 2\.000/)
 })
+
+test('split models are a result of a staged attack, and otherwise a warning', () => {
+  const honest = { peer: 'ID1', number: 1, name: 'peer 1' }
+  for (const attack of ['equivocate', undefined]) {
+    const logs = new MemberLogs([honest, { peer: 'ID2', number: 2, name: 'peer 2', attack }])
+    logs.add(honest, JSON.stringify({ level: 'warn', time: '', code: 'DAEMON_MODELS_SPLIT', msg: '' }))
+    assert.match(
+      `${logs.takeLines()}`,
+      attack ? /^peer 1: the peers' models differ/ : /warning: DAEMON_MODELS_SPLIT/,
+    )
+  }
+})
