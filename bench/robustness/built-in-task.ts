@@ -2,11 +2,14 @@
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import type { Attack } from '../../src/attack/parse-attack.ts'
+import { withLearnDefaults } from '../../src/commands/swarm/init.ts'
 import { defineScenario, initScenario, runArm, type ScenarioInput } from '../../src/lab.ts'
 import type { Evaluation } from '../../src/model/learner.ts'
 import { parseProtocol } from '../../src/protocols/protocol-table.ts'
 import { asksForCommitments } from '../../src/settings/defences.ts'
 import { meanBySize, overSamples } from '../real-data/run.ts'
+import { digestOf } from './journal.ts'
 import { changeSettings, type Method, withExplicitOptimiser } from './methods.ts'
 import { RoundRecorder } from './round-recorder.ts'
 import type { Outcome, Run, Task } from './task.ts'
@@ -17,15 +20,22 @@ export interface BuiltInOptions {
   /** Values of `medoid init --set`. */
   readonly set: readonly string[]
   /** How the simulator divides one data set. Absent if each site has its own. */
-  readonly split?: Pick<Data, 'split' | 'alpha'>
+  readonly split?: Pick<Data, 'split' | 'alpha' | 'sizes' | 'shards'>
   /**
    * The sites' computing times. They apply only with commitments: otherwise an attacker waits for the honest updates,
    * and would look weaker than it is if it missed that of a slow site.
    */
   readonly speeds?: Pick<ScenarioInput, 'workMs' | 'slow'>
+  readonly network?: ScenarioInput['network']
+  /** The number of sites that are offline for the whole run. The seed chooses them, and only the last site may attack. */
+  readonly offline?: number
+  /** Adds to every attack on this task. */
+  readonly extendAttack?: (attack: Attack) => Attack
   /** Returns the paths of the data. It may write files into the empty folder `scratch`. */
   prepare(data: string, scratch: string, isPooled: boolean): Promise<Pick<Data, 'data' | 'datasets'>>
 }
+
+const curvePoints = 20
 
 export class BuiltInTask implements Task {
   readonly #options: BuiltInOptions
@@ -37,17 +47,25 @@ export class BuiltInTask implements Task {
   }
 
   settings(method: Method) {
-    const { set, split, speeds } = this.#options
-    const written = withExplicitOptimiser(initScenario(['task.data=own', ...set, ...method.set]))
+    const { set, split, speeds, network, offline } = this.#options
+    const assignments = withLearnDefaults(['task.data=own', ...set, ...method.set], { learn: method.learn })
+    const written = withExplicitOptimiser(initScenario(assignments))
     const { n, f } = written
-    const swarm = { ...changeSettings(written, method), task: { ...split }, byzantine: f }
-    if (method.sites === 'all') return { ...swarm, ...(asksForCommitments(swarm) && speeds) }
-    if (method.sites === 'honest') {
-      // The split depends on n, so the sites stay in the swarm, offline. With f = 0, the others would wait for them.
-      const crashes = [{ members: Array.from({ length: f }, (_, i) => n - f + i), atMs: 0 }]
-      // Without `workMs`, those sites would finish their first round at the moment of the crash.
-      return { ...swarm, f, agreement: { ...swarm.agreement, rule: meanBySize }, crashes, workMs: 1 }
+    const swarm = {
+      ...changeSettings(written, method),
+      ...(network && { network }),
+      task: { ...split },
+      byzantine: offline === undefined ? f : 1,
+      // Attacks amplify rounding errors, and only this backend gives the same bits on every machine.
+      backend: 'wasm' as const,
     }
+    if (method.sites === 'honest' || offline !== undefined) {
+      // The split depends on n, so absent sites stay in the swarm. With f = 0, the others would wait for them.
+      const agreement = { ...swarm.agreement, ...(method.isBaseline && { rule: meanBySize }) }
+      // Without `workMs`, those sites would finish their first round at the moment of the crash.
+      return { ...swarm, f, agreement, workMs: 1 }
+    }
+    if (method.sites === 'all') return { ...swarm, ...(asksForCommitments(swarm) && speeds) }
     // The pooled model takes as many steps as all sites together.
     const local = n * Number(parseProtocol(swarm.agreement.protocol).localSteps)
     const agreement = { ...swarm.agreement, protocol: `local-steps:local=${local}` }
@@ -56,31 +74,43 @@ export class BuiltInTask implements Task {
     return { ...swarm, agreement, ...pool }
   }
 
-  async run({ method, seed, attack }: Run, data: string): Promise<Outcome> {
+  async run({ method, seed, attack, records }: Run, data: string): Promise<Outcome> {
+    const { split, offline = 0, extendAttack = (plain: Attack) => plain } = this.#options
     const settings = this.settings(method)
-    // With one test set, the honest members' models are equal, and one measurement is enough.
-    const measured = this.#options.split === undefined ? settings.n - settings.byzantine : 1
+    const honest = settings.n - settings.byzantine
+    const absent = [
+      ...Array.from({ length: offline }, (_, i) => (seed + i) % honest),
+      ...Array.from({ length: method.sites === 'honest' ? settings.byzantine : 0 }, (_, i) => honest + i),
+    ]
+    // With one test set, the honest members' models are equal or nearly so, and one measurement is enough.
+    const measured = split === undefined ? honest : 1
     const [arm] = defineScenario({
       ...settings,
       name: 'robustness',
       task: { ...settings.task, ...(await this.#prepare(data, method.sites === 'pooled')) },
-      attack: attack ?? 'none',
+      attack: attack === undefined ? 'none' : extendAttack(attack),
+      crashes: absent.map((site) => ({ members: [site], atMs: 0 })),
       seed,
-      // Under attack, the curve is only drawn. Otherwise it decides when a run reaches FedAvg's score.
-      evaluation: { everySteps: 2, samples: attack === undefined ? 10_000 : 2000, members: measured },
+      evaluation: {
+        everySteps: records.curve ? Math.max(2, Math.ceil(settings.training.steps / curvePoints)) : 0,
+        // Under attack, the curve is only drawn. Otherwise it decides when a run reaches FedAvg's score.
+        samples: attack === undefined ? 10_000 : 2000,
+        members: measured,
+      },
       outsideProof: true,
-      backend: 'cpu',
     }).arms
     if (arm === undefined) throw new Error('The scenario has no arm.')
     const sites = arm.settings.task.datasets?.slice(0, measured)
     const results: Evaluation[] = []
-    await using observer = new RoundRecorder()
+    let model: string | undefined
+    await using observer = records.rounds ? new RoundRecorder() : undefined
     const run = await runArm(
       { ...arm.settings, seed, evaluation: { ...arm.settings.evaluation, ...(sites && { sites }) } },
       {
         observer,
         async onTrained(position, learner) {
-          if (position < measured) results.push(await learner.evaluate())
+          model ??= digestOf(await learner.parameters())
+          if (position < honest && results.length < measured) results.push(await learner.evaluate())
         },
       },
     )
@@ -88,7 +118,7 @@ export class BuiltInTask implements Task {
     if (outcome === 'refused') throw new Error(`The simulator refuses the run: ${sentence}`)
     const points = final ? [...run.curve, { ...final, step: steps }] : run.curve
     const curve = points.map(({ step, accuracy }) => [step, accuracy ?? 0] as const)
-    const { rounds } = observer
+    const rounds = observer?.rounds ?? []
     if (outcome !== 'done')
       return { score: null, failure: `${outcome}: ${sentence}`, curve, attackers, rounds }
     const auc = overSamples(results, ({ figures }) => figures?.auc)
@@ -96,6 +126,9 @@ export class BuiltInTask implements Task {
     return {
       score: overSamples(results, ({ accuracy }) => accuracy),
       ...(hasAuc && { auc }),
+      ...(final?.backdoorSuccess && { backdoorSuccess: Math.max(...final.backdoorSuccess.map(Number)) }),
+      ...(model && { model }),
+      ...('slow' in settings && { virtualMinutes: Math.round(run.virtualMs / 60_000) }),
       curve,
       attackers,
       rounds,

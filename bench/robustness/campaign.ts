@@ -3,7 +3,7 @@ import { type Attack, parseAttack } from '../../src/attack/parse-attack.ts'
 import { isScriptPath, readScriptFile } from '../../src/settings/script-file.ts'
 import { digestOf, type Finished, type Journal, type RunKey } from './journal.ts'
 import type { Method } from './methods.ts'
-import type { Task } from './task.ts'
+import type { Run, Task } from './task.ts'
 
 export interface Selection {
   readonly tasks: ReadonlyMap<string, Task>
@@ -36,17 +36,22 @@ export async function measure(campaign: Campaign, journal: Journal): Promise<voi
       for (const { seed, method, attack, names } of runs) {
         const key = { task: name, settings: digestOf(task.settings(method)), seed, ...names }
         if (journal.has(key) && !repeats) continue
-        const before = process.cpuUsage()
-        const { scriptSeconds = 0, ...outcome } = await task.run({ method, seed, attack }, data)
-        const { user, system } = process.cpuUsage(before)
-        const cpuSeconds = Number(((user + system) / 1e6 + scriptSeconds).toFixed(1))
-        const run = { ...key, method: method.label, cpuSeconds, ...outcome }
+        const records = { curve: true, rounds: true }
+        const outcome = await runTimed(task, { method, seed, attack, records }, data)
+        const run = { ...key, method: method.label, ...outcome }
         await journal.add(run)
         onRun?.(run)
       }
     } finally {
       await task.close()
     }
+}
+
+export async function runTimed(task: Task, run: Run, data: string) {
+  const before = process.cpuUsage()
+  const { scriptSeconds = 0, ...outcome } = await task.run(run, data)
+  const { user, system } = process.cpuUsage(before)
+  return { cpuSeconds: Number(((user + system) / 1e6 + scriptSeconds).toFixed(1)), ...outcome }
 }
 
 interface LoadedAttack {

@@ -25,7 +25,8 @@ export function digestOf(value: unknown): string {
     typeof inner === 'object' && inner !== null && !Array.isArray(inner)
       ? Object.fromEntries(Object.entries(inner).sort(([a], [b]) => (a < b ? -1 : 1)))
       : inner
-  return createHash('sha256').update(JSON.stringify(value, sorted)).digest('hex').slice(0, 16)
+  const content = value instanceof Float32Array ? value : JSON.stringify(value, sorted)
+  return createHash('sha256').update(content).digest('hex').slice(0, 16)
 }
 
 const idOf = ({ task, settings, seed, attack }: RunKey) => JSON.stringify([task, settings, seed, attack])

@@ -1,4 +1,5 @@
 /** The methods that are compared. Each is a change to the settings that `medoid init` writes for a task. */
+import type { LearnRule } from '../../src/commands/shared/choices.ts'
 import { applyAssignments } from '../../src/commands/shared/options.ts'
 import { parseServerOptimiser } from '../../src/protocols/parse-optimiser.ts'
 import { chosenOptimiser, type DefenceSettings } from '../../src/settings/defences.ts'
@@ -8,13 +9,15 @@ export interface Method {
   readonly label: string
   /** Values of `medoid init --set`. */
   readonly set: readonly string[]
+  /** The value of `medoid init --learn`. */
+  readonly learn?: LearnRule
   /** Assignments that apply after `init`, so that they do not change its other choices. */
   readonly overrides: readonly string[]
   /** The settings to remove from those of `init`. */
   readonly without: readonly string[]
   /** `honest`: the sites that attack in other runs stay away. `pooled`: one model trains on the data of all sites. */
   readonly sites: 'all' | 'honest' | 'pooled'
-  /** Baselines are not attacked. */
+  /** robustness.ts attacks no baseline. */
   readonly isBaseline: boolean
 }
 
@@ -47,6 +50,7 @@ const methods: Readonly<Record<string, Omit<Method, 'label' | 'set'>>> = {
     without: laterDefences,
   },
   default: defaults,
+  'learn-mda': { ...defaults, learn: 'mda' },
   ...Object.fromEntries(
     otherRules.map((rule) => [rule, { ...defaults, overrides: [`agreement.rule=${rule}`] }]),
   ),

@@ -20,8 +20,7 @@ import { parseMethod } from './methods.ts'
 import { drawPlot } from './plot.ts'
 import { doubtsAbout, summarise } from './summary.ts'
 import { formatTables } from './tables.ts'
-import type { Task } from './task.ts'
-import { mainTasks, tasks } from './tasks.ts'
+import { mainTasks, taskNamed } from './tasks.ts'
 
 const { values, positionals } = parseArgs({
   options: {
@@ -46,12 +45,6 @@ const { values, positionals } = parseArgs({
   allowPositionals: true,
 })
 
-function taskNamed(name: string): [string, Task] {
-  if (!Object.hasOwn(tasks, name))
-    throw new Error(`There is no task "${name}". Choose from ${Object.keys(tasks).join(', ')}.`)
-  return [name, tasks[name] as Task]
-}
-
 function printProgress(run: Finished): void {
   const { task, method, attack, seed, score, cpuSeconds } = run
   const result = `${score?.toFixed(3) ?? 'no score'} in ${cpuSeconds} CPU seconds`
@@ -62,7 +55,7 @@ const [data] = positionals
 if (data === undefined) throw new Error('Name the folder that has a folder for each data set.')
 if (!/^\d+(,\d+)*$/.test(values.seeds)) throw new Error('--seeds takes whole numbers, such as 11,12,13.')
 const selection = {
-  tasks: new Map(values.tasks.split(',').map(taskNamed)),
+  tasks: new Map(values.tasks.split(',').map((name) => [name, taskNamed(name)])),
   methods: [...new Set(values.method)].map((text) => parseMethod(text, values.set)),
   seeds: [...new Set(values.seeds.split(',').map(Number))],
 }

@@ -9,6 +9,7 @@ import { type Learner, type ProbeOptions, probedSamples, wrapLearner } from '../
 import { resolveSwarm } from '../../src/swarm/resolve-swarm.ts'
 import { isCodedError } from '../../src/util/coded-error.ts'
 import { newScriptSwarm, type ScriptShape, scriptLearner, withScriptTables } from '../fedavg/script-swarm.ts'
+import { digestOf } from './journal.ts'
 import { changeSettings, type Method, withExplicitOptimiser } from './methods.ts'
 import { PythonSites } from './python-sites.ts'
 import { RoundRecorder } from './round-recorder.ts'
@@ -49,6 +50,7 @@ export class ScriptTask implements Task {
 
   /** Only Python knows the model's shape. It is the same in all runs, so any shape can stand for it here. */
   settings(method: Method, shape: ScriptShape = { dimension: 1, buffers: 0 }) {
+    if (method.learn) throw new Error(`The method ${method.label} needs a task with a built-in model.`)
     const { n, f, derivesF, rounds } = this.#options
     const set = [`n=${n}`, ...(derivesF ? [] : [`f=${f}`]), `training.steps=${rounds}`]
     const written = newScriptSwarm([...set, ...method.set], shape)
@@ -56,7 +58,7 @@ export class ScriptTask implements Task {
     return { ...changeSettings(withExplicitOptimiser(written.settings), method), n: members }
   }
 
-  async run({ method, seed, attack }: Run, data: string): Promise<Outcome> {
+  async run({ method, seed, attack, records }: Run, data: string): Promise<Outcome> {
     const { module, folder, n, f, balanced = false, frozenAfter, scoredEvery = 2 } = this.#options
     if (attack?.poison) throw new Error(`${attack.text} changes the data, which only Python has.`)
     this.#python ??= new PythonSites(module, join(data, folder))
@@ -83,11 +85,11 @@ export class ScriptTask implements Task {
     }
     const measureFinal = async (model: Float32Array | undefined) => {
       const { fields } = await python.call<Partial<Outcome>>({ call: 'figures' }, model)
-      return { ...fields, score: await measure(steps, model) }
+      return { ...fields, score: await measure(steps, model), model: digestOf(model) }
     }
     const { steps } = swarm.settings.training
     let attackers: readonly AttackerResult[] = []
-    await using observer = new RoundRecorder()
+    await using observer = records.rounds ? new RoundRecorder() : undefined
     const result = await runSimulatedSwarm({
       ...simulationOptions(swarm),
       seed,
@@ -98,7 +100,7 @@ export class ScriptTask implements Task {
       measure: 'nothing',
       observer,
       onStep(site, { step }) {
-        if (site > 0 || step >= steps || step % scoredEvery > 0) return undefined
+        if (!records.curve || site > 0 || step >= steps || step % scoredEvery > 0) return undefined
         return learners[0]?.parameters().then(async (model) => void (await measure(step, model)))
       },
       onEnd(counts) {
@@ -106,7 +108,7 @@ export class ScriptTask implements Task {
       },
     }).then(({ models }) => measureFinal(models.get(0)), withoutScore)
     const { fields: cost } = await python.call<{ seconds: number }>({ call: 'cost' })
-    return { ...result, curve, attackers, rounds: observer.rounds, scriptSeconds: cost.seconds }
+    return { ...result, curve, attackers, rounds: observer?.rounds ?? [], scriptSeconds: cost.seconds }
   }
 
   async close(): Promise<void> {

@@ -81,7 +81,11 @@ export function roundsToReach(cell: Cell, target: Cell): number | undefined {
 }
 
 /** Returns why a run has no score, or may say nothing about its attack. An attacker that forges nothing has a warning. */
-export function doubtsAbout({ attack, attackers, failure }: Finished): string[] {
+export function doubtsAbout({
+  attack,
+  attackers,
+  failure,
+}: Pick<Finished, 'attack' | 'attackers' | 'failure'>): string[] {
   return [
     ...(failure === undefined ? [] : [failure]),
     ...(attack === 'none' || attackers.length > 0 ? [] : ['The run had no attacker.']),

@@ -9,6 +9,8 @@ export interface Run {
   readonly seed: number
   /** The attack of the last f sites. */
   readonly attack: Attack | undefined
+  /** What to measure during the run. It costs time, and changes no result. */
+  readonly records: { readonly curve: boolean; readonly rounds: boolean }
 }
 
 /** Scores are those of the sites that never attack, so all runs of a task share their test samples. */
@@ -23,6 +25,12 @@ export interface Outcome {
   readonly calibrationError?: number
   /** The same for the probabilities that the balanced loss gives each site. */
   readonly siteCalibrationError?: number
+  /** The share of the other classes' test images that a backdoor's trigger turns into class 0. */
+  readonly backdoorSuccess?: number
+  /** The digest of the first honest site's final model. */
+  readonly model?: string
+  /** The duration of the run, if the task gives its sites computing times. */
+  readonly virtualMinutes?: number
   /** Pairs of a round and the score after it. */
   readonly curve: readonly (readonly [number, number])[]
   readonly attackers: readonly AttackerResult[]

@@ -2,7 +2,9 @@
 import { join } from 'node:path'
 import { heartRows, writeLetters, writeSite } from '../real-data/rows.ts'
 import { writeScannerSites } from '../real-data/scanners.ts'
-import { BuiltInTask } from './built-in-task.ts'
+import { writeSmallImages } from '../real-data/small-images.ts'
+import { type BuiltInOptions, BuiltInTask } from './built-in-task.ts'
+import { absentForFirstSite } from './feigned-outage.ts'
 import { type ScriptOptions, ScriptTask } from './script-task.ts'
 import type { Task } from './task.ts'
 
@@ -19,6 +21,59 @@ function fashion(alpha: number): Task {
     speeds: unequalSpeeds,
     prepare: async (data) => ({ data: join(data, 'fashion-mnist') }),
   })
+}
+
+/** The first swarm of the README. */
+const mnist = new BuiltInTask({
+  set: ['n=5', 'task.data=mnist'],
+  split: { split: 'dirichlet', alpha: 0.5 },
+  prepare: async () => ({ data: 'mnist' }),
+})
+
+const writeSmallFashion = (data: string, scratch: string) =>
+  writeSmallImages(join(data, 'fashion-mnist'), join(scratch, 'small'))
+
+/** A small network on a small copy of Fashion-MNIST, which is cheap enough for many seeds and attacks. */
+function small(set: readonly string[], options: Partial<BuiltInOptions>): Task {
+  return new BuiltInTask({
+    set: ['model=mlp:hidden=24', 'data.height=14', 'data.width=14', ...set],
+    prepare: async (data, scratch) => ({ data: await writeSmallFashion(data, scratch) }),
+    ...options,
+  })
+}
+
+const dirichlet = (alpha: number) => ({ split: { split: 'dirichlet', alpha } }) as const
+const seven = ['n=7', 'f=2']
+
+/** Most scripts draw uniform batches. These make updates differ more than the balanced batches of `init`. */
+const likeScript = ['training.steps=20', 'training.learningRate.rate=0.5', 'training.batches=uniform']
+
+const smallTasks = {
+  'five-sites': small(['n=5', 'f=1'], dirichlet(0.1)),
+  'seven-sites': small(seven, dirichlet(0.1)),
+  'mild-skew': small(seven, dirichlet(0.5)),
+  'slow-site': small(seven, {
+    ...dirichlet(0.1),
+    speeds: unequalSpeeds,
+    // In round 3, the link between the slow site and another honest one breaks for a second.
+    network: { partitions: [{ fromMs: 900_000, untilMs: 901_000, sides: [[4], [0]] }] },
+  }),
+  'small-scanners': small(seven, {
+    prepare: async (data, scratch) => ({
+      datasets: await writeScannerSites(await writeSmallFashion(data, scratch), scratch, 5),
+    }),
+  }),
+  sizes: small(['n=4', 'f=1', ...likeScript], {
+    split: { split: 'sizes', sizes: [3000, 1500, 700, 1500], alpha: 0.3 },
+  }),
+  shards: small([...seven, ...likeScript], { split: { split: 'shards', shards: 4 }, offline: 1 }),
+  outage: small([...seven, ...likeScript], { ...dirichlet(0.2), offline: 2 }),
+  'feigned-outage': small([...seven, ...likeScript], {
+    ...dirichlet(0.2),
+    extendAttack: absentForFirstSite,
+    // With equal latencies, an attacker's own message arrives before the copies that others forward.
+    network: { latency: 'constant' },
+  }),
 }
 
 /** All sites have all classes of Fashion-MNIST, and each distorts its images in its own way. */
@@ -74,6 +129,8 @@ const smallImages = { folder: 'fashion-mnist', n: 7, f: 2, rounds: 20, scoredEve
 
 export const tasks: Readonly<Record<string, Task>> = {
   fashion: fashion(0.1),
+  mnist,
+  ...smallTasks,
   hospitals,
   movielens: new ScriptTask({ module: 'ratings', folder: 'movielens', n: 5, f: 1, rounds: 20 }),
   ...withBothLosses('words', { module: 'embeddings', folder: 'banking', n: 5, f: 1, rounds: 20 }),
@@ -91,6 +148,12 @@ export const tasks: Readonly<Record<string, Task>> = {
   scanners,
   'letters-71': consortium('letters'),
   'satellite-71': consortium('satellite'),
+}
+
+export function taskNamed(name: string): Task {
+  if (!Object.hasOwn(tasks, name))
+    throw new Error(`There is no task "${name}". Choose from ${Object.keys(tasks).join(', ')}.`)
+  return tasks[name] as Task
 }
 
 /** The tasks of the mean harm. `letters` and `satellite` are held out: they must play no part in a choice of defaults. */

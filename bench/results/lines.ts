@@ -1,0 +1,52 @@
+/** The committed journal, which has one line of JSON for each published run. */
+import { readFile, rename, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { digestOf } from '../robustness/journal.ts'
+import { parseMethod } from '../robustness/methods.ts'
+import type { Outcome } from '../robustness/task.ts'
+import { taskNamed } from '../robustness/tasks.ts'
+import type { Case, PlannedRun } from './plan.ts'
+
+export const root = join(import.meta.dirname, '../..')
+export const journalFile = 'bench/results/journal.jsonl'
+
+/** What a repetition of the run must give again. */
+export interface Result
+  extends Omit<Outcome, 'failure' | 'curve' | 'attackers' | 'rounds' | 'scriptSeconds'>,
+    Partial<Pick<Outcome, 'curve'>> {
+  /** `diverged` or `stalled`, and the codes of the attackers' warnings. */
+  readonly notes?: readonly string[]
+}
+
+export interface Line extends PlannedRun {
+  /** The digest of all settings: those of `medoid init`, with the changes of the task and the method. */
+  readonly settings: string
+  readonly commit: string
+  readonly cpuSeconds: number
+  readonly result: Result
+}
+
+export const nameOf = ({ task, method, attack, seed }: PlannedRun): string =>
+  `${task}, ${method}, ${attack}, seed ${seed}`
+
+export const settingsOf = ({ task, method }: Case): unknown => taskNamed(task).settings(parseMethod(method))
+
+/** Returns the lines whose settings differ from those that follow from today's `medoid init`. */
+export function outdated(lines: readonly Line[]): Line[] {
+  const groups = Map.groupBy(lines, ({ task, method }) => `${task}, ${method}`)
+  return [...groups.values()].flatMap((group) => {
+    const today = digestOf(settingsOf(group[0] as Line))
+    return group.filter(({ settings }) => settings !== today)
+  })
+}
+
+export async function readLines(path = join(root, journalFile)): Promise<Line[]> {
+  const texts = (await readFile(path, 'utf8')).split('\n').filter((text) => text !== '')
+  return texts.map((text) => JSON.parse(text))
+}
+
+/** Replaces the file in one step, so that an interruption leaves no half line. */
+export async function writeLines(lines: readonly Line[], path: string): Promise<void> {
+  await writeFile(`${path}.new`, lines.map((line) => `${JSON.stringify(line)}\n`).join(''))
+  await rename(`${path}.new`, path)
+}
