@@ -37,11 +37,13 @@ export function findingsOf(trace: Trace, { isSilent, isScript, liar }: Condition
       published: published as unknown as PublishedMetrics,
     })
     tracker.setMembers(peers.map((peer) => ({ peer, role: 'peer' })))
-    tracker.findings.judgesUpdates = trace.isScript
-    tracker.findings.onChange = (news) => {
-      const one = tracker.findings.all.find(({ message }) => message === news?.message)
-      if (one) found.push({ by, about: peers.indexOf(one.about), code: one.code, step: tracker.step })
-    }
+    tracker.findings.begin({
+      judgesUpdates: trace.isScript,
+      onChange(news) {
+        const one = tracker.findings.all.find(({ message }) => message === news?.message)
+        if (one) found.push({ by, about: peers.indexOf(one.about), code: one.code, step: tracker.step })
+      },
+    })
     const columns = isScript ? [] : (trace.columns[by] ?? [])
     tracker.findings.addDifferences(
       columns.flatMap(({ name, own, agreed }) => differenceOfMeans(name, own, agreed) ?? []),

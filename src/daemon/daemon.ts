@@ -169,8 +169,11 @@ async function run(options: CompleteOptions, cleanup: Cleanup): Promise<DaemonRe
     voteRoundLimit: (limitVoteMs) => pace.vote({ limitVoteMs }),
     voteEnd,
   }
-  const runs = { run: gathered.membership.signed.roster.run, continued: swarm.settings.continues?.run }
-  await openFindings(peer, tracker.findings, rosters, { ...runs, isContinuing: swarm.isContinuing })
+  await openFindings(peer, tracker.findings, rosters, {
+    run: gathered.membership.signed.roster.run,
+    previousRun: swarm.settings.continues?.run,
+    hasLeftStoredRun: swarm.isContinuing === true,
+  })
   tracker.warnings = () =>
     warningsOf(peer, swarm, tracker, [...dataWarnings, ...pace.warnings, ...(ownFirstModel?.warnings ?? [])])
   tracker.setRosterSource(() => rosters.status())

@@ -29,7 +29,7 @@ export function replayFindings(
     faults: () => [],
   })
   tracker.setMembers(peers.map((peer) => ({ peer, role: 'peer' })))
-  tracker.findings.judgesUpdates = isScript
+  tracker.findings.begin({ judgesUpdates: isScript })
   const named = new Map<string, NamedSite>()
   const exchanges: readonly ExchangeReport[] = []
   for (const { step, influences, ...exchange } of rounds) {

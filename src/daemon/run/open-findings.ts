@@ -10,43 +10,50 @@ import type { RosterService } from '../membership/roster-service.ts'
 import type { PeerContext } from '../start/open-peer.ts'
 import { type Findings, findingsState } from '../status/findings.ts'
 
-interface FindingsRun {
+interface RunIds {
   readonly run: string
-  readonly continued: string | undefined
-  /** Whether this start has left the stored run by `--rounds`. After a missed run, that is not `continued`. */
-  readonly isContinuing?: boolean | undefined
+  /** The run that the swarm's settings continue. */
+  readonly previousRun: string | undefined
+  /** Whether this start has left the stored run by `--rounds`. After a missed run, that is not `previousRun`. */
+  readonly hasLeftStoredRun: boolean
 }
 
 export async function openFindings(
   peer: PeerContext,
   findings: Findings,
   rosters: RosterService,
-  { run, continued, isContinuing }: FindingsRun,
+  { run, previousRun, hasLeftStoredRun }: RunIds,
 ): Promise<void> {
   const { data, options, log, cleanup } = peer
   const file = jsonFile(data, 'findings.json', findingsState.extend({ run: z.string() }))
   const stored = await file.read()
-  if (stored && (isContinuing || [run, continued].includes(stored.run))) findings.state = stored
+  const isCarriedOver = stored && (hasLeftStoredRun || [run, previousRun].includes(stored.run))
   let writing = Promise.resolve()
-  findings.judgesUpdates = options.learner !== undefined
-  findings.attackers = () =>
-    (rosters.status()?.equivocators ?? []).map((member) => ({
-      member,
-      command: medoidCommand('members', 'remove', member, '--data', resolve(data)),
-    }))
-  findings.onChange = (news) => {
-    if (news) log.warn(...logLineOf(news))
+  const store = () => {
     writing = file.write({ ...findings.state, run }).catch((error) => log.debug(reasonOf(error)))
   }
-  findings.onWithdrawn = (code, peer) => log.info(`the finding ${code} is withdrawn`, { peer })
-  findings.onLabelCheck = (state) => {
-    // Equal labels are often a mistake in reading them. The other reasons are normal.
-    if (state !== 'checked') log[state === 'one-class' ? 'warn' : 'info'](`labels ${labelCheckText(state)}`)
-  }
-  if (stored && stored.run !== run) findings.onChange()
+  findings.begin({
+    stored: isCarriedOver ? stored : undefined,
+    judgesUpdates: options.learner !== undefined,
+    attackers: () =>
+      (rosters.status()?.equivocators ?? []).map((member) => ({
+        member,
+        command: medoidCommand('members', 'remove', member, '--data', resolve(data)),
+      })),
+    onChange(news) {
+      if (news) log.warn(...logLineOf(news))
+      store()
+    },
+    onWithdrawn: (code, peer) => log.info(`the finding ${code} is withdrawn`, { peer }),
+    onLabelCheck(state) {
+      // Equal labels are often a mistake in reading them. The other reasons are normal.
+      if (state !== 'checked') log[state === 'one-class' ? 'warn' : 'info'](`labels ${labelCheckText(state)}`)
+    },
+  })
+  if (stored && stored.run !== run) store()
   cleanup.add(() => {
     // The counts in a standing finding have grown since it was stored.
-    if (findings.all.length > 0) findings.onChange()
+    if (findings.all.length > 0) store()
     return writing
   })
 }

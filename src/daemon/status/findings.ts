@@ -33,6 +33,21 @@ export interface FindingSources {
   readonly isPrivate: () => boolean
 }
 
+/** What a member knows only once it has joined a run. */
+export interface FindingsRun {
+  /** The findings from before a restart. */
+  readonly stored?: State | undefined
+  /** Whether each member brings its own training. A built-in one has the same learning rate everywhere. */
+  readonly judgesUpdates: boolean
+  /** The members that have provably equivocated, each with the command that removes it. */
+  readonly attackers?: () => { member: PeerId; command: string }[]
+  /** Called when `state` is worth storing, and with each finding that is news. */
+  readonly onChange?: (news?: CodedError) => void
+  readonly onWithdrawn?: (code: string, about: PeerId) => void
+  /** Called the first time that the label check has each result. */
+  readonly onLabelCheck?: (state: LabelCheckState) => void
+}
+
 /** A young model orders classes by accident. It is judged after `learnedStep`, or once it works for the others. */
 const [firstStep, learnedStep] = [3, 8]
 /** The rule's weights are judged after this many steps. A member is left out if it had little in this share of them. */
@@ -45,24 +60,16 @@ const refutingSteps = 3
 const maxLines = 5
 
 export class Findings {
-  state: State = { found: {} }
-  /** Whether each member brings its own training. A built-in one has the same learning rate everywhere. */
-  judgesUpdates = false
-  /** Called when `state` is worth storing, and with each finding that is news. */
-  onChange: (news?: CodedError) => void = () => {}
-  onWithdrawn: (code: string, about: PeerId) => void = () => {}
-  /** Called the first time that the label check has each result. */
-  onLabelCheck: (state: LabelCheckState) => void = () => {}
   /** Whether the label check of an evaluation may leave this member. */
   mayPublish: (evaluation: Evaluation) => boolean = () => true
-  /** The members that have provably equivocated, each with the command that removes it. */
-  attackers: () => { member: PeerId; command: string }[] = () => []
   readonly #sources: FindingSources
   readonly #streaks = new Map<PeerId, Streak>()
   readonly #oversized = new OversizedUpdates()
   /** How often each finding was made or withdrawn in the log. */
   readonly #logged = new Map<string, number>()
   readonly #toldLabelChecks = new Set<LabelCheckState>()
+  #state: State = { found: {} }
+  #run: FindingsRun = { judgesUpdates: false }
   #labelCheck: LabelCheckState | undefined
   #wasSuspect = false
 
@@ -70,10 +77,19 @@ export class Findings {
     this.#sources = sources
   }
 
+  begin(run: FindingsRun): void {
+    this.#run = run
+    this.#state = run.stored ?? this.#state
+  }
+
+  get state(): State {
+    return this.#state
+  }
+
   /** The findings about present members. */
   get all(): State['found'][string][] {
     const members = this.#sources.members()
-    return Object.values(this.state.found).filter(({ about }) => members.includes(about))
+    return Object.values(this.#state.found).filter(({ about }) => members.includes(about))
   }
 
   /** Whether the latest evaluation has checked this member's labels. Undefined until a check is due. */
@@ -105,27 +121,27 @@ export class Findings {
     const { self, swarm } = this.#sources
     if (evaluation.fromScript?.source === 'training') return
     const { loss } = evaluation
-    const { firstLoss } = this.state
+    const { firstLoss } = this.#state
     if (step === 0 ? Number.isFinite(loss) : loss < 0.8 * Number(firstLoss)) {
-      this.state.firstLoss = step === 0 ? loss : undefined
-      this.onChange()
+      this.#state.firstLoss = step === 0 ? loss : undefined
+      this.#run.onChange?.()
     }
     if (!this.isCheckDue(step)) return
     const others = this.#others()
-    const finding = judgeModel(evaluation, others, this.state.firstLoss)
-    const standing = this.state.found[`${self} model`]?.code ?? ''
+    const finding = judgeModel(evaluation, others, this.#state.firstLoss)
+    const standing = this.#state.found[`${self} model`]?.code ?? ''
     const hasLearned = step >= learnedStep || Number(others.fit) > goodFit
     // The model slowly learns an exchange, which then looks like noise.
     const isVaguer = standing === 'FINDING_EXCHANGED' && /UNFIT|CHANCE/.test(finding?.code ?? '')
     if (finding && hasLearned && !isVaguer && (this.#wasSuspect || step >= swarm().steps))
       this.#set(self, 'model', findingError(finding))
-    if (!finding && !this.#wasSuspect && isRefuted(standing, evaluation, others, this.state.firstLoss))
+    if (!finding && !this.#wasSuspect && isRefuted(standing, evaluation, others, this.#state.firstLoss))
       this.#set(self, 'model', undefined)
     this.#wasSuspect = finding !== undefined
-    const hasFinding = `${self} model` in this.state.found
+    const hasFinding = `${self} model` in this.#state.found
     const state = labelCheckState(evaluation, { hasFinding, isSuspect: this.#wasSuspect })
     this.#labelCheck = state
-    if (!this.#toldLabelChecks.has(state)) this.onLabelCheck(state)
+    if (!this.#toldLabelChecks.has(state)) this.#run.onLabelCheck?.(state)
     this.#toldLabelChecks.add(state)
     if (this.mayPublish(evaluation)) this.#publish(evaluation)
   }
@@ -152,8 +168,8 @@ export class Findings {
     for (const update of updates) {
       const { peer } = update
       const others = trained.filter((other) => other !== update)
-      const comparison = { others, f: swarm().f, isScript: this.judgesUpdates }
-      if (this.judgesUpdates)
+      const comparison = { others, f: swarm().f, isScript: this.#run.judgesUpdates }
+      if (this.#run.judgesUpdates)
         this.#streaks.set(peer, extendStreak(this.#streaks.get(peer), update, comparison))
       if (judgesOversized) this.#oversized.add(step, update, comparison)
     }
@@ -162,7 +178,7 @@ export class Findings {
   /** Judges each member by its updates, and takes note of what it reports about itself. */
   review(): void {
     const { self, members, histories, published } = this.#sources
-    for (const one of this.attackers())
+    for (const one of this.#run.attackers?.() ?? [])
       this.#set(one.member, 'proof', findingError({ code: 'FINDING_ATTACKER', ...one }))
     for (const peer of members()) {
       const member = peer === self ? undefined : peer
@@ -182,7 +198,7 @@ export class Findings {
       const { evidence, soundInRow } = this.#oversized.of(peer)
       if (soundInRow >= refutingSteps) this.#set(peer, 'oversized', undefined)
       // FINDING_UPDATES says the same, with a larger factor.
-      else if (evidence && !(`${peer} length` in this.state.found))
+      else if (evidence && !(`${peer} length` in this.#state.found))
         this.#set(peer, 'oversized', findingError({ code: 'FINDING_OVERSIZED', member, ...evidence }))
 
       const told = published?.checks.get(peer)?.codes
@@ -228,7 +244,7 @@ export class Findings {
 
   #set(about: PeerId, source: string, finding: CodedError | undefined): void {
     if (!this.#sources.isHonest) return
-    const { found } = this.state
+    const { found } = this.#state
     const key = `${about} ${source}`
     const before = found[key]?.code
     const isChange = before !== finding?.code
@@ -239,7 +255,7 @@ export class Findings {
     // The last line is never a withdrawal, because the finding may return.
     const isNews = finding ? lines === 0 || (isChange && lines < maxLines) : isChange && lines < maxLines - 1
     if (isNews) this.#logged.set(topic, lines + 1)
-    if (isNews && before && !finding) this.onWithdrawn(before, about)
-    if (isChange || isNews) this.onChange(isNews ? finding : undefined)
+    if (isNews && before && !finding) this.#run.onWithdrawn?.(before, about)
+    if (isChange || isNews) this.#run.onChange?.(isNews ? finding : undefined)
   }
 }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { openFindings } from '../../../src/daemon/run/open-findings.ts'
-import { Findings } from '../../../src/daemon/status/findings.ts'
+import { Findings, type FindingsRun } from '../../../src/daemon/status/findings.ts'
 import { type Mark, MemberHistories } from '../../../src/daemon/status/member-history.ts'
 import type { LabelCheck } from '../../../src/data/label-check.ts'
 import type { Evaluation } from '../../../src/model/learner.ts'
@@ -10,7 +10,7 @@ import { Cleanup } from '../../../src/util/cleanup.ts'
 import { makeTemporaryDirectory } from '../../../src/util/temporary-directory.ts'
 
 /** The member `a` of four with f = 1, to which the others have published these fits. */
-function member(...fits: number[]) {
+function member(fits: number[] = [], run: Partial<FindingsRun> = {}) {
   const peers = ['a', 'b', 'c', 'd']
   const checks = new Map(fits.map((fit, i) => [`${peers[i + 1]}`, { fit, spread: 1, codes: [] as string[] }]))
   const histories = new MemberHistories('a', () => 1)
@@ -21,8 +21,7 @@ function member(...fits: number[]) {
     isPrivate: () => false,
     published: { checks, publishCheck: (check) => void sent.push(check) },
   })
-  findings.judgesUpdates = true
-  findings.onChange = (news) => news && log.push(news.message)
+  findings.begin({ judgesUpdates: true, onChange: (news) => news && log.push(news.message), ...run })
   const found = () => findings.all.map(({ about, code }) => `${about} ${code.replace('FINDING_', '')}`).join()
   const measure = (result: Partial<Evaluation>, steps = [9, 10]) => {
     for (const step of steps)
@@ -66,19 +65,19 @@ test('an exchange is told in words once the model has learned, and withdrawn whe
 })
 
 test("the others' figures count only if more than f agree", () => {
-  assert.equal(member(0.9, 0.9, 0).measure(fitting(0.5)), 'a UNFIT')
-  assert.equal(member(1, 0.6, 0.6).measure(fitting(0.58)), '')
-  assert.equal(member(0.9, 0).measure(fitting(0.5)), 'a CHANCE', 'a low claim hides nothing')
-  assert.equal(member(1).measure(fitting(0.5)), 'a CHANCE')
-  assert.equal(member(0.9, 0.9).measure(fitting(0.2, { spread: 40 })), 'a SCALE')
-  assert.equal(member(0.9).measure(fitting(0.8, { spread: 40 })), '')
-  assert.equal(member(0.9, 0.9).measure(fitting(0.6, { error: 0.11 })), '', 'too few records')
+  assert.equal(member([0.9, 0.9, 0]).measure(fitting(0.5)), 'a UNFIT')
+  assert.equal(member([1, 0.6, 0.6]).measure(fitting(0.58)), '')
+  assert.equal(member([0.9, 0]).measure(fitting(0.5)), 'a CHANCE', 'a low claim hides nothing')
+  assert.equal(member([1]).measure(fitting(0.5)), 'a CHANCE')
+  assert.equal(member([0.9, 0.9]).measure(fitting(0.2, { spread: 40 })), 'a SCALE')
+  assert.equal(member([0.9]).measure(fitting(0.8, { spread: 40 })), '')
+  assert.equal(member([0.9, 0.9]).measure(fitting(0.6, { error: 0.11 })), '', 'too few records')
 })
 
 test('a few samples support no comparison with other sites, but can show a reversed pair', () => {
   const after = (records: number) =>
     [{ auc: 0.5 }, { auc: 0.9, spread: 0.05 }, { auc: 0.9, spread: 20 }, { auc: 0 }].map(({ auc, ...rest }) =>
-      member(0.99, 0.99).measure(fitting(auc, { ...rest, records, error: 0.14 })),
+      member([0.99, 0.99]).measure(fitting(auc, { ...rest, records, error: 0.14 })),
     )
   assert.deepEqual(after(18), ['', '', '', 'a EXCHANGED'])
   assert.deepEqual(after(30), ['a UNFIT', 'a SCALE', 'a SCALE', 'a EXCHANGED'])
@@ -103,9 +102,8 @@ test('a member is told once why its labels were not checked, and the others lear
     ['inconclusive', fitting(0.9, { worstAuc: 0.1 }), [5, 6]],
   ]
   for (const [state, result, steps] of cases) {
-    const { findings, measure, sent } = member()
     const told: string[] = []
-    findings.onLabelCheck = (one) => told.push(one)
+    const { findings, measure, sent } = member([], { onLabelCheck: (one) => told.push(one) })
     measure(result, steps)
     assert.deepEqual([findings.labelCheck, told.filter((one) => one === state).length], [state, 1])
     assert.partialDeepStrictEqual(sent.at(-1), { isChecked: state === 'checked' })
@@ -139,10 +137,14 @@ test('each continuation of a run keeps its findings, and another run does not', 
   await using folder = await makeTemporaryDirectory('medoid-findings-')
   const counts: number[] = []
   // The member misses run 4.
-  for (const [run, continued] of [['1'], ['2', '1'], ['3', '2'], ['5', '4'], ['6']] as const) {
+  for (const [run, previousRun] of [['1'], ['2', '1'], ['3', '2'], ['5', '4'], ['6']] as const) {
     const [{ findings }, cleanup] = [member(), new Cleanup()]
     const peer = { data: folder.path, options: {}, log: { warn() {} }, cleanup }
-    await openFindings(peer as never, findings, {} as never, { run, continued, isContinuing: run === '5' })
+    await openFindings(peer as never, findings, {} as never, {
+      run,
+      previousRun,
+      hasLeftStoredRun: run === '5',
+    })
     if (run === '1') findings.addDifferences(['Check that all members use the same unit.'])
     await cleanup.run()
     counts.push(findings.all.length)
@@ -188,10 +190,10 @@ test('a site with 30 times the samples may move 30 times as far', () => {
 
 test('after a restart, three sound rounds withdraw the findings about updates', () => {
   for (const peer of ['a', 'b']) {
-    const [before, after] = [member(), member()]
+    const before = member()
     const found = before.train(peer, Array(20).fill(100), 'ignored')
     assert.match(found, /UPDATES.*(IGNORED|LEFT_OUT)/)
-    after.findings.state = before.findings.state
+    const after = member([], { stored: before.findings.state })
     assert.deepEqual([after.train(peer, [1, 1]), after.train(peer, [1])], [found, ''])
   }
 })
@@ -219,7 +221,7 @@ test('a member is named if it was ignored in more than two thirds of at least te
 })
 
 test('a finding that an attack can cause at an honest member says so', () => {
-  const { train, measure, checks, log } = member(0.9, 0.9)
+  const { train, measure, checks, log } = member([0.9, 0.9])
   checks.get('c')?.codes.push('FINDING_EXCHANGED')
   train('b', Array(10).fill(1), 'ignored')
   assert.match(log.join(), /LEFT_OUT.*accuses nobody.*victim/)
@@ -232,8 +234,11 @@ test('a finding that an attack can cause at an honest member says so', () => {
 })
 
 test("a member's word is never quoted, and cannot fill the log", () => {
-  const { findings, checks, log } = member()
-  findings.onWithdrawn = (code, about) => log.push(`no ${code} ${about}`)
+  const { findings, checks, log } = member([], {
+    onWithdrawn: (code, about) => {
+      log.push(`no ${code} ${about}`)
+    },
+  })
   for (let i = 0; i < 20; i++) {
     checks.set('b', {
       fit: 1,
@@ -251,6 +256,6 @@ test("a member's word is never quoted, and cannot fill the log", () => {
 test('labels get no finding before round 8, unless the others publish a good AUC', () => {
   assert.equal(member().measure(fitting(0.2), [6, 7]), '')
   assert.equal(member().measure(fitting(0.2), [7, 8]), 'a EXCHANGED')
-  assert.equal(member(0.74, 0.74).measure(fitting(0.2), [6, 7]), '')
-  assert.equal(member(0.76, 0.76).measure(fitting(0.2), [6, 7]), 'a EXCHANGED')
+  assert.equal(member([0.74, 0.74]).measure(fitting(0.2), [6, 7]), '')
+  assert.equal(member([0.76, 0.76]).measure(fitting(0.2), [6, 7]), 'a EXCHANGED')
 })

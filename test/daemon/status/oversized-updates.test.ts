@@ -17,7 +17,7 @@ function swarmOf(sizes: readonly number[], { f = 1, isScript = true, isPrivate =
     isHonest: true,
     isPrivate: () => isPrivate,
   })
-  findings.judgesUpdates = isScript
+  findings.begin({ judgesUpdates: isScript })
   let step = after
   const play = (rounds: number, norms: readonly number[]) => {
     const median = Number(norms.toSorted((a, b) => a - b)[norms.length >> 1])
@@ -81,7 +81,7 @@ test('nobody is named without sizes, in a private swarm, or for the rounds after
 test('the finding survives a restart, until three rounds in a row are clearly sound', () => {
   const [before, { findings, play }] = [swarmOf(equalSizes), swarmOf(equalSizes, { after: 12 })]
   before.play(12, lastAt(7))
-  findings.state = before.findings.state
+  findings.begin({ judgesUpdates: true, stored: before.findings.state })
   play(30, lastAt(2))
   play(2, lastAt(1))
   assert.match(`${findings.all[0]?.message}`, /over 3 times .* in 12 of the first 12 rounds/)
