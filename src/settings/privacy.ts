@@ -25,8 +25,6 @@ export const privacySettings = z.strictObject({
   ),
 })
 
-export type PrivacySettings = z.infer<typeof privacySettings>
-
 /** The meaning of the section, for the tables of settings. */
 export const aboutPrivacy =
   "Differential privacy for each member's records, or for each value of data.group. Without this section, members can learn about each other's records."

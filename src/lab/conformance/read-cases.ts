@@ -90,11 +90,6 @@ const maxFileBytes = 256 * 1024 * 1024
 const fileSchema = z.array(z.unknown())
 const inputSchema = z.object({ input: caseSchema.shape.input.unwrap() })
 
-export interface CaseFile {
-  readonly file: string
-  readonly cases: readonly Case[]
-}
-
 /**
  * Returns the names of all *.json files in a folder, sorted.
  *

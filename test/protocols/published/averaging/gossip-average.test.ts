@@ -5,12 +5,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createGraph } from '../../../../src/protocols/published/topology/graph.ts'
-import {
-  metropolisWeights,
-  spectralGap,
-} from '../../../../src/protocols/published/topology/metropolis-weights.ts'
+import { metropolisWeights } from '../../../../src/protocols/published/topology/metropolis-weights.ts'
 import { seeded, seedsUpTo } from '../../../sim/seeded.ts'
 import { farthestFrom, runProtocol, silent } from '../../protocol-swarm.ts'
+import { spectralGap } from '../topology/spectral-gap.ts'
 import { bitsOf, descended, distanceOf, meanOf, pulling } from './descent.ts'
 
 const [n, steps, rate] = [9, 20, 0.2]

@@ -9,9 +9,9 @@ import {
 import {
   metropolisWeights,
   type NodeWeights,
-  spectralGap,
 } from '../../../../src/protocols/published/topology/metropolis-weights.ts'
 import { seededRandom } from '../../../../src/util/prng.ts'
+import { spectralGap } from './spectral-gap.ts'
 
 const close = (actual: number, expected: number, message?: string) =>
   assert.ok(Math.abs(actual - expected) < 1e-9, `${message ?? ''}: ${actual}, not ${expected}`)
