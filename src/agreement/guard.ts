@@ -13,6 +13,7 @@ import { type Contraction, effectiveLate, type FaultModel, provenContraction } f
 import { type AgreementProblem, agreementError } from './errors.ts'
 import { claimsContraction, describeGuarantee, type ProfileOptions, roundsPerStep } from './profile.ts'
 import { type AgreementRule, parseAgreementRule } from './rule.ts'
+import { provenStanding } from './standing-text.ts'
 
 /** The settings that the guard assesses. */
 export interface AgreementPlan extends FaultModel, ProfileOptions {
@@ -63,7 +64,10 @@ export function assessLearn(plan: AgreementPlan): Guarantee {
   const problems = [model.problem, gradient.problem].filter((problem) => problem !== undefined)
   const problem = problems.find(({ code }) => code === 'AGREEMENT_IMPOSSIBLE') ?? problems[0]
   if (problem === undefined) {
-    const sentence = `n = ${plan.n}, f = ${plan.f}, u = ${effectiveLate(plan)}: ${describeGuarantee(plan)}`
+    const sentence = provenStanding(
+      { n: plan.n, f: plan.f, late: effectiveLate(plan) },
+      describeGuarantee(plan),
+    )
     return { standing: 'proven', sentence, phases }
   }
   const error = agreementError(problem)

@@ -1,8 +1,9 @@
 /** The content of the page: a view of the swarm, computed from the status of the peers that the page can see. */
 
+import { asStaged } from '../status/finding-advice.ts'
 import type { FiguresByName, ShownVerdict, WatchedPeer } from '../status/run-content.ts'
 import type { DaemonStatus } from '../status/status.ts'
-import { asStaged, describeMisses, isMany } from '../util/format.ts'
+import { describeMisses, isMany } from '../util/format.ts'
 import { attendanceText } from './attendance-text.ts'
 import { type Concern, findConcerns } from './attention.ts'
 import { figuresOf, meanFigures } from './figures.ts'

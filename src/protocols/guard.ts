@@ -5,6 +5,7 @@
 import type { AgreementWait } from '../agreement/averaging-agreement.ts'
 import { type AgreementProblem, agreementError } from '../agreement/errors.ts'
 import type { AgreementPlan, Guarantee, Phase, PhaseGuarantee } from '../agreement/guard.ts'
+import { provenStanding } from '../agreement/standing-text.ts'
 import type { CodedError } from '../util/coded-error.ts'
 import type { Protocol, ProtocolPlan } from './protocol.ts'
 
@@ -43,7 +44,7 @@ export function assessBounds({
   const failing = bounds.filter(({ needed, has }) => has < needed)
   const worst = failing.find(({ isNeededToRun }) => isNeededToRun) ?? failing[0]
   const phases = bounds.map((bound) => assessBound(bound, { n, f, late, policy, promise, isProven }))
-  const sentence = `n = ${n}, f = ${f}: ${promise}`
+  const sentence = provenStanding({ n, f }, promise)
   if (worst !== undefined) {
     const error = boundError(worst, { n, f, late, policy })
     const standing = worst.isNeededToRun ? 'impossible' : 'outside-proof'

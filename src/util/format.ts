@@ -20,22 +20,6 @@ export function formatDuration(ms: number): string {
 export const shownStep = ({ step, swarm }: { step: number; swarm: { steps: number } }): number =>
   Math.min(step, swarm.steps)
 
-/** Words a finding about a rehearsal's attacker, which has no operator to ask and need not be removed. */
-export const asStaged = (finding: string): string =>
-  finding.replace(
-    /\. (?:An attack can cause|Ask its operator|Compare its|This accuses nobody|This command removes).*/s,
-    '. Its attack is staged.',
-  )
-
-/** Shortens the guard's paragraph on what is proven. Outside the proof, the text gives the reason, and stays. */
-export function shortStanding(standing: string, outsideProof: boolean): string {
-  if (outsideProof) return standing
-  return standing.replace(
-    /(?:, u = \d+)?: .*/s,
-    ': these settings have proven guarantees. medoid check lists them',
-  )
-}
-
 /** Describes the setting `model`, which for a script is only a number of parameters. */
 export const describeModel = (model: string): string =>
   /^\d+$/.test(model)

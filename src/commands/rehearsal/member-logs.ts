@@ -2,8 +2,8 @@
 
 import * as z from 'zod'
 import { deviceLineStart } from '../../model/trainer/script-device.ts'
+import { asStaged } from '../../status/finding-advice.ts'
 import { printable } from '../../util/coded-error.ts'
-import { asStaged } from '../../util/format.ts'
 import type { RehearsalMember } from './members.ts'
 import { isDetection, stagedSplit } from './staged-attack.ts'
 

@@ -2,8 +2,9 @@
 
 import { uncheckedLabelLines } from '../../page/label-check-text.ts'
 import { maxListedMembers } from '../../page/large-swarm.ts'
+import { asStaged } from '../../status/finding-advice.ts'
 import { printable } from '../../util/coded-error.ts'
-import { alignColumns, asStaged, formatEpsilon } from '../../util/format.ts'
+import { alignColumns, formatEpsilon } from '../../util/format.ts'
 import { outcomeLines } from '../../verdict/outcome.ts'
 import type { MemberReport, RehearsalReport } from './report.ts'
 import { clearHonest, reportAttacks } from './staged-attack.ts'

@@ -1,5 +1,6 @@
 /** The lines that `medoid up` prints at the start and at the end of a run. */
 
+import { shortStanding } from '../../agreement/standing-text.ts'
 import { describeCounts } from '../../attack/attack-log.ts'
 import { attendanceText } from '../../page/attendance-text.ts'
 import { labelCheckText } from '../../page/label-check-text.ts'
@@ -10,7 +11,7 @@ import { resultsTable, sitesIn } from '../../page/site-results.ts'
 import { formatAddresses } from '../../peer/network/invitation.ts'
 import type { DaemonReport, DaemonStatus } from '../../status/status.ts'
 import { groupOfUnit } from '../../swarm/private-swarm.ts'
-import { alignColumns, shortStanding, shownStep } from '../../util/format.ts'
+import { alignColumns, shownStep } from '../../util/format.ts'
 import { medoidCommand } from '../../util/shell-command.ts'
 import { concernLines, countMembers, foldWarnings } from './member-summary.ts'
 import { evaluationText, swarmLine } from './progress-line.ts'

@@ -1,6 +1,7 @@
 /** `medoid members`: lists the members of a running swarm, or casts a vote on its roster, its patience or its end. */
 
 import { join } from 'node:path'
+import { shortStanding } from '../../agreement/standing-text.ts'
 import { daemonError } from '../../daemon/errors.ts'
 import { withNames } from '../../daemon/membership/member-names.ts'
 import { cannotEndWith } from '../../daemon/run/open-ending.ts'
@@ -23,7 +24,7 @@ import { parseDuration } from '../../settings/duration.ts'
 import type { DaemonStatus } from '../../status/status.ts'
 import { isStudyDirectory } from '../../study/study-directory.ts'
 import { CodedError } from '../../util/coded-error.ts'
-import { formatDuration, shortStanding } from '../../util/format.ts'
+import { formatDuration } from '../../util/format.ts'
 import { medoidCommand } from '../../util/shell-command.ts'
 import { stateRoot, studyDirectory } from '../shared/choices.ts'
 import { describeNeededVotes } from '../shared/describe-votes.ts'

@@ -2,6 +2,7 @@
 import { existsSync, readdirSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { join } from 'node:path'
+import { shortStanding } from '../../agreement/standing-text.ts'
 import { daemonError } from '../../daemon/errors.ts'
 import { askStatus, explainSilence } from '../../daemon/status/control-socket.ts'
 import { isRestored } from '../../model/trainer/ways-back.ts'
@@ -15,14 +16,7 @@ import { readRunState } from '../../state/run-state.ts'
 import { isInUse, readLockHolder } from '../../state/state-directory.ts'
 import type { DaemonStatus } from '../../status/status.ts'
 import { type CodedError, isCodedError, printable } from '../../util/coded-error.ts'
-import {
-  describeMisses,
-  describeModel,
-  formatBytes,
-  formatDuration,
-  shortStanding,
-  shownStep,
-} from '../../util/format.ts'
+import { describeMisses, describeModel, formatBytes, formatDuration, shownStep } from '../../util/format.ts'
 import { stateRoot } from '../shared/choices.ts'
 import { printEarlierRuns } from '../shared/earlier-runs.ts'
 import { unreadableRuns } from '../shared/last-run.ts'

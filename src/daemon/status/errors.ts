@@ -1,5 +1,6 @@
 /** The sentences of findings. Each gives its evidence and the next step. Only a proof accuses anybody. */
 import type { ClassPair } from '../../data/label-check.ts'
+import { findingAdvice } from '../../status/finding-advice.ts'
 import { createErrorFactory, printable, type Sentences } from '../../util/coded-error.ts'
 import { type OversizedEvidence, oversizedFactor } from './oversized-updates.ts'
 
@@ -35,7 +36,6 @@ export const publishedFindings: ReadonlyMap<string, string> = new Map<keyof Evid
 
 /** An attacker that looks typical can cause these findings at honest members, and get none itself. */
 const orAnAttack = 'If the data are right, another member may be attacking the model.'
-const noAccusation = 'The member may be honest: an attack by others can cause this too.'
 
 const rounded = (value: number) => Number(value.toPrecision(2))
 const named = (name: string) => `"${printable(name, 64)}"`
@@ -55,15 +55,15 @@ export const findingSentences: Sentences<SiteFinding> = {
   FINDING_WORSE: ({ metric, value, expected }) =>
     `The swarm's model has the ${metric} ${Number(value.toPrecision(3))} here, which is worse than the ${Number(expected.toPrecision(3))} without this training. Compare labels and units with another member. If all members see this, lower the learning rate. ${orAnAttack}`,
   FINDING_UPDATES: ({ member, ratio, rounds }) =>
-    `${member === undefined ? 'This peer' : `The member ${member}`} has sent updates of about ${rounded(ratio)} times the median norm or ${ratio < 1 ? 'less' : 'more'}, in ${rounds} rounds in a row. Compare its learning rate, its optimiser steps per round and the units of its inputs with the others'.`,
+    `${member === undefined ? 'This peer' : `The member ${member}`} has sent updates of about ${rounded(ratio)} times the median norm or ${ratio < 1 ? 'less' : 'more'}, in ${rounds} rounds in a row. ${findingAdvice.FINDING_UPDATES}`,
   FINDING_OVERSIZED: ({ member, oversized, steps }) =>
-    `${member === undefined ? 'This peer' : `The member ${member}`} has sent updates over ${oversizedFactor} times as large as its number of samples explains, in ${oversized} of the first ${steps} rounds. An attack can cause this, but so can a mistake or unusual data. Compare its learning rate, its optimiser steps per round, its labels and its units with the others'.`,
+    `${member === undefined ? 'This peer' : `The member ${member}`} has sent updates over ${oversizedFactor} times as large as its number of samples explains, in ${oversized} of the first ${steps} rounds. ${findingAdvice.FINDING_OVERSIZED}`,
   FINDING_LEFT_OUT: ({ member, ignored, steps }) =>
-    `The member ${member} got little or no weight from the rule in ${ignored} of ${steps} rounds. This accuses nobody: it may be honest, and the victim of attackers that crowd out its updates. Its data may also differ, so compare labels and units with its operator.`,
+    `The member ${member} got little or no weight from the rule in ${ignored} of ${steps} rounds. ${findingAdvice.FINDING_LEFT_OUT}`,
   FINDING_REPORTED: ({ member, codes }) =>
-    `The member ${member} reports that ${codes.map((code) => publishedFindings.get(code)).join(', and that ')}. Ask its operator, whose medoid status has the evidence. ${noAccusation}`,
+    `The member ${member} reports that ${codes.map((code) => publishedFindings.get(code)).join(', and that ')}. ${findingAdvice.FINDING_REPORTED}`,
   FINDING_ATTACKER: ({ member, command }) =>
-    `The member ${member} has provably signed two conflicting versions of one message. This command removes it, and needs no other vote unless this peer has restarted since: ${command}`,
+    `The member ${member} has provably signed two conflicting versions of one message. ${findingAdvice.FINDING_ATTACKER} ${command}`,
 }
 
 export const findingError = createErrorFactory(findingSentences)

@@ -2,6 +2,7 @@ import { effectiveLate } from '../../agreement/contraction.ts'
 import { assessLearn, type Guarantee, type PhaseGuarantee } from '../../agreement/guard.ts'
 import { type ModelExchanges, shortExchanges } from '../../agreement/model-exchanges.ts'
 import { deriveRounds } from '../../agreement/profile.ts'
+import { provenStanding } from '../../agreement/standing-text.ts'
 import { bytes, f32, fixedBytes } from '../../mesh/codec.ts'
 import type { DescribeTag, TagDescription } from '../../mesh/mesh.ts'
 import { CodedError } from '../../util/coded-error.ts'
@@ -195,7 +196,10 @@ function assessLocalSteps(
   })
   if (guarantee.standing !== 'proven') return { ...guarantee, phases }
   const closing = phases.find(({ phase }) => phase === 'model')?.sentence
-  const sentence = `n = ${plan.n}, f = ${plan.f}, u = ${effectiveLate(plan)}: ${closing}; ${measured}`
+  const sentence = provenStanding(
+    { n: plan.n, f: plan.f, late: effectiveLate(plan) },
+    `${closing}; ${measured}`,
+  )
   return { standing: 'proven', sentence, phases }
 }
 

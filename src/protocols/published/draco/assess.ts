@@ -3,6 +3,7 @@
  * protocol cannot run, even with `--outside-proof`.
  */
 import type { PhaseGuarantee } from '../../../agreement/guard.ts'
+import { provenStanding } from '../../../agreement/standing-text.ts'
 import { type CodedError, createErrorFactory, type Sentences } from '../../../util/coded-error.ts'
 import { cyclicCode, maxConditioning } from './cyclic-code.ts'
 
@@ -25,7 +26,7 @@ export function assessDraco(plan: DracoPlan): DracoAssessment {
   const error = problem && dracoError(problem)
   const phases = [assessPhase(plan, error?.message)]
   if (error !== undefined) return { standing: 'impossible', sentence: error.message, error, phases }
-  const sentence = `n = ${plan.n} workers, f = ${plan.f}: ${describeGuarantee(plan)}`
+  const sentence = provenStanding({ n: plan.n, f: plan.f, role: 'workers' }, describeGuarantee(plan))
   return { standing: 'proven', sentence, phases }
 }
 

@@ -1,6 +1,7 @@
 import { type AgreementProblem, agreementError } from '../../../agreement/errors.ts'
 import type { PhaseGuarantee } from '../../../agreement/guard.ts'
 import type { AgreementRule } from '../../../agreement/rule.ts'
+import { provenStanding } from '../../../agreement/standing-text.ts'
 import { type CodedError, isCodedError } from '../../../util/coded-error.ts'
 import { between, oneOf, whole } from '../../../util/parameter.ts'
 import { assessIfSynchronous, requireSynchronous } from '../../guard.ts'
@@ -83,9 +84,10 @@ export function assessTwoServer(plan: TwoServerPlan): TwoServerAssessment {
 
 function describeGuarantee({ n, f, rule, fixedPoint = defaultFixedPoint }: TwoServerPlan): string {
   const precision = (2 ** -fixedPoint.fractionBits).toExponential(0)
-  return (
-    `n = ${n} workers, f = ${f}: each step uses the result of ${rule.text} on the workers' vectors, to ${precision} per coordinate, ` +
-    'and each server and the dealer only learns what docs/reference/protocols/two-server.md lists, unless two of them cooperate'
+  return provenStanding(
+    { n, f, role: 'workers' },
+    `each step uses the result of ${rule.text} on the workers' vectors, to ${precision} per coordinate, ` +
+      'and each server and the dealer only learns what docs/reference/protocols/two-server.md lists, unless two of them cooperate',
   )
 }
 

@@ -1,0 +1,26 @@
+/** The guard's sentence on a proven swarm, in full and in short. A daemon's status carries only the full text. */
+
+interface AssessedSizes {
+  readonly n: number
+  readonly f: number
+  /** u, if the guarantee depends on it. */
+  readonly late?: number
+  /** What n counts, if the protocol has servers. */
+  readonly role?: 'workers'
+}
+
+/** Returns a sentence such as `n = 4, f = 1, u = 0: ...`. */
+export function provenStanding({ n, f, late, role }: AssessedSizes, guarantee: string): string {
+  const sizes = [role === undefined ? `n = ${n}` : `n = ${n} ${role}`, `f = ${f}`]
+  if (late !== undefined) sizes.push(`u = ${late}`)
+  return `${sizes.join(', ')}: ${guarantee}`
+}
+
+/** Keeps only n and f of a `provenStanding`. Outside the proof, the text gives the reason, and stays. */
+export function shortStanding(standing: string, outsideProof: boolean): string {
+  if (outsideProof) return standing
+  return standing.replace(
+    /(?:, u = \d+)?: .*/s,
+    ': these settings have proven guarantees. medoid check lists them',
+  )
+}

@@ -1,0 +1,20 @@
+/** The advice that follows the evidence in a finding about another member. A rehearsal replaces it for its attackers. */
+
+export const findingAdvice = {
+  FINDING_UPDATES:
+    "Compare its learning rate, its optimiser steps per round and the units of its inputs with the others'.",
+  FINDING_OVERSIZED:
+    "An attack can cause this, but so can a mistake or unusual data. Compare its learning rate, its optimiser steps per round, its labels and its units with the others'.",
+  FINDING_LEFT_OUT:
+    'This accuses nobody: it may be honest, and the victim of attackers that crowd out its updates. Its data may also differ, so compare labels and units with its operator.',
+  FINDING_REPORTED:
+    'Ask its operator, whose medoid status has the evidence. The member may be honest: an attack by others can cause this too.',
+  FINDING_ATTACKER: 'This command removes it, and needs no other vote unless this peer has restarted since:',
+} as const
+
+/** Findings are stored as text, and those of earlier releases share only the first words with today's advice. */
+const openings = Object.values(findingAdvice).map((advice) => advice.split(/\W/, 3).join(' '))
+const adviceToEnd = new RegExp(`\\. (?:${openings.join('|')}).*`, 's')
+
+/** Words a finding about a rehearsal's attacker, which has no operator to ask and need not be removed. */
+export const asStaged = (finding: string): string => finding.replace(adviceToEnd, '. Its attack is staged.')
