@@ -51,21 +51,29 @@ function between(text: string, start: string, end: string, content: string): str
 }
 
 function attacksTable(): string {
-  const rows = Object.entries(attackTable).map(([name, { about, parameters }]) => [
+  const rows = Object.entries(attackTable).map(([name, { about }]) => [
     code(name),
     about,
-    parametersText(parameters),
+    parametersCell(attackTable, name),
   ])
   return table(['attack', 'what it does', 'parameters, their defaults and what is allowed'], rows)
 }
 
 /** A protocol's page describes it. */
 function protocolsTable(): string {
-  const rows = Object.entries(protocolTable).map(([name, { parameters, page = name }]) => [
+  const rows = Object.entries(protocolTable).map(([name, { page = name }]) => [
     `[${code(name)}](protocols/${page}.md)`,
-    parametersText(parameters),
+    parametersCell(protocolTable, name),
   ])
   return table(['protocol', 'parameters, their defaults and what is allowed'], rows)
+}
+
+/** A row refers to an earlier one that has the same long list. */
+function parametersCell(rows: Readonly<Record<string, { parameters: ParameterSet }>>, name: string): string {
+  const textOf = (row: string) => parametersText(rows[row]?.parameters ?? {})
+  const text = textOf(name)
+  const first = Object.keys(rows).find((other) => textOf(other) === text) ?? name
+  return first === name || text.length < 80 ? text : `as for ${code(first)}`
 }
 
 /** The page says once that a parameter without a remark takes any number. */

@@ -35,6 +35,15 @@ const explainedAt: Readonly<Record<string, string>> = {
   'synchrony.waitForSlow':
     'See the limits [with](WAITING-REFERENCE.md#times) and [without commitments](RECOVERY-REFERENCE.md#deadlines)',
   'synchrony.roundLimitMs': 'See [how to choose and write it](../guides/WAITING.md#agree-on-a-limit)',
+  'synchrony.deadlineMs':
+    'See the times [with](WAITING-REFERENCE.md#times) and [without commitments](RECOVERY-REFERENCE.md#deadlines), and [the condition under attack](PROOFS.md#6-deadlines)',
+  'synchrony.minMbitPerSecond': 'See [the times](WAITING-REFERENCE.md#times). If it is absent, it is 1',
+  'agreement.rule': 'For own:HASH, see [a rule of your own](RULES.md#a-rule-of-your-own)',
+  'agreement.halvings': 'See [the profiles](protocols/learn.md#profiles)',
+  'membership.sizes': 'See [sizes](RULES.md#lenient)',
+  'membership.names': 'See [names](../guides/MEMBERS.md#names)',
+  'data.decimal': 'See [numbers](DATA.md#numbers)',
+  f: 'See [how to choose it](../guides/SWARMS.md#choose-f). Servers have their own bound',
   lookupTables: 'See [their effect and the values](RULES.md#embedding-tables)',
 }
 
