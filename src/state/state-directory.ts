@@ -129,6 +129,7 @@ export async function takeLock(data: string): Promise<Lock> {
     socket: holder.socket,
     async release() {
       await removeSpare(checkpointPath(data))
+      await removeSpare(statePath(data, 'medoid-round-positions.safetensors'))
       await rm(holderPath(data), { force: true })
       await socket.remove()
       lock.release()

@@ -224,7 +224,7 @@ export const stateFiles = {
   },
   '*.tmp': {
     about:
-      'a file that is being written, or the spare file of a large checkpoint. The next start removes those of a killed peer',
+      'a file that is being written, or the spare file of a checkpoint or of positions. The next start removes those of a killed peer',
   },
   '.replaced-*': { about: 'the previous best round, while medoid replaces it' },
   '.unfinished-*': { about: 'a folder that is being written' },

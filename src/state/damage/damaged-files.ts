@@ -39,7 +39,7 @@ const checks = {
   'model.safetensors': isDamagedTensorFile,
   'own.safetensors': isDamagedTensorFile,
   'medoid-rule.safetensors': isDamagedTensorFile,
-  'medoid-round-positions.safetensors': isDamagedTensorFile,
+  'medoid-round-positions.safetensors': isDamagedCheckpoint,
   'model.onnx': isDamagedOnnx,
   'medoid-first-model.bin': failsChecksumFile,
   'first-model.onnx': failsChecksumFile,

@@ -1,15 +1,19 @@
 /** The file with all members' positions. It is n times the model, so it is read and written in pieces. */
+
 import { open, statfs } from 'node:fs/promises'
 import * as z from 'zod'
 import type { Step } from '../../mesh/mesh.ts'
 import { decodeHeader, safetensorsHeader } from '../../model/files/safetensors.ts'
-import { headerWithChecksum, readValidHeader } from '../../model/files/tensor-checksum.ts'
+import { readValidHeader } from '../../model/files/tensor-checksum.ts'
 import type { ResumedRound, SavedPosition } from '../../protocols/saved-round.ts'
 import { formatBytes } from '../../util/format.ts'
 import { freeBytes } from '../../util/machine/disk-space.ts'
 import { piecesOf, type ReservedFile, storedPieceBytes } from '../../util/stored-data.ts'
 import { unlessAbsent, writeFileAtomic } from '../../util/write-file.ts'
+import { checksumOfCheckpoint, zeroChecksum } from '../damage/checkpoint-checksum.ts'
 import { stateError } from '../errors.ts'
+import { largeModelParameters } from '../saving/model-file-pace.ts'
+import { replaceThroughSpare, spareBytes } from '../saving/spare-file.ts'
 import { statePath } from '../state-files.ts'
 import { parseJson } from '../stored-file.ts'
 
@@ -41,8 +45,10 @@ export async function writePositions(
   step: Step,
   saved: readonly SavedPosition[],
 ): Promise<void> {
+  const path = positionsPath(data)
   const vectors = saved.map(({ bytes }) => bytes)
-  const neededBytes = (vectors.length + 1) * (vectors[0]?.byteLength ?? 0)
+  const copyBytes = vectors[0]?.byteLength ?? 0
+  const neededBytes = (vectors.length + 1) * copyBytes - (await spareBytes(path))
   if (freeBytes(await statfs(data)) < neededBytes)
     throw new Error(`less than ${formatBytes(neededBytes)} is free`)
   const tensors = saved.map(({ peer, bytes }) => {
@@ -50,8 +56,10 @@ export async function writePositions(
     return { name: peer, shape: [length], values: { length } }
   })
   const contents = JSON.stringify({ step, positions: saved.map(({ bytes, ...facts }) => facts) })
-  const header = await headerWithChecksum(safetensorsHeader(tensors, { contents }), piecesOf(vectors))
-  await writeFileAtomic(positionsPath(data), piecesOf([header, ...vectors]), { mode: 0o600 })
+  const content = (gmac: string) => piecesOf([safetensorsHeader(tensors, { contents, gmac }), ...vectors])
+  const gmac = await checksumOfCheckpoint(content(zeroChecksum))
+  const write = copyBytes < 4 * largeModelParameters ? writeFileAtomic : replaceThroughSpare
+  await write(path, content(gmac), { mode: 0o600 })
 }
 
 /** Returns undefined if there is no such file. A start has already set a damaged one aside. */

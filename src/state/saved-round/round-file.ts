@@ -1,4 +1,5 @@
 /** The file with the round that a member is in, and the messages that it has signed. Large payloads have their own files. */
+
 import { open, readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import * as z from 'zod'
@@ -6,8 +7,10 @@ import type { Tag } from '../../mesh/mesh.ts'
 import { crcOfParts, readPieces } from '../../util/checksums/pieces.ts'
 import { missCauses } from '../../util/format.ts'
 import { syncDirectory, unlessAbsent, writeFileAtomic } from '../../util/write-file.ts'
+import { removeSpare } from '../saving/spare-file.ts'
 import { statePath } from '../state-files.ts'
 import { type JsonFile, jsonFile } from '../stored-file.ts'
+import { positionsPath } from './positions-file.ts'
 
 const messageSchema = z.object({
   tag: z.object({
@@ -94,4 +97,5 @@ export async function removeSavedRound(data: string): Promise<void> {
   }
   for (const name of names)
     if (ownNames.some((pattern) => pattern.test(name))) await rm(join(data, name), { force: true })
+  await removeSpare(positionsPath(data))
 }

@@ -4,15 +4,19 @@
  */
 import { link, lstat, open, rename, rm } from 'node:fs/promises'
 import { dirname } from 'node:path'
-import { syncDirectory } from '../../util/write-file.ts'
+import { syncDirectory, unlessAbsent, type WriteOptions } from '../../util/write-file.ts'
 
 /** The next start removes such files of a killed process. */
 const temporaryPath = (path: string, kind: 'spare' | 'previous') => `${path}.${kind}.${process.pid}.tmp`
 
-export async function replaceThroughSpare(path: string, content: Iterable<Uint8Array>): Promise<void> {
+export async function replaceThroughSpare(
+  path: string,
+  content: Iterable<Uint8Array>,
+  { mode = 0o644 }: Pick<WriteOptions, 'mode'> = {},
+): Promise<void> {
   const [spare, previous] = [temporaryPath(path, 'spare'), temporaryPath(path, 'previous')]
   try {
-    await overwrite(spare, content)
+    await overwrite(spare, content, mode)
     // The link fails at the first save, and on disks without hard links.
     const isKept = await link(path, previous).then(
       () => true,
@@ -31,7 +35,13 @@ export async function removeSpare(path: string): Promise<void> {
   for (const kind of ['spare', 'previous'] as const) await rm(temporaryPath(path, kind), { force: true })
 }
 
-async function overwrite(path: string, content: Iterable<Uint8Array>): Promise<void> {
+/** Returns how much of the next version of `path` needs no free space. */
+export async function spareBytes(path: string): Promise<number> {
+  const status = await lstat(temporaryPath(path, 'spare')).catch(unlessAbsent)
+  return status?.size ?? 0
+}
+
+async function overwrite(path: string, content: Iterable<Uint8Array>, mode: number): Promise<void> {
   // A backup may be a link to an earlier version, and must keep its content.
   const status = await lstat(path).catch(() => undefined)
   const isReusable = status?.isFile() && status.nlink === 1
@@ -43,7 +53,7 @@ async function overwrite(path: string, content: Iterable<Uint8Array>): Promise<v
       yield piece
     }
   }
-  await using file = await open(path, isReusable ? 'r+' : 'w', 0o644)
+  await using file = await open(path, isReusable ? 'r+' : 'w', mode)
   await file.writeFile(counted())
   await file.truncate(length)
   await file.sync()
