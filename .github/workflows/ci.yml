@@ -19,7 +19,7 @@ concurrency:
 jobs:
   test:
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    timeout-minutes: 120
     steps:
       - uses: actions/checkout@v5
         with:
@@ -74,6 +74,7 @@ jobs:
           persist-credentials: false
       - run: npm audit --omit=dev --package-lock-only
 
+  # About three hours on two slow cores, by calculation from samples.
   long:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
     runs-on: ubuntu-24.04

@@ -5,7 +5,7 @@
  *
  * With words, it runs the examples whose path contains one of them. With --short, a scenario on real data runs three of
  * its arms for two steps. An example that lacks a data set or a program ends with code 2, and counts as skipped.
- * So does one that needs the variable CIFAR, unless that names the data.
+ * So does one that needs the variable CIFAR, unless that names the data. An example that several releases share runs once.
  */
 import { execFileSync, spawnSync } from 'node:child_process'
 import {
@@ -22,6 +22,7 @@ import { tmpdir } from 'node:os'
 import { basename, dirname, join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { parseArgs } from 'node:util'
+import { digestOfExample } from './example-digest.ts'
 import { folderOf, releases } from './releases.ts'
 
 const { values, positionals: words } = parseArgs({
@@ -111,10 +112,21 @@ function commandFor(file: string): string[] {
 }
 
 install()
-const examples = releases.flatMap(prepare).map((file) => ({ file, name: file.slice(project.length + 1) }))
+const examples = releases.flatMap((release) =>
+  prepare(release).map((file) => ({
+    file,
+    name: file.slice(project.length + 1),
+    digest: digestOfExample(join(project, release, 'examples'), file),
+  })),
+)
 const chosen = examples.filter(({ name }) => words.length === 0 || words.some((word) => name.includes(word)))
 if (chosen.length === 0) throw new Error(`no example matches ${words.join(' ')}`)
-for (const { file, name } of chosen) {
+for (const { file, name, digest } of chosen) {
+  const first = chosen.find((other) => other.digest === digest)?.name
+  if (first !== name) {
+    console.log(`same    ${name}, as ${first}`)
+    continue
+  }
   const command = commandFor(file)
   const startedAt = performance.now()
   const { status, stdout, stderr } = spawnSync(process.execPath, command, {
