@@ -13,10 +13,21 @@ export interface PlannedRun extends Case {
 
 /** No default was chosen with these seeds. Whoever tunes one must use others. */
 const fiveSeeds = [101, 102, 103, 104, 105]
+const threeSeeds = fiveSeeds.slice(0, 3)
 
-export const signFlip = 'sign-flip:scale=10'
+/** Without `view=swarm`, the attacker keeps an honest model under FedAvg, which pulls the others back. */
+export const signFlip = 'sign-flip:scale=10,view=swarm'
 export const margin = 'margin:claim=huge,samples=all'
 export const ascent = 'ascent:claim=huge,samples=all'
+export const lowStatistics = `${margin},buffers=low`
+export const oppose = 'oppose:target=all,claim=huge'
+/** The closing agreement needs every site that is left during an outage, so an attacker could stall it. */
+export const opposeInRounds = `${oppose},until=20`
+/** The attackers send the honest mean, which shows how often the trigger works by chance. */
+export const noBackdoor = 'bounded-backdoor:scale=0'
+
+export const strict = 'default agreement.rule=arc>fill>caf>clamp'
+export const withBalancedBatches = (method: string): string => `${method} training.batches=auto`
 
 /**
  * Attackers who can predict the batches know each honest update before they commit to their own. A swarm without
@@ -33,9 +44,40 @@ function runs(task: string, methods: string[], attacks: string[], seeds = fiveSe
   )
 }
 
+const both = ['fedavg', 'default']
+
 export const plan: readonly PlannedRun[] = [
-  ...runs('five-sites', ['fedavg', 'default', 'median', 'learn-mda'], ['none', signFlip]),
-  ...runs('five-sites', [predicted('default'), predicted('median')], [margin, ascent]),
-  ...runs('sizes', ['fedavg', 'default'], ['none']),
-  ...runs('five-sites', ['learn-mda'], [margin]),
+  // The README's table and limits.
+  ...runs('five-sites', [...both, 'median', 'learn-mda'], ['none', signFlip]),
+  ...runs('five-sites', ['default', 'median'].map(predicted), [margin, ascent]),
+  ...runs('five-sites', ['learn-mda', 'fedavg'], [margin]),
+  ...runs('five-sites', ['left-out'], ['none']),
+  ...runs('sizes', [...both, ...both.map(withBalancedBatches)], ['none']),
+  ...runs('sizes-script', both, ['none']),
+  ...runs('sizes-script-balanced', both, ['none']),
+  ...runs('hospitals', [...both, 'left-out', 'mda'], ['none']),
+  ...runs('hospitals', ['default', 'mda'], ['label-flip', ascent]),
+
+  // Known weaknesses.
+  ...runs('slow-site', ['default'], ['none', 'timing:claim=huge']),
+  ...runs('outage', both, ['none']),
+  ...runs('outage', ['default'], [opposeInRounds]),
+  ...runs('feigned-outage', ['default'], [oppose]),
+  ...runs('shards', both, ['none']),
+  ...runs('mild-skew', ['default'], [noBackdoor], threeSeeds),
+  ...runs('mild-skew', ['default', strict], ['backdoor', 'bounded-backdoor'], threeSeeds),
+  ...runs('seven-sites', [...both, 'left-out'], ['none']),
+  ...runs('seven-sites', ['default', predicted('default'), predicted('median'), 'rule-only'], [margin]),
+  ...runs('satellite', ['default'], ['none', margin], threeSeeds),
+  ...runs('satellite-frozen', ['default'], [margin], threeSeeds),
+  ...runs('satellite-frozen-balanced', ['default'], [margin], threeSeeds),
+  ...runs('movielens', [...both, 'default lookupTables=none'], ['none'], threeSeeds),
+  ...runs('movielens', ['default'], ['constant:claim=huge,view=swarm'], threeSeeds),
+  ...runs('five-sites', ['learn-mda'], [ascent]),
+  ...runs('five-sites', ['default', 'median'], [margin]),
+  ...runs('mild-skew', ['default'], ['none', margin], threeSeeds),
+  ...runs('small-scanners', ['default', strict], ['none'], threeSeeds),
+  ...runs('resnet', ['default'], ['none', margin], threeSeeds),
+  ...runs('resnet-frozen', ['default'], [lowStatistics], threeSeeds),
+  ...runs('resnet-frozen-balanced', ['default'], [lowStatistics], threeSeeds),
 ]

@@ -9,6 +9,18 @@ export interface Answer<Fields> {
   readonly vector: Float32Array
 }
 
+/**
+ * PyTorch and NumPy choose their kernels by the processor, and each kernel rounds in its own way. An attack's search
+ * amplifies that into another accuracy. These variables select kernels that every x86-64 processor with AVX2 can run.
+ */
+const fixedKernels = {
+  ATEN_CPU_CAPABILITY: 'avx2',
+  ONEDNN_MAX_CPU_ISA: 'AVX2',
+  MKL_CBWR: 'COMPATIBLE',
+  OPENBLAS_CORETYPE: 'Haswell',
+  NPY_DISABLE_CPU_FEATURES: 'X86_V4 AVX512_ICL AVX512_SPR',
+}
+
 export class PythonSites {
   readonly #child: ChildProcessByStdio<Writable, Readable, null>
   readonly #pieces: AsyncIterator<Uint8Array>
@@ -21,7 +33,7 @@ export class PythonSites {
     const server = fileURLToPath(new URL('scripts/serve.py', import.meta.url))
     this.#child = spawn(process.env.PYTHON ?? 'python3', ['-B', server, task, folder], {
       stdio: ['pipe', 'pipe', 'inherit'],
-      env: { ...process.env, OMP_NUM_THREADS: '1' },
+      env: { ...process.env, OMP_NUM_THREADS: '1', ...(process.arch === 'x64' && fixedKernels) },
     })
     // After either error the output ends, and the waiting call fails.
     for (const emitter of [this.#child, this.#child.stdin])

@@ -137,6 +137,7 @@ export const tasks: Readonly<Record<string, Task>> = {
   ...withBothLosses('bert', { module: 'pretrained', folder: 'banking', n: 7, f: 2, rounds: 12 }),
   letters,
   ...withFreezing('satellite', { module: 'satellite', folder: 'satellite', n: 7, f: 2, rounds: 20 }),
+  ...withBothLosses('sizes-script', { ...smallImages, module: 'sizes', n: 4, f: 1 }),
   ...withFreezing('clothes', { ...smallImages, module: 'clothes' }),
   ...withFreezing('resnet', { ...smallImages, module: 'resnet' }),
   'resnet-frozen-0': new ScriptTask({ ...smallImages, module: 'resnet', frozenAfter: 0 }),

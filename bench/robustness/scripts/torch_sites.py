@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import copy
-from typing import Tuple
+from typing import Sequence, Tuple
 
 import medoid
 import numpy
@@ -77,11 +77,15 @@ class TorchSites(Sites):
         with held_in_eval_mode(norm_layers(self.models[site]).values() if is_frozen else ()):
             return self.train_epoch(site, model)
 
+    def batches(self, site: int) -> Sequence[Tensor]:
+        """Returns the samples' indices for each step of a site's next round."""
+        rows = torch.from_numpy(self.orders[site].permutation(self.shares[site]))
+        return rows.tensor_split(-(-len(rows) // BATCH))
+
     def train_epoch(self, site: int, model: numpy.ndarray) -> numpy.ndarray:
         network, optimizer = loaded(self.models[site], model).train(), self.optimizers[site]
-        rows = torch.from_numpy(self.orders[site].permutation(self.shares[site]))
         loss = medoid.balanced_loss(self.counts(self.shares[site])) if self.is_balanced else plain_loss
-        for batch in rows.tensor_split(-(-len(rows) // BATCH)):
+        for batch in self.batches(site):
             optimizer.zero_grad()
             loss(network(self.x[batch]), self.y[batch]).backward()
             optimizer.step()
