@@ -39,7 +39,7 @@ class LocalTensors:
         """`uses` says for each local tensor what it would be without `local=`."""
         self._model, self._names, self._is_leader = model, list(uses), is_leader
         spare = _environment.state_directory / _SPARE_NAME
-        self._path = spare if spare.exists() else spare.with_name(_USUAL_NAME)
+        self._path = spare if _is_present(spare) else spare.with_name(_USUAL_NAME)
         # A frozen base may be huge, so it is stored only once it changes. Shards would not agree on that.
         fixed = [name for name, use in uses.items() if use in (Use.FROZEN, Use.CONSTANT) and not model.is_sharded]
         tensors = model.tensors() if fixed else {}
@@ -56,7 +56,7 @@ class LocalTensors:
         if self._swarm is not None or not swarms or not self._names:
             return
         self._swarm = swarms[0]
-        data = from_rank_0("local", lambda: self._path.read_bytes() if self._path.exists() else b"")
+        data = from_rank_0("local", lambda: self._path.read_bytes() if _is_present(self._path) else b"")
         is_damaged = _is_cut_in_header(data) or is_damaged_safetensors(data)
         if is_damaged and self._is_leader:
             warn(f"{self._path} is damaged. To keep its training, restore it from a backup and restart.")
@@ -116,11 +116,20 @@ class LocalTensors:
         if self._path.name == _USUAL_NAME and _is_foreign(self._path):
             _environment.say(f"medoid has not written {self._path}, so it keeps the local tensors in {_SPARE_NAME}.")
             self._path = self._path.with_name(_SPARE_NAME)
-        if self._has_unused and self._path.exists():
+        if self._has_unused and _is_present(self._path):
             aside = self._path.rename(self._path.with_name(f"local-{secrets.token_hex(4)}.safetensors"))
             _environment.say(f"The stored local tensors did not fit this swarm or model. They are now in {aside}.")
         self._has_unused = False
         draft.replace(self._path)
+
+
+def _is_present(path: Path) -> bool:
+    """Raises if it cannot look. Otherwise the script would start without its tensors, and then overwrite them."""
+    try:
+        path.stat()
+    except (FileNotFoundError, NotADirectoryError):
+        return False
+    return True
 
 
 def _is_cut_in_header(file: bytes) -> bool:

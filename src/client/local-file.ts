@@ -3,7 +3,7 @@
  * The file is that of python/medoid/_local.py, and state/local-tensors.ts finds it by the start of its header.
  */
 import { randomBytes } from 'node:crypto'
-import { createReadStream, existsSync } from 'node:fs'
+import { createReadStream, statSync } from 'node:fs'
 import { readFile, rename } from 'node:fs/promises'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
@@ -22,6 +22,9 @@ const usualPath = join(stateDirectory, 'local.safetensors')
 const sparePath = join(stateDirectory, 'medoid-local.safetensors')
 const asidePath = () => join(stateDirectory, `local-${randomBytes(4).toString('hex')}.safetensors`)
 
+/** Throws if it cannot look. Otherwise the script would start without its tensors, and then overwrite them. */
+const isPresent = (path: string) => statSync(path, { throwIfNoEntry: false }) !== undefined
+
 /** The safetensors library writes no such spaces. */
 const signature = '{"__metadata__": {"swarm": '
 
@@ -34,7 +37,7 @@ export class LocalFile {
   readonly #tensors: () => ScriptTensor[]
   /** A frozen base may be huge, so it is stored only once it changes. */
   readonly #frozenVersions: ReadonlyMap<string, object | undefined>
-  #path = existsSync(sparePath) ? sparePath : usualPath
+  #path = isPresent(sparePath) ? sparePath : usualPath
   #swarm: string | undefined
   #missing: readonly string[] = []
   /** Whether the file has values that this script did not take. They must not be overwritten. */
@@ -51,7 +54,7 @@ export class LocalFile {
     if (this.#swarm !== undefined || swarms.length === 0 || this.#tensors().length === 0) return
     this.#swarm = swarms[0]
     await this.#setAsideIfDamaged()
-    const hasFile = existsSync(this.#path)
+    const hasFile = isPresent(this.#path)
     const stored = hasFile ? decode(await readFile(this.#path), swarms) : new Map<string, StoredTensor>()
     const missing: string[] = []
     let used = 0
@@ -108,7 +111,7 @@ export class LocalFile {
       say(`medoid has not written ${usualPath}, so it keeps the local tensors in ${sparePath}.`)
       this.#path = sparePath
     }
-    if (this.#hasUnused && existsSync(this.#path)) {
+    if (this.#hasUnused && isPresent(this.#path)) {
       const aside = asidePath()
       await rename(this.#path, aside)
       say(`The stored local tensors did not fit this swarm or model. They are now in ${aside}.`)
@@ -121,9 +124,10 @@ export class LocalFile {
 }
 
 async function isForeign(path: string): Promise<boolean> {
-  if (!existsSync(path)) return false
+  if (!isPresent(path)) return false
+  if (!statSync(path).isFile()) return true
   const start = createReadStream(path, { start: lengthBytes, end: lengthBytes + signature.length - 1 })
-  return (await text(start).catch(() => '')) !== signature
+  return (await text(start)) !== signature
 }
 
 function headerOf(tensors: ReadonlyMap<string, StoredTensor>, swarm: string): Uint8Array {

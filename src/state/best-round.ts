@@ -1,5 +1,4 @@
 /** Keeps the model of a member's best round by a metric, in the folder `best-METRIC` of its state directory. */
-import { existsSync } from 'node:fs'
 import { rename } from 'node:fs/promises'
 import { join } from 'node:path'
 import * as z from 'zod'
@@ -10,6 +9,7 @@ import { withChecksum } from '../util/checksums/json-checksum.ts'
 import { printable, reasonOf } from '../util/coded-error.ts'
 import { type Log, logLineOf } from '../util/log.ts'
 import { writeFileAtomic } from '../util/write-file.ts'
+import { isPresent } from './damage/unreadable-file.ts'
 import { stateError } from './errors.ts'
 import { copyLocalTensors, lacksLocalTensors } from './local-tensors.ts'
 import { replaceFolder, settleFolder } from './replace-folder.ts'
@@ -65,10 +65,19 @@ async function findDamagedModel(folder: string): Promise<string | undefined> {
   return undefined
 }
 
+/** A folder that cannot be read for a moment keeps its record, or a worse round would replace it. */
+function isGone(path: string): boolean {
+  try {
+    return !isPresent(path)
+  } catch {
+    return false
+  }
+}
+
 export async function openBestRound(data: string, { name, sign }: BestMetric, log: Log): Promise<BestRound> {
   const path = join(data, `best-${name.replace(/[^\w-]/g, '_')}`)
   // A crash of 0.3.0 between its two renames leaves both folders.
-  if (!existsSync(path) && [`${path}.new`, `${path}.old`].every(existsSync)) await rename(`${path}.old`, path)
+  if (!isPresent(path) && [`${path}.new`, `${path}.old`].every(isPresent)) await rename(`${path}.old`, path)
   await settleFolder(path)
   const stored = storedSchema.safeParse(parseJson((await readIfExists(join(path, 'best.json'))) ?? '')).data
   const storedSign = stored?.sign ?? (await rememberedSign(data, name)) ?? sign
@@ -81,7 +90,7 @@ export async function openBestRound(data: string, { name, sign }: BestMetric, lo
       log.warn(...logLineOf(stateError({ code: 'DAEMON_BAD_METRIC', metric: name, reason })))
     warned.add(kind)
   }
-  if (best === undefined && existsSync(path)) {
+  if (best === undefined && isPresent(path)) {
     const aside = `${path}.${Date.now()}`
     await rename(path, aside)
     const ofRecord = stored
@@ -97,7 +106,7 @@ export async function openBestRound(data: string, { name, sign }: BestMetric, lo
     )
   return {
     async consider(step, { loss, accuracy, samples, figures, fromScript }, save) {
-      if (!existsSync(path)) best = undefined
+      if (isGone(path)) best = undefined
       if (step === 0) return
       // Figures of training do not belong to the swarm's model.
       if (fromScript?.source === 'training')

@@ -2,7 +2,6 @@
  * Opens the state directories of the release 8ddb182. It signed with wire version 1 and could not resume a run, so
  * medoid never runs a peer in such a directory. `medoid init --from` starts a new run from its key, settings and model.
  */
-import { existsSync } from 'node:fs'
 import { readTensorFile } from '../model/files/model-file.ts'
 import { isSignedBy, readIdentity } from '../peer/identity.ts'
 import { swarmIdOf } from '../peer/membership/swarm-document.ts'
@@ -12,6 +11,7 @@ import { decodeSwarmDescription } from '../swarm/swarm-file.ts'
 import type { SwarmSettings } from '../swarm/swarm-schema.ts'
 import { printable } from '../util/coded-error.ts'
 import { medoidCommand } from '../util/shell-command.ts'
+import { isPresent } from './damage/unreadable-file.ts'
 import { stateError } from './errors.ts'
 import { keyPath, modelPath, readMembership, type StoredMembership } from './state-directory.ts'
 
@@ -41,7 +41,7 @@ export async function readFirstReleaseRun(data: string): Promise<FirstReleaseRun
   if (membership === undefined || !(await isOfFirstRelease(membership))) return undefined
   const { document } = membership
   const { input } = withoutDirectory(decodeSwarmDescription(document.description), () => true)
-  const notes = existsSync(modelPath(data)) ? (await readTensorFile(modelPath(data))).metadata : undefined
+  const notes = isPresent(modelPath(data)) ? (await readTensorFile(modelPath(data))).metadata : undefined
   return {
     data,
     swarmId: swarmIdOf(document),

@@ -3,21 +3,21 @@
  * their content, and renames any other before it writes under that name.
  */
 
-import { constants, existsSync, readdirSync, readFileSync, renameSync, statSync } from 'node:fs'
+import { constants, readdirSync, readFileSync, renameSync, statSync } from 'node:fs'
 import { copyFile } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
 import type * as z from 'zod'
 import { fileFailed } from '../model/files/model-file.ts'
 import { readWeights } from '../model/files/weight-files.ts'
 import { parseCheckedJson } from '../util/checksums/json-checksum.ts'
-import { throwIfUnreadable } from './damage/unreadable-file.ts'
+import { isPresent, throwIfUnreadable } from './damage/unreadable-file.ts'
 import { statePath } from './state-files.ts'
 
 /** One prefix for the whole process: of a file that a script saves in every round, the newest version is kept. */
 const keptPrefix = `medoid-kept-${Date.now()}-`
 
 const keptPath = (path: string) => join(dirname(path), `${keptPrefix}${basename(path)}`)
-const isFile = (path: string) => existsSync(path) && statSync(path).isFile()
+const isFile = (path: string) => isPresent(path) && statSync(path).isFile()
 
 /** Returns the files that this process has kept in the directory. */
 export function keptForeignFiles(data: string): string[] {
@@ -69,7 +69,7 @@ export async function keepForeignModel(data: string, name: keyof typeof modelMar
  * in place, because the swarm file may name one.
  */
 export async function keepFilesBeforeFirstUse(data: string): Promise<void> {
-  if (existsSync(statePath(data, 'format.json')) || existsSync(statePath(data, 'swarm.json'))) return
+  if (isPresent(statePath(data, 'format.json')) || isPresent(statePath(data, 'swarm.json'))) return
   for (const name of [
     'first-model.onnx',
     'first-model.bin',

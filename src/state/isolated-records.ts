@@ -2,11 +2,11 @@
  * Tells a private run that began with isolated records from one that an earlier release began. The earlier run must go
  * on with the same samples, although its files may now be refused. No founder can choose this for a member.
  */
-import { existsSync } from 'node:fs'
 import { isolatesRecords } from '../swarm/private-swarm.ts'
 import type { ResolvedSwarm } from '../swarm/resolve-swarm.ts'
 import type { Log } from '../util/log.ts'
 import { writeFileAtomic } from '../util/write-file.ts'
+import { isPresent } from './damage/unreadable-file.ts'
 import { readMembership, writingDirectory } from './state-directory.ts'
 import { statePath } from './state-files.ts'
 
@@ -17,7 +17,7 @@ export async function withReadingOfRun<Swarm extends ResolvedSwarm>(
   swarm: Swarm,
   data: string,
 ): Promise<Swarm> {
-  if (!isolatesRecords(swarm) || swarm.isContinuing || existsSync(markPath(data))) return swarm
+  if (!isolatesRecords(swarm) || swarm.isContinuing || isPresent(markPath(data))) return swarm
   return (await readMembership(data))?.hasBegun ? { ...swarm, keepsJointReading: true } : swarm
 }
 
@@ -32,7 +32,7 @@ export async function settleReadingOfRun<Swarm extends ResolvedSwarm>(
   log: Log,
 ): Promise<Swarm> {
   const swarm = await withReadingOfRun(given, data)
-  if (isolatesRecords(swarm) && !existsSync(markPath(data)))
+  if (isolatesRecords(swarm) && !isPresent(markPath(data)))
     await writingDirectory(data, () => writeFileAtomic(markPath(data), ''))
   if (swarm.keepsJointReading)
     log.warn(

@@ -1,11 +1,12 @@
 /** Keeps the results in a state directory from being overwritten by the next run, or taken for its own. */
-import { createReadStream, existsSync, statSync } from 'node:fs'
+import { createReadStream, statSync } from 'node:fs'
 import { readdir, rename } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import type { Step } from '../mesh/mesh.ts'
 import { digestOfFile } from '../record/weights.ts'
 import type { Log } from '../util/log.ts'
 import { makeDirectory, writeFileAtomic } from '../util/write-file.ts'
+import { isPresent } from './damage/unreadable-file.ts'
 import { stateError } from './errors.ts'
 import { readMembership, readReservation } from './state-directory.ts'
 import { filesFor, rowOf, statePath } from './state-files.ts'
@@ -32,7 +33,7 @@ export async function keepFinishedRun(data: string, step: Step): Promise<void> {
   const folder = join(data, `round-${step}`)
   const runIn = async (path: string) => (await readMembership(path).catch(() => undefined))?.signed.roster.run
   const { kept = [], missing = [] } = Object.groupBy(await resultsIn(data), (name) =>
-    existsSync(join(folder, name)) ? 'kept' : 'missing',
+    isPresent(join(folder, name)) ? 'kept' : 'missing',
   )
   if ((await runIn(folder)) !== (await runIn(data)))
     for (const name of kept)
@@ -49,7 +50,7 @@ export async function keepFinishedRun(data: string, step: Step): Promise<void> {
  * files with such names. Call it before a membership is first written.
  */
 export async function keepForeignResults(data: string, run: string, log: Log): Promise<void> {
-  if (existsSync(statePath(data, 'swarm.json'))) return
+  if (isPresent(statePath(data, 'swarm.json'))) return
   // A member that has lost only that file is admitted to its run again.
   if ((await readReservation(data, run)) !== undefined) return
   const folders = (await readdir(data)).filter((name) => rowOf(data, name)?.holds)
@@ -58,7 +59,7 @@ export async function keepForeignResults(data: string, run: string, log: Log): P
   const rows = names.map((name) => rowOf(data, name))
   if (rows.every((row) => row === undefined || row.copiedBy?.includes('from'))) return
   let number = 1
-  while (existsSync(join(data, `earlier-${number}`))) number++
+  while (isPresent(join(data, `earlier-${number}`))) number++
   const folder = join(data, `earlier-${number}`)
   await makeDirectory(folder, { mode: 0o700 })
   // The swarm file or the script may name a model as its start, so it also stays in place.

@@ -3,7 +3,6 @@
  * begun or is finished, so they cannot disagree.
  */
 
-import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import * as z from 'zod'
 import type { Step } from '../mesh/mesh.ts'
@@ -16,7 +15,7 @@ import { historyOf, swarmUnder } from '../swarm/resize-swarm.ts'
 import { decodeSwarmDescription, parseSwarmDescription } from '../swarm/swarm-file.ts'
 import { type CodedError, isCodedError } from '../util/coded-error.ts'
 import { editions } from '../util/editions/behaviours.ts'
-import { throwIfUnreadable } from './damage/unreadable-file.ts'
+import { isPresent, throwIfUnreadable } from './damage/unreadable-file.ts'
 import { stateError } from './errors.ts'
 import { type FirstReleaseRun, readFirstReleaseRun } from './first-release.ts'
 import { checkStateFormat } from './format.ts'
@@ -174,7 +173,7 @@ async function readSavedSteps(data: string, { hasBegun, signed: { roster } }: St
 async function readLastStart(data: string): Promise<LastStart | undefined> {
   const path = join(data, 'runs.sqlite')
   // The directory of a demo or a sweep has no key.
-  if (!existsSync(path) || !existsSync(keyPath(data))) return undefined
+  if (!isPresent(path) || !isPresent(keyPath(data))) return undefined
   const membership = await readMembership(data).catch(() => undefined)
   using record = RunRecord.forReading(path)
   const state = record.stateOf(record.currentRun(membership && swarmIdOf(membership.document)))

@@ -1,6 +1,7 @@
 /** The table of a state directory. The manual's table is written from it. A name without a row belongs to the user. */
 import { existsSync, realpathSync, statSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
+import { isPresent } from './damage/unreadable-file.ts'
 
 /**
  * - `doctor`: it decides whether a peer may start, so the trial start gets it.
@@ -246,7 +247,7 @@ export function rowOf(data: string, name: string): StateFile | undefined {
 /** Returns the names of the present files that `copier` takes. */
 export function filesFor(copier: Copier, data: string): string[] {
   return Object.entries<StateFile>(stateFiles)
-    .filter(([name, { copiedBy }]) => copiedBy?.includes(copier) && existsSync(join(data, name)))
+    .filter(([name, { copiedBy }]) => copiedBy?.includes(copier) && isPresent(join(data, name)))
     .map(([name]) => name)
 }
 

@@ -1,11 +1,11 @@
 /** Reads and writes the small files of a state directory. */
-import { existsSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type * as z from 'zod'
 import { parseCheckedJson, withChecksum } from '../util/checksums/json-checksum.ts'
 import { unlessAbsent, writeFileAtomic } from '../util/write-file.ts'
 import { hasChecksumField } from './damage/json-openings.ts'
+import { isPresent } from './damage/unreadable-file.ts'
 import { isForeignJson, keepForeignJson } from './foreign-files.ts'
 import { type StateFileName, stateFiles, statePath } from './state-files.ts'
 
@@ -42,7 +42,7 @@ export function jsonFile<T>(
 ): JsonFile<T> {
   const [usual, spare] = [statePath(data, name), join(data, `medoid-${name}`)]
   const hasSpare = Object.hasOwn(stateFiles, `medoid-${name}`)
-  const choosePath = () => (hasSpare && (existsSync(spare) || isForeignJson(usual, schema)) ? spare : usual)
+  const choosePath = () => (hasSpare && (isPresent(spare) || isForeignJson(usual, schema)) ? spare : usual)
   let written = Promise.resolve()
   return {
     read: async () => schema.safeParse(parseJson((await readIfExists(choosePath())) ?? '')).data,

@@ -2,12 +2,13 @@
  * `options.json`: the options of the last `medoid up`. `--trainer`, `--rule` and `--attack` are excluded, so that the
  * contents of a state directory can never make medoid run a program.
  */
-import { existsSync, renameSync, writeFileSync } from 'node:fs'
+import { renameSync, writeFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import * as z from 'zod'
 import { defaultMinCount } from '../data/common/minimum-count.ts'
 import { failsChecksum, parseCheckedJson } from '../util/checksums/json-checksum.ts'
 import { beginsAsOwn } from './damage/json-openings.ts'
+import { isPresent } from './damage/unreadable-file.ts'
 import { keepForeignJson } from './foreign-files.ts'
 import { statePath } from './state-files.ts'
 import { readIfExists } from './stored-file.ts'
@@ -85,7 +86,7 @@ function isOtherJson(text: string): boolean {
 
 /** Where no peer has run yet, the file is the user's, unless `init --from` has written it. */
 function isUsersFile(data: string, text: string): boolean {
-  if (existsSync(statePath(data, 'swarm.json')) || existsSync(statePath(data, 'format.json'))) return false
+  if (isPresent(statePath(data, 'swarm.json')) || isPresent(statePath(data, 'format.json'))) return false
   // An editor that saves UTF-16 puts zeros between the letters.
   return !beginsAsOwn('options.json', text) && !text.replaceAll('\0', '').includes('"outsideProof"')
 }

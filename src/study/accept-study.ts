@@ -1,8 +1,8 @@
 /** Binds a directory to the study and the code that its operator has accepted by starting `study up`. */
-import { existsSync } from 'node:fs'
 import { isAbsolute } from 'node:path'
 import { type Identity, readIdentity } from '../peer/identity.ts'
 import { writeWithChecksumFile } from '../state/damage/checksum-file.ts'
+import { isPresent } from '../state/damage/unreadable-file.ts'
 import { keyPath, readMembership, writingDirectory } from '../state/state-directory.ts'
 import { formatBytes } from '../util/format.ts'
 import { firstDifference } from './difference.ts'
@@ -12,7 +12,6 @@ import { type CodeListing, freezeCode, hasFrozenContents, verifyFrozenCode } fro
 import { quoteValue } from './run-settings.ts'
 import type { SiteOptions } from './site.ts'
 import {
-  isStudyDirectory,
   readAcceptedStudy,
   readStudyJson,
   siteFileSchema,
@@ -24,7 +23,7 @@ import type { Study } from './study-file.ts'
 /** @param mayBeNew whether a site that the file does not list may wait for a vote @throws STUDY_NOT_LISTED, PEER_KEY_* */
 export async function readSiteKey(data: string, study: Study, mayBeNew = false): Promise<Identity> {
   const identity = await readIdentity(keyPath(data))
-  const hasSeenVote = existsSync(studyPaths(data).siteChanges)
+  const hasSeenVote = isPresent(studyPaths(data).siteChanges)
   if (identity === undefined || !(study.sites.includes(identity.peer) || mayBeNew || hasSeenVote))
     throw studyError({ code: 'STUDY_NOT_LISTED', data })
   return identity
@@ -42,7 +41,7 @@ export async function acceptStudy(options: AcceptOptions): Promise<string> {
   const { data, study, identity, outsideProof } = options
   const paths = studyPaths(data)
   const stored = await readStudyJson(paths.site, siteFileSchema)
-  const accepted = isStudyDirectory(data) ? await readAcceptedStudy(data) : undefined
+  const accepted = isPresent(paths.accepted) ? await readAcceptedStudy(data) : undefined
   await refuseOtherUse(options, accepted, stored?.peer)
   return writingDirectory(data, async () => {
     const code = await chooseCode(options, stored?.code)
@@ -65,7 +64,7 @@ async function refuseOtherUse(
   if (peer !== identity.peer) throw refuse(`the history of another site, ${peer}`)
   // Before the first run and the first change of the sites, an operator may still correct the file.
   const { runs, siteChanges } = studyPaths(data)
-  if (accepted === undefined || ![runs, siteChanges].some((path) => existsSync(path))) return
+  if (accepted === undefined || ![runs, siteChanges].some((path) => isPresent(path))) return
   const difference = firstDifference(JSON.parse(accepted.description), JSON.parse(study.description))
   if (difference === undefined) return
   const { path, ours, theirs } = difference

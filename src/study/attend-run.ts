@@ -1,13 +1,14 @@
 /** Takes this site through one run, from acceptance to the end. After a restart it continues where the history stands. */
 
-import { existsSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { requireGuarantee } from '../daemon/start/preflight.ts'
 import type { PeerId } from '../mesh/mesh.ts'
 import { swarmIdOf } from '../peer/membership/swarm-document.ts'
+import { isPresent } from '../state/damage/unreadable-file.ts'
 import { readRunState } from '../state/run-state.ts'
 import { isInUse, keyPath, makeStateDirectory, readMembership } from '../state/state-directory.ts'
 import type { SwarmSettings } from '../swarm/swarm-schema.ts'
+import { reasonOf } from '../util/coded-error.ts'
 import { formatDuration } from '../util/format.ts'
 import { advanceWarning } from '../util/signal.ts'
 import { writeFileAtomic } from '../util/write-file.ts'
@@ -138,7 +139,7 @@ class AttendedRun {
     const { kind, lastStart } = await readRunState(this.#paths.state)
     this.#hasTakenAllSteps = kind === 'finished'
     const hasSucceeded = !(lastStart instanceof Error) && lastStart?.ended === 'finished'
-    return hasSucceeded && existsSync(this.#paths.report) ? { state: 'finished' } : undefined
+    return hasSucceeded && isPresent(this.#paths.report) ? { state: 'finished' } : undefined
   }
 
   async #noteRoster(): Promise<void> {
@@ -149,9 +150,15 @@ class AttendedRun {
 
   /** Other sites hear them along with the run's end. */
   async #noteRemarks(): Promise<void> {
-    const { study, identity } = this.#site.options
+    const { study, identity, log } = this.#site.options
     const changed = changedForEvaluation(this.#run, this.#site.book.runs)
-    const remarks = await readSiteRemarks(study, this.#paths.report, changed)
+    // A report that a full disk has cut short must not turn a finished run into a failed one.
+    const remarks = await readSiteRemarks(study, this.#paths.report, changed).catch((error: unknown) => {
+      log.warn(
+        `run ${this.#number} cannot be checked for unread settings and unfrozen code at this site: ${reasonOf(error)}`,
+      )
+      return {}
+    })
     const own = this.#run.sites[identity.peer]
     if (own !== undefined) this.#site.book.report(this.#number, identity.peer, { ...own, ...remarks })
   }
@@ -224,9 +231,9 @@ class AttendedRun {
 
     const paths = this.#paths
     const { code = options.code } = this.#run.sites[identity.peer] ?? {}
-    if (!existsSync(paths.work)) await copyFrozenCode(data, code, paths.work)
+    if (!isPresent(paths.work)) await copyFrozenCode(data, code, paths.work)
     await makeStateDirectory(paths.state)
-    if (!existsSync(keyPath(paths.state)))
+    if (!isPresent(keyPath(paths.state)))
       await writeFileAtomic(keyPath(paths.state), await readFile(keyPath(data)), { mode: 0o600 })
     if (!this.#run.hasRoster) await this.#continueEarlierRun()
     await writePastRuns(this.#site, paths.state)

@@ -1,10 +1,10 @@
 /** The founder's supervisor. It offers one run after another, and starts each once enough sites have accepted it. */
-import { existsSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
 import { relative } from 'node:path'
 import { stringify } from 'yaml'
 import type { PeerId } from '../mesh/mesh.ts'
 import type { AnswerPoll } from '../peer/services/study-channel.ts'
+import { isPresent } from '../state/damage/unreadable-file.ts'
 import { modelPath } from '../state/state-directory.ts'
 import type { SwarmSettings } from '../swarm/swarm-schema.ts'
 import { writeFileAtomic } from '../util/write-file.ts'
@@ -94,7 +94,7 @@ export class StudyFounder implements RunRole {
   }
 
   #isCancelled({ number }: StudyRun): boolean {
-    return existsSync(runPaths(this.#site.options.data, number).cancel)
+    return isPresent(runPaths(this.#site.options.data, number).cancel)
   }
 
   async #checkPause(): Promise<void> {
@@ -103,7 +103,7 @@ export class StudyFounder implements RunRole {
     const isDue = this.#failuresInARow >= study.terms.pauseAfter
     // On a full disk, the count keeps the queue paused until the file can be written.
     if (isDue) await writeFile(paused, '').catch(() => {})
-    const isRecorded = existsSync(paused)
+    const isRecorded = isPresent(paused)
     if (isRecorded) this.#failuresInARow = 0
     this.#site.isPaused = isDue || isRecorded
   }

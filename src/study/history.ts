@@ -1,21 +1,14 @@
 /** A site's history: one record for each run of the study, whether or not the run took place at this site. */
-import { existsSync } from 'node:fs'
 import { readdir } from 'node:fs/promises'
 import * as z from 'zod'
 import type { PeerId } from '../mesh/mesh.ts'
 import { digestSchema, peerIdSchema } from '../peer/membership/swarm-document.ts'
 import { configValueSchema } from '../settings/config.ts'
+import { isPresent } from '../state/damage/unreadable-file.ts'
 import { isLocked } from '../util/file-lock.ts'
 import { studyError } from './errors.ts'
 import { withStoredChanges } from './membership/vote-files.ts'
-import {
-  isStudyDirectory,
-  readAcceptedStudy,
-  readStudyJson,
-  runPaths,
-  siteFileSchema,
-  studyPaths,
-} from './study-directory.ts'
+import { readAcceptedStudy, readStudyJson, runPaths, siteFileSchema, studyPaths } from './study-directory.ts'
 import type { Study } from './study-file.ts'
 import { maxStudyRuns } from './terms.ts'
 
@@ -152,12 +145,12 @@ export const cancelledCause = 'the founder cancelled it'
 /** Needs no lock, so it works beside a running supervisor. @throws STUDY_NOT_STARTED, STUDY_DAMAGED */
 export async function readStudyHistory(data: string): Promise<StudyHistory> {
   const paths = studyPaths(data)
-  const site = isStudyDirectory(data) ? await readStudyJson(paths.site, siteFileSchema) : undefined
+  const site = isPresent(paths.accepted) ? await readStudyJson(paths.site, siteFileSchema) : undefined
   if (site === undefined) throw studyError({ code: 'STUDY_NOT_STARTED', data })
   const study = await withStoredChanges(data, await readAcceptedStudy(data))
   const { note = '', isPaused = false } = (await readStudyJson(paths.status, statusSchema)) ?? {}
   const runs = (await readStudyRuns(data)).map((run): StudyRun => {
-    const isCancelled = run.state === 'queued' && existsSync(runPaths(data, run.number).cancel)
+    const isCancelled = run.state === 'queued' && isPresent(runPaths(data, run.number).cancel)
     return isCancelled ? { ...run, state: 'cancelled', cause: cancelledCause } : run
   })
   return {
@@ -165,7 +158,7 @@ export async function readStudyHistory(data: string): Promise<StudyHistory> {
     self: site.peer,
     runs,
     isRunning: isLocked(paths.lock),
-    isPaused: site.peer === study.terms.founder ? existsSync(paths.paused) : isPaused,
+    isPaused: site.peer === study.terms.founder ? isPresent(paths.paused) : isPaused,
     note,
   }
 }
@@ -173,7 +166,7 @@ export async function readStudyHistory(data: string): Promise<StudyHistory> {
 /** Reads the records whose numbers are above `after`. @throws STUDY_DAMAGED */
 export async function readStudyRuns(data: string, after = 0): Promise<StudyRun[]> {
   const { runs: folder } = studyPaths(data)
-  const names = existsSync(folder) ? await readdir(folder) : []
+  const names = isPresent(folder) ? await readdir(folder) : []
   const numbers = new Set(names.filter((name) => /^\d+$/.test(name)).map(Number))
   const runs: StudyRun[] = []
   for (const number of [...numbers].filter((one) => one > after).sort((a, b) => a - b)) {

@@ -147,8 +147,8 @@ async function settle(backup: string, manifest: Manifest, endMs: number, warn: W
   const failed: string[] = []
   let [aside, copies] = ['', '']
   for (const path of await findLost(backup, manifest)) {
-    const present = await statsOf(path)
     try {
+      const present = await lstat(path).catch(unlessAbsent)
       if (restores && (present?.ctimeMs ?? 0) <= endMs) {
         aside ||= await newFolder('medoid-second-run-')
         if (present !== undefined) await move(path, placeIn(aside, path))

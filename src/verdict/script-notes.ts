@@ -1,6 +1,7 @@
 /** What a second run must know about the script's run in the swarm. */
-import { existsSync, statSync } from 'node:fs'
+import { statSync } from 'node:fs'
 import * as z from 'zod'
+import { isPresent } from '../state/damage/unreadable-file.ts'
 import { keyPath } from '../state/state-directory.ts'
 import { statePath } from '../state/state-files.ts'
 import { jsonFile } from '../state/stored-file.ts'
@@ -9,7 +10,7 @@ const samplesFile = (data: string) => jsonFile(data, 'medoid-samples.json', z.in
 const startFile = (data: string) => jsonFile(data, 'medoid-started.json', z.number())
 
 export const hasScriptStarted = (data: string): boolean =>
-  existsSync(statePath(data, 'medoid-started.json')) || existsSync(statePath(data, 'swarm.json'))
+  isPresent(statePath(data, 'medoid-started.json')) || isPresent(statePath(data, 'swarm.json'))
 
 /** Notes the time of the script's first start. Restarts and further rounds keep it. */
 export async function noteFirstStart(data: string): Promise<void> {

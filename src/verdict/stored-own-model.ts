@@ -1,11 +1,10 @@
 /** Tells the own model of the current run from one that an earlier run has left in the state directory. */
 
-import { existsSync } from 'node:fs'
 import { mkdir, rename } from 'node:fs/promises'
 import { join } from 'node:path'
 import { readWeights } from '../model/files/weight-files.ts'
 import { digestOfFile } from '../record/weights.ts'
-import { throwIfUnreadable } from '../state/damage/unreadable-file.ts'
+import { isPresent, throwIfUnreadable } from '../state/damage/unreadable-file.ts'
 import { modelPath } from '../state/state-directory.ts'
 import { type OwnModel, ownOnnxName, ownPath } from './own-model.ts'
 
@@ -35,13 +34,13 @@ export async function retireOwnModel(data: string): Promise<string | undefined> 
   const notes = await notesOf(ownPath(data))
   if (notes?.ownFrom === undefined) return undefined
   const round = join(data, `round-${Number(notes.step)}`)
-  const fits = existsSync(ownPath(round))
+  const fits = isPresent(ownPath(round))
     ? (await digestOfFile(ownPath(round))) === (await digestOfFile(ownPath(data)))
     : (await notesOf(modelPath(round)))?.swarm === notes.swarm
   const folder = fits ? round : join(data, `earlier-own-${Date.now()}`)
   await mkdir(folder, { recursive: true })
   // The weights go last, because their notes show that the ONNX file is stale.
-  if (existsSync(join(data, ownOnnxName))) await rename(join(data, ownOnnxName), join(folder, ownOnnxName))
+  if (isPresent(join(data, ownOnnxName))) await rename(join(data, ownOnnxName), join(folder, ownOnnxName))
   await rename(ownPath(data), ownPath(folder))
   return folder
 }

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { exec, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
-import { readdir, readFile, writeFile } from 'node:fs/promises'
+import { symlink, readdir, readFile, writeFile } from 'node:fs/promises'
 import { createServer } from 'node:net'
 import { join } from 'node:path'
 import { describe, type TestContext, test } from 'node:test'
@@ -248,6 +248,13 @@ function contract(client: Client): void {
     const run = { state: await folderFor(t) }
     assert.ok((await (await start(t, keepsHead, { run })).train(withoutHead)).report.keepsWeights)
     assert.ok(!(await (await start(t)).train(model)).report.keepsWeights)
+  })
+
+  test('a script does not train without local tensors that it cannot read', async (t) => {
+    const state = await folderFor(t)
+    await symlink('local.safetensors', join(state, 'local.safetensors'))
+    const trained = start(t, keepsHead, { run: { state } }).then(({ train }) => train(withoutHead))
+    await assert.rejects(trained, { code: 'MODEL_TRAINER_EXITED' })
   })
 
   test("a script's own local.safetensors stays", async (t) => {

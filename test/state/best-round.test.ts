@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { cp, mkdir, mkdtemp, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises'
+import { cp, mkdir, mkdtemp, readdir, readFile, rename, rm, symlink, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
@@ -99,3 +99,13 @@ for (const [next, isOld] of [
     const aside = /chosen by max:a\/b.* is in (\S+)\.$/.exec(warnings.join())?.[1] ?? ''
     assert.equal(await readFile(join(aside, 'model'), 'utf8'), '4')
   })
+
+test('a worse round does not replace a folder that cannot be read for a moment', async (t) => {
+  const { data, measure } = await member(t, 'loss')
+  await measure(1, { loss: 1 })
+  const best = await openBestRound(data, parseBestMetric('loss'), silentLog)
+  await rename(join(data, 'best-loss'), join(data, 'away'))
+  await symlink('best-loss', join(data, 'best-loss'))
+  await best.consider(2, { loss: 2, accuracy: 0, samples: 9 }, async () => {})
+  assert.equal(best.report()?.step, 1)
+})

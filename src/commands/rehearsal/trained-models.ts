@@ -1,11 +1,11 @@
 /** Measures and keeps the models that the members of a rehearsal have saved. */
-import { existsSync } from 'node:fs'
 import { cp } from 'node:fs/promises'
 import { basename, join, relative } from 'node:path'
 import { readTensorFile } from '../../model/files/model-file.ts'
 import type { TensorFile } from '../../model/files/safetensors.ts'
 import { onnxName } from '../../model/files/trained-model.ts'
 import { measureBackdoor } from '../../model/use/backdoor-success.ts'
+import { isPresent } from '../../state/damage/unreadable-file.ts'
 import { modelPath } from '../../state/state-directory.ts'
 import { rowOf } from '../../state/state-files.ts'
 import { readStoredLearner } from '../../verdict/stored-learner.ts'
@@ -63,7 +63,7 @@ function isResult(data: string, name: string): boolean {
  * @throws COMMAND_NOT_WRITTEN
  */
 export async function keepModel({ data }: RehearsalMember, out: string): Promise<string | null> {
-  if (!existsSync(modelPath(data))) return null
+  if (!isPresent(modelPath(data))) return null
   const directory = join(out, basename(data))
   await cp(data, directory, {
     recursive: true,

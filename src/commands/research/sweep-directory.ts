@@ -1,6 +1,5 @@
 /** The directory of `medoid simulate --out`: the journal of results, tables, pictures, run times, and a lock. */
 
-import { existsSync } from 'node:fs'
 import { appendFile, mkdir, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
@@ -15,6 +14,7 @@ import {
   writeJournal,
 } from '../../lab/results.ts'
 import type { Scenario } from '../../lab/scenario/scenario.ts'
+import { isPresent } from '../../state/damage/unreadable-file.ts'
 import { lockFile } from '../../util/file-lock.ts'
 import { writeFileAtomic } from '../../util/write-file.ts'
 import { commandError } from '../shared/errors.ts'
@@ -32,10 +32,10 @@ const timesPath = (directory: string) => join(directory, 'times.csv')
 /** In a directory without a journal, files with the names of the results are the user's. They get other names. */
 export async function makeSweepDirectory(directory: string): Promise<void> {
   await mkdir(directory, { recursive: true })
-  if (existsSync(journalPath(directory))) return
+  if (isPresent(journalPath(directory))) return
   const pictures = pictureNames.map((name) => `${name}.svg`)
   for (const name of ['summary.csv', 'curves.csv', 'times.csv', 'comparison.md', ...pictures])
-    if (existsSync(join(directory, name)))
+    if (isPresent(join(directory, name)))
       await rename(join(directory, name), join(directory, `medoid-kept-${Date.now()}-${name}`))
 }
 

@@ -1,6 +1,6 @@
 /** Reads what a state directory has recorded about a run, while or after the peer runs. */
-import { existsSync } from 'node:fs'
 import { swarmIdOf } from '../../peer/membership/swarm-document.ts'
+import { isPresent } from '../../state/damage/unreadable-file.ts'
 import { checkStateFormat } from '../../state/format.ts'
 import { readMembership } from '../../state/state-directory.ts'
 import type { RunContent } from '../../status/run-content.ts'
@@ -16,7 +16,7 @@ import { recordPath } from './page.ts'
  * @throws COMMAND_BAD_OPTION if the file is damaged, DAEMON_UNKNOWN_FORMAT
  */
 export async function readRecordedRun(data: string, id?: number): Promise<RunContent | undefined> {
-  if (!existsSync(recordPath(data))) return undefined
+  if (!isPresent(recordPath(data))) return undefined
   await checkStateFormat(data)
   const membership = await readMembership(data).catch(() => undefined)
   try {

@@ -7,6 +7,7 @@ import { join } from 'node:path'
 import * as z from 'zod'
 import type { PageServer } from '../../page/page-server.ts'
 import { type RunSource, RunWatcher } from '../../page/run-watcher.ts'
+import { isPresent } from '../../state/damage/unreadable-file.ts'
 import { keepForeignJson } from '../../state/foreign-files.ts'
 import { checkStateFormat } from '../../state/format.ts'
 import { RunRecord } from '../../status/run-record.ts'
@@ -121,7 +122,7 @@ export async function open(
     const url = address && `http://127.0.0.1:${address.port}/${address.token}/`
     if (url !== undefined && (await isServed(url))) return show(url)
   }
-  const directory = directories.find((directory) => existsSync(activityPath(directory)))
+  const directory = directories.find((directory) => isPresent(activityPath(directory)))
   if (directory === undefined) {
     if (await printEarlierRuns(data, print)) return
     throw verdictError({ code: 'COMMAND_NO_RUNS', data: data ?? stateRoot })

@@ -1,10 +1,10 @@
 /** `medoid pack` and `medoid curves`: what an operator sends to the person who helps. */
-import { existsSync } from 'node:fs'
 import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { zipSync } from 'fflate'
 import { formatCsv } from '../../page/figures.ts'
 import { curveNames } from '../../page/member-view.ts'
+import { isPresent } from '../../state/damage/unreadable-file.ts'
 import { readMembership } from '../../state/state-directory.ts'
 import { readIfExists } from '../../state/stored-file.ts'
 import { decodeSwarmDescription } from '../../swarm/swarm-file.ts'
@@ -76,7 +76,7 @@ export async function pack(flags: PackFlags, print: (line: string) => void): Pro
   const { out, wholeLog } = flags
   const data =
     flags.data ?? recentDirectories((one) => logPaths(one)[1])[0] ?? recentDirectories()[0] ?? stateRoot
-  if (![recordPath(data), ...logPaths(data)].some(existsSync))
+  if (![recordPath(data), ...logPaths(data)].some(isPresent))
     throw verdictError({ code: 'COMMAND_NO_RUNS', data })
   await refuseStateFile(out, data)
   const json = (value: unknown) =>

@@ -9,6 +9,7 @@ import { createHost } from '../../peer/host/host.ts'
 import { newIdentity, readIdentity } from '../../peer/identity.ts'
 import { fetchDocument } from '../../peer/membership/admission-client.ts'
 import { swarmIdOf } from '../../peer/membership/swarm-document.ts'
+import { isPresent } from '../../state/damage/unreadable-file.ts'
 import { type FirstReleaseRun, readFirstReleaseRun, refuseFirstRelease } from '../../state/first-release.ts'
 import {
   isInUse,
@@ -74,7 +75,7 @@ export async function chooseStateDirectory(
         continue
       }
     }
-    const hasKey = existsSync(keyPath(data))
+    const hasKey = isPresent(keyPath(data))
     if (peer && hasKey && (await readIdentity(keyPath(data)))?.peer !== peer) continue
     if (!hasKey && earlier !== undefined) await refuseFirstRelease(earlier)
     if (!(await take(data))) continue

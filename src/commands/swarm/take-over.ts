@@ -1,5 +1,4 @@
 /** `--from`: a new swarm takes over the settings and the model of an earlier run, and a member its key and choices. */
-import { existsSync } from 'node:fs'
 import { copyFile, readFile } from 'node:fs/promises'
 import { basename, dirname, extname, join } from 'node:path'
 import { daemonError } from '../../daemon/errors.ts'
@@ -13,6 +12,7 @@ import { readBookmark } from '../../privacy/bookmarks.ts'
 import { ignoresAutoTables, signedTables } from '../../settings/lookup-tables.ts'
 import { requireUndamaged } from '../../state/damage/damaged-files.ts'
 import { readVerifiedRoster } from '../../state/damage/signed-files.ts'
+import { isPresent } from '../../state/damage/unreadable-file.ts'
 import { inheritLocalTensors } from '../../state/local-tensors.ts'
 import { readRunState } from '../../state/run-state.ts'
 import {
@@ -58,7 +58,7 @@ export async function readEarlierRun(data: string): Promise<RunToTakeOver> {
   const state = await readRunState(data)
   if (state.kind === 'preview') return state.preview
   if (state.kind === 'damaged') throw state.error
-  if (state.kind === 'new' || !existsSync(modelPath(data))) {
+  if (state.kind === 'new' || !isPresent(modelPath(data))) {
     const allowed = 'the state directory of a run that has saved a model'
     throw commandError({ code: 'COMMAND_BAD_OPTION', option: '--from', value: data, allowed })
   }
@@ -145,7 +145,7 @@ export async function copyKeyAndModel(run: RunToTakeOver, data: string, file: st
     source,
     path: join(dirname(file), name),
   }))
-  const path = copies.find(({ path }) => existsSync(path))?.path
+  const path = copies.find(({ path }) => isPresent(path))?.path
   if (path !== undefined) throw daemonError({ code: 'SWARM_FILE_EXISTS', path })
   await copyMember(run, data)
   for (const { source, path } of copies) await copyFile(source, path)
@@ -210,7 +210,7 @@ async function copyMember({ data: from, peer }: Pick<RunToTakeOver, 'data' | 'pe
   // The key comes last, so that no interrupted copy can start without the member's privacy choices.
   for (const name of filesFor('from', from).reverse()) {
     const [part, target] = [parts.get(name), join(data, name)]
-    if (part === false || existsSync(target)) continue
+    if (part === false || isPresent(target)) continue
     const content = part === undefined ? await readFile(join(from, name)) : withChecksum(JSON.stringify(part))
     await writingDirectory(data, () => writeFileAtomic(target, content, { mode: 0o600, create: true }))
   }

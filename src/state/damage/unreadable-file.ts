@@ -1,4 +1,5 @@
 /** Tells a file that cannot be read from one that is missing or has other contents. */
+import { statSync } from 'node:fs'
 import { stateError } from '../errors.ts'
 
 const absenceCodes = ['ENOENT', 'ENOTDIR', 'EISDIR']
@@ -14,6 +15,21 @@ export function throwIfUnreadable(path: string): (cause: unknown) => undefined {
     const reason = systemCodeOf(cause)
     if (reason === undefined || absenceCodes.includes(reason)) return undefined
     throw stateError({ code: 'DAEMON_FILE_UNREADABLE', path, reason }, { cause })
+  }
+}
+
+/**
+ * Replaces `existsSync` where a false "no" would lose a file or lift a safeguard. That function also returns false if it
+ * cannot look, as on a failing disk or in another user's directory.
+ *
+ * @throws DAEMON_FILE_UNREADABLE
+ */
+export function isPresent(path: string): boolean {
+  try {
+    return statSync(path, { throwIfNoEntry: false }) !== undefined
+  } catch (cause) {
+    throwIfUnreadable(path)(cause)
+    return false
   }
 }
 

@@ -26,14 +26,14 @@ export function changedForEvaluation({ request }: StudyRun, runs: readonly Study
 /**
  * @param report the path of the run's report. A run that has failed early has none
  * @param neededAnyway the settings that the script must read even if it has not trained
+ * @throws STUDY_DAMAGED
  */
 export async function readSiteRemarks(
   study: Study,
   report: string,
   neededAnyway: readonly string[],
 ): Promise<Pick<SiteState, 'unread' | 'isUnfrozen'>> {
-  // A report that a full disk has cut short must not turn a finished run into a failed one.
-  const { scriptUsage } = (await readStudyJson(report, reportSchema).catch(() => undefined)) ?? {}
+  const { scriptUsage } = (await readStudyJson(report, reportSchema)) ?? {}
   const unread = variedAmong(study, scriptUsage?.unread)
     .filter((path) => scriptUsage?.hasTrained || neededAnyway.includes(path))
     .slice(0, maxUnreadSettings)

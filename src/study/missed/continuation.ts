@@ -1,7 +1,8 @@
 /** Gives a run this site's own part of earlier runs, which no other site holds. */
-import { createReadStream, existsSync, statSync } from 'node:fs'
+import { createReadStream, statSync } from 'node:fs'
 import { join, relative } from 'node:path'
 import { sourceFile } from '../../daemon/run/source-run.ts'
+import { isPresent } from '../../state/damage/unreadable-file.ts'
 import { findLocalTensors, inheritLocalTensors } from '../../state/local-tensors.ts'
 import { modelPath } from '../../state/state-directory.ts'
 import { statePath } from '../../state/state-files.ts'
@@ -21,7 +22,7 @@ export const hasFlowerState = (state: string): boolean =>
 
 export function hasFinalModel({ book, options }: StudySite, number: number): boolean {
   const model = modelPath(runPaths(options.data, number).state)
-  return book.has(number) && hasResult(book.get(number)) && existsSync(model)
+  return book.has(number) && hasResult(book.get(number)) && isPresent(model)
 }
 
 export function noFinalModel(number: number): Error {
@@ -61,7 +62,7 @@ export async function prepareContinuation(
 /** Copies the operator's latest votes on waiting, because a study's runs start unattended. */
 export async function inheritWaitVotes({ book, options }: StudySite, run: StudyRun): Promise<void> {
   const pathOf = ({ number }: StudyRun) => statePath(runPaths(options.data, number).state, 'patience.json')
-  const latest = book.runs.findLast((one) => one.number < run.number && existsSync(pathOf(one)))
+  const latest = book.runs.findLast((one) => one.number < run.number && isPresent(pathOf(one)))
   if (latest !== undefined)
     await writeFileAtomic(pathOf(run), createReadStream(pathOf(latest)), { mode: 0o600 })
 }
@@ -75,8 +76,8 @@ async function copyLocalState(from: string, to: string, keepsFlowerState: boolea
     await copy(tensors.path, statePath(to, 'local.safetensors'))
     await inheritLocalTensors(from, to)
   }
-  const isFlowerKept = keepsFlowerState && existsSync(statePath(from, 'flower-state.pb'))
+  const isFlowerKept = keepsFlowerState && isPresent(statePath(from, 'flower-state.pb'))
   for (const name of isFlowerKept ? flowerFiles : [])
-    if (existsSync(join(from, name))) await copy(join(from, name), join(to, name))
+    if (isPresent(join(from, name))) await copy(join(from, name), join(to, name))
   return tensors !== undefined || (isFlowerKept && hasFlowerState(from))
 }

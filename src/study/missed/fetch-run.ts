@@ -2,7 +2,6 @@
  * Fetches the result of one run from one site, into the run's state directory. Every step can be repeated, and the
  * history notes the result last. So a kill at any point only delays it.
  */
-import { existsSync } from 'node:fs'
 import { readFile, rename, rm, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { buffer } from 'node:stream/consumers'
@@ -10,6 +9,7 @@ import type { StoredRecord } from '../../daemon/run/stored-record.ts'
 import { maxMetricsBytes, maxStatementBytes } from '../../peer/limits.ts'
 import { openPortableModel } from '../../record/portable-model.ts'
 import { writeWithChecksumFile } from '../../state/damage/checksum-file.ts'
+import { isPresent } from '../../state/damage/unreadable-file.ts'
 import {
   isInUse,
   keyPath,
@@ -80,14 +80,14 @@ export async function fetchResult(site: StudySite, number: number, download: Dow
     await requireStudyRoom(data, text.length + 2 * form.bytes - present, maxDiskBytes)
     weights = await downloadModel(draft, present, { record, form, download })
     await makeStateDirectory(state)
-    if (existsSync(modelPath(state)))
+    if (isPresent(modelPath(state)))
       await rename(modelPath(state), statePath(state, 'medoid-unfinished.safetensors'))
     await using fetched = await openPortableModel(draft)
     await fetched.saveAs(modelPath(state))
   }
   await rm(draft, { force: true })
   if (isNew) {
-    if (!existsSync(keyPath(state)))
+    if (!isPresent(keyPath(state)))
       await writeFileAtomic(keyPath(state), await readFile(keyPath(data)), { mode: 0o600 })
     await writeMembership(state, { ...record.membership, changes: [...record.history.changes] })
     await writeFileAtomic(recordPath, text)

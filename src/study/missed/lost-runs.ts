@@ -2,9 +2,9 @@
  * A founder that was restored from a backup learns its later runs from the sites. It believes more than f of them, and
  * never starts a run on their word. The results then arrive like those of any missed run.
  */
-import { existsSync } from 'node:fs'
 import { rename } from 'node:fs/promises'
 import type { PeerId } from '../../mesh/mesh.ts'
+import { isPresent } from '../../state/damage/unreadable-file.ts'
 import { isCodedError } from '../../util/coded-error.ts'
 import { cancelledCause, finishersOf, readStudyRuns, type StudyRun, type StudyRunState } from '../history.ts'
 import type { LostRun } from '../messages.ts'
@@ -63,7 +63,7 @@ export class LostRuns {
     const displaced = this.#findDisplaced(lost)
     for (const { number, request, end } of lost) {
       const { folder } = runPaths(options.data, number)
-      if (existsSync(folder)) await rename(folder, `${folder}-displaced-${Date.now()}`)
+      if (isPresent(folder)) await rename(folder, `${folder}-displaced-${Date.now()}`)
       book.put({ number, request, state: 'queued', sites: {} })
       book.end(number, end)
     }
@@ -94,7 +94,7 @@ export class LostRuns {
       if (!hasBegun && numbers.has(run.request.from ?? 0)) numbers.add(run.number)
     }
     const isCancelled = ({ number, state }: StudyRun) =>
-      state === 'cancelled' || existsSync(runPaths(options.data, number).cancel)
+      state === 'cancelled' || isPresent(runPaths(options.data, number).cancel)
     return book.runs
       .filter(({ number }) => numbers.has(number))
       .map((run) => (isCancelled(run) ? { ...run, state: 'cancelled' } : run))

@@ -5,13 +5,17 @@ import { existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync
 import { basename, dirname, join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { isDeepStrictEqual } from 'node:util'
+import { makeSweepDirectory } from '../../../src/commands/research/sweep-directory.ts'
+import { readRecordedRun } from '../../../src/commands/shared/last-run.ts'
 import { readEarlierRun } from '../../../src/commands/swarm/take-over.ts'
 import { readEarlierRuns } from '../../../src/daemon/run/earlier-runs.ts'
 import { readCheckpoint } from '../../../src/state/checkpoint.ts'
 import { findDamagedFiles } from '../../../src/state/damage/damaged-files.ts'
+import { settleFolder } from '../../../src/state/replace-folder.ts'
 import { readRunState } from '../../../src/state/run-state.ts'
-import { stateFiles } from '../../../src/state/state-files.ts'
+import { filesFor, stateFiles } from '../../../src/state/state-files.ts'
 import { parseJson } from '../../../src/state/stored-file.ts'
+import { readStudyRuns } from '../../../src/study/history.ts'
 import { runPaths, studyPaths } from '../../../src/study/study-directory.ts'
 import { failsChecksum, withChecksum } from '../../../src/util/checksums/json-checksum.ts'
 import { isCodedError } from '../../../src/util/coded-error.ts'
@@ -140,6 +144,11 @@ const readers: [name: string, read: (data: string) => Promise<unknown>][] = [
   ['checkpoint.safetensors', (data) => readCheckpoint(data, 'a', new Float32Array(1))],
   ['medoid-data-facts.json.crc32', findDamagedFiles],
   ['own.safetensors', readOwnModel],
+  ['privacy.json', async (data) => filesFor('from', data)],
+  ['runs.sqlite', readRecordedRun],
+  ['runs.jsonl', makeSweepDirectory],
+  ['runs', readStudyRuns],
+  ['.replaced-best-loss', (data) => settleFolder(join(data, 'best-loss'))],
   ['round-3', (data) => readEarlierRuns(data, { swarm: 'f'.repeat(64), step: 3 })],
   [
     'model.safetensors',

@@ -1,6 +1,6 @@
 /** What a script has read, from its process to the table at every site. */
 import assert from 'node:assert/strict'
-import { readFile, writeFile } from 'node:fs/promises'
+import { readFile, symlink, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { newSwarm } from '../../../src/commands/swarm/init.ts'
@@ -117,4 +117,11 @@ test('a script that has not trained must read only what an evaluation changes', 
   const remarksOn = (run: typeof trained) =>
     readSiteRemarks(acceptedStudy(), report, changedForEvaluation(run, [trained, evaluated]))
   assert.deepEqual([await remarksOn(trained), await remarksOn(evaluated)], [{}, { unread: ['config.net'] }])
+})
+
+test('only a missing report counts as one without remarks', async (t) => {
+  const report = join(await temporaryFolder(t), 'report.json')
+  assert.deepEqual(await readSiteRemarks(acceptedStudy(), report, []), {})
+  await symlink(report, report)
+  await assert.rejects(readSiteRemarks(acceptedStudy(), report, []), { code: 'STUDY_DAMAGED' })
 })
