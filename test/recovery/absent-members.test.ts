@@ -293,6 +293,17 @@ test('more rounds start without a member too, and one that missed the first run 
     assert.deepEqual([absentAtStart, absentThroughout], [[late.id], []])
   }))
 
+test('a member that continues before its founder warns only after a minute', () =>
+  simulateDaemons(13, async (swarm) => {
+    const [founder, member] = [await swarm.add(), await swarm.add()]
+    member.start({ ...founder.invitation, mayContinue: true } as SwarmOrigin)
+    await swarm.until(() => member.life.log.includes('waiting until the founder continues'))
+    await setTimeout(20_000)
+    assert.doesNotMatch(member.life.log, /PEER_UNREACHABLE/)
+    await setTimeout(45_000)
+    assert.match(member.life.log, /warn +PEER_UNREACHABLE/)
+  }))
+
 for (const absent of ['evaluator', 'trainer'])
   test(`a swarm with an evaluator and listed sizes starts without one ${absent}`, () =>
     simulateDaemons(14, async (swarm) => {

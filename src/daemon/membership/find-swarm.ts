@@ -28,6 +28,7 @@ import { type Log, logLineOf } from '../../util/log.ts'
 import { daemonError } from '../errors.ts'
 import { checkNextRun, type RequestedRun } from './check-next-run.ts'
 import { followsMissedRun } from './missed-runs.ts'
+import { FounderWait } from './founder-wait.ts'
 
 /** How a peer finds its swarm. */
 export type SwarmOrigin =
@@ -187,10 +188,11 @@ async function requestDocument(
   membership: StoredMembership | undefined,
 ): Promise<SwarmDocument> {
   const { node } = await openHost()
+  using wait = mayContinue ? new FounderWait(log) : undefined
   const request = {
     address,
     ...(membership && mayContinue && swarmId && { earlierId: swarmIdOf(membership.document) }),
-    onRetry: (problem: CodedError) => log.warn(...logLineOf(problem)),
+    onRetry: (problem: CodedError) => (wait ? wait.addFailure(problem) : log.warn(...logLineOf(problem))),
     signal,
   }
   try {
