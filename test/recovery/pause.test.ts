@@ -55,6 +55,8 @@ for (const round of [4, 5])
       const [stays, away] = [swarm.at(0), swarm.at(1)]
       away.kill()
       await assertPaused(swarm, [stays], [away], round - 1)
+      assert.doesNotMatch(stays.life.log, /new swarm/)
+      await setTimeout(5 * 60_000)
       const { status = assert.fail(), life } = stays
       const command = `medoid init next.yaml --from DIR --set n=1 --set training.steps=${steps - round + 1}`
       for (const text of [

@@ -31,7 +31,8 @@ export function startProtocol(options: TrainOptions, signal: AbortSignal): Async
   const { steps } = settings.training
   const round = roundOptions(options)
   const { wait } = round
-  const run = protocolRunner(options, round, heldTensorsWatch(options))
+  const stallAdvice = () => (signal.aborted ? undefined : options.tracker.status().stallAdvice)
+  const run = protocolRunner(options, round, heldTensorsWatch(options), stallAdvice)
   if (recovery === undefined)
     return run(mesh, { lastStep: steps, onAwaiting() {}, onReplayed() {}, onDiverged() {}, signal })
   const { greeter, rules, source, postponed, transfer, chooseRound, saveTransferred, savedStep, onModel } =
@@ -55,7 +56,7 @@ export function startProtocol(options: TrainOptions, signal: AbortSignal): Async
     steps,
     handsOver: protocol.recovery?.kind === 'handover',
     role: options.role === protocol.trainer ? protocol.trainer : 'server',
-    ...recoveryReports(options, wait),
+    ...recoveryReports(options, wait, stallAdvice),
     onResume: (start) => reportResumption(options, { ...start, modelStep: start.model.step }),
     signal,
   })
@@ -79,16 +80,12 @@ function protocolRunner(
   }: TrainOptions,
   round: MemberRunOptions,
   heldTensors: RunOptions['heldTensors'],
+  stallAdvice: () => string | undefined,
 ): (mesh: Mesh, from: Omit<RunFrom, 'start'> & { readonly start?: Start }) => AsyncIterable<StepReport> {
   const { protocol, settings, plan } = swarm
   const { wait } = round
   // An attacker that withholds its update runs ahead, and would report a stall while the others wait for it.
-  const logStall = stallLogger(
-    isHonest ? log : silentLog,
-    settings.n - settings.f,
-    unreached,
-    () => tracker.status().stallAdvice,
-  )
+  const logStall = stallLogger(isHonest ? log : silentLog, settings.n - settings.f, unreached, stallAdvice)
   const adaptive = wait.policy === 'synchronous' ? wait.adaptive : undefined
   let trainedStep: Step = 0
   return (mesh, { start, lastStep, onAwaiting, onReplayed, onDiverged, signal }) =>
@@ -194,12 +191,13 @@ export function withoutOldMomentum(learner: Learner): Learner {
 function recoveryReports(
   { mesh, tracker, log, swarm, data, pace, isEnded, unreached }: TrainOptions,
   wait: AgreementWait,
+  stallAdvice: () => string | undefined,
 ) {
   const logStall = stallLogger(
     log,
     memberCount(swarm.roles) - swarm.settings.f - swarm.protocol.serverF,
     unreached,
-    () => tracker.status().stallAdvice,
+    stallAdvice,
   )
   const first = (swarm.settings.continues?.step ?? 0) + 1
   // A last step that is taken again needs a new number for its messages. To users, it is still the last step.

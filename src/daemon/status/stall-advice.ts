@@ -34,7 +34,7 @@ function describePause({ phase, roundLimit }: Stall, missing: Members): string {
       : ''
     return `Training is paused. A connected member may only be slow, so ask its operator first.${limit}`
   }
-  if (phase === 'learning') return 'Training is paused.'
+  if (phase === 'learning') return 'Training is paused. If a member is only restarting, wait for it.'
   return 'Training is paused here. The others may have finished or moved, so ask their operators first.'
 }
 

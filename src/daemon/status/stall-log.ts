@@ -12,12 +12,15 @@ interface Waiting {
   readonly quorum?: number
 }
 
+/** Going on without a member is final, so the log does not suggest it while a machine may only be rebooting. */
+const adviceDelayMs = 5 * 60_000
+
 /**
  * Returns a function that logs when the swarm stalls and when it continues.
  *
  * @param usual the number of members that must answer before a step can end, unless the exchange names its quorum
  * @param unreached returns the addresses at which this peer dials the members that are not connected
- * @param advice returns how to go on without the missing members
+ * @param advice returns how to go on without the missing members, or undefined if this peer no longer waits for them
  */
 export function stallLogger(
   log: Log,
@@ -26,16 +29,23 @@ export function stallLogger(
   advice: () => string | undefined = () => undefined,
 ): (waiting: Waiting) => void {
   let wasStalled = false
+  let adviceTimer: NodeJS.Timeout | undefined
+  const advise = () => {
+    const wayOn = advice()
+    if (wayOn !== undefined) log.warn(wayOn)
+  }
   return ({ step, waitingFor, stalled, quorum: least = usual }) => {
     if (stalled && !wasStalled) {
       const [text, fields] = logLineOf(
         daemonError({ code: 'DAEMON_STALLED', step, missing: shorten(waitingFor), least }),
       )
       log.warn(text + adviceOn(unreached()), fields)
-      const wayOn = advice()
-      if (wayOn !== undefined) log.warn(wayOn)
+      adviceTimer = setTimeout(advise, adviceDelayMs).unref()
     }
-    if (wasStalled && !stalled) log.info('the swarm goes on', { step })
+    if (wasStalled && !stalled) {
+      clearTimeout(adviceTimer)
+      log.info('the swarm goes on', { step })
+    }
     wasStalled = stalled
   }
 }
