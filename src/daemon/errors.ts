@@ -10,6 +10,7 @@ export type DaemonProblem =
   | { readonly code: 'DAEMON_EMPTY_SWARM_FILE' }
   | { readonly code: 'DAEMON_CANNOT_END'; readonly reason: string }
   | { readonly code: 'DAEMON_NO_ROUND_LIMIT' }
+  | { readonly code: 'DAEMON_MEMBERS_MISSING'; readonly phase: 'ready' | 'done' }
   | { readonly code: 'DAEMON_NOTHING_TO_RUN'; readonly data: string }
   | { readonly code: 'DAEMON_NO_SOUND_MODEL'; readonly path: string }
   | {
@@ -303,6 +304,8 @@ export const daemonSentences: Sentences<DaemonProblem> = {
   DAEMON_NO_ANSWER: ({ data, reason }) => `The peer in ${data} does not answer: ${reason}. See its log.`,
   DAEMON_TOO_FAR_BEHIND: ({ step, window, theirStep }) =>
     `This peer is at round ${step} and the others are at round ${theirStep}. Members keep messages for ${window} rounds, so it cannot catch up. The swarm goes on without it.`,
+  DAEMON_MEMBERS_MISSING: ({ phase }) =>
+    `The wait is over, and not all members are ${phase}; going on without them. ${phase === 'done' ? 'The result may lack their metrics and signatures. ' : ''}Ask their operators to check their logs.`,
   DAEMON_STALLED: ({ step, missing, least }) =>
     `Round ${step} is stalled: fewer than ${least} members answer. ${missing.length === 0 ? '' : `Missing: ${missing.join(', ')}. `}Training resumes when they return.`,
   DAEMON_TOO_FEW_PRESENT: ({ role, members, away, tolerated, advice }) =>

@@ -2,7 +2,8 @@
 import { memberCount } from '../../peer/membership/roster.ts'
 import type { RendezvousOptions } from '../../protocols/rendezvous.ts'
 import { maxAttackersByRole } from '../../protocols/roles.ts'
-import type { Log } from '../../util/log.ts'
+import { type Log, logLineOf } from '../../util/log.ts'
+import { daemonError } from '../errors.ts'
 import { stallLogger } from '../status/stall-log.ts'
 import type { TrainOptions } from './train-options.ts'
 
@@ -25,6 +26,7 @@ export function rendezvousOptions(
 }
 
 export function logMissing(log: Log, phase: 'ready' | 'done', missing: readonly string[]): void {
-  if (missing.length > 0)
-    log.warn(`not all members are ${phase}; going on without them`, { missing: missing.join(',') })
+  if (missing.length === 0) return
+  const [text, fields] = logLineOf(daemonError({ code: 'DAEMON_MEMBERS_MISSING', phase }))
+  log.warn(text, { ...fields, missing: missing.join(',') })
 }

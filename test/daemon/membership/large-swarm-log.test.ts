@@ -14,6 +14,7 @@ import { resolveSwarm } from '../../../src/swarm/resolve-swarm.ts'
 import { formatSwarmDescription } from '../../../src/swarm/swarm-file.ts'
 import { createLog, silentLog } from '../../../src/util/log.ts'
 import { LocalSwarm } from '../local-swarm.ts'
+import { logMissing } from '../../../src/daemon/run/rendezvous-options.ts'
 
 const founder = await newIdentity()
 const others = await Promise.all(Array.from({ length: 69 }, async () => (await newIdentity()).peer))
@@ -48,4 +49,12 @@ test('the warning of a stall keeps its advice if many members are missing', () =
   const unreached = () => Object.fromEntries(others.map((peer) => [peer, ['/ip4/192.0.2.1/tcp/4001']]))
   stallLogger(log, 57, unreached)({ step: 3, waitingFor: others, stalled: true })
   assert.match(`${lines}`, /and 66 more \(see medoid status\)\. Training resumes when they return\..*--join/)
+})
+
+test('the warning of members that are not done has a code, and says what the result lacks', () => {
+  const lines: string[] = []
+  const log = createLog({ level: 'info', format: 'text', write: (line) => lines.push(line) })
+  for (const missing of [[], ['a', 'b']]) logMissing(log, 'done', missing)
+  assert.equal(lines.length, 1)
+  assert.match(`${lines}`, /DAEMON_MEMBERS_MISSING .*not all members are done.*signatures.*missing=a,b/)
 })
