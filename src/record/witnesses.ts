@@ -15,3 +15,8 @@ export function safeMedian(values: readonly (number | undefined)[], f: number): 
   const sorted = values.filter((value) => value !== undefined).sort((a, b) => a - b)
   return sorted.length > 2 * f ? sorted[Math.floor(sorted.length / 2)] : agreed(sorted, f)
 }
+
+/** Returns the largest value that more than f members reach, and so an honest one too. */
+export function safeLowerBound(values: readonly (number | undefined)[], f: number): number | undefined {
+  return values.filter((value) => value !== undefined).sort((a, b) => b - a)[f]
+}

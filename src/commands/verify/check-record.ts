@@ -25,7 +25,7 @@ import {
   weightsOf,
 } from '../../record/statement.ts'
 import { lackingRounds, summariseRun, trainedRounds, unobservedRounds } from '../../record/summarise-run.ts'
-import { agreed, safeMedian } from '../../record/witnesses.ts'
+import { safeLowerBound, agreed, safeMedian } from '../../record/witnesses.ts'
 import { canChangeRoster, historyOf, recordF } from '../../swarm/resize-swarm.ts'
 import { parseSwarmDescription } from '../../swarm/swarm-file.ts'
 import type { SwarmSettings } from '../../swarm/swarm-schema.ts'
@@ -241,6 +241,11 @@ function combineObservations(seen: readonly (Observation & { signer: PeerId })[]
     ),
     ...{ size: median('size'), trained: trainedRounds(seen, f), ignored: median('ignored') },
     waitedMs: median('waitedMs'),
+    /** No member waits for itself, so among four, one missing statement leaves too few for the median. */
+    leastWaitedMs: safeLowerBound(
+      seen.map(({ waitedMs }) => waitedMs),
+      f,
+    ),
     meanWeight: median('meanWeight'),
     faults: Array.from(
       Map.groupBy(accusations, ({ code }) => code),

@@ -2,9 +2,9 @@
 import type { PeerId } from '../../mesh/mesh.ts'
 import { maxListedMembers } from '../../page/large-swarm.ts'
 import { printable } from '../../util/coded-error.ts'
-import { formatDuration, isMany } from '../../util/format.ts'
+import { isMany } from '../../util/format.ts'
 import type { RecordFindings } from './check-record.ts'
-import { type MemberTexts, nameLister, type Table, textsInFull } from './describe-members.ts'
+import { notableWaits, type MemberTexts, nameLister, type Table, textsInFull } from './describe-members.ts'
 
 type Member = RecordFindings['members'][number]
 
@@ -30,18 +30,15 @@ export function textsInBrief(findings: RecordFindings): MemberTexts {
   const { members, settings, attendance, f } = findings
   const full = textsInFull(findings)
   const names = briefLister(findings)
-  const nameOf = ({ peer }: Member) => names([peer])
   const about = (holds: (member: Member) => unknown, say: (who: string) => string) => {
     const peers = members.filter(holds).map(({ peer }) => peer)
     return peers.length === 0 ? [] : [say(names(peers))]
   }
   const count = (peers: readonly PeerId[]) => (peers.length > 3 ? `${peers.length} members` : names(peers))
-  const waits = members
-    .map((member) => ({ member, waitedMs: member.observed.waitedMs ?? 0 }))
-    .filter(({ waitedMs }) => waitedMs >= 1000)
-    .sort((a, b) => b.waitedMs - a.waitedMs)
+  const waits = notableWaits(members)
+    .sort((a, b) => b.ms - a.ms)
     .slice(0, 3)
-    .map(({ member, waitedMs }) => `${nameOf(member)} (${formatDuration(waitedMs)} in all)`)
+    .map(({ peer, text }) => `${names([peer])} (${text})`)
   const confirmedCodes = ({ observed }: Member) =>
     printable(
       observed.faults

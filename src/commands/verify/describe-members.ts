@@ -35,6 +35,15 @@ const trainedText = (trained: number | undefined, isExact: boolean) =>
 const spendingText = ({ epsilon, delta, isDeclared }: Spending) =>
   `${epsilon} at delta ${delta}${isDeclared ? ', by its own code' : ''}`
 
+/** Returns the members for which the others have waited a second or more. */
+export function notableWaits(members: RecordFindings['members']) {
+  return members.flatMap(({ peer, observed: { waitedMs, leastWaitedMs = 0 } }) => {
+    const ms = waitedMs ?? leastWaitedMs
+    const text = `${waitedMs === undefined ? 'at least ' : ''}${formatDuration(ms)} in all`
+    return ms >= 1000 ? { peer, ms, text } : []
+  })
+}
+
 /** Returns a function that lists members of any run by their names. Names that look alike get their ids. */
 export function nameLister({ lineage }: RecordFindings): (peers: readonly PeerId[]) => string {
   const named = new Map(lineage.members.flatMap(({ peer, name }) => (name ? [[peer, name] as const] : [])))
@@ -99,9 +108,7 @@ export function textsInFull(findings: RecordFindings, names = nameLister(finding
     ),
     vouching,
     observations: [
-      ...sorted.flatMap(({ peer, observed: { waitedMs = 0 } }) =>
-        waitedMs >= 1000 ? `The others waited ${formatDuration(waitedMs)} in all for ${nameOf(peer)}.` : [],
-      ),
+      ...notableWaits(sorted).map(({ peer, text }) => `The others waited ${text} for ${nameOf(peer)}.`),
       ...sorted.flatMap(({ peer, observed }) => {
         const bySeers = Map.groupBy(
           observed.faults,

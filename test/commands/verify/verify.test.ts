@@ -421,3 +421,10 @@ test('the card names a member that was waited for, or whose script discarded the
   }))
   assert.match(text, /waited 60 s in all for Aarau[\s\S]*The script of Aarau seemed to discard/)
 })
+
+test('two witnesses of a wait give a lower bound, and one gives none', async () => {
+  const cardWith = (...waits: number[]) =>
+    cardOfRun({}, (i) => ({ members: [{ ...aboutA, waitedMs: waits[i - 1] }] }))
+  assert.match(await cardWith(50_000, 40_000), /waited at least 40 s in all for Aarau/)
+  assert.doesNotMatch(await cardWith(50_000), /waited/)
+})
