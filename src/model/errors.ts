@@ -157,7 +157,7 @@ export const modelSentences: Sentences<ModelProblem> = {
   MODEL_TRAINER_TOO_SLOW: (p) =>
     `The trainer has not sent "${p.awaited}" within ${p.seconds} s. If it needs longer, set --trainer-timeout.`,
   MODEL_TRAINER_BAD_MESSAGE: (p) =>
-    `The trainer broke its protocol: ${printable(p.reason)}. Compare it with docs/reference/TRAINER-PROTOCOL.md.`,
+    `medoid cannot work with this trainer: ${printable(p.reason)}. docs/reference/TRAINER-PROTOCOL.md has the protocol and its limits.`,
   MODEL_TRAINER_NOT_FINITE: (p) =>
     `The trainer's model has a number that is not finite, in ${printable(p.tensor)}. Lower its learning rate, or clip its gradients.`,
   MODEL_TRAINER_EXCHANGES_STATISTICS: ({ tensor }) =>

@@ -27,6 +27,11 @@ export const commonComments: Comments = {
   'membership.names': 'such as {12D3KooW...: Geneva}; or each member passes up --name',
 }
 
+/** These settings are written only if they have a value. */
+const optionalComments: Comments = {
+  'synchrony.roundLimitMs': "the limit on a round's training: milliseconds, or a time such as 3h",
+}
+
 const builtInComments: Comments = {
   ...commonComments,
   seed: 'for the initial model and the batches',
@@ -82,7 +87,8 @@ export function formatMainSettings(
     open = names
     const entry = value === undefined ? `# ${names.at(-1)}:` : `${names.at(-1)}: ${inline(value)}`
     const line = '  '.repeat(names.length - 1) + entry
-    lines.push(comment ? `${line.padEnd(27)} # ${comment}` : line)
+    const shown = comment ?? optionalComments[path]
+    lines.push(shown ? `${line.padEnd(27)} # ${shown}` : line)
   }
   return `${lines.join('\n')}\n`
 }

@@ -40,12 +40,20 @@ function whyNotTried(attacked: readonly StressRun[], isPrivate: boolean): string
   return 'Its runs have failed or diverged before they could report on their gradients.'
 }
 
+const ascent = { name: 'ascent', aim: 'raises the loss', needs: 'ascent:claim=huge in --attack' }
+const margin = {
+  name: 'margin',
+  aim: 'pushes samples into a wrong class',
+  needs: 'margin:claim=huge in --attack, and a classifier; a script must use a cross-entropy of PyTorch',
+}
+
 /** Returns nothing if the attack was tried with both objectives. */
 export function describeStrongestAttack(attack: StrongestAttack): string[] {
   if (!attack.tried)
     return [`The strongest known attack was not tried, so the harm may be far greater. ${attack.reason}`]
   if (attack.objectives.length > 1) return []
+  const [tried, missing] = attack.objectives.includes('loss') ? [ascent, margin] : [margin, ascent]
   return [
-    `The attack with gradients was tried only on the ${attack.objectives.join()}. It has two objectives, loss and margin.`,
+    `Only one of the two strongest known attacks was tried: ${tried.name}, which ${tried.aim}. The other, ${missing.name}, ${missing.aim}, and may do more harm. It needs ${missing.needs}.`,
   ]
 }

@@ -81,7 +81,7 @@ export function describeMissingCuda(text: string): string | undefined {
     return /^lib(?:cu|nv)/.test(name) ? toolkit : name
   })
   const list = new Intl.ListFormat('en-GB')
-  return `${list.format(missing)} cannot be found; install ${list.format(new Set(packages))}, or add the folder with them to LD_LIBRARY_PATH`
+  return `${list.format(missing)} cannot be found; install ${list.format(new Set(packages))}, or add the folder with them to LD_LIBRARY_PATH (PyTorch keeps its copies under site-packages/nvidia)`
 }
 
 /**

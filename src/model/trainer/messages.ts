@@ -13,6 +13,9 @@ export const trainerVersion = 1
 /** The most parameters that a script's model may have. Such a model takes 2 GB, the limit for one read or write. */
 export const maxTrainerParameters = 500_000_000
 
+const maxTensors = 50_000
+const tooManyTensors = `the model has more than ${maxTensors} tensors. Freeze some, or merge small ones`
+
 /** The longest line that medoid reads, in characters. This is enough for a list of about 50,000 tensors. */
 export const maxMessageLength = 8 * 1024 * 1024
 
@@ -45,9 +48,9 @@ const scriptMessage = z.discriminatedUnion('kind', [
   z.object({
     kind: z.literal('hello'),
     version: z.int(),
-    tensors: z.array(tensor).min(1).max(50_000),
+    tensors: z.array(tensor).min(1).max(maxTensors, tooManyTensors),
     /** The names of the tensors that are look-up tables. */
-    tables: z.array(tensor.shape.name).max(50_000).optional(),
+    tables: z.array(tensor.shape.name).max(maxTensors).optional(),
     /** Whether the script answers `evaluate` requests. */
     evaluates: z.boolean().default(false),
     /** Whether the script answers `validate` requests. */

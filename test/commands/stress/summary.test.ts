@@ -87,9 +87,12 @@ test('FedAvg keeps the edition, and so the quantisation and all that a script ma
 
 test('the output and the plot say what the attacker lacked', async () => {
   const printed = (more: Partial<Summary>) => summaryLines(summaryOf(-1, more), runs).join('\n')
-  assert.doesNotMatch(printed({}), /not tried|tried only|earlier rounds/)
+  assert.doesNotMatch(printed({}), /not tried|Only one|earlier rounds/)
   assert.match(printed({ attackerSees: 'earlier rounds' }), /saw only the updates of earlier rounds/)
-  assert.match(printed({ strongestAttack: { tried: true, objectives: ['loss'] } }), /tried only on the loss/)
+  assert.match(
+    printed({ strongestAttack: { tried: true, objectives: ['loss'] } }),
+    /Only one .* tried: ascent, .* The other, margin, .* may do more harm/,
+  )
   const untried = { strongestAttack: { tried: false, reason: 'No gradient.' } } as const
   assert.match(printed(untried), /strongest known attack was not tried.* No gradient\./)
   assert.match(await drawSummary(summaryOf(-1, untried)), /strongest known attack was not tried/)

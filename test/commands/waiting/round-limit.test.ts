@@ -42,11 +42,12 @@ async function initAndCheck(given: Partial<InitStudyFlags>) {
 
 for (const kind of [{}, { script: true }, { study: true }])
   test(`init ${JSON.stringify(kind)} writes the limit, check uses it, and both warn if it is idle`, async () => {
-    const { created, checked, run } = await initAndCheck({
+    const { created, text, checked, run } = await initAndCheck({
       ...kind,
       roundLimit: '2h',
       set: ['training.steps=40'],
     })
+    assert.match(text, /roundLimitMs: 7200000 +# .* such as 3h/)
     assert.deepEqual([run.roundLimitMs, run.trainingTimes], [2 * hour, 0])
     assert.match(checked, /^duration .* 40 rounds to at most 80\.4 h/m)
     assert.equal(/million parameters/.test(checked), Object.keys(kind).length > 0)

@@ -10,7 +10,7 @@ const adviceFor = (text: string) => describeMissingCuda(text)?.replace(/.*; inst
 test('the version of CUDA is that of the libraries that the provider needs', () => {
   assert.equal(
     describeMissingCuda(lacks('libcublasLt.so.13', 'libcudnn.so.9') + has('libm.so.6')),
-    'libcublasLt.so.13 and libcudnn.so.9 cannot be found; install CUDA 13 and cuDNN 9 for CUDA 13, or add the folder with them to LD_LIBRARY_PATH',
+    'libcublasLt.so.13 and libcudnn.so.9 cannot be found; install CUDA 13 and cuDNN 9 for CUDA 13, or add the folder with them to LD_LIBRARY_PATH (PyTorch keeps its copies under site-packages/nvidia)',
   )
   assert.equal(adviceFor(lacks('libcudart.so.12', 'libcurand.so.10')), 'CUDA 12')
   assert.equal(adviceFor(lacks('libcufft.so.12') + has('libcudart.so.13')), 'CUDA 13')

@@ -22,7 +22,7 @@ test('a model may have 500,000,000 parameters', () => {
 test('a model may have 50,000 tensors', () => {
   const lineWith = (count: number) => helloLine({ tensors: tensorsOf(Array(count).fill(1)) })
   assert.ok(isAccepted(lineWith(50_000)))
-  assert.ok(!isAccepted(lineWith(50_001)))
+  assert.match(`${parseScriptMessage(lineWith(50_001))}`, /more than 50000 tensors. Freeze/)
 })
 
 test('common statistics may have 10,000 columns', () => {
