@@ -25,6 +25,9 @@ const lostTimeMs = (): Milliseconds => performance.now() - ownTimeMs()
 /** A timer makes up for no shorter loss than this. */
 const negligibleMs: Milliseconds = 20
 
+/** Almost 25 days. Node.js fires a longer timer at once, so such a timer is shortened to this. */
+const maxTimerMs: Milliseconds = 2 ** 31 - 1
+
 /** A timer that calls `onExpire` once, `ms` of own time after its creation or last reset. Its owner must stop it. */
 export class IdleTimer {
   readonly #timer: NodeJS.Timeout
@@ -39,7 +42,7 @@ export class IdleTimer {
       this.#extension = setTimeout(expire, Math.min(lost, ms))
       if (!this.#timer.hasRef()) this.#extension.unref()
     }
-    this.#timer = setTimeout(expire, ms)
+    this.#timer = setTimeout(expire, Math.min(ms, maxTimerMs))
   }
 
   reset(): void {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { systemRandom } from '../../../src/peer/base/system.ts'
+import { systemClock, systemRandom } from '../../../src/peer/base/system.ts'
 
 test('random bytes are uniform across blocks, and differ between two streams', () => {
   const length = 100_000
@@ -12,4 +12,9 @@ test('random bytes are uniform across blocks, and differ between two streams', (
   assert.ok(chi < 400, `chi-square ${chi}`)
   const same = one.filter((byte, i) => byte === other[i]).length
   assert.ok(Math.abs(same - length / 256) < 120, `${same} bytes are the same`)
+})
+
+test('a sleep that overflows the timers of Node.js does not end at once', async (t) => {
+  const sleeps = [2 ** 31, 50].map((ms) => systemClock.sleep(ms, { signal: t.signal }).then(() => ms))
+  assert.equal(await Promise.race(sleeps), 50)
 })
