@@ -207,7 +207,7 @@ export const daemonSentences: Sentences<DaemonProblem> = {
   DAEMON_INTERRUPTED: ({ step, steps, endsLoop }) =>
     `This member was stopped after round ${step} of ${steps}, so ${endsLoop ? 'a model that its script saves after the loop is NOT the final one' : 'its script gets no final model'}. Start the member again to finish the run.`,
   DAEMON_LOST_FLOOR: ({ data }) =>
-    `${data}/floor.json is missing or damaged, so this peer does not know which rounds it took part in. It listens, and takes part again when another member shows it one of its own messages. If none can, join from a new directory and ask the members to run: ${medoidCommand('members', 'replace', 'OLD', 'NEW')}`,
+    `${data}/floor.json is missing or damaged, so this peer does not know which rounds it took part in. It listens, and takes part again when another member shows it one of its own messages. If none can, the others must replace it, or found a new swarm if too few are left for a vote. To be replaced, join from a new directory and ask them to run: ${medoidCommand('members', 'replace', 'OLD', 'NEW')}`,
   DAEMON_LOST_MESSAGES: ({ path, reason }) =>
     `Cannot read ${path}: ${printable(reason)}. Without it this peer could contradict its earlier messages, and the others would blame it. Make the file readable or restore it. If it is lost, join from a new directory and ask the members to run: ${medoidCommand('members', 'replace', 'OLD', 'NEW')}`,
   DAEMON_NEW_KEY: ({ data, directories }) =>
@@ -215,7 +215,7 @@ export const daemonSentences: Sentences<DaemonProblem> = {
   DAEMON_CANNOT_RECORD: ({ data, file = 'floor.json', reason }) =>
     `Cannot write ${data}/${file}: ${printable(reason)}. The peer has published nothing that is not recorded there. Make room on the disk, and start the peer again with the same command.`,
   DAEMON_OLD_STATE: ({ data, from }) =>
-    `${data} is older than the messages that other members have from this peer. It was probably restored from a copy, or has lost files. This peer publishes nothing before round ${from}. The others can give it the shared model, but not a script's local tensors or the model of --best: these lack the rounds since the copy.`,
+    `${data} is older than the messages that other members have from this peer. It was probably restored from a copy, or has lost files. This peer publishes nothing before round ${from}. The others can give it the shared model, but not a script's local tensors or the model of --best: if these come from a copy too, they lack the later rounds.`,
   DAEMON_BAD_CHANGE: ({ reason }) =>
     `Cannot change the roster: ${printable(reason)}. To see the members and the open votes, run: ${medoidCommand('members')}`,
   DAEMON_WEAKER_ROSTER: ({ n, f, before, isFold }) =>

@@ -42,7 +42,7 @@ export const stateSentences: Sentences<StateProblem> = {
   DAEMON_DATA_IN_USE: ({ data, pid, host }) =>
     `${pid === undefined ? 'Another process' : `Process ${pid} on ${host}`} runs a peer in ${data}. Stop it, or choose another directory with --data.`,
   DAEMON_FILE_SET_ASIDE: ({ path, aside }) =>
-    `${path} is damaged, and is now ${aside}. This peer goes on as if the file were missing. Check the disk.`,
+    `${path} is damaged, and is now ${aside}. This peer treats the file as missing. Check the disk.`,
   DAEMON_FILE_DAMAGED: ({ path }) =>
     `${path} is damaged. Restore it from a backup, or use the directory of another member.`,
   DAEMON_FILE_UNREADABLE: ({ path, reason }) =>

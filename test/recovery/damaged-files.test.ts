@@ -31,6 +31,8 @@ for (const position of [0, 1])
       const names = [checkpoint, 'model.safetensors', 'medoid-first-model.bin', 'journal.json']
       const damaged = new Map(names.map((name) => [name, damage(machine, name)]))
       for (const one of machines) one.start()
+      await swarm.until(() => machine.life.gradients.length > 0)
+      assert.notEqual(machine.status?.evaluation?.step, 0)
       await swarm.finish()
       for (const { life } of machines) assert.deepEqual(life.gradients[0]?.model, sound)
       for (const [name, content] of damaged) {

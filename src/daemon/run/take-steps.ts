@@ -59,7 +59,9 @@ async function takeSteps(options: TrainOptions, signal: AbortSignal): Promise<un
   const reports = startProtocol(options, signal)
   // Evaluate before the first step, so that even a run that ends early has an evaluation.
   // After a change of the roster, it has one already, and a script may be busy with the next round.
-  if (holdsResult && evaluation.everySteps > 0 && !options.isEnded && !tracker.hasMeasured)
+  const needsEvaluation = holdsResult && evaluation.everySteps > 0 && !options.isEnded && !tracker.hasMeasured
+  // Without its checkpoint, this peer would measure the initial model with trained local tensors, and call that round 0.
+  if (needsEvaluation && options.damagedCheckpoint === undefined)
     await options.pace.rounds.whileMeasuring(() => measure(options.recovery?.savedStep ?? 0))
 
   const unprovenRounds = new UnprovenRoundLog(log)
