@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { exec, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
-import { symlink, readdir, readFile, writeFile } from 'node:fs/promises'
+import { readdir, readFile, symlink, writeFile } from 'node:fs/promises'
 import { createServer } from 'node:net'
 import { join } from 'node:path'
 import { describe, type TestContext, test } from 'node:test'

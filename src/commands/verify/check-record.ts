@@ -25,7 +25,7 @@ import {
   weightsOf,
 } from '../../record/statement.ts'
 import { lackingRounds, summariseRun, trainedRounds, unobservedRounds } from '../../record/summarise-run.ts'
-import { safeLowerBound, agreed, safeMedian } from '../../record/witnesses.ts'
+import { agreed, safeLowerBound, safeMedian } from '../../record/witnesses.ts'
 import { canChangeRoster, historyOf, recordF } from '../../swarm/resize-swarm.ts'
 import { parseSwarmDescription } from '../../swarm/swarm-file.ts'
 import type { SwarmSettings } from '../../swarm/swarm-schema.ts'

@@ -4,7 +4,7 @@ import { maxListedMembers } from '../../page/large-swarm.ts'
 import { printable } from '../../util/coded-error.ts'
 import { isMany } from '../../util/format.ts'
 import type { RecordFindings } from './check-record.ts'
-import { notableWaits, type MemberTexts, nameLister, type Table, textsInFull } from './describe-members.ts'
+import { type MemberTexts, nameLister, notableWaits, type Table, textsInFull } from './describe-members.ts'
 
 type Member = RecordFindings['members'][number]
 

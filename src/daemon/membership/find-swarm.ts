@@ -27,8 +27,8 @@ import { CodedError, isCodedError } from '../../util/coded-error.ts'
 import { type Log, logLineOf } from '../../util/log.ts'
 import { daemonError } from '../errors.ts'
 import { checkNextRun, type RequestedRun } from './check-next-run.ts'
-import { followsMissedRun } from './missed-runs.ts'
 import { FounderWait } from './founder-wait.ts'
+import { followsMissedRun } from './missed-runs.ts'
 
 /** How a peer finds its swarm. */
 export type SwarmOrigin =

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
+import { logMissing } from '../../../src/daemon/run/rendezvous-options.ts'
 import { askStatus } from '../../../src/daemon/status/control-socket.ts'
 import { stallLogger } from '../../../src/daemon/status/stall-log.ts'
 import { createHost } from '../../../src/peer/host/host.ts'
@@ -14,7 +15,6 @@ import { resolveSwarm } from '../../../src/swarm/resolve-swarm.ts'
 import { formatSwarmDescription } from '../../../src/swarm/swarm-file.ts'
 import { createLog, silentLog } from '../../../src/util/log.ts'
 import { LocalSwarm } from '../local-swarm.ts'
-import { logMissing } from '../../../src/daemon/run/rendezvous-options.ts'
 
 const founder = await newIdentity()
 const others = await Promise.all(Array.from({ length: 69 }, async () => (await newIdentity()).peer))
