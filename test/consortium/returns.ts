@@ -108,8 +108,8 @@ function* noFloorAhead({ floors }: PlayedRun) {
 /** Counts until the last round begins, because the closing agreement may exchange models. */
 function* oneDownload({ log, traffic }: PlayedRun) {
   const { consortium } = log
-  if (hasAttacker(log) || !consortium.isLarge || needsDamagedSite(log)) return
-  // On the slowest links, members pull half of these small updates from a mirror too, even in an undisturbed run.
+  if (hasAttacker(log) || !consortium.isLarge) return
+  // On the slowest links, members pull half of these small updates from a second member too, even in an undisturbed run.
   const hedging = consortium.mbitPerSecond === 0.25 ? 1.5 : 1
   // A break costs a frame, which is half of this small model. FedAdam's longer download may then change its sender too.
   const isResumed =
@@ -134,13 +134,14 @@ function* oneDownload({ log, traffic }: PlayedRun) {
 }
 
 /** Such a site cannot use its saved round. It downloads positions, because all would lose a round that it let pass. */
-const needsDamagedSite = ({ consortium: { accidents, f } }: PlayedRun['log']) =>
-  accidents.some(({ damage, sites }) => damage !== undefined && sites.length > f)
+const isDamagedAndNeeded = (site: number, { consortium: { accidents, f } }: PlayedRun['log']) =>
+  accidents.some(({ damage, sites }) => damage !== undefined && sites.includes(site) && sites.length > f)
 
 function* noPositions({ log, traffic }: PlayedRun) {
-  if (needsDamagedSite(log)) return
   if (hasAttacker(log) || !log.consortium.isLarge || Number.isFinite(firstSplitRound(log))) return
-  const downloads = traffic.positions.map(({ site, origin, round }) => `m${site} of m${origin} in ${round}`)
+  const downloads = traffic.positions
+    .filter(({ site }) => !isDamagedAndNeeded(site, log))
+    .map(({ site, origin, round }) => `m${site} of m${origin} in ${round}`)
   assert.ok(downloads.length === 0, `${downloads.length} downloads: ${downloads.slice(0, 4).join(', ')}`)
   yield 'runs without a position'
 }

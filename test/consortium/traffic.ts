@@ -81,14 +81,19 @@ export class Traffic {
     return taken / awaited
   }
 
-  /** What a site receives in an undisturbed round: a compressed update of median size from every other. */
+  /** What a site receives in an undisturbed round: a compressed update from every other. Early ones compress less. */
   usualPerRound(): number {
     const log = this.#log
-    const sizes = [...log.beginnings.keys()]
-      .flatMap((round) => log.trainers.flatMap((site) => log.message(site, roundTag(round, 'update')) ?? []))
-      .map(({ payload }) => packChunk(payload).length)
-      .sort((a, b) => a - b)
-    return ((log.peers.length - 1) * Number(sizes[sizes.length >> 1])) / this.#modelBytes
+    const updates = [...log.beginnings.keys()].flatMap((round) =>
+      log.trainers.flatMap((site) => log.message(site, roundTag(round, 'update')) ?? []),
+    )
+    // A whole model in place of an update must not raise the allowance.
+    const usualLength = updates.map(({ payload }) => payload.length).sort((a, b) => a - b)[
+      updates.length >> 1
+    ]
+    const usual = updates.filter(({ payload }) => payload.length === usualLength)
+    const bytes = usual.reduce((sum, { payload }) => sum + packChunk(payload).length, 0) / usual.length
+    return ((log.peers.length - 1) * bytes) / this.#modelBytes
   }
 
   /** Rejects long before endless downloads have used minutes of CPU time. */

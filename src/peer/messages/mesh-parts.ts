@@ -162,7 +162,7 @@ export function createMeshParts(options: Libp2pMeshOptions, wire: WireLimits, ho
     random,
     limits: wire,
     transfers,
-    rates: new PullRates(members.length, () => systemClock.now()),
+    rates: new PullRates(members.length, () => systemClock.now(), wire),
     memory: new StepMemory(options.memory ?? heapMemory),
     scratch: options.scratch,
     blame,

@@ -32,6 +32,7 @@ import { PostponedPayloads, type RoundOfTag } from './postponed-payloads.ts'
 import { PrefetchLimit } from './prefetch-limit.ts'
 import { pull, RequestLimiter, type RequestOutcome } from './pull-client.ts'
 import type { PullMeter, PullRates } from './pull-rates.ts'
+import { RunningDownloads } from './running-downloads.ts'
 
 export interface FetcherOptions {
   readonly self: PeerId
@@ -82,12 +83,14 @@ export class Fetcher {
   readonly #mirrors: Mirrors
   readonly #steps = new Map<Step, AbortController>()
   readonly #equal: EqualPayloads
+  readonly #running: RunningDownloads
   #isClosed = false
 
   constructor(options: FetcherOptions) {
     this.#options = options
     this.postponed = new PostponedPayloads(options.roundOf)
     this.#equal = new EqualPayloads(options.limits.headStartMs)
+    this.#running = new RunningDownloads(options.limits.headStartMs)
     this.#mirrors = new Mirrors(options.self, options.reachability, options.limits.headStartMs)
   }
 
@@ -102,9 +105,12 @@ export class Fetcher {
     const until = signal === undefined ? ofStep : AbortSignal.any([ofStep, signal])
     const meters: Meters = { ofMirrors: new Map(), ofOthers: new Map() }
     const run = (signal: AbortSignal) => this.#download(envelope, relay, meters, signal)
-    if (!this.#options.describe(envelope.tag)?.isOftenEqual) return run(until)
-    const isFast = () => allOf(meters).some((meter) => meter.keepsPace(1))
-    const payload = await this.#equal.get(envelope, { run, isFast }, until)
+    const keepsPace = (share?: number) => allOf(meters).some((meter) => meter.keepsPace(share))
+    const description = this.#options.describe(envelope.tag)
+    const hasManyHolders = description?.isPublic && envelope.tag.origin !== undefined
+    if (hasManyHolders) return this.#running.get(envelope, { run, isFast: keepsPace }, until)
+    if (!description?.isOftenEqual) return run(until)
+    const payload = await this.#equal.get(envelope, { run, isFast: () => keepsPace(1) }, until)
     this.arrivals.add(envelope, { payload, chunks: chunkCount(envelope.byteLength) })
     return payload
   }

@@ -13,9 +13,6 @@ import { defaultWireLimits, pieceBytes } from '../limits.ts'
  */
 const minShare = 1 / 3
 
-/** The minimum number of bytes for measuring a member's speed. Shorter transfers say nothing about speed. */
-const minMeasuredBytes = 16 * 1024
-
 /** Measures the download speed of one pull. */
 export interface PullMeter {
   add(bytes: number): void
@@ -41,9 +38,13 @@ export class PullRates {
   readonly #running = new Set<Answer>()
   readonly #lastEnded = new Map<PeerId, Answer>()
   readonly #medianRank: number
+  /** Shorter transfers say nothing about a member's speed. */
+  readonly #minMeasuredBytes: number
   readonly #now: () => Milliseconds
 
-  constructor(members: number, now: () => Milliseconds) {
+  constructor(members: number, now: () => Milliseconds, { inlineLimit } = defaultWireLimits) {
+    // Even the shortest payload that is pulled must count, and it may be packed.
+    this.#minMeasuredBytes = Math.min(16 * 1024, inlineLimit / 4)
     // This peer and the server do not count. With n >= 2f+1, the server's f - 1 colluders cannot reach this rank.
     this.#medianRank = Math.ceil((members - 2) / 2) - 1
     this.#now = now
@@ -73,7 +74,7 @@ export class PullRates {
         finalRate = rate()
         if (answer === undefined) return
         this.#running.delete(answer)
-        if (received >= minMeasuredBytes) this.#lastEnded.set(server, answer)
+        if (received >= this.#minMeasuredBytes) this.#lastEnded.set(server, answer)
       },
       rate: liveRate,
       keepsPace: (share = minShare) => {
