@@ -202,6 +202,13 @@ export interface TagDescription {
    * @default false
    */
   readonly isPackable?: boolean
+  /**
+   * How a mesh over sockets shares its uplink:
+   * - `urgent`: every member publishes this message for all in each step, and the step waits for it.
+   * - `background`: the upload gives way to an urgent one.
+   * @default neither
+   */
+  readonly priority?: 'urgent' | 'background'
 }
 
 export type DescribeTag = (tag: Tag) => TagDescription | undefined

@@ -97,6 +97,8 @@ export class Libp2pMesh implements Mesh {
   readonly #answering = new RequestLimiter(1)
   #topic: GossipTopic | undefined
   #step: Step = 0
+  /** This peer's newest urgent message that members must pull. */
+  #urgent: Publication | undefined
 
   /** Do not call the constructor: `createLibp2pMesh` also checks the options and opens the mesh. */
   constructor(options: Libp2pMeshOptions, wire: WireLimits) {
@@ -128,7 +130,8 @@ export class Libp2pMesh implements Mesh {
         waitForAnnouncement: (request, asker, signal) => this.#waitForAnnouncement(request, asker, signal),
         follow: (request, chunks, signal) => this.#follow(request, chunks, signal),
         isMember: (peer) => this.members.some((member) => member.peer === peer),
-        isPackable: (tag) => this.#options.describe(tag)?.isPackable ?? false,
+        describe: this.#options.describe,
+        isUrgent: (payload) => payload === this.#urgent?.payload,
       },
       blame: (fault) => this.blame(fault),
       work: host.work,
@@ -181,7 +184,7 @@ export class Libp2pMesh implements Mesh {
   async publish(tag: Tag, payload: Uint8Array, options: PublishOptions = {}): Promise<void> {
     const { to, lossy = false, byGossip = false } = options
     if (this.#closing.signal.aborted) throw meshError({ code: 'MESH_CLOSED' })
-    const audience = this.#options.describe(tag)?.audience
+    const { audience, priority } = this.#options.describe(tag) ?? {}
     if (audience === undefined) throw meshError({ code: 'MESH_NO_DESCRIPTION', tag: formatTag(tag) })
     const recipients = to ?? this.members.map(({ peer }) => peer)
     for (const peer of recipients) this.#assertMember(peer)
@@ -193,6 +196,10 @@ export class Libp2pMesh implements Mesh {
         ? outbox.publishStored(tag, await storeWithPauses(this.scratch, payload), recipients)
         : outbox.publish(tag, payload, recipients)
     const publication = await this.#createPublication(tag, stored, recipients)
+    if (priority === 'urgent' && payload.length > this.#wire.inlineLimit) {
+      this.#urgent = publication
+      this.#options.host.uploads.priority.beginUpdate()
+    }
     this.#parts.fetcher.addOwn(publication.envelope, publication.payload)
     if (recipients.includes(this.self)) this.#deliverToSelf(claimOf(publication), publication.payload?.bytes)
     if (to === undefined && audience === 'all') await broadcaster.sendToAll(publication)

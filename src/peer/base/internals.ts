@@ -5,6 +5,7 @@
 
 import type { KeyObject } from 'node:crypto'
 import { Socket } from 'node:net'
+import { Writable } from 'node:stream'
 import type {
   ComponentLogger,
   Connection,
@@ -63,6 +64,12 @@ export function muxerOf(connection: Connection): StreamMuxer {
 export function socketOf(connection: MessageStream): Socket | undefined {
   const socket: unknown = Reflect.get(connection, 'socket')
   return socket instanceof Socket ? socket : undefined
+}
+
+/** The queue in which a connection's bytes wait for the operating system. A circuit has none. */
+export function sendQueueOf(connection: Connection): Writable | undefined {
+  const socket: unknown = Reflect.get(transportOf(connection), 'socket')
+  return socket instanceof Writable ? socket : undefined
 }
 
 /**

@@ -131,6 +131,15 @@ export async function writeAll(
   }
 }
 
+/** Returns a signal that aborts when `stream` closes. */
+export function closeSignal(stream: Stream): AbortSignal {
+  const closed = new AbortController()
+  const abort = () => closed.abort(new Error('the stream is closed'))
+  if (stream.status === 'open') stream.addEventListener('close', abort, { once: true })
+  else abort()
+  return closed.signal
+}
+
 /** Returns the newest open connection to `peer`. Older connections may be dead after an address change. */
 export function openConnection(
   node: Pick<Libp2p, 'getConnections'>,

@@ -3,7 +3,7 @@
  *
  * TCP divides a link among connections, and the time for a round's updates allows for one share per member. So all
  * uploads to a member use one connection: that of its latest request. Its requests for models, positions or further
- * copies of an update then compete only with each other, and no upload needs to wait for another member's.
+ * copies of an update then compete only with each other.
  *
  * An honest member always asks on its newest connection, and continues an aborted download there.
  */
@@ -13,6 +13,7 @@ import { connectionChangeAllowance, pieceBytes } from '../limits.ts'
 import { unsentBytes } from './internals.ts'
 import { LeakyBucket } from './leaky-bucket.ts'
 import { systemClock } from './system.ts'
+import { UploadPriority } from './upload-priority.ts'
 
 interface Share {
   connection: Connection
@@ -21,6 +22,7 @@ interface Share {
 }
 
 export class UploadShares {
+  readonly priority = new UploadPriority(systemClock)
   readonly #shares = new Map<PeerId, Share>()
 
   /** Call this before a payload or a file is written to `stream`. */

@@ -19,12 +19,14 @@ import {
   type RequestFrame,
 } from '../../gossip/pull-frames.ts'
 import { protocolId } from '../../gossip/wire.ts'
-import type { Fault, Milliseconds, PeerId, Tag } from '../../mesh/mesh.ts'
+import type { DescribeTag, Fault, Milliseconds, PeerId } from '../../mesh/mesh.ts'
 import { sha256Bytes, toHex } from '../../util/digest.ts'
+import { BackgroundUpload } from '../base/background-upload.ts'
 import { exemptFromStreamLimit, unsentBytes } from '../base/internals.ts'
 import { IdleTimer } from '../base/own-time.ts'
 import {
   type Bytes,
+  closeSignal,
   closeWithin,
   endReading,
   framePieces,
@@ -66,7 +68,9 @@ export interface PayloadSource {
    */
   follow(request: PullRequest, chunks: number, signal: AbortSignal): Promise<Payload | undefined>
   isMember(peer: PeerId): boolean
-  isPackable(tag: Tag): boolean
+  readonly describe: DescribeTag
+  /** Whether this is the newest update of this peer. */
+  isUrgent(payload: Payload): boolean
 }
 
 /** The payload of one answer. */
@@ -78,12 +82,6 @@ interface Upload {
 }
 
 const isMirrorStream = ({ protocol }: Stream) => protocol === protocolId('mirror')
-
-function signalOf(stream: Stream): AbortSignal {
-  const closed = new AbortController()
-  stream.addEventListener('close', () => closed.abort(new Error('the client left')), { once: true })
-  return closed.signal
-}
 
 export interface PullServerOptions {
   readonly frameTimeoutMs: Milliseconds
@@ -187,15 +185,18 @@ export class PullServer {
 
   async #answer(stream: Stream, request: RequestFrame, connection: Connection): Promise<void> {
     const peer: PeerId = connection.remotePeer.toString()
-    const { time, uploads } = this.#options
+    const { source, time, uploads } = this.#options
     if (request.kind === 'ask') return this.#answerAsk(stream, request, peer)
     uploads.add(stream, connection)
     const upload = this.#uploadFor(stream, request, connection)
     const payload = await upload.payloadWith(0)
     if (payload === undefined) return this.#send(stream, [encodeAnswer('absent')])
+    if (source.isUrgent(payload)) uploads.priority.addUrgent(peer, stream)
+    const givesWay = source.describe(request.tag)?.priority === 'background' || this.#isSurplus(payload, peer)
+    const background = givesWay ? new BackgroundUpload(stream, connection, uploads.priority) : undefined
     await pipe(
       this.#pieces(payload, upload, peer, stream),
-      (pieces) => paced(pieces, stream, connection),
+      (pieces) => paced(pieces, stream, connection, background),
       (pieces) => time(writeAll(stream, pieces, maxPullTimeouts * this.#options.frameTimeoutMs)),
     )
   }
@@ -211,12 +212,12 @@ export class PullServer {
         payloadWith: async () => payload,
       }
     }
-    const signal = signalOf(stream)
+    const signal = closeSignal(stream)
     const isKnown = source.isMember(origin)
     if (isKnown) exemptFromStreamLimit(connection, stream)
     const payloadWith = async (chunks: number) =>
       isKnown ? source.follow(request, chunks, signal) : undefined
-    return { firstChunk, isPacked: source.isPackable(tag), payloadWith }
+    return { firstChunk, isPacked: source.describe(tag)?.isPackable ?? false, payloadWith }
   }
 
   /**
@@ -259,16 +260,19 @@ export class PullServer {
     return frame
   }
 
-  /** An honest member can need a payload again after a restart. It pays for further copies. */
+  /** An honest member can need a payload again after a restart, but no third copy. */
+  #isSurplus(payload: Payload, peer: PeerId): boolean {
+    return (this.#sent.get(payload)?.get(peer) ?? 0) >= 2 * payload.bytes.byteLength
+  }
+
   #account(payload: Payload, peer: PeerId, bytes: number): void {
     const sent = this.#sent.get(payload) ?? new Map<PeerId, number>()
-    const before = sent.get(peer) ?? 0
-    this.#sent.set(payload, sent.set(peer, before + bytes))
-    this.#options.work.reward(peer, before < 2 * payload.bytes.byteLength ? bytes : -bytes)
+    this.#options.work.reward(peer, this.#isSurplus(payload, peer) ? -bytes : bytes)
+    this.#sent.set(payload, sent.set(peer, (sent.get(peer) ?? 0) + bytes))
   }
 
   async #answerAsk(stream: Stream, request: AskRequest, peer: PeerId): Promise<void> {
-    const announcement = await this.#options.source.waitForAnnouncement(request, peer, signalOf(stream))
+    const announcement = await this.#options.source.waitForAnnouncement(request, peer, closeSignal(stream))
     const answer = announcement === undefined ? encodeAnswer('absent') : encodeAnswer('here', announcement)
     await this.#send(stream, [answer])
   }
@@ -283,10 +287,16 @@ export class PullServer {
  * control is not enough: a malicious client can grant a huge receive window, or reset the stream while pieces are
  * still queued.
  */
-async function* paced(pieces: AsyncIterable<Bytes>, stream: Stream, connection: Connection) {
+async function* paced(
+  pieces: AsyncIterable<Bytes>,
+  stream: Stream,
+  connection: Connection,
+  background?: BackgroundUpload,
+) {
   for await (const piece of pieces) {
     while (stream.status === 'open' && unsentBytes(connection) > maxPayloadBacklogBytes)
       await setTimeout(backlogPauseMs)
-    yield piece
+    if (background) yield* background.split(piece)
+    else yield piece
   }
 }

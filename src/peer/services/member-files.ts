@@ -12,13 +12,15 @@
  */
 import type { Stream } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
+import { encode } from 'it-length-prefixed'
 import * as z from 'zod'
 import type { PeerId } from '../../mesh/mesh.ts'
 import { abortable } from '../../util/signal.ts'
+import { BackgroundUpload } from '../base/background-upload.ts'
 import { LeakyBucket } from '../base/leaky-bucket.ts'
 import { lineOf } from '../base/line.ts'
 import { IdleTimer } from '../base/own-time.ts'
-import { openConnection, receiveFrames, sendFrames } from '../base/stream-io.ts'
+import { openConnection, receiveFrames, sendFrames, writeAll } from '../base/stream-io.ts'
 import { systemClock } from '../base/system.ts'
 import type { Host } from '../host/host.ts'
 import { callTimeoutMs, fileAllowance, fileFrameBytes, firstPauseMs, lastPauseMs } from '../limits.ts'
@@ -100,12 +102,13 @@ export async function serveFiles(host: Host, read: ReadFile): Promise<void> {
       serving.set(peer, stream)
       const usage = requests.get(peer) ?? new LeakyBucket()
       requests.set(peer, usage)
+      const upload = new BackgroundUpload(stream, connection, host.uploads.priority)
       let isNeeded: boolean | undefined
       for await (const piece of read(name, offset, blocks, { peer, digest })) {
         isNeeded ??= usage.take(1, fileAllowance, systemClock.now())
         for (const frame of framesOf(piece)) {
           host.work.reward(peer, isNeeded ? frame.length : -frame.length)
-          await sendFrames(stream, [frame], callTimeoutMs)
+          await writeAll(stream, upload.split(encode.single(frame)), callTimeoutMs)
         }
       }
       await sendFrames(stream, [new Uint8Array()], callTimeoutMs)

@@ -211,6 +211,7 @@ function describeLocalSteps(plan: ProtocolPlan, bits: Bits, exchanges: number, e
     codec: fixedBytes(length),
     audience: 'all',
     isPackable: true,
+    priority: 'urgent',
   }
   const vector = { maxBytes: 4 * dimension, codec: f32(dimension) }
   const position: TagDescription = {
@@ -219,6 +220,7 @@ function describeLocalSteps(plan: ProtocolPlan, bits: Bits, exchanges: number, e
     isPublic: true,
     maxPrefetched: 0,
     replacesAnswers: true,
+    priority: 'background',
   }
   // The closing agreement counts twice, because members repeat it in a later step after an interruption.
   const agreementsInWindow = 2 + (every > 0 ? Math.ceil((2 * updateWindow + 1) / every) : 0)
