@@ -3,7 +3,9 @@
  * frame starts with its length, as a varint.
  *
  * A "pull" requests a payload that was announced. An "ask" requests a message by its tag, without an earlier
- * announcement. The protocol `mirror` has only pulls, and its server waits for chunks that it lacks. Below, each field is listed with its size in bytes.
+ * announcement. The protocol `mirror` has only pulls, and its server waits for chunks that it lacks.
+ * The protocol `early-pull` has only asks, which get the answer to a pull once the message exists.
+ * Below, each field is listed with its size in bytes.
  *
  *     request  1      kind: 1 pull, 2 ask
  *              1 + s  one byte with the length s, then the peer id of the message's sender

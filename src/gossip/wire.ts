@@ -19,6 +19,7 @@ export type ProtocolName =
   | 'datagram'
   | 'dial-back'
   | 'direct'
+  | 'early-pull'
   | 'facts'
   | 'feature-statistics'
   | 'file'

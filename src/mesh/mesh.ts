@@ -103,7 +103,7 @@ export interface PublishOptions {
    * @default false
    */
   readonly byGossip?: boolean
-  /** For staged attacks: the payload to which this message is a commitment. A mesh never sends it. */
+  /** The payload to which this message is a commitment. A mesh may store and prepare it, but never sends it. */
   readonly commitsTo?: Uint8Array
 }
 
@@ -132,6 +132,8 @@ export interface Delivery {
    * file, so use `decodeDelivery` instead.
    */
   readonly stored?: StoredBytes
+  /** The SHA-256 of the payload, if the mesh has computed it (`TagDescription.needsSha256`). */
+  readonly sha256?: Uint8Array
 }
 
 /**
@@ -203,8 +205,14 @@ export interface TagDescription {
    */
   readonly isPackable?: boolean
   /**
+   * True if receivers hash the whole payload. A mesh over sockets can do that while the payload arrives.
+   * @default false
+   */
+  readonly needsSha256?: boolean
+  /**
    * How a mesh over sockets shares its uplink:
-   * - `urgent`: every member publishes this message for all in each step, and the step waits for it.
+   * - `urgent`: every member publishes this message for all in each step, and the step waits for it. Members
+   *   request it as soon as they listen for its tag.
    * - `background`: the upload gives way to an urgent one.
    * @default neither
    */

@@ -12,7 +12,7 @@
  */
 
 import { abortable } from '../util/signal.ts'
-import type { BytesOrFile, StoredBytes } from '../util/stored-data.ts'
+import type { BytesOrFile } from '../util/stored-data.ts'
 import { copyBytes } from '../util/typed-array.ts'
 import { meshError } from './errors.ts'
 import type { PeerId, Step, Tag } from './mesh.ts'
@@ -48,8 +48,8 @@ export class Outbox {
     return this.#add(tag, this.#store(payload), recipients)
   }
 
-  /** Like `publish`, for a payload in a file. */
-  publishStored(tag: Tag, payload: StoredBytes, recipients: readonly PeerId[]): StoredBytes {
+  /** Like `publish`, for a payload that needs no copy: a file, or memory that nobody changes. */
+  publishStored<T extends BytesOrFile>(tag: Tag, payload: T, recipients: readonly PeerId[]): T {
     return this.#add(tag, payload, recipients)
   }
 

@@ -44,16 +44,19 @@ import {
   defaultWireLimits,
   maxCallStreams,
   maxDirectStreams,
+  maxEarlyRequests,
   maxHelloStreams,
   maxMirrorRequests,
   maxPullStreams,
   type WireLimits,
 } from './limits.ts'
+import { CommittedPayload } from './messages/committed-payload.ts'
 import { type FaultCount, FaultLog } from './messages/fault-log.ts'
 import { GossipTopic } from './messages/gossip-topic.ts'
 import type { Greeter } from './messages/greeter.ts'
 import { createMeshParts, type Libp2pMeshOptions, type MeshParts } from './messages/mesh-parts.ts'
 import { allowReading, announcementOf, mayRead, type Publication } from './messages/publications.ts'
+import { PackedChunks } from './pull/packed-chunks.ts'
 import type { Payload } from './pull/payload.ts'
 import type { PostponedPayloads } from './pull/postponed-payloads.ts'
 import { RequestLimiter } from './pull/pull-client.ts'
@@ -95,6 +98,8 @@ export class Libp2pMesh implements Mesh {
    * members are served in parallel. This saves memory, because preparing an answer may copy a payload.
    */
   readonly #answering = new RequestLimiter(1)
+  readonly #packed = new PackedChunks()
+  readonly #committed: CommittedPayload
   #topic: GossipTopic | undefined
   #step: Step = 0
   /** This peer's newest urgent message that members must pull. */
@@ -115,6 +120,7 @@ export class Libp2pMesh implements Mesh {
       currentStep: () => this.#step,
       signal: this.#closing.signal,
     })
+    this.#committed = new CommittedPayload(this.#parts.publisher, this.#packed)
   }
 
   /** Starts to receive messages. Only `createLibp2pMesh` calls this method. */
@@ -125,15 +131,17 @@ export class Libp2pMesh implements Mesh {
     await datagrams?.open()
     const pullServer = new PullServer({
       frameTimeoutMs: this.#wire.frameTimeoutMs,
+      inlineLimit: this.#wire.inlineLimit,
       source: {
         find: (request, asker) => this.#find(request, asker),
-        waitForAnnouncement: (request, asker, signal) => this.#waitForAnnouncement(request, asker, signal),
+        waitForOwn: (request, asker, signal) => this.#waitForOwn(request, asker, signal),
         follow: (request, chunks, signal) => this.#follow(request, chunks, signal),
         isMember: (peer) => this.members.some((member) => member.peer === peer),
         describe: this.#options.describe,
         isUrgent: (payload) => payload === this.#urgent?.payload,
       },
       blame: (fault) => this.blame(fault),
+      packed: this.#packed,
       work: host.work,
       uploads: host.uploads,
       onBusy: (refused) => this.#options.onDropped?.(refused),
@@ -155,6 +163,9 @@ export class Libp2pMesh implements Mesh {
     await node.handle(protocolId('mirror'), gater.membersOnly(pullServer.serve), {
       maxInboundStreams: maxMirrorRequests * this.members.length,
       maxOutboundStreams: maxMirrorRequests * this.members.length,
+    })
+    await node.handle(protocolId('early-pull'), gater.membersOnly(pullServer.serve), {
+      maxInboundStreams: 2 * maxEarlyRequests,
     })
     await node.handle(protocolId('direct'), gater.membersOnly(receiveDirect), {
       maxInboundStreams: maxDirectStreams,
@@ -182,7 +193,7 @@ export class Libp2pMesh implements Mesh {
   }
 
   async publish(tag: Tag, payload: Uint8Array, options: PublishOptions = {}): Promise<void> {
-    const { to, lossy = false, byGossip = false } = options
+    const { to, lossy = false, byGossip = false, commitsTo } = options
     if (this.#closing.signal.aborted) throw meshError({ code: 'MESH_CLOSED' })
     const { audience, priority } = this.#options.describe(tag) ?? {}
     if (audience === undefined) throw meshError({ code: 'MESH_NO_DESCRIPTION', tag: formatTag(tag) })
@@ -191,10 +202,13 @@ export class Libp2pMesh implements Mesh {
     this.#options.host.work.rewardAll()
     if (lossy && audience === 'recipients') return this.#publishLossy(tag, payload, recipients)
     const { outbox, broadcaster } = this.#parts
-    const stored =
+    const copy =
       this.scratch !== undefined && tag.step > 0 && payload.length > this.#wire.inlineLimit
-        ? outbox.publishStored(tag, await storeWithPauses(this.scratch, payload), recipients)
-        : outbox.publish(tag, payload, recipients)
+        ? await storeWithPauses(this.scratch, payload)
+        : this.#committed.take(payload)
+    const stored = copy
+      ? outbox.publishStored(tag, copy, recipients)
+      : outbox.publish(tag, payload, recipients)
     const publication = await this.#createPublication(tag, stored, recipients)
     if (priority === 'urgent' && payload.length > this.#wire.inlineLimit) {
       this.#urgent = publication
@@ -206,6 +220,9 @@ export class Libp2pMesh implements Mesh {
     else if (byGossip && audience === 'all')
       this.#topic?.sendTo(announcementOf(publication, this.#wire.inlineLimit), recipients)
     else broadcaster.sendTo(publication, recipients)
+    // If the preparation fails, the reveal meets the same error.
+    if (commitsTo && commitsTo.length > this.#wire.inlineLimit && this.scratch === undefined)
+      this.#committed.prepare(commitsTo).catch(() => {})
   }
 
   offer(tag: Tag, payload: Offer): void {
@@ -215,6 +232,7 @@ export class Libp2pMesh implements Mesh {
   listen(pattern: TagPattern, options: { readonly signal: AbortSignal }): AsyncIterable<Delivery> {
     if (this.scratch !== undefined) this.#parts.fetcher.prefetchLimit.want(pattern)
     this.postponed.want(pattern)
+    this.#requestEarly(pattern, options.signal)
     return this.#parts.inbox.listen(pattern, options)
   }
 
@@ -299,7 +317,9 @@ export class Libp2pMesh implements Mesh {
     this.#parts.presence.close()
     this.#parts.fetcher.close()
     await this.#parts.datagrams?.close()
-    const protocols = (['direct', 'inventory', 'hello', 'mirror'] as const).map((name) => protocolId(name))
+    const protocols = (['direct', 'inventory', 'hello', 'mirror', 'early-pull'] as const).map((name) =>
+      protocolId(name),
+    )
     await this.#options.host.node.unhandle([...pullProtocols, ...protocols])
   }
 
@@ -325,6 +345,16 @@ export class Libp2pMesh implements Mesh {
       else datagrams?.send(peer, { tag, payload: stored })
     if (byStream.length > 0)
       broadcaster.sendTo(await this.#createPublication(tag, stored, byStream), byStream)
+  }
+
+  /** A protocol that listens for a single tag expects the messages that are still missing. */
+  #requestEarly(pattern: TagPattern, signal: AbortSignal): void {
+    const { step, phase, kind, round } = pattern
+    if (step === undefined || phase === undefined || kind === undefined || round === undefined) return
+    const { inbox, presence, fetcher } = this.#parts
+    const tag = { ...pattern, step, phase, kind, round }
+    const missing = [...presence.present].filter((peer) => peer !== this.self && !inbox.claimed(peer, tag))
+    fetcher.expect(missing, tag, signal)
   }
 
   async #createPublication(tag: Tag, payload: BytesOrFile, readers: readonly PeerId[]): Promise<Publication> {
@@ -363,14 +393,14 @@ export class Libp2pMesh implements Mesh {
   }
 
   /**
-   * Answers a member's `Mesh.ask`: waits until this peer has the requested message, and returns its announcement.
+   * Waits until this peer has published or offered the message that a member asks for.
    * Returns undefined if the request is invalid or its step is outside the window.
    */
-  async #waitForAnnouncement(
+  async #waitForOwn(
     { origin, tag }: AskRequest,
     asker: PeerId,
     signal: AbortSignal,
-  ): Promise<Uint8Array | undefined> {
+  ): Promise<Publication | undefined> {
     const { describe, limits } = this.#options
     const isInWindow = () => Math.abs(tag.step - this.#step) <= limits.window
     if (origin !== this.self || describe(tag) === undefined || !isInWindow()) return undefined
@@ -384,7 +414,7 @@ export class Libp2pMesh implements Mesh {
     if (publication === undefined) return undefined
     if (answer instanceof Uint8Array && !describe(tag)?.replacesAnswers) allowReading(publication, asker)
     else this.#parts.publications.replaceAnswer(publication, asker)
-    return announcementOf(publication, this.#wire.inlineLimit)
+    return publication
   }
 
   #assertMember(peer: PeerId): void {

@@ -340,6 +340,12 @@ export const maxPullStreams = 2 * maxServedRequests + 16
  */
 export const maxMirrorRequests = 2
 
+/** Like `maxMirrorRequests`, for a member's requests for an update that is not published yet (early-pulls.ts). */
+export const maxEarlyRequests = 2
+
+/** If a member sends more bytes of its update before the announcement, this peer discards them. */
+export const maxEarlyBytes = 2 << 20
+
 /** How many streams a connection may have open for direct announcements, which bypass gossip. */
 export const maxDirectStreams = 32
 

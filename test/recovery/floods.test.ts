@@ -29,7 +29,7 @@ function deliveryMs({ traffic }: PlayedRun): number {
   return deliveries.reduce((sum, { ms }) => sum + ms, 0) / deliveries.length
 }
 
-test('a flood of requests takes one share of the uplink, so honest updates arrive in time', async (t) => {
+test('a flood of requests does not delay honest updates', async (t) => {
   const [calm, flooded] = [await play('trainer'), await play('attacker')]
   t.diagnostic(`${deliveryMs(calm)} ms without the attack, and ${deliveryMs(flooded)} ms with it`)
   t.diagnostic(`the attacker takes ${flooded.traffic.shareOf(3, 0)} shares`)
@@ -37,8 +37,8 @@ test('a flood of requests takes one share of the uplink, so honest updates arriv
   assert.ok(taken(flooded) > 3 * taken(calm), 'the attack has not taken place')
   assert.ok((await checkReturns(flooded)).includes('checked: uplinks under attack'))
   assert.ok(checkClaims(flooded.log).includes('checked: rounds under claim 1'))
-  // On a busy link, the announcement and the answer of such a small update each wait for their turn too.
-  assert.ok(deliveryMs(flooded) < 2.5 * deliveryMs(calm))
+  // A piece that is already on the link cannot give way.
+  assert.ok(deliveryMs(flooded) < 1.25 * deliveryMs(calm))
 })
 
 test('a site that has lost its checkpoint gets the model in time during a flood', async () => {

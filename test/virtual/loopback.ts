@@ -9,14 +9,19 @@ import { installSystem } from './system.ts'
 const maxEvents = 1_000_000
 
 /** Plays `scenario` in one virtual process, which has no files. The seed determines everything, also the keys. */
-export async function onVirtualLoopback(seed: number, scenario: () => Promise<void>): Promise<void> {
+export async function onVirtualLoopback(
+  seed: number,
+  scenario: (network: VirtualNetwork) => Promise<void>,
+): Promise<void> {
   const [clock, network] = [new VirtualClock(), new VirtualNetwork()]
   const host = { ip: '127.0.0.1', isPowered: true, clockOffsetMs: 0 }
   network.hosts.set(host.ip, host)
   const process = new VirtualProcess(clock, host, seededRandom(seed, 'virtual loopback'))
   const uninstall = installSystem({ network, disks: [] }, {})
   try {
-    await clock.until(new Promise((resolve) => process.enter(() => resolve(scenario()))), { maxEvents })
+    await clock.until(new Promise((resolve) => process.enter(() => resolve(scenario(network)))), {
+      maxEvents,
+    })
   } finally {
     uninstall()
   }

@@ -105,16 +105,22 @@ export function exemptFromStreamLimit(connection: Connection, stream: Stream): v
 
 /** Lets `windowAfter` choose the window of a stream that this peer has opened: at once, and after each frame. */
 export function controlWindow(stream: Stream, windowAfter: (frameBytes: number) => number): void {
-  const resize = (bytes: number) => {
-    limitWindow(stream, bytes)
-    replaceField(stream, 'recvWindow', () => bytes)
-  }
   replaceField<(frame: { data: Uint8ArrayList }) => void>(stream, 'handleData', (handleData) => (frame) => {
-    resize(windowAfter(frame.data.byteLength))
+    resizeWindow(stream, windowAfter(frame.data.byteLength))
     handleData.call(stream, frame)
   })
-  resize(windowAfter(0))
+  grantWindow(stream, windowAfter(0))
+}
+
+/** Sets the window of a stream that this peer has opened, and tells the other side. */
+export function grantWindow(stream: Stream, bytes: number): void {
+  resizeWindow(stream, bytes)
   fieldOf<() => void>(stream, 'sendWindowUpdate').call(stream)
+}
+
+function resizeWindow(stream: Stream, bytes: number): void {
+  limitWindow(stream, bytes)
+  replaceField(stream, 'recvWindow', () => bytes)
 }
 
 /** Returns how many more bytes the other side allows this peer to send on `stream`. */

@@ -8,7 +8,7 @@
 import type { Stream, StreamMuxer } from '@libp2p/interface'
 import type { Milliseconds } from '../../mesh/mesh.ts'
 import { maxDownloadWindowBytes, pieceBytes } from '../limits.ts'
-import { controlWindow } from './internals.ts'
+import { controlWindow, grantWindow } from './internals.ts'
 import { systemClock } from './system.ts'
 
 /** A shorter horizon would not cover the pauses of busy event loops. */
@@ -48,6 +48,11 @@ export class Line {
     this.#downloadedAt = now
     // yamux confirms only whole frames, so one more piece is always on its way.
     return pieceBytes + Math.floor(this.#recentBytes / Math.max(1, this.#downloads))
+  }
+
+  /** Lets a later download on `stream` begin at full speed. It takes nothing from running ones until `addDownload`. */
+  expectDownload(stream: Stream): void {
+    grantWindow(stream, pieceBytes + Math.floor(this.#recentBytes / (this.#downloads + 1)))
   }
 
   /** Gives `stream` its share of the window, from now until it closes. */

@@ -11,6 +11,9 @@ import type { Clock, Milliseconds, PeerId } from '../../mesh/mesh.ts'
 /** Half of the time after which a client gives up a silent server. */
 const maxPauseMs: Milliseconds = 1_000
 
+/** After a long training, the uplink has been free for longer than a returning member should wait. */
+const maxPriorityMs: Milliseconds = 30_000
+
 interface UrgentUploads {
   readonly receivers: Set<PeerId>
   readonly endsBy: Milliseconds
@@ -33,7 +36,11 @@ export class UploadPriority {
   beginUpdate(): void {
     const now = this.#clock.now()
     this.#release()
-    this.#urgent = { receivers: new Set(), endsBy: now + (now - this.#freeFrom), running: 0 }
+    this.#urgent = {
+      receivers: new Set(),
+      endsBy: now + Math.min(now - this.#freeFrom, maxPriorityMs),
+      running: 0,
+    }
   }
 
   /** Adds an upload of the newest update, which lasts until `stream` closes. Only the first to each member counts. */

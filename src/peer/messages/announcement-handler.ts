@@ -202,6 +202,6 @@ export class AnnouncementHandler {
     publication.payload = payload
     this.#options.onDelivered(payload.bytes.byteLength)
     const { from, tag } = publication.envelope
-    this.#options.inbox.deliver(deliveryOf(from, tag, payload.bytes))
+    this.#options.inbox.deliver(deliveryOf(from, tag, payload.bytes, payload.sha256))
   }
 }

@@ -164,11 +164,16 @@ export class Publisher {
     return known === undefined ? this.publish(tag, answer) : this.#publish(tag, answer)
   }
 
+  /** Hashes each payload once, so its content must never change. */
+  hash(payload: BytesOrFile): Promise<ChunkHashes> {
+    const hashing = this.#hashes.get(payload) ?? hashLargePayload(payload)
+    this.#hashes.set(payload, hashing)
+    return hashing
+  }
+
   async #publish(tag: Tag, bytes: BytesOrFile): Promise<Publication> {
     const { self, rosterDigest, sign, describe, publications } = this.#options
-    const hashing = this.#hashes.get(bytes) ?? hashLargePayload(bytes)
-    this.#hashes.set(bytes, hashing)
-    const hashes = await hashing
+    const hashes = await this.hash(bytes)
     const digest = payloadDigest(hashes, bytes.byteLength)
     // A slow pull must not keep the file of a forgotten publication on disk.
     const isForgotten = () =>

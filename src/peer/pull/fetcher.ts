@@ -11,7 +11,7 @@ import { setMaxListeners } from 'node:events'
 import type { Envelope } from '../../gossip/announcement.ts'
 import { chunkBytes, chunkCount } from '../../gossip/chunks.ts'
 import type { FaultKind } from '../../mesh/fault.ts'
-import type { DescribeTag, Fault, Milliseconds, PeerId, Step } from '../../mesh/mesh.ts'
+import type { DescribeTag, Fault, Milliseconds, PeerId, Step, Tag } from '../../mesh/mesh.ts'
 import { lazy } from '../../util/lazy.ts'
 import { permutation, type Random } from '../../util/prng.ts'
 import type { ScratchSpace } from '../../util/stored-data.ts'
@@ -25,6 +25,7 @@ import type { Presence } from '../host/presence.ts'
 import type { Reachability } from '../host/reachability.ts'
 import { firstPauseMs, lastPauseMs, maxOpenRequests, type WireLimits } from '../limits.ts'
 import { Arrivals } from './arrivals.ts'
+import { EarlyPulls } from './early-pulls.ts'
 import { EqualPayloads } from './equal-payloads.ts'
 import { Mirrors } from './mirrors.ts'
 import { type Payload, type StepMemory, Transfer } from './payload.ts'
@@ -84,6 +85,7 @@ export class Fetcher {
   readonly #steps = new Map<Step, AbortController>()
   readonly #equal: EqualPayloads
   readonly #running: RunningDownloads
+  readonly #early: EarlyPulls
   #isClosed = false
 
   constructor(options: FetcherOptions) {
@@ -91,6 +93,7 @@ export class Fetcher {
     this.postponed = new PostponedPayloads(options.roundOf)
     this.#equal = new EqualPayloads(options.limits.headStartMs)
     this.#running = new RunningDownloads(options.limits.headStartMs)
+    this.#early = new EarlyPulls(options.streams, options.limits.frameTimeoutMs)
     this.#mirrors = new Mirrors(options.self, options.reachability, options.limits.headStartMs)
   }
 
@@ -115,6 +118,15 @@ export class Fetcher {
     return payload
   }
 
+  /** Requests the urgent payloads that `origins` will announce under `tag`, unless they come inline or from mirrors. */
+  expect(origins: readonly PeerId[], tag: Tag, signal: AbortSignal): void {
+    const { describe, limits, reachability } = this.#options
+    const description = describe(tag)
+    if (description?.priority !== 'urgent' || description.maxBytes <= limits.inlineLimit) return
+    const direct = origins.filter((origin) => reachability.attachmentOf(origin) === 'direct')
+    this.#early.request(direct, tag, AbortSignal.any([signal, this.#signalOf(tag.step)]))
+  }
+
   /** Records a message of this peer, so that an equal payload of another member needs no download. */
   addOwn(envelope: Envelope, payload: Payload | undefined): void {
     this.#equal.addOwn(envelope, this.#options.describe(envelope.tag)?.isOftenEqual ? payload : undefined)
@@ -123,6 +135,7 @@ export class Fetcher {
   #download(envelope: Envelope, relay: PeerId, meters: Meters, until: AbortSignal): Promise<Payload> {
     const { limits, describe, memory, scratch } = this.#options
     const transfer = new Transfer(envelope, memory, scratch)
+    if (describe(envelope.tag)?.needsSha256 && scratch === undefined) transfer.hashWhole()
     const fromOrigin = (onBytes: () => void, signal: AbortSignal) =>
       this.#fromAnyServer(relay, { transfer, meters, onBytes, signal })
     // A mirror gets a small payload inside its announcement, and has no download to pass on.
@@ -214,7 +227,8 @@ export class Fetcher {
     const { streams, limits, describe } = this.#options
     const { from, tag, byteLength } = transfer.envelope
     const plain = describe(tag)?.isPackable ? 'packed-pull' : 'pull'
-    const stream = await streams.open(server, isMirror ? 'mirror' : plain, limits.frameTimeoutMs)
+    const early = server === from ? this.#early.take(from, tag) : undefined
+    const stream = early ?? (await streams.open(server, isMirror ? 'mirror' : plain, limits.frameTimeoutMs))
     if (stream === undefined) return { end: 'nothing' }
     const line = lineOf(stream)
     // A request that waits at a mirror must not take a share of the window.
@@ -241,6 +255,7 @@ export class Fetcher {
       onBytes,
       meter,
       isFastest,
+      isRequested: early !== undefined,
       signal,
     })
   }

@@ -1,5 +1,6 @@
 /** Payloads that this peer pulls from other members, and the memory that holds the payloads. */
 
+import { createHash, type Hash } from 'node:crypto'
 import type { Uint8ArrayList } from 'uint8arraylist'
 import type { Envelope } from '../../gossip/announcement.ts'
 import {
@@ -7,7 +8,6 @@ import {
   chunkBytes,
   chunkCount,
   hashAt,
-  hashChunk,
   payloadDigest,
   sameBytes,
 } from '../../gossip/chunks.ts'
@@ -21,6 +21,8 @@ export interface Payload {
   /** The content of the payload, in a file or in memory. In memory, it is aligned to 8 bytes. */
   readonly bytes: BytesOrFile
   readonly hashes: ChunkHashes
+  /** The SHA-256 of all bytes, if the transfer has computed it. */
+  readonly sha256?: Uint8Array
   /** Whether this peer has discarded the payload. Its memory may then hold another payload. */
   readonly isForgotten?: () => boolean
 }
@@ -88,7 +90,10 @@ export class StepMemory {
   }
 }
 
-type GrowingPayload = Payload & { readonly bytes: Uint8Array | ScratchFile }
+type GrowingPayload = Omit<Payload, 'sha256'> & {
+  readonly bytes: Uint8Array | ScratchFile
+  sha256?: Uint8Array
+}
 
 /** Zstandard needs a frame in one piece. All transfers share this buffer, because they unpack synchronously. */
 let packedFrame: Uint8Array | undefined
@@ -107,6 +112,8 @@ export class Transfer {
   readonly #scratch: ScratchSpace | undefined
   #written: Promise<unknown> = Promise.resolve()
   #payload: GrowingPayload | undefined
+  /** The hash of the chunks so far. Undefined unless `hashWhole` was called. */
+  #whole: Hash | undefined
   /** Called when the hashes or a new chunk have been stored. */
   onProgress = () => {}
 
@@ -119,6 +126,11 @@ export class Transfer {
     this.envelope = envelope
     this.#memory = memory
     this.#chunkCount = chunkCount(envelope.byteLength)
+  }
+
+  /** Gives the complete payload its `sha256`. Call this before the first chunk. */
+  hashWhole(): void {
+    this.#whole = createHash('sha256')
   }
 
   /** The index of the first missing chunk. */
@@ -193,16 +205,26 @@ export class Transfer {
   }
 
   /** Keeps no reference to `chunk`. */
-  #checkAndStore({ bytes, hashes }: GrowingPayload, index: number, chunk: Iterable<Uint8Array>): boolean {
-    if (!sameBytes(hashChunk(chunk), hashAt(hashes, index))) return false
+  #checkAndStore(payload: GrowingPayload, index: number, chunk: Iterable<Uint8Array>): boolean {
+    const { bytes, hashes } = payload
+    const hash = addPieces(createHash('sha256'), chunk)
+    if (!sameBytes(hash.copy().digest(), hashAt(hashes, index))) return false
     if (index < this.#nextChunk) return true
     if ('append' in bytes) {
       this.#written = Promise.all([this.#written, bytes.appendLater(chunk, this.lengthOf(index))])
       // A download that is given up does not wait for its file.
       this.#written.catch(() => {})
     } else joinInto(bytes.subarray(index * chunkBytes), chunk)
+    // The whole payload's hash continues that of the first chunk.
+    this.#whole &&= index === 0 ? hash : addPieces(this.#whole, chunk)
     this.#nextChunk += 1
+    if (this.#whole && this.#nextChunk === this.#chunkCount) payload.sha256 = this.#whole.digest()
     this.onProgress()
     return true
   }
+}
+
+function addPieces(hash: Hash, pieces: Iterable<Uint8Array>): Hash {
+  for (const piece of pieces) hash.update(piece)
+  return hash
 }

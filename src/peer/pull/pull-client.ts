@@ -54,6 +54,8 @@ export interface PullOptions {
   readonly meter?: PullMeter
   /** Whether no other member sends this payload faster. Such a pull gets `maxPullTimeouts` times as long. */
   readonly isFastest?: () => boolean
+  /** Whether the stream has carried its request already (early-pulls.ts). */
+  readonly isRequested?: boolean
   readonly signal: AbortSignal
 }
 
@@ -61,10 +63,19 @@ export interface PullOptions {
 export async function pull(
   stream: Stream,
   transfer: Transfer,
-  { stallTimeoutMs, chunkTimeoutMs, onChunk, onBytes: onActive, meter, isFastest, signal }: PullOptions,
+  {
+    stallTimeoutMs,
+    chunkTimeoutMs,
+    onChunk,
+    onBytes: onActive,
+    meter,
+    isFastest,
+    isRequested,
+    signal,
+  }: PullOptions,
 ): Promise<RequestOutcome<void>> {
   const { from: origin, tag, digest } = transfer.envelope
-  const firstChunk = transfer.nextChunk
+  const firstChunk = isRequested ? 0 : transfer.nextChunk
   const request: RequestFrame = { kind: 'pull', origin, tag, digest, firstChunk }
   const timerFor = (end: 'stalled' | 'slow', ms: Milliseconds) => {
     let count = 0
@@ -102,7 +113,7 @@ export async function pull(
     return nothing
   }
   try {
-    return await converse(stream, request, { signal, onBytes, take })
+    return await converse(stream, isRequested ? undefined : request, { signal, onBytes, take })
   } finally {
     meter?.stop()
     stallTimer.stop()
@@ -137,17 +148,17 @@ interface Conversation<T> {
   readonly take: (frames: AsyncIterable<Uint8ArrayList>) => Promise<RequestOutcome<T>>
 }
 
-/** Sends a request, reads the answer and returns the outcome. Always closes the stream. */
+/** Sends the request, if any, reads the answer and returns the outcome. Always closes the stream. */
 async function converse<T>(
   stream: Stream,
-  request: RequestFrame,
+  request: RequestFrame | undefined,
   { signal, onBytes, take }: Conversation<T>,
 ): Promise<RequestOutcome<T>> {
   const onAbort = () => stream.abort(new GivenUp(nothing))
   signal.addEventListener('abort', onAbort, { once: true })
   try {
     if (signal.aborted) return nothing
-    sendFrame(stream, encodeRequest(request))
+    if (request !== undefined) sendFrame(stream, encodeRequest(request))
     return await pipe(tap(stream, onBytes), (bytes) => receiveFrames(bytes, maxAnswerBytes), take)
   } catch (error) {
     if (error instanceof GivenUp) return error.outcome

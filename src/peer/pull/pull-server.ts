@@ -1,15 +1,14 @@
 /**
  * Answers the two kinds of requests of the pull protocol (`gossip/pull-frames.ts`):
  * - `pull` downloads a payload that has been announced. Under the protocol `mirror`, it waits for missing chunks;
- * - `ask` requests this peer's own message with a given tag.
+ * - `ask` requests this peer's own message with a given tag. Under `early-pull`, it downloads the payload.
  */
 
-import { setTimeout } from 'node:timers/promises'
+import { setImmediate, setTimeout } from 'node:timers/promises'
 import type { Connection, Stream } from '@libp2p/interface'
 import { encode } from 'it-length-prefixed'
 import { pipe } from 'it-pipe'
 import { hashAt, loadChunk } from '../../gossip/chunks.ts'
-import { packChunk } from '../../gossip/packing.ts'
 import {
   type AskRequest,
   decodeRequest,
@@ -20,7 +19,7 @@ import {
 } from '../../gossip/pull-frames.ts'
 import { protocolId } from '../../gossip/wire.ts'
 import type { DescribeTag, Fault, Milliseconds, PeerId } from '../../mesh/mesh.ts'
-import { sha256Bytes, toHex } from '../../util/digest.ts'
+import { sha256Bytes } from '../../util/digest.ts'
 import { BackgroundUpload } from '../base/background-upload.ts'
 import { exemptFromStreamLimit, unsentBytes } from '../base/internals.ts'
 import { IdleTimer } from '../base/own-time.ts'
@@ -38,12 +37,15 @@ import {
 import type { UploadShares } from '../base/upload-shares.ts'
 import type { WorkBudget } from '../base/work-budget.ts'
 import {
+  maxEarlyRequests,
   maxMirrorRequests,
   maxPayloadBacklogBytes,
   maxPullTimeouts,
   maxServedRequests,
   pieceBytes,
 } from '../limits.ts'
+import { announcementOf, type Publication } from '../messages/publications.ts'
+import type { PackedChunks } from './packed-chunks.ts'
 import type { Payload } from './payload.ts'
 import { UploadWindow } from './upload-window.ts'
 
@@ -54,14 +56,10 @@ export interface PayloadSource {
    */
   find(request: PullRequest, asker: PeerId): Payload | undefined
   /**
-   * Waits until this peer has a message for `asker` under the requested tag, and resolves to its announcement. Resolves
-   * to undefined if there will never be such a message. Rejects when `signal` aborts.
+   * Waits until this peer has a message for `asker` under the requested tag. Resolves to undefined if there will never be
+   * such a message. Rejects when `signal` aborts.
    */
-  waitForAnnouncement(
-    request: AskRequest,
-    asker: PeerId,
-    signal: AbortSignal,
-  ): Promise<Uint8Array | undefined>
+  waitForOwn(request: AskRequest, asker: PeerId, signal: AbortSignal): Promise<Publication | undefined>
   /**
    * Waits until this peer has verified the first `chunks` chunks of a payload for all members. Resolves to undefined if
    * they will not come. Rejects when `signal` aborts.
@@ -82,10 +80,23 @@ interface Upload {
 }
 
 const isMirrorStream = ({ protocol }: Stream) => protocol === protocolId('mirror')
+const isEarlyStream = ({ protocol }: Stream) => protocol === protocolId('early-pull')
+
+const isAllowedOn = (stream: Stream, { kind }: RequestFrame) =>
+  kind === 'ask' ? !isMirrorStream(stream) : !isEarlyStream(stream)
+
+/** Returns the key under which a member's open requests are counted, and their limit. */
+function quotaOf(stream: Stream, request: RequestFrame, peer: PeerId): [string, number] {
+  if (isMirrorStream(stream)) return [`mirror ${peer} ${request.origin}`, maxMirrorRequests]
+  if (isEarlyStream(stream)) return [`early ${peer}`, maxEarlyRequests]
+  return [`${request.kind} ${peer}`, maxServedRequests]
+}
 
 export interface PullServerOptions {
   readonly frameTimeoutMs: Milliseconds
+  readonly inlineLimit: number
   readonly source: PayloadSource
+  readonly packed: PackedChunks
   readonly work: WorkBudget
   readonly uploads: UploadShares
   readonly blame: (fault: Fault) => void
@@ -98,15 +109,9 @@ export interface PullServerOptions {
 /** How long to wait before checking again whether a connection still has too many unsent bytes. */
 const backlogPauseMs: Milliseconds = 10
 
-/** Members pull a payload at about the same time, so a few packed chunks are kept for the next one. */
-const keptPackedChunks = 8
-
 export class PullServer {
   readonly #options: PullServerOptions
-  /**
-   * The number of open requests, by kind of request (`pull` or `ask`) and member. `maxServedRequests` limits each of
-   * these numbers. Requests to a mirror are counted by member and origin, up to `maxMirrorRequests`.
-   */
+  /** The number of open requests, by the keys of `quotaOf`. */
   readonly #running = new Map<string, number>()
   /**
    * How many bytes of each payload this peer has sent to each member. The count reveals repeated downloads.
@@ -116,8 +121,6 @@ export class PullServer {
    * member.
    */
   readonly #sent = new WeakMap<Payload, Map<PeerId, number>>()
-  /** By hash, the oldest first. */
-  readonly #packed = new Map<string, Uint8Array>()
 
   constructor(options: PullServerOptions) {
     this.#options = options
@@ -132,9 +135,7 @@ export class PullServer {
       // A closed stream emits no further `close` event, so its ask would count as open for ever.
       if (request === undefined || stream.status !== 'open') return
       endReading(stream, () => blame({ peer, kind: 'PULL_BAD_FRAME', tag: request.tag }))
-      const [key, limit] = isMirrorStream(stream)
-        ? [`mirror ${peer} ${request.origin}`, maxMirrorRequests]
-        : [`${request.kind} ${peer}`, maxServedRequests]
+      const [key, limit] = quotaOf(stream, request, peer)
       await this.#count(key, limit, async (isAllowed) => {
         if (isAllowed) return this.#answer(stream, request, connection)
         onBusy({ peer, kind: 'PULL_TOO_MANY', tag: request.tag })
@@ -158,7 +159,7 @@ export class PullServer {
     try {
       for await (const frame of receiveFrames(stream, maxRequestBytes)) {
         const request = decodeRequest(frame.subarray())
-        if (request !== undefined && (request.kind === 'pull' || !isMirrorStream(stream))) return request
+        if (request !== undefined && isAllowedOn(stream, request)) return request
         this.#options.blame({ peer, kind: 'PULL_BAD_FRAME' })
         break
       }
@@ -186,9 +187,12 @@ export class PullServer {
   async #answer(stream: Stream, request: RequestFrame, connection: Connection): Promise<void> {
     const peer: PeerId = connection.remotePeer.toString()
     const { source, time, uploads } = this.#options
-    if (request.kind === 'ask') return this.#answerAsk(stream, request, peer)
+    if (request.kind === 'ask' && !isEarlyStream(stream)) return this.#answerAsk(stream, request, peer)
     uploads.add(stream, connection)
-    const upload = this.#uploadFor(stream, request, connection)
+    const upload =
+      request.kind === 'ask'
+        ? await this.#earlyUploadFor(stream, request, peer)
+        : this.#uploadFor(stream, request, connection)
     const payload = await upload.payloadWith(0)
     if (payload === undefined) return this.#send(stream, [encodeAnswer('absent')])
     if (source.isUrgent(payload)) uploads.priority.addUrgent(peer, stream)
@@ -199,6 +203,17 @@ export class PullServer {
       (pieces) => paced(pieces, stream, connection, background),
       (pieces) => time(writeAll(stream, pieces, maxPullTimeouts * this.#options.frameTimeoutMs)),
     )
+  }
+
+  /** Waits until this peer has published the message. After a refusal, the client pulls as usual. */
+  async #earlyUploadFor(stream: Stream, request: AskRequest, peer: PeerId): Promise<Upload> {
+    const { source } = this.#options
+    const { priority, isPackable = false } = source.describe(request.tag) ?? {}
+    const publication = priority === 'urgent' && (await source.waitForOwn(request, peer, closeSignal(stream)))
+    if (!publication) throw new Error('the early pull is refused')
+    // The announcement must not queue behind the payload.
+    await setImmediate()
+    return { firstChunk: 0, isPacked: isPackable, payloadWith: async () => publication.payload }
   }
 
   #uploadFor(stream: Stream, request: PullRequest, connection: Connection): Upload {
@@ -244,20 +259,13 @@ export class PullServer {
       if (isForgotten()) return
       this.#account(payload, peer, chunk.length)
       const pieces = packedUpload
-        ? packedUpload.split(encode.single(this.#pack(chunk, toHex(hashAt(hashes, i)))))
+        ? packedUpload.split(encode.single(this.#options.packed.pack(chunk, hashAt(hashes, i))))
         : framePieces(chunk, pieceBytes, !(bytes instanceof Uint8Array))
       for await (const piece of pieces) {
         if (isForgotten()) return
         yield piece
       }
     }
-  }
-
-  #pack(chunk: Uint8Array, hash: string): Uint8Array {
-    const frame = this.#packed.get(hash) ?? packChunk(chunk)
-    const [oldest = hash] = this.#packed.set(hash, frame).keys()
-    if (this.#packed.size > keptPackedChunks) this.#packed.delete(oldest)
-    return frame
   }
 
   /** An honest member can need a payload again after a restart, but no third copy. */
@@ -272,7 +280,9 @@ export class PullServer {
   }
 
   async #answerAsk(stream: Stream, request: AskRequest, peer: PeerId): Promise<void> {
-    const announcement = await this.#options.source.waitForAnnouncement(request, peer, closeSignal(stream))
+    const { source, inlineLimit } = this.#options
+    const publication = await source.waitForOwn(request, peer, closeSignal(stream))
+    const announcement = publication && announcementOf(publication, inlineLimit)
     const answer = announcement === undefined ? encodeAnswer('absent') : encodeAnswer('here', announcement)
     await this.#send(stream, [answer])
   }

@@ -10,7 +10,13 @@ import { hasBehaviour } from '../../util/editions/behaviours.ts'
 import { oneOf, whole } from '../../util/parameter.ts'
 import { assessUnlessReliable } from '../guard.ts'
 import { agreedStatePhases } from '../parse-optimiser.ts'
-import { type ProtocolPlan, protocolRow, type Traffic, type UpdateDescription } from '../protocol.ts'
+import {
+  type ProtocolPlan,
+  protocolRow,
+  type Traffic,
+  type UpdateDescription,
+  usesCommitments,
+} from '../protocol.ts'
 import { describeRendezvous } from '../rendezvous.ts'
 import { serverless } from '../serverless.ts'
 import { modelTag } from '../tags.ts'
@@ -211,6 +217,7 @@ function describeLocalSteps(plan: ProtocolPlan, bits: Bits, exchanges: number, e
     codec: fixedBytes(length),
     audience: 'all',
     isPackable: true,
+    needsSha256: usesCommitments(plan),
     priority: 'urgent',
   }
   const vector = { maxBytes: 4 * dimension, codec: f32(dimension) }

@@ -38,6 +38,7 @@ const protocols: Readonly<Record<ProtocolName, string | null>> = {
   pull: carrier,
   file: carrier,
   'packed-pull': carrier,
+  'early-pull': carrier,
   mirror: carrier,
   blocks: null,
   facts: null,

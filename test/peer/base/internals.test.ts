@@ -24,6 +24,7 @@ test('every private field is where internals.ts expects it', async (t) => {
   const { upgrader, transportManager, addressManager, logger } = internals.componentsOf(a.node)
   assert.ok(upgrader && transportManager && addressManager && logger)
   assert.equal(internals.socketOf(internals.transportOf(connection))?.remoteAddress, '127.0.0.1')
+  assert.equal(internals.sendQueueOf(connection), internals.socketOf(internals.transportOf(connection)))
   const { gossip } = a.node.services
   await gossip.publish('topic', Uint8Array.of(7))
   assert.deepEqual(

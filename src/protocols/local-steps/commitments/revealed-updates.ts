@@ -1,6 +1,6 @@
 /** Compares the updates of one round with the commitments that hold. */
 import { type Decoder, decodeDelivery } from '../../../mesh/codec.ts'
-import type { Mesh, PeerId, Step } from '../../../mesh/mesh.ts'
+import type { Delivery, Mesh, PeerId, Step } from '../../../mesh/mesh.ts'
 import type { Quorums } from '../../../mesh/quorums.ts'
 import type { RoundWait } from '../../../mesh/waiting/round-wait.ts'
 import { finishPass } from '../../../util/block-pass.ts'
@@ -63,7 +63,7 @@ export class RevealedUpdates {
         mesh.blame({ peer: from, kind: decoded.fault, tag })
         this.#refuse(from)
       } else if (quorums.isTrainer(from)) {
-        const commitment = await this.#commitmentTo(delivery.stored ?? delivery.payload, from)
+        const commitment = await this.#commitmentTo(delivery)
         if (signal.aborted) return
         this.#arrived.set(from, { value: decoded.value, commitment: toHex(commitment) })
         wait.addUpdate(from)
@@ -78,8 +78,11 @@ export class RevealedUpdates {
     for (const peer of this.#undecided) this.#decide(peer)
   }
 
-  async #commitmentTo(update: BytesOrFile, sender: PeerId): Promise<Uint8Array> {
+  async #commitmentTo(delivery: Delivery): Promise<Uint8Array> {
     const { mesh, step, own } = this.#options
+    const sender = delivery.from
+    if (delivery.sha256 !== undefined) return commitmentTo(toHex(delivery.sha256), sender, step)
+    const update = delivery.stored ?? delivery.payload
     if (own !== undefined && sender === mesh.self) {
       const both = { one: update, other: own.update }
       const isSame = mesh.scratch
