@@ -74,7 +74,9 @@ async function assertVerifies(cli: string, data: string): Promise<void> {
 for (const [name, { n, f, old, isFresh }] of Object.entries(cases).filter(([name]) => name.includes(word)))
   test(name, { timeout: 600_000 }, async (t) => {
     await using directory = await makeTemporaryDirectory('medoid-mixed-')
-    const init = ['--script', ...setFlags([`f=${f}`, 'training.steps=80', ...withoutMomentum])]
+    // The updates are pulled, like those of a large model.
+    const settings = [`f=${f}`, 'training.steps=80', 'limits.inlineBytes=1024']
+    const init = ['--script', ...setFlags([...settings, ...withoutMomentum])]
     const up = ['--trainer', trainer, '--threads', '1', '--no-baseline']
     const cli = isFresh ? current : earlier
     await using swarm = new RestartableSwarm({ directory: directory.path, cli, n, init, up })
