@@ -116,3 +116,18 @@ test('a call ends as unsupported, failed or answered, and a request for statisti
   assert.deepEqual(await fetchStatistics(server.self, { exchange, signal: t.signal }), Buffer.of(1, 2, 3))
   assert.deepEqual(await call(connection, statisticsProtocol, {}), answered({ statistics: 'AQID' }))
 })
+
+test('a download shows progress while its sender gives way to an update', async (t) => {
+  const [server, client] = await Promise.all([startHost(t), startHost(t)])
+  const giveWay = t.mock.method(server.uploads.priority, 'giveWay', async () => false)
+  await serveFiles(server, () => [new Uint8Array(100_000)])
+  await dial(client, server)
+  const onBytes = t.mock.fn()
+  await fileFetcher(client)(server.self, {
+    name: 'first-model',
+    maxBytes: 100_000,
+    onBytes,
+    signal: t.signal,
+  })
+  assert.equal(onBytes.mock.callCount(), giveWay.mock.callCount())
+})

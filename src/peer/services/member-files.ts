@@ -12,7 +12,6 @@
  */
 import type { Stream } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
-import { encode } from 'it-length-prefixed'
 import * as z from 'zod'
 import type { PeerId } from '../../mesh/mesh.ts'
 import { abortable } from '../../util/signal.ts'
@@ -20,7 +19,7 @@ import { BackgroundUpload } from '../base/background-upload.ts'
 import { LeakyBucket } from '../base/leaky-bucket.ts'
 import { lineOf } from '../base/line.ts'
 import { IdleTimer } from '../base/own-time.ts'
-import { openConnection, receiveFrames, sendFrames, writeAll } from '../base/stream-io.ts'
+import { openConnection, receiveFrames, sendFrames } from '../base/stream-io.ts'
 import { systemClock } from '../base/system.ts'
 import type { Host } from '../host/host.ts'
 import { callTimeoutMs, fileAllowance, fileFrameBytes, firstPauseMs, lastPauseMs } from '../limits.ts'
@@ -108,7 +107,8 @@ export async function serveFiles(host: Host, read: ReadFile): Promise<void> {
         isNeeded ??= usage.take(1, fileAllowance, systemClock.now())
         for (const frame of framesOf(piece)) {
           host.work.reward(peer, isNeeded ? frame.length : -frame.length)
-          await writeAll(stream, upload.split(encode.single(frame)), callTimeoutMs)
+          // The receiver sees progress only in whole frames, also while this upload gives way.
+          for await (const part of upload.split(frame)) await sendFrames(stream, [part], callTimeoutMs)
         }
       }
       await sendFrames(stream, [new Uint8Array()], callTimeoutMs)
