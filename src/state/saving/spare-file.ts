@@ -38,7 +38,7 @@ export async function removeSpare(path: string): Promise<void> {
 /** Returns how much of the next version of `path` needs no free space. */
 export async function spareBytes(path: string): Promise<number> {
   const status = await lstat(temporaryPath(path, 'spare')).catch(unlessAbsent)
-  return status?.size ?? 0
+  return status?.nlink === 1 ? status.size : 0
 }
 
 async function overwrite(path: string, content: Iterable<Uint8Array>, mode: number): Promise<void> {
