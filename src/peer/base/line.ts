@@ -38,6 +38,11 @@ export class Line {
     if (roundTripMs >= 0) this.#roundTripMs = Math.min(this.#roundTripMs, roundTripMs)
   }
 
+  /** 0 before the first ping. */
+  get roundTripMs(): Milliseconds {
+    return Number.isFinite(this.#roundTripMs) ? this.#roundTripMs : 0
+  }
+
   /** Counts a frame of a download, and returns that download's new window. */
   windowAfter(bytes: number, now: Milliseconds): number {
     const decay = Math.exp((this.#downloadedAt - now) / horizonMs(this.#roundTripMs))

@@ -28,6 +28,8 @@ export class EarlyPulls {
   readonly #timeoutMs: Milliseconds
   /** At most one for each member. */
   readonly #pulls = new Map<PeerId, EarlyPull>()
+  /** A download that is still running counts towards its sender's `maxEarlyRequests`. */
+  readonly #taken = new Map<PeerId, Stream>()
 
   constructor(streams: MemberStreams, timeoutMs: Milliseconds) {
     this.#streams = streams
@@ -37,7 +39,8 @@ export class EarlyPulls {
   /** Asks `origins` for their messages under `tag`. When `signal` aborts, ends the requests that nobody has taken. */
   request(origins: readonly PeerId[], tag: Tag, signal: AbortSignal): void {
     if (signal.aborted) return
-    for (const origin of origins) if (!this.#pulls.has(origin)) void this.#send(origin, tag)
+    const isBusy = (origin: PeerId) => this.#pulls.has(origin) || this.#taken.get(origin)?.status === 'open'
+    for (const origin of origins) if (!isBusy(origin)) void this.#send(origin, tag)
     const end = () => {
       for (const origin of origins) this.take(origin, tag)?.abort(unneeded)
     }
@@ -50,6 +53,7 @@ export class EarlyPulls {
     if (pull?.tag !== formatTag(tag)) return undefined
     this.#pulls.delete(origin)
     const { stream, connection } = pull
+    if (stream !== undefined) this.#taken.set(origin, stream)
     // An older connection may be dead.
     if (stream?.status === 'open' && connection === this.#streams.connection(origin)) return stream
     stream?.abort(unneeded)

@@ -245,6 +245,7 @@ export class Fetcher {
       isMirror ? from : server,
       line,
       byteLength - transfer.nextChunk * chunkBytes,
+      early && { bytes: early.readBufferLength, ms: line.roundTripMs },
     )
     meters[isMirror ? 'ofMirrors' : 'ofOthers'].set(server, meter)
     const isFastest = () => allOf(meters).every((other) => other === meter || other.rate() <= meter.rate())

@@ -34,6 +34,12 @@ interface Answer {
   readonly rate: () => number
 }
 
+/** What an early pull (early-pulls.ts) has gained before it is measured. Ordinary pulls must not look slow beside it. */
+interface Lead {
+  readonly bytes: number
+  readonly ms: Milliseconds
+}
+
 export class PullRates {
   readonly #running = new Set<Answer>()
   readonly #lastEnded = new Map<PeerId, Answer>()
@@ -51,16 +57,22 @@ export class PullRates {
   }
 
   /** @param line shows the progress of a piece, which reaches `add` only as a whole and can take seconds */
-  start(server: PeerId, line: Pick<Line, 'receivedBytes' | 'receivedAt'>, missingBytes: number): PullMeter {
-    const startedAt = this.#now()
+  start(
+    server: PeerId,
+    line: Pick<Line, 'receivedBytes' | 'receivedAt'>,
+    missingBytes: number,
+    lead: Lead = { bytes: 0, ms: 0 },
+  ): PullMeter {
+    const startedAt = this.#now() - lead.ms
     let [received, lineBytes] = [0, line.receivedBytes]
     let answer: Answer | undefined
     let finalRate: number | undefined
     const elapsedMs = () => Math.max(1, this.#now() - startedAt)
     // The line also carries other traffic, which must not count for more than the piece that is due.
     const dueBytes = () => (answer ? Math.min(pieceBytes, Math.max(0, missingBytes - received)) : 0)
+    const measuredBytes = () => Math.max(0, received - lead.bytes)
     const rate = () =>
-      finalRate ?? (received + Math.min(dueBytes(), line.receivedBytes - lineBytes)) / elapsedMs()
+      finalRate ?? (measuredBytes() + Math.min(dueBytes(), line.receivedBytes - lineBytes)) / elapsedMs()
     const isSilent = () => this.#now() - line.receivedAt > defaultWireLimits.stallTimeoutMs
     const liveRate = () => (finalRate !== undefined || isSilent() ? 0 : rate())
     return {
@@ -74,7 +86,7 @@ export class PullRates {
         finalRate = rate()
         if (answer === undefined) return
         this.#running.delete(answer)
-        if (received >= this.#minMeasuredBytes) this.#lastEnded.set(server, answer)
+        if (measuredBytes() >= this.#minMeasuredBytes) this.#lastEnded.set(server, answer)
       },
       rate: liveRate,
       keepsPace: (share = minShare) => {

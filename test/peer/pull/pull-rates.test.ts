@@ -80,3 +80,14 @@ test('when the line turns slow, the running pulls set the pace', () => {
   clock.now = 2_000
   assert.equal(meter.keepsPace(), true)
 })
+
+test('an ordinary pull does not look slow beside early ones, whose first bytes were waiting', () => {
+  const { meter, clock, line, rates } = pullBeside([], 100)
+  const early = ['a', 'b', 'c'].map((server) => rates.start(server, line, 1e6, { bytes: 980_000, ms: 90 }))
+  clock.now += 10
+  for (const one of early) {
+    one.add(1e6)
+    one.stop()
+  }
+  assert.equal(meter.keepsPace(), true)
+})
