@@ -77,7 +77,7 @@ export async function reportData(
     ...(isAllTest ? findingsOfOnlyTestData(settings) : []),
     ...(isMostlyTest ? [findingOfMostlyTestData(path, read, settings)] : []),
     ...findingsOfPart(train, settings.holdout === 1 ? 'test' : 'training', settings),
-    ...(test ? findingsOfPart(test, 'test', settings) : findingsOfEmptyTarget(train, settings)),
+    ...(test ? findingsOfPart(test, 'test', settings) : []),
     ...findingsOfClasses(train, test, settings),
     ...[...findingsOfDuplicates(train, test), ...findingsOfHeldOut(train, settings)].map((one) =>
       loggable(one),
@@ -160,19 +160,6 @@ function* findingsOfPart(part: PartSurvey, name: string, settings: DataSettings)
       `${unreadable.length} ${name} files cannot be read and are left out${examples}. Fetch them again, or remove them.`
     yield loggable(warning(textWith(`: ${listed.join('; ')}${more}`)), textWith(''))
   }
-}
-
-/** For data without a test part. With one, a member can still evaluate. */
-function* findingsOfEmptyTarget(
-  { samples, columns }: PartSurvey,
-  { target }: DataSettings,
-): Generator<Finding> {
-  if (samples > 0 && columns.some(({ column, missing }) => column === target && missing === samples))
-    yield loggable(
-      failure(
-        `${inQuotes(target)} is empty in every row, so no sample is left. Fill it in, or set data.target to another column.`,
-      ),
-    )
 }
 
 function* findingsOfClasses(

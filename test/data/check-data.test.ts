@@ -132,13 +132,3 @@ test('a name that takes most samples away from training is pointed out', async (
   await writeFile(join(path, 'extra.csv'), 'age,label\n4,a\n5,b\n')
   assert.match(renderDataReport(await check({}, path)), /warning: Most samples .*: blood_tests\.csv\./)
 })
-
-test('a table without any label is an error', async () => {
-  const file = join(directory, 'unlabelled.csv')
-  const errorsWith = async (label: string) => {
-    await writeFile(file, `age,label\n1,\n2,\n3,${label}\n`)
-    return (await check({}, file)).findings.flatMap(({ level, text }) => (level === 'error' ? text : []))
-  }
-  assert.match(`${await errorsWith('')}`, /"label" is empty in every row/)
-  assert.deepEqual(await errorsWith('a'), [])
-})
