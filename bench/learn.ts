@@ -2,16 +2,14 @@
  * Simulates plain averaging, both variants of `medoid init --learn` and the default protocol, and prints their test
  * accuracies as Markdown. Five members have non-IID data, and one of them attacks.
  *
- *     npx node bench/learn.ts mnist --plot docs/pictures/one-attacker.svg
+ *     npx node bench/learn.ts mnist
  *     npx node bench/learn.ts letter-recognition.data --attack none --attack alie --methods mda,median --seeds 1
  */
-import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { withLearnDefaults } from '../src/commands/swarm/init.ts'
 import { type ArmResult, defineScenario, initScenario, runArm } from '../src/lab.ts'
 import { mean } from '../src/page/figures.ts'
-import { drawAccuracies } from './learn-plot.ts'
 import { writeLetters } from './real-data/rows.ts'
 import { inTemporaryFolder } from './real-data/run.ts'
 
@@ -25,8 +23,6 @@ const methods = [
   { name: 'median', label: 'LEARN with the median', learn: 'median', set: [] },
 ] as const
 
-const curvePoints = 40
-
 type Method = (typeof methods)[number]
 
 interface Task {
@@ -34,10 +30,9 @@ interface Task {
   readonly data: string
 }
 
-/** Returns one result for each seed, and the planned number of rounds. */
+/** Returns one result for each seed. */
 async function simulate(task: Task, method: Method, attack: string, seeds: readonly number[]) {
   const settings = initScenario(withLearnDefaults(['n=5', ...task.set, ...method.set], method))
-  const rounds = settings.training.steps
   const [arm] = defineScenario({
     ...settings,
     name: 'learn',
@@ -45,13 +40,13 @@ async function simulate(task: Task, method: Method, attack: string, seeds: reado
     byzantine: 1,
     attack,
     outsideProof: method.name === 'average',
-    evaluation: { everySteps: Math.ceil(rounds / curvePoints), members: 1 },
+    evaluation: { everySteps: 0 },
     backend: 'cpu',
   }).arms
   if (arm === undefined) throw new Error('The scenario has no arm.')
   const runs = []
   for (const seed of seeds) runs.push(await runArm({ ...arm.settings, seed }))
-  return { rounds, runs }
+  return runs
 }
 
 /** Returns the mean and the lowest accuracy. If a run has none, it lists the outcomes instead. */
@@ -75,8 +70,6 @@ const { values: flags, positionals } = parseArgs({
     attack: { type: 'string', multiple: true, default: ['sign-flip:scale=10'] },
     methods: { type: 'string', default: 'mda,average,default' },
     seeds: { type: 'string', default: '1,2,3' },
-    // The plot shows the first attack.
-    plot: { type: 'string' },
   },
 })
 const [source = 'mnist'] = positionals
@@ -91,11 +84,9 @@ await inTemporaryFolder(async (folder) => {
       : { set: table, data: await writeLetters(source, join(folder, 'letters')) }
   console.log(`| attack | ${chosen.map(({ label }) => label).join(' | ')} |`)
   console.log(`|---|${'---|'.repeat(chosen.length)}`)
-  for (const [i, attack] of flags.attack.entries()) {
-    const results = []
-    for (const method of chosen)
-      results.push({ label: method.label, ...(await simulate(task, method, attack, seeds)) })
-    console.log(`| \`${attack}\` | ${results.map(({ runs }) => summarise(runs)).join(' | ')} |`)
-    if (i === 0 && flags.plot !== undefined) await writeFile(flags.plot, await drawAccuracies(results))
+  for (const attack of flags.attack) {
+    const cells = []
+    for (const method of chosen) cells.push(summarise(await simulate(task, method, attack, seeds)))
+    console.log(`| \`${attack}\` | ${cells.join(' | ')} |`)
   }
 })

@@ -19,10 +19,6 @@ export interface RealRun {
   readonly isFedAvg: boolean
   /** How many honest members to measure. @default all */
   readonly measured?: number
-  /** The sites that are offline for the whole run. */
-  readonly offline?: readonly number[]
-  /** Further settings of the scenario. */
-  readonly scenario?: Partial<ScenarioInput>
 }
 
 /** With f = 0, `lenient` is the mean by size. FedAvg has no closing agreement, so the median keeps attackers out of it. */
@@ -41,20 +37,10 @@ export const meanBySize: ReadyRule = {
 }
 
 /** Returns the simulator's settings for a run. */
-export function armOf({ task, set, seed, attack, isFedAvg, offline = [], scenario }: RealRun): ArmSettings {
-  const own = ['task.data=own', ...set]
-  // A swarm with f = 0 would wait for its offline sites, so there only the rule changes.
-  const keepsF = offline.length > 0
-  const written = initScenario(own)
-  const overrides = keepsF ? [] : fedAvg
-  const swarm = isFedAvg ? changeSettings(written, { overrides, without: laterDefences }) : written
+function armOf({ task, set, seed, attack, isFedAvg }: RealRun): ArmSettings {
+  const written = initScenario(['task.data=own', ...set])
   const { arms } = defineScenario({
-    ...swarm,
-    ...(isFedAvg &&
-      keepsF && { agreement: { ...swarm.agreement, rule: meanBySize, serverOptimiser: 'none' } }),
-    crashes: offline.map((site) => ({ members: [site], atMs: 0 })),
-    // Otherwise those sites would finish their first round at the moment of the crash.
-    workMs: offline.length > 0 ? 1 : 0,
+    ...(isFedAvg ? changeSettings(written, { overrides: fedAvg, without: laterDefences }) : written),
     byzantine: written.f,
     outsideProof: isFedAvg,
     name: 'real data',
@@ -62,7 +48,6 @@ export function armOf({ task, set, seed, attack, isFedAvg, offline = [], scenari
     task,
     evaluation: { everySteps: 0 },
     backend: 'cpu',
-    ...scenario,
   })
   const [arm, ...others] = arms
   if (arm === undefined || others.length > 0) throw new Error('A run must not sweep a setting.')

@@ -19,6 +19,8 @@ const threeSeeds = fiveSeeds.slice(0, 3)
 export const signFlip = 'sign-flip:scale=10,view=swarm'
 export const margin = 'margin:claim=huge,samples=all'
 export const ascent = 'ascent:claim=huge,samples=all'
+export const twins = 'margin:claim=huge,samples=twins'
+export const trueSizes = 'margin:samples=all'
 export const lowStatistics = `${margin},buffers=low`
 export const oppose = 'oppose:target=all,claim=huge'
 /** The closing agreement needs every site that is left during an outage, so an attacker could stall it. */
@@ -73,11 +75,21 @@ export const plan: readonly PlannedRun[] = [
   ...runs('satellite-frozen-balanced', ['default'], [margin], threeSeeds),
   ...runs('movielens', [...both, 'default lookupTables=none'], ['none'], threeSeeds),
   ...runs('movielens', ['default'], ['constant:claim=huge,view=swarm'], threeSeeds),
-  ...runs('five-sites', ['learn-mda'], [ascent]),
+  ...runs('five-mild', ['learn-mda', predicted('default')], [margin], threeSeeds),
+  ...runs('five-mild', ['learn-mda', 'default'], ['none'], threeSeeds),
   ...runs('five-sites', ['default', 'median'], [margin]),
-  ...runs('mild-skew', ['default'], ['none', margin], threeSeeds),
+  ...runs('five-sites', ['default', 'median'], [twins]),
+  ...runs('five-sites', [predicted('default')], [trueSizes]),
   ...runs('small-scanners', ['default', strict], ['none'], threeSeeds),
   ...runs('resnet', ['default'], ['none', margin], threeSeeds),
   ...runs('resnet-frozen', ['default'], [lowStatistics], threeSeeds),
   ...runs('resnet-frozen-balanced', ['default'], [lowStatistics], threeSeeds),
+
+  // Other rules, and larger models.
+  ...runs('seven-sites', ['trmean', 'krum', 'mda'].map(predicted), [margin]),
+  ...runs('fashion', [predicted('default')], [margin], threeSeeds),
+  ...runs('fashion', ['default'], ['none'], threeSeeds),
+  ...runs('words', ['default'], ['none', 'sideways:claim=huge'], threeSeeds),
+  ...runs('words-balanced', ['default'], ['sideways:claim=huge'], threeSeeds),
+  ...runs('bert', ['default'], ['none', margin], threeSeeds),
 ]

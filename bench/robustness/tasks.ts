@@ -1,4 +1,4 @@
-/** The tasks. docs/reference/RESULTS.md says where their data come from. */
+/** The tasks. docs/reference/RESULTS.md says where the data of the published ones come from. */
 import { join } from 'node:path'
 import { heartRows, writeLetters, writeSite } from '../real-data/rows.ts'
 import { writeScannerSites } from '../real-data/scanners.ts'
@@ -23,13 +23,6 @@ function fashion(alpha: number): Task {
   })
 }
 
-/** The first swarm of the README. */
-const mnist = new BuiltInTask({
-  set: ['n=5', 'task.data=mnist'],
-  split: { split: 'dirichlet', alpha: 0.5 },
-  prepare: async () => ({ data: 'mnist' }),
-})
-
 const writeSmallFashion = (data: string, scratch: string) =>
   writeSmallImages(join(data, 'fashion-mnist'), join(scratch, 'small'))
 
@@ -50,6 +43,7 @@ const likeScript = ['training.steps=20', 'training.learningRate.rate=0.5', 'trai
 
 const smallTasks = {
   'five-sites': small(['n=5', 'f=1'], dirichlet(0.1)),
+  'five-mild': small(['n=5', 'f=1'], dirichlet(0.5)),
   'seven-sites': small(seven, dirichlet(0.1)),
   'mild-skew': small(seven, dirichlet(0.5)),
   'slow-site': small(seven, {
@@ -100,6 +94,7 @@ const hospitals = new BuiltInTask({
   },
 })
 
+/** UCI Letter Recognition (Frey and Slate, 1991). */
 const letters = new BuiltInTask({
   set: ['n=7', 'f=2', ...table],
   split: { split: 'dirichlet', alpha: 0.3 },
@@ -129,7 +124,6 @@ const smallImages = { folder: 'fashion-mnist', n: 7, f: 2, rounds: 20, scoredEve
 
 export const tasks: Readonly<Record<string, Task>> = {
   fashion: fashion(0.1),
-  mnist,
   ...smallTasks,
   hospitals,
   movielens: new ScriptTask({ module: 'ratings', folder: 'movielens', n: 5, f: 1, rounds: 20 }),

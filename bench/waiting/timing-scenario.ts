@@ -1,5 +1,5 @@
 /**
- * The task `fashion` of bench/robustness under the attack `timing`. docs/reference/RESULTS.md has the figures.
+ * The task `fashion` of bench/robustness under the attack `timing`. The task `slow-site` is a small copy.
  *
  *     FASHION=FOLDER npx node src/cli.ts simulate bench/waiting/timing-scenario.ts
  */

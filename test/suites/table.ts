@@ -157,7 +157,7 @@ export const table: readonly Row[] = [
     'test/model/train-on-files.test.ts': 8,
     'test/protocols/{adaptive-deadlines,attacks}.test.ts': 15,
     'test/protocols/published/**/*.test.ts': 3,
-    'test/bench-{average,robustness}.test.ts': 13,
+    'test/bench-{average,results,robustness}.test.ts': 13,
     'test/agreement/{contraction-search,witnessed-exchange}.test.ts': 6,
     'test/attack/{every-attack,gradient-attack,sizes,timing-attack}.test.ts': 7,
     'test/commands/{research/aggregate,research/scenario-swarm,verify/describe-briefly}.test.ts': 6,

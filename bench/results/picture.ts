@@ -1,37 +1,33 @@
 /** Draws the README's picture: a few learning curves, each with its name and result at its end. */
-import { pointsOf, render, seriesColours } from '../src/lab/report/charts.ts'
-import type { ArmResult } from '../src/lab.ts'
+import { pointsOf, render, seriesColours } from '../../src/lab/report/charts.ts'
+import type { Measurements, Seeds } from './measurements.ts'
+import { signFlip } from './plan.ts'
 
-export interface MethodResult {
+const methods = { 'LEARN with MDA': 'learn-mda', 'plain averaging': 'fedavg', 'default protocol': 'default' }
+
+interface MethodResult {
   readonly label: string
-  /** The planned number of rounds. It differs between protocols, so the plot shows shares of it. */
-  readonly rounds: number
-  /** One for each seed. */
-  readonly runs: readonly ArmResult[]
+  readonly runs: Seeds
 }
 
 /** The least vertical distance between two labels, as an accuracy. */
 const labelGap = 0.085
 
-/** The curve ends where the first seed has diverged. */
-function curveOf({ label, rounds, runs }: MethodResult) {
-  const steps = [...new Set(runs.flatMap(({ curve }) => curve.map(({ step }) => step))), rounds]
-  const seeds = runs.map(({ curve, final }) =>
-    steps.map(
-      (step) => (step === rounds ? final : curve.find((point) => point.step === step))?.accuracy ?? null,
-    ),
-  )
-  const points = pointsOf({ name: label, x: steps.map((step) => step / rounds), seeds })
-  return points.filter(({ mean }) => mean !== null)
+/** Protocols take different numbers of rounds, so x is a share of the run. A run that has diverged counts as 0. */
+function curveOf({ label, runs }: MethodResult) {
+  const curves = runs.map(({ result }) => new Map(result.curve))
+  const rounds = [...new Set(curves.flatMap((curve) => [...curve.keys()]))]
+  return pointsOf({
+    name: label,
+    x: rounds.map((round) => round / Math.max(...rounds)),
+    seeds: curves.map((curve) => rounds.map((round) => curve.get(round) ?? 0)),
+  })
 }
 
 function labelsOf(results: readonly MethodResult[]) {
   const labels = results.map((result) => {
-    const end = curveOf(result).at(-1)
-    const accuracy = end?.mean ?? 0
-    const failure = result.runs.find(({ outcome }) => outcome !== 'done')?.outcome
-    const text = `${result.label}: ${Math.round(100 * accuracy)} %${failure ? `, then ${failure}` : ''}`
-    return { series: result.label, x: end?.x ?? 0, mean: accuracy, text }
+    const mean = curveOf(result).at(-1)?.mean ?? 0
+    return { series: result.label, x: 1, mean, text: `${result.label}: ${Math.round(100 * mean)} %` }
   })
   let ceiling = 1
   for (const label of labels.toSorted((a, b) => b.mean - a.mean)) {
@@ -41,7 +37,11 @@ function labelsOf(results: readonly MethodResult[]) {
   return labels
 }
 
-export function drawAccuracies(results: readonly MethodResult[]): Promise<string> {
+export function drawPicture(measured: Measurements): Promise<string> {
+  const results = Object.entries(methods).map(([label, method]) => ({
+    label,
+    runs: measured.of('five-sites', method, signFlip),
+  }))
   const share = {
     type: 'quantitative',
     scale: { domain: [0, 1] },
