@@ -64,13 +64,10 @@ function publishedComparisons(): Comparison[] {
   const [fast, slow] = [parseLine('50@30'), parseLine('10@30')]
   return [
     { contenders: serverless, sites: 4, parameters: 2e6, lines: [fast, slow] },
-    { contenders: serverless, sites: 8, parameters: 2e6 },
-    { contenders: serverless, sites: 4, parameters: 10e6 },
-    { contenders: serverless, sites: 16, parameters: 1e6 },
+    { contenders: withServer, sites: 4, parameters: 2e6, lines: [fast] },
     { contenders: [today, fastest.hivemind], sites: 8, parameters: 2e6, lines: [fast] },
     { contenders: [today, fastest.hivemind], sites: 16, parameters: 2e6, lines: [fast] },
-    { contenders: withServer, sites: 4, parameters: 2e6, lines: [fast] },
-    { contenders: withServer, sites: 8, parameters: 2e6, lines: [fast] },
+    { contenders: [today, fastest.hivemind], sites: 4, parameters: 10e6 },
   ]
 }
 
