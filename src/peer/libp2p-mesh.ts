@@ -60,7 +60,7 @@ import { PackedChunks } from './pull/packed-chunks.ts'
 import type { Payload } from './pull/payload.ts'
 import type { PostponedPayloads } from './pull/postponed-payloads.ts'
 import { RequestLimiter } from './pull/pull-client.ts'
-import { PullServer } from './pull/pull-server.ts'
+import { type OwnMessage, PullServer } from './pull/pull-server.ts'
 
 export interface TrafficCounters extends ByteCounts {
   /** The total time during which at least one pull was running, in either direction. */
@@ -131,7 +131,6 @@ export class Libp2pMesh implements Mesh {
     await datagrams?.open()
     const pullServer = new PullServer({
       frameTimeoutMs: this.#wire.frameTimeoutMs,
-      inlineLimit: this.#wire.inlineLimit,
       source: {
         find: (request, asker) => this.#find(request, asker),
         waitForOwn: (request, asker, signal) => this.#waitForOwn(request, asker, signal),
@@ -400,7 +399,7 @@ export class Libp2pMesh implements Mesh {
     { origin, tag }: AskRequest,
     asker: PeerId,
     signal: AbortSignal,
-  ): Promise<Publication | undefined> {
+  ): Promise<OwnMessage | undefined> {
     const { describe, limits } = this.#options
     const isInWindow = () => Math.abs(tag.step - this.#step) <= limits.window
     if (origin !== this.self || describe(tag) === undefined || !isInWindow()) return undefined
@@ -414,7 +413,7 @@ export class Libp2pMesh implements Mesh {
     if (publication === undefined) return undefined
     if (answer instanceof Uint8Array && !describe(tag)?.replacesAnswers) allowReading(publication, asker)
     else this.#parts.publications.replaceAnswer(publication, asker)
-    return publication
+    return { announcement: announcementOf(publication, this.#wire.inlineLimit), payload: publication.payload }
   }
 
   #assertMember(peer: PeerId): void {

@@ -44,10 +44,14 @@ import {
   maxServedRequests,
   pieceBytes,
 } from '../limits.ts'
-import { announcementOf, type Publication } from '../messages/publications.ts'
 import type { PackedChunks } from './packed-chunks.ts'
 import type { Payload } from './payload.ts'
 import { UploadWindow } from './upload-window.ts'
+
+export interface OwnMessage {
+  readonly announcement: Uint8Array
+  readonly payload: Payload | undefined
+}
 
 /** Where `PullServer` looks up the payloads and announcements that other members request. */
 export interface PayloadSource {
@@ -59,7 +63,7 @@ export interface PayloadSource {
    * Waits until this peer has a message for `asker` under the requested tag. Resolves to undefined if there will never be
    * such a message. Rejects when `signal` aborts.
    */
-  waitForOwn(request: AskRequest, asker: PeerId, signal: AbortSignal): Promise<Publication | undefined>
+  waitForOwn(request: AskRequest, asker: PeerId, signal: AbortSignal): Promise<OwnMessage | undefined>
   /**
    * Waits until this peer has verified the first `chunks` chunks of a payload for all members. Resolves to undefined if
    * they will not come. Rejects when `signal` aborts.
@@ -94,7 +98,6 @@ function quotaOf(stream: Stream, request: RequestFrame, peer: PeerId): [string, 
 
 export interface PullServerOptions {
   readonly frameTimeoutMs: Milliseconds
-  readonly inlineLimit: number
   readonly source: PayloadSource
   readonly packed: PackedChunks
   readonly work: WorkBudget
@@ -209,11 +212,11 @@ export class PullServer {
   async #earlyUploadFor(stream: Stream, request: AskRequest, peer: PeerId): Promise<Upload> {
     const { source } = this.#options
     const { priority, isPackable = false } = source.describe(request.tag) ?? {}
-    const publication = priority === 'urgent' && (await source.waitForOwn(request, peer, closeSignal(stream)))
-    if (!publication) throw new Error('the early pull is refused')
+    const message = priority === 'urgent' && (await source.waitForOwn(request, peer, closeSignal(stream)))
+    if (!message) throw new Error('the early pull is refused')
     // The announcement must not queue behind the payload.
     await setImmediate()
-    return { firstChunk: 0, isPacked: isPackable, payloadWith: async () => publication.payload }
+    return { firstChunk: 0, isPacked: isPackable, payloadWith: async () => message.payload }
   }
 
   #uploadFor(stream: Stream, request: PullRequest, connection: Connection): Upload {
@@ -280,10 +283,8 @@ export class PullServer {
   }
 
   async #answerAsk(stream: Stream, request: AskRequest, peer: PeerId): Promise<void> {
-    const { source, inlineLimit } = this.#options
-    const publication = await source.waitForOwn(request, peer, closeSignal(stream))
-    const announcement = publication && announcementOf(publication, inlineLimit)
-    const answer = announcement === undefined ? encodeAnswer('absent') : encodeAnswer('here', announcement)
+    const message = await this.#options.source.waitForOwn(request, peer, closeSignal(stream))
+    const answer = message ? encodeAnswer('here', message.announcement) : encodeAnswer('absent')
     await this.#send(stream, [answer])
   }
 
