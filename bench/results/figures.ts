@@ -1,6 +1,6 @@
 /** The tables of the README and RESULTS.md, and the figures that their sentences quote. */
 import { code, table } from '../../scripts/reference/table.ts'
-import { largestLead, lowest, mean, seedsAhead, spread } from './format.ts'
+import { largestLead, mean, percent, seedsAhead, spread } from './format.ts'
 import { type Measurements, valuesOf } from './measurements.ts'
 import {
   ascent,
@@ -156,6 +156,7 @@ export function quotesOf(runs: Measurements): Record<string, string> {
   const strongest = (task: string, method: string) => runs.worst(task, method, predicted(method))
   const [timed, untimed] = [runs.worst('slow-site', 'default'), runs.of('slow-site', 'default')]
   return {
+    unattacked: percent(runs.of('five-sites', 'fedavg')),
     leftOut: spread(runs.of('five-sites', 'left-out')),
     medianAhead: seedsAhead(strongest('five-sites', 'median'), strongest('five-sites', 'default')),
     forecast: spread(runs.worst('five-sites', 'default')),
@@ -175,7 +176,8 @@ export function quotesOf(runs: Measurements): Record<string, string> {
     flippedAuc: mean(runs.of('hospitals', 'default', 'label-flip'), 'auc'),
     hospitalsLeftOutAuc: spread(runs.of('hospitals', 'left-out'), 'auc'),
     satellite: mean(runs.of('satellite', 'default')),
-    satelliteLowest: lowest(runs.worst('satellite', 'default')),
+    satelliteAttacked: mean(runs.worst('satellite', 'default')),
+    outageMedian: spread(runs.worst('outage', 'median')),
     timed: spread(timed),
     untimed: spread(untimed),
     timedMinutes: `${Math.max(...valuesOf(timed, 'virtualMinutes'))}`,

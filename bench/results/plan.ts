@@ -63,7 +63,7 @@ export const plan: readonly PlannedRun[] = [
   // Known weaknesses.
   ...runs('slow-site', ['default'], ['none', 'timing:claim=huge']),
   ...runs('outage', both, ['none']),
-  ...runs('outage', ['default'], [opposeInRounds]),
+  ...runs('outage', ['default', 'median'], [opposeInRounds]),
   ...runs('feigned-outage', ['default'], [oppose]),
   ...runs('shards', both, ['none']),
   ...runs('mild-skew', ['default'], [noBackdoor], threeSeeds),
