@@ -67,7 +67,6 @@ function publishedComparisons(): Comparison[] {
     { contenders: withServer, sites: 4, parameters: 2e6, lines: [fast] },
     { contenders: [today, fastest.hivemind], sites: 8, parameters: 2e6, lines: [fast] },
     { contenders: [today, fastest.hivemind], sites: 16, parameters: 2e6, lines: [fast] },
-    { contenders: [today, fastest.hivemind], sites: 4, parameters: 10e6 },
   ]
 }
 
