@@ -3,7 +3,7 @@ import { packChunk } from '../../src/gossip/packing.ts'
 import type { Milliseconds, Step } from '../../src/mesh/mesh.ts'
 import type { Machine } from '../virtual/machine.ts'
 import type { VirtualSwarm } from '../virtual/swarm.ts'
-import type { Consortium } from './consortium.ts'
+import { type Consortium, lastTrainedRound } from './consortium.ts'
 import { type RunLog, roundTag } from './run-log.ts'
 
 interface Transfer {
@@ -84,7 +84,9 @@ export class Traffic {
   /** What a site receives in an undisturbed round: a compressed update from every other. Early ones compress less. */
   usualPerRound(): number {
     const log = this.#log
-    const updates = [...log.beginnings.keys()].flatMap((round) =>
+    // After all scripts have stopped, the updates are zeros.
+    const rounds = [...log.beginnings.keys()].filter((round) => round <= lastTrainedRound(log.consortium))
+    const updates = rounds.flatMap((round) =>
       log.trainers.flatMap((site) => log.message(site, roundTag(round, 'update')) ?? []),
     )
     // A whole model in place of an update must not raise the allowance.
