@@ -1,6 +1,7 @@
 /**
  * A member that lacks a position asks one more holder after each timeout. If its own link is the bottleneck, every further
- * download would slow the first, and cause the next timeout. So answers with equal content share a download while it is fast.
+ * download would slow the first, and cause the next timeout. So further answers wait while a download is fast, and share
+ * its result if they have the same content. A forger thereby delays the position by one fast download.
  */
 import type { Envelope } from '../../gossip/announcement.ts'
 import type { Milliseconds } from '../../mesh/mesh.ts'
@@ -11,10 +12,15 @@ import { systemClock } from '../base/system.ts'
 import type { PayloadDownload } from './equal-payloads.ts'
 import type { Payload } from './payload.ts'
 
-interface Running extends Pick<PayloadDownload, 'isFast'> {
+interface Answer {
+  readonly tag: string
   readonly content: string
+}
+
+interface Running extends Answer, Pick<PayloadDownload, 'isFast'> {
   /** Undefined if the download was given up. */
   readonly result: Promise<Payload | undefined>
+  isComplete: boolean
 }
 
 /** Unlike `EqualPayloads`, this keeps no payload for its whole step, because attackers can cause a download in every round. */
@@ -31,36 +37,37 @@ export class RunningDownloads {
     download: PayloadDownload,
     signal: AbortSignal,
   ): Promise<Payload> {
-    const content = `${formatTag(tag)} ${toHex(digest)} ${byteLength}`
-    for (let other = this.#fastOf(content); other !== undefined; other = this.#fastOf(content)) {
+    const answer = { tag: formatTag(tag), content: `${toHex(digest)} ${byteLength}` }
+    for (let other = this.#ahead(answer); other !== undefined; other = this.#ahead(answer)) {
       const payload = await this.#untilNextCheck(other, signal)
       signal.throwIfAborted()
-      if (payload !== undefined) return payload
+      if (payload !== undefined && other.content === answer.content) return payload
     }
-    return this.#start(content, download, signal)
+    return this.#start(answer, download, signal)
   }
 
   /** The result is shared until `signal` aborts, because more answers arrive while the caller checks it. */
-  #start(content: string, download: PayloadDownload, signal: AbortSignal): Promise<Payload> {
+  #start(answer: Answer, download: PayloadDownload, signal: AbortSignal): Promise<Payload> {
     signal.throwIfAborted()
-    let isComplete = false
     const result = download.run(signal).then((payload) => {
-      isComplete = true
+      own.isComplete = true
       return payload
     })
     const forget = () => void this.#running.delete(own)
     const own: Running = {
-      content,
-      isFast: () => isComplete || download.isFast(),
+      ...answer,
+      isFast: download.isFast,
       result: result.catch(forget),
+      isComplete: false,
     }
     this.#running.add(own)
     signal.addEventListener('abort', forget, { once: true })
     return result
   }
 
-  #fastOf(content: string): Running | undefined {
-    return this.#running.values().find((other) => other.content === content && other.isFast())
+  #ahead({ tag, content }: Answer): Running | undefined {
+    const isWorthWaiting = (other: Running) => (other.isComplete ? other.content === content : other.isFast())
+    return this.#running.values().find((other) => other.tag === tag && isWorthWaiting(other))
   }
 
   #untilNextCheck({ result }: Running, parent: AbortSignal): Promise<Payload | undefined> {

@@ -28,11 +28,11 @@ test('equal answers share a download until its caller is done with it', async (t
   assert.deepEqual(await downloads.get(answer('c'), delivering(3), t.signal), payloadOf(3))
 })
 
-test('an attacker holds up the right position only while it sends that position fast', async (t) => {
+test('an attacker holds up the right position only while it sends fast', async (t) => {
   const downloads = new RunningDownloads(1)
   let checks = 0
-  void downloads.get(answer('forger', 9), { run: never, isFast: () => true }, t.signal)
-  void downloads.get(answer('staller'), { run: never, isFast: () => ++checks < 3 }, t.signal)
+  await downloads.get(answer('forger', 9), delivering(9), t.signal)
+  void downloads.get(answer('staller', 8), { run: never, isFast: () => ++checks < 3 }, t.signal)
   assert.deepEqual(await downloads.get(answer('honest'), delivering(1), t.signal), payloadOf(1))
   assert.equal(checks, 3)
 })
