@@ -47,6 +47,7 @@ test('the rankings that the pages state hold in every seed', () => {
     [simple('default'), simple('median')],
     [strongest('default'), strongest('learn-mda')],
     [strongest('median'), strongest('learn-mda')],
+    [runs.worst('seven-sites', predicted('default')), runs.worst('seven-sites', predicted('median'))],
     [runs.of('hospitals', 'mda', 'label-flip'), runs.of('hospitals', 'default', 'label-flip')],
     [runs.of('shards', 'fedavg'), runs.of('shards', 'default')],
     [runs.of('sizes-script-balanced', 'default'), runs.of('sizes-script', 'default')],
