@@ -41,13 +41,16 @@ test('the rankings that the pages state hold in every seed', () => {
   const runs = new Measurements(lines)
   const strongest = (method: string) => runs.worst('five-sites', method, predicted(method))
   const simple = (method: string) => runs.of('five-sites', method, signFlip)
+  const amongSeven = (method: string) => runs.worst('seven-sites', predicted(method))
   const rankings: [better: Seeds, worse: Seeds][] = [
     [simple('learn-mda'), simple('fedavg')],
     [simple('median'), simple('fedavg')],
     [simple('default'), simple('median')],
     [strongest('default'), strongest('learn-mda')],
     [strongest('median'), strongest('learn-mda')],
-    [runs.worst('seven-sites', predicted('default')), runs.worst('seven-sites', predicted('median'))],
+    [amongSeven('default'), amongSeven('median')],
+    [amongSeven('default'), amongSeven('trmean')],
+    [amongSeven('default'), amongSeven('mda')],
     [runs.of('hospitals', 'mda', 'label-flip'), runs.of('hospitals', 'default', 'label-flip')],
     [runs.of('shards', 'fedavg'), runs.of('shards', 'default')],
     [runs.of('sizes-script-balanced', 'default'), runs.of('sizes-script', 'default')],

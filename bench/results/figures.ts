@@ -57,12 +57,13 @@ function harm(runs: Measurements): string {
   const tasks = ['five-sites', 'five-mild', 'seven-sites', 'fashion', 'movielens', 'words', 'bert']
   return table(
     ['task', 'no attack', 'attacked', 'the worst attack that was tried'],
-    tasks.map((task) => {
+    tasks.flatMap((task) => {
       const worst = runs.worst(task, 'default', predicted('default'))
       const [run] = worst
-      const knowledge = run?.method === 'default' ? '' : ', with predicted batches'
-      const attack = run ? code(run.attack.replace(/:.*/, '')) + knowledge : ''
-      return [code(task), spread(runs.of(task, 'default')), spread(worst), attack]
+      if (run === undefined) return []
+      const knowledge = run.method === 'default' ? '' : ', with predicted batches'
+      const attack = code(run.attack.replace(/:.*/, '')) + knowledge
+      return [[code(task), spread(runs.of(task, 'default')), spread(worst), attack]]
     }),
   )
 }
