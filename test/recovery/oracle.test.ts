@@ -19,6 +19,7 @@ const cases: Record<string, Case> = {
   'both of two lose power': { sites: 2, victims: [1, 0], crash: 'cutPower', sample: [7, 12] },
   'one of three, quantised': { sites: 3, victims: [1], isQuantised: true, sample: [0, 9] },
   'one of four, private': { sites: 4, victims: [1], isPrivate: true, sample: [0, 22, 36] },
+  'one of four starts slowly': { sites: 4, victims: [1], loadMs: 2_000, sample: [0, 12] },
   'two of four, streaming on slow links': { sites: 4, victims: [1, 2], ...large, sample: [8, 16] },
   'all of four, with an agreement in each round': { sites: 4, victims: [1, 0, 2, 3], every: 1, sample: [20] },
   'three of seven': { sites: 7, victims: [1, 2, 3], sample: [7] },

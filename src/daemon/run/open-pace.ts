@@ -77,11 +77,13 @@ export async function openPace(
   }
 
   const isRestarting = () => !isPrivate && script?.health?.() === 'restarting'
+  const hasCommitments = () => usesCommitments({ ...plan, f: history.current.f })
   const isWorking = () => {
     if (hasLeft || isRestarting()) return false
     // Otherwise the staged attack `silent` would also claim to be a slow site, and hold up the rounds.
     const isSilent = options.attack?.kind.isSilentIn?.(tracker.step + 1) === true
-    if (rounds.isInUse) return !isSilent && rounds.isWorking
+    // A start is work too. The others take a member that is idle and not yet in their rounds for one that has stopped.
+    if (rounds.isInUse || (hasCommitments() && !tracker.isTakingPart)) return !isSilent && rounds.isWorking
     return !(isSilent && settings.synchrony.waitForSlow) && tracker.isTakingPart && overtaken === undefined
   }
   const ownClaim = (): WorkClaim => ({
@@ -192,7 +194,7 @@ export async function openPace(
       rounds.update()
     },
     async vote(change) {
-      if (change.limitVoteMs !== undefined && !usesCommitments({ ...plan, f: history.current.f }))
+      if (change.limitVoteMs !== undefined && !hasCommitments())
         throw daemonError({ code: 'DAEMON_NO_ROUND_LIMIT' })
       await writePatience(data, { run, ...votes, ...change })
       votes = { ...votes, ...change }

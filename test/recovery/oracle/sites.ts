@@ -32,6 +32,8 @@ export interface Setup {
   /** @default a first, a middle and a last round */
   readonly rounds?: number
   readonly slowestMs?: number
+  /** How long a victim takes to load a model. After a restart, it is connected meanwhile, but not yet in the round. */
+  readonly loadMs?: number
 }
 
 export function consortiumOf({
@@ -77,6 +79,10 @@ export function startScript(
   const consortium = consortiumOf(setup)
   const learner = siteLearner(consortium, site)
   const timed = wrapLearner(learner, {
+    async load(parameters, options) {
+      if (setup.loadMs && setup.victims.includes(site)) await setTimeout(setup.loadMs)
+      return learner.load(parameters, options)
+    },
     size: () => Number(consortium.sites[site]?.size),
     async gradient(options) {
       onTraining(options.step, await learner.parameters())
