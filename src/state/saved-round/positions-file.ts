@@ -48,7 +48,8 @@ export async function writePositions(
   const path = positionsPath(data)
   const vectors = saved.map(({ bytes }) => bytes)
   const copyBytes = vectors[0]?.byteLength ?? 0
-  const neededBytes = (vectors.length + 1) * copyBytes - (await spareBytes(path))
+  const isLarge = copyBytes >= 4 * largeModelParameters
+  const neededBytes = (vectors.length + 1) * copyBytes - (isLarge ? await spareBytes(path) : 0)
   if (freeBytes(await statfs(data)) < neededBytes)
     throw new Error(`less than ${formatBytes(neededBytes)} is free`)
   const tensors = saved.map(({ peer, bytes }) => {
@@ -58,7 +59,7 @@ export async function writePositions(
   const contents = JSON.stringify({ step, positions: saved.map(({ bytes, ...facts }) => facts) })
   const content = (gmac: string) => piecesOf([safetensorsHeader(tensors, { contents, gmac }), ...vectors])
   const gmac = await checksumOfCheckpoint(content(zeroChecksum))
-  const write = copyBytes < 4 * largeModelParameters ? writeFileAtomic : replaceThroughSpare
+  const write = isLarge ? replaceThroughSpare : writeFileAtomic
   await write(path, content(gmac), { mode: 0o600 })
 }
 
