@@ -4,6 +4,18 @@ import { largeDimension } from '../consortium/draw-return.ts'
 import { playOnDaemons } from '../consortium/on-daemons.ts'
 import { checkReturns, returnChecks } from '../consortium/returns.ts'
 
+test('sites that have just restarted wait for the next one as long as the others do', async () => {
+  const { log } = await playOnDaemons({
+    ...{ seed: 1, f: 1, rounds: 4, dimension: 8, roundLimitMs: 60_000 },
+    sites: [1_000, 1_000, 1_000, 10_000].map((trainingMs) => ({ role: 'trainer', trainingMs, size: 100 })),
+    accidents: [
+      { kind: 'restart', sites: [1, 2], round: 2, afterMs: 9_000, forMs: 500 },
+      { kind: 'restart', sites: [0], round: 3, afterMs: 5_000, forMs: 16_000 },
+    ],
+  })
+  for (const site of log.trainers) assert.deepEqual(log.result(site, 3)?.arrived, [0, 1, 2, 3])
+})
+
 test("a site that restarts seven times gets exactly the others' model each time", async () => {
   const restartRounds = [2, 4, 6, 8, 10, 12, 14]
   const run = await playOnDaemons({

@@ -149,7 +149,8 @@ export class CommittedRounds implements RoundExchange {
     if (isComplete && this.#hasCommittedFirst(step)) this.#roundOf(step + 1).expectSkips(skipping)
     const now = clock.now()
     this.#members.forgetSilent(now)
-    this.#pace.addRound(now - this.#roundSince)
+    // The rest of a resumed round would make this member give up others long before the rest of the swarm does.
+    if (step !== this.#options.resumed?.step) this.#pace.addRound(now - this.#roundSince)
     this.#roundSince = now
     return isComplete
   }
