@@ -80,7 +80,8 @@ for (const round of [3, 4, 7, 8])
         )
       }
       const { log } = swarm.at(0).life
-      assert.equal(log.match(/continue in a new swarm/g)?.length, 1)
+      assert.equal(log.match(/DAEMON_STALLED/g)?.length, 1)
+      assert.doesNotMatch(log, /continue in a new swarm/)
       for (const [text, step] of log.matchAll(/(?:Round|(?:at|from) (?:round|step)) (\d+)/g))
         assert.ok(Number(step) <= steps, text)
     }))

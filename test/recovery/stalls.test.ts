@@ -104,11 +104,10 @@ test('under gts, a fast member that has run ahead during a partition lets the ot
   play(async (swarm) => {
     const machines = await swarm.gather(returningSwarms.gts)
     for (const machine of machines) machine.gradientMs = 800
-    swarm.at(0).gradientMs = 400
+    swarm.at(0).gradientMs = 200
     await swarm.learnTogether(machines)
     const heal = swarm.partition([swarm.at(0)])
-    await setTimeout(12_000)
-    heal()
     await swarm.until(() => swarm.at(0).step >= swarm.at(1).step + 3)
+    heal()
     await swarm.until(() => swarm.at(1).step >= swarm.at(0).step)
   }))

@@ -78,17 +78,24 @@ for (const [encoding, model] of Object.entries(encodings))
       assert.equal(roundsIn(first), 7)
     }))
 
-test('after three of four crash with old checkpoints, the fourth does not train on from its own model', () =>
-  simulateDaemons(1, async (swarm) => {
-    const machines = await gather(swarm, { model: encodings.exact, saveEverySteps: 2 })
-    await untilTraining(swarm, 4)
-    for (const machine of machines.slice(1)) machine.kill()
-    for (const machine of machines.slice(1)) machine.start()
-    await untilTraining(swarm, 5)
-    const [first, ...others] = machines.map(({ life }) => life.gradients.at(-1)?.model)
-    for (const other of others) assert.deepEqual(other, first)
-    for (const { life } of machines) assert.match(life.log, /DAEMON_ROUNDS_LOST/)
-  }))
+test('after three of four crash with old checkpoints, the fourth does not train on from its own model', async () => {
+  const keptRounds: number[] = []
+  for (const seed of [1, 2, 3, 4])
+    await simulateDaemons(seed, async (swarm) => {
+      const machines = await gather(swarm, { model: encodings.exact, saveEverySteps: 2 })
+      await untilTraining(swarm, 4)
+      for (const machine of machines.slice(1)) machine.kill()
+      for (const machine of machines.slice(1)) machine.start()
+      await untilTraining(swarm, 5)
+      const [first, ...others] = machines.map(({ life }) => life.gradients.at(-1)?.model)
+      for (const other of others) assert.deepEqual(other, first)
+      // Members that get the updates of round 3 again can estimate its model.
+      keptRounds.push(roundsIn(first))
+      for (const { life } of machines)
+        assert.equal(life.log.includes('DAEMON_ROUNDS_LOST'), roundsIn(first) < 4)
+    })
+  assert.ok(Math.min(...keptRounds) < 4, 'no seed makes the fourth member give up its model')
+})
 
 test('a transferred model survives a power cut of all, although no checkpoint has been due since', () =>
   simulateDaemons(1, async (swarm) => {
