@@ -10,7 +10,7 @@ import { withoutTableKeyword } from '../settings/lookup-tables.ts'
 import { canonicalJson } from '../util/digest.ts'
 import { type Release, releases } from '../util/settings-table.ts'
 import { swarmError } from './errors.ts'
-import { releaseOfCommit, unknownTo } from './features.ts'
+import { isBefore, releaseOfCommit, unknownTo } from './features.ts'
 import { type ResolvedSwarm, resolveUncheckedSwarm } from './resolve-swarm.ts'
 import { withReadingOf, withSignedReading } from './signed-reading.ts'
 import type { SwarmSettings } from './swarm-schema.ts'
@@ -20,7 +20,7 @@ export type EarlierRelease = Release | keyof typeof releaseOfCommit
 
 /** Removes the settings that `medoid init` writes unasked, if `release` does not know them. */
 function withoutLaterDefaults(release: Release, settings: SwarmSettings): SwarmSettings {
-  if (release === '0.6.0' || release === '0.7.0') return settings
+  if (!isBefore(release, '0.6.0')) return settings
   const earlier = withoutDefences(needingAllMembers(settings))
   if (release === '0.5.0') return isLaterThan(earlier, 2) ? { ...earlier, edition: 2 } : earlier
   return inFirstEdition(release === '0.4.0' ? earlier : withoutTableKeyword(earlier))

@@ -35,7 +35,8 @@ const laterValues: readonly (readonly [Release, (settings: SwarmSettings) => str
     ['0.2.0', (settings) => ruleWith(/\b(?:clamp|fill|history)\b/, settings)],
   ]
 
-const isBefore = (one: Release, other: Release) => releases.indexOf(one) < releases.indexOf(other)
+export const isBefore = (one: Release, other: Release): boolean =>
+  releases.indexOf(one) < releases.indexOf(other)
 
 /** Names something in the settings that `release` does not know, if there is anything. */
 export function unknownTo(release: Release, settings: SwarmSettings): string | undefined {

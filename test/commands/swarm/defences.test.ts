@@ -1,4 +1,5 @@
 /** The defences that `medoid init` writes, and what becomes of them when a user changes the swarm. */
+
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { mkdtemp, rm } from 'node:fs/promises'
@@ -29,6 +30,7 @@ import {
   parseSwarmFile,
 } from '../../../src/swarm/swarm-file.ts'
 import { silentLog } from '../../../src/util/log.ts'
+import { releases } from '../../../src/util/settings-table.ts'
 import { folderOf } from '../../releases/releases.ts'
 
 const fileOf = (...set: string[]) => withFormat(formatSwarmFile(newSwarm(set).settings), 'swarm-1')
@@ -160,7 +162,8 @@ test('--oldest-member leaves the defences out, and otherwise the founder says wh
       const facts = ({ plan }: ResolvedSwarm) => [plan.edition, plan.commitReveal, plan.serverOptimiser]
       assert.deepEqual(facts(swarm), facts(signed), "the founder's plan is that of its members")
     }
-  assert.equal(written(parseSwarmFile(fileOf(), '0.6.0')), written(newSwarm([])))
+  for (const release of releases.slice(releases.indexOf('0.6.0')))
+    assert.equal(written(parseSwarmFile(fileOf(), release)), written(newSwarm([])), release)
   assert.match(describeEarlierMembers(newSwarm([]), '') ?? '', /0\.5\.0 and earlier must upgrade/)
 })
 
