@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { readCheckpoint, writeCheckpoint } from '../../src/state/checkpoint.ts'
 import { largeModelParameters, ModelFilePace } from '../../src/state/saving/model-file-pace.ts'
-import { replaceThroughSpare } from '../../src/state/saving/spare-file.ts'
+import { replaceThroughSpare, spareBytes } from '../../src/state/saving/spare-file.ts'
 import { makeTemporaryDirectory } from '../../src/util/temporary-directory.ts'
 
 test('a spare file is reused, unless a backup links to it, and a failed write keeps the last version', async () => {
@@ -30,6 +30,18 @@ test('a spare file is reused, unless a backup links to it, and a failed write ke
   await assert.rejects(replaceThroughSpare(path, failing()), /ENOSPC/)
   assert.equal(await readFile(path, 'utf8'), 'fifth')
   assert.deepEqual((await readdir(folder.path)).sort(), ['backup', 'file'])
+})
+
+test('a spare file counts as free space, unless a backup links to it', async () => {
+  await using folder = await makeTemporaryDirectory('medoid-test-')
+  const path = join(folder.path, 'file')
+  const spareAfter = async (bytes: number) => {
+    await replaceThroughSpare(path, [new Uint8Array(bytes)])
+    return spareBytes(path)
+  }
+  assert.deepEqual([await spareAfter(10), await spareAfter(20)], [0, 10])
+  await link(path, join(folder.path, 'backup'))
+  assert.deepEqual([await spareAfter(30), await spareAfter(40)], [0, 30])
 })
 
 test('the last checkpoint of a large model leaves no spare file', async () => {

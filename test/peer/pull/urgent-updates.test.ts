@@ -164,6 +164,21 @@ scenario('a member holds few early requests, and only for its next updates', asy
   assert.equal(earlyStreamsAt(sender), maxEarlyRequests)
 })
 
+scenario('a member sends no early request while its last one downloads', async ([sender, receiver]) => {
+  const update = randomBytes(updateBytes)
+  const first = receive(receiver, update)
+  await setTimeout(200)
+  await sender.mesh.publish(tagOf('update'), update)
+  await setTimeout(copyMs / 4)
+  const second = receive(receiver, update, 2)
+  await setTimeout(copyMs / 4)
+  const streams = receiver.host.links.connection(sender.mesh.self)?.streams ?? []
+  assert.equal(streams.filter(({ protocol }) => protocol === protocolId('early-pull')).length, 1)
+  await first
+  await sender.mesh.publish(tagOf('update', 2), update)
+  await second
+})
+
 scenario('bytes without an announcement are discarded', async ([attacker, victim]) => {
   const upload = Promise.withResolvers<void>()
   const pieces = Array.from({ length: 12 }, () => new Uint8Array(maxEarlyBytes / 8))
