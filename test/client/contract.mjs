@@ -48,5 +48,6 @@ try {
   throw error
 }
 await swarm.leave()
+tell('planned', swarm.rounds)
 tell('final', ...Object.values(model).flatMap((values) => [...values]))
 if (wishes.changesFinal) model.weight[0] += 1

@@ -248,7 +248,8 @@ export class TrainerScript {
     let error: CodedError | undefined = modelError({ code: 'MODEL_TRAINER_NO_FINAL_MODEL' })
     if (this.#isIdle) {
       await this.#memory?.write(model, this.tensors.stretches)
-      await this.#request({ kind: 'end' })
+      // A script that was restarted after its last training has not learnt the number of rounds yet.
+      await this.#request({ kind: 'end', steps: this.#options.run?.steps })
       const savingMs = this.#savingMs
       const endMs = Math.max(savingMs, isHurried || isRestored('after-loop-warns') ? 0 : this.#timeoutMs)
       const exit = await this.#process.waitForExit(endMs, this.#options.signal, savingMs)
