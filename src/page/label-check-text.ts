@@ -4,7 +4,8 @@ import { maxListedMembers } from './large-swarm.ts'
 
 const texts: Record<LabelCheckState, string> = {
   checked: "checked against the swarm's model",
-  'not-run': 'not checked: that needs an evaluation of the model after round 3 or later',
+  'not-run':
+    'not checked: that needs an evaluation after round 3 or later, and so an evaluate function if a script trains',
   'no-labels': 'not checked: the evaluation has no class labels and scores (docs/guides/FINDINGS.md)',
   'one-class':
     'not checked: all evaluated samples have the same label. If that is not intended, check how the labels are read',

@@ -113,7 +113,7 @@ export const peerSentences: Sentences<PeerProblem> = {
   PEER_LONG_WAIT: ({ peer, size, votes, limitMs }) =>
     `The swarm waits past its deadline for ${peer}, which ${size === null ? 'has not reported its data set size' : `claims ${size.toLocaleString('en')} samples, far more than others, but then sent no update`}. Nobody can check a size. ${howToWaitLess(votes, limitMs)}`,
   PEER_SLOW_MEMBER: ({ peer, size, ms, othersMs, votes, limitMs }) =>
-    `Rounds wait for ${peer}${size > 0 ? `, which claims ${size.toLocaleString('en')} samples` : ''}. It has taken at least ${formatDuration(ms)} where the others took ${formatDuration(othersMs)}. That need not be a fault: ask its operator about its machine, link and data. ${howToWaitLess(votes, limitMs)}`,
+    `Rounds wait for ${peer}${size > 0 ? `, which claims ${size.toLocaleString('en')} samples` : ''}. It has taken at least ${formatDuration(ms)} so far, where the others took ${formatDuration(othersMs)}. That need not be a fault: ask its operator about its machine, link and data. ${howToWaitLess(votes, limitMs)}`,
   PEER_SLOW_TRANSFER: ({ peer, limitMs }) =>
     `Rounds wait for the update or the model of ${peer}, which takes most of the ${formatDuration(limitMs)} that a transfer may take. That member withholds it, or its link is too slow. For a slow link, found the next swarm with a lower synchrony.minMbitPerSecond, or a longer deadline if it is fixed.`,
   PEER_BAD_LIMITS: ({ reason }) =>

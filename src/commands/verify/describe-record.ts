@@ -61,6 +61,7 @@ export function describeRecord(findings: RecordFindings, isPinned: boolean, isBr
       `Not counted, because it is malformed or not from a member: the statement of ${names(setAside)}.`,
   ]
   const absences = attendance && attendanceText(attendance, f, names)
+  const weightSum = members.reduce((sum, { observed }) => sum + (observed.meanWeight ?? 0), 0)
   const observed = [
     tallied.length > 0 &&
       `The names ${isBrief ? 'of ' : ''}${names(tallied)} are those that more than f members report.`,
@@ -79,6 +80,9 @@ export function describeRecord(findings: RecordFindings, isPinned: boolean, isBr
       `Who trained in the rounds ${roundsText(unobservedRounds)} is unknown: too few signers have observed them. If a restart has skipped them, nobody did.`,
     firstWeights && `The initial weights were ${firstWeights}.`,
     ...texts.observations,
+    !isBrief &&
+      weightSum > 1.005 &&
+      'The mean weights can add up to more than 1: they are factors on the updates, not shares of the model.',
   ]
   return [
     { title: 'Proven by signatures', sentences: present(run) },

@@ -428,3 +428,12 @@ test('two witnesses of a wait give a lower bound, and one gives none', async () 
   assert.match(await cardWith(50_000, 40_000), /waited at least 40 s in all for Aarau/)
   assert.doesNotMatch(await cardWith(50_000), /waited/)
 })
+
+test('mean weights that add up to more than 1 get an explanation', async () => {
+  const textWith = (meanWeight: number) => {
+    const members = run.peers.map((peer) => ({ ...aboutA, peer, meanWeight }))
+    return verify([a, b, c].map((one) => sealedBy(one, run.statement(weights, { members }))))
+  }
+  assert.match(await textWith(0.3), /can add up to more than 1/)
+  assert.doesNotMatch(await textWith(0.25), /add up/)
+})
