@@ -16,11 +16,17 @@ export function provenStanding({ n, f, late, role }: AssessedSizes, guarantee: s
   return `${sizes.join(', ')}: ${guarantee}`
 }
 
+const ownRuleCaveat = 'no proof covers your own rule'
+
+export function withOwnRuleCaveat(standing: string): string {
+  return `${standing}; ${ownRuleCaveat}`
+}
+
 /** Keeps only n and f of a `provenStanding`. Outside the proof, the text gives the reason, and stays. */
 export function shortStanding(standing: string, outsideProof: boolean): string {
   if (outsideProof) return standing
-  return standing.replace(
-    /(?:, u = \d+)?: .*/s,
-    ': these settings have proven guarantees. medoid check lists them',
-  )
+  const summary = standing.endsWith(ownRuleCaveat)
+    ? `${ownRuleCaveat}. medoid check lists what holds regardless of it`
+    : 'these settings have proven guarantees. medoid check lists them'
+  return standing.replace(/(?:, u = \d+)?: .*/s, `: ${summary}`)
 }

@@ -1,5 +1,6 @@
 /** Says in plain words how many attackers and absent members a swarm tolerates. */
 import { allowsAbsence, type FoundedSwarm } from './absent-members.ts'
+import { isOwnRuleSetting } from './own-rule-setting.ts'
 import { pausesInOutage } from './pausing.ts'
 
 const attackers = (count: number) => (count === 1 ? '1 attacker' : `${count} attackers`)
@@ -12,12 +13,13 @@ function describeTolerance(swarm: FoundedSwarm): string[] {
   if (f === 0) return ['no attacker and no absent member, because f is 0']
   const absent = Math.floor(f / 2)
   const mix = absent > 0 ? `, such as ${attackers(f - absent)} and ${absent} absent` : ''
+  const condition = isOwnRuleSetting(settings.agreement.rule) ? ', if your own rule withstands that' : ''
   const start = allowsAbsence(swarm)
     ? `a run can start with ${n - f} members`
     : 'a run starts only with all members'
   const pauses = protocol.recovery?.kind === 'catch-up' && pausesInOutage(settings)
   return [
-    `${f} of the ${n} members may attack or be absent, counted together${mix}`,
+    `${f} of the ${n} members may attack or be absent, counted together${mix}${condition}`,
     `${start}${pauses ? `, and training pauses while more than ${f} ${f === 1 ? 'is' : 'are'} away` : ''}`,
   ]
 }

@@ -1,6 +1,8 @@
 /** Checks a swarm's settings, and derives what a peer needs to run: the protocol, its parameters and the roles. */
 
 import type * as z from 'zod'
+import type { Guarantee } from '../agreement/guard.ts'
+import { withOwnRuleCaveat } from '../agreement/standing-text.ts'
 import { fitsBuiltInModels, predictsClass } from '../data/data-settings.ts'
 import type { PeerId } from '../mesh/mesh.ts'
 import { parseBuiltInModel } from '../model/built-in/built-in-models.ts'
@@ -121,6 +123,13 @@ export function resolveUncheckedSwarm(value: unknown): ResolvedSwarm {
 export function withOwnRule<Swarm extends ResolvedSwarm>(swarm: Swarm, copy: OwnRuleCopy | undefined): Swarm {
   const rule = matchOwnRule(swarm.settings.agreement.rule, copy)
   return rule === undefined ? swarm : { ...swarm, plan: { ...swarm.plan, rule } }
+}
+
+/** Returns what is proven for the swarm. Unlike a protocol's guard, this knows whether the rule is the user's own. */
+export function assessSwarm({ settings, protocol, plan }: ResolvedSwarm): Guarantee {
+  const guarantee = protocol.assess(plan)
+  if (guarantee.standing !== 'proven' || !isOwnRuleSetting(settings.agreement.rule)) return guarantee
+  return { ...guarantee, sentence: withOwnRuleCaveat(guarantee.sentence) }
 }
 
 /**

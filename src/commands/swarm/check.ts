@@ -22,7 +22,7 @@ import { toleranceLines } from '../../swarm/describe-tolerance.ts'
 import { idleLimitWarnings, idleSettingWarnings } from '../../swarm/idle-settings.ts'
 import { isOwnRuleSetting } from '../../swarm/own-rule-setting.ts'
 import { checkPrivateSwarm, privacyTarget } from '../../swarm/private-swarm.ts'
-import type { ResolvedSwarm } from '../../swarm/resolve-swarm.ts'
+import { assessSwarm, type ResolvedSwarm } from '../../swarm/resolve-swarm.ts'
 import { parseSwarmDescription, parseSwarmFile, readSwarmFile } from '../../swarm/swarm-file.ts'
 import { reasonOf } from '../../util/coded-error.ts'
 import { alignColumns } from '../../util/format.ts'
@@ -113,7 +113,7 @@ async function checkSwarm(
     (await readBalance(swarm, stored && file, flags.dataset).catch((error) => ({
       sentence: reasonOf(error),
     })))
-  const guarantee = swarm.protocol.assess(swarm.plan)
+  const guarantee = assessSwarm(swarm)
   const report = checkReport(swarm, guarantee)
   const duration = guarantee.standing === 'impossible' ? null : longestRun(swarm, isForScript)
   if (json) print(JSON.stringify({ ...report, longestRun: duration, privacy: forecast, ledger }))

@@ -19,7 +19,12 @@ import { withFormat } from '../../swarm/file-format.ts'
 import { idleLimitWarnings, idleSettingWarnings } from '../../swarm/idle-settings.ts'
 import { ownRuleSetting } from '../../swarm/own-rule-setting.ts'
 import { checkPrivateSettings, missingFacts, protectedUnit } from '../../swarm/private-swarm.ts'
-import { checkFounder, type ResolvedSwarm, resolveUncheckedSwarm } from '../../swarm/resolve-swarm.ts'
+import {
+  assessSwarm,
+  checkFounder,
+  type ResolvedSwarm,
+  resolveUncheckedSwarm,
+} from '../../swarm/resolve-swarm.ts'
 import { formatScriptSwarmFile } from '../../swarm/script-swarm-file.ts'
 import { formatShortSwarmFile } from '../../swarm/short-swarm-file.ts'
 import { formatSwarmDescription, formatSwarmFile, resolveOwnSwarm } from '../../swarm/swarm-file.ts'
@@ -124,7 +129,7 @@ export async function init({ file, set, ...flags }: InitFlags, print: (line: str
       : withChangedMembers(continuedSettings(earlier, file), assignments)
   checkPrivateSettings(swarm)
   const missing = missingFacts(swarm.settings)
-  const { settings, modelKind, protocol, plan } = swarm
+  const { settings, modelKind, plan } = swarm
   if (await exists(file)) throw daemonError({ code: 'SWARM_FILE_EXISTS', path: file })
   const { model } = settings
   // Built-in models may also have `modelKind` `file`, because members get them as a file.
@@ -160,7 +165,10 @@ export async function init({ file, set, ...flags }: InitFlags, print: (line: str
     print(
       `swarm id     ${modelKind === 'file' || continuesScript ? 'medoid up prints it, once it has read the model' : id}`,
     )
-  const { standing, sentence } = protocol.assess({ ...plan, rule: ownRule?.rule ?? plan.rule })
+  const { standing, sentence } = assessSwarm({
+    ...swarm,
+    plan: { ...plan, rule: ownRule?.rule ?? plan.rule },
+  })
   print(standing === 'proven' ? `proof        ${shortStanding(sentence, false)}` : `no proof     ${sentence}`)
   const founded = { ...swarm, document: { founder: peer } }
   for (const line of toleranceLines(founded, 13)) print(line)

@@ -24,7 +24,7 @@ import { RosterVotes } from '../../peer/membership/roster-votes.ts'
 import type { ChangeRequest, StoredChanges } from '../../state/state-directory.ts'
 import type { DaemonStatus } from '../../status/status.ts'
 import { canChangeRoster, resizeSwarm } from '../../swarm/resize-swarm.ts'
-import type { ResolvedSwarm } from '../../swarm/resolve-swarm.ts'
+import { assessSwarm, type ResolvedSwarm } from '../../swarm/resolve-swarm.ts'
 import { toHex } from '../../util/digest.ts'
 import type { Log } from '../../util/log.ts'
 import { daemonError } from '../errors.ts'
@@ -147,7 +147,7 @@ export class RosterService implements Pick<RosterControl, 'request' | 'withdraw'
       [...before.removed.keys(), proposal.out],
     )
     const open = this.#votes.open.find((one) => isSameProposal(one.proposal, proposal))
-    const { standing, sentence } = swarm.protocol.assess(plan)
+    const { standing, sentence } = assessSwarm({ ...swarm, plan })
     return {
       id: proposalId(proposal),
       isDecided: this.#votes.isDecided(proposal),

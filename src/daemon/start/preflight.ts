@@ -17,7 +17,7 @@ import { hardMaskWarning } from '../../swarm/class-mask.ts'
 import { isEvaluationRun } from '../../swarm/evaluation-run.ts'
 import { fewRoundsWarning } from '../../swarm/few-rounds.ts'
 import { checkPrivateSwarm, isolatesRecords } from '../../swarm/private-swarm.ts'
-import type { ResolvedSwarm } from '../../swarm/resolve-swarm.ts'
+import { assessSwarm, type ResolvedSwarm } from '../../swarm/resolve-swarm.ts'
 import type { CodedError } from '../../util/coded-error.ts'
 import { hasBehaviour } from '../../util/editions/behaviours.ts'
 import { type Log, logLineOf } from '../../util/log.ts'
@@ -104,14 +104,11 @@ export function momentumWarning({ settings }: ResolvedSwarm): CodedError | undef
  * @throws AGREEMENT_* if the swarm is impossible, or if nothing is proven and `outsideProof` is not set
  * @throws DAEMON_EMPTY_SWARM_FILE in place of these, for the defaults of an empty file
  */
-export function requireGuarantee(
-  { protocol, plan, isFileEmpty }: ResolvedSwarm,
-  outsideProof: boolean,
-): Guarantee {
-  const guarantee = protocol.assess(plan)
+export function requireGuarantee(swarm: ResolvedSwarm, outsideProof: boolean): Guarantee {
+  const guarantee = assessSwarm(swarm)
   if (guarantee.standing === 'proven') return guarantee
   if (guarantee.standing === 'outside-proof' && outsideProof) return guarantee
-  throw isFileEmpty ? daemonError({ code: 'DAEMON_EMPTY_SWARM_FILE' }) : guarantee.error
+  throw swarm.isFileEmpty ? daemonError({ code: 'DAEMON_EMPTY_SWARM_FILE' }) : guarantee.error
 }
 
 /**

@@ -228,7 +228,7 @@ function Resources({ swarm: { status, nameOf } }: Pick<SwarmProps, 'swarm'>) {
 function Proof({ swarm: { status } }: Pick<SwarmProps, 'swarm'>) {
   const { swarm, standing, outsideProof, quorum, unprovenRounds, exchangesWithAbsences } = status
   const proven = swarm.protocol.startsWith('local-steps')
-    ? "Then the honest members' models provably move closer at the end. That the model learns under attack is measured, not proven."
+    ? "Then the honest members' models provably move closer at the end. That the model learns under attack is not proven."
     : "The protocol's proof covers that."
   const gaps = outsideProof
     ? ['Nothing is proven for this swarm.']

@@ -3,6 +3,7 @@ import { assessLearn, type Guarantee, type PhaseGuarantee } from '../../agreemen
 import { type ModelExchanges, shortExchanges } from '../../agreement/model-exchanges.ts'
 import { deriveRounds } from '../../agreement/profile.ts'
 import { provenStanding } from '../../agreement/standing-text.ts'
+import { clampedText, splitClamp } from '../../gar/clamp.ts'
 import { bytes, f32, fixedBytes } from '../../mesh/codec.ts'
 import type { DescribeTag, TagDescription } from '../../mesh/mesh.ts'
 import { CodedError } from '../../util/coded-error.ts'
@@ -157,6 +158,13 @@ function assessTrainers(plan: ProtocolPlan, assess: (trainers: ProtocolPlan) => 
   return { ...guarantee, error: new CodedError(problem, text) }
 }
 
+/** Cites no measurement of an unrelated rule. */
+function describeEvidence({ text, measuredAs, isInHonestRange }: ProtocolPlan['rule']): string {
+  if (measuredAs === undefined && splitClamp(text).rule !== 'arc>caf') return 'is not proven'
+  const measured = measuredAs ?? 'arc>caf'
+  return `is not proven, and was measured with the rule ${isInHonestRange ? clampedText(measured) : measured}`
+}
+
 /** Returns what is known about the training rounds. docs/reference/PROOFS.md has the proof of the honest range. */
 function describeRounds(plan: ProtocolPlan): string {
   const { f, rule, tables, serverOptimiser } = plan
@@ -164,14 +172,14 @@ function describeRounds(plan: ProtocolPlan): string {
     ? "; during an outage, it is only proven that the aggregate's norm is at most that of an honest update"
     : ''
   const leeway = tables ? ', or in an embedding table within an n-th of the largest honest step of them' : ''
-  const measured = `is not proven, and was measured with the rule ${rule.measuredAs ?? 'arc>caf'}`
+  const evidence = describeEvidence(rule)
   const bounded = serverOptimiser ? "the rule's result" : 'an honest model'
   const optimised = serverOptimiser
     ? `; the server optimiser ${serverOptimiser.kind} can move the model beyond that range`
     : ''
   return rule.isInHonestRange
-    ? `in every round, each coordinate of ${bounded} provably stays between honest members' values${leeway}${outage}${optimised}; that the model learns under attack ${measured}>clamp`
-    : `that the rounds withstand attackers ${measured}`
+    ? `in every round, each coordinate of ${bounded} provably stays between honest members' values${leeway}${outage}${optimised}; that the model learns under attack ${evidence}`
+    : `that the rounds withstand attackers ${evidence}`
 }
 
 /**

@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { parse } from 'yaml'
 import { exitCodeOf, exitCodes } from '../../../src/commands/shared/exit-codes.ts'
+import { check } from '../../../src/commands/swarm/check.ts'
 import { init, newSwarm } from '../../../src/commands/swarm/init.ts'
 import { initStudy } from '../../../src/commands/swarm/init-study.ts'
 import { key } from '../../../src/commands/swarm/key.ts'
@@ -307,3 +308,17 @@ test('--admit warns once of a repeated id, for a swarm and for a study', async (
   await initStudy({ ...flags, file: join(directory, 'repeated-study.yaml'), study: true, vary: [] }, print)
   assert.deepEqual(repeated, [admit[0], admit[0]])
 })
+
+for (const protocol of ['local-steps', 'learn'])
+  test(`under ${protocol}, a user's own rule gets no proof and no other rule's measurements`, async () => {
+    const set = [`agreement.protocol=${protocol}`, 'agreement.rule=own:v1']
+    const { file, printed } = await run(`own-${protocol}.yaml`, set)
+    const checked: string[] = []
+    await check({ file, outsideProof: false, json: false }, (line) => checked.push(line))
+    const atStart = requireGuarantee(await readSwarmFile(file), false).sentence
+    for (const text of [printed, checked.join('\n'), atStart]) {
+      assert.match(text, /no proof covers your own rule/i)
+      assert.doesNotMatch(text, /proven guarantees|arc>caf/)
+    }
+    assert.match(printed, /^tolerates .*, if your own rule withstands that$/m)
+  })

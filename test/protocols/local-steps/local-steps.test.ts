@@ -245,6 +245,15 @@ test('the guard separates what is proven from what was measured', () => {
   assert.equal(assess(4, 2).standing, 'impossible')
 })
 
+test('the guard cites measurements only for the rule in use', () => {
+  const citedFor = (rule: string) =>
+    parseProtocol('local-steps')
+      .assess(planOf({ ...base, rule }))
+      .sentence.split('measured with the rule ')[1]
+  for (const rule of ['arc>caf', 'arc>caf>clamp', 'lenient>clamp']) assert.equal(citedFor(rule), rule)
+  for (const rule of ['median', 'krum', 'krum>clamp']) assert.equal(citedFor(rule), undefined)
+})
+
 test('an update that fits no position does not stop members while another one skips the step', async () => {
   const unusable: Attacker = {
     mesh: (mesh) =>
