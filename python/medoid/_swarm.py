@@ -139,7 +139,7 @@ class Swarm:
 
     #: The current round, from 1. It is 0 before the first one.
     round: int
-    #: The number of rounds. It is 0 until `receive` returns.
+    #: The number of rounds. It is 0 before the first one.
     rounds: int
     #: The number of passes through the loop in the whole run: `rounds` times the protocol's parameter `local`.
     steps: int
@@ -359,7 +359,6 @@ class Swarm:
             self.__local.restore(request.get("swarms", ()))
             self.__exchange.load(self.__memory)
             self.__replaced.observe()
-            self.__facts.rounds = request.get("steps", self.__facts.rounds)
             if request["kind"] == "end":
                 self.__end()
                 break
@@ -376,6 +375,7 @@ class Swarm:
 
     def __begin_round(self, request: Request) -> None:
         self.__facts.round = request.get("round", request["step"])
+        self.__facts.rounds = request.get("steps", self.__facts.rounds)
         self.__facts.member = request.get("member", self.__facts.member)
         self.__facts.name = request.get("name", self.__facts.name)
         self.__local.warn_of_missing(is_first_round=self.__facts.round == 1)

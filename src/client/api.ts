@@ -51,7 +51,7 @@ export interface ClientOptions<Evaluated = never, Validated = never> {
 export interface Swarm {
   /** The current round, from 1. It is 0 before the first one. */
   readonly round: number
-  /** The number of rounds. It is 0 until `receive` returns. */
+  /** The number of rounds. It is 0 before the first one. */
   readonly rounds: number
   /** The number of passes through the loop in the whole run: `rounds` times the protocol's parameter `local`. */
   readonly steps: number

@@ -93,7 +93,6 @@ export class SwarmLoop implements Swarm {
         this.#checkpoints?.noteReceived()
         if (request.kind === 'evaluate' || request.kind === 'validate') await this.#measure(request.kind)
         else {
-          if ('steps' in request) this.rounds = request.steps ?? this.rounds
           if (request.kind === 'train') this.#beginRound(request)
           else await this.#end()
           return request.kind === 'train'
@@ -104,8 +103,14 @@ export class SwarmLoop implements Swarm {
     }
   }
 
-  #beginRound({ round, last = false, probe }: Extract<ScriptRequest, { kind: 'train' }>): void {
+  #beginRound({
+    round,
+    steps = this.rounds,
+    last = false,
+    probe,
+  }: Extract<ScriptRequest, { kind: 'train' }>): void {
     this.round = round
+    this.rounds = steps
     this.#local.warnOfMissing(round === 1)
     const engine = findTfEngine()
     if (engine) this.#outside.beginRound(engine)

@@ -48,6 +48,5 @@ try {
   throw error
 }
 await swarm.leave()
-tell('planned', swarm.rounds)
 tell('final', ...Object.values(model).flatMap((values) => [...values]))
 if (wishes.changesFinal) model.weight[0] += 1

@@ -79,7 +79,6 @@ with medoid.join(
     except medoid.AbortedError as error:
         tell("aborted", error.code)
         raise
-tell("planned", joined.rounds)
 tell("final", *(value for values in model.values() for value in values))
 if "changesFinal" in wishes:
     model["weight"][0] += 1

@@ -76,12 +76,6 @@ function contract(client: Client): void {
     assert.equal(warnings(), '')
   })
 
-  test('a script that only receives the final model knows the number of rounds', async (t) => {
-    const { end, told } = await start(t)
-    await end(model)
-    assert.deepEqual(told('planned'), [[6]])
-  })
-
   test('exact tensors lie between the parameters and the buffers', async (t) => {
     const { script, end, told } = await start(t, { exact: ['wei*'] })
     assert.deepEqual(script.tensors.script, {

@@ -205,7 +205,7 @@ export type TrainerRequest =
   /** The same, on training records that the script has held out. */
   | { readonly kind: 'validate' }
   /** The run has ended. The shared memory contains the final model. */
-  | { readonly kind: 'end'; readonly steps?: number | undefined }
+  | { readonly kind: 'end' }
   /** This member was refused, or its run has failed. There is no final model. */
   | { readonly kind: 'abort'; readonly reason: string }
 

@@ -248,8 +248,7 @@ export class TrainerScript {
     let error: CodedError | undefined = modelError({ code: 'MODEL_TRAINER_NO_FINAL_MODEL' })
     if (this.#isIdle) {
       await this.#memory?.write(model, this.tensors.stretches)
-      // A script that was restarted after its last training has not learnt the number of rounds yet.
-      await this.#request({ kind: 'end', steps: this.#options.run?.steps })
+      await this.#request({ kind: 'end' })
       const savingMs = this.#savingMs
       const endMs = Math.max(savingMs, isHurried || isRestored('after-loop-warns') ? 0 : this.#timeoutMs)
       const exit = await this.#process.waitForExit(endMs, this.#options.signal, savingMs)
