@@ -77,7 +77,7 @@ export class Cells {
     this.#known = new Map(lines.filter(Boolean).map((line) => JSON.parse(line)))
   }
 
-  /** Returns the mean of `measure` over the seeds. `name` must be different for each cell. */
+  /** Returns the mean of `measure` over the seeds, and the lowest in brackets. `name` must be different for each cell. */
   async mean(name: string, measure: (seed: number) => Promise<number>): Promise<string> {
     const scores: number[] = []
     for (const seed of this.#seeds) {
@@ -87,7 +87,7 @@ export class Cells {
       this.#known.set(key, score)
       scores.push(score)
     }
-    return meanOf(scores).toFixed(3)
+    return `${meanOf(scores).toFixed(3)} (${Math.min(...scores).toFixed(3)})`
   }
 
   /** Returns one list for each seed, with its score in each of the cells `names`. */

@@ -103,8 +103,10 @@ def main(options: argparse.Namespace) -> None:
     print(f"{'after round':18}", *(f"{number:5}" for number in MEASURED_ROUNDS))
     for alpha in options.alpha:
         for method, f in (("FedAvg", 0), ("medoid", 1)):
-            means = numpy.mean([learning_curve(train, test, f, alpha, seed) for seed in options.seeds], axis=0)
-            print(f"{method}, alpha {alpha:<4g}", *(f"{mean:.3f}" for mean in means), flush=True)
+            curves = [learning_curve(train, test, f, alpha, seed) for seed in options.seeds]
+            means, lowest = numpy.mean(curves, axis=0), numpy.min(curves, axis=0)
+            print(f"{method}, alpha {alpha:<4g}", *(f"{mean:.3f}" for mean in means))
+            print(f"{'  lowest seed':18}", *(f"{low:.3f}" for low in lowest), flush=True)
 
 
 if __name__ == "__main__":
