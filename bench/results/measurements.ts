@@ -1,7 +1,7 @@
 /** Looks up the journal's runs by their case. */
 import { meanOf } from '../robustness/summary.ts'
 import { type Line, nameOf } from './lines.ts'
-import { plan } from './plan.ts'
+import { freshRuns, type PlannedRun } from './plan.ts'
 
 export type Figure = 'score' | 'auc' | 'backdoorSuccess' | 'virtualMinutes'
 
@@ -10,13 +10,17 @@ export type Seeds = readonly Line[]
 
 export class Measurements {
   readonly #lines: ReadonlyMap<string, Line>
+  readonly #plan: readonly PlannedRun[]
 
-  constructor(lines: readonly Line[]) {
+  constructor(lines: readonly Line[], plan = freshRuns) {
+    this.#plan = plan
     this.#lines = new Map(lines.map((line) => [nameOf(line), line]))
   }
 
   of(task: string, method: string, attack = 'none'): Seeds {
-    const planned = plan.filter((run) => run.task === task && run.method === method && run.attack === attack)
+    const planned = this.#plan.filter(
+      (run) => run.task === task && run.method === method && run.attack === attack,
+    )
     if (planned.length === 0) throw new Error(`The plan lacks the case "${task}, ${method}, ${attack}".`)
     const lines = planned.flatMap((run) => this.#lines.get(nameOf(run)) ?? [])
     return lines.length === planned.length ? lines : []
@@ -24,7 +28,7 @@ export class Measurements {
 
   /** Returns the attack with the lowest mean score, among all that these methods have met. */
   worst(task: string, ...methods: string[]): Seeds {
-    const attacked = plan
+    const attacked = this.#plan
       .filter((run) => run.task === task && methods.includes(run.method) && run.attack !== 'none')
       .map(({ method, attack }) => this.of(task, method, attack))
       .filter((seeds) => seeds.length > 0)

@@ -14,6 +14,7 @@ export interface PlannedRun extends Case {
 /** No default was chosen with these seeds. Whoever tunes one must use others. */
 const fiveSeeds = [101, 102, 103, 104, 105]
 const threeSeeds = fiveSeeds.slice(0, 3)
+const oneSeed = fiveSeeds.slice(0, 1)
 
 /** Without `view=swarm`, the attacker keeps an honest model under FedAvg, which pulls the others back. */
 export const signFlip = 'sign-flip:scale=10,view=swarm'
@@ -48,7 +49,7 @@ function runs(task: string, methods: string[], attacks: string[], seeds = fiveSe
 
 const both = ['fedavg', 'default']
 
-export const plan: readonly PlannedRun[] = [
+export const freshRuns: readonly PlannedRun[] = [
   // The README's table and limits.
   ...runs('five-sites', [...both, 'median', 'learn-mda'], ['none', signFlip]),
   ...runs('five-sites', ['default', 'median'].map(predicted), [margin, ascent]),
@@ -84,6 +85,8 @@ export const plan: readonly PlannedRun[] = [
   ...runs('resnet', ['default'], ['none', margin], threeSeeds),
   ...runs('resnet-frozen', ['default'], [lowStatistics], threeSeeds),
   ...runs('resnet-frozen-balanced', ['default'], [lowStatistics], threeSeeds),
+  ...runs('landmine', ['default'], ['none', margin], oneSeed),
+  ...runs('landmine-balanced', ['default'], ['none', margin], oneSeed),
 
   // Other rules, and larger models.
   ...runs('seven-sites', ['trmean', 'krum', 'mda'].map(predicted), [margin]),
@@ -93,3 +96,11 @@ export const plan: readonly PlannedRun[] = [
   ...runs('words-balanced', ['default'], ['sideways:claim=huge'], threeSeeds),
   ...runs('bert', ['default'], ['none', margin], threeSeeds),
 ]
+
+/** Seeds that have shown a weakness. They were picked for that, so they stay out of the means of the fresh seeds. */
+export const worseRuns: readonly PlannedRun[] = [
+  ...runs('satellite', ['default'], [margin], [11, 12, 13]),
+  ...runs('sizes', both, ['none'], [11, 12, 13, 14, 15, 16]),
+]
+
+export const plan: readonly PlannedRun[] = [...freshRuns, ...worseRuns]
