@@ -1,8 +1,8 @@
 """The Python side of `medoid track`. Training scripts never import it.
 
 It reads one line of JSON for each request, and answers on file descriptor 3. The first request names the tracker. Each
-further one is a whole run (`TrackedRun` in src/commands/support/tracked-runs.ts). An answer has `written`, the number
-of new points, or else `missing` or `failure` with a reason. A failure may have a `remedy`.
+further one is a whole run (`TrackedRun` in src/commands/support/tracked-runs.ts), with `keepNames`. An answer has
+`written`, the number of new points, or else `missing` or `failure` with a reason. A failure may have a `remedy`.
 """
 
 from __future__ import annotations

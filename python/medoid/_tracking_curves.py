@@ -47,13 +47,14 @@ def _distinct(text: str) -> str:
     return f"{plain}.{hashlib.sha256(text.encode(errors='surrogatepass')).hexdigest()[:8]}"
 
 
-def _metric(name: str, known_metrics: Container[str]) -> str:
-    """Keeps a name such as `val/auc`, unless the tracker has the run's curve under the name with a digest."""
+def _metric(name: str, known_metrics: Container[str], keep_names: bool) -> str:
+    """Keeps a name such as `val/auc` if asked to. A curve that the tracker has goes on under its name."""
     # MLflow takes a key for a path, so each dot or slash must stand between other characters.
     is_allowed = re.fullmatch(r"[\w -]+([./][\w -]+)*", name) and len(_plain(name)) == len(name)
     has_digest = re.search(r"\.[0-9a-f]{8}$", name)
     escaped = _distinct(name)
-    return name if is_allowed and not has_digest and escaped not in known_metrics else escaped
+    is_wanted = name in known_metrics or (keep_names and escaped not in known_metrics)
+    return name if is_wanted and is_allowed and not has_digest else escaped
 
 
 def _is_same(old: float, new: float) -> bool:
@@ -75,7 +76,7 @@ def find_changes(run: Run, stored: Curves, as_stored: Callable[[float], float] =
     sites = {label: _site(label, run["names"].get(label), known_sites) for label in labels}
     known_metrics = {key.rpartition("/")[0] for key in stored}
     names = {name for point in run["points"] for name in point["figures"]}
-    metrics = {name: _metric(name, known_metrics) for name in names}
+    metrics = {name: _metric(name, known_metrics, run["keepNames"]) for name in names}
     changes: Curves = {}
     for point in run["points"]:
         for name, figure in point["figures"].items():

@@ -118,7 +118,7 @@ def start_writer(tmp_path):
 
         def write(*points, **changes):
             run = dict(id="run", data=str(tmp_path), experiment="heart", title="title", description="", names={})
-            run.update(parameters={}, startedMs=1000, state="running")
+            run.update(parameters={}, startedMs=1000, state="running", keepNames=False)
             rows = [dict(curve=curve, step=step, timeMs=1000, figures=figures) for curve, step, figures in points]
             return writer.write({**run, "points": rows, **changes})
 
@@ -170,7 +170,8 @@ def test_half_an_event_from_a_killed_writer_hides_no_later_point(tensorboard, st
     assert tensorboard.curves() == [{"loss/this peer": [(1, 0.5), (2, 0.5), (3, 0.5)]}]
 
 
-def test_odd_names_get_curves_of_their_own(tracker, start_writer):
+@pytest.mark.parametrize("keep_names", [False, True])
+def test_odd_names_get_curves_of_their_own(tracker, start_writer, keep_names):
     metrics = ["a/b", "a_b", "a.b", "a b", "a b ", "../../x", "", "_", ".", "größe", "\ud800", "\n"]
     metrics += ["界" * 63 + "1", "界" * 63 + "2", "a//b", "/a", "a/", "a/./b", "a_.b3dda5b6"]
     names = {"…aaaaaa": "../a", "…bbbbbb": "../a", "…cccccc": "this peer", "…dddddd": "界" * 64}
@@ -178,22 +179,21 @@ def test_odd_names_get_curves_of_their_own(tracker, start_writer):
         (curve, 1, {metric: 100 * i + j for j, metric in enumerate(metrics)})
         for i, curve in enumerate(["this peer", *names])
     ]
-    start_writer(tracker)(*points, names=names)
+    start_writer(tracker)(*points, names=names, keepNames=keep_names)
     (curves,) = tracker.curves()
     assert sorted(curves.values()) == sorted([(1, value)] for *_, figures in points for value in figures.values())
     assert all(".." not in key for key in curves)
     assert "größe/this peer.cccccc" in curves
 
 
-def test_a_name_with_a_slash_stays_unless_its_curve_began_with_a_digest(tracker, start_writer, monkeypatch):
-    from medoid import _tracking_curves
-
-    points = [("this peer", 1, {"val/auc": 1}), ("this peer", 2, {"val/auc": 2, "val/mAP.5": 3})]
-    with monkeypatch.context() as patch:
-        patch.setattr(_tracking_curves, "_metric", lambda *_: "val_auc.7a8f0f0a", raising=False)
-        start_writer(tracker)(points[0])
-    start_writer(tracker)(*points)
-    assert tracker.curves() == [{"val_auc.7a8f0f0a/this peer": [(1, 1), (2, 2)], "val/mAP.5/this peer": [(2, 3)]}]
+def test_a_name_with_a_slash_stays_only_on_request_and_no_curve_changes_its_name(tracker, start_writer):
+    both = {"val/auc": 1, "val/mAP.5": 2}
+    start_writer(tracker)(("this peer", 1, {"val/auc": 1}))
+    start_writer(tracker)(("this peer", 2, both), keepNames=True)
+    start_writer(tracker)(("this peer", 3, both))
+    assert tracker.curves() == [
+        {"val_auc.7a8f0f0a/this peer": [(1, 1), (2, 1), (3, 1)], "val/mAP.5/this peer": [(2, 2), (3, 2)]}
+    ]
 
 
 def test_nan_is_written_once(tracker, start_writer):

@@ -24,6 +24,7 @@ export function declareSupport(program: Command, { print, signal }: CommandConte
     .option('--mlflow <uri>', 'the tracking URI of MLflow: a server or a database')
     .option('--data <dir>', 'directory of the peer or the study (default: the latest under .medoid)')
     .option('--follow', 'keep copying new points until Ctrl-C', false)
+    .option('--keep-names', 'keep slashes and dots in the names of new curves, as in val/auc', false)
     .addHelpText(
       'after',
       examples(

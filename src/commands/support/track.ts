@@ -20,6 +20,7 @@ export interface TrackFlags {
   readonly mlflow?: string
   readonly data?: string
   readonly follow: boolean
+  readonly keepNames?: boolean
 }
 
 type Print = (line: string) => void
@@ -39,7 +40,7 @@ export async function track(flags: TrackFlags, print: Print, signal: AbortSignal
   const isEmpty = (await findRunFolders(data)).length === 0
   if (isEmpty && !flags.follow) throw noRuns()
   using tracker = await TrackerProcess.start(target, signal)
-  const copier = new Copier(data, tracker, print)
+  const copier = new Copier(data, tracker, flags.keepNames ?? false, print)
   if (flags.follow) {
     print(`Following ${data} until Ctrl-C. ${viewingHint(target)}`)
     if (isEmpty) print(`It has no run yet${existsSync(data) ? '' : ', and does not exist'}.`)
@@ -99,6 +100,7 @@ async function follow(copier: Copier, print: Print, signal: AbortSignal): Promis
 class Copier {
   readonly #data: string
   readonly #tracker: TrackerProcess
+  readonly #keepNames: boolean
   readonly #print: Print
   /** The copied version of each state directory. */
   readonly #versions = new Map<string, string>()
@@ -107,9 +109,10 @@ class Copier {
   /** The printed state of each run. */
   readonly #states = new Map<string, TrackedRun['state']>()
 
-  constructor(data: string, tracker: TrackerProcess, print: Print) {
+  constructor(data: string, tracker: TrackerProcess, keepNames: boolean, print: Print) {
     this.#data = data
     this.#tracker = tracker
+    this.#keepNames = keepNames
     this.#print = print
   }
 
@@ -141,7 +144,8 @@ class Copier {
   }
 
   async #copy(run: TrackedRun, signal: AbortSignal): Promise<void> {
-    const written = (this.#unreported.get(run.id) ?? 0) + (await this.#tracker.write(run, signal))
+    const added = await this.#tracker.write({ ...run, keepNames: this.#keepNames }, signal)
+    const written = (this.#unreported.get(run.id) ?? 0) + added
     this.#unreported.set(run.id, written)
     if (this.#states.get(run.id) === run.state) return
     this.#unreported.delete(run.id)

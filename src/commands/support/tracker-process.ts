@@ -75,7 +75,7 @@ export class TrackerProcess implements Disposable {
   }
 
   /** Returns the number of points that the tracker lacked. @throws TRACKER_FAILED */
-  write(run: TrackedRun, signal: AbortSignal): Promise<number> {
+  write(run: TrackedRun & { readonly keepNames: boolean }, signal: AbortSignal): Promise<number> {
     return this.#ask(run, signal)
   }
 
