@@ -103,7 +103,7 @@ export function describeEarlierMembers(swarm: ResolvedSwarm, description: string
   for (const release of releases.toReversed()) {
     const later = unknownTo(release, withSignedReading(swarm.settings))
     if (later)
-      return `members of medoid ${release} and earlier must upgrade, because it does not know ${later}`
+      return `members of medoid ${release} and earlier must upgrade, because that release does not know ${later}`
   }
   const { task, model } = swarm.settings
   if (swarm.oldestMember !== 'f7370257' || (task.data !== 'own' && typeof model !== 'number'))
