@@ -2,6 +2,7 @@
  * A bookmark says where a ledger lies, and how long it was. The state directory has one, and the directory of ledgers has
  * one for each data set. So a ledger is found without options, and a missing or older one is noticed.
  */
+import { accessSync, constants, statSync } from 'node:fs'
 import { readdir, readFile, stat } from 'node:fs/promises'
 import { homedir } from 'node:os'
 import { dirname, join, resolve, sep } from 'node:path'
@@ -95,8 +96,22 @@ export async function findBookmark(dataset: string): Promise<FoundBookmark | und
 
 async function listBookmarks(): Promise<string[]> {
   const directory = ledgerDirectory()
+  const isChosen = process.env.MEDOID_LEDGERS || process.env.XDG_STATE_HOME
+  if (!isChosen && isOthersClosedHome()) return []
   const names = (await accessing(directory, () => readdir(directory).catch(unlessAbsent))) ?? []
   return names.filter((name) => /^[\da-f]{32}\.json$/.test(name)).map((name) => join(directory, name))
+}
+
+/** A container or `sudo` may leave HOME at the folder of another account. This one cannot have kept a ledger there. */
+function isOthersClosedHome(): boolean {
+  let isOthers = false
+  try {
+    isOthers = statSync(homedir()).uid !== process.getuid?.()
+    accessSync(homedir(), constants.X_OK)
+    return false
+  } catch (error) {
+    return isOthers && (error as NodeJS.ErrnoException).code === 'EACCES'
+  }
 }
 
 function withParents(path: string): string[] {
