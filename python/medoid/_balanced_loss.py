@@ -75,6 +75,10 @@ class BalancedLoss:
         self._ignored, self._tally = ignore_index, LabelTally(sizes)
         _is_used = True
 
+    def __setstate__(self, state: dict[str, Any]) -> None:
+        # A loss that 0.7.0 has pickled lacks both attributes.
+        vars(self).update({"_ignored": -100, "_tally": LabelTally([]), **state})
+
     def to(self, *args: Any, **kwargs: Any) -> BalancedLoss:
         """Returns the loss, which works on any device."""
         return self

@@ -25,7 +25,7 @@ class LabelTally:
         self._samples = 0
 
     def is_complete(self) -> bool:
-        return self.has_warned or self._has_seen(_ENOUGH_SAMPLES)
+        return self.has_warned or not self._counts or self._has_seen(_ENOUGH_SAMPLES)
 
     def add(self, batch_counts: Sequence[int], samples: int) -> None:
         self._seen = [seen + count for seen, count in zip(self._seen, batch_counts)]

@@ -1,6 +1,7 @@
 """test/client/contract.test.ts has the figures that both clients share."""
 
 import os
+import pickle
 import subprocess
 import sys
 from collections import Counter
@@ -150,3 +151,13 @@ def test_keras_has_the_same_loss_and_refuses_a_softmax(tmp_path):
     printed = subprocess.check_output([sys.executable, "-c", KERAS], env=environment, text=True)
     expected = medoid.balanced_loss([50, 3])(torch.tensor([0.5, -1, 2]), torch.tensor([0, 1, 1])).item()
     assert numpy.array(printed.split(), float) == pytest.approx([expected] * 3, rel=1e-5)
+
+
+@pytest.mark.parametrize("width", [1, 2])
+def test_a_loss_that_was_pickled_with_only_its_public_attributes_still_works(width):
+    loss = medoid.balanced_loss([9, 1])
+    earlier = object.__new__(type(loss))
+    vars(earlier).update(weights=loss.weights, offsets=loss.offsets)
+    unpickled = pickle.loads(pickle.dumps(earlier))
+    logits, labels = torch.randn(3, width, requires_grad=True), torch.tensor([0, 1, -100])
+    assert unpickled(logits, labels) == loss(logits, labels)
