@@ -101,7 +101,7 @@ function demoSwarm(flags: DemoFlags, ownRule: OwnRuleCopy | undefined): Resolved
     }),
     // Frequent, small measurements give the page a curve. The last measurement uses all test images.
     'evaluation.everySteps': learn === undefined ? 2 : 20,
-    'evaluation.samples': 1_000,
+    'evaluation.samples': flags.quick ? 1_000 : 2_000,
     saveEverySteps: 0,
   }
   const set = Object.entries(settings).map(([name, value]) => `${name}=${value}`)
