@@ -115,6 +115,8 @@ function describeLineage(findings: RecordFindings, { names, totals }: MemberText
     origins[origin],
     unknownUntil &&
       `Who trained in the rounds up to ${unknownUntil}, and at what epsilon, is unknown: ask for round-${unknownUntil}/record.json.`,
+    earlier.some(({ isPrivate }) => isPrivate) &&
+      "The table adds up the runs' epsilons. A member's ledger, which its budget limits, can prove a lower total.",
     gone.length > 0 && `Earlier runs also had the members ${names(gone)}.`,
     ...earlier
       .toReversed()
