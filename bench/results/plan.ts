@@ -14,7 +14,6 @@ export interface PlannedRun extends Case {
 /** No default was chosen with these seeds. Whoever tunes one must use others. */
 const fiveSeeds = [101, 102, 103, 104, 105]
 const threeSeeds = fiveSeeds.slice(0, 3)
-const oneSeed = fiveSeeds.slice(0, 1)
 
 /** Without `view=swarm`, the attacker keeps an honest model under FedAvg, which pulls the others back. */
 export const signFlip = 'sign-flip:scale=10,view=swarm'
@@ -85,8 +84,8 @@ export const freshRuns: readonly PlannedRun[] = [
   ...runs('resnet', ['default'], ['none', margin], threeSeeds),
   ...runs('resnet-frozen', ['default'], [lowStatistics], threeSeeds),
   ...runs('resnet-frozen-balanced', ['default'], [lowStatistics], threeSeeds),
-  ...runs('landmine', ['default'], ['none', margin], oneSeed),
-  ...runs('landmine-balanced', ['default'], ['none', margin], oneSeed),
+  ...runs('landmine', ['default'], ['none', margin], threeSeeds),
+  ...runs('landmine-balanced', ['default'], ['none', margin], threeSeeds),
 
   // Other rules, and larger models.
   ...runs('seven-sites', ['trmean', 'krum', 'mda'].map(predicted), [margin]),
