@@ -22,12 +22,13 @@ test('every run has the settings that follow from medoid init', () => {
   assert.ok(names.length === 0, `${names.length} runs have outdated settings, such as ${names[0]}. ${advice}`)
 })
 
-test('the journal has only planned runs, each once, and no attacker warned that its attack was weakened', () => {
+test('the journal has exactly the planned runs, and no attacker warned that its attack was weakened', () => {
   const planned = new Set(plan.map(nameOf))
   for (const line of lines) {
     assert.ok(planned.delete(nameOf(line)), nameOf(line))
     for (const note of line.result.notes ?? []) assert.equal(note, 'diverged', nameOf(line))
   }
+  assert.deepEqual([...planned], [])
 })
 
 test('RESULTS.md has no typed score before the figures that it marks as outside the journal', () => {

@@ -1,6 +1,6 @@
 /** The tables of the README and RESULTS.md, and the figures that their sentences quote. */
 import { code, table } from '../../scripts/reference/table.ts'
-import { largestLead, mean, percent, seedsAhead, spread } from './format.ts'
+import { largestLead, lowest, mean, percent, seedsAhead, spread } from './format.ts'
 import { type Measurements, valuesOf } from './measurements.ts'
 import {
   ascent,
@@ -54,7 +54,16 @@ function price(runs: Measurements): string {
 }
 
 function harm(runs: Measurements): string {
-  const tasks = ['five-sites', 'five-mild', 'seven-sites', 'fashion', 'movielens', 'words', 'bert']
+  const tasks = [
+    'five-sites',
+    'five-mild',
+    'seven-sites',
+    'fashion',
+    'movielens',
+    'words',
+    'bert',
+    'landmine',
+  ]
   return table(
     ['task', 'no attack', 'attacked', 'the worst attack that was tried'],
     tasks.flatMap((task) => {
@@ -169,9 +178,8 @@ export function quotesOf(runs: Measurements): Record<string, string> {
     withoutDefences: spread(runs.of('seven-sites', 'rule-only', margin)),
     sizes: mean(runs.of('sizes', 'default')),
     sizesFedAvg: mean(runs.of('sizes', 'fedavg')),
-    sizesLargestGap: largestLead(runs.of('sizes', 'fedavg'), runs.of('sizes', 'default')),
-    sizesBalanced: mean(runs.of('sizes-script-balanced', 'default')),
-    sizesBalancedFedAvg: mean(runs.of('sizes-script-balanced', 'fedavg')),
+    sizesBalanced: mean(runs.of('sizes', withBalancedBatches('default'))),
+    sizesBalancedFedAvg: mean(runs.of('sizes', withBalancedBatches('fedavg'))),
     hospitalsAuc: mean(runs.of('hospitals', 'default'), 'auc'),
     flippedAuc: mean(runs.of('hospitals', 'default', 'label-flip'), 'auc'),
     hospitalsLeftOutAuc: spread(runs.of('hospitals', 'left-out'), 'auc'),
@@ -186,5 +194,21 @@ export function quotesOf(runs: Measurements): Record<string, string> {
     scannersStrict: spread(runs.of('small-scanners', strict)),
     withoutLeeway: spread(runs.of('movielens', 'default lookupTables=none')),
     wordsBalanced: spread(runs.worst('words-balanced', 'default')),
+    landmineBalanced: spread(runs.worst('landmine-balanced', 'default')),
+    calibrated: spread(runs.of('landmine-balanced', 'default'), 'siteCalibrationError'),
+    uncalibrated: spread(runs.of('landmine-balanced', 'default'), 'calibrationError'),
+  }
+}
+
+export function quotesOfWorseRuns(runs: Measurements): Record<string, string> {
+  const satellite = runs.worst('satellite', 'default')
+  const [fedAvg, medoid] = [runs.of('sizes', 'fedavg'), runs.of('sizes', 'default')]
+  return {
+    worseSatellite: spread(satellite),
+    worstSatellite: lowest(satellite),
+    simulatedSatellite: mean(satellite.filter(({ seed }) => seed === 11)),
+    worseSizes: spread(medoid),
+    worseSizesFedAvg: spread(fedAvg),
+    worseSizesGap: largestLead(fedAvg, medoid),
   }
 }

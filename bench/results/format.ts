@@ -8,6 +8,8 @@ const fixed = (value: number) => (Number.isFinite(value) ? value.toFixed(2) : pe
 
 export const mean = (seeds: Seeds, figure?: Figure): string => fixed(meanOf(valuesOf(seeds, figure)))
 
+export const lowest = (seeds: Seeds): string => fixed(Math.min(...valuesOf(seeds)))
+
 export const percent = (seeds: Seeds): string => `${Math.round(100 * meanOf(valuesOf(seeds)))} %`
 
 export const largestLead = (first: Seeds, second: Seeds): string => fixed(Math.max(...leads(first, second)))

@@ -3,7 +3,13 @@ import { meanOf } from '../robustness/summary.ts'
 import { type Line, nameOf } from './lines.ts'
 import { freshRuns, type PlannedRun } from './plan.ts'
 
-export type Figure = 'score' | 'auc' | 'backdoorSuccess' | 'virtualMinutes'
+export type Figure =
+  | 'score'
+  | 'auc'
+  | 'calibrationError'
+  | 'siteCalibrationError'
+  | 'backdoorSuccess'
+  | 'virtualMinutes'
 
 /** The runs of one case, in the order of their seeds. It is empty until all planned seeds are measured. */
 export type Seeds = readonly Line[]
