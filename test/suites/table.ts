@@ -114,6 +114,7 @@ export const table: readonly Row[] = [
     'test/peer/pull/{equal-payloads,mirrors}.test.ts': 15,
     'test/peer/pull/{packed-pull,upload-window}.test.ts': 4,
     'test/peer/services/{published-metrics,share-with-members}.test.ts': 4,
+    'test/privacy/bookmarks.test.ts': 2,
     'test/privacy/promise.test.ts': 15,
     'test/protocols/local-steps/updates.test.ts': 4,
     'test/protocols/local-steps/streaming.test.ts': 15,
