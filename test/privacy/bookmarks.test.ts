@@ -1,8 +1,6 @@
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { chmod, mkdtemp, rmdir } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { test } from 'node:test'
 
 /** Looks for a bookmark as an account that seems to have the id `uid`. Root first gives up its right to read anything. */
@@ -16,7 +14,8 @@ function lookAs(uid: number, env: NodeJS.ProcessEnv): string {
 }
 
 test("another account's closed home holds no ledgers, but any other closed folder may", async (t) => {
-  const home = await mkdtemp(join(tmpdir(), 'medoid-home-'))
+  // TMPDIR may be closed to other accounts, which then cannot tell who owns the home.
+  const home = await mkdtemp('/tmp/medoid-home-')
   t.after(() => rmdir(home))
   await chmod(home, 0)
   const owner = process.getuid?.() ?? 0
