@@ -26,6 +26,7 @@ test('the releases are found', () => {
     '7105fb2c',
     '1942febc',
     '616f8cde',
+    '2bb7ed15',
   ])
     assert.ok(releases.includes(release), release)
 })

@@ -19,6 +19,20 @@ export const defenceProbes: Record<string, Probe> = {
     },
   },
 
+  'learn-variants': {
+    needs: 'demo --quick',
+    async run(site) {
+      for (const [name, flags] of Object.entries({
+        proven: '--learn mda --set agreement.profile=proven',
+        pinned: '--learn mda --set edition=2',
+        script: '--learn median --script --round-limit 3h',
+      })) {
+        await site.see(`init ${name}.yaml --data a ${flags}`, (output) => linesOf(output, ['founder']))
+        await site.see(`check ${name}.yaml --json`)
+      }
+    },
+  },
+
   'round-limit': {
     needs: 'init --round-limit',
     async run(site) {
