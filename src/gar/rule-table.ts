@@ -15,7 +15,7 @@ import { checkMva, checkSmea, mva, smea, smeaPower1 } from './rules/least-varian
 import { lenient } from './rules/lenient.ts'
 import { mda } from './rules/mda.ts'
 import { aksel, cge, monnaRule } from './rules/nearest-mean.ts'
-import { arc, bucketing, clipping, nnm } from './rules/pre-aggregators.ts'
+import { arc, bucketing, clipping, nnm, normalise } from './rules/pre-aggregators.ts'
 
 const even = oneOf('mean-of-middles', 'lower', 'upper')
 const krumParameters = { neighbors: neighbors(), distance: oneOf('squared', 'euclidean') }
@@ -162,6 +162,7 @@ const rows = {
     run: clipping(values.c),
   })),
   arc: preAggregator({}, () => ({ bound: honestMajority, sameForAll: 'always', run: arc })),
+  normalise: preAggregator({}, () => ({ bound: honestMajority, sameForAll: 'always', run: normalise })),
   fill: preAggregator({}, () => ({ bound: honestMajority, sameForAll: 'always', run: fillIdle })),
 }
 

@@ -7,8 +7,18 @@ import * as z from 'zod'
 /** Maps the schema of a setting to a description of its allowed values, such as `a whole number from 1 to 256`. */
 const allowedTexts = z.registry<{ readonly allowed: string }>()
 
-/** The releases whose members can meet in one swarm. */
-export const releases = ['0.1.0', '0.2.0', '0.3.0', '0.4.0', '0.5.0', '0.6.0', '0.7.0', '0.8.0'] as const
+/** The releases whose members can meet in one swarm. The last one may still be in the making. */
+export const releases = [
+  '0.1.0',
+  '0.2.0',
+  '0.3.0',
+  '0.4.0',
+  '0.5.0',
+  '0.6.0',
+  '0.7.0',
+  '0.8.0',
+  '0.9.0',
+] as const
 export type Release = (typeof releases)[number]
 
 /** The meaning of every setting and section, in one or two sentences. */

@@ -128,6 +128,7 @@ describe('the minimum n of a rule', () => {
     ['bucketing>nnm>bulyan', 'n >= 8f+5', [5, 13, 21]],
     ['clipping>trmean', 'n >= 2f+1', [1, 3, 5]],
     ['clipping>average', 'f = 0', [1, Infinity, Infinity]],
+    ['normalise>mda', 'n >= 2f+1', [1, 3, 5]],
     ['fill>trmean', 'n >= 2f+1', [1, 3, 5]],
     ['arc>average', 'f = 0', [1, Infinity, Infinity]],
     ['nnm>trmean', 'n >= 2f+1', [1, 3, 5]],

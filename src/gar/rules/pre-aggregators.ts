@@ -1,4 +1,4 @@
-/** Pre-aggregators: stages before a rule. They make honest vectors more alike, or shorten long vectors. */
+/** Pre-aggregators: stages before a rule. They make honest vectors more alike, or change their norms. */
 
 import { permutation, seededRandom } from '../../util/prng.ts'
 import type { PreAggregator } from '../gar.ts'
@@ -81,4 +81,23 @@ export function arcScales(norms: Float64Array, f: number): Float64Array {
   const k = Math.floor(((2 * f) / n) * (n - f))
   const longest = norms.toSorted()[n - k - 1] as number
   return norms.map((norm) => (norm > longest ? longest / norm : 1))
+}
+
+/** No coordinate of a vector with this norm overflows a float32. */
+const largestSafeNorm = 3.4e38
+
+/**
+ * Scales all inputs to the median norm. Where honest norms differ widely, a rule that compares distances would
+ * otherwise accept an attacker's vector that is as long as the longest honest one.
+ *
+ * - Formula: input x_i becomes x_i r / |x_i|, where r is the lower median of the norms. A zero vector stays zero.
+ * - Cost: O(n d).
+ * - Bound: n >= 2f+1, so that r lies between two honest norms. Use it for gradients only, because no contraction is
+ *   proven (docs/reference/PROOFS.md 16).
+ */
+export const normalise: PreAggregator = function* ({ n }) {
+  const norms = (yield { kind: 'squared-distances-to', point: { kind: 'zero' } }).map(Math.sqrt)
+  const median = norms.toSorted()[Math.floor((n - 1) / 2)] as number
+  const scaleOf = (norm: number) => Math.min(median, Math.max(norm, largestSafeNorm)) / norm
+  return { kind: 'scales', by: norms.map((norm) => (norm > 0 ? scaleOf(norm) : 1)) }
 }

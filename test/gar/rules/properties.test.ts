@@ -256,6 +256,7 @@ describe('a pipeline', () => {
     'bucketing:s=3,seed=7',
     'clipping:c=1',
     'arc',
+    'normalise',
     'arc>nnm',
     'arc>fill',
     'nnm>arc>nnm',
