@@ -37,7 +37,7 @@ export function mostCompactSubset(distances: Float64Array, n: number, f: number)
 
 function smallestDiameter(distances: Float64Array, n: number, f: number): number {
   const noneRemoved = new Uint8Array(n)
-  const candidates = Float64Array.from(new Set(distances)).sort()
+  const candidates = distances.toSorted()
   // For the largest distance there are no conflicts, so a cover always exists.
   let low = 0
   let high = candidates.length - 1
@@ -51,7 +51,9 @@ function smallestDiameter(distances: Float64Array, n: number, f: number): number
 }
 
 function conflictsBeyond(diameter: number, distances: Float64Array, n: number): AdjacencyMatrix {
-  return { n, edges: Uint8Array.from(distances, (distance) => (distance > diameter ? 1 : 0)) }
+  const edges = new Uint8Array(distances.length)
+  for (let pair = 0; pair < edges.length; pair++) if ((distances[pair] as number) > diameter) edges[pair] = 1
+  return { n, edges }
 }
 
 /**
@@ -128,5 +130,8 @@ export function markRemoved(removed: Uint8Array, vertices: readonly number[]): U
 }
 
 function degreesOf(graph: AdjacencyMatrix, removed: Uint8Array): number[] {
-  return Array.from(removed, (gone, vertex) => (gone === 1 ? 0 : neighborsOf(graph, removed, vertex).length))
+  const degrees: number[] = []
+  for (let vertex = 0; vertex < graph.n; vertex++)
+    degrees.push(removed[vertex] === 1 ? 0 : neighborsOf(graph, removed, vertex).length)
+  return degrees
 }
