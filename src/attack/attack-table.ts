@@ -19,6 +19,7 @@ import {
   vectorPerRecipient,
 } from './attack-row.ts'
 import { forgingMesh } from './forging.ts'
+import { bestResponseRow } from './gradient/best-response.ts'
 import { gradientAttackRow } from './gradient/gradient-attack.ts'
 import { alie, alieZ, clampToSpread, minMax, minSum } from './hidden-attacks.ts'
 import { learningMimic, mimic } from './mimic.ts'
@@ -195,6 +196,7 @@ export const attackTable: Readonly<Record<string, AttackRow>> = {
     'like `ascent`, but raises a smoothed error rate, and so spends nothing on samples that are wrong already',
     'margin',
   ),
+  'best-response': bestResponseRow,
   'forge-coordinates': individualVector(
     'sends its own vector, with `value` in `count` coordinates from `at` on; a negative `at` counts from the end, and `at=-1,count=8` forges the last eight. Under local-steps, the attacker claims that these coordinates lie `value` below its model',
     { at: whole(-maxWhole, maxWhole, -1), count: whole(1, maxWhole, 1), value: number(2) },

@@ -20,21 +20,67 @@ import type { AsyncVectorAttack, AttackedRule, AttackView, PerRecipientAttack } 
  * attack keeps separate state for gradients and for models.
  */
 export function forgingMesh(mesh: Mesh, make: () => AsyncVectorAttack, context: AttackContext): Mesh {
-  const phases = new Map<string, { readonly attack: AsyncVectorAttack; readonly aggregate: AttackedRule }>()
+  return groupForgingMesh(mesh, { makeAttacks: () => [make()], groupsOf: (all) => [all] }, context)
+}
+
+/** The first or the second half of the honest members, in the order of `AttackView.honest`. */
+export type Half = 0 | 1
+
+export function halvesOf<T>(items: readonly T[]): [T[], T[]] {
+  const middle = Math.ceil(items.length / 2)
+  return [items.slice(0, middle), items.slice(middle)]
+}
+
+/** Like `forgingMesh`, with one forged vector for each half. All other recipients belong to the second half. */
+export function splittingMesh(
+  mesh: Mesh,
+  make: (half: Half) => AsyncVectorAttack,
+  context: AttackContext,
+): Mesh {
+  const groupsOf = (recipients: readonly PeerId[], seen: readonly PeerId[]) => {
+    const [first] = halvesOf(seen)
+    return [
+      recipients.filter((peer) => first.includes(peer)),
+      recipients.filter((peer) => !first.includes(peer)),
+    ]
+  }
+  return groupForgingMesh(mesh, { makeAttacks: () => [make(0), make(1)], groupsOf }, context)
+}
+
+interface Groups {
+  /** Returns an attack for each group. */
+  makeAttacks(): readonly AsyncVectorAttack[]
+  /** @param seen the senders of `AttackView.honest` */
+  groupsOf(recipients: readonly PeerId[], seen: readonly PeerId[]): readonly (readonly PeerId[])[]
+}
+
+function groupForgingMesh(mesh: Mesh, { makeAttacks, groupsOf }: Groups, context: AttackContext): Mesh {
+  const phases = new Map<string, { attacks: readonly AsyncVectorAttack[]; aggregate: AttackedRule }>()
   return interceptMessagesLater(mesh, async (message) => {
     const { phase } = message.tag
-    const { attack, aggregate } = phases.get(phase) ?? {
-      attack: make(),
+    const { attacks, aggregate } = phases.get(phase) ?? {
+      attacks: makeAttacks(),
       aggregate: context.aggregateOf(phase),
     }
-    phases.set(phase, { attack, aggregate })
-    const { view } = await observe(mesh, message, context, aggregate)
+    phases.set(phase, { attacks, aggregate })
+    const { view, vectors } = await observe(mesh, message, context, aggregate)
     const { hold = (work) => mesh.clock.hold(work) } = context
-    const result = reportingFailure(attack, view, context)
-    const forged = result instanceof Promise ? await hold(result) : result
-    context.log?.addLength(forged.length, view.own.length)
-    await message.send(encodeVector(forged))
-    if (allFinite(forged)) aggregate.remember?.([...view.honest, ...new Array(view.attackers).fill(forged)])
+    // Members forward what they receive, so all vectors must be ready before the first is sent.
+    const forged: Float32Array[] = []
+    for (const attack of attacks) {
+      const result = reportingFailure(attack, view, context)
+      forged.push(result instanceof Promise ? await hold(result) : result)
+    }
+    const groups = groupsOf(
+      message.recipients,
+      vectors.map(([peer]) => peer),
+    )
+    for (const [i, vector] of forged.entries()) {
+      context.log?.addLength(vector.length, view.own.length)
+      await message.send(encodeVector(vector), { to: groups[i] ?? [] })
+    }
+    if (forged.every(allFinite))
+      aggregate.remember?.([...view.honest, ...new Array(view.attackers).fill(forged[0])])
     else context.log?.addNotFinite(message.tag)
   })
 }

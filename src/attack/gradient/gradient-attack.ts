@@ -9,15 +9,21 @@
  */
 import type { ProbeOptions } from '../../model/learner.ts'
 import { between, oneOf } from '../../util/parameter.ts'
+import type { AttackContext } from '../attack-context.ts'
 import type { AttackRow } from '../attack-row.ts'
 import { forgingMesh } from '../forging.ts'
 import type { AsyncVectorAttack, AttackView } from '../vector-attack.ts'
 import { needsTwins, type ProbedSamples } from './attack-team.ts'
 import { combine32, mean32, norm32, withNorm } from './float32-vectors.ts'
-import { MixSearch } from './mix-search.ts'
+import { type MixProblem, MixSearch } from './mix-search.ts'
 import { pushStatistics, type StatisticsPush, statisticsPushes } from './push-statistics.ts'
 import type { TwinTraining } from './twins.ts'
 import { type Forecast, UpdateForecast } from './update-forecast.ts'
+
+/** Finds the vector that moves the rule's result furthest in a direction. */
+export interface Search {
+  find(problem: MixProblem): Float32Array
+}
 
 export interface GradientAttackOptions extends Pick<ProbeOptions, 'objective'> {
   /** How many rounds the attacker looks ahead. */
@@ -32,6 +38,8 @@ export interface GradientAttackOptions extends Pick<ProbeOptions, 'objective'> {
   readonly buffers?: number | undefined
   /** @default gradient */
   readonly push?: StatisticsPush
+  /** @default a `MixSearch` */
+  readonly createSearch?: (() => Search) | undefined
 }
 
 /** Returns the attack for one phase. Without a gradient, it takes the attackers' honest vectors as the way down. */
@@ -46,7 +54,7 @@ export function gradientAttack(options: GradientAttackOptions): AsyncVectorAttac
     push = 'gradient',
   } = options
   const forecast = new UpdateForecast()
-  const search = new MixSearch()
+  const search = options.createSearch?.() ?? new MixSearch()
   let direction: Float32Array | undefined
   let last: { readonly round: number; readonly model: Float32Array | undefined } | undefined
 
@@ -94,36 +102,49 @@ export function gradientAttack(options: GradientAttackOptions): AsyncVectorAttac
   }
 }
 
-const parameters = {
+export const gradientParameters = {
   ahead: between(0, 10, 2),
   steady: between(0, 0.99, 0.6),
   samples: oneOf('own', 'all', 'twins', 'batch'),
   buffers: oneOf(...statisticsPushes),
 }
 
+/** Reads the values of `gradientParameters`. */
+export function configureGradientAttack(
+  values: Readonly<Record<string, unknown>>,
+  objective: ProbeOptions['objective'],
+) {
+  const push = values.buffers as StatisticsPush
+  const options = { objective, ahead: Number(values.ahead), steady: Number(values.steady), push }
+  const samples = values.samples as ProbedSamples
+  /** Returns one attacker's attack for one phase. Simulated attackers with the same `variant` forge one vector together. */
+  const joinTeam = (
+    { team, updates, buffers }: AttackContext,
+    variant: readonly unknown[] = [],
+    createSearch?: () => Search,
+  ): AsyncVectorAttack => {
+    const trainTwins = needsTwins(samples) ? team?.trainTwins : undefined
+    const create = () =>
+      gradientAttack({ ...options, areDifferences: updates !== undefined, trainTwins, buffers, createSearch })
+    return team?.join(JSON.stringify([options, samples, ...variant]), create) ?? create()
+  }
+  return { samples, options, joinTeam }
+}
+
 export function gradientAttackRow(about: string, objective: ProbeOptions['objective']): AttackRow {
   return {
     about,
-    parameters,
+    parameters: gradientParameters,
     printedIfGiven: ['buffers'],
     changesMessages: true,
     isForgedOnce: false,
     sharesView: 'always',
     make(values) {
-      const push = values.buffers as StatisticsPush
-      const options = { objective, ahead: Number(values.ahead), steady: Number(values.steady), push }
-      const samples = values.samples as ProbedSamples
-      const name = JSON.stringify([options, samples])
+      const { samples, options, joinTeam } = configureGradientAttack(values, objective)
       return {
         samples,
         forgeAtLearner: () => gradientAttack(options),
-        wrapMesh(mesh, context) {
-          const { team, updates, buffers } = context
-          const trainTwins = needsTwins(samples) ? team?.trainTwins : undefined
-          const create = () =>
-            gradientAttack({ ...options, areDifferences: updates !== undefined, trainTwins, buffers })
-          return forgingMesh(mesh, () => team?.join(name, create) ?? create(), context)
-        },
+        wrapMesh: (mesh, context) => forgingMesh(mesh, () => joinTeam(context), context),
       }
     },
   }
