@@ -22,11 +22,19 @@ export function withOwnRuleCaveat(standing: string): string {
   return `${standing}; ${ownRuleCaveat}`
 }
 
+/** LEARN's sentences begin with their profile (profile.ts). */
+const ofLearn = /^[^:]*: (?:practical|proven|garfield): /
+
+function summaryOf(standing: string): string {
+  if (standing.endsWith(ownRuleCaveat))
+    return `${ownRuleCaveat}. medoid check lists what holds regardless of it`
+  if (ofLearn.test(standing))
+    return 'honest models provably stay together. That they learn under attack is not proven'
+  return 'these settings have proven guarantees. medoid check lists them'
+}
+
 /** Keeps only n and f of a `provenStanding`. Outside the proof, the text gives the reason, and stays. */
 export function shortStanding(standing: string, outsideProof: boolean): string {
   if (outsideProof) return standing
-  const summary = standing.endsWith(ownRuleCaveat)
-    ? `${ownRuleCaveat}. medoid check lists what holds regardless of it`
-    : 'these settings have proven guarantees. medoid check lists them'
-  return standing.replace(/(?:, u = \d+)?: .*/s, `: ${summary}`)
+  return standing.replace(/(?:, u = \d+)?: .*/s, `: ${summaryOf(standing)}`)
 }

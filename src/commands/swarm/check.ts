@@ -132,6 +132,9 @@ async function checkSwarm(
       ...formatCheck(report, swarm.protocol),
       ...summary,
       ...verdict[report.standing](report.sentence),
+      ...(report.standing === 'proven' && swarm.protocol.hasProfiles
+        ? ['           That the model learns under attack is not proven.']
+        : []),
     ]
     for (const line of lines) print(line)
   }

@@ -225,11 +225,17 @@ function Resources({ swarm: { status, nameOf } }: Pick<SwarmProps, 'swarm'>) {
   )
 }
 
+/** Says what the proof of a protocol covers. */
+function whatIsProven(protocol: string): string {
+  const limit = 'That the model learns under attack is not proven.'
+  if (protocol === 'learn') return `Then the honest members' models provably stay together. ${limit}`
+  if (protocol.startsWith('local-steps'))
+    return `Then the honest members' models provably move closer at the end. ${limit}`
+  return "The protocol's proof covers that."
+}
+
 function Proof({ swarm: { status } }: Pick<SwarmProps, 'swarm'>) {
   const { swarm, standing, outsideProof, quorum, unprovenRounds, exchangesWithAbsences } = status
-  const proven = swarm.protocol.startsWith('local-steps')
-    ? "Then the honest members' models provably move closer at the end. That the model learns under attack is not proven."
-    : "The protocol's proof covers that."
   const gaps = outsideProof
     ? ['Nothing is proven for this swarm.']
     : [
@@ -246,7 +252,7 @@ function Proof({ swarm: { status } }: Pick<SwarmProps, 'swarm'>) {
       {gaps.length > 0 && <p class="warning">{gaps.join(' ')}</p>}
       <p>
         The swarm is set up for {swarm.f === 0 ? 'no' : `at most ${swarm.f}`} faulty or attacking{' '}
-        {swarm.f > 1 ? 'members' : 'member'} among {swarm.n}. {!outsideProof && proven}
+        {swarm.f > 1 ? 'members' : 'member'} among {swarm.n}. {!outsideProof && whatIsProven(swarm.protocol)}
       </p>
       {exchangesWithAbsences !== undefined && (
         <p>Absent members counted among the faulty ones {countTimes(exchangesWithAbsences)}.</p>
