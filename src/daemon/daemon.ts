@@ -20,7 +20,7 @@ import { readMembership, writeChanges } from '../state/state-directory.ts'
 import type { DaemonReport } from '../status/status.ts'
 import { allowsAbsence } from '../swarm/absent-members.ts'
 import { describeEarlierMembers } from '../swarm/earlier-members.ts'
-import { idleLimitWarnings } from '../swarm/idle-settings.ts'
+import { equalWeightsWarning, idleLimitWarnings } from '../swarm/idle-settings.ts'
 import { howToPause } from '../swarm/pausing.ts'
 import { canChangeRoster } from '../swarm/resize-swarm.ts'
 import { withOwnRule } from '../swarm/resolve-swarm.ts'
@@ -119,6 +119,8 @@ async function prepare(given: CompleteOptions, cleanup: Cleanup, { isDry = false
     log.warn('the setting config has no effect, because only a script of --trainer reads it')
   if (options.learner === undefined)
     for (const warning of idleLimitWarnings(found)) log.warn(...logLineOf(warning))
+  const ofWeights = options.learner instanceof Trainer ? equalWeightsWarning(found) : undefined
+  if (ofWeights !== undefined) log.warn(...logLineOf(ofWeights))
   await requireSignedFacts(found.settings, options.learner, log, async (fact) => {
     const { origin } = options
     if (origin.kind === 'join' && !isDry) await tellOfOtherFact(await opened.openHost(), origin.address, fact)

@@ -26,6 +26,16 @@ function withoutLaterDefaults(release: Release, settings: SwarmSettings): SwarmS
   return inFirstEdition(release === '0.4.0' ? earlier : withoutTableKeyword(earlier))
 }
 
+/** Returns the settings without the `normalise` of `medoid init --learn mda`, if they have it and `release` lacks it. */
+function withPlainMda(
+  release: Release,
+  { settings, protocol, plan }: ResolvedSwarm,
+): SwarmSettings | undefined {
+  const [, plain] = /^normalise>(mda(?:>clamp)?)$/.exec(plan.rule.text) ?? []
+  if (plain === undefined || !protocol.hasProfiles || !isBefore(release, '0.9.0')) return undefined
+  return { ...settings, agreement: { ...settings.agreement, rule: release === '0.1.0' ? 'mda' : plain } }
+}
+
 function needingAllMembers(settings: SwarmSettings): SwarmSettings {
   const { waitForAbsentMs, ...membership } = settings.membership
   return { ...settings, membership }
@@ -46,14 +56,25 @@ function withoutDefences(settings: SwarmSettings): SwarmSettings {
 /** Returns the swarm as a founder signs it for members of the release `name`. @throws SWARM_BAD_VALUE */
 export function forMembersOf(name: EarlierRelease, given: ResolvedSwarm): ResolvedSwarm {
   const release: Release = Reflect.get(releaseOfCommit, name) ?? name
-  const settings = withoutLaterDefaults(release, given.settings)
+  const plainMda = withPlainMda(release, given)
+  const settings = withoutLaterDefaults(release, plainMda ?? given.settings)
   const later = unknownTo(release, settings)
   if (later !== undefined) {
     const allowed = `a later release, because ${name} does not know ${later}`
     throw swarmError({ code: 'SWARM_BAD_VALUE', field: '--oldest-member', value: name, allowed })
   }
   // The founder must follow the same plan as the members, who derive theirs from the signed settings.
-  const swarm = { ...given, ...resolveUncheckedSwarm(settings) }
+  const swarm = {
+    ...given,
+    ...resolveUncheckedSwarm(settings),
+    ...(plainMda && {
+      weakenedRule: swarmError({
+        code: 'DAEMON_PLAIN_MDA',
+        reason: `members of medoid ${release} do not know it`,
+        remedy: 'Upgrade them, and start a new swarm without --oldest-member',
+      }),
+    }),
+  }
   if (release === '0.1.0') return { ...withReadingOf({}, swarm), oldestMember: 'f7370257' }
   if (release === '0.2.0') return { ...swarm, oldestMember: 'c2db4067' }
   // The key `format` is what allows the additions of 0.4.0.

@@ -24,6 +24,8 @@ export type SwarmProblem =
   | { readonly code: 'SWARM_BAD_ROLES'; readonly reason: string }
   | { readonly code: 'DAEMON_WRONG_RULE'; readonly setting: string; readonly given?: string | undefined }
   | { readonly code: 'DAEMON_HARD_MASK' }
+  | { readonly code: 'DAEMON_EQUAL_WEIGHTS'; readonly protocol: string }
+  | { readonly code: 'DAEMON_PLAIN_MDA'; readonly reason: string; readonly remedy: string }
   | {
       readonly code: 'DAEMON_FEW_ROUNDS'
       readonly rounds: number
@@ -53,6 +55,10 @@ export const swarmSentences: Sentences<SwarmProblem> = {
       : `This swarm aggregates by the built-in rule ${printable(setting)}. Leave out --rule, or create a new swarm file with medoid init --rule FILE.`,
   DAEMON_HARD_MASK: () =>
     'The swarm has server momentum and balanced batches, but no soft mask. That helps attackers. Set training.softMask to 4, or agreement.serverOptimiser to none, and start a new run.',
+  DAEMON_EQUAL_WEIGHTS: ({ protocol }) =>
+    `Under the protocol ${protocol}, a member with more samples gets no more weight: all count equally. If sites of different sizes must count by size, use the default protocol.`,
+  DAEMON_PLAIN_MDA: ({ reason, remedy }) =>
+    `The swarm uses mda without normalise, because ${reason}. On non-IID data, one attacker can then ruin the model. ${remedy}.`,
   DAEMON_FEW_ROUNDS: ({ rounds, bits, maxExactParameters }) =>
     `The run ends after round ${rounds}, and its updates are quantised (bits=${bits}), so a small change beside a large one can be lost. Train for more rounds${bits < 8 ? ', or set bits=8 in agreement.protocol' : ''}. In edition 2, a model of up to ${maxExactParameters} parameters is sent exactly.`,
 }

@@ -30,9 +30,15 @@ export function idleSettingWarnings(
 }
 
 /** These settings depend on the others in the same way with a built-in model as with a script. */
-const waitLimits = ['synchrony.roundLimitMs', 'synchrony.minMbitPerSecond']
+const ofAnyModel = ['agreement.halvings', 'synchrony.roundLimitMs', 'synchrony.minMbitPerSecond']
 
 /** Returns the part of `idleSettingWarnings` that also holds without a script. */
 export function idleLimitWarnings(swarm: ResolvedSwarm): CodedError[] {
-  return idleSettingWarnings(swarm, (names) => waitLimits.includes(names.join('.')))
+  return idleSettingWarnings(swarm, (names) => ofAnyModel.includes(names.join('.')))
+}
+
+/** Returns a warning if the protocol weighs no member by its size. Only the default protocol can. */
+export function equalWeightsWarning({ protocol }: ResolvedSwarm): CodedError | undefined {
+  if (protocol.localSteps !== undefined) return undefined
+  return swarmError({ code: 'DAEMON_EQUAL_WEIGHTS', protocol: protocol.text })
 }

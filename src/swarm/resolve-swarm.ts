@@ -17,6 +17,7 @@ import { resolvePlan } from '../settings/agreement.ts'
 import { findCommitmentProblem } from '../settings/defences.ts'
 import { withoutDefaultEdition } from '../settings/edition.ts'
 import { type ModelName, modelNames } from '../settings/training.ts'
+import type { CodedError } from '../util/coded-error.ts'
 import { firstProblem } from '../util/settings-table.ts'
 import { checkTables } from './choose-tables.ts'
 import { swarmError } from './errors.ts'
@@ -60,6 +61,8 @@ export interface ResolvedSwarm {
   readonly keepsJointReading?: boolean
   /** The earliest release whose members must be able to join. The founder then signs the settings as that release did. */
   readonly oldestMember?: 'f7370257' | 'c2db4067' | undefined
+  /** The warning for a founder whose oldest member has cost the swarm a part of its rule. It is not signed. */
+  readonly weakenedRule?: CodedError
   /** Whether the founder's model file marks tensors as buffers or constants that the release f7370257 would train. */
   readonly hasTensorRoles?: boolean
   /** Whether this member's script has been given the swarm's first model. It is not signed. */

@@ -46,6 +46,7 @@ import { defenceDefaults } from './defaults/defences.ts'
 import { type GivenValue, givenIn } from './defaults/given-value.ts'
 import { kardamDefaults } from './defaults/kardam-defaults.ts'
 import { learnDefaults } from './defaults/learn-defaults.ts'
+import { learnDefences, plainMdaWarning } from './defaults/learn-defences.ts'
 import { defaultRounds, localStepsTraining, untunedTraining } from './defaults/local-steps-training.ts'
 import { absenceDefaults, derivedF } from './defaults/membership.ts'
 import { ownDataDefaults } from './defaults/own-data.ts'
@@ -184,7 +185,9 @@ export async function init({ file, set, ...flags }: InitFlags, print: (line: str
     )
   const isForScript = flags.script || continuesScript
   const idle = isForScript ? statedIdleWarnings(swarm, assignments) : idleLimitWarnings(swarm)
-  for (const { message } of idle) print(`warning      ${message}`)
+  const plainMda = flags.learn && plainMdaWarning(swarm, assignments)
+  for (const { message } of plainMda ? [...idle, plainMda] : idle) print(`warning      ${message}`)
+  if (flags.learn) print('note         under LEARN all members count equally, however many samples they have')
   for (const note of fedAdamNote(swarm)) print(`note         ${note}`)
   if (!isForScript) for (const note of optimiserNote(settings.training)) print(`note         ${note}`)
   if (earlier?.tables !== undefined && settings.lookupTables === 'auto')
@@ -241,8 +244,10 @@ export function withLearnDefaults(
   assignments: readonly string[],
   { learn, script }: Pick<InitFlags, 'learn' | 'script'>,
 ): string[] {
-  const defaults = learn === undefined ? [] : learnDefaults(learn, assignments, { isForScript: script })
-  return [...defaults, ...assignments]
+  if (learn === undefined) return [...assignments]
+  const defaults = learnDefaults(learn, assignments, { isForScript: script })
+  const draft = newSwarm([...defaults, ...assignments])
+  return [...defaults, ...learnDefences(learn, draft, assignments, { isForScript: script }), ...assignments]
 }
 
 /** Returns the warnings about the assignments that have no effect on a script. */

@@ -11,15 +11,17 @@ import { type InitFlags, init, newSwarm, withLearnDefaults } from '../../../src/
 import { initStudy } from '../../../src/commands/swarm/init-study.ts'
 import { requireGuarantee } from '../../../src/daemon/start/preflight.ts'
 import { readOrCreateIdentity } from '../../../src/peer/identity.ts'
-import { idleSettingWarnings } from '../../../src/swarm/idle-settings.ts'
+import { unknownTo } from '../../../src/swarm/features.ts'
+import { equalWeightsWarning, idleSettingWarnings } from '../../../src/swarm/idle-settings.ts'
 import { readSwarmFile } from '../../../src/swarm/swarm-file.ts'
+import { type Release, releases } from '../../../src/util/settings-table.ts'
 import { makeTemporaryDirectory } from '../../../src/util/temporary-directory.ts'
 
-async function written(flags: Partial<InitFlags>) {
+async function written(flags: Partial<InitFlags>, print = (_: string) => {}, oldestMember?: Release) {
   await using directory = await makeTemporaryDirectory('medoid-learn-')
   const file = join(directory.path, 'swarm.yaml')
-  await init({ file, data: directory.path, set: [], ...flags }, () => {})
-  return await readSwarmFile(file)
+  await init({ file, data: directory.path, set: [], ...flags }, print)
+  return await readSwarmFile(file, oldestMember)
 }
 
 test('each rule gets the fewest members for which it is proven', async () => {
@@ -38,9 +40,85 @@ test('each rule gets the fewest members for which it is proven', async () => {
       const swarm = await written({ learn, set, script })
       const { n, f, agreement } = swarm.settings
       assert.deepEqual([n, f, agreement.modelRule], expected)
-      assert.deepEqual([agreement.protocol, agreement.rule], ['learn', learn])
+      assert.equal(agreement.protocol, 'learn')
+      assert.ok(agreement.rule.split('>').includes(learn), agreement.rule)
       assert.equal(requireGuarantee(swarm, false).standing, 'proven')
     }
+})
+
+async function printedBy(flags: Partial<InitFlags>): Promise<string> {
+  const lines: string[] = []
+  await written(flags, (line) => lines.push(line))
+  return lines.join('\n')
+}
+
+test('each choice gets the defences that suit its model', async () => {
+  const cases: readonly [Partial<InitFlags>, string, number | undefined][] = [
+    [{ learn: 'mda' }, 'normalise>mda', 2],
+    [{ learn: 'median' }, 'median', 4],
+    [{ learn: 'mda', script: true }, 'normalise>mda>clamp', undefined],
+    [{ learn: 'mda', set: ['training.optimiser.kind=adam'] }, 'normalise>mda>clamp', 2],
+    [
+      { learn: 'mda', set: ['task.data=own', 'model=table', 'data.predict=number'] },
+      'normalise>mda',
+      undefined,
+    ],
+    [{ learn: 'mda', set: ['f=0'] }, 'mda', 2],
+    [{ learn: 'mda', set: ['agreement.rule=mda', 'training.softMask=1'] }, 'mda', 1],
+  ]
+  for (const [flags, rule, softMask] of cases) {
+    const { agreement, training, synchrony, f } = (await written(flags)).settings
+    assert.deepEqual([agreement.rule, training.softMask], [rule, softMask])
+    assert.equal(synchrony.waitForSlow, f > 0 || undefined)
+    assert.doesNotMatch(await printedBy(flags), /^warning/m)
+  }
+})
+
+test('several exchanges of gradients, or a named edition, keep plain MDA with a warning', async () => {
+  const causes = [
+    'agreement.profile=proven',
+    'agreement.profile=garfield',
+    'edition=1',
+    'edition=2',
+    'edition=3',
+  ]
+  for (const cause of causes) {
+    const flags = { learn: 'mda', set: [cause] } as const
+    const swarm = await written(flags)
+    assert.equal(swarm.plan.rule.text, 'mda')
+    assert.equal(swarm.settings.training.softMask, cause.startsWith('edition') ? undefined : 2)
+    assert.equal(requireGuarantee(swarm, false).standing, 'proven')
+    assert.match(await printedBy(flags), /^warning +DAEMON_PLAIN_MDA/m)
+  }
+})
+
+test('--oldest-member admits every release, and says what that costs', async () => {
+  for (const script of [false, true]) {
+    assert.match(unknownTo('0.8.0', (await written({ learn: 'mda', script })).settings) ?? '', /normalise/)
+    for (const release of releases.filter((one) => one >= '0.2.0' && one <= '0.8.0')) {
+      const swarm = await written({ learn: 'mda', script }, undefined, release)
+      assert.equal(swarm.plan.rule.text, script ? 'mda>clamp' : 'mda')
+      assert.match(swarm.weakenedRule?.message ?? '', /^DAEMON_PLAIN_MDA/)
+    }
+  }
+  const median = await written({ learn: 'median' }, undefined, '0.8.0')
+  assert.deepEqual([median.settings.training.softMask, median.weakenedRule], [4, undefined])
+  await assert.rejects(
+    written({ learn: 'mda', set: ['agreement.rule=normalise>geomed'] }, undefined, '0.8.0'),
+    /SWARM_BAD_VALUE.*does not know the rule normalise>geomed/,
+  )
+})
+
+test('init says what is proven, and what LEARN ignores', async () => {
+  const printed = await printedBy({ learn: 'mda', set: ['agreement.halvings=2'] })
+  assert.match(
+    printed,
+    /^proof +n = 5, f = 1: honest models provably stay together\. .* learn .* not proven$/m,
+  )
+  assert.match(printed, /^note .*count equally, however many samples/m)
+  assert.match(printed, /^warning +SWARM_NO_EFFECT: agreement.halvings has no effect/m)
+  assert.match(equalWeightsWarning(await written({ learn: 'mda' }))?.message ?? '', /samples/)
+  assert.equal(equalWeightsWarning(await written({})), undefined)
 })
 
 test('a script gets as many rounds as by default, and no setting that it ignores', async () => {

@@ -1,4 +1,4 @@
-/** The settings of `medoid init --learn` and `medoid demo --learn`. bench/learn.ts measures them. */
+/** The settings of `medoid init --learn` and `medoid demo --learn`. learn-defences.ts hardens them. */
 
 import type { ModelName } from '../../../settings/training.ts'
 import { resolveOwnSwarm } from '../../../swarm/swarm-file.ts'
