@@ -24,6 +24,7 @@ async function folderOf(t: TestContext): Promise<string> {
 /** The score of a run is `scores['METHOD ATTACK']`, plus a hundredth of the seed. The attacker of `zero` has a warning. */
 function taskWith(scores: Readonly<Record<string, number>>, defaults = {}): Task {
   return {
+    honestSites: 3,
     settings: ({ label }) => ({ label, ...(label === 'default' && defaults) }),
     async run({ method, seed, attack }) {
       const name = attack?.name ?? 'none'

@@ -50,3 +50,15 @@ export function scriptLearner(
     async close() {},
   }
 }
+
+/** A script as LEARN sees it: its gradient is the received model minus the trained one. */
+export function differenceLearner(...[first, size, train]: Parameters<typeof scriptLearner>): Learner {
+  const learner = scriptLearner(first, size, train)
+  const modelMinus = async (vector: Float32Array) =>
+    (await learner.parameters()).map((value, k) => value - (vector[k] as number))
+  return {
+    ...learner,
+    gradient: async () => modelMinus(await train(await learner.parameters())),
+    apply: async (direction) => learner.load(await modelMinus(direction)),
+  }
+}

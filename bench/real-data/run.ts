@@ -36,6 +36,17 @@ export const meanBySize: ReadyRule = {
   aggregate: (vectors, _, extra) => lenient.aggregate(vectors, 0, extra),
 }
 
+/** The mean by size of all vectors but the one at `position`. */
+export function meanBySizeWithout(position: number): ReadyRule {
+  const without = <T>(items: readonly T[]) => items.filter((_, i) => i !== position)
+  return {
+    ...meanBySize,
+    text: `fedavg without site ${position}`,
+    aggregate: (vectors, f, extra) =>
+      meanBySize.aggregate(without(vectors), f, { sizes: extra?.sizes && without(extra.sizes) }),
+  }
+}
+
 /** Returns the simulator's settings for a run. */
 function armOf({ task, set, seed, attack, isFedAvg }: RealRun): ArmSettings {
   const written = initScenario(['task.data=own', ...set])

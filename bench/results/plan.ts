@@ -13,12 +13,18 @@ export interface PlannedRun extends Case {
 
 /** No default was chosen with these seeds. Whoever tunes one must use others. */
 const fiveSeeds = [101, 102, 103, 104, 105]
+const tenSeeds = [...fiveSeeds, 106, 107, 108, 109, 110]
 const threeSeeds = fiveSeeds.slice(0, 3)
 
 /** Without `view=swarm`, the attacker keeps an honest model under FedAvg, which pulls the others back. */
 export const signFlip = 'sign-flip:scale=10,view=swarm'
 export const margin = 'margin:claim=huge,samples=all'
 export const ascent = 'ascent:claim=huge,samples=all'
+export const bestResponse = 'best-response:samples=all'
+export const splitting = `${bestResponse},split=0.4`
+export const fewCoordinates = `${bestResponse},coordinates=30,steady=0.9`
+/** Looking ahead would give BatchNorm negative variances, and the attacker no gradient. */
+export const withoutLookingAhead = `${bestResponse},ahead=0`
 export const twins = 'margin:claim=huge,samples=twins'
 export const trueSizes = 'margin:samples=all'
 export const lowStatistics = `${margin},buffers=low`
@@ -37,6 +43,9 @@ export const withBalancedBatches = (method: string): string => `${method} traini
  */
 export const predicted = (method: string): string => `${method} agreement.commitReveal=false`
 
+/** A named edition keeps `init --learn` from adding its defences. */
+export const undefended = (method: string): string => `${method} edition=3`
+
 /** Whether the journal keeps the learning curve of a run. */
 export const isPlotted = ({ task, attack }: Case): boolean => task === 'five-sites' && attack === signFlip
 
@@ -47,13 +56,17 @@ function runs(task: string, methods: string[], attacks: string[], seeds = fiveSe
 }
 
 const both = ['fedavg', 'default']
+const learn = ['learn-mda', 'learn-median']
+const lowIds = 'learn-mda-low-ids'
 
 export const freshRuns: readonly PlannedRun[] = [
   // The README's table and limits.
-  ...runs('five-sites', [...both, 'median', 'learn-mda'], ['none', signFlip]),
+  ...runs('five-sites', [...both, 'median', ...learn], ['none', signFlip]),
   ...runs('five-sites', ['default', 'median'].map(predicted), [margin, ascent]),
-  ...runs('five-sites', ['learn-mda', 'fedavg'], [margin]),
-  ...runs('five-sites', ['left-out'], ['none']),
+  ...runs('five-sites', [...learn, 'fedavg'], [margin]),
+  ...runs('five-sites', [...learn, lowIds, predicted('default'), predicted('median')], [bestResponse]),
+  ...runs('five-sites', [lowIds], [splitting]),
+  ...runs('five-sites', ['left-out', 'reference'], ['none']),
   ...runs('sizes', [...both, ...both.map(withBalancedBatches)], ['none']),
   ...runs('sizes-script', both, ['none']),
   ...runs('sizes-script-balanced', both, ['none']),
@@ -75,8 +88,9 @@ export const freshRuns: readonly PlannedRun[] = [
   ...runs('satellite-frozen-balanced', ['default'], [margin], threeSeeds),
   ...runs('movielens', [...both, 'default lookupTables=none'], ['none'], threeSeeds),
   ...runs('movielens', ['default'], ['constant:claim=huge,view=swarm'], threeSeeds),
-  ...runs('five-mild', ['learn-mda', predicted('default')], [margin], threeSeeds),
-  ...runs('five-mild', ['learn-mda', 'default'], ['none'], threeSeeds),
+  ...runs('five-mild', [predicted('default')], [margin], threeSeeds),
+  ...runs('five-mild', [lowIds], [bestResponse], threeSeeds),
+  ...runs('five-mild', ['default'], ['none'], threeSeeds),
   ...runs('five-sites', ['default', 'median'], [margin]),
   ...runs('five-sites', ['default', 'median'], [twins]),
   ...runs('five-sites', [predicted('default')], [trueSizes]),
@@ -102,4 +116,39 @@ export const worseRuns: readonly PlannedRun[] = [
   ...runs('sizes', both, ['none'], [11, 12, 13, 14, 15, 16]),
 ]
 
-export const plan: readonly PlannedRun[] = [...freshRuns, ...worseRuns]
+/** Returns FedAvg, and both choices of `--learn` with and without their defences. */
+function learnComparison(task: string, attack: string, seeds: number[], attackedMda = lowIds): PlannedRun[] {
+  const withUndefended = (methods: string[]) => [...methods, ...methods.map(undefended)]
+  return [
+    ...runs(task, ['fedavg', ...withUndefended(learn)], ['none'], seeds),
+    ...runs(task, withUndefended([attackedMda, 'learn-median']), [attack], seeds),
+  ]
+}
+
+const oneSeed = fiveSeeds.slice(0, 1)
+
+/** LEARN's settings were chosen on `five-sites`, `five-scripts` and `words`. The other tasks played no part. */
+export const learnRuns: readonly PlannedRun[] = [
+  ...runs('five-sites', ['fedavg', 'reference', ...learn, ...learn.map(undefended)], ['none'], tenSeeds),
+  ...runs('five-sites', [...learn, lowIds, undefended('learn-median')], [bestResponse], tenSeeds),
+  ...runs('five-sites', [...learn, undefended('learn-mda')], [margin], tenSeeds),
+  ...runs('five-sites', [lowIds], [splitting], tenSeeds),
+  ...learnComparison('hospitals', bestResponse, threeSeeds),
+  ...learnComparison('nine-sites', bestResponse, threeSeeds),
+  ...learnComparison('landmine', bestResponse, threeSeeds, 'learn-mda'),
+  ...learnComparison('five-scripts', withoutLookingAhead, threeSeeds, 'learn-mda'),
+  ...['hospitals', 'nine-sites', 'five-scripts'].flatMap((task) =>
+    runs(task, ['reference'], ['none'], threeSeeds),
+  ),
+  // The reference would take a run for each of 24 honest sites, none of which is missed much.
+  ...runs('landmine', ['left-out'], ['none'], threeSeeds),
+  ...learnComparison('fashion', bestResponse, oneSeed),
+  ...runs('fashion', ['reference'], ['none'], oneSeed),
+  ...runs('fashion', [lowIds], [fewCoordinates], oneSeed),
+]
+
+const everyRun = [...freshRuns, ...learnRuns, ...worseRuns]
+
+export const plan: readonly PlannedRun[] = [
+  ...new Map(everyRun.map((run) => [JSON.stringify(run), run])).values(),
+]

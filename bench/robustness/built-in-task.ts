@@ -3,14 +3,14 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { Attack } from '../../src/attack/parse-attack.ts'
-import { withLearnDefaults } from '../../src/commands/swarm/init.ts'
 import { defineScenario, initScenario, runArm, type ScenarioInput } from '../../src/lab.ts'
 import type { Evaluation } from '../../src/model/learner.ts'
 import { parseProtocol } from '../../src/protocols/protocol-table.ts'
 import { asksForCommitments } from '../../src/settings/defences.ts'
-import { meanBySize, overSamples } from '../real-data/run.ts'
+import { meanBySize, meanBySizeWithout, overSamples } from '../real-data/run.ts'
 import { digestOf } from './journal.ts'
-import { changeSettings, type Method, withExplicitOptimiser } from './methods.ts'
+import { withAttackersFirst, withLowIds } from './low-ids.ts'
+import { assignmentsOf, changeSettings, type Method, parseMethod, withExplicitOptimiser } from './methods.ts'
 import { RoundRecorder } from './round-recorder.ts'
 import type { Outcome, Run, Task } from './task.ts'
 
@@ -46,9 +46,14 @@ export class BuiltInTask implements Task {
     this.#options = options
   }
 
+  get honestSites(): number {
+    const { n, byzantine } = this.settings(parseMethod('default'))
+    return n - byzantine
+  }
+
   settings(method: Method) {
     const { set, split, speeds, network, offline } = this.#options
-    const assignments = withLearnDefaults(['task.data=own', ...set, ...method.set], { learn: method.learn })
+    const assignments = assignmentsOf(method, ['task.data=own', ...set])
     const written = withExplicitOptimiser(initScenario(assignments))
     const { n, f } = written
     const swarm = {
@@ -65,6 +70,13 @@ export class BuiltInTask implements Task {
       // Without `workMs`, those sites would finish their first round at the moment of the crash.
       return { ...swarm, f, agreement, workMs: 1 }
     }
+    // With equal latencies, an attacker's own message arrives before the copies that others forward.
+    if (method.hasLowAttackerIds)
+      return {
+        ...swarm,
+        agreement: withAttackersFirst(swarm.agreement),
+        network: { latency: 'constant' as const },
+      }
     if (method.sites === 'all') return { ...swarm, ...(asksForCommitments(swarm) && speeds) }
     // The pooled model takes as many steps as all sites together.
     const local = n * Number(parseProtocol(swarm.agreement.protocol).localSteps)
@@ -74,7 +86,7 @@ export class BuiltInTask implements Task {
     return { ...swarm, agreement, ...pool }
   }
 
-  async run({ method, seed, attack, records }: Run, data: string): Promise<Outcome> {
+  async run({ method, seed, attack, ignoredSite, records }: Run, data: string): Promise<Outcome> {
     const { split, offline = 0, extendAttack = (plain: Attack) => plain } = this.#options
     const settings = this.settings(method)
     const honest = settings.n - settings.byzantine
@@ -86,9 +98,13 @@ export class BuiltInTask implements Task {
     const measured = split === undefined ? honest : 1
     const [arm] = defineScenario({
       ...settings,
+      ...(ignoredSite !== undefined && {
+        agreement: { ...settings.agreement, rule: meanBySizeWithout(ignoredSite) },
+      }),
       name: 'robustness',
       task: { ...settings.task, ...(await this.#prepare(data, method.sites === 'pooled')) },
-      attack: attack === undefined ? 'none' : extendAttack(attack),
+      attack:
+        attack === undefined ? 'none' : extendAttack(method.hasLowAttackerIds ? withLowIds(attack) : attack),
       crashes: absent.map((site) => ({ members: [site], atMs: 0 })),
       seed,
       evaluation: {

@@ -3,7 +3,7 @@ import { type Attack, parseAttack } from '../../src/attack/parse-attack.ts'
 import { isScriptPath, readScriptFile } from '../../src/settings/script-file.ts'
 import { digestOf, type Finished, type Journal, type RunKey } from './journal.ts'
 import type { Method } from './methods.ts'
-import type { Run, Task } from './task.ts'
+import type { Outcome, Run, Task } from './task.ts'
 
 export interface Selection {
   readonly tasks: ReadonlyMap<string, Task>
@@ -49,9 +49,23 @@ export async function measure(campaign: Campaign, journal: Journal): Promise<voi
 
 export async function runTimed(task: Task, run: Run, data: string) {
   const before = process.cpuUsage()
-  const { scriptSeconds = 0, ...outcome } = await task.run(run, data)
+  const { scriptSeconds = 0, ...outcome } = await (run.method.lacksHonestSite
+    ? runWithoutEachSite(task, run, data)
+    : task.run(run, data))
   const { user, system } = process.cpuUsage(before)
   return { cpuSeconds: Number(((user + system) / 1e6 + scriptSeconds).toFixed(1)), ...outcome }
+}
+
+/** Returns the worst outcome, with the CPU time of all. */
+async function runWithoutEachSite(task: Task, run: Run, data: string): Promise<Outcome> {
+  const outcomes: Outcome[] = []
+  for (let ignoredSite = 0; ignoredSite < task.honestSites; ignoredSite++) {
+    const outcome = await task.run({ ...run, ignoredSite }, data)
+    if (outcome.score === null) throw new Error(`The run without site ${ignoredSite} ${outcome.failure}`)
+    outcomes.push(outcome)
+  }
+  const worst = outcomes.reduce((one, other) => (Number(other.score) < Number(one.score) ? other : one))
+  return { ...worst, scriptSeconds: outcomes.reduce((sum, { scriptSeconds = 0 }) => sum + scriptSeconds, 0) }
 }
 
 interface LoadedAttack {

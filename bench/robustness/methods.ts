@@ -1,6 +1,7 @@
 /** The methods that are compared. Each is a change to the settings that `medoid init` writes for a task. */
 import type { LearnRule } from '../../src/commands/shared/choices.ts'
 import { applyAssignments } from '../../src/commands/shared/options.ts'
+import { withLearnDefaults } from '../../src/commands/swarm/init.ts'
 import { parseServerOptimiser } from '../../src/protocols/parse-optimiser.ts'
 import { chosenOptimiser, type DefenceSettings } from '../../src/settings/defences.ts'
 
@@ -17,6 +18,10 @@ export interface Method {
   readonly without: readonly string[]
   /** `honest`: the sites that attack in other runs stay away. `pooled`: one model trains on the data of all sites. */
   readonly sites: 'all' | 'honest' | 'pooled'
+  /** Whether one honest site is left out too. The method then runs without each in turn, and the worst result counts. */
+  readonly lacksHonestSite?: true
+  /** Whether the attackers have the lowest peer ids, and so win MDA's ties (low-ids.ts). Built-in models only. */
+  readonly hasLowAttackerIds?: true
   /** robustness.ts attacks no baseline. */
   readonly isBaseline: boolean
 }
@@ -42,6 +47,8 @@ const otherRules = ['median', 'trmean', 'krum', 'mda', 'nnm>trmean']
 const methods: Readonly<Record<string, Omit<Method, 'label' | 'set'>>> = {
   fedavg: fedAvg,
   'left-out': { ...fedAvg, sites: 'honest' },
+  // No rule can tell an attacker that contradicts one site from that site itself.
+  reference: { ...fedAvg, sites: 'honest', lacksHonestSite: true },
   'fedavg-optimised': { ...fedAvg, without: waiting },
   pooled: { ...fedAvg, sites: 'pooled' },
   'rule-only': {
@@ -51,6 +58,8 @@ const methods: Readonly<Record<string, Omit<Method, 'label' | 'set'>>> = {
   },
   default: defaults,
   'learn-mda': { ...defaults, learn: 'mda' },
+  'learn-mda-low-ids': { ...defaults, learn: 'mda', hasLowAttackerIds: true },
+  'learn-median': { ...defaults, learn: 'median' },
   ...Object.fromEntries(
     otherRules.map((rule) => [rule, { ...defaults, overrides: [`agreement.rule=${rule}`] }]),
   ),
@@ -65,6 +74,16 @@ export function parseMethod(text: string, common: readonly string[] = []): Metho
   if (!Object.hasOwn(methods, name))
     throw new Error(`There is no method "${name}". Choose from ${Object.keys(methods).join(', ')}.`)
   return { ...(methods[name] as Method), label: [name, ...own].join(' '), set: [...common, ...own] }
+}
+
+/**
+ * Returns the values of `--set` for a method on a task. LEARN also runs on a task with fewer sites than its rule is
+ * proven for, which `init` refuses.
+ */
+export function assignmentsOf({ learn, set }: Method, ofTask: readonly string[], script = false): string[] {
+  const given = [...ofTask, ...set]
+  const unsized = given.filter((text) => !text.startsWith('n='))
+  return [...withLearnDefaults(unsized, { learn, script }), ...given]
 }
 
 /**

@@ -8,9 +8,15 @@ import type { Layout } from '../../src/model/flatten.ts'
 import { type Learner, type ProbeOptions, probedSamples, wrapLearner } from '../../src/model/learner.ts'
 import { resolveSwarm } from '../../src/swarm/resolve-swarm.ts'
 import { isCodedError } from '../../src/util/coded-error.ts'
-import { newScriptSwarm, type ScriptShape, scriptLearner, withScriptTables } from '../fedavg/script-swarm.ts'
+import {
+  differenceLearner,
+  newScriptSwarm,
+  type ScriptShape,
+  scriptLearner,
+  withScriptTables,
+} from '../fedavg/script-swarm.ts'
 import { digestOf } from './journal.ts'
-import { changeSettings, type Method, withExplicitOptimiser } from './methods.ts'
+import { assignmentsOf, changeSettings, type Method, withExplicitOptimiser } from './methods.ts'
 import { PythonSites } from './python-sites.ts'
 import { RoundRecorder } from './round-recorder.ts'
 import type { Outcome, Run, Task } from './task.ts'
@@ -48,17 +54,22 @@ export class ScriptTask implements Task {
     this.#options = options
   }
 
+  get honestSites(): number {
+    return this.#options.n - this.#options.f
+  }
+
   /** Only Python knows the model's shape. It is the same in all runs, so any shape can stand for it here. */
   settings(method: Method, shape: ScriptShape = { dimension: 1, buffers: 0 }) {
-    if (method.learn) throw new Error(`The method ${method.label} needs a task with a built-in model.`)
+    if (method.hasLowAttackerIds)
+      throw new Error(`The method ${method.label} needs a task with a built-in model.`)
     const { n, f, derivesF, rounds } = this.#options
     const set = [`n=${n}`, ...(derivesF ? [] : [`f=${f}`]), `training.steps=${rounds}`]
-    const written = newScriptSwarm([...set, ...method.set], shape)
-    const members = { all: n, honest: n - f, pooled: 1 }[method.sites]
+    const written = newScriptSwarm(assignmentsOf(method, set, true), shape)
+    const members = { all: n, honest: n - f - (method.lacksHonestSite ? 1 : 0), pooled: 1 }[method.sites]
     return { ...changeSettings(withExplicitOptimiser(written.settings), method), n: members }
   }
 
-  async run({ method, seed, attack, records }: Run, data: string): Promise<Outcome> {
+  async run({ method, seed, attack, ignoredSite, records }: Run, data: string): Promise<Outcome> {
     const { module, folder, n, f, balanced = false, frozenAfter, scoredEvery = 2 } = this.#options
     if (attack?.poison) throw new Error(`${attack.text} changes the data, which only Python has.`)
     this.#python ??= new PythonSites(module, join(data, folder))
@@ -76,7 +87,14 @@ export class ScriptTask implements Task {
     const { sizes, layout, tables, buffers } = fields
     const written = resolveSwarm(this.settings(method, { dimension: first.length, buffers }))
     const swarm = withScriptTables(written, tables)
-    const learners = sizes.map((size, site) => siteLearner(python, site, size, first))
+    const createLearner = method.learn ? differenceLearner : scriptLearner
+    const learners = sizes
+      .map((size, site) => {
+        const train = async (model: Float32Array) =>
+          (await python.call({ call: 'train', site }, model)).vector
+        return wrapLearner(createLearner(first, size, train), { probe: probeOf(python, [site]) })
+      })
+      .filter((_, site) => site !== ignoredSite)
     const curve: [number, number][] = []
     const measure = async (round: number, model: Float32Array | undefined) => {
       const { fields } = await python.call<{ score: number }>({ call: 'score' }, model)
@@ -115,11 +133,6 @@ export class ScriptTask implements Task {
     await this.#python?.close()
     this.#python = undefined
   }
-}
-
-function siteLearner(python: PythonSites, site: number, size: number, first: Float32Array): Learner {
-  const train = async (model: Float32Array) => (await python.call({ call: 'train', site }, model)).vector
-  return wrapLearner(scriptLearner(first, size, train), { probe: probeOf(python, [site]) })
 }
 
 /** Returns a probe on the joint training samples of some sites. */

@@ -9,6 +9,8 @@ export interface Run {
   readonly seed: number
   /** The attack of the last f sites. */
   readonly attack: Attack | undefined
+  /** For a method that lacks an honest site: that site. Its updates do not count. */
+  readonly ignoredSite?: number
   /** What to measure during the run. It costs time, and changes no result. */
   readonly records: { readonly curve: boolean; readonly rounds: boolean }
 }
@@ -41,6 +43,8 @@ export interface Outcome {
 }
 
 export interface Task {
+  /** The number of sites that never attack. */
+  readonly honestSites: number
   /** Returns everything besides the seed and the attack that decides a run, without reading any data. */
   settings(method: Method): unknown
   /** @param data the folder that has a folder for each data set */

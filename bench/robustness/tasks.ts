@@ -44,6 +44,7 @@ const likeScript = ['training.steps=20', 'training.learningRate.rate=0.5', 'trai
 const smallTasks = {
   'five-sites': small(['n=5', 'f=1'], dirichlet(0.1)),
   'five-mild': small(['n=5', 'f=1'], dirichlet(0.5)),
+  'nine-sites': small(['n=9', 'f=2'], dirichlet(0.1)),
   'seven-sites': small(seven, dirichlet(0.1)),
   'mild-skew': small(seven, dirichlet(0.5)),
   'slow-site': small(seven, {
@@ -133,6 +134,7 @@ export const tasks: Readonly<Record<string, Task>> = {
   ...withFreezing('satellite', { module: 'satellite', folder: 'satellite', n: 7, f: 2, rounds: 20 }),
   ...withBothLosses('sizes-script', { ...smallImages, module: 'sizes', n: 4, f: 1 }),
   ...withFreezing('clothes', { ...smallImages, module: 'clothes' }),
+  'five-scripts': new ScriptTask({ ...smallImages, module: 'clothes', n: 5, f: 1 }),
   ...withFreezing('resnet', { ...smallImages, module: 'resnet' }),
   'resnet-frozen-0': new ScriptTask({ ...smallImages, module: 'resnet', frozenAfter: 0 }),
   'resnet-long-frozen': new ScriptTask({ ...smallImages, module: 'resnet', rounds: 40, frozenAfter: 10 }),
