@@ -26,12 +26,12 @@ function withoutLaterDefaults(release: Release, settings: SwarmSettings): SwarmS
   return inFirstEdition(release === '0.4.0' ? earlier : withoutTableKeyword(earlier))
 }
 
-/** Returns the settings without the `normalise` of `medoid init --learn mda`, if they have it and `release` lacks it. */
+/** Returns the settings without the pre-aggregators of `medoid init --learn mda`, if `release` lacks `normalise`. */
 function withPlainMda(
   release: Release,
   { settings, protocol, plan }: ResolvedSwarm,
 ): SwarmSettings | undefined {
-  const [, plain] = /^normalise>(mda(?:>clamp)?)$/.exec(plan.rule.text) ?? []
+  const [, plain] = /^normalise>nnm>(mda(?:>clamp)?)$/.exec(plan.rule.text) ?? []
   if (plain === undefined || !protocol.hasProfiles || !isBefore(release, '0.9.0')) return undefined
   return { ...settings, agreement: { ...settings.agreement, rule: release === '0.1.0' ? 'mda' : plain } }
 }

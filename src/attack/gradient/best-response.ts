@@ -2,8 +2,8 @@
  * The attack `best-response`, which is made for LEARN's rules. It takes its direction as `margin` does, and sends the
  * candidate that moves the swarm's actual rule furthest that way:
  *
- * - the best vector that a search finds against `mda`, and against `normalise>mda` (span-search.ts). The latter comes
- *   both tiny and huge, because its norm decides which honest norm is the median;
+ * - the best vector that a search finds against `mda`, and against its forms with `normalise` (span-search.ts). These
+ *   come both tiny and huge, because the norm decides which honest norm is the median;
  * - a vector that lies beyond all honest values in each coordinate. No vector moves a median or a trimmed mean further.
  */
 import { parseRule } from '../../gar/pipeline.ts'
@@ -42,7 +42,9 @@ const extremeScale = 1000
 export class BestResponse implements Search {
   readonly #options: BestResponseOptions
   readonly #againstMda = new SpanSearch(parseRule('mda'), [0.3, 1])
-  readonly #againstNormalised = new SpanSearch(parseRule('normalise>mda'), [extremeScale, 1 / extremeScale])
+  readonly #againstNormalised = ['normalise>mda', 'normalise>nnm>mda'].map(
+    (rule) => new SpanSearch(parseRule(rule), [extremeScale, 1 / extremeScale]),
+  )
 
   constructor(options: BestResponseOptions) {
     this.#options = options
@@ -108,8 +110,8 @@ export class BestResponse implements Search {
     if (honest.length > attackers) {
       const span = new Span(honest, direction)
       found.push(this.#againstMda.find(span, arrange, random))
-      if (!areModels) {
-        const normalised = this.#againstNormalised.find(span, arrange, random)
+      for (const search of areModels ? [] : this.#againstNormalised) {
+        const normalised = search.find(span, arrange, random)
         found.push(withNorm(normalised, typical * extremeScale), withNorm(normalised, typical / extremeScale))
       }
     }

@@ -10,6 +10,7 @@ const vectorsOf = (...rows: number[][]) => rows.map((row) => Float32Array.from(r
 const normalised = (...rows: number[][]) =>
   parsePreAggregator('normalise')(vectorsOf(...rows), 1).map((row) => [...row])
 const rule = parseRule('normalise>mda')
+const withNnm = parseRule('normalise>nnm>mda')
 const distance = (a: ArrayLike<number>, b: ArrayLike<number>) => Math.sqrt(squaredDistance(a, b))
 
 test('every vector gets the median norm, the lower one among an even number, and zero stays zero', () => {
@@ -48,8 +49,10 @@ test('the result stays within the proven distance of the honest mean', () => {
     const honest = Array.from({ length: n - f }, () => draw(Number(random.below(8) > 0)))
     const forged = Array.from({ length: f }, () => draw(10 ** (random.below(61) - 30)))
     const diameter = Math.max(...honest.flatMap((a) => honest.map((b) => distance(a, b))))
-    const error = distance(rule.aggregate([...forged, ...honest], f), meanVector(honest))
-    const bound = (1 + (6 * f) / (n - f)) * diameter
+    const k = (2 * f) / (n - f)
+    const [tried, constant] = trial % 2 === 0 ? [rule, k] : [withNnm, k + 2 * k * k]
+    const error = distance(tried.aggregate([...forged, ...honest], f), meanVector(honest))
+    const bound = (1 + 3 * constant) * diameter
     assert.ok(error <= bound + 1e-6, `trial ${trial}: ${error} exceeds ${bound}`)
     if (bound > 0) worstShare = Math.max(worstShare, error / bound)
   }

@@ -20,6 +20,7 @@ const repeatsExchanges = ({ plan: { profile, rounds = 1 } }: ResolvedSwarm) =>
 /**
  * Returns the `name=value` assignments that harden `draft`, the swarm of `learnDefaults` and of the user's `set`.
  *
+ * Without NNM, an attacker that wins MDA's ties can choose which honest member is dropped.
  * The clamp costs plain SGD a little accuracy, and gains nothing. Adam and most scripts move all coordinates about
  * equally far, so there an attacker's norm does far more harm in the coordinates that it chooses.
  */
@@ -34,7 +35,7 @@ export function learnDefences(
   const isNormalised = rule === 'mda' && settings.f > 0 && !repeatsExchanges(draft)
   const isClamped = isForScript || settings.training.optimiser.kind !== 'sgd'
   return [
-    ...(isNormalised ? [`agreement.rule=normalise>mda${isClamped ? '>clamp' : ''}`] : []),
+    ...(isNormalised ? [`agreement.rule=normalise>nnm>mda${isClamped ? '>clamp' : ''}`] : []),
     ...(masksClasses(settings) && !isForScript ? [`training.softMask=${softMasks[rule]}`] : []),
     ...(canWaitForSlow(settings) ? ['synchrony.waitForSlow=true'] : []),
   ]
