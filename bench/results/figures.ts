@@ -4,6 +4,8 @@ import { largestLead, lowest, mean, percent, seedsAhead, spread } from './format
 import { type Measurements, valuesOf } from './measurements.ts'
 import {
   ascent,
+  bestResponse,
+  lowIds,
   margin,
   noBackdoor,
   predicted,
@@ -22,6 +24,7 @@ function headline(runs: Measurements): string {
   const methods = {
     'plain averaging (FedAvg)': 'fedavg',
     'LEARN with MDA': 'learn-mda',
+    'LEARN with the median': 'learn-median',
     'default protocol, median': 'median',
     'default protocol and rule': 'default',
   }
@@ -30,7 +33,7 @@ function headline(runs: Measurements): string {
     rows(methods, (method) => [
       spread(runs.of('five-sites', method)),
       spread(runs.of('five-sites', method, signFlip)),
-      spread(runs.worst('five-sites', method, predicted(method))),
+      spread(runs.worst('five-sites', method, method === 'learn-mda' ? lowIds : predicted(method))),
     ]),
   )
 }
@@ -90,6 +93,7 @@ function knowledge(runs: Measurements): string {
       row("`margin`, training on the honest sites' data (`samples=twins`)", rules, twins),
       row('`margin`, with predicted batches', rules.map(predicted), margin),
       row('`ascent`, with predicted batches', rules.map(predicted), ascent),
+      row('`best-response`, with predicted batches', rules.map(predicted), bestResponse),
     ],
   )
 }
@@ -170,8 +174,8 @@ export function quotesOf(runs: Measurements): Record<string, string> {
     leftOut: spread(runs.of('five-sites', 'left-out')),
     medianAhead: seedsAhead(strongest('five-sites', 'median'), strongest('five-sites', 'default')),
     trueSizes: spread(runs.of('five-sites', predicted('default'), trueSizes)),
-    learnMild: spread(runs.of('five-mild', 'learn-mda')),
-    learnMildAttacked: spread(runs.worst('five-mild', 'learn-mda')),
+    reference: spread(runs.of('five-sites', 'reference')),
+    learnMildAttacked: spread(runs.worst('five-mild', lowIds)),
     mildAttacked: spread(strongest('five-mild', 'default')),
     sevenLeftOut: spread(runs.of('seven-sites', 'left-out')),
     withDefences: spread(runs.of('seven-sites', 'default', margin)),

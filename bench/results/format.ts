@@ -21,6 +21,7 @@ export const seedsAhead = (first: Seeds, second: Seeds): string =>
 export function spread(seeds: Seeds, figure?: Figure): string {
   if (seeds.length === 0) return pending
   if (seeds.every(({ result }) => result.notes?.includes('diverged'))) return 'diverges'
+  if (seeds.length === 1) return mean(seeds, figure)
   const values = valuesOf(seeds, figure)
   return `${mean(seeds, figure)} (${fixed(Math.min(...values))}–${fixed(Math.max(...values))})`
 }

@@ -43,6 +43,8 @@ export const withBalancedBatches = (method: string): string => `${method} traini
  */
 export const predicted = (method: string): string => `${method} agreement.commitReveal=false`
 
+export const lowIds = 'learn-mda-low-ids'
+
 /** A named edition keeps `init --learn` from adding its defences. */
 export const undefended = (method: string): string => `${method} edition=3`
 
@@ -57,14 +59,13 @@ function runs(task: string, methods: string[], attacks: string[], seeds = fiveSe
 
 const both = ['fedavg', 'default']
 const learn = ['learn-mda', 'learn-median']
-const lowIds = 'learn-mda-low-ids'
 
 export const freshRuns: readonly PlannedRun[] = [
   // The README's table and limits.
   ...runs('five-sites', [...both, 'median', ...learn], ['none', signFlip]),
   ...runs('five-sites', ['default', 'median'].map(predicted), [margin, ascent]),
   ...runs('five-sites', [...learn, 'fedavg'], [margin]),
-  ...runs('five-sites', [...learn, lowIds, predicted('default'), predicted('median')], [bestResponse]),
+  ...runs('five-sites', ['learn-median', lowIds, predicted('default'), predicted('median')], [bestResponse]),
   ...runs('five-sites', [lowIds], [splitting]),
   ...runs('five-sites', ['left-out', 'reference'], ['none']),
   ...runs('sizes', [...both, ...both.map(withBalancedBatches)], ['none']),
@@ -130,8 +131,8 @@ const oneSeed = fiveSeeds.slice(0, 1)
 /** LEARN's settings were chosen on `five-sites`, `five-scripts` and `words`. The other tasks played no part. */
 export const learnRuns: readonly PlannedRun[] = [
   ...runs('five-sites', ['fedavg', 'reference', ...learn, ...learn.map(undefended)], ['none'], tenSeeds),
-  ...runs('five-sites', [...learn, lowIds, undefended('learn-median')], [bestResponse], tenSeeds),
-  ...runs('five-sites', [...learn, undefended('learn-mda')], [margin], tenSeeds),
+  ...runs('five-sites', [lowIds, 'learn-median', undefended('learn-median')], [bestResponse], tenSeeds),
+  ...runs('five-sites', ['learn-mda', undefended('learn-mda')], [margin], tenSeeds),
   ...runs('five-sites', [lowIds], [splitting], tenSeeds),
   ...learnComparison('hospitals', bestResponse, threeSeeds),
   ...learnComparison('nine-sites', bestResponse, threeSeeds),

@@ -6,10 +6,11 @@
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { quotesOf, quotesOfWorseRuns, tablesOf } from './figures.ts'
+import { learnQuotesOf, learnTablesOf } from './learn-figures.ts'
 import { type Line, readLines, root } from './lines.ts'
 import { Measurements } from './measurements.ts'
 import { drawPicture } from './picture.ts'
-import { worseRuns } from './plan.ts'
+import { learnRuns, worseRuns } from './plan.ts'
 
 export const generatedTable = /(?<=<!-- (\w+): generated -->).*?(?=<!-- \1: end -->)/gs
 /** A figure within a sentence. It must not start a line, which Markdown would then take for HTML. */
@@ -24,8 +25,13 @@ function named(texts: Readonly<Record<string, string>>, name: string): string {
 /** Returns the path of each file that shows the journal, and the content that it must have. */
 export async function publishedFiles(lines: readonly Line[]): Promise<Map<string, string>> {
   const measured = new Measurements(lines)
-  const tables = tablesOf(measured)
-  const quotes = { ...quotesOf(measured), ...quotesOfWorseRuns(new Measurements(lines, worseRuns)) }
+  const underLearn = new Measurements(lines, learnRuns)
+  const tables = { ...tablesOf(measured), ...learnTablesOf(underLearn) }
+  const quotes = {
+    ...quotesOf(measured),
+    ...learnQuotesOf(underLearn),
+    ...quotesOfWorseRuns(new Measurements(lines, worseRuns)),
+  }
   const files = new Map([['docs/pictures/one-attacker.svg', await drawPicture(measured)]])
   for (const path of ['README.md', 'docs/reference/RESULTS.md']) {
     const text = (await readFile(join(root, path), 'utf8'))

@@ -1,0 +1,63 @@
+/** The tables and quoted figures of the section on LEARN in RESULTS.md. */
+import { code, table } from '../../scripts/reference/table.ts'
+import { mean, spread } from './format.ts'
+import type { Measurements } from './measurements.ts'
+import { bestResponse, fewCoordinates, lowIds, margin, splitting, undefended } from './plan.ts'
+
+const tasks = ['five-sites', 'five-scripts', 'hospitals', 'nine-sites', 'landmine', 'fashion']
+
+const header = ['MDA', 'without its defences', 'median', 'without its defences']
+
+function learnPrice(runs: Measurements): string {
+  const methods = ['learn-mda', 'learn-median'].flatMap((method) => [method, undefended(method)])
+  return table(
+    ['no attack', 'FedAvg', ...header],
+    tasks.map((task) => [
+      code(task),
+      ...['fedavg', ...methods].map((method) => spread(runs.of(task, method))),
+    ]),
+  )
+}
+
+function learnHarm(runs: Measurements): string {
+  const columns = [['learn-mda', lowIds], ['learn-median']].flatMap((methods) => [
+    methods,
+    methods.map(undefended),
+  ])
+  return table(
+    ['the worst attack', 'reference', ...header],
+    tasks.map((task) => [
+      code(task),
+      spread(runs.of(task, task === 'landmine' ? 'left-out' : 'reference')),
+      ...columns.map((methods) => spread(runs.worst(task, ...methods))),
+    ]),
+  )
+}
+
+function learnAttacks(runs: Measurements): string {
+  const row = (label: string, method: string, attack: string) => [
+    label,
+    spread(runs.of('five-sites', method, attack)),
+  ]
+  return table(
+    ['against `--learn mda` on `five-sites`', 'accuracy'],
+    [
+      row('`margin`', 'learn-mda', margin),
+      row('`best-response` with the lowest peer id; it also chooses the median norm', lowIds, bestResponse),
+      row('the same, with different gradients and models for two halves (`split=0.4`)', lowIds, splitting),
+    ],
+  )
+}
+
+export const learnTablesOf = (runs: Measurements): Record<string, string> => ({
+  learnPrice: learnPrice(runs),
+  learnHarm: learnHarm(runs),
+  learnAttacks: learnAttacks(runs),
+})
+
+export const learnQuotesOf = (runs: Measurements): Record<string, string> => ({
+  fewCoordinates: mean(runs.of('fashion', lowIds, fewCoordinates)),
+  learnScriptMda: mean(runs.worst('five-scripts', 'learn-mda')),
+  learnScriptMedian: mean(runs.worst('five-scripts', 'learn-median')),
+  learnScriptFedAvg: mean(runs.of('five-scripts', 'fedavg')),
+})
