@@ -85,11 +85,13 @@ function countClamped(pass: CombinationPass, inputs: RunInputs, result: Float32A
 
 /**
  * Wraps `plan` to tell `onWeights` how much each of the n input vectors contributes to the result. `onWeights` is not
- * called if the weights differ between coordinates, as for a median.
+ * called if the weights differ between coordinates, as for a median. After `normalise`, they are the weights of the
+ * scaled vectors: a large site that is scaled down still counts in full.
  */
 export function* watchWeights(plan: Plan, n: number, onWeights: (weights: Float64Array) => void): Plan {
   const pass = yield* plan
-  const weights = weightsOf(pass, n)
+  const mixes = pass.mixes.filter((mix) => !(mix.kind === 'scales' && mix.equalises))
+  const weights = weightsOf({ ...pass, mixes }, n)
   if (weights !== undefined) onWeights(weights)
   return pass
 }

@@ -111,8 +111,8 @@ export type Mix =
    * the indices lose this meaning. For example, `bucketing` shuffles the inputs and outputs one mean for each group.
    */
   | { readonly kind: 'means'; readonly of: readonly (readonly number[])[]; readonly regroups?: true }
-  /** Output vector i is input vector i times `by[i]`. */
-  | { readonly kind: 'scales'; readonly by: Float64Array }
+  /** Output vector i is input vector i times `by[i]`. With `equalises`, all get one norm, so no factor is a penalty. */
+  | { readonly kind: 'scales'; readonly by: Float64Array; readonly equalises?: true }
 
 /**
  * A rule's return value: a recipe for combining the vectors, such as "average vectors 0, 2 and 3". The recipe is

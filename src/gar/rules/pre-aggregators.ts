@@ -99,5 +99,5 @@ export const normalise: PreAggregator = function* ({ n }) {
   const norms = (yield { kind: 'squared-distances-to', point: { kind: 'zero' } }).map(Math.sqrt)
   const median = norms.toSorted()[Math.floor((n - 1) / 2)] as number
   const scaleOf = (norm: number) => Math.min(median, Math.max(norm, largestSafeNorm)) / norm
-  return { kind: 'scales', by: norms.map((norm) => (norm > 0 ? scaleOf(norm) : 1)) }
+  return { kind: 'scales', by: norms.map((norm) => (norm > 0 ? scaleOf(norm) : 1)), equalises: true }
 }
