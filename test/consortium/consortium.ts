@@ -75,6 +75,8 @@ export interface Consortium {
   /** How many of the model's last values are an exact tensor. */
   readonly exact?: number | undefined
   readonly every?: number | undefined
+  /** Further settings, as for `--set`. */
+  readonly set?: readonly string[] | undefined
   /** The bandwidth that the swarm file assumes, and that each site has. @default unlimited links */
   readonly mbitPerSecond?: number | undefined
   /** Whether the model stands for a large one: members pull its updates, and the bandwidth also limits downloads. */
@@ -123,6 +125,7 @@ export function scriptSwarm(consortium: Consortium, peers: readonly PeerId[]): R
       'agreement.protocol': every && `local-steps:every=${every}`,
       'membership.evaluators': evaluators.length > 0 ? `[${evaluators}]` : undefined,
     }).flatMap(([name, value]) => (value === undefined ? [] : `${name}=${value}`)),
+    ...(consortium.set ?? []),
   ]
   const stated = assignments.map((text) => text.slice(0, text.indexOf('=')))
   const file = formatScriptSwarmFile(withDirectory(newSwarm(assignments)), stated)

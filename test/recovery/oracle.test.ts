@@ -1,9 +1,9 @@
 /** With `FULL=1`, this tries every point. `POINTS=3,4` tries only those, and `CASES` is a pattern for the names. */
 import assert from 'node:assert/strict'
-import { test } from 'node:test'
+import { type TestContext, test } from 'node:test'
 import { shortOrFull } from './length.ts'
-import { type Accident, crashInEachRound, failCall, failRead } from './oracle/accidents.ts'
-import { assertUnchanged, play } from './oracle/oracle.ts'
+import { type Accident, crashInEachRound, crashOnce, failCall, failRead } from './oracle/accidents.ts'
+import { assertCostsOneRound, assertUnchanged, type Outcome, play } from './oracle/oracle.ts'
 import type { Setup } from './oracle/sites.ts'
 
 interface Case extends Setup {
@@ -27,26 +27,72 @@ const cases: Record<string, Case> = {
   'a read fails': { sites: 3, victims: [1], isQuantised: true, accident: failRead, sample: [20] },
 }
 
+const learn = ['agreement.protocol=learn', 'agreement.rule=median', 'agreement.modelRule=trmean']
+const limited = [...learn, 'synchrony.roundLimitMs=1h']
+const all = [1, 0, 2, 3]
+
+/** Nine rounds cross the end of a block. */
+const learnCases: Record<string, Case> = {
+  'one of four': { sites: 4, victims: [1], rounds: 9, set: learn, sample: [3, 14] },
+  'the slowest of four, with a limit': { sites: 4, victims: [2], set: limited, sample: [0] },
+  'two of four': { sites: 4, victims: [1, 0], set: learn, sample: [20] },
+  'all of four lose power': {
+    sites: 4,
+    victims: all,
+    rounds: 5,
+    crash: 'cutPower',
+    set: learn,
+    sample: [20],
+  },
+  'all of four, with a limit': { sites: 4, victims: all, set: limited, sample: [20] },
+  'one of three, with f = 0': { sites: 3, victims: [1], set: learn, sample: [20] },
+  'two of seven, with several exchanges': {
+    sites: 7,
+    victims: [1, 2],
+    set: [...limited, 'agreement.profile=proven', 'agreement.rule=trmean'],
+    sample: [20],
+  },
+}
+
 function* everyPoint(): Generator<number> {
   for (let point = 0; ; point++) yield point
 }
 
-for (const [name, { accident = crashInEachRound, sample, ...setup }] of Object.entries(cases))
-  test(`a restart changes nothing: ${name}`, { skip: !name.match(process.env.CASES ?? '') }, async (t) => {
-    const chosen = process.env.POINTS?.split(',').map(Number)
+/** Plays `accident` at each chosen point, and passes the outcome to `check`. */
+async function tryPoints(
+  t: TestContext,
+  { accident, sample, ...setup }: Required<Pick<Case, 'accident'>> & Case,
+  check: (outcome: Outcome) => void,
+): Promise<void> {
+  const chosen = process.env.POINTS?.split(',').map(Number)
+  const violations: string[] = []
+  let accidents = 0
+  for (const point of chosen ?? shortOrFull<Iterable<number>>(sample, everyPoint())) {
+    const happened: string[] = []
+    await play(setup, (stage) => accident(stage, setup, point, happened))
+      .then(check)
+      .catch((error) => violations.push(`point ${point} (${happened.join('; ')}): ${error.message}`))
+    if (happened.length === 0) break
+    accidents += happened.length
+  }
+  t.diagnostic(`${accidents} accidents`)
+  assert.ok(violations.length === 0, violations.join('\n'))
+  assert.ok(accidents > 0)
+}
+
+const isLeftOut = (name: string) => !name.match(process.env.CASES ?? '')
+
+for (const [name, setup] of Object.entries(cases))
+  test(`a restart changes nothing: ${name}`, { skip: isLeftOut(name) }, async (t) => {
     const undisturbed = await play(setup)
-    assertUnchanged(setup, undisturbed, undisturbed)
-    const violations: string[] = []
-    let accidents = 0
-    for (const point of chosen ?? shortOrFull<Iterable<number>>(sample, everyPoint())) {
-      const happened: string[] = []
-      await play(setup, (stage) => accident(stage, setup, point, happened))
-        .then((outcome) => assertUnchanged(setup, outcome, undisturbed))
-        .catch((error) => violations.push(`point ${point} (${happened.join('; ')}): ${error.message}`))
-      if (happened.length === 0) break
-      accidents += happened.length
-    }
-    t.diagnostic(`${accidents} accidents`)
-    assert.ok(violations.length === 0, violations.join('\n'))
-    assert.ok(accidents > 0)
+    const check = (outcome: Outcome) => assertUnchanged(setup, outcome, undisturbed)
+    check(undisturbed)
+    await tryPoints(t, { accident: crashInEachRound, ...setup }, check)
   })
+
+for (const [name, setup] of Object.entries(learnCases))
+  test(`a restart costs at most one round of LEARN: ${name}`, { skip: isLeftOut(`LEARN: ${name}`) }, (t) =>
+    tryPoints(t, { accident: crashOnce, countsRounds: true, ...setup }, (outcome) =>
+      assertCostsOneRound(setup, outcome),
+    ),
+  )

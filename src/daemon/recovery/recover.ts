@@ -31,6 +31,10 @@ export interface RecoveryOptions extends RejoinOptions {
   readonly postponed: Pick<PostponedPayloads, 'fetchFrom' | 'pause'>
   /** Called after each state transfer, once `onModel` has its result. */
   readonly saveTransferred?: () => Promise<void>
+  /** Called after each step of the protocol, once `onModel` has its result. */
+  readonly saveLongStep?: (() => Promise<void>) | undefined
+  /** Whether every step ends with an exchange of models (recovery by `exchange`). @default false */
+  readonly exchangesModels?: boolean
   /** Whether a member that returns after an absence requests the current model from others (recovery by `handover`). */
   readonly handsOver: boolean
   readonly role: 'peer' | 'server' | 'worker'
@@ -223,6 +227,7 @@ class Recovery {
           role === 'peer' ? report.step : Math.min(report.step - Number(role === 'worker'), steps - 1)
         const parameters = report.parameters ?? report.model?.after ?? (await learner.parameters())
         await complete({ step, parameters, optimiserState: report.optimiserState })
+        await this.#options.saveLongStep?.()
         yield report
         if (handsOver && role !== 'worker' && report.step < steps) await this.#waitForMajority(signal)
       }
@@ -293,7 +298,9 @@ class Recovery {
 
     // Only the end of the protocol makes a model final.
     const model = found.model.step < steps ? found.model : { ...found.model, step: steps - 1 }
-    const start = { ...found, model }
+    // The others may have ended the step during the transfer. Training for it would make this member late for the next.
+    const step = this.#options.exchangesModels ? Math.max(found.step, model.step + 1) : found.step
+    const start = { ...found, step, model }
     if (start.isTransferred) {
       this.#setModel(model)
       this.#catchUps += 1
@@ -303,6 +310,7 @@ class Recovery {
     await this.#options.saveTransferred?.()
     this.#hasJustResumed = interruption.aborted
     interruption.throwIfAborted()
+    if (step > found.step) this.#enter(step, interruption)
     const isOlder = start.isBehind && model.step < start.step - 1
     // With an older model, the protocol must catch up from the others' updates.
     if (isOlder) postponed.fetchFrom(1)

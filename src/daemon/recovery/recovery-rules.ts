@@ -18,6 +18,7 @@
  * and publishes nothing before step 17.
  *
  * A member of local steps reserves single rounds. If it has also stored their messages, it skips nothing (resuming/).
+ * A member of LEARN reserves single steps while they are long.
  */
 import type { Milliseconds, PeerId, Step } from '../../mesh/mesh.ts'
 import { Quorums } from '../../mesh/quorums.ts'
@@ -82,8 +83,13 @@ export interface RecoverySettings {
    * @default 8
    */
   readonly blockSteps?: number
-  /** Whether a member reserves single steps, and may return in the middle of a block. @default false */
+  /** Whether a member may return in the middle of a block. It then reserves single steps. @default false */
   readonly entersInAnyStep?: boolean
+  /**
+   * Under `entersInAnyStep`, lets the pace decide: a member reserves and skips single steps while this returns true, and
+   * otherwise blocks. Members need not agree on that.
+   */
+  readonly areStepsLong?: (() => boolean) | undefined
 }
 
 /** The state that a member finds on disk when its process starts. */
@@ -160,6 +166,8 @@ export class RecoveryRules {
   #present: ReadonlySet<PeerId> = new Set()
   #isAwaitingVectors = false
   #patience: Milliseconds
+  /** Whether this member has given up a stalled step since its last complete one. */
+  #hasLeftStall = false
   #roundMs: Milliseconds = 0
   #startedAt: Milliseconds | undefined
   /**
@@ -390,6 +398,7 @@ export class RecoveryRules {
   completed(step: Step): void {
     this.#model = Math.max(this.#model, step)
     this.#patience = 2 * this.#settings.deadlineMs
+    this.#hasLeftStall = false
     if (step + 1 < this.#at) return
     this.#hasCaughtUp = this.#mode === 'WAIT'
     this.#at = step + 1
@@ -406,7 +415,7 @@ export class RecoveryRules {
 
   /**
    * Reserves `step`, so that this member skips it after a crash. To save disk writes, a whole block of steps is
-   * reserved at once, except under `entersInAnyStep`. For example, reserving step 3 reserves steps 1 to 8.
+   * reserved at once, unless the settings ask for single steps. For example, reserving step 3 reserves steps 1 to 8.
    *
    * @returns the last reserved step, which the caller must write to disk before it publishes; undefined if `step` was
    * already reserved
@@ -416,7 +425,8 @@ export class RecoveryRules {
     if (step <= this.#floor) return undefined
     // Count the block as reserved even before the write. After a crash, the disk may contain the old or the new
     // number.
-    this.#floor = this.#settings.entersInAnyStep ? step : this.#endOfBlock(step)
+    const { areStepsLong, entersInAnyStep } = this.#settings
+    this.#floor = (areStepsLong?.() ?? entersInAnyStep) ? step : this.#endOfBlock(step)
     return this.#floor
   }
 
@@ -459,7 +469,7 @@ export class RecoveryRules {
       return this.#wait(joint, this.#reasonToSkip('joined'))
     // BEHIND: the other members no longer keep the messages of this member's step.
     if (reached > this.#at + window)
-      return this.#wait(this.#nextBlock(Math.max(reached, this.#floor)), 'behind')
+      return this.#wait(this.#nextEntry(Math.max(reached, this.#floor)), 'behind')
     // The others have finished after all, so nobody is left to repeat the last step with this member.
     if (this.isRepeatingLastStep && modelsOf >= steps && modelsOf < this.#learnsFrom)
       return this.#wait(this.#nextBlock(this.#at), 'behind')
@@ -474,7 +484,9 @@ export class RecoveryRules {
     if (leaveAt !== undefined && now >= leaveAt) {
       // A server computes no gradients, so it cannot know how long a step takes until one has ended.
       this.#patience = this.#hasServers ? 2 * this.#patience : Math.min(2 * this.#patience, maxPatienceMs)
-      return this.#wait(this.#nextBlock(Math.max(reached, this.#at)), this.#reasonToSkip('stalled'))
+      const from = this.#nextEntry(Math.max(reached, this.#at))
+      this.#hasLeftStall = true
+      return this.#wait(from, this.#reasonToSkip('stalled'))
     }
     if (this.#mode === 'LEARN' || !this.isQuorum((peer) => this.#from.has(peer)) || this.#isFloorLost)
       return { is: 'pause', until: leaveAt }
@@ -627,6 +639,14 @@ export class RecoveryRules {
 
   #endOfBlock(step: Step): Step {
     return this.#startOfBlock(step) + this.#blockSteps - 1
+  }
+
+  /**
+   * Returns the step for which a member waits when it gives up `step`. If skipping one step has not ended a stall, a
+   * needed member may have reserved the whole block.
+   */
+  #nextEntry(step: Step): Step {
+    return this.#settings.areStepsLong?.() && !this.#hasLeftStall ? step + 1 : this.#nextBlock(step)
   }
 
   /** Returns the first step of the following block. With blocks of 8 steps, steps 1 to 8 all give 9. */

@@ -40,6 +40,7 @@ import { ExchangedModels } from '../recovery/exchanged-models.ts'
 import { fileTimeoutMs, startTimeoutMs } from '../recovery/handover.ts'
 import type { ModelSource, StepModel } from '../recovery/model-source.ts'
 import { publishReserved } from '../recovery/publishing/publish-reserved.ts'
+import { StepPace } from '../recovery/publishing/step-pace.ts'
 import { RecoveryRules, type RecoverySettings, type SavedState } from '../recovery/recovery-rules.ts'
 import { type RejoinOptions, rejoin, type StateTransfer } from '../recovery/rejoin.ts'
 import { reportDisagreement } from '../recovery/report-disagreement.ts'
@@ -89,6 +90,8 @@ export interface Recovery {
   readonly save: () => Promise<void>
   /** Saves a model that a state transfer has brought. Until then, a power cut of all would find too few copies of it. */
   readonly saveTransferred: () => Promise<void>
+  /** Saves the model of a step that has just ended, if the step was long. Undefined for other methods than `exchange`. */
+  readonly saveLongStep: (() => Promise<void>) | undefined
 }
 
 /** The state that a running peer carries over from one roster to the next. */
@@ -172,22 +175,26 @@ export async function openRecovery(
   const witnesses = witnessesOf(others)
   const download = openStateTransfer(others, log)
   let writtenStep = isNewProcess ? (saved?.step ?? 0) : undefined
+  let written: StepModel | undefined
   let writing = Promise.resolve()
   const write = (model: StepModel) => {
     const inTurn = async () => {
       await keepForeignModel(data, 'checkpoint.safetensors')
       await writeCheckpoint(data, model, { run, steps })
       writtenStep = model.step
+      written = model
     }
     writing = writing.then(inTurn, inTurn)
     return writing
   }
+  const pace = kind === 'exchange' ? new StepPace(mesh.clock, bytes) : undefined
   const transfer: StateTransfer = async (own, request) => {
     const resumption = await download(own, request)
     // Under the other protocols, honest members' models usually differ.
     if (kind === 'catch-up')
       await reportDisagreement(resumption.claims, witnesses, { data, log, saveOwn: () => write(own) })
     kept.isUnsaved ||= resumption.model !== own && resumption.model.step >= own.step
+    pace?.beginStep()
     return resumption
   }
   let latest: StepModel = saved ?? { step: 0, parameters: await learner.parameters(buffer) }
@@ -212,8 +219,12 @@ export async function openRecovery(
   const save = async () => {
     // After a restart of all, nobody would observe the checkpoint's round again.
     if (resuming?.isSaving()) await options.record.flush()
-    await write(latest)
+    if (written !== latest) await write(latest)
     kept.isUnsaved = false
+  }
+  const trySave = tolerateFullDisk(save, log)
+  const saveProgress = async () => {
+    if (settings.saveEverySteps > 0 && latest.step < steps && !latest.isBlend) await trySave(latest.step)
   }
   const isTraining = options.isHonest && !options.isEnded && result === undefined
   const resuming: Resuming | undefined =
@@ -236,7 +247,7 @@ export async function openRecovery(
     await removeSavedRound(data)
     await options.withheld?.release()
   }
-  const rules = createRules(options, {
+  const rules = createRules(options, pace, {
     resumable: resuming?.resumable,
     floor: reserved && stepToResumeAfter(reserved, changes, Math.max(start, modelStep)),
     modelStep,
@@ -285,9 +296,15 @@ export async function openRecovery(
     },
     save,
     async saveTransferred() {
-      const isDue = kept.isUnsaved && settings.saveEverySteps > 0 && latest.step < steps && !latest.isBlend
-      if (isDue) await tolerateFullDisk(save, log)(latest.step)
+      if (kept.isUnsaved) await saveProgress()
     },
+    saveLongStep:
+      pace &&
+      (async () => {
+        if (pace.endStep()) await saveProgress()
+        // On a slow disk, saving must not make every step look long.
+        pace.beginStep()
+      }),
   }
 }
 
@@ -324,7 +341,11 @@ async function receiveModel(
   })
 }
 
-function createRules({ swarm, mesh, attendance }: OpenRecoveryOptions, saved: SavedState): RecoveryRules {
+function createRules(
+  { swarm, mesh, attendance }: OpenRecoveryOptions,
+  pace: StepPace | undefined,
+  saved: SavedState,
+): RecoveryRules {
   const { settings, window, protocol, plan } = swarm
   const { recovery } = protocol
   const { f, training, synchrony } = settings
@@ -339,7 +360,8 @@ function createRules({ swarm, mesh, attendance }: OpenRecoveryOptions, saved: Sa
       ...{ self: mesh.self, members: mesh.members.map(({ peer }) => peer), servers, f, window, deadlineMs },
       ...{ quorum, steps: training.steps, firstStep: (settings.continues?.step ?? 0) + 1 },
       hasClosingStep: recovery?.kind === 'catch-up' || servers.members.length > 0,
-      entersInAnyStep: recovery?.kind === 'catch-up',
+      entersInAnyStep: recovery?.kind !== 'handover',
+      areStepsLong: pace && (() => pace.areStepsLong),
       evaluators: plan.evaluators,
       isAbsent: attendance?.isAbsent,
       isLatecomer: attendance?.isLatecomer,

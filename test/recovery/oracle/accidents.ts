@@ -8,7 +8,16 @@ import type { Setup } from './sites.ts'
 export type Accident = (stage: Stage, setup: Setup, point: number, happened: string[]) => void
 
 /** Crashes the victims once in every round. The points end when a member says that it is done, and is no longer awaited. */
-export const crashInEachRound: Accident = (stage, { victims, crash = 'kill' }, point, happened) => {
+export const crashInEachRound: Accident = (...call) => crashAtPoint(() => true, ...call)
+
+/** Crashes the victims once. The points run through all rounds. */
+export const crashOnce: Accident = (...call) => crashAtPoint((round) => round === 1, ...call)
+
+/** @param countsAnew whether the points count from 0 again in a round */
+function crashAtPoint(
+  countsAnew: (round: number) => boolean,
+  ...[stage, { victims, crash = 'kill' }, point, happened]: Parameters<Accident>
+): void {
   const { swarm, patches } = stage
   const [first = 0] = victims
   const isDone = (site: number) => swarm.at(site).life.signed.some(({ phase }) => phase === 'done')
@@ -22,7 +31,7 @@ export const crashInEachRound: Accident = (stage, { victims, crash = 'kill' }, p
   stage.onTraining = (site, begun) => {
     if (site !== first || begun === round) return
     round = begun
-    passed = 0
+    if (countsAnew(round)) passed = 0
     void setTimeout(100).then(() => onPoint('in the training'))
   }
   watchWrites(swarm.at(first), onPoint)

@@ -3,6 +3,8 @@
  * - every round of every site counts, also in each signed record;
  * - all members train from equal models in every round, and end with equal models;
  * - without quantisation, the final model has the bits of the undisturbed run.
+ *
+ * LEARN saves no messages, so a restart may cost a round (`assertCostsOneRound`).
  */
 import assert from 'node:assert/strict'
 import { setTimeout } from 'node:timers/promises'
@@ -29,6 +31,10 @@ export interface Stage {
 export interface Outcome {
   /** The digest of the final model. */
   readonly model: string
+  /** Under `countsRounds`: the number of rounds that are in the final model. */
+  readonly roundsInModel: number
+  /** The rounds that some member has completed. */
+  readonly completed: ReadonlySet<number>
   /** For each round that has lacked updates at some member, their sites. */
   readonly missing: ReadonlyMap<number, readonly number[]>
   /** For each site's record, the number of rounds that it confirms for each member. */
@@ -48,7 +54,7 @@ export async function play(setup: Setup, prepare: (stage: Stage) => void = () =>
     using patches = new DisposableStack()
     const stage: Stage = { swarm, patches, onTraining() {}, mayEndWith: () => false, isHeld: () => false }
     const learners = await addSites(setup, stage)
-    const missing = watchMissing(stage)
+    const { missing, completed } = watchRounds(stage)
     prepare(stage)
     const peers = swarm.machines.map(({ id }) => id)
     for (const [site, machine] of swarm.machines.entries()) {
@@ -66,7 +72,8 @@ export async function play(setup: Setup, prepare: (stage: Stage) => void = () =>
     )
     const records = await Promise.all(swarm.machines.map(recordOf))
     const recorded = records.map(({ members }) => members.map(({ observed }) => observed?.trained))
-    outcome.resolve({ model, missing, recorded })
+    const [roundsInModel = 0] = (await learners[0]?.parameters()) ?? []
+    outcome.resolve({ model, roundsInModel, completed, missing, recorded })
   })
   return outcome.promise
 }
@@ -81,6 +88,22 @@ export function assertUnchanged(
   if (!setup.isQuantised) assert.equal(model, undisturbed.model, 'the final model has changed')
 }
 
+/** A restart costs each victim at most one round. It costs the others and the model none, unless there are over f victims. */
+export function assertCostsOneRound(
+  setup: Setup,
+  { roundsInModel, completed, missing, recorded }: Outcome,
+): void {
+  const { rounds, f, sites } = consortiumOf(setup)
+  const commonCost = setup.victims.length > f ? 1 : 0
+  const lacking = rounds - Math.round(roundsInModel)
+  assert.ok(lacking >= 0 && lacking <= commonCost, `the model lacks ${lacking} rounds`)
+  for (const site of sites.keys()) {
+    const least = rounds - (setup.victims.includes(site) ? 1 : commonCost)
+    const counted = [...completed].filter((round) => !missing.get(round)?.includes(site))
+    assert.ok(counted.length >= least, `site ${site} counts only in the rounds ${counted}`)
+  }
+}
+
 /** Returns a list that always has the learner of each site's latest process. */
 async function addSites(setup: Setup, stage: Stage): Promise<Learner[]> {
   const { swarm } = stage
@@ -90,7 +113,8 @@ async function addSites(setup: Setup, stage: Stage): Promise<Learner[]> {
     const machine = await swarm.add()
     const onTraining = (round: number, model: Float32Array) => {
       if (!startModels.has(round)) startModels.set(round, digestOf(model))
-      if (startModels.get(round) !== digestOf(model))
+      // Under LEARN, members keep models that differ, and the next exchange brings them together.
+      if (startModels.get(round) !== digestOf(model) && !setup.countsRounds)
         swarm.violations.push(`${machine.name} trains round ${round} from another model`)
       stage.onTraining(site, round)
     }
@@ -103,7 +127,8 @@ async function addSites(setup: Setup, stage: Stage): Promise<Learner[]> {
   return learners
 }
 
-function watchMissing({ swarm, patches }: Stage): Outcome['missing'] {
+function watchRounds({ swarm, patches }: Stage): Pick<Outcome, 'missing' | 'completed'> {
+  const completed = new Set<number>()
   const missing = new Map<number, number[]>()
   const { recordStep } = StatusTracker.prototype
   StatusTracker.prototype.recordStep = function (report, ...rest) {
@@ -111,10 +136,11 @@ function watchMissing({ swarm, patches }: Stage): Outcome['missing'] {
       report.gradient?.missing.includes(id) ? site : [],
     )
     if (sites.length > 0) missing.set(report.step, sites)
+    completed.add(report.step)
     recordStep.call(this, report, ...rest)
   }
   patches.defer(() => Object.assign(StatusTracker.prototype, { recordStep }))
-  return missing
+  return { missing, completed }
 }
 
 async function restartUntilDone(stage: Stage): Promise<void> {

@@ -34,7 +34,13 @@ export interface Setup {
   readonly slowestMs?: number
   /** How long a victim takes to load a model. After a restart, it is connected meanwhile, but not yet in the round. */
   readonly loadMs?: number
+  /** Further settings, as for `--set`. */
+  readonly set?: readonly string[]
+  /** Whether the first weight grows by 1 in each round that is in the model. */
+  readonly countsRounds?: boolean
 }
+
+const rate = 0.1
 
 export function consortiumOf({
   sites,
@@ -42,6 +48,7 @@ export function consortiumOf({
   every,
   rounds = 3,
   slowestMs = 1_500,
+  set,
 }: Setup): Consortium {
   // Site 0 has committed before site 1 is back from any crash, and site 2 still trains when site 1 has committed.
   const trainingMs = [300, 700, slowestMs]
@@ -50,12 +57,14 @@ export function consortiumOf({
     f: Math.floor((sites - 1) / 3),
     rounds,
     every,
+    set,
     dimension: isQuantised ? 10_240 : 8,
     isLarge: isQuantised ?? false,
     sites: Array.from({ length: sites }, (_, site) => ({
       role: 'trainer',
       trainingMs: trainingMs[site] ?? 500,
       size: 100 + 10 * site,
+      rate,
     })),
     accidents: [],
   }
@@ -87,6 +96,7 @@ export function startScript(
     async gradient(options) {
       onTraining(options.step, await learner.parameters())
       const gradient = await learner.gradient(options)
+      if (setup.countsRounds) gradient[0] = -1 / rate
       await setTimeout(consortium.sites[site]?.trainingMs)
       const scale = setup.hasLocalTensors ? await trainLocalTensor(disk.directory) : 1
       return gradient.map((value) => scale * value)
