@@ -48,6 +48,8 @@ export function startProtocol(options: TrainOptions, signal: AbortSignal): Async
     chooseRound,
     resuming: recovery.resuming,
     saveTransferred,
+    saveLongStep: recovery.saveLongStep,
+    exchangesModels: protocol.recovery?.kind === 'exchange',
     savedStep,
     savedModel: recovery.latestModel,
     onModel,
