@@ -32,7 +32,7 @@ import { StepTimer } from './step-timer.ts'
 
 export interface LearnOptions
   extends Pick<FaultModel, 'f' | 'late'>,
-    Pick<AgreementOptions, 'isAbsent' | 'knownFaults'>,
+    Pick<AgreementOptions, 'isAbsent' | 'knownFaults' | 'exchange'>,
     ProfileOptions {
   /** Number of the last step. */
   readonly steps: Step
