@@ -229,6 +229,11 @@ export class RecoveryRules {
     return this.#resumable !== undefined
   }
 
+  /** Whether this member reserves single steps because they are long. */
+  get hasLongSteps(): boolean {
+    return this.#settings.areStepsLong?.() === true
+  }
+
   /** Whether a member that has gone on from its saved round lacks a quorum. The others may have finished and left. */
   get isStranded(): boolean {
     return (
@@ -573,8 +578,10 @@ export class RecoveryRules {
 
   /** Whether a quorum has taken the step before, and this member has its model or is needed in any case. */
   get #isInStep(): boolean {
-    const { self, f, entersInAnyStep } = this.#settings
-    if (!entersInAnyStep || this.#leftStep !== undefined || (f > 0 && this.#model < this.#at - 1))
+    const { self, f, entersInAnyStep, areStepsLong } = this.#settings
+    // Under LEARN, the model before this step is on its way, or else the others skip to this step.
+    const needsModel = f > 0 || areStepsLong !== undefined
+    if (!entersInAnyStep || this.#leftStep !== undefined || (needsModel && this.#model < this.#at - 1))
       return false
     return this.isQuorum((peer) => peer === self || (this.#spoke.get(peer) ?? 0) >= this.#at - 1)
   }
@@ -646,7 +653,7 @@ export class RecoveryRules {
    * needed member may have reserved the whole block.
    */
   #nextEntry(step: Step): Step {
-    return this.#settings.areStepsLong?.() && !this.#hasLeftStall ? step + 1 : this.#nextBlock(step)
+    return this.hasLongSteps && !this.#hasLeftStall ? step + 1 : this.#nextBlock(step)
   }
 
   /** Returns the first step of the following block. With blocks of 8 steps, steps 1 to 8 all give 9. */

@@ -1,5 +1,5 @@
 /** The end of a run, from the last step until no other member needs this one. `DaemonOptions.onFinished` follows it. */
-import type { Step } from '../../mesh/mesh.ts'
+import type { PeerId, Step } from '../../mesh/mesh.ts'
 import { isLargeSwarm } from '../../mesh/relay-times.ts'
 import { waitForFinish } from '../../protocols/rendezvous.ts'
 import { saveWhenPossible } from '../../state/saving/save-model.ts'
@@ -98,8 +98,17 @@ function hasRestartedAtEnd({ recovery, swarm }: TrainOptions): boolean {
   return (recovery?.resuming?.resumable?.step ?? 0) >= swarm.settings.training.steps
 }
 
+/** Whether a member without a connection may be restarting, and would then miss only the end of the run. */
+function mayReturn(options: TrainOptions, peer: PeerId, lastStep: Step): boolean {
+  const { recovery } = options
+  const reached = recovery?.greeter.states.get(peer)?.reached ?? 0
+  if (recovery?.rules.hasLongSteps) return reached >= Math.max(1, lastStep - 1)
+  // Such a member has taken part in the closing agreement. After a restart of all, nobody knows who has.
+  return recovery?.resuming !== undefined && (hasRestartedAtEnd(options) || reached > lastStep)
+}
+
 async function stayForOthers(options: TrainOptions, step: Step, signal: AbortSignal): Promise<void> {
-  const { mesh, swarm, tracker, pace, recovery, log } = options
+  const { mesh, swarm, tracker, pace, log } = options
   tracker.enterPhase('done', 'staying for those who are not done')
   const { lingerMs } = swarm.settings.limits
   const isPatient = hasBehaviour(swarm.settings, 'finishWithQuorum') && isLargeSwarm(mesh.members.length)
@@ -109,10 +118,7 @@ async function stayForOthers(options: TrainOptions, step: Step, signal: AbortSig
       maxTimeouts: isPatient ? maxLingersForQuorum : 1,
       wasHeldUp: (peer, since) =>
         pace.rounds.wasAgreeing(peer, since) || pace.rounds.wasMeasuring(peer, since),
-      // Such a member has taken part in the closing agreement. After a restart of all, nobody knows who has.
-      mayReturn: (peer) =>
-        recovery?.resuming !== undefined &&
-        (hasRestartedAtEnd(options) || (recovery.greeter.states.get(peer)?.reached ?? 0) > step),
+      mayReturn: (peer) => mayReturn(options, peer, step),
       // Training is over, so a long wait is no stall.
       onWaiting: (waitingFor) => tracker.setWaitingFor(waitingFor),
     })

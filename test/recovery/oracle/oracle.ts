@@ -29,10 +29,8 @@ export interface Stage {
 }
 
 export interface Outcome {
-  /** The digest of the final model. */
-  readonly model: string
-  /** Under `countsRounds`: the number of rounds that are in the final model. */
-  readonly roundsInModel: number
+  /** Each site's final model. */
+  readonly models: readonly Float32Array[]
   /** The rounds that some member has completed. */
   readonly completed: ReadonlySet<number>
   /** For each round that has lacked updates at some member, their sites. */
@@ -46,7 +44,7 @@ const digestOf = (model: Float32Array) => toHex(sha256(bytesOf(model)))
 /** Stopped sites come back one by one, at this interval. */
 const restartMs = 300
 
-/** Rejects unless all sites finish, with equal models throughout. @param prepare arranges the accidents */
+/** Rejects unless all sites finish, and train from equal models. @param prepare arranges the accidents */
 export async function play(setup: Setup, prepare: (stage: Stage) => void = () => {}): Promise<Outcome> {
   const outcome = Promise.withResolvers<Outcome>()
   await simulateDaemons(1, async (swarm) => {
@@ -63,41 +61,38 @@ export async function play(setup: Setup, prepare: (stage: Stage) => void = () =>
     }
     await restartUntilDone(stage)
 
-    const [model = '', ...others] = await Promise.all(
-      learners.map(async (one) => digestOf(await one.parameters())),
-    )
-    assert.ok(
-      others.every((other) => other === model),
-      'the final models differ',
-    )
+    const models = await Promise.all(learners.map((one) => one.parameters()))
     const records = await Promise.all(swarm.machines.map(recordOf))
     const recorded = records.map(({ members }) => members.map(({ observed }) => observed?.trained))
-    const [roundsInModel = 0] = (await learners[0]?.parameters()) ?? []
-    outcome.resolve({ model, roundsInModel, completed, missing, recorded })
+    outcome.resolve({ models, completed, missing, recorded })
   })
   return outcome.promise
 }
 
 export function assertUnchanged(
   setup: Setup,
-  { model, missing, recorded }: Outcome,
+  { models, missing, recorded }: Outcome,
   undisturbed: Outcome,
 ): void {
   assert.deepEqual(missing, new Map())
   assert.deepEqual(new Set(recorded.flat()), new Set([consortiumOf(setup).rounds]))
-  if (!setup.isQuantised) assert.equal(model, undisturbed.model, 'the final model has changed')
+  assert.equal(new Set(models.map(digestOf)).size, 1, 'the final models differ')
+  if (!setup.isQuantised) assert.deepEqual(models, undisturbed.models, 'the final model has changed')
 }
 
 /** A restart costs each victim at most one round. It costs the others and the model none, unless there are over f victims. */
-export function assertCostsOneRound(
-  setup: Setup,
-  { roundsInModel, completed, missing, recorded }: Outcome,
-): void {
+export function assertCostsOneRound(setup: Setup, { models, completed, missing }: Outcome): void {
   const { rounds, f, sites } = consortiumOf(setup)
   const commonCost = setup.victims.length > f ? 1 : 0
-  const lacking = rounds - Math.round(roundsInModel)
-  assert.ok(lacking >= 0 && lacking <= commonCost, `the model lacks ${lacking} rounds`)
-  for (const site of sites.keys()) {
+  // After a restart of all, at most f members may have saved the last round. The others then repeat it.
+  const equal = Math.max(...[...Map.groupBy(models, digestOf).values()].map(({ length }) => length))
+  assert.ok(
+    equal >= sites.length - (setup.victims.length === sites.length ? f : 0),
+    'the final models differ',
+  )
+  for (const [site, [roundsInModel = 0]] of models.entries()) {
+    const lacking = rounds - Math.round(roundsInModel)
+    assert.ok(lacking >= 0 && lacking <= commonCost, `the model of site ${site} lacks ${lacking} rounds`)
     const least = rounds - (setup.victims.includes(site) ? 1 : commonCost)
     const counted = [...completed].filter((round) => !missing.get(round)?.includes(site))
     assert.ok(counted.length >= least, `site ${site} counts only in the rounds ${counted}`)
