@@ -12,7 +12,7 @@ import type { Learner } from '../model/learner.ts'
 import { Trainer } from '../model/trainer/trainer.ts'
 import { watchDuplicateKeys } from '../peer/membership/duplicate-key.ts'
 import { openPublishedMetrics } from '../peer/services/published-metrics.ts'
-import { usesCommitments } from '../protocols/protocol.ts'
+import { hasTimetable } from '../settings/defences.ts'
 import { openBestRound, parseBestMetric } from '../state/best-round.ts'
 import { stateError } from '../state/errors.ts'
 import { settleReadingOfRun } from '../state/isolated-records.ts'
@@ -217,7 +217,7 @@ function warningsOf(
   const run = {
     steps,
     howToPause: howToPause(swarm),
-    hasRoundLimit: usesCommitments(swarm.plan),
+    hasRoundLimit: hasTimetable(swarm.settings),
     absent: tracker.attendance()?.absentThroughout,
   }
   const ofRun = tracker.isDone ? tracker.histories.missWarnings(run) : []

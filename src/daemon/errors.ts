@@ -193,7 +193,7 @@ export const daemonSentences: Sentences<DaemonProblem> = {
   DAEMON_CANNOT_END: ({ reason }) =>
     `The vote on the end of the run has no effect: ${printable(reason, 4096)}.`,
   DAEMON_NO_ROUND_LIMIT: () =>
-    `This swarm has no commitments, so its rounds have no limit. To give slow members more time, run: ${medoidCommand('members', 'patience', 'TIME')}`,
+    `This swarm has no round limit to vote on. That needs f > 0, and either commitments or LEARN with synchrony.roundLimitMs. To give slow members more time, run: ${medoidCommand('members', 'patience', 'TIME')}`,
   DAEMON_NO_SOUND_MODEL: ({ path }) =>
     `The checkpoint ${path} is damaged, and too few other members have a trained model. Restore checkpoint.safetensors from a backup, or move the damaged file out of its directory to train on from the initial model. To start a new swarm from model.safetensors: ${medoidCommand('init', 'next.yaml', '--from', dirname(path))}`,
   DAEMON_ANOTHER_SWARM: ({ data, stored, given }) =>

@@ -10,7 +10,8 @@
  *   The deadline is fixed, or adapts to the pace of the swarm (adaptive-deadline.ts). Members that still work on more
  *   data, or at their usual speed, get longer (patience.ts).
  *
- * Rounds with commitments do not use this file. They wait by waiting/round-wait.ts.
+ * Rounds with commitments, and those of LEARN with a limit, do not use this file.
+ * They wait by waiting/round-wait.ts.
  *
  * Assumes: at most f of the n members attack or stay silent for good.
  *
@@ -52,7 +53,7 @@ export interface SynchronousPolicy {
   readonly usualTimes?: UsualTimes
   /** @deprecated Has no effect. */
   readonly stages?: object
-  /** Local steps with commitments wait by this alone (waiting/round-wait.ts). @default by `deadlineMs` */
+  /** Rounds with commitments, and LEARN with a limit, wait by this alone (waiting/round-wait.ts). @default by `deadlineMs` */
   readonly rounds?: RoundWaiting
   /** Whether a protocol that could average fewer values waits for all but f, also after the deadline. @default false */
   readonly pauses?: boolean

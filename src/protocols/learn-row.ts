@@ -3,7 +3,6 @@
  * agreement/learn.ts.
  */
 import { assessLearn } from '../agreement/guard.ts'
-import { learn } from '../agreement/learn.ts'
 import { memberSetBytes } from '../agreement/member-set.ts'
 import { roundsPerStep } from '../agreement/profile.ts'
 import { f32, fixedBytes } from '../mesh/codec.ts'
@@ -11,6 +10,7 @@ import type { DescribeTag, Member, PeerId, Step, TagDescription } from '../mesh/
 import { sha256Bytes } from '../util/digest.ts'
 import { type ProtocolPlan, protocolRow, type Traffic } from './protocol.ts'
 import { describeRendezvous } from './rendezvous.ts'
+import { timedLearn } from './timed-learn.ts'
 
 export const learnRow = protocolRow(
   'LEARN, which runs if a swarm file names no protocol: peers without a server exchange gradients and models with all others. The other settings of `agreement` configure it.',
@@ -45,7 +45,7 @@ export const learnRow = protocolRow(
         return (step) => ({ step, phase: 'model', kind: 'value', round: model - 1 })
       },
     },
-    run: learn,
+    run: timedLearn,
   }),
 )
 

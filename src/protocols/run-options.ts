@@ -37,7 +37,7 @@ export interface MemberServices {
   }
   /** Extends the deadline for members that are still working. */
   readonly patience?: Patience
-  /** What rounds with commitments know of the other members. @default only the settings */
+  /** What rounds with a timetable know of the other members. @default only the settings */
   readonly rounds?: RoundWaiting | undefined
 }
 

@@ -63,12 +63,24 @@ export function canWaitForSlow({ f, synchrony: { policy, deadlineMs } }: Defence
   return f > 0 && policy === 'synchronous' && deadlineMs === 'auto'
 }
 
+/** Whether `synchrony.roundLimitMs` would have an effect. */
+export function canLimitRounds(settings: DefenceSettings): boolean {
+  const { f, agreement, synchrony } = settings
+  const isLearn = splitName(agreement.protocol).name === 'learn'
+  return hasCommitments(settings) || (isLearn && f > 0 && synchrony.policy === 'synchronous')
+}
+
 /** Whether `synchrony.roundLimitMs` holds. It then takes the place of `synchrony.waitForSlow`. */
 export function hasRoundLimit(settings: DefenceSettings): boolean {
-  return hasCommitments(settings) && settings.synchrony.roundLimitMs !== undefined
+  return canLimitRounds(settings) && settings.synchrony.roundLimitMs !== undefined
+}
+
+/** Whether rounds wait by the rules of mesh/waiting, under which members can vote on the limit. */
+export function hasTimetable(settings: DefenceSettings): boolean {
+  return hasCommitments(settings) || hasRoundLimit(settings)
 }
 
 /** Whether `synchrony.minMbitPerSecond` would have an effect. */
 export function waitsByBandwidth(settings: DefenceSettings): boolean {
-  return hasCommitments(settings) && settings.synchrony.deadlineMs === 'auto'
+  return hasTimetable(settings) && settings.synchrony.deadlineMs === 'auto'
 }

@@ -1,6 +1,12 @@
 /** For every setting of a swarm: whether it has an effect when the members train with a script, and why not. */
 import { canReturn } from '../protocols/recovery-method.ts'
-import { canWaitForSlow, hasCommitments, hasDefences, waitsByBandwidth } from '../settings/defences.ts'
+import {
+  canLimitRounds,
+  canWaitForSlow,
+  hasDefences,
+  hasTimetable,
+  waitsByBandwidth,
+} from '../settings/defences.ts'
 import { allowsLeeway, ignoresAutoTables } from '../settings/lookup-tables.ts'
 import type { ResolvedSwarm } from './resolve-swarm.ts'
 
@@ -176,18 +182,19 @@ export const scriptEffects: Readonly<Record<string, Effect>> = {
   // Under every policy it also bounds the waits before the first round and during a recovery.
   'synchrony.deadlineMs': always,
   'synchrony.missLimit': onlyIf(
-    'the policy synchronous and a swarm without commitments',
-    ({ plan, settings }) => plan.policy === 'synchronous' && !hasCommitments(settings),
+    'the policy synchronous and a swarm without commitments or a round limit',
+    ({ plan, settings }) => plan.policy === 'synchronous' && !hasTimetable(settings),
   ),
   'synchrony.waitForSlow': onlyIf(
     'f > 0, the policy synchronous, deadlineMs: auto and a protocol with recovery',
     (swarm) => canWaitForSlow(swarm.settings) && canReturn(swarm),
   ),
-  'synchrony.roundLimitMs': onlyIf('f > 0 and commitments (agreement.commitReveal)', ({ settings }) =>
-    hasCommitments(settings),
+  'synchrony.roundLimitMs': onlyIf(
+    'f > 0, and commitments (agreement.commitReveal) or LEARN with the policy synchronous',
+    ({ settings }) => canLimitRounds(settings),
   ),
   'synchrony.minMbitPerSecond': onlyIf(
-    'f > 0, commitments (agreement.commitReveal) and deadlineMs: auto',
+    'f > 0, deadlineMs: auto, and commitments (agreement.commitReveal) or LEARN with a round limit',
     ({ settings }) => waitsByBandwidth(settings),
   ),
 

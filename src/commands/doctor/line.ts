@@ -1,12 +1,12 @@
 /** Predicts the time that a run spends on the network, if all members have the same line. */
 import { predictCost } from '../../daemon/cost/predict-cost.ts'
 import { startTimeoutMs } from '../../daemon/recovery/handover.ts'
+import { swarmTimes } from '../../daemon/waiting/swarm-times.ts'
 import { delayBudgetMs, fixedDeadlineMs } from '../../mesh/adaptive-deadline.ts'
 import { memberCount } from '../../peer/membership/roster.ts'
 import { canReturn } from '../../protocols/recovery-method.ts'
 import type { ResolvedSwarm } from '../../swarm/resolve-swarm.ts'
 import { formatBytes } from '../../util/format.ts'
-import { swarmTimes } from '../waiting/swarm-times.ts'
 import type { LineSpeed, ReportFinding } from './checks.ts'
 import { formatMs } from './trainer.ts'
 

@@ -4,6 +4,7 @@ import { writeFile } from 'node:fs/promises'
 import { type MemberTraffic, predictCost } from '../../daemon/cost/predict-cost.ts'
 import { scriptFacts, withTemporaryScript } from '../../daemon/learner/script-facts.ts'
 import { statisticsPath } from '../../daemon/learner/script-statistics.ts'
+import { swarmTimes } from '../../daemon/waiting/swarm-times.ts'
 import { delayBudgetMs } from '../../mesh/adaptive-deadline.ts'
 import type { PeerId } from '../../mesh/mesh.ts'
 import { maxStretch, tolerance } from '../../mesh/patience.ts'
@@ -24,7 +25,7 @@ import { makeConfidentialDirectory } from '../../util/temporary-directory.ts'
 import { defaultEpsilon } from '../swarm/defaults/private-defaults.ts'
 import { newSwarm } from '../swarm/init.ts'
 import { formatRoundLimit } from '../waiting/durations.ts'
-import { safeLimitMs, swarmTimes } from '../waiting/swarm-times.ts'
+import { safeLimitMs } from '../waiting/safe-limit.ts'
 import type { DoctorFlags, ReportFinding } from './checks.ts'
 
 /** Reads a log. `up` restarts a script that fails, and waits for an absent founder. A trial must end with that error. */
@@ -160,7 +161,7 @@ export function judgeWaiting(swarm: ResolvedSwarm, ms: number, size = 0): Parame
   return ['warning', `${usual} for a round. If they are faster: ${sizes}${remedy}`]
 }
 
-/** For a swarm with commitments. Returns undefined if its limit follows from a fixed deadline or from the sizes. */
+/** For a swarm with a timetable. Returns undefined if its limit follows from a fixed deadline or from the sizes. */
 function judgeLimit(
   { roundLimitMs, deadlineMs, waitForSlow }: WaitSettings,
   times: WaitTimes,

@@ -4,7 +4,6 @@ import { predictsClass } from '../../data/data-settings.ts'
 import {
   canWaitForSlow,
   chosenOptimiser,
-  hasCommitments,
   hasRoundLimit,
   replaceAutoOptimiser,
   waitsByBandwidth,
@@ -58,7 +57,7 @@ function conditionsOf(settings: SwarmSettings): Readonly<Record<string, boolean>
     'agreement.serverOptimiser': plan.serverOptimiser !== undefined,
     'agreement.growingBatch': agreement.growingBatch,
     'synchrony.waitForSlow': canWaitForSlow(settings) && !hasRoundLimit(settings),
-    'synchrony.roundLimitMs': hasCommitments(settings),
+    'synchrony.roundLimitMs': hasRoundLimit(settings),
     'synchrony.minMbitPerSecond': waitsByBandwidth(settings),
     'membership.peers': membership.policy === 'listed',
   }

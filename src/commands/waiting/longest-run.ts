@@ -1,10 +1,11 @@
-/** How long f attackers can make a run with commitments take. It assumes sound links, and no vote on the limit. */
+/** How long f attackers can make a run with a timetable take. It assumes sound links, and no vote on the limit. */
 
+import { swarmTimes } from '../../daemon/waiting/swarm-times.ts'
 import { maxStretch } from '../../mesh/patience.ts'
-import { noWishes, trainingLimitMs, type WaitTimes } from '../../mesh/waiting/wait-times.ts'
+import { lagDelays, noWishes, trainingLimitMs, type WaitTimes } from '../../mesh/waiting/wait-times.ts'
+import { hasCommitments } from '../../settings/defences.ts'
 import type { ResolvedSwarm } from '../../swarm/resolve-swarm.ts'
 import { formatDuration } from '../../util/format.ts'
-import { swarmTimes } from './swarm-times.ts'
 
 /** The rounds and the closing agreement take at most the sum of three terms. */
 export interface LongestRun {
@@ -19,7 +20,7 @@ export interface LongestRun {
 }
 
 /**
- * Returns null for a swarm without commitments.
+ * Returns null for a swarm without a timetable.
  *
  * @param isForScript whether a script will replace the model that the settings name
  */
@@ -33,12 +34,17 @@ export function longestRun(swarm: ResolvedSwarm, isForScript: boolean): LongestR
   if (times === undefined || timesOfMillion === undefined) return null
 
   const rounds = training.steps - (continues?.step ?? 0)
-  const exchanges = countModelExchanges(swarm)
+  const exchanges = hasCommitments(settings)
+    ? countModelExchanges(swarm)
+    : rounds * countLaterExchanges(swarm)
+  // The last honest reveal follows the deadline by three delays. Under LEARN, a closing follows it by one.
+  const delays = hasCommitments(settings) ? 3 : lagDelays + 1
   // Only scripts get more time for a larger size.
   const wishes = { ...noWishes, sizeStretch: isForScript || modelKind === 'own' ? maxStretch : 0 }
   const totalMs = (times: WaitTimes, trainingMs: number) => {
     const { updatesMs, modelsMs, messageMs } = times
-    const betweenRevealsMs = updatesMs + trainingLimitMs(synchrony, times, trainingMs, wishes) + 3 * messageMs
+    const betweenRevealsMs =
+      updatesMs + trainingLimitMs(synchrony, times, trainingMs, wishes) + delays * messageMs
     return limits.readyTimeoutMs + rounds * betweenRevealsMs + updatesMs + exchanges * modelsMs
   }
   const fixedMs = totalMs(times, 0)
@@ -60,6 +66,11 @@ function countModelExchanges({ protocol, plan, settings: { training, continues }
   const agreementsUpTo = (round: number) => Math.floor(Math.max(0, round - 1) / every)
   const agreements = agreementsUpTo(training.steps) - agreementsUpTo(continues?.step ?? 0)
   return (agreements * messages) / (plan.n * (plan.n - 1)) + (closing?.rounds(training.steps) ?? 0)
+}
+
+/** Counts the exchanges that follow the first in a step of LEARN. No step has more than the last. */
+function countLaterExchanges({ protocol, plan, settings }: ResolvedSwarm): number {
+  return protocol.cost(plan, settings.training.steps).messages / (plan.n * (plan.n - 1)) - 1
 }
 
 /** Returns the lines of `medoid check`. */

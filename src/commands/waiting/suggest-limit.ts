@@ -1,5 +1,6 @@
 /** The limit on a round that a rehearsal suggests. */
 
+import { timesWithLimit } from '../../daemon/waiting/swarm-times.ts'
 import { parseDuration } from '../../settings/duration.ts'
 import { readMembership } from '../../state/state-directory.ts'
 import type { DaemonStatus } from '../../status/status.ts'
@@ -7,7 +8,7 @@ import type { ResolvedSwarm } from '../../swarm/resolve-swarm.ts'
 import { parseSwarmDescription } from '../../swarm/swarm-file.ts'
 import { formatDuration } from '../../util/format.ts'
 import { formatRoundLimit } from './durations.ts'
-import { safeLimitMs, swarmTimes } from './swarm-times.ts'
+import { safeLimitMs } from './safe-limit.ts'
 
 /** A part of a member's last status. */
 export type MeasuredSite = Pick<DaemonStatus, 'attack' | 'longestTrainingMs'>
@@ -35,7 +36,7 @@ export function roundLimitAdvice(runs: readonly MeasuredRun[]): string[] {
 }
 
 function neededLimits({ swarm, sites }: MeasuredRun): { trainingMs: number; limitMs: number }[] {
-  const times = swarm && swarmTimes(swarm)
+  const times = swarm && timesWithLimit(swarm)
   if (swarm === undefined || times === undefined || swarm.settings.synchrony.roundLimitMs !== undefined)
     return []
   return sites

@@ -9,7 +9,7 @@ import { peerError } from '../../peer/errors.ts'
 import type { Note } from '../../peer/services/member-notes.ts'
 import type { Sharing } from '../../peer/services/share-with-members.ts'
 import { learnerSize } from '../../protocols/learner-size.ts'
-import { usesCommitments } from '../../protocols/protocol.ts'
+import { hasTimetable } from '../../settings/defences.ts'
 import { readPatience, type WaitVotes, writePatience } from '../../state/state-directory.ts'
 import { isLeftOut } from '../../swarm/fold.ts'
 import type { CodedError } from '../../util/coded-error.ts'
@@ -77,13 +77,13 @@ export async function openPace(
   }
 
   const isRestarting = () => !isPrivate && script?.health?.() === 'restarting'
-  const hasCommitments = () => usesCommitments({ ...plan, f: history.current.f })
+  const isTimed = () => hasTimetable({ ...settings, f: history.current.f })
   const isWorking = () => {
     if (hasLeft || isRestarting()) return false
     // Otherwise the staged attack `silent` would also claim to be a slow site, and hold up the rounds.
     const isSilent = options.attack?.kind.isSilentIn?.(tracker.step + 1) === true
     // A start is work too. The others take a member that is idle and not yet in their rounds for one that has stopped.
-    if (rounds.isInUse || (hasCommitments() && !tracker.isTakingPart)) return !isSilent && rounds.isWorking
+    if (rounds.isInUse || (isTimed() && !tracker.isTakingPart)) return !isSilent && rounds.isWorking
     return !(isSilent && settings.synchrony.waitForSlow) && tracker.isTakingPart && overtaken === undefined
   }
   const ownClaim = (): WorkClaim => ({
@@ -194,8 +194,7 @@ export async function openPace(
       rounds.update()
     },
     async vote(change) {
-      if (change.limitVoteMs !== undefined && !hasCommitments())
-        throw daemonError({ code: 'DAEMON_NO_ROUND_LIMIT' })
+      if (change.limitVoteMs !== undefined && !isTimed()) throw daemonError({ code: 'DAEMON_NO_ROUND_LIMIT' })
       await writePatience(data, { run, ...votes, ...change })
       votes = { ...votes, ...change }
       patience.update()

@@ -19,10 +19,10 @@ import {
 } from '../../peer/services/attestations.ts'
 import { serveBlocks } from '../../peer/services/file-blocks.ts'
 import { type FetchFile, fileFetcher, serveFiles } from '../../peer/services/member-files.ts'
-import { usesCommitments } from '../../protocols/protocol.ts'
 import { canReturn } from '../../protocols/recovery-method.ts'
 import { maxAttackersByRole } from '../../protocols/roles.ts'
 import { combineFor } from '../../protocols/run-options.ts'
+import { hasTimetable } from '../../settings/defences.ts'
 import type { BestRound } from '../../state/best-round.ts'
 import { findDamagedCheckpoint } from '../../state/damage/damaged-files.ts'
 import { readRunState, type StoredRunState } from '../../state/run-state.ts'
@@ -372,7 +372,7 @@ async function loadLearner(run: Run, term: Term): Promise<OpenedLearner> {
           maxAttackers,
           isRoundClosed,
           onStep: run.pace.onScriptStep,
-          hasRoundLimit: usesCommitments(swarm.plan),
+          hasRoundLimit: hasTimetable(swarm.settings),
           log,
           signal,
         }),

@@ -5,7 +5,7 @@ import type { Wait } from '../../mesh/waiting/round-wait.ts'
 import type { WorkTimer } from '../../mesh/waiting/work-timer.ts'
 import type { DaemonStatus } from '../../status/status.ts'
 
-/** The waiting of rounds with commitments. */
+/** The waiting of rounds with a timetable. */
 export interface WaitSource {
   readonly wait: Wait | undefined
   readonly limit: DaemonStatus['roundLimit']

@@ -1,5 +1,5 @@
 /**
- * Connects the rounds with commitments (mesh/waiting) to a daemon. The members' hellos, notes and votes go in. The current
+ * Connects the rounds with a timetable (mesh/waiting) to a daemon. The members' hellos, notes and votes go in. The current
  * wait comes out, for the status and the warnings.
  */
 import type { FaultKind } from '../../mesh/fault.ts'
@@ -81,7 +81,7 @@ export class DaemonWaiting implements WaitSource {
     this.#options = options
   }
 
-  /** Whether the current roster has rounds with commitments. It loses them if f drops to 0. */
+  /** Whether the current roster has rounds with a timetable. It loses them if f drops to 0. */
   get isInUse(): boolean {
     return this.#term !== undefined
   }
@@ -181,7 +181,7 @@ export class DaemonWaiting implements WaitSource {
     return waiting
   }
 
-  /** Call this for a roster without commitments. */
+  /** Call this for a roster without a timetable. */
   end(): void {
     this.#term = undefined
   }

@@ -1,9 +1,17 @@
-import { hasCommitments, waitsByBandwidth } from '../../settings/defences.ts'
+import { hasRoundLimit, waitsByBandwidth } from '../../settings/defences.ts'
 import type { ArmSettings } from './scenario-schema.ts'
 
 const limits = [
-  { name: 'roundLimitMs', applies: hasCommitments, needs: 'f > 0 and commitments' },
-  { name: 'minMbitPerSecond', applies: waitsByBandwidth, needs: 'f > 0, commitments and deadlineMs: auto' },
+  {
+    name: 'roundLimitMs',
+    applies: hasRoundLimit,
+    needs: 'f > 0, and commitments or LEARN with the policy synchronous',
+  },
+  {
+    name: 'minMbitPerSecond',
+    applies: waitsByBandwidth,
+    needs: 'f > 0, deadlineMs: auto, and commitments or LEARN with roundLimitMs',
+  },
 ] as const
 
 /** Warns of each limit on waiting that no arm uses. A single arm, such as a baseline with f = 0, may well ignore it. */

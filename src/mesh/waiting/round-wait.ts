@@ -1,5 +1,6 @@
 /**
- * Decides all waits of one round with commitments. This is a state machine without a clock, sockets or vectors.
+ * Decides all waits of one round with commitments, or of LEARN with a limit (timed-exchanges.ts). This is a state
+ * machine without a clock, sockets or vectors.
  *
  *   1. Close when n - f trainers have committed, and either all awaited members have, or the limit has passed.
  *   2. Follow: close delta after f + 1 trainers have closed, even while this member trains or catches up.
@@ -54,6 +55,8 @@ export interface RoundRules {
   readonly modelQuorum: number
   /** Returns L, which a vote can change at any time. */
   readonly limitMs: () => Milliseconds
+  /** Whether a member that lags catches up step by step, so that rule 5 does not apply. @default false */
+  readonly takesEveryStep?: boolean
 }
 
 /** The messages of one kind that a round gathers. */
@@ -106,7 +109,8 @@ export class RoundWait {
   }
 
   addClosing(trainer: PeerId, now: Milliseconds): void {
-    if (this.#closed.add(trainer).size === this.#rules.quorums.oneHonest) this.#followsSince = now
+    if (this.#closed.add(trainer).size === this.#rules.quorums.oneHonest && !this.isClosing)
+      this.#followsSince = now
   }
 
   addUpdate(trainer: PeerId): void {
@@ -335,8 +339,8 @@ export class RoundWait {
 
   /** What the others have used in this round gets the time of one transfer to arrive here too. */
   #rejoinAt({ why, hasQuorum }: Wait, now: Milliseconds): Milliseconds {
-    const { members, times } = this.#rules
-    if (!this.#mayRejoin || members.reached <= this.#step) return never
+    const { members, times, takesEveryStep } = this.#rules
+    if (takesEveryStep || !this.#mayRejoin || members.reached <= this.#step) return never
     if (members.reached > this.#step + 1) return now
     this.#overtakenAt = Math.min(this.#overtakenAt, now)
     const transferMs = why === 'positions' || why === 'models' ? times.modelsMs : times.updatesMs

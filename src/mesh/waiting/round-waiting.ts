@@ -1,4 +1,4 @@
-/** What the rounds with commitments get from the process that runs them, and what they tell it. */
+/** What the rounds with a timetable get from the process that runs them, and what they tell it. */
 import type { Milliseconds, PeerId, Step, Tag } from '../mesh.ts'
 import type { WorkStatement } from './member-table.ts'
 import type { RoundWait, Wait } from './round-wait.ts'

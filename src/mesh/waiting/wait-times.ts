@@ -1,5 +1,5 @@
 /**
- * The times of a round with commitments. They are upper bounds: if all members answer, nobody waits for any of them.
+ * The times of a round that waits by round-wait.ts. They are upper bounds: if all members answer, nobody waits for any.
  * docs/reference/WAITING-REFERENCE.md calls them delta, X, Y and L.
  */
 import type { Milliseconds } from '../mesh.ts'
@@ -57,6 +57,19 @@ export function waitTimes(settings: WaitSettings, { n, updateBytes, modelBytes }
   const bytesPerMs = 125 * minMbitPerSecond
   const transferMs = (bytes: number) => delaysPerTransfer * messageMs + ((n - 1) * bytes) / bytesPerMs
   return { messageMs, updatesMs: transferMs(updateBytes), modelsMs: transferMs(modelBytes), graceMs }
+}
+
+/** Where every message is a vector, honest members lag by up to three delays, and the next vector takes a fourth. */
+export const lagDelays = 4
+
+/** Returns the times for timed-exchanges.ts. Every message is a whole vector there, so delta includes the downloads. */
+export function exchangeTimes(settings: WaitSettings, size: Omit<SwarmSize, 'updateBytes'>): WaitTimes {
+  const usual = waitTimes(settings, { ...size, updateBytes: 0 })
+  const downloadsMs = usual.modelsMs - usual.updatesMs
+  const messageMs =
+    settings.deadlineMs === 'auto' ? usual.messageMs + downloadsMs : settings.deadlineMs / lagDelays
+  // All honest closings arrive within two delays of the (f+1)-th.
+  return { messageMs, updatesMs: 2 * messageMs, modelsMs: lagDelays * messageMs, graceMs: usual.graceMs }
 }
 
 /** What the members' votes and sizes add to the settings. */

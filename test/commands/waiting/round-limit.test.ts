@@ -146,6 +146,31 @@ test('doctor compares a round with the limit, and a link with the assumed bandwi
   assert.doesNotMatch(onLink(2), /warning|pace/)
 })
 
+const learn = 'agreement.protocol=learn'
+
+test('under LEARN, check, doctor and rehearsals use the limit, unless it cannot work', async () => {
+  const given = { learn: 'mda', roundLimit: '1h' } as const
+  const { created, checked } = await initAndCheck(given)
+  assert.doesNotMatch(created + checked, /no effect/)
+  assert.match(checked, /^duration .*\n.* within the limit of 60 min/m)
+  for (const set of ['f=0', 'synchrony.policy=quorum', 'synchrony.policy=reliable'])
+    assert.match((await initAndCheck({ ...given, set: [set] })).created, /roundLimitMs has no effect/, set)
+
+  // With a deadline of a minute, delta is 15 s, X is 30 s, and Y is the minute.
+  const roundMs = 30 * second + hour + 5 * 15 * second + minute
+  const { fixedMs } = runOf(learn, limited, `synchrony.deadlineMs=${minute}`)
+  assert.equal(fixedMs, 2 * minute + 10 * roundMs + 30 * second)
+  assert.equal(longestRun(swarmOf(learn), true), null)
+
+  assert.match(
+    judgeWaiting(swarmOf(learn, limited), 29 * minute).join(),
+    /^ok,.* limit on a round is 60 min$/,
+  )
+  assert.match(judgeWaiting(swarmOf(learn, limited), 61 * minute).join(), /^warning,.* round-limit 3h$/)
+  const sites = [{ longestTrainingMs: 20 * minute }]
+  assert.match(roundLimitAdvice([{ swarm: swarmOf(learn), sites }]).join(), /--round-limit 41min/)
+})
+
 test('a scenario warns of a limit that no arm uses', () => {
   const notes = (commitReveal: boolean) => {
     const agreement = { protocol: 'local-steps', commitReveal }

@@ -1,0 +1,25 @@
+import { exchangeTimes, type WaitTimes } from '../../mesh/waiting/wait-times.ts'
+import { canLimitRounds, hasTimetable } from '../../settings/defences.ts'
+import type { ResolvedSwarm } from '../../swarm/resolve-swarm.ts'
+
+type Swarm = Pick<ResolvedSwarm, 'settings' | 'plan' | 'protocol'>
+
+/**
+ * Returns the times of a round; undefined for a swarm without a timetable.
+ *
+ * @param dimension the model's size, where the swarm file does not state it
+ */
+export function swarmTimes(swarm: Swarm, dimension?: number): WaitTimes | undefined {
+  return hasTimetable(swarm.settings) ? timesWithLimit(swarm, dimension) : undefined
+}
+
+/** Returns the times that a round would have with a limit; undefined if a limit would have no effect. */
+export function timesWithLimit(
+  { settings, plan, protocol }: Swarm,
+  dimension = plan.dimension,
+): WaitTimes | undefined {
+  if (!canLimitRounds(settings)) return undefined
+  const { synchrony } = settings
+  const updates = protocol.describeUpdates?.({ ...plan, dimension })
+  return updates?.waitTimes(synchrony) ?? exchangeTimes(synchrony, { n: plan.n, modelBytes: 4 * dimension })
+}

@@ -1,0 +1,59 @@
+/** Runs LEARN under the swarm's limit on a round, and measures this member's training time. */
+import type { ExchangeVectors } from '../agreement/averaging-agreement.ts'
+import { minVectors } from '../agreement/guard.ts'
+import { type LearnOptions, learn } from '../agreement/learn.ts'
+import { type OnProgress, type StepReport, waitingCallback } from '../agreement/step-report.ts'
+import type { Clock, Mesh } from '../mesh/mesh.ts'
+import type { RoundWaiting } from '../mesh/waiting/round-waiting.ts'
+import { TimedExchanges } from '../mesh/waiting/timed-exchanges.ts'
+import { exchangeTimes } from '../mesh/waiting/wait-times.ts'
+import type { WorkTimer } from '../mesh/waiting/work-timer.ts'
+import type { Learner } from '../model/learner.ts'
+
+export async function* timedLearn(
+  mesh: Mesh,
+  learner: Learner,
+  options: LearnOptions,
+): AsyncGenerator<StepReport, void, undefined> {
+  const { wait, f } = options
+  const waiting = wait.policy === 'synchronous' ? wait.rounds : undefined
+  const work = waiting?.work
+  const ended = new AbortController()
+  const signal = AbortSignal.any([options.signal, ended.signal])
+  const onProgress = work ? finishingWork(work, mesh.clock, options.onProgress) : options.onProgress
+  const exchange = waiting && exchangeWithinLimit(mesh, learner, waiting, { f, onProgress, signal })
+  try {
+    work?.start(mesh.clock.now())
+    for await (const report of learn(mesh, learner, { ...options, exchange, onProgress })) {
+      work?.start(mesh.clock.now())
+      yield report
+    }
+  } finally {
+    work?.cancel()
+    ended.abort()
+  }
+}
+
+/** Returns undefined without a limit, and with f = 0, where every exchange needs all members. */
+function exchangeWithinLimit(
+  mesh: Mesh,
+  { dimension }: Learner,
+  waiting: RoundWaiting,
+  { f, onProgress, signal }: Pick<LearnOptions, 'f' | 'onProgress' | 'signal'>,
+): ExchangeVectors | undefined {
+  if (f === 0 || waiting.settings.roundLimitMs === undefined) return undefined
+  const n = mesh.members.length
+  const times = exchangeTimes(waiting.settings, { n, modelBytes: 4 * dimension })
+  const exchanges = new TimedExchanges(mesh, { waiting, times, f, quorum: minVectors({ n, f }), signal })
+  return (_, tag, own, codec) => exchanges.exchange(tag, own, { codec, ...waitingCallback(onProgress, tag) })
+}
+
+/** Returns a callback that also ends the measurement of `work` after each gradient. */
+function finishingWork(work: WorkTimer, clock: Clock, onProgress: OnProgress): OnProgress {
+  let isTraining = false
+  return (progress) => {
+    if (isTraining) work.finish(clock.now())
+    isTraining = progress.doing === 'compute'
+    onProgress?.(progress)
+  }
+}
