@@ -10,7 +10,6 @@ import type { RoundWaiting } from '../../mesh/waiting/round-waiting.ts'
 import { type GradientOptions, type Learner, wrapLearner } from '../../model/learner.ts'
 import { memberCount } from '../../peer/membership/roster.ts'
 import type { ReturnOptions, RunOptions } from '../../protocols/protocol.ts'
-import { usesCommitments } from '../../protocols/protocol.ts'
 import { type MemberRunOptions, runOptions, scheduleOf } from '../../protocols/run-options.ts'
 import { pausesInOutage } from '../../swarm/pausing.ts'
 import { logLineOf, silentLog } from '../../util/log.ts'
@@ -21,6 +20,7 @@ import type { WaitReason } from '../recovery/recovery-rules.ts'
 import type { Start } from '../recovery/rejoin.ts'
 import { stallLogger } from '../status/stall-log.ts'
 import { announcedSkips } from '../waiting/announced-skips.ts'
+import { swarmTimes } from '../waiting/swarm-times.ts'
 import type { Recovery } from './open-recovery.ts'
 import { reportResumption } from './report-resumption.ts'
 import type { TrainOptions } from './train-options.ts'
@@ -145,7 +145,7 @@ function startOptions(start: Start | undefined): ReturnOptions & { readonly firs
   }
 }
 
-/** Lets recovery read each decision of the rounds with commitments. */
+/** Lets recovery read each decision of the rounds with a timetable. */
 function reportingStalls(policy: AgreementWait, onStall: (isStalled: boolean) => void): AgreementWait {
   if (policy.policy !== 'synchronous' || policy.rounds === undefined) return policy
   const { rounds } = policy
@@ -248,16 +248,17 @@ function recoveryReports(
   }
 }
 
-/** Returns undefined if the rounds of this roster have no commitments. */
-function beginWaiting({ mesh, swarm, pace, recovery }: TrainOptions): RoundWaiting | undefined {
-  const { plan, protocol, settings } = swarm
-  if (!usesCommitments(plan) || protocol.describeUpdates === undefined) {
+/** Rounds without a timetable only measure the training time, from which a rehearsal suggests a limit. */
+function beginWaiting({ mesh, swarm, pace, recovery }: TrainOptions): RoundWaiting {
+  const { plan, settings } = swarm
+  const times = swarmTimes(swarm)
+  if (times === undefined) {
     pace.rounds.end()
-    return undefined
+    return { settings: settings.synchrony, work: pace.rounds.work }
   }
   return pace.rounds.begin({
     quorums: quorumsOf(mesh.members, plan),
-    times: protocol.describeUpdates(plan).waitTimes(settings.synchrony),
+    times,
     readyTimeoutMs: startTimeoutMs(settings, mesh.members.length),
     rules: recovery?.rules,
     skips: recovery && announcedSkips(mesh, recovery),
