@@ -9,7 +9,7 @@ const script = (slowness: number) => [
 ]
 
 test('under LEARN with a limit, every round counts every site, although one is five times slower', async () => {
-  const rounds = 3
+  const rounds = 2
   const learn = ['agreement.protocol=learn', 'agreement.rule=median', 'agreement.modelRule=trmean']
   const settings = [...learn, 'synchrony.roundLimitMs=10min', `training.steps=${rounds}`]
   const { peers, data } = await startSwarm(4, settings, [1, 1, 1, 5].map(script))

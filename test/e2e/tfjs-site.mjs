@@ -16,6 +16,6 @@ const swarm = await medoid.join([slope])
 while (await swarm.receive()) {
   optimizer.minimize(() => tf.mean(tf.square(tf.sub(tf.mul(slope, xs), ys))))
   // The long first round uses up the reserve that an adaptive deadline would give a slow site.
-  await setTimeout(slowness * (swarm.round === 1 ? 5_000 : 1_500))
+  await setTimeout(slowness * (swarm.round === 1 ? 5_000 : 3_000))
   await swarm.send({ samples: 2 })
 }

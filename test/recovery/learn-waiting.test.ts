@@ -132,10 +132,10 @@ test('after a long absence, a member trains in the next round', () =>
     const [first, , , away] = await gather(swarm, Array(4).fill(2_000), {})
     await trains(swarm, away, 2)
     away.kill()
-    await trains(swarm, first, 11)
+    await trains(swarm, first, 18)
     away.start()
     await swarm.until(() => away.life.gradients.length > 0)
-    assert.ok(Number(trainedSteps(away)[0]) <= 12, `${trainedSteps(away)}`)
+    assert.ok(Number(trainedSteps(away)[0]) <= 19, `${trainedSteps(away)}`)
   }))
 
 test('short steps are reserved in blocks, and get no checkpoints of their own', () =>
