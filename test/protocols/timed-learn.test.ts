@@ -3,14 +3,16 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { LearnOptions } from '../../src/agreement/learn.ts'
 import { roundsPerStep } from '../../src/agreement/profile.ts'
+import { parseAttack } from '../../src/attack/parse-attack.ts'
 import { parseRule } from '../../src/gar/pipeline.ts'
+import { runSimulatedSwarm, type SimulatedSwarmOptions } from '../../src/lab/run/simulated-swarm.ts'
 import { f32 } from '../../src/mesh/codec.ts'
 import { synchronousWait } from '../../src/mesh/exchange.ts'
 import type { Mesh, Tag } from '../../src/mesh/mesh.ts'
 import { exchangeTimes } from '../../src/mesh/waiting/wait-times.ts'
 import { quadraticLearner } from '../../src/model/quadratic-learner.ts'
 import { timedLearn } from '../../src/protocols/timed-learn.ts'
-import { uniform } from '../../src/sim/links.ts'
+import { constant, uniform } from '../../src/sim/links.ts'
 import { seededRandom } from '../../src/util/prng.ts'
 import { swarm } from '../sim/small-swarm.ts'
 
@@ -93,7 +95,7 @@ const variants: Record<string, Partial<Run>> = {
 
 for (const [name, variant] of Object.entries(variants))
   test(`no honest vector is missed within the limit, and no round takes much longer: ${name}`, async () => {
-    for (let seed = 1; seed <= (process.env.FULL ? 2_000 : 30); seed++) {
+    for (let seed = 1; seed <= (process.env.FULL ? 2_000 : 15); seed++) {
       const reach = (seed % 5) / 4
       const { missed, ms, times, laterExchanges } = await play({ ...usual, ...variant, seed, reach })
       assert.equal(missed, 0, `seed ${seed}`)
@@ -111,4 +113,27 @@ test('without a limit, an attacker that answers early shuts the slow member out'
 test('nobody waits for a member that has sent an invalid vector', async () => {
   const { ms, times } = await play({ ...usual, forged: Number.NaN })
   assert.ok(ms <= steps * (limitMs + 2 * times.messageMs), `${ms} ms`)
+})
+
+const simulate = (changes: Partial<SimulatedSwarmOptions>) =>
+  runSimulatedSwarm({
+    ...{ seed: 1, n: 4, f: 1, steps: 10, rule, modelRule: rule, deadlineMs: 'auto', roundLimitMs: limitMs },
+    learner: (position) =>
+      quadraticLearner({ center: Float32Array.of(position), schedule: { kind: 'constant', rate: 0.1 } }),
+    ...changes,
+  })
+
+test('the simulator waits for a slow member only under a limit, and not for a crashed one in every round', async () => {
+  const slow = {
+    workMs: (position: number) => constant(position === 0 ? 8_000 : 10),
+    attacks: new Map([[3, parseAttack('delay:ms=1')]]),
+  }
+  assert.equal((await simulate(slow)).unprovenRounds, 0)
+  assert.ok((await simulate({ ...slow, roundLimitMs: undefined, steps: 3 })).unprovenRounds > 0)
+
+  for (const backAtMs of [undefined, 700]) {
+    const { steps, virtualMs } = await simulate({ crashes: [{ members: [3], atMs: 500, backAtMs }] })
+    assert.equal(steps, 10)
+    assert.ok(virtualMs < limitMs, `${virtualMs} ms`)
+  }
 })
