@@ -93,10 +93,10 @@ class FailingSwarm extends World {
     })
   }
 
-  /** Whether more than f honest members have one of the last two messages of a stopped member. */
+  /** Whether more than f honest members have one of the last two messages of a stopped member; under LEARN, the last. */
   #isRemembered({ id, votes, lastPublished }: Machine): boolean {
     const remembers = ({ participant }: Machine) =>
-      (participant?.shownStep(id) ?? 0) >= Math.max(1, lastPublished - 1)
+      (participant?.shownStep(id) ?? 0) >= Math.max(1, lastPublished - (this.followsPace ? 0 : 1))
     return votes === undefined && this.#machines.filter(remembers).length > this.f
   }
 

@@ -69,6 +69,7 @@ export class Participant {
         ...{ self: machine.id, members: this.#members, quorum: this.#quorum, window, blockSteps },
         f: world.omission === 'join' ? f - 1 : f,
         ...{ deadlineMs, steps: Number.POSITIVE_INFINITY, readyTimeoutMs: 4 * deadlineMs },
+        ...(world.followsPace && { entersInAnyStep: true, areStepsLong: () => world.chance() < 0.7 }),
       },
       { floor: stepToResumeAfter(machine.disk.files.reserved, changes, model.step), modelStep: model.step },
     )

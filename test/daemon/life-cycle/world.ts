@@ -60,6 +60,8 @@ export class World {
   readonly random: Random
   readonly omission: Omission | undefined
   readonly blockSteps: number
+  /** Whether members reserve by their pace, as under LEARN. Each then finds its steps long or short at random. */
+  readonly followsPace: boolean
   /** The exchanges of a step. The last one is about models. */
   readonly exchanges: number
   readonly window: number
@@ -80,6 +82,7 @@ export class World {
     this.random = seededRandom(seed, 'failures')
     this.omission = omission
     this.blockSteps = this.pick([2, 4, 8])
+    this.followsPace = seed % 2 === 0
     this.exchanges = this.pick([1, 2])
     this.window = this.pick([2, 3, 4])
     this.f = this.pick([1, 1, 2])
