@@ -30,10 +30,10 @@ export interface WorkClaim {
   readonly isWorking: boolean
   /** The extension that its operator wants for all members; null leaves it to their sizes. */
   readonly voteMs: Milliseconds | null
-  /** With commitments: the limit on training that its operator wants, and its own longest training so far. */
+  /** With a timetable: the limit on training that its operator wants, and its own longest training so far. */
   readonly limitVoteMs?: Milliseconds | undefined
   readonly trainingMs?: Milliseconds | undefined
-  /** With commitments: whether it is in an agreement on models. */
+  /** With a timetable: whether it is in an agreement on models. */
   readonly isAgreeing?: boolean | undefined
   /** Whether it evaluates or saves the model before its first round, or after the last one. */
   readonly isMeasuring?: boolean | undefined

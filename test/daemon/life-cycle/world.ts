@@ -82,7 +82,7 @@ export class World {
     this.random = seededRandom(seed, 'failures')
     this.omission = omission
     this.blockSteps = this.pick([2, 4, 8])
-    this.followsPace = seed % 2 === 0
+    this.followsPace = omission === undefined && seed % 2 === 0
     this.exchanges = this.pick([1, 2])
     this.window = this.pick([2, 3, 4])
     this.f = this.pick([1, 1, 2])

@@ -158,11 +158,11 @@ const idleCases: readonly (readonly [base: readonly string[], changes: readonly 
   ],
   [
     learn,
-    ['agreement.halvings=3', 'agreement.serverOptimiser=auto', 'agreement.commitReveal=auto', ...waitLimits],
+    ['agreement.halvings=3', 'agreement.serverOptimiser=auto', 'agreement.commitReveal=auto', 'synchrony.minMbitPerSecond=10'],
   ],
   [
     [...learn, 'synchrony.policy=reliable'],
-    ['synchrony.late=1', 'synchrony.missLimit=9'],
+    ['synchrony.late=1', 'synchrony.missLimit=9', ...waitLimits],
   ],
   [['agreement.protocol=gossip-average'], ['agreement.rule=median', 'agreement.modelRule=median']],
 ]
