@@ -282,7 +282,7 @@ export const swarmSchema = z.strictObject({
   membership: setting('Who may join.', membership),
   evaluation: setting('How often the model is evaluated.', evaluationSchema(0).prefault({})),
   saveEverySteps: setting(
-    'Rounds between two checkpoints of the model. medoid saves earlier if they take 10 minutes, and under local steps in all but short rounds. 0 saves only at the end, so restarts lose rounds.',
+    'Rounds between two checkpoints of the model. medoid saves earlier if they take 10 minutes, and under local steps and LEARN in all but short rounds. 0 saves only at the end, so restarts lose rounds.',
     wholeSetting(0, 100_000_000).default(100),
   ),
   limits: setting('Bounds.', limits),

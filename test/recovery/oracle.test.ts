@@ -33,9 +33,9 @@ const all = [1, 0, 2, 3]
 
 /** Nine rounds cross the end of a block. */
 const learnCases: Record<string, Case> = {
-  'one of four': { sites: 4, victims: [1], rounds: 9, set: learn, sample: [3, 14] },
-  'the slowest of four, with a limit': { sites: 4, victims: [2], set: limited, sample: [0] },
-  'two of four': { sites: 4, victims: [1, 0], set: learn, sample: [20] },
+  'one of four': { sites: 4, victims: [1], rounds: 9, set: learn, sample: [14] },
+  'the slowest of four, with a limit': { sites: 4, victims: [2], set: limited, sample: [8] },
+  'two of four': { sites: 4, victims: [1, 0], set: learn, sample: [8, 40] },
   'all of four lose power': {
     sites: 4,
     victims: all,
@@ -45,7 +45,7 @@ const learnCases: Record<string, Case> = {
     sample: [20],
   },
   'all of four, with a limit': { sites: 4, victims: all, set: limited, sample: [20] },
-  'one of three, with f = 0': { sites: 3, victims: [1], set: learn, sample: [20] },
+  'one of three, with f = 0': { sites: 3, victims: [1], set: learn, sample: [8, 39] },
   'two of seven, with several exchanges': {
     sites: 7,
     victims: [1, 2],
