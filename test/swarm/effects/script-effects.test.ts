@@ -158,7 +158,12 @@ const idleCases: readonly (readonly [base: readonly string[], changes: readonly 
   ],
   [
     learn,
-    ['agreement.halvings=3', 'agreement.serverOptimiser=auto', 'agreement.commitReveal=auto', 'synchrony.minMbitPerSecond=10'],
+    [
+      'agreement.halvings=3',
+      'agreement.serverOptimiser=auto',
+      'agreement.commitReveal=auto',
+      'synchrony.minMbitPerSecond=10',
+    ],
   ],
   [
     [...learn, 'synchrony.policy=reliable'],
