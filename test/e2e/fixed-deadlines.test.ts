@@ -8,11 +8,11 @@ import { test } from 'node:test'
 const reasons: Readonly<Record<string, string>> = {
   'before-joining.test.ts': 'the doctor compares a round with the deadline',
   'learn-limit.test.ts': 'the limit on a round is its subject',
-  'own-adversary.test.ts': 'it counts missed exchanges under LEARN, which has no waitForSlow',
+  'own-adversary.test.ts': 'it counts missed exchanges under LEARN without waitForSlow',
   'protocols.test.ts': 'it counts the bytes of protocols that have no waitForSlow',
   'script-model.test.ts': 'it compares exact values under LEARN and with f = 0, without waitForSlow',
   'swarm.test.ts': 'a wait for the killed member must outlast the test',
-  'trainer.test.ts': 'a restarted script must miss no step under LEARN, which has no waitForSlow',
+  'trainer.test.ts': 'a restarted script must miss no step under LEARN without waitForSlow',
   'waiting.test.ts': 'a script overruns the limit on a round',
 }
 

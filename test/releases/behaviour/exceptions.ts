@@ -81,6 +81,12 @@ export const corrections: readonly Correction[] = [
     reason: 'The clause reports a skipped round, and this restart now skips none.',
     differences: ['up > done > 6: is gone'],
   })),
+  {
+    release: '2bb7ed15',
+    probe: 'learn-variants',
+    reason: 'LEARN ignored the round limit, and so had no longest run. The default protocol has this object too.',
+    differences: ['check script.yaml --json > output > longestRun: was null, is an object'],
+  },
   ...Object.entries({
     'two-scripts': ['waits > phase swarm', 'protocol'],
     'failing-scripts': ['catches > phase swarm', 'crashes > phase swarm'],
