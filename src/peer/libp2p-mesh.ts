@@ -11,6 +11,7 @@
  */
 
 import { claimOf } from '../gossip/announcement.ts'
+import { chunkBytes } from '../gossip/chunks.ts'
 import { pullProtocols } from '../gossip/packing.ts'
 import type { AskRequest, PullRequest } from '../gossip/pull-frames.ts'
 import { unsignedClaim } from '../gossip/validate.ts'
@@ -204,7 +205,7 @@ export class Libp2pMesh implements Mesh {
     const copy =
       this.scratch !== undefined && tag.step > 0 && payload.length > this.#wire.inlineLimit
         ? await storeWithPauses(this.scratch, payload)
-        : this.#committed.take(payload)
+        : (this.#committed.take(payload) ?? this.#copyIfLarge(tag, payload))
     const stored = copy
       ? outbox.publishStored(tag, copy, recipients)
       : outbox.publish(tag, payload, recipients)
@@ -344,6 +345,12 @@ export class Libp2pMesh implements Mesh {
       else datagrams?.send(peer, { tag, payload: stored })
     if (byStream.length > 0)
       broadcaster.sendTo(await this.#createPublication(tag, stored, byStream), byStream)
+  }
+
+  /** Copies a large broadcast to the memory of received payloads, which later steps reuse. */
+  #copyIfLarge(tag: Tag, payload: Uint8Array): Uint8Array | undefined {
+    const isLarge = payload.length >= chunkBytes && this.#options.describe(tag)?.audience === 'all'
+    return isLarge ? this.#parts.memory.copy(tag.step, payload) : undefined
   }
 
   /** A protocol that listens for a single tag expects the messages that are still missing. */

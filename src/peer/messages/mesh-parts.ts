@@ -68,6 +68,7 @@ export interface Libp2pMeshOptions {
 export interface MeshParts {
   readonly inbox: Inbox
   readonly outbox: Outbox
+  readonly memory: StepMemory
   readonly publications: PublicationStore
   readonly publisher: Publisher
   readonly presence: Presence
@@ -105,7 +106,8 @@ export function createMeshParts(options: Libp2pMeshOptions, wire: WireLimits, ho
   const inbox = new Inbox(describe, limits)
   const outbox = new Outbox(limits.window)
   const publications = new PublicationStore(limits.window)
-  const publisher = new Publisher({ self, rosterDigest, sign, describe, publications })
+  const memory = new StepMemory(options.memory ?? heapMemory)
+  const publisher = new Publisher({ self, rosterDigest, sign, describe, publications, memory })
   const streams = new MemberStreams(host, members, wire.frameTimeoutMs)
   const presence = new Presence(host, members, (peer) => {
     void broadcaster.catchUp(peer)
@@ -163,7 +165,7 @@ export function createMeshParts(options: Libp2pMeshOptions, wire: WireLimits, ho
     limits: wire,
     transfers,
     rates: new PullRates(members.length, () => systemClock.now(), wire),
-    memory: new StepMemory(options.memory ?? heapMemory),
+    memory,
     scratch: options.scratch,
     blame,
     work: host.work,
@@ -209,6 +211,7 @@ export function createMeshParts(options: Libp2pMeshOptions, wire: WireLimits, ho
   return {
     inbox,
     outbox,
+    memory,
     publications,
     publisher,
     presence,

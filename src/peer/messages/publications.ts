@@ -11,7 +11,7 @@ import type { DescribeTag, PeerId, Step, Tag } from '../../mesh/mesh.ts'
 import { formatTag } from '../../mesh/tag.ts'
 import { type BytesOrFile, loadBytes } from '../../util/stored-data.ts'
 import { copyBytes, isFrozen } from '../../util/typed-array.ts'
-import type { Payload } from '../pull/payload.ts'
+import type { Payload, StepMemory } from '../pull/payload.ts'
 
 export interface Publication {
   readonly envelope: Envelope
@@ -121,6 +121,8 @@ export interface PublisherOptions {
   readonly sign: Sign
   readonly describe: DescribeTag
   readonly publications: PublicationStore
+  /** The memory in which this peer's large payloads may lie. */
+  readonly memory: StepMemory
 }
 
 /** Prepares this peer's payloads for sending: hashes them and signs their announcements. Caches the results. */
@@ -166,18 +168,24 @@ export class Publisher {
 
   /** Hashes each payload once, so its content must never change. */
   hash(payload: BytesOrFile): Promise<ChunkHashes> {
-    const hashing = this.#hashes.get(payload) ?? hashLargePayload(payload)
+    const known = this.#hashes.get(payload)
+    if (known !== undefined) return known
+    const hashing = hashLargePayload(payload)
     this.#hashes.set(payload, hashing)
+    // Otherwise this peer could sign the digest of another payload.
+    if (payload instanceof Uint8Array) this.#options.memory.keepDuring(payload, hashing)
     return hashing
   }
 
   async #publish(tag: Tag, bytes: BytesOrFile): Promise<Publication> {
-    const { self, rosterDigest, sign, describe, publications } = this.#options
+    const { self, rosterDigest, sign, describe, publications, memory } = this.#options
     const hashes = await this.hash(bytes)
     const digest = payloadDigest(hashes, bytes.byteLength)
     // A slow pull must not keep the file of a forgotten publication on disk.
     const isForgotten = () =>
-      !(bytes instanceof Uint8Array) && publications.find(self, tag, digest) === undefined
+      bytes instanceof Uint8Array
+        ? memory.isReleased(bytes)
+        : publications.find(self, tag, digest) === undefined
     const payload = { bytes, hashes, isForgotten }
     const known = publications.find(self, tag, digest)
     if (known !== undefined) {

@@ -15,7 +15,7 @@ import { freeUnpacked, unpackChunk } from '../../gossip/packing.ts'
 import type { Step } from '../../mesh/mesh.ts'
 import { sha256Bytes } from '../../util/digest.ts'
 import type { BytesOrFile, ScratchFile, ScratchSpace } from '../../util/stored-data.ts'
-import { copyBytes, joinInto } from '../../util/typed-array.ts'
+import { copyBytes, copyInto, joinInto } from '../../util/typed-array.ts'
 
 export interface Payload {
   /** The content of the payload, in a file or in memory. In memory, it is aligned to 8 bytes. */
@@ -52,6 +52,9 @@ export const heapMemory: PayloadMemory = {
 export class StepMemory {
   readonly #memory: PayloadMemory
   readonly #allocated = new Map<Step, Uint8Array[]>()
+  readonly #released = new WeakSet<Uint8Array>()
+  /** The work that must end before a memory is reused. Never rejects. */
+  readonly #readers = new WeakMap<Uint8Array, Promise<unknown>>()
   #forgottenBefore: Step = 0
 
   constructor(memory: PayloadMemory) {
@@ -72,6 +75,24 @@ export class StepMemory {
     return memory
   }
 
+  /** Like `allocate`, and fills the memory with `payload`. */
+  copy(step: Step, payload: Uint8Array): Uint8Array {
+    const memory = this.allocate(step, payload.length)
+    copyInto(payload, memory)
+    return memory
+  }
+
+  /** Keeps the content of `memory` until `reader` settles, even if its step is forgotten meanwhile. */
+  keepDuring(memory: Uint8Array, reader: Promise<unknown>): void {
+    const ended = Promise.allSettled([reader]).then(() => this.#readers.delete(memory))
+    this.#readers.set(memory, ended)
+  }
+
+  /** Whether `bytes` came from this object, and may hold another payload by now. */
+  isReleased(bytes: Uint8Array): boolean {
+    return this.#released.has(bytes)
+  }
+
   countChunk(byteLength: number): void {
     this.#memory.countChunk?.(byteLength)
   }
@@ -85,8 +106,15 @@ export class StepMemory {
     for (const [old, allocated] of this.#allocated) {
       if (!this.isForgotten(old)) continue
       this.#allocated.delete(old)
-      for (const memory of allocated) this.#memory.release(memory)
+      for (const memory of allocated) this.#release(memory)
     }
+  }
+
+  #release(memory: Uint8Array): void {
+    this.#released.add(memory)
+    const reader = this.#readers.get(memory)
+    if (reader === undefined) this.#memory.release(memory)
+    else void reader.then(() => this.#memory.release(memory))
   }
 }
 

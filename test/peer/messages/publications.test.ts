@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { decodeAnnouncement, signEnvelope } from '../../../src/gossip/announcement.ts'
 import { announcementOf, PublicationStore, Publisher } from '../../../src/peer/messages/publications.ts'
+import { heapMemory, StepMemory } from '../../../src/peer/pull/payload.ts'
 
 test('a relay does not send the bytes of a payload whose memory was released', () => {
   const digest = new Uint8Array(32)
@@ -18,6 +19,7 @@ test('a relay does not send the bytes of a payload whose memory was released', (
 
 test('an offer in a file is read once, under however many tags members ask for it', async (t) => {
   const publisher = new Publisher({
+    memory: new StepMemory(heapMemory),
     ...{ self: 'a', rosterDigest: new Uint8Array(32), sign: () => new Uint8Array(64) },
     ...{ describe: () => undefined, publications: new PublicationStore(4) },
   })
@@ -34,7 +36,12 @@ test('a restarted peer serves its message, although the old announcement has rea
   const bytes = Uint8Array.of(1, 2, 3)
   const peer = { self: 'a', rosterDigest: new Uint8Array(32), sign: () => new Uint8Array(64) }
   const publishTo = (publications: PublicationStore) =>
-    new Publisher({ ...peer, describe: () => undefined, publications }).publish(tag, bytes)
+    new Publisher({
+      ...peer,
+      memory: new StepMemory(heapMemory),
+      describe: () => undefined,
+      publications,
+    }).publish(tag, bytes)
   const old = await publishTo(new PublicationStore(4))
   const restarted = new PublicationStore(4)
   restarted.add({ ...old, payload: undefined })
