@@ -10,6 +10,7 @@
 
 import { createHash } from 'node:crypto'
 import { sha256, sha256Bytes } from '../util/digest.ts'
+import { lazy } from '../util/lazy.ts'
 import { type BytesOrFile, readBytes, readBytesLater } from '../util/stored-data.ts'
 import { concat, encodeU64 } from './byte-fields.ts'
 import { prefixes } from './wire.ts'
@@ -45,9 +46,10 @@ export function chunkAt(payload: BytesOrFile, index: number): Uint8Array {
   return readBytes(payload, index * chunkBytes, (index + 1) * chunkBytes)
 }
 
-/** Like `chunkAt`, but a busy disk does not stall the event loop. */
-export function loadChunk(payload: BytesOrFile, index: number): Promise<Uint8Array> {
-  return readBytesLater(payload, index * chunkBytes, (index + 1) * chunkBytes)
+/** Returns a function like `chunkAt`, which a busy disk does not stall. A chunk is valid until the next call. */
+export function chunkLoader(): (payload: BytesOrFile, index: number) => Promise<Uint8Array> {
+  const memory = lazy(() => Buffer.allocUnsafeSlow(chunkBytes))
+  return (payload, index) => readBytesLater(payload, index * chunkBytes, (index + 1) * chunkBytes, memory)
 }
 
 /** The hash of one chunk. `pieces` are the bytes of the chunk, first to last. */
@@ -78,6 +80,7 @@ export function hashPayload(payload: Uint8Array): ChunkHashes {
  */
 export async function hashLargePayload(payload: BytesOrFile): Promise<ChunkHashes> {
   const parts: ChunkHashes[] = []
+  const loadChunk = chunkLoader()
   for (let i = 0; i < chunkCount(payload.byteLength); i++) {
     if (i > 0 && i % 8 === 0) await new Promise<void>((resolve) => setImmediate(resolve))
     parts.push(hashChunk([await loadChunk(payload, i)]))

@@ -108,10 +108,20 @@ export function readBytes(content: BytesOrFile, from: number, to: number): Uint8
   return bytes
 }
 
-/** Like `readBytes`, but a busy disk does not stall the event loop. */
-export async function readBytesLater(content: BytesOrFile, from: number, to: number): Promise<Uint8Array> {
+/**
+ * Like `readBytes`, but a busy disk does not stall the event loop.
+ *
+ * @param room returns memory of at least the given length, for the bytes of a file
+ */
+export async function readBytesLater(
+  content: BytesOrFile,
+  from: number,
+  to: number,
+  room: (byteLength: number) => Uint8Array = Buffer.allocUnsafeSlow,
+): Promise<Uint8Array> {
   if (content instanceof Uint8Array || content.readLater === undefined) return readBytes(content, from, to)
-  const bytes = Buffer.allocUnsafeSlow(Math.min(to, content.byteLength) - from)
+  const length = Math.min(to, content.byteLength) - from
+  const bytes = room(length).subarray(0, length)
   await content.readLater(from, bytes)
   return bytesOf(bytes)
 }

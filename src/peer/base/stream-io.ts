@@ -4,6 +4,7 @@ import { decode, encode } from 'it-length-prefixed'
 import { pipe } from 'it-pipe'
 import type { Uint8ArrayList } from 'uint8arraylist'
 import type { Milliseconds } from '../../mesh/mesh.ts'
+import { joinInto } from '../../util/typed-array.ts'
 import { maxLengthBytes } from '../limits.ts'
 import { IdleTimer, timeoutSignal } from './own-time.ts'
 
@@ -45,17 +46,14 @@ export function sendFrames(
 /**
  * Adds a length prefix to `frame`, and yields the result in pieces of at most `pieceBytes` bytes. Each piece is a copy,
  * made only when it is needed.
- *
- * @param isPrivate true if nobody changes `frame` later. The pieces are then views of it where possible
  */
-export function* framePieces(
-  frame: Uint8Array,
-  pieceBytes: number,
-  isPrivate = false,
-): Generator<Uint8Array, void> {
+export function* framePieces(frame: Uint8Array, pieceBytes: number): Generator<Uint8Array, void> {
   const bytes = encode.single(frame)
-  for (let start = 0; start < bytes.byteLength; start += pieceBytes)
-    yield bytes[isPrivate ? 'subarray' : 'slice'](start, Math.min(start + pieceBytes, bytes.byteLength))
+  for (let start = 0; start < bytes.byteLength; start += pieceBytes) {
+    const piece = bytes.sublist(start, Math.min(start + pieceBytes, bytes.byteLength))
+    // The list's own methods copy shared memory byte by byte.
+    yield joinInto(Buffer.allocUnsafe(piece.byteLength), piece)
+  }
 }
 
 /**

@@ -8,7 +8,7 @@ import { setImmediate, setTimeout } from 'node:timers/promises'
 import type { Connection, Stream } from '@libp2p/interface'
 import { encode } from 'it-length-prefixed'
 import { pipe } from 'it-pipe'
-import { hashAt, loadChunk } from '../../gossip/chunks.ts'
+import { chunkLoader, hashAt } from '../../gossip/chunks.ts'
 import {
   type AskRequest,
   decodeRequest,
@@ -252,6 +252,7 @@ export class PullServer {
     // Every client of packed chunks fits its window to the link. A client of 0.3.0 needs all of its fixed window.
     const packedUpload = isPacked ? new UploadWindow(stream) : undefined
     const { hashes } = start
+    const loadChunk = chunkLoader()
     this.#account(start, peer, hashes.length)
     yield* framePieces(encodeAnswer('here', hashes), pieceBytes)
     for (let i = firstChunk; i < hashes.length / sha256Bytes; i++) {
@@ -263,7 +264,7 @@ export class PullServer {
       this.#account(payload, peer, chunk.length)
       const pieces = packedUpload
         ? packedUpload.split(encode.single(this.#options.packed.pack(chunk, hashAt(hashes, i))))
-        : framePieces(chunk, pieceBytes, !(bytes instanceof Uint8Array))
+        : framePieces(chunk, pieceBytes)
       for await (const piece of pieces) {
         if (isForgotten()) return
         yield piece
