@@ -303,7 +303,7 @@ async function admitMembers(
   const { options, data, identity, log, faults, cleanup, signal } = peer
   const { origin } = options
   warnOfOpenSwarm(swarm, options, log)
-  if (isLargeSwarm(swarm.settings.n)) {
+  if (isLargeSwarm(swarm.settings.n) || hasLargeModel(swarm)) {
     cleanup.add(limitYoungGeneration())
     if (!hasLargeModel(swarm)) cleanup.add(limitOldGeneration())
   }

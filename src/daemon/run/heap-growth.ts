@@ -1,6 +1,7 @@
 /**
- * Limits the garbage that the messages of a large swarm leave in the heap. They live for a whole round, so V8 lets the
- * young generation grow to 128 MB. Its limit is fixed when the process starts, so this module stops the growth instead.
+ * Limits the garbage that the messages of a large swarm or model leave in the heap. They live for a whole round, so V8
+ * lets the young generation grow to 128 MB. Its limit is fixed when the process starts, so this module stops the growth
+ * instead.
  */
 import { PerformanceObserver } from 'node:perf_hooks'
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8'
