@@ -14,11 +14,12 @@
  * Proofs: docs/reference/PROOFS.md 2 to 4, 10, 11.
  */
 
+import { isFiniteVector } from '../gar/kernels/block-memory.ts'
 import { type Codec, streamedF32 } from '../mesh/codec.ts'
 import { type ExchangeResult, exchange, type WaitPolicy } from '../mesh/exchange.ts'
 import type { Mesh, PeerId, Step, Tag } from '../mesh/mesh.ts'
+import { lazy } from '../util/lazy.ts'
 import type { Vector } from '../util/stored-data.ts'
-import { allFinite } from '../util/typed-array.ts'
 import { assessExchange, type KnownFaults } from './assess-exchange.ts'
 import { combineGathered, isSpreadNegligible, reportExchange } from './combine-gathered.ts'
 import { agreementError } from './errors.ts'
@@ -69,8 +70,10 @@ export interface AgreementOptions {
   readonly knownFaults?: KnownFaults | undefined
   /** Runs a rule, for example on other threads. By default, rules run on the calling thread. */
   readonly combine?: Combine | undefined
+  /** Whether the rule reads vectors in memory block by block, as it reads files. @default false */
+  readonly worksInBlocks?: boolean | undefined
   /**
-   * Receives the result of each exchange whose vectors are in files. It may be this peer's own vector, which the report
+   * Receives the result of each exchange whose rule works in blocks. It may be this peer's own vector, which the report
    * then no longer has in `before`. @default a new vector for each exchange
    */
   readonly into?: Float32Array | undefined
@@ -104,12 +107,13 @@ export async function averagingAgreement(
     laterRule = firstRule,
     f,
     combine,
+    worksInBlocks,
     into,
     onProgress,
     timer = new StepTimer(mesh.clock),
   } = options
   const requireFinite = (vector: Float32Array) => {
-    if (!allFinite(vector)) throw agreementError({ code: 'AGREEMENT_DIVERGED', step, phase })
+    if (!isFiniteVector(vector)) throw agreementError({ code: 'AGREEMENT_DIVERGED', step, phase })
   }
   requireFinite(vector)
   const n = mesh.members.length - (options.evaluators?.size ?? 0)
@@ -125,8 +129,11 @@ export async function averagingAgreement(
     const gathered = await timer.exchange(() => exchangeVectors(mesh, tag, own, options))
 
     reportWork(onProgress, { step, phase, doing: 'rule' })
-    const combined = await timer.rule(() => combineGathered(mesh, gathered, { rule, f, own, combine, into }))
-    requireFinite(combined.vector)
+    const combined = await timer.rule(() =>
+      combineGathered(mesh, gathered, { rule, f, own, combine, worksInBlocks, into }),
+    )
+    // Distances exist only for a finite result.
+    if (combined.distances === undefined) requireFinite(combined.vector)
 
     last = reportExchange(gathered, combined, { before: own, f })
     first ??= last
@@ -135,6 +142,11 @@ export async function averagingAgreement(
     own = combined.vector
   }
 
+  const hasShrunk = lazy(() => {
+    const { spreadBefore, spreadAfter } = report
+    if (spreadAfter === undefined) return undefined
+    return spreadAfter < spreadBefore || isSpreadNegligible(spreadBefore, own)
+  })
   const report: AgreementReport = {
     rounds,
     received: last?.received ?? [mesh.self],
@@ -148,14 +160,14 @@ export async function averagingAgreement(
       return rounds < 2 ? undefined : last?.spreadBefore
     },
     get hasShrunk() {
-      const { spreadBefore, spreadAfter } = report
-      if (spreadAfter === undefined) return undefined
-      return spreadAfter < spreadBefore || isSpreadNegligible(spreadBefore, own)
+      return hasShrunk()
     },
     exchanges,
     unprovenRounds: exchanges.filter(({ factor }) => f > 0 && factor >= 1).length,
     fallbackRounds,
   }
+  // The caller may overwrite the result before anybody reads the report.
+  if (own === into) hasShrunk()
   return report
 }
 
@@ -165,7 +177,11 @@ function exchangeVectors(
   own: Float32Array,
   { f, wait, exchange: ownExchange, evaluators, onProgress, signal, helpSignal = signal }: AgreementOptions,
 ): Promise<ExchangeResult<Vector>> {
-  const common = { codec: streamedF32(own.length), ...waitingCallback(onProgress, tag), signal }
+  const common = {
+    codec: streamedF32(own.length, isFiniteVector),
+    ...waitingCallback(onProgress, tag),
+    signal,
+  }
   if (ownExchange) return ownExchange(mesh, tag, own, common.codec)
   if (wait.policy === 'reliable') return witnessedExchange(mesh, tag, own, { ...common, f, helpSignal })
   const quorum = minVectors({ n: mesh.members.length, f })

@@ -16,7 +16,9 @@ export interface CombineOptions {
   /** The size that the sender of each gathered vector claims. */
   readonly sizes?: readonly number[] | undefined
   readonly combine?: Combine | undefined
-  /** Receives the result if some vectors are in files. It may be `own`, unless `own` is part of a gathered vector. */
+  /** Whether the rule works in blocks even if no vector is in a file. @default false */
+  readonly worksInBlocks?: boolean | undefined
+  /** Receives the result if the rule works in blocks. It may be `own`, unless `own` is part of a gathered vector. */
   readonly into?: Float32Array | undefined
 }
 
@@ -24,7 +26,7 @@ export interface CombinedVector {
   readonly vector: Float32Array
   /** True if too few vectors arrived for the configured rule, so the trimmed mean was used instead. */
   readonly isFallback: boolean
-  /** The squared distance of each input from `vector`. Known only for inputs in files, which may change afterwards. */
+  /** The squared distance of each input from `vector`. Known only if the rule has worked in blocks. */
   readonly distances?: Float64Array | undefined
 }
 
@@ -35,14 +37,14 @@ export interface CombinedVector {
 export function combineGathered(
   mesh: Mesh,
   gathered: ExchangeResult<Vector>,
-  { rule, f, own, sizes, into, combine = combineOnThisThread }: CombineOptions,
+  { rule, f, own, sizes, worksInBlocks, into, combine = combineOnThisThread }: CombineOptions,
 ): CombinedVector | Promise<CombinedVector> {
   const vectors = gathered.received.map(({ value }) => value)
   // The rule discards f of the m vectors that arrived, and keeps m - f, not n - f (docs/reference/PROOFS.md 5).
   const isFallback = vectors.length < rule.minimum(f)
   const used = isFallback ? fallbackRule : rule
   const extra = { ...extraInputs(mesh, gathered, own), sizes }
-  if (!vectors.every(isInMemory)) {
+  if (worksInBlocks || !vectors.every(isInMemory)) {
     let distances: Float64Array | undefined
     const onDistances = (squared: Float64Array) => (distances = squared)
     const stored = { ...extra, scratch: mesh.scratch, into, onDistances }

@@ -1,6 +1,6 @@
+import { isFiniteVector } from '../gar/kernels/block-memory.ts'
 import type { Step } from '../mesh/mesh.ts'
 import type { Learner } from '../model/learner.ts'
-import { allFinite } from '../util/typed-array.ts'
 import { agreementError } from './errors.ts'
 import { type OnProgress, reportWork } from './step-report.ts'
 import type { StepTimer } from './step-timer.ts'
@@ -20,6 +20,6 @@ export async function computeGradient(
 ): Promise<Float32Array> {
   reportWork(onProgress, { step, phase: 'gradient', doing: 'compute' })
   const gradient = await timer.compute(() => learner.gradient({ step, ...(batch && { batch: batch(step) }) }))
-  if (!allFinite(gradient)) throw agreementError({ code: 'AGREEMENT_DIVERGED', step, phase: 'gradient' })
+  if (!isFiniteVector(gradient)) throw agreementError({ code: 'AGREEMENT_DIVERGED', step, phase: 'gradient' })
   return gradient
 }

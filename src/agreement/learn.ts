@@ -21,6 +21,7 @@
  */
 import { defaultWindow, type Mesh, type Step } from '../mesh/mesh.ts'
 import type { Learner } from '../model/learner.ts'
+import { ModelBuffers } from '../model/model-buffers.ts'
 import { type AgreementOptions, type AgreementWait, averagingAgreement } from './averaging-agreement.ts'
 import { computeGradient } from './compute-gradient.ts'
 import type { FaultModel } from './contraction.ts'
@@ -47,6 +48,12 @@ export interface LearnOptions
   readonly combine?: Combine | undefined
   /** Number of past steps whose messages the mesh keeps. @default defaultWindow */
   readonly window?: number | undefined
+  /**
+   * Returns the memory of two models that take turns. Reports and the learner then get reused vectors
+   * (`StepReport.parameters`), and the mesh must copy what it publishes. LEARN ignores this option under the wait policy
+   * `reliable`. Local steps use it only with `worksInBlocks`. @default each step has new vectors
+   */
+  readonly allocateModel?: ((byteLength: number) => ArrayBufferLike) | undefined
   readonly onProgress?: OnProgress
   /**
    * Ends learning. Under the wait policy `reliable`, abort only after the slower peers have finished too: they still
@@ -66,10 +73,18 @@ export async function* learn(
   const rounds = roundsPerStep(options, rule, modelRule, faults)
   const timer = new StepTimer(mesh.clock)
   const helpSignals = new StepSignals(window, signal)
+  const buffers = modelBuffers(learner.dimension, options)
 
   for (let step = firstStep; step <= steps; step++) {
     mesh.advance(step)
-    const common = { ...options, step, timer, helpSignal: helpSignals.open(step) }
+    const spare = buffers?.take()
+    const common = {
+      ...options,
+      step,
+      timer,
+      worksInBlocks: spare !== undefined,
+      helpSignal: helpSignals.open(step),
+    }
 
     const g = await computeGradient(learner, step, timer, options)
 
@@ -78,19 +93,33 @@ export async function* learn(
       phase: 'gradient',
       rounds: rounds.gradient(step),
       rule,
+      // A separate view, because the members' influence is recorded for each result object.
+      into: spare?.subarray(),
     })
 
     await timer.compute(() => learner.apply(gradient.after, step))
-    const theta = await timer.compute(() => learner.parameters())
+    if (buffers !== undefined) learner.releaseGradient?.(g)
+    const theta = await timer.compute(() => learner.parameters(spare))
 
     const model = await averagingAgreement(mesh, theta, {
       ...common,
       phase: 'model',
       rounds: rounds.model,
       rule: modelRule,
+      into: spare,
     })
-    await timer.compute(() => learner.load(model.after))
+    await timer.compute(() => buffers?.lend(model.after, learner) ?? learner.load(model.after))
+    buffers?.report(model.after)
 
     yield { step, gradient, model, times: timer.take() }
   }
+}
+
+/** A reliable broadcast still reads this peer's vector after the exchange has ended, so that policy needs new vectors. */
+function modelBuffers(
+  dimension: number,
+  { allocateModel: allocate, wait }: LearnOptions,
+): ModelBuffers | undefined {
+  if (allocate === undefined || wait.policy === 'reliable') return undefined
+  return new ModelBuffers({ allocate }, new Float32Array(allocate(4 * dimension)))
 }

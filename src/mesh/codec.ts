@@ -34,9 +34,11 @@ export function decodeDelivery<T>(
 /**
  * Like `f32`, but a payload that is stored in a file decodes to a vector backed by that file, without being loaded into
  * memory.
+ *
+ * @param areFinite a faster version of `allFinite`
  */
-export function streamedF32(length: number): Codec<Vector> {
-  const codec = f32(length)
+export function streamedF32(length: number, areFinite?: (vector: Float32Array) => boolean): Codec<Vector> {
+  const codec = vectorCodec<Float32Array>('f32', Float32Array, length, areFinite)
   return {
     ...codec,
     encode: (vector) => codec.encode(loadVector(vector)),
@@ -94,6 +96,7 @@ function vectorCodec<T extends TypedArray & Iterable<number | bigint>>(
   name: Codec<T>['name'],
   View: { new (buffer: ArrayBufferLike, byteOffset: number, length: number): T; BYTES_PER_ELEMENT: number },
   length: number,
+  areFinite: (vector: T) => boolean = hasFiniteValues,
 ): Codec<T> {
   if (new Uint8Array(Uint16Array.of(1).buffer)[0] !== 1)
     throw new Error('medoid does not run on big-endian machines')
@@ -108,7 +111,7 @@ function vectorCodec<T extends TypedArray & Iterable<number | bigint>>(
       if (known?.name === name) return known.decoded as Decoded<T>
       const aligned = payload.byteOffset % 8 === 0 ? payload : payload.slice()
       const value = new View(aligned.buffer, aligned.byteOffset, length)
-      const decoded: Decoded<T> = hasFiniteValues(value) ? { value } : { fault: 'CODEC_NOT_FINITE' }
+      const decoded: Decoded<T> = areFinite(value) ? { value } : { fault: 'CODEC_NOT_FINITE' }
       if (value instanceof Float32Array) declareFrozen(value)
       cache.set(payload, { name, decoded })
       return decoded

@@ -121,6 +121,8 @@ export interface Learner {
    * The caller may overwrite the returned vector.
    */
   gradient(options: GradientOptions): Promise<Float32Array>
+  /** Takes back a result of `gradient` that nobody reads any more. Only medoid's own learners get this call. */
+  readonly releaseGradient?: IfItIs<(gradient: Float32Array) => void>
   /**
    * Changes the parameters: theta = theta - eta * (direction + weightDecay * theta). Here theta are the
    * parameters, and eta is the learning rate of `step`. Learners with their own optimiser may use another
@@ -232,6 +234,7 @@ export function wrapLearner(learner: Learner, changes: Partial<Omit<Learner, 'di
   return {
     dimension: learner.dimension,
     gradient: (options) => learner.gradient(options),
+    releaseGradient: learner.releaseGradient?.bind?.(learner),
     apply: (direction, step) => learner.apply(direction, step),
     size: learner.size?.bind?.(learner),
     parameters: (into) => learner.parameters(into),

@@ -77,11 +77,6 @@ export type RunOptions = ProtocolPlan &
     readonly optimisedRounds?: OptimisedRounds | undefined
     /** Whether local steps work block by block also without `Mesh.scratch`. That is faster for large models. @default false */
     readonly worksInBlocks?: boolean | undefined
-    /**
-     * With `worksInBlocks`, returns the memory of the two models that take turns. Reports and the learner then get reused
-     * vectors, as with `Mesh.scratch`. @default each round has new vectors
-     */
-    readonly allocateModel?: ((byteLength: number) => ArrayBufferLike) | undefined
     /** An attacker's `AttackedVectors.onStart`. */
     readonly onStart?: ((start: ProtocolStart) => void) | undefined
     /** The model's tensors. With them, server momentum keeps the constraints of a script's model. */

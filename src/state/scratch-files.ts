@@ -9,10 +9,11 @@
 import { randomUUID } from 'node:crypto'
 import { close, openSync, unlinkSync } from 'node:fs'
 import { join } from 'node:path'
+import { isFiniteVector } from '../gar/kernels/block-memory.ts'
 import { type BlockPass, withPauses } from '../util/block-pass.ts'
 import { readAt, readAtLater, writeAt, writeAtLater } from '../util/open-file.ts'
 import type { ReservedFile, ScratchFile, ScratchSpace, StoredBytes } from '../util/stored-data.ts'
-import { allFinite, copyBytes, joinInto } from '../util/typed-array.ts'
+import { copyBytes, joinInto } from '../util/typed-array.ts'
 import { Collector } from './collector.ts'
 import { stateError } from './errors.ts'
 import { type FileReference, replaceObjects } from './pass-messages.ts'
@@ -180,5 +181,5 @@ export class ScratchFiles implements ScratchSpace {
 
 function hasFiniteFloats(bytes: Uint8Array): boolean {
   const { buffer, byteOffset, length } = bytes.byteOffset % 4 === 0 ? bytes : copyBytes(bytes)
-  return allFinite(new Float32Array(buffer, byteOffset, Math.floor(length / 4)))
+  return isFiniteVector(new Float32Array(buffer, byteOffset, Math.floor(length / 4)))
 }

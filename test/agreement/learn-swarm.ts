@@ -28,6 +28,8 @@ export interface SwarmOptions extends Partial<Omit<LearnOptions, 'rule' | 'model
   /** What each attacker runs instead of LEARN. Attackers are the first members. */
   readonly attackers?: readonly ((mesh: Mesh, world: SimWorld) => void)[]
   readonly learner?: (learner: Learner) => Learner
+  /** Called with each report of an honest member, before its next step. */
+  readonly onReport?: (report: StepReport, member: number) => void
 }
 
 export interface Learned {
@@ -61,7 +63,10 @@ export async function learnTogether(options: SwarmOptions, watch = unwatched): P
       ...rules,
       wait: waitOf(policy),
     })
-    for await (const report of run) reports.push(report)
+    for await (const report of run) {
+      reports.push(report)
+      options.onReport?.(report, i)
+    }
     return reports
   })
   const reports = await world.clock.until(Promise.all(runs))

@@ -7,6 +7,7 @@ import { test } from 'node:test'
 /** The files that may set a time limit, and why. */
 const reasons: Readonly<Record<string, string>> = {
   'before-joining.test.ts': 'the doctor compares a round with the deadline',
+  'large-learn.test.ts': 'it compares the bits of LEARN with the simulator, so no vector may be late',
   'own-adversary.test.ts': 'it counts missed exchanges under LEARN, which has no waitForSlow',
   'protocols.test.ts': 'it counts the bytes of protocols that have no waitForSlow',
   'script-model.test.ts': 'it compares exact values under LEARN and with f = 0, without waitForSlow',

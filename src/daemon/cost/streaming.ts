@@ -47,8 +47,12 @@ function obstacle({ protocol, plan }: ResolvedSwarm, { attack }: StreamingChoice
   return attack === undefined ? undefined : 'an attack'
 }
 
+/** Whether this peer could read the members' vectors block by block, from files or from memory. */
+export const canWorkInBlocks = (swarm: ResolvedSwarm, choice: StreamingChoice): boolean =>
+  obstacle(swarm, choice) === undefined
+
 export function isStreaming(swarm: ResolvedSwarm, choice: StreamingChoice): boolean {
-  return isWanted(swarm, choice) && obstacle(swarm, choice) === undefined
+  return isWanted(swarm, choice) && canWorkInBlocks(swarm, choice)
 }
 
 /** Returns a warning if this peer should keep received vectors on disk but cannot. */

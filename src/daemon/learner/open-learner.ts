@@ -193,11 +193,15 @@ async function openBuiltIn(
   }
 }
 
-/** A member that streams reuses its shared vectors. A caller's learner may keep or transfer a vector, so it gets a copy. */
+/** A member with a large model reuses its shared vectors. A caller's learner may keep or transfer a vector, so it gets a copy. */
 export function withOwnCopies(learner: Learner): Learner {
+  const unshared = (vector: Float32Array) =>
+    vector.buffer instanceof SharedArrayBuffer ? copyVector(vector) : vector
   return wrapLearner(learner, {
-    load: async (model) =>
-      learner.load(model.buffer instanceof SharedArrayBuffer ? await copyVector(model) : model),
+    load: async (model) => learner.load(await unshared(model)),
+    apply: async (direction, step) => learner.apply(await unshared(direction), step),
+    takeSteps: learner.takeSteps?.bind?.(learner),
+    releaseGradient: undefined,
   })
 }
 

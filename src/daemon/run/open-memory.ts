@@ -1,30 +1,31 @@
 /** Decides where a peer keeps the members' vectors, and how their memory is reused. */
+import { isLargeModel } from '../../model/model-buffers.ts'
 import type { PayloadMemory } from '../../peer/pull/payload.ts'
 import type { RunOptions } from '../../protocols/protocol.ts'
 import { Collector } from '../../state/collector.ts'
 import { ScratchFiles } from '../../state/scratch-files.ts'
 import type { ResolvedSwarm } from '../../swarm/resolve-swarm.ts'
 import type { ScratchSpace } from '../../util/stored-data.ts'
-import { isStreaming } from '../cost/streaming.ts'
+import { canWorkInBlocks, isStreaming } from '../cost/streaming.ts'
 import type { PeerContext } from '../start/open-peer.ts'
 
-/** From about here on, allocating and copying whole vectors costs more than the rule. */
-const leastBlockwiseDimension = 2 ** 18
-
-export const hasLargeModel = ({ plan }: ResolvedSwarm): boolean => plan.dimension >= leastBlockwiseDimension
+export const hasLargeModel = ({ plan }: ResolvedSwarm): boolean => isLargeModel(plan.dimension)
 
 export interface RunMemory {
   /** Present if this peer streams. */
   readonly scratch: ScratchSpace | undefined
   /** The memory for received payloads. */
   readonly memory: PayloadMemory
-  /** How local steps treat the vectors of a peer that does not stream. */
+  /** How the protocol treats the vectors of a large model. */
   readonly blockwise: Pick<RunOptions, 'worksInBlocks' | 'allocateModel'>
 }
 
 export function openMemory(peer: PeerContext, swarm: ResolvedSwarm, memory: PayloadMemory): RunMemory {
-  if (isStreaming(swarm, peer.options)) return { scratch: openScratch(peer), memory, blockwise: {} }
-  if (!hasLargeModel(swarm) || !swarm.protocol.localSteps || peer.options.attack !== undefined)
+  if (isStreaming(swarm, peer.options)) {
+    const scratch = openScratch(peer)
+    return { scratch, memory, blockwise: { allocateModel: (byteLength) => scratch.allocate(byteLength) } }
+  }
+  if (!hasLargeModel(swarm) || !canWorkInBlocks(swarm, peer.options))
     return { scratch: undefined, memory, blockwise: {} }
 
   const collector = new Collector()

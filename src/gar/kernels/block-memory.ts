@@ -134,6 +134,11 @@ export function blockMemory(): BlockMemory {
   return ofThisThread
 }
 
+/** Like `allFinite`, with SIMD for a vector of several rows. May overwrite row 0 of this thread's memory. */
+export function isFiniteVector(vector: Float32Array): boolean {
+  return vector.length < 4 * rowLength ? allFinite(vector) : blockMemory().allFinite(vector)
+}
+
 /** Returns the memory in which a pass over `vectors` copies least: the one that holds them, if there is one. */
 export function blockMemoryFor(vectors: readonly object[]): BlockMemory {
   return vectors.map(BlockMemory.of).find(Boolean) ?? blockMemory()

@@ -4,6 +4,7 @@ import { MessageChannel, SHARE_ENV, type Transferable, Worker } from 'node:worke
 import { parseDataSettings } from '../../data/data-settings.ts'
 import { siblingModule } from '../../util/module-file.ts'
 import { abortable } from '../../util/signal.ts'
+import { freeArray } from '../../util/typed-array.ts'
 import { turnTf32Off } from '../engines/cuda/tf32.ts'
 import { modelError } from '../errors.ts'
 import type { Evaluation, GradientOptions, Probe, ProbeOptions, StepsOptions } from '../learner.ts'
@@ -88,6 +89,10 @@ class WorkerLearner implements LocalLearner {
 
   gradient(options: GradientOptions): Promise<Float32Array> {
     return this.#line.call({ method: 'gradient', options })
+  }
+
+  releaseGradient(gradient: Float32Array): void {
+    freeArray(gradient)
   }
 
   apply(direction: Float32Array, step: number): Promise<void> {

@@ -16,6 +16,7 @@ export class CurrentModel {
   #trained: ScriptResult | undefined
   /** The only vector that this class writes to. */
   #own: Float32Array | undefined
+  readonly #free: (vector: Float32Array) => void
   /** The vector of each reader that has not finished. */
   readonly #readers = new Map<object, Float32Array>()
   /** Settles when the latest change has ended. Never rejects. */
@@ -23,8 +24,10 @@ export class CurrentModel {
   /** The number of changes so far, including those that have not ended. */
   version = 0
 
-  constructor(vector: Float32Array) {
+  /** @param free gets each vector of this class that nobody reads any more */
+  constructor(vector: Float32Array, free: (vector: Float32Array) => void = freeArray) {
     this.#vector = vector
+    this.#free = free
   }
 
   /**
@@ -60,8 +63,10 @@ export class CurrentModel {
   ): Promise<void> {
     return this.#changeInTurn(async () => {
       await this.#fetchTrained()
-      this.#own = gift ?? this.#own
+      const replaced = this.#own
+      this.#own = gift ?? replaced
       await this.#write(write)
+      this.#freeIfUnused(replaced)
     })
   }
 
@@ -72,7 +77,7 @@ export class CurrentModel {
       if (!isLent) return this.#write((into) => copyVector(vector, into))
       if (vector !== this.#vector) this.#freezeIfRead()
       this.#vector = vector
-      if (this.#own !== undefined && this.#own !== vector && !isFrozen(this.#own)) freeArray(this.#own)
+      this.#freeIfUnused(this.#own)
       this.#own = undefined
     })
   }
@@ -96,6 +101,10 @@ export class CurrentModel {
     if (this.#own === undefined || isFrozen(this.#own)) this.#own = new Float32Array(this.#vector.length)
     await write(this.#own, this.#vector)
     this.#vector = this.#own
+  }
+
+  #freeIfUnused(own: Float32Array | undefined): void {
+    if (own !== undefined && own !== this.#vector && !isFrozen(own)) this.#free(own)
   }
 
   #freezeIfRead(): void {

@@ -11,7 +11,6 @@ import { inSlices } from '../../util/block-pass.ts'
 import { type CodedError, isCodedError } from '../../util/coded-error.ts'
 import type { Log } from '../../util/log.ts'
 import type { StoredBytes } from '../../util/stored-data.ts'
-import { freeArray } from '../../util/typed-array.ts'
 import { type ModelProblem, modelError } from '../errors.ts'
 import { type Layout, requireLength } from '../flatten.ts'
 import type {
@@ -34,6 +33,7 @@ import { ScriptSupervisor, type TrainerOptions } from './script-supervisor.ts'
 import { firstModelDigest } from './script-tensors.ts'
 import { type ScriptUsage, ScriptUsageTracker } from './script-usage.ts'
 import type { ScriptWarnings } from './script-warnings.ts'
+import { SpareVectors } from './spare-vectors.ts'
 import { freezeFact, type StatedFacts } from './stated-facts.ts'
 import { fillStatisticsTensors, type StatisticsTensors } from './statistics-tensors.ts'
 import type { TrainerScript, Training } from './trainer-script.ts'
@@ -126,6 +126,7 @@ export class Trainer implements ExternalLearner {
   #answersInRow = 0
   /** The script's result for the last `gradient`, until the model changes. */
   #trained: Float32Array | undefined
+  readonly #spare: SpareVectors
   /** The gradients that `descend` has returned. */
   readonly #late = new WeakSet<Float32Array>()
 
@@ -154,7 +155,8 @@ export class Trainer implements ExternalLearner {
     this.wantsToEnd = supervisor.wantsToEnd
     this.#supervisor = supervisor
     this.#log = log
-    this.#model = new CurrentModel(model)
+    this.#spare = new SpareVectors(this.dimension)
+    this.#model = new CurrentModel(model, (vector) => this.#spare.release(vector))
     // Reading moves the model out of the shared memory. If the script has destroyed that, its last training is lost.
     supervisor.beforeFreeing = () => this.#model.read(async () => {}).catch(() => {})
   }
@@ -233,12 +235,16 @@ export class Trainer implements ExternalLearner {
 
   async gradient(options: GradientOptions): Promise<Float32Array> {
     const gradient = await this.#train(options, async ({ read }, { before, version }) => {
-      const after = await read(new Float32Array(this.dimension))
-      const gradient = await subtractInto(new Float32Array(this.dimension), before, after)
+      const after = await read(this.#spare.take())
+      const gradient = await subtractInto(this.#spare.take(), before, after)
       this.#trained = version === this.#model.version ? after : undefined
       return gradient
     })
     return gradient ?? new Float32Array(this.dimension)
+  }
+
+  releaseGradient(gradient: Float32Array): void {
+    this.#spare.release(gradient)
   }
 
   descend(options: TrainingOptions, isLate: () => boolean): Promise<Float32Array | undefined> {
@@ -357,18 +363,9 @@ export class Trainer implements ExternalLearner {
     requireLength(direction, this.dimension)
     const trained = this.#trained
     this.#trained = undefined
-    const write = (model: Float32Array, before: Float32Array) => {
-      const after = trained ?? before
-      return inSlices(model.length, (from, to) => {
-        for (let i = from; i < to; i++) {
-          // Where the direction is the script's own, its result stays: `before - (before - after)` would round it.
-          const isOwn = direction[i] === Math.fround((before[i] as number) - (after[i] as number))
-          model[i] = isOwn ? (after[i] as number) : (before[i] as number) - (direction[i] as number)
-        }
-      })
-    }
-    await this.#model.change(write, this.#late.delete(direction) ? direction : undefined)
-    if (trained !== undefined) freeArray(trained)
+    const write = (model: Float32Array, before: Float32Array) =>
+      inSlices(model.length, (from, to) => moveRange(model, before, trained ?? before, direction, from, to))
+    await this.#model.change(write, this.#late.delete(direction) ? direction : trained)
   }
 
   /** Whether the script's last answer had no samples and no change. With samples, it may have converged instead. */
@@ -485,10 +482,30 @@ export class Trainer implements ExternalLearner {
 }
 
 async function subtractInto(into: Float32Array, a: Float32Array, b: Float32Array): Promise<Float32Array> {
-  await inSlices(into.length, (from, to) => {
-    for (let i = from; i < to; i++) into[i] = (a[i] as number) - (b[i] as number)
-  })
+  await inSlices(into.length, (from, to) => subtractRange(into, a, b, from, to))
   return into
+}
+
+function subtractRange(into: Float32Array, a: Float32Array, b: Float32Array, from: number, to: number): void {
+  for (let i = from; i < to; i++) into[i] = (a[i] as number) - (b[i] as number)
+}
+
+/** `model` may be any of the other vectors. */
+function moveRange(
+  model: Float32Array,
+  before: Float32Array,
+  after: Float32Array,
+  direction: Float32Array,
+  from: number,
+  to: number,
+): void {
+  for (let i = from; i < to; i++) {
+    const start = before[i] as number
+    const trained = after[i] as number
+    const move = direction[i] as number
+    // Where the direction is the script's own, its result stays: `start - (start - trained)` would round it.
+    model[i] = move === Math.fround(start - trained) ? trained : start - move
+  }
 }
 
 export function evaluationOf(

@@ -5,6 +5,7 @@
 
 import { BlockMemory } from '../../gar/kernels/block-memory.ts'
 import type { Mesh } from '../../mesh/mesh.ts'
+import { ModelBuffers } from '../../model/model-buffers.ts'
 import { withPauses } from '../../util/block-pass.ts'
 import {
   type BytesOrFile,
@@ -15,7 +16,6 @@ import {
 } from '../../util/stored-data.ts'
 import { copyBytes, declareFrozen } from '../../util/typed-array.ts'
 import { encodeUpdatePass } from './encode-pass.ts'
-import { ModelBuffers } from './model-buffers.ts'
 import { memoryStore, type RoundStore } from './round-store.ts'
 import { applyUpdatePass, digestPass, type Move, type UpdateFormat } from './update-passes.ts'
 import { type Position, updateBytes, withDigests } from './updates.ts'

@@ -99,6 +99,37 @@ test('a step in place gives the bits of gradient and apply, and a late one chang
   await trainer.close()
 })
 
+test('released gradients and lent models change no result, also of a training that outlasts its step', async () => {
+  const run = async (reuses: boolean) => {
+    const { trainer } = await open(nodeTrainer(0))
+    const seen: number[][] = []
+    const gradients = new Set<Float32Array>()
+    const finishStep = async (direction: Float32Array) => {
+      await trainer.apply(direction)
+      const model = await trainer.parameters()
+      await trainer.load(model, { isLent: reuses })
+      seen.push([...model])
+    }
+    for (let step = 1; step <= 8; step++) {
+      const training = trainer.gradient({ step })
+      if (step % 4 === 0) {
+        await setImmediate()
+        await finishStep(Float32Array.of(0.25, 0.5))
+      }
+      const gradient = await training
+      gradients.add(gradient)
+      await finishStep(gradient.map((x, k) => (k === 0 ? x : x / 2)))
+      seen.push([...gradient])
+      if (reuses) trainer.releaseGradient(gradient)
+    }
+    await trainer.close()
+    return { seen, vectors: gradients.size }
+  }
+  const [reusing, plain] = [await run(true), await run(false)]
+  assert.deepEqual(reusing.seen, plain.seen)
+  assert.ok(reusing.vectors < plain.vectors && plain.vectors === 8, `${reusing.vectors}, ${plain.vectors}`)
+})
+
 test('a step in place whose script returns NaN is repeated from the same model', async () => {
   const models = []
   for (const command of [nodeTrainer(0), nodeTrainer(0, join(folder, 'in place'), 'not finite')]) {

@@ -3,12 +3,14 @@
  * saves and returns to. The other holds the rule's result, and then the next model. Before that it holds the trained
  * model, unless the learner lets that be read in place.
  */
-import type { Learner } from '../../model/learner.ts'
-import type { ScratchSpace } from '../../util/stored-data.ts'
-import { isFrozen } from '../../util/typed-array.ts'
-import type { ModelRoom } from './round-store.ts'
+import type { ScratchSpace } from '../util/stored-data.ts'
+import { isFrozen } from '../util/typed-array.ts'
+import type { Learner } from './learner.ts'
 
-export class ModelBuffers implements ModelRoom {
+/** From about here on, allocating and copying whole vectors costs more than the rule. */
+export const isLargeModel = (dimension: number): boolean => dimension >= 2 ** 18
+
+export class ModelBuffers {
   readonly #memory: Pick<ScratchSpace, 'allocate'>
   #buffers: Float32Array[]
   #reported: Float32Array
