@@ -200,6 +200,12 @@ export interface TagDescription {
    */
   readonly isOftenEqual?: boolean
   /**
+   * With `isOftenEqual`: the wait for this peer's own payload also ends once this many members have announced theirs.
+   * A protocol needs that if those messages end its previous exchange (pacemaker.ts).
+   * @default no limit
+   */
+  readonly overtakenBy?: number
+  /**
    * True if a lossless code shortens the payload enough to be worth its time. A mesh over sockets then pulls it packed.
    * @default false
    */

@@ -8,6 +8,7 @@ import { memberSetBytes } from '../agreement/member-set.ts'
 import { roundsPerStep } from '../agreement/profile.ts'
 import { f32, fixedBytes } from '../mesh/codec.ts'
 import type { DescribeTag, Member, PeerId, Step, TagDescription } from '../mesh/mesh.ts'
+import { isLargeModel } from '../model/model-buffers.ts'
 import { sha256Bytes } from '../util/digest.ts'
 import { type ProtocolPlan, protocolRow, type Traffic } from './protocol.ts'
 import { describeRendezvous } from './rendezvous.ts'
@@ -29,7 +30,10 @@ export const learnRow = protocolRow(
     canStream: true,
     keepsSentVectors: true,
     assess: assessLearn,
-    describe: ({ dimension, policy }, members) => describeLearn(dimension, broadcastOrigins(policy, members)),
+    describe: (plan, members) => {
+      const describe = describeLearn(plan.dimension, broadcastOrigins(plan.policy, members))
+      return sharesEqualVectors(plan) ? withEqualVectors(describe, plan.f) : describe
+    },
     maxTraffic: trafficToOneMember,
     cost: (plan, step) => {
       const { messages, bytes } = trafficToOneMember(plan, step)
@@ -48,6 +52,23 @@ export const learnRow = protocolRow(
     run: learn,
   }),
 )
+
+/**
+ * Whether a member downloads only the vectors that differ from those it has. Members that wait for all gradients get the
+ * same aggregate, so their vectors in later exchanges are usually equal. A short download is not worth any wait.
+ */
+const sharesEqualVectors = ({ policy, dimension }: ProtocolPlan): boolean =>
+  policy === 'synchronous' && isLargeModel(dimension)
+
+function withEqualVectors(describe: DescribeTag, f: number): DescribeTag {
+  return (tag) => {
+    const description = describe(tag)
+    const isAggregate = tag.phase === 'model' || (tag.phase === 'gradient' && tag.round > 0)
+    return description && isAggregate
+      ? { ...description, isOftenEqual: true, overtakenBy: f + 1 }
+      : description
+  }
+}
 
 function broadcastOrigins(policy: ProtocolPlan['policy'], members: readonly Member[]): PeerId[] {
   return policy === 'reliable' ? members.map(({ peer }) => peer) : []

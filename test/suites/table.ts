@@ -112,7 +112,7 @@ export const table: readonly Row[] = [
     'test/peer/network/{local-discovery,probes,upnp,websocket}.test.ts': 4,
     'test/peer/network/{addresses,many-circuits,relay}.test.ts': 15,
     'test/peer/pull/{equal-payloads,mirrors}.test.ts': 15,
-    'test/peer/pull/{packed-pull,upload-window}.test.ts': 4,
+    'test/peer/pull/{learn-payloads,packed-pull,upload-window}.test.ts': 4,
     'test/peer/services/{published-metrics,share-with-members}.test.ts': 4,
     'test/privacy/bookmarks.test.ts': 2,
     'test/privacy/promise.test.ts': 15,

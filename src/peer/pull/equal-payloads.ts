@@ -4,7 +4,7 @@
  * the models that differ cross the network. The protocol receives the same messages as without this saving.
  */
 import type { Envelope } from '../../gossip/announcement.ts'
-import type { Milliseconds, Step } from '../../mesh/mesh.ts'
+import type { Milliseconds, PeerId, Step } from '../../mesh/mesh.ts'
 import { formatTag } from '../../mesh/tag.ts'
 import { toHex } from '../../util/digest.ts'
 import { abortable, withChildSignal } from '../../util/signal.ts'
@@ -28,10 +28,16 @@ interface Content {
   readonly downloads: Set<PayloadDownload>
 }
 
+/** The wait for this peer's own payload under one tag. */
+interface OwnWait {
+  /** Resolves when this peer has published, or is overtaken. */
+  readonly end: PromiseWithResolvers<undefined>
+  readonly senders: Set<PeerId>
+}
+
 interface StepContents {
   readonly byDigest: Map<string, Content>
-  /** By tag. Resolves when this peer has published under the tag. */
-  readonly published: Map<string, PromiseWithResolvers<undefined>>
+  readonly waitsByTag: Map<string, OwnWait>
 }
 
 export class EqualPayloads {
@@ -49,18 +55,29 @@ export class EqualPayloads {
     this.#activeStep = Math.max(this.#activeStep, envelope.tag.step)
     if (payload === undefined) return
     this.#contentOf(envelope).known.resolve(payload)
-    this.#publishedUnder(envelope).resolve(undefined)
+    this.#waitOf(envelope).end.resolve(undefined)
   }
 
-  /** Returns the announced payload: one of the same step with the same digest, or else the result of `download`. */
-  async get(envelope: Envelope, download: PayloadDownload, parent: AbortSignal): Promise<Payload> {
+  /**
+   * Returns the announced payload: one of the same step with the same digest, or else the result of `download`.
+   *
+   * @param overtakenBy see `TagDescription.overtakenBy`
+   */
+  async get(
+    envelope: Envelope,
+    download: PayloadDownload,
+    parent: AbortSignal,
+    overtakenBy = Number.POSITIVE_INFINITY,
+  ): Promise<Payload> {
     const { known, downloads } = this.#contentOf(envelope)
+    const { end, senders } = this.#waitOf(envelope)
+    if (senders.add(envelope.from).size >= overtakenBy) end.resolve(undefined)
     const payload = await withChildSignal(parent, async (signal) => {
       const knownWithin = (...events: Promise<undefined>[]) =>
         abortable(Promise.race([known.promise, ...events]), signal)
       const after = (ms: Milliseconds) => systemClock.sleep(ms, { signal }).then(() => undefined)
       const isTakingPart = this.#activeStep >= envelope.tag.step - 1
-      const own = isTakingPart ? this.#publishedUnder(envelope).promise : Promise.resolve(undefined)
+      const own = isTakingPart ? end.promise : Promise.resolve(undefined)
       let found = await knownWithin(own, after(ownWaitMs(envelope.byteLength)))
       // An attacker can announce an honest digest and serve it slowly. So only a fast download replaces this one.
       for (let follows = downloads.size > 0; found === undefined && follows; ) {
@@ -85,12 +102,13 @@ export class EqualPayloads {
     return entryOf(this.#stepOf(tag.step).byDigest, `${toHex(digest)} ${byteLength}`, create)
   }
 
-  #publishedUnder({ tag }: Envelope): PromiseWithResolvers<undefined> {
-    return entryOf(this.#stepOf(tag.step).published, formatTag(tag), () => Promise.withResolvers<undefined>())
+  #waitOf({ tag }: Envelope): OwnWait {
+    const create = (): OwnWait => ({ end: Promise.withResolvers(), senders: new Set() })
+    return entryOf(this.#stepOf(tag.step).waitsByTag, formatTag(tag), create)
   }
 
   #stepOf(step: Step): StepContents {
-    return entryOf(this.#steps, step, () => ({ byDigest: new Map(), published: new Map() }))
+    return entryOf(this.#steps, step, () => ({ byDigest: new Map(), waitsByTag: new Map() }))
   }
 }
 

@@ -113,7 +113,8 @@ export class Fetcher {
     const hasManyHolders = description?.isPublic && envelope.tag.origin !== undefined
     if (hasManyHolders) return this.#running.get(envelope, { run, isFast: keepsPace }, until)
     if (!description?.isOftenEqual) return run(until)
-    const payload = await this.#equal.get(envelope, { run, isFast: () => keepsPace(1) }, until)
+    const download = { run, isFast: () => keepsPace(1) }
+    const payload = await this.#equal.get(envelope, download, until, description.overtakenBy)
     this.arrivals.add(envelope, { payload, chunks: chunkCount(envelope.byteLength) })
     return payload
   }

@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { setImmediate } from 'node:timers/promises'
 import { decodeAnnouncement, signEnvelope } from '../../../src/gossip/announcement.ts'
+import { chunkBytes, hashPayload } from '../../../src/gossip/chunks.ts'
 import { announcementOf, PublicationStore, Publisher } from '../../../src/peer/messages/publications.ts'
 import { heapMemory, StepMemory } from '../../../src/peer/pull/payload.ts'
 
@@ -47,4 +49,21 @@ test('a restarted peer serves its message, although the old announcement has rea
   restarted.add({ ...old, payload: undefined })
   await publishTo(restarted)
   assert.equal(restarted.find('a', tag, old.envelope.digest)?.payload?.bytes, bytes)
+})
+
+test('a payload whose step ends while it is hashed gets its own digest, and is then served no more', async () => {
+  const memory = new StepMemory({ ...heapMemory, release: (bytes) => bytes.fill(0) })
+  const publisher = new Publisher({
+    ...{ self: 'a', rosterDigest: new Uint8Array(32), sign: () => new Uint8Array(64) },
+    ...{ describe: () => undefined, publications: new PublicationStore(4), memory },
+  })
+  const original = new Uint8Array(3 * chunkBytes).fill(7)
+  const copy = memory.copy(1, original)
+  const publishing = publisher.publish({ step: 1, phase: 'model', kind: 'value', round: 0 }, copy)
+  memory.forgetBefore(2)
+  const { payload } = await publishing
+  assert.deepEqual(payload?.hashes, hashPayload(original))
+  assert.equal(payload?.isForgotten?.(), true)
+  await setImmediate()
+  assert.equal(copy[0], 0, 'the memory is released')
 })

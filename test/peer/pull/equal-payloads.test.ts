@@ -1,6 +1,7 @@
 /** The agreement on models over sockets sends only the models that differ. */
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
+import { setImmediate } from 'node:timers/promises'
 import { averagingAgreement } from '../../../src/agreement/averaging-agreement.ts'
 import type { Envelope } from '../../../src/gossip/announcement.ts'
 import { synchronousWait } from '../../../src/mesh/exchange.ts'
@@ -100,4 +101,18 @@ test('a known digest with another length is not taken for the known payload', as
   equal.addOwn(envelope('self'), payload)
   const run = () => Promise.reject(new Error('nobody has it'))
   await assert.rejects(equal.get(envelope('attacker', 12), { run, isFast: () => false }, t.signal), /nobody/)
+})
+
+test('an overtaken member downloads at once, because its pacemaker must see the messages', async (t) => {
+  const equal = new EqualPayloads(1)
+  equal.addOwn({ ...envelope('self'), tag: { ...modelTag(2), phase: 'gradient' } }, undefined)
+  const run = t.mock.fn(async () => payload)
+  const get = (from: string) => equal.get(envelope(from), { run, isFast: () => true }, t.signal, 2)
+  const waiting = [get('a'), get('a')]
+  await setImmediate()
+  assert.equal(run.mock.callCount(), 0)
+  waiting.push(get('b'))
+  await setImmediate()
+  assert.equal(run.mock.callCount(), 1)
+  await Promise.all(waiting)
 })
