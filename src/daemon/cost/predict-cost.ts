@@ -2,13 +2,14 @@
  * Predicts a daemon's memory, disk and traffic, for `doctor`, `up` and the table in docs/guides/LARGE-MODELS.md.
  * bench/large/returns.ts compares the predictions with real daemons. All sizes are in bytes.
  */
+import { isLargeModel } from '../../model/model-buffers.ts'
 import { memberCount } from '../../peer/membership/roster.ts'
 import { stateVectorCount } from '../../protocols/parse-optimiser.ts'
 import { maxUncollectedBytes } from '../../state/collector.ts'
 import { isOwnRuleSetting } from '../../swarm/own-rule-setting.ts'
 import type { ResolvedSwarm } from '../../swarm/resolve-swarm.ts'
 import { attackerBytes, copyBytesOf, meanTraffic, memberVectors, roundsOf } from './member-vectors.ts'
-import { isStreaming, type StreamingChoice } from './streaming.ts'
+import { canWorkInBlocks, isStreaming, type StreamingChoice } from './streaming.ts'
 
 /** The options of `up` that change the cost. */
 export interface CostChoice extends StreamingChoice {
@@ -64,7 +65,7 @@ function predictMemory(swarm: ResolvedSwarm, choice: CostChoice): Need {
   // The last model and the next one. During a return, also one that is being transferred and one for catching up.
   const least = 4 * copy
   const vectors = isStreaming(swarm, choice) ? 0 : memberVectors(swarm).usual
-  const copies = trainingCopies(swarm) + ownRuleCopies(swarm)
+  const copies = trainingCopies(swarm, choice) + ownRuleCopies(swarm)
   return { least, peak: baseCost.memory.peak + least + copies * copy + vectors }
 }
 
@@ -75,11 +76,16 @@ function ownRuleCopies({ settings, plan }: ResolvedSwarm): number {
 }
 
 /** Counts the further copies in the table of docs/reference/STREAMING.md, as far as the settings tell them. */
-function trainingCopies({ protocol: { localSteps }, modelKind, settings }: ResolvedSwarm): number {
+function trainingCopies(swarm: ResolvedSwarm, choice: CostChoice): number {
+  const { modelKind, settings, plan } = swarm
+  const { localSteps } = swarm.protocol
   // Weights, gradient, and the two moments of an optimiser.
   const ofEngine = modelKind === 'own' ? 0 : 4
-  // Other protocols allocate their gradients and aggregates anew in each step.
-  if (localSteps === undefined) return ofEngine + 6
+  if (localSteps === undefined) {
+    const reusesVectors = canWorkInBlocks(swarm, choice) && isLargeModel(plan.dimension)
+    // LEARN keeps the model with which it began, the gradient, and a script's result. Without reuse, garbage adds as much.
+    return ofEngine + (reusesVectors ? 3 : 6) + (settings.training.scriptMomentum ? 1 : 0)
+  }
   // A script also keeps the round's first model, in case the round closes early.
   const ofSteps = localSteps === 1 ? 0 : modelKind === 'own' ? 2 : 1
   return ofEngine + ofSteps + (settings.training.scriptMomentum ? 3 : 0)

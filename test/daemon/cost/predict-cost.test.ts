@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { checkDisk } from '../../../src/commands/doctor/checks.ts'
 import { newSwarm } from '../../../src/commands/swarm/init.ts'
-import { predictCost } from '../../../src/daemon/cost/predict-cost.ts'
+import { type CostChoice, predictCost } from '../../../src/daemon/cost/predict-cost.ts'
 import { hasDiskFor, shortageWarnings } from '../../../src/daemon/start/machine.ts'
 import { makeTemporaryDirectory } from '../../../src/util/temporary-directory.ts'
 
@@ -56,4 +56,11 @@ test('a rule of your own needs memory for all vectors and its copies of them, al
   const peakUnder = (rule: string) =>
     predictCost(swarmOf(16, 100e6, `agreement.rule=${rule}`), { stream: true }).memory.peak
   assert.equal(peakUnder('own:abc') - peakUnder('trmean'), 12.8e9)
+})
+
+test('LEARN needs fewer copies of the model where it reuses its vectors', () => {
+  const swarm = swarmOf(4, 20e6, 'agreement.protocol=learn', 'agreement.rule=median')
+  const peakOf = (choice: CostChoice) => predictCost(swarm, choice).memory.peak
+  assert.equal(peakOf({ stream: true }), 300e6 + 7 * 80e6)
+  assert.equal(peakOf({ stream: false, attack: {} }) - peakOf({ stream: false }), 3 * 80e6)
 })
