@@ -68,8 +68,8 @@ if (isMainThread && file !== undefined) {
       setMembers.call(this, members)
     }
     tracker.updateProgress = function (progress) {
-      if (progress.phase === 'model' && !isClosing) note('round', last)
-      isClosing ||= progress.phase === 'model'
+      if (progress.step > last && !isClosing) note('round', last)
+      isClosing ||= progress.step > last
       updateProgress.call(this, progress)
     }
     tracker.recordStep = function (report, transferMs) {

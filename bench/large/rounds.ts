@@ -1,9 +1,10 @@
 /**
- * What a round of robust local steps costs a daemon, beside the floor and gloo. Real daemons run `medoid up` on loopback with the
+ * What a round of robust local steps or LEARN costs a daemon, beside the floor and gloo. Real daemons run `medoid up` on loopback with the
  * settings of `medoid init`, and a script that costs almost nothing.
  *
  *     npm run bench:rounds -- [--parameters 10e6] [--members 4] [--rounds 5] [--python PATH] [--kill-after ROUND]
  *
+ * `--learn median` or `--learn mda` is passed to `medoid init`, and selects LEARN.
  * `--python` names an interpreter with PyTorch, for gloo. `--kill-after` kills one daemon after this round, and starts it again.
  * `--clone` measures another built clone, `--set` changes a setting, `--profile` writes the daemons' profiles to a folder.
  * `--against CLONE` runs a swarm of that clone at the same time, so that both meet the same load, and prints the ratio of
@@ -18,9 +19,12 @@ import { join, resolve } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
+import { predictCost } from '../../src/daemon/cost/predict-cost.ts'
 import type { DaemonReport } from '../../src/status/status.ts'
+import { resolveSwarm } from '../../src/swarm/resolve-swarm.ts'
+import { parseSwarmFile } from '../../src/swarm/swarm-file.ts'
 import { killAll, Medoid, onLoopback, setFlags } from '../../test/medoid-process.ts'
-import { measureFloor, measureGloo } from './floor.ts'
+import { measureFloor, measureGloo, measureLearnFloor } from './floor.ts'
 import type { Sample } from './probe.ts'
 
 const pathOf = (name: string) => fileURLToPath(new URL(name, import.meta.url))
@@ -29,6 +33,7 @@ const { values } = parseArgs({
     parameters: { type: 'string', default: '10e6' },
     members: { type: 'string', default: '4' },
     rounds: { type: 'string', default: '5' },
+    learn: { type: 'string' },
     python: { type: 'string' },
     'kill-after': { type: 'string' },
     clone: { type: 'string', default: pathOf('../..') },
@@ -39,6 +44,7 @@ const { values } = parseArgs({
   },
 })
 const [d, n, rounds] = [Number(values.parameters), Number(values.members), Number(values.rounds)]
+const f = Math.floor((n - 1) / 3)
 const warmUp = Number(values['warm-up'])
 // Rounds in which a member may be away are left out. So is the last one in a comparison, because it is encoded differently.
 const lastMeasured = Number(values['kill-after'] ?? (values.against === undefined ? rounds : rounds - 1))
@@ -68,9 +74,9 @@ function startDaemon(member: number, origin: readonly string[]): Medoid {
 /** Runs the members `first` to `first + n - 1`. */
 async function runSwarm(first: number): Promise<void> {
   const [file, last] = [`swarm-${first}.yaml`, first + n - 1]
-  const f = Math.floor((n - 1) / 3)
+  const protocol = values.learn === undefined ? [] : ['--script', '--learn', values.learn]
   const settings = [`n=${n}`, `f=${f}`, `training.steps=${rounds}`, ...values.set]
-  await new Medoid(['init', file, '--data', `${first}`, ...setFlags(settings)], {
+  await new Medoid(['init', file, '--data', `${first}`, ...protocol, ...setFlags(settings)], {
     cli: cliOf(first),
     cwd: directory,
   }).succeeds()
@@ -124,14 +130,41 @@ const shortened = (row: object) => Object.fromEntries(Object.entries(row).map(([
 
 type Figures = ReturnType<typeof figuresOf>
 
+const sorted = (rows: readonly Figures[], key: keyof Figures) =>
+  Float64Array.from(rows.map((row) => Number(row[key])).filter(Number.isFinite)).sort()
+
+function medianRound(rows: readonly Figures[]): number {
+  const seconds = sorted(rows, 'round CPU s')
+  return seconds.at(seconds.length >> 1) ?? Number.NaN
+}
+
+const glooSeconds = (task: Parameters<typeof measureGloo>[3]) =>
+  values.python === undefined ? Number.NaN : measureGloo(d, n, values.python, task)
+
+function compareLearnWithFloor(rows: readonly Figures[]): void {
+  const swarm = resolveSwarm({ ...parseSwarmFile(read('swarm-0.yaml')).settings, model: d })
+  const parts = measureLearnFloor(d, n, f, [swarm.plan.rule.text, swarm.plan.modelRule.text])
+  const floor = parts.hashing + parts.cipher + parts.rules
+  const [round, gather, median] = [medianRound(rows), glooSeconds('all_gather'), glooSeconds('median')]
+  console.table(
+    shortened({
+      ...parts,
+      'all_gather, CPU s': gather,
+      'all_gather and torch.median, CPU s': median,
+      'round, CPU s': round,
+      'round / (hashing + cipher + rules)': round / floor,
+      'round / (all_gather and torch.median)': round / median,
+      'peak MB': sorted(rows, 'peak MB').at(-1),
+      'predicted peak MB': predictCost(swarm).memory.peak / 1e6,
+    }),
+  )
+}
+
 function compareWithFloor(rows: readonly Figures[]): void {
   const { parts, positionDigests } = measureFloor(d, n, directory)
   const floor = Object.values(parts).reduce((sum, part) => sum + part)
-  const gloo = values.python === undefined ? Number.NaN : measureGloo(d, n, values.python)
-  const sorted = (key: keyof Figures) =>
-    Float64Array.from(rows.map((row) => Number(row[key])).filter(Number.isFinite)).sort()
-  const round = sorted('round CPU s').at(sorted('round CPU s').length >> 1) ?? Number.NaN
-  const largest = (key: Parameters<typeof sorted>[0]) => sorted(key).at(-1) ?? Number.NaN
+  const [round, gloo] = [medianRound(rows), glooSeconds('all_reduce')]
+  const largest = (key: keyof Figures) => sorted(rows, key).at(-1) ?? Number.NaN
   console.table(
     shortened({
       ...parts,
@@ -172,5 +205,6 @@ const rows = Array.from({ length: n * founders.length }, (_, member) => figuresO
 const [own, other] = [rows.slice(0, n), rows.slice(n)]
 console.table(rows.map(shortened))
 if (other.length > 0) compareSwarms(own, other)
-else compareWithFloor(own)
+else if (values.learn === undefined) compareWithFloor(own)
+else compareLearnWithFloor(own)
 if (hasFailed(own) || hasFailed(other)) process.exitCode = 1
