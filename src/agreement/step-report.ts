@@ -9,7 +9,8 @@ export interface StepReport {
   readonly times: StepTimes
   /**
    * This member's model after the step, if the protocol has it at hand. A daemon with a large model reuses the memory of a
-   * report's vectors: this one after the next report, unless it is frozen (`declareFrozen`), and the others at once.
+   * report's vectors: this one, or else `model.after`, after the next report, unless it is frozen (`declareFrozen`), and
+   * the others at once.
    * A run resumes from this model. After a restart among older members, it may be the more precise model before the step.
    */
   readonly parameters?: Float32Array

@@ -1,7 +1,7 @@
 /**
  * The memory for a large model. Two vectors take turns: one holds the model of the last report, which the daemon
- * saves and returns to. The other holds the rule's result, and then the next model. Before that it holds the trained
- * model, unless the learner lets that be read in place.
+ * saves and returns to. The other holds the rule's result, this member's trained model, and in the end the next
+ * model.
  */
 import type { ScratchSpace } from '../util/stored-data.ts'
 import { isFrozen } from '../util/typed-array.ts'

@@ -14,7 +14,7 @@ export const hasLargeModel = ({ plan }: ResolvedSwarm): boolean => isLargeModel(
 export interface RunMemory {
   /** Present if this peer streams. */
   readonly scratch: ScratchSpace | undefined
-  /** The memory for received payloads. */
+  /** The memory for payloads. */
   readonly memory: PayloadMemory
   /** How the protocol treats the vectors of a large model. */
   readonly blockwise: Pick<RunOptions, 'worksInBlocks' | 'allocateModel'>

@@ -28,7 +28,7 @@ export interface Payload {
 }
 
 /**
- * An allocator for the memory that holds received payloads.
+ * An allocator for the memory that holds received payloads, and this peer's large broadcasts.
  *
  * A daemon supplies memory that the aggregation rules can read directly, which saves a copy of each payload. Released
  * memory may be handed out again for another payload, so never read memory after `release`.
