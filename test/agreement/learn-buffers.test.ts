@@ -1,12 +1,15 @@
 /** With `allocateModel`, LEARN reuses two vectors. No result may depend on that. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { averagingAgreement } from '../../src/agreement/averaging-agreement.ts'
 import { combineBuffersApart } from '../../src/agreement/combine-buffers.ts'
-import { combineOnThisThread } from '../../src/agreement/rule.ts'
+import { combineOnThisThread, parseAgreementRule } from '../../src/agreement/rule.ts'
 import type { AgreementReport, StepReport } from '../../src/agreement/step-report.ts'
 import { f32 } from '../../src/mesh/codec.ts'
 import type { Mesh } from '../../src/mesh/mesh.ts'
 import { type Learner, wrapLearner } from '../../src/model/learner.ts'
+import { describeLearn } from '../../src/protocols/learn-row.ts'
+import { simulate } from '../../src/sim/world.ts'
 import { declareFrozen } from '../../src/util/typed-array.ts'
 import { dimension, learnTogether, type SwarmOptions } from './learn-swarm.ts'
 
@@ -132,4 +135,21 @@ test('without the option, a program may keep the vectors of all reports', async 
   const { reports } = await learnTogether({ ...base, learner: frugal, onReport })
   for (const report of reports.flat()) assert.deepEqual(vectorsOf(report), copies.get(report))
   assert.ok(reports.flat().every(({ gradient }) => gradient?.before.every(Number.isFinite)))
+})
+
+test('the report of an agreement keeps its verdict when the result is overwritten', async () => {
+  const { meshes, clock } = simulate({ n: 3, seed: 1, describe: () => describeLearn(1) })
+  const [mesh] = meshes as [Mesh]
+  // These values differ only by rounding, and come no closer.
+  const received = mesh.members.map(({ peer }, i) => ({ peer, value: Float32Array.of(1000 + i / 10_000) }))
+  const into = new Float32Array(1)
+  const agreeing = averagingAgreement(mesh, Float32Array.of(1000), {
+    ...{ step: 1, phase: 'model', rounds: 2, rule: parseAgreementRule('median'), f: 1 },
+    ...{ wait: { policy: 'quorum' }, worksInBlocks: true, into, signal: new AbortController().signal },
+    exchange: async () => ({ received, missing: [], invalid: [] }),
+  })
+  const report = await clock.until(agreeing)
+  into.fill(0)
+  assert.ok(report.spreadBefore > 0)
+  assert.equal(report.hasShrunk, true)
 })
