@@ -14,7 +14,7 @@
  * Proofs: docs/reference/PROOFS.md 2 to 4, 10, 11.
  */
 
-import { isFiniteVector } from '../gar/kernels/block-memory.ts'
+import { allFiniteBySimd } from '../gar/kernels/block-memory.ts'
 import { type Codec, streamedF32 } from '../mesh/codec.ts'
 import { type ExchangeResult, exchange, type WaitPolicy } from '../mesh/exchange.ts'
 import type { Mesh, PeerId, Step, Tag } from '../mesh/mesh.ts'
@@ -113,7 +113,7 @@ export async function averagingAgreement(
     timer = new StepTimer(mesh.clock),
   } = options
   const requireFinite = (vector: Float32Array) => {
-    if (!isFiniteVector(vector)) throw agreementError({ code: 'AGREEMENT_DIVERGED', step, phase })
+    if (!allFiniteBySimd(vector)) throw agreementError({ code: 'AGREEMENT_DIVERGED', step, phase })
   }
   requireFinite(vector)
   const n = mesh.members.length - (options.evaluators?.size ?? 0)
@@ -178,7 +178,7 @@ function exchangeVectors(
   { f, wait, exchange: ownExchange, evaluators, onProgress, signal, helpSignal = signal }: AgreementOptions,
 ): Promise<ExchangeResult<Vector>> {
   const common = {
-    codec: streamedF32(own.length, isFiniteVector),
+    codec: streamedF32(own.length, allFiniteBySimd),
     ...waitingCallback(onProgress, tag),
     signal,
   }

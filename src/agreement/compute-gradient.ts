@@ -1,4 +1,4 @@
-import { isFiniteVector } from '../gar/kernels/block-memory.ts'
+import { allFiniteBySimd } from '../gar/kernels/block-memory.ts'
 import type { Step } from '../mesh/mesh.ts'
 import type { Learner } from '../model/learner.ts'
 import { agreementError } from './errors.ts'
@@ -20,6 +20,7 @@ export async function computeGradient(
 ): Promise<Float32Array> {
   reportWork(onProgress, { step, phase: 'gradient', doing: 'compute' })
   const gradient = await timer.compute(() => learner.gradient({ step, ...(batch && { batch: batch(step) }) }))
-  if (!isFiniteVector(gradient)) throw agreementError({ code: 'AGREEMENT_DIVERGED', step, phase: 'gradient' })
+  if (!allFiniteBySimd(gradient))
+    throw agreementError({ code: 'AGREEMENT_DIVERGED', step, phase: 'gradient' })
   return gradient
 }

@@ -21,10 +21,10 @@
  */
 import { defaultWindow, type Mesh, type Step } from '../mesh/mesh.ts'
 import type { Learner } from '../model/learner.ts'
-import { ModelBuffers } from '../model/model-buffers.ts'
 import { type AgreementOptions, type AgreementWait, averagingAgreement } from './averaging-agreement.ts'
 import { computeGradient } from './compute-gradient.ts'
 import type { FaultModel } from './contraction.ts'
+import { ModelBuffers } from './model-buffers.ts'
 import { type ProfileOptions, roundsPerStep } from './profile.ts'
 import type { AgreementRule, Combine } from './rule.ts'
 import type { OnProgress, StepReport } from './step-report.ts'

@@ -9,7 +9,7 @@
 import { randomUUID } from 'node:crypto'
 import { close, openSync, unlinkSync } from 'node:fs'
 import { join } from 'node:path'
-import { isFiniteVector } from '../gar/kernels/block-memory.ts'
+import { allFiniteBySimd } from '../gar/kernels/block-memory.ts'
 import { type BlockPass, withPauses } from '../util/block-pass.ts'
 import { readAt, readAtLater, writeAt, writeAtLater } from '../util/open-file.ts'
 import type { ReservedFile, ScratchFile, ScratchSpace, StoredBytes } from '../util/stored-data.ts'
@@ -181,5 +181,5 @@ export class ScratchFiles implements ScratchSpace {
 
 function hasFiniteFloats(bytes: Uint8Array): boolean {
   const { buffer, byteOffset, length } = bytes.byteOffset % 4 === 0 ? bytes : copyBytes(bytes)
-  return isFiniteVector(new Float32Array(buffer, byteOffset, Math.floor(length / 4)))
+  return allFiniteBySimd(new Float32Array(buffer, byteOffset, Math.floor(length / 4)))
 }

@@ -2,7 +2,7 @@
  * Predicts a daemon's memory, disk and traffic, for `doctor`, `up` and the table in docs/guides/LARGE-MODELS.md.
  * bench/large/returns.ts compares the predictions with real daemons. All sizes are in bytes.
  */
-import { isLargeModel } from '../../model/model-buffers.ts'
+import { isLargeModel } from '../../agreement/model-buffers.ts'
 import { memberCount } from '../../peer/membership/roster.ts'
 import { stateVectorCount } from '../../protocols/parse-optimiser.ts'
 import { maxUncollectedBytes } from '../../state/collector.ts'

@@ -1,5 +1,5 @@
 /** Decides where a peer keeps the members' vectors, and how their memory is reused. */
-import { isLargeModel } from '../../model/model-buffers.ts'
+import { isLargeModel } from '../../agreement/model-buffers.ts'
 import type { PayloadMemory } from '../../peer/pull/payload.ts'
 import type { RunOptions } from '../../protocols/protocol.ts'
 import { Collector } from '../../state/collector.ts'

@@ -135,7 +135,7 @@ export function blockMemory(): BlockMemory {
 }
 
 /** Like `allFinite`, with SIMD for a vector of several rows. May overwrite row 0 of this thread's memory. */
-export function isFiniteVector(vector: Float32Array): boolean {
+export function allFiniteBySimd(vector: Float32Array): boolean {
   return vector.length < 4 * rowLength ? allFinite(vector) : blockMemory().allFinite(vector)
 }
 

@@ -3,9 +3,9 @@
  * stalls the network.
  */
 
+import { ModelBuffers } from '../../agreement/model-buffers.ts'
 import { BlockMemory } from '../../gar/kernels/block-memory.ts'
 import type { Mesh } from '../../mesh/mesh.ts'
-import { ModelBuffers } from '../../model/model-buffers.ts'
 import { withPauses } from '../../util/block-pass.ts'
 import {
   type BytesOrFile,

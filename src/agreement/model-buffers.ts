@@ -3,9 +3,10 @@
  * saves and returns to. The other holds the rule's result, this member's trained model, and in the end the next
  * model.
  */
+
+import type { Learner } from '../model/learner.ts'
 import type { ScratchSpace } from '../util/stored-data.ts'
 import { isFrozen } from '../util/typed-array.ts'
-import type { Learner } from './learner.ts'
 
 /** From about here on, allocating and copying whole vectors costs more than the rule. */
 export const isLargeModel = (dimension: number): boolean => dimension >= 2 ** 18
