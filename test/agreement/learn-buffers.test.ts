@@ -139,7 +139,7 @@ test('without the option, a program may keep the vectors of all reports', async 
 
 test('the report of an agreement keeps its verdict when the result is overwritten', async () => {
   const { meshes, clock } = simulate({ n: 3, seed: 1, describe: () => describeLearn(1) })
-  const [mesh] = meshes as [Mesh]
+  const mesh = meshes[0] as Mesh
   // These values differ only by rounding, and come no closer.
   const received = mesh.members.map(({ peer }, i) => ({ peer, value: Float32Array.of(1000 + i / 10_000) }))
   const into = new Float32Array(1)
