@@ -3,6 +3,7 @@
  * stalls the network.
  */
 
+import { ModelBuffers } from '../../agreement/model-buffers.ts'
 import { BlockMemory } from '../../gar/kernels/block-memory.ts'
 import type { Mesh } from '../../mesh/mesh.ts'
 import { withPauses } from '../../util/block-pass.ts'
@@ -15,7 +16,6 @@ import {
 } from '../../util/stored-data.ts'
 import { copyBytes, declareFrozen } from '../../util/typed-array.ts'
 import { encodeUpdatePass } from './encode-pass.ts'
-import { ModelBuffers } from './model-buffers.ts'
 import { memoryStore, type RoundStore } from './round-store.ts'
 import { applyUpdatePass, digestPass, type Move, type UpdateFormat } from './update-passes.ts'
 import { type Position, updateBytes, withDigests } from './updates.ts'

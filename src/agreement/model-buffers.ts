@@ -1,14 +1,17 @@
 /**
  * The memory for a large model. Two vectors take turns: one holds the model of the last report, which the daemon
- * saves and returns to. The other holds the rule's result, and then the next model. Before that it holds the trained
- * model, unless the learner lets that be read in place.
+ * saves and returns to. The other holds the rule's result, this member's trained model, and in the end the next
+ * model.
  */
-import type { Learner } from '../../model/learner.ts'
-import type { ScratchSpace } from '../../util/stored-data.ts'
-import { isFrozen } from '../../util/typed-array.ts'
-import type { ModelRoom } from './round-store.ts'
 
-export class ModelBuffers implements ModelRoom {
+import type { Learner } from '../model/learner.ts'
+import type { ScratchSpace } from '../util/stored-data.ts'
+import { isFrozen } from '../util/typed-array.ts'
+
+/** From about here on, allocating and copying whole vectors costs more than the rule. */
+export const isLargeModel = (dimension: number): boolean => dimension >= 2 ** 18
+
+export class ModelBuffers {
   readonly #memory: Pick<ScratchSpace, 'allocate'>
   #buffers: Float32Array[]
   #reported: Float32Array
