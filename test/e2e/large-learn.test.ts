@@ -47,13 +47,17 @@ const common = {
 }
 
 const variants: Readonly<Record<string, SwarmInput & { readonly n: number }>> = {
-  'MDA after a pre-aggregator': { n: 5, agreement: { rule: 'arc>mda', modelRule: 'mda' } },
+  'the rule of a script, with a round limit': {
+    n: 5,
+    agreement: { rule: 'normalise>nnm>mda>clamp', modelRule: 'mda' },
+    synchrony: { ...common.synchrony, roundLimitMs: 120_000 },
+  },
   'two exchanges in each phase': { n: 4, agreement: { rule: 'median', rounds: 2, modelRounds: 2 } },
 }
 
 for (const [name, variant] of Object.entries(variants))
   test(`daemons in memory and on disk compute the simulator's model, and leave a learner its vectors: ${name}`, async (t) => {
-    const resolved = resolveSwarm({ ...variant, ...common })
+    const resolved = resolveSwarm({ ...common, ...variant })
     const { settings } = resolved
     const sites = Array.from({ length: settings.n }, (_, site) => keepingLearner(site))
     const optionsOf = (site: number) => ({
