@@ -16,7 +16,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
   privacy: ['util'],
   model: ['data', 'gar', 'privacy', 'util'],
   settings: ['agreement', 'attack', 'gar', 'model', 'protocols', 'util'],
-  attack: ['mesh', 'util'],
+  attack: ['gar', 'mesh', 'util'],
   agreement: ['mesh', 'gar', 'util'],
   protocols: ['agreement', 'gar', 'mesh', 'util'],
   gossip: ['mesh', 'util'],

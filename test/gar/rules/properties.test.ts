@@ -118,6 +118,12 @@ const promises: Readonly<Record<string, Promised>> = {
   'arc>fill>trmean>clamp': { order: 'general', moves: false, far: 'box' },
   'history>clamp': { order: 'general', moves: false, far: 'box' },
   'lenient>clamp': { order: 'general', moves: false, far: 'box' },
+  // Every vector gets the norm of at most the longest honest one, and so does any mean of them.
+  'normalise>nnm>mda': {
+    order: 'matters',
+    moves: false,
+    far: { from: 'zero', reach: ({ vectors, f }) => 1.001 * farthest(vectors.slice(f)) },
+  },
   'arc>trmean': {
     order: 'general',
     moves: false,
