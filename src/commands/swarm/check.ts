@@ -3,6 +3,7 @@
 import { realpath } from 'node:fs/promises'
 import { effectiveLate } from '../../agreement/contraction.ts'
 import type { Guarantee, PhaseGuarantee } from '../../agreement/guard.ts'
+import { claimsContraction } from '../../agreement/profile.ts'
 import { scriptProtocol } from '../../daemon/learner/script-facts.ts'
 import { momentumWarning, requireGuarantee } from '../../daemon/start/preflight.ts'
 import { clampedText } from '../../gar/clamp.ts'
@@ -118,9 +119,13 @@ async function checkSwarm(
   const duration = guarantee.standing === 'impossible' ? null : longestRun(swarm, isForScript)
   if (json) print(JSON.stringify({ ...report, longestRun: duration, privacy: forecast, ledger }))
   else {
-    const notes = [...clampNote(swarm), ...momentumNote(swarm), ...fedAdamNote(swarm)].map(
-      (note) => `note       ${note}`,
-    )
+    const notes = [
+      ...clampNote(swarm),
+      ...momentumNote(swarm),
+      ...fedAdamNote(swarm),
+      ...equalWeightsNote(swarm),
+      ...agreementNote(swarm, guarantee),
+    ].map((note) => `note       ${note}`)
     const summary = [
       ...toleranceLines(swarm, 11),
       ...timingLines(swarm),
@@ -132,9 +137,6 @@ async function checkSwarm(
       ...formatCheck(report, swarm.protocol),
       ...summary,
       ...verdict[report.standing](report.sentence),
-      ...(report.standing === 'proven' && swarm.protocol.hasProfiles
-        ? ['           That the model learns under attack is not proven.']
-        : []),
     ]
     for (const line of lines) print(line)
   }
@@ -195,12 +197,23 @@ export function fedAdamNote({ plan }: ResolvedSwarm): string[] {
 function clampNote({ settings, protocol, plan }: ResolvedSwarm): string[] {
   const { rule } = settings.agreement
   if (plan.f === 0 || plan.rule.isInHonestRange || !protocol.recommendsClamp) return []
+  // No contraction is proven for a clamped rule.
+  if (protocol.hasProfiles && claimsContraction(plan, 'gradient')) return []
   const remedy = isOwnRuleSetting(rule)
     ? 'clamp: true in its ownRule'
     : `agreement.rule: ${clampedText(rule)}`
   return [
     `under ${rule}, an attacker can forge single coordinates; ${remedy} keeps each between honest values`,
   ]
+}
+
+function agreementNote({ protocol }: ResolvedSwarm, { standing }: Guarantee): string[] {
+  if (!protocol.hasProfiles || standing !== 'proven') return []
+  return ['the proof keeps honest models together. That they learn under attack is not proven']
+}
+
+export function equalWeightsNote({ protocol }: ResolvedSwarm): string[] {
+  return protocol.hasProfiles ? ['under LEARN all members count equally, however many samples they have'] : []
 }
 
 /** Returns a one-line note if the swarm's momentum would harm a training script. */

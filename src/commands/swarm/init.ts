@@ -39,7 +39,7 @@ import { commandError } from '../shared/errors.ts'
 import { applyAssignments } from '../shared/options.ts'
 import { readOwnRule } from '../shared/own-rule-file.ts'
 import { roundLimitAssignments } from '../waiting/durations.ts'
-import { fedAdamNote, optimiserNote } from './check.ts'
+import { equalWeightsNote, fedAdamNote, optimiserNote } from './check.ts'
 import { chooseStateDirectory } from './choose-state-directory.ts'
 import { withChangedMembers } from './defaults/changed-members.ts'
 import { defenceDefaults } from './defaults/defences.ts'
@@ -187,8 +187,7 @@ export async function init({ file, set, ...flags }: InitFlags, print: (line: str
   const idle = isForScript ? statedIdleWarnings(swarm, assignments) : idleLimitWarnings(swarm)
   const plainMda = flags.learn && plainMdaWarning(swarm, assignments)
   for (const { message } of plainMda ? [...idle, plainMda] : idle) print(`warning      ${message}`)
-  if (flags.learn) print('note         under LEARN all members count equally, however many samples they have')
-  for (const note of fedAdamNote(swarm)) print(`note         ${note}`)
+  for (const note of [...fedAdamNote(swarm), ...equalWeightsNote(swarm)]) print(`note         ${note}`)
   if (!isForScript) for (const note of optimiserNote(settings.training)) print(`note         ${note}`)
   if (earlier?.tables !== undefined && settings.lookupTables === 'auto')
     print(

@@ -146,3 +146,11 @@ test('a momentum that would apply to scripts gets a note', async () => {
   for (const training of [{ momentum: 0 }, { scriptMomentum: 0.5 }])
     assert.doesNotMatch((await checked({ ...proven, training })).text, /MOMENTUM/)
 })
+
+test('under LEARN, it says what is not proven, and advises the clamp only where the proof allows it', async () => {
+  const under = async (profile: string) =>
+    (await checked({ ...proven, n: 5, agreement: { profile, rule: 'mda', modelRule: 'mda' } })).text
+  assert.match(await under('practical'), /^note .*That they learn under attack is not proven$/m)
+  assert.match(await under('practical'), /mda>clamp/)
+  assert.doesNotMatch(await under('proven'), /clamp/)
+})
