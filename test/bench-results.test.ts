@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { nameOf, outdated, readLines, root } from '../bench/results/lines.ts'
 import { leads, Measurements, type Seeds } from '../bench/results/measurements.ts'
-import { plan, predicted, signFlip } from '../bench/results/plan.ts'
+import { learnRuns, lowIds, plan, predicted, signFlip, undefended } from '../bench/results/plan.ts'
 import { generatedQuote, generatedTable, publishedFiles } from '../bench/results/publish.ts'
 
 const lines = await readLines()
@@ -40,15 +40,18 @@ test('RESULTS.md has no typed score before the figures that it marks as outside 
 
 test('the rankings that the pages state hold in every seed', () => {
   const runs = new Measurements(lines)
-  const strongest = (method: string) => runs.worst('five-sites', method, predicted(method))
+  const underLearn = new Measurements(lines, learnRuns)
   const simple = (method: string) => runs.of('five-sites', method, signFlip)
   const amongSeven = (method: string) => runs.worst('seven-sites', predicted(method))
   const rankings: [better: Seeds, worse: Seeds][] = [
     [simple('learn-mda'), simple('fedavg')],
     [simple('median'), simple('fedavg')],
     [simple('default'), simple('median')],
-    [strongest('default'), strongest('learn-mda')],
-    [strongest('median'), strongest('learn-mda')],
+    [underLearn.worst('five-scripts', 'learn-median'), underLearn.worst('five-scripts', 'learn-mda')],
+    ...['five-sites', 'hospitals', 'nine-sites', 'landmine'].map((task): [Seeds, Seeds] => [
+      underLearn.worst(task, 'learn-mda', lowIds),
+      underLearn.worst(task, undefended('learn-mda'), undefended(lowIds)),
+    ]),
     [amongSeven('default'), amongSeven('median')],
     [amongSeven('default'), amongSeven('trmean')],
     [amongSeven('default'), amongSeven('mda')],

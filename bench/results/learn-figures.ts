@@ -58,6 +58,5 @@ export const learnTablesOf = (runs: Measurements): Record<string, string> => ({
 export const learnQuotesOf = (runs: Measurements): Record<string, string> => ({
   fewCoordinates: mean(runs.of('fashion', lowIds, fewCoordinates)),
   learnScriptMda: mean(runs.worst('five-scripts', 'learn-mda')),
-  learnScriptMedian: mean(runs.worst('five-scripts', 'learn-median')),
   learnScriptFedAvg: mean(runs.of('five-scripts', 'fedavg')),
 })
