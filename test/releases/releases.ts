@@ -46,7 +46,9 @@ export async function restoreFiles(release: string, folder: string, directory: s
   for (const key of globSync(join(directory, '**/identity.key'))) await chmod(key, 0o600)
   for (const file of globSync(join(directory, '**/*.json'))) {
     const text = await readFile(file, 'utf8')
-    // An edited file must lose its checksum, which in 0.7.0 is a blank first line.
-    if (text.includes(recordedIn)) await writeFile(file, text.trimStart().replaceAll(recordedIn, directory))
+    if (!text.includes(recordedIn)) continue
+    // An edited file must lose its checksum: a blank first line in 0.7.0, and later a first field.
+    const unchecked = text.trimStart().replace(/^\{ "crc32": "\w+",/, '{')
+    await writeFile(file, unchecked.replaceAll(recordedIn, directory))
   }
 }

@@ -84,7 +84,8 @@ export const corrections: readonly Correction[] = [
   {
     release: '2bb7ed15',
     probe: 'learn-variants',
-    reason: 'LEARN ignored the round limit, and so had no longest run. The default protocol has this object too.',
+    reason:
+      'LEARN ignored the round limit, and so had no longest run. The default protocol has this object too.',
     differences: ['check script.yaml --json > output > longestRun: was null, is an object'],
   },
   ...Object.entries({
