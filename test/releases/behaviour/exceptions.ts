@@ -86,8 +86,18 @@ export const corrections: readonly Correction[] = [
     probe: 'learn-variants',
     reason:
       'LEARN ignored the round limit, and so had no longest run. The default protocol has this object too.',
-    differences: ['check script.yaml --json > output > longestRun: was null, is an object'],
+    differences: ['check script.yaml --json > output > longestRun: was "null", is an object'],
   },
+  ...['1942febc', '616f8cde', '2bb7ed15'].map((release) => ({
+    release,
+    probe: 'defences',
+    reason:
+      'These fields are null for a rule without a proven contraction, and `init` now writes one for gradients. A stored file keeps its own.',
+    differences: Object.entries({ factor: 'number', of: 'string', source: 'string' }).map(
+      ([field, kind]) =>
+        `check learn.yaml --json > output > phases > each > ${field}: was "${kind}", is "null or ${kind}"`,
+    ),
+  })),
   ...Object.entries({
     'two-scripts': ['waits > phase swarm', 'protocol'],
     'failing-scripts': ['catches > phase swarm', 'crashes > phase swarm'],
