@@ -8,6 +8,9 @@ const shortStepsForBlock = 3
 /** Shorter steps are cheap to repeat, so `saveEverySteps` alone decides on their checkpoints. */
 const shortestCheckpointedMs: Milliseconds = 1_000
 
+/** A step must last this many times as long as a saved round, or its checkpoint adds a third to its CPU time. */
+const checkpointMargin = 4
+
 export class StepPace {
   readonly #clock: Pick<Clock, 'now'>
   readonly #checkpointedMs: Milliseconds
@@ -16,7 +19,7 @@ export class StepPace {
 
   constructor(clock: Pick<Clock, 'now'>, modelBytes: number) {
     this.#clock = clock
-    this.#checkpointedMs = Math.max(shortestCheckpointedMs, shortestSavedMs(modelBytes))
+    this.#checkpointedMs = Math.max(shortestCheckpointedMs, checkpointMargin * shortestSavedMs(modelBytes))
     this.#since = clock.now()
   }
 
