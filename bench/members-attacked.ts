@@ -13,7 +13,7 @@ import { join, resolve } from 'node:path'
 import { parseArgs } from 'node:util'
 import { createIdentity } from '../src/peer/identity.ts'
 import { keyPath } from '../src/state/state-directory.ts'
-import { builtCli, killAll, Medoid, onLoopback, setFlags } from '../test/medoid-process.ts'
+import { builtCli, killAll, Medoid, onLoopback, setFlags } from '../test/harness/medoid-process.ts'
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,

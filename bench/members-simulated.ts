@@ -8,14 +8,14 @@
  */
 
 import { newSwarm } from '../src/commands/swarm/init.ts'
-import { runSimulatedSwarm } from '../src/lab/run/simulated-swarm.ts'
-import { synchronousWait } from '../src/mesh/exchange.ts'
-import type { Tag } from '../src/mesh/mesh.ts'
-import { wrapMesh } from '../src/mesh/wrap-mesh.ts'
+import { synchronousWait } from '../src/messaging/exchange.ts'
+import type { Tag } from '../src/messaging/mesh.ts'
+import { wrapMesh } from '../src/messaging/wrap-mesh.ts'
 import type { Learner } from '../src/model/learner.ts'
 import { quadraticLearner } from '../src/model/quadratic-learner.ts'
 import type { Protocol } from '../src/protocols/protocol.ts'
-import { memberName, simLimits, simulate } from '../src/sim/world.ts'
+import { runSimulatedSwarm } from '../src/research/runs/simulated-swarm.ts'
+import { memberName, simLimits, simulate } from '../src/research/simulator/world.ts'
 import { alignColumns } from '../src/util/format.ts'
 import { seededRandom } from '../src/util/prng.ts'
 

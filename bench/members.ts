@@ -13,10 +13,10 @@ import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { parseArgs } from 'node:util'
 import { askStatus } from '../src/daemon/status/control-socket.ts'
-import { commitmentLengths } from '../src/protocols/local-steps/commitments/commitment-messages.ts'
-import { readSwarmFile } from '../src/swarm/swarm-file.ts'
+import { commitmentLengths } from '../src/local-steps/commitments/commitment-messages.ts'
+import { readSwarmFile } from '../src/swarm-file/swarm-file.ts'
 import { alignColumns } from '../src/util/format.ts'
-import { builtCli, killAll, Medoid, onLoopback, setFlags } from '../test/medoid-process.ts'
+import { builtCli, killAll, Medoid, onLoopback, setFlags } from '../test/harness/medoid-process.ts'
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,

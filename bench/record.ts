@@ -19,7 +19,7 @@ import { type Journal, noteTraining, noteWeight, observationsIn } from '../src/r
 import { openWeightFile } from '../src/record/weights.ts'
 import { seededRandom } from '../src/util/prng.ts'
 import { writeFileAtomic } from '../src/util/write-file.ts'
-import { connectedHosts, signedRun } from '../test/record/signed-run.ts'
+import { connectedHosts, signedRun } from '../test/unit/record/signed-run.ts'
 
 const option = (value: string) => ({ type: 'string', default: value }) as const
 const { values } = parseArgs({

@@ -23,13 +23,13 @@ const parts = Object.entries({
   'garbage collection': /^\(garbage collector\)/,
   'training and measuring': /onnxruntime|tensorflow|src\/(model|data)\//,
   rule: /src\/gar\//,
-  'protocol, quantisation': /src\/(protocols|agreement)\//,
+  'protocol, quantisation': /src\/(protocols|local-steps|agreement)\//,
   'ciphers, signatures, hashes': /node:internal\/crypto|libp2p-noise|@noble/,
   'socket writes': /^write(v|Buffer) /,
   'peer store': /peer-store/,
   'libp2p and its events': /libp2p|node:internal\/event_target/,
-  mesh: /src\/(peer|gossip|mesh)\//,
-  'status, record, log': /src\/(daemon|commands|page)\//,
+  mesh: /src\/(peer|gossip|messaging|waiting)\//,
+  'status, record, log': /src\/(daemon|commands|dashboard)\//,
 })
 const names = [...parts.map(([name]) => name), 'other']
 

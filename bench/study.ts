@@ -8,8 +8,8 @@ import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { runPaths } from '../src/study/study-directory.ts'
 import { makeConfidentialDirectory } from '../src/util/temporary-directory.ts'
-import { builtCli, type Medoid } from '../test/medoid-process.ts'
-import { realSites } from '../test/study/real-sites.ts'
+import { builtCli, type Medoid } from '../test/harness/medoid-process.ts'
+import { realSites } from '../test/unit/study/real-sites.ts'
 
 const { values } = parseArgs({
   options: { runs: { type: 'string', default: '50' }, sites: { type: 'string', default: '2' } },

@@ -2,7 +2,7 @@
  * The runs behind the picture of accuracy over traffic. In every arm, each of seven members computes
  * 280 gradients on uneven data. Two members attack the robust protocols; nobody attacks the averages.
  *
- *     npx node scripts/accuracy-over-traffic.ts results
+ *     npx node bench/accuracy-over-traffic.ts results
  */
 import { defineScenario, initSettings } from 'medoid/lab'
 

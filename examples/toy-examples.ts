@@ -2,7 +2,7 @@
  * The two toy examples of Fall of Empires (sections 5.2.1 and 5.3.1), on single numbers: one rule, honest gradients with a mean
  * above 0, forged gradients with a mean below 0, and a negative result.
  *
- * Our copy of the paper lacks the numbers, so these are our own. test/examples.test.ts checks that they behave as the
+ * Our copy of the paper lacks the numbers, so these are our own. test/repository/examples.test.ts checks that they behave as the
  * paper describes.
  *
  *     npx node examples/toy-examples.ts

@@ -32,8 +32,8 @@ async function writeJavaScript(out: string): Promise<void> {
 
 /** Returns the paths of the bundled files. */
 async function bundleDashboard(out: string): Promise<string[]> {
-  const sources = join(root, 'src/page/browser')
-  const outdir = join(out, 'page/browser')
+  const sources = join(root, 'src/dashboard/browser')
+  const outdir = join(out, 'dashboard/browser')
   const { metafile } = await build({
     absWorkingDir: root,
     entryPoints: [join(sources, 'page.tsx'), join(sources, 'page.css')],

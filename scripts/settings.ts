@@ -1,6 +1,6 @@
 /**
  * Writes the tables of docs/reference/SETTINGS.md, CLI.md, FILES.md and docs/guides/LARGE-MODELS.md from the code that they describe: `npx node scripts/settings.ts`. What stands between
- * them is written by hand. test/docs.test.ts fails while the page differs from what this would write.
+ * them is written by hand. test/repository/docs.test.ts fails while the page differs from what this would write.
  */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'

@@ -1,7 +1,7 @@
 /** What the command line offers, as `medoid --help` prints it: for docs/reference/SETTINGS.md and the test that holds the docs to it. */
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
-import { testedCli } from '../test/medoid-process.ts'
+import { testedCli } from '../test/harness/medoid-process.ts'
 
 export interface Option {
   /** `--data <dir>` */

@@ -24,6 +24,7 @@ export type {
   Metrics,
   Swarm,
 } from './client/api.ts'
+export { type BalancedLoss, balancedLoss } from './client/balanced-loss.ts'
 export {
   dataset,
   evaluatesOnly,
@@ -35,7 +36,6 @@ export {
 } from './client/environment.ts'
 export { joinSwarm as join } from './client/join.ts'
 export { loadWeights } from './client/load-weights.ts'
-export { type BalancedLoss, balancedLoss } from './client/loss/balanced-loss.ts'
 export type { Model, ShapedArray } from './client/model-types.ts'
 export { config, seed } from './client/settings.ts'
 

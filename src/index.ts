@@ -30,10 +30,10 @@ export {
 } from './compat/swarms.ts'
 export { askStatus } from './daemon/status/control-socket.ts'
 export type { DaemonReport, DaemonStatus } from './status/status.ts'
-export type { OwnRuleCopy } from './swarm/own-rule-setting.ts'
-export { type ResolvedSwarm, resolveSwarm } from './swarm/resolve-swarm.ts'
-export { formatSwarmFile } from './swarm/swarm-file.ts'
-export type { SwarmInput, SwarmSettings } from './swarm/swarm-schema.ts'
+export type { OwnRuleCopy } from './swarm-file/own-rule-setting.ts'
+export { type ResolvedSwarm, resolveSwarm } from './swarm-file/resolve-swarm.ts'
+export { formatSwarmFile } from './swarm-file/swarm-file.ts'
+export type { SwarmInput, SwarmSettings } from './swarm-file/swarm-schema.ts'
 
 // Train a model.
 

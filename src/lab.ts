@@ -14,18 +14,18 @@ export {
   initScenario,
   initSettings,
 } from './commands/swarm/init-settings.ts'
-export type { CurvePoint, FinalMeasurement, Measurement, RunOutcome, RunResult } from './lab/results.ts'
-export { type ArmResult, type RunArmOptions, runArm } from './lab/run/run-arm.ts'
-export type { Adversary } from './lab/run/simulated-attackers.ts'
+export { type QuadraticLearnerOptions, quadraticLearner } from './model/quadratic-learner.ts'
+export type { CurvePoint, FinalMeasurement, Measurement, RunOutcome, RunResult } from './research/results.ts'
+export type { MeasuredContraction, SpreadRecord, VectorSpread } from './research/run-measurements.ts'
+export { type ArmResult, type RunArmOptions, runArm } from './research/runs/run-arm.ts'
+export type { Adversary } from './research/runs/simulated-attackers.ts'
 export {
   runSimulatedSwarm,
   type SimulatedRun,
   type SimulatedSwarmOptions,
-} from './lab/run/simulated-swarm.ts'
-export type { MeasuredContraction, SpreadRecord, VectorSpread } from './lab/run-measurements.ts'
-export { type Arm, defineScenario, type Scenario, type ScenarioInput } from './lab/scenario/scenario.ts'
-export type { ArmSettings } from './lab/scenario/scenario-schema.ts'
-export { type QuadraticLearnerOptions, quadraticLearner } from './model/quadratic-learner.ts'
+} from './research/runs/simulated-swarm.ts'
+export { type Arm, defineScenario, type Scenario, type ScenarioInput } from './research/scenarios/scenario.ts'
+export type { ArmSettings } from './research/scenarios/scenario-schema.ts'
 export {
   constant as constantLatency,
   exponential as exponentialLatency,
@@ -33,7 +33,7 @@ export {
   type Link,
   logNormal as logNormalLatency,
   uniform as uniformLatency,
-} from './sim/links.ts'
-export { hashTrace } from './sim/trace.ts'
-export { wiretap } from './sim/wiretap.ts'
-export { type ReportedFault, type SimOptions, type SimWorld, simulate } from './sim/world.ts'
+} from './research/simulator/links.ts'
+export { hashTrace } from './research/simulator/trace.ts'
+export { wiretap } from './research/simulator/wiretap.ts'
+export { type ReportedFault, type SimOptions, type SimWorld, simulate } from './research/simulator/world.ts'

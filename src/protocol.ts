@@ -64,9 +64,9 @@ export { type OwnRule, ownRule } from './gar/own-rule.ts'
 export { type Pipeline, parseRule } from './gar/pipeline.ts'
 export type { RuleView } from './gar/rule-state.ts'
 export { type RuleFactory, type StatefulRule, statefulRule } from './gar/stateful-rule.ts'
-export { bytes, type Codec, type Decoded, f32, f64, u64 } from './mesh/codec.ts'
-export { type ExchangeOptions, type ExchangeResult, exchange, type WaitPolicy } from './mesh/exchange.ts'
-export { type FaultKind, faultKinds } from './mesh/fault.ts'
+export { bytes, type Codec, type Decoded, f32, f64, u64 } from './messaging/codec.ts'
+export { type ExchangeOptions, type ExchangeResult, exchange, type WaitPolicy } from './messaging/exchange.ts'
+export { type FaultKind, faultKinds } from './messaging/fault.ts'
 export type {
   Clock,
   Delivery,
@@ -80,8 +80,8 @@ export type {
   Tag,
   TagDescription,
   TagPattern,
-} from './mesh/mesh.ts'
-export { formatTag, parseTag } from './mesh/tag.ts'
+} from './messaging/mesh.ts'
+export { formatTag, parseTag } from './messaging/tag.ts'
 export { type ModelShape, modelShape } from './model/files/model-file.ts'
 export type { Evaluation, GradientOptions, Learner, Probe, ProbeOptions } from './model/learner.ts'
 export { describeLearn } from './protocols/learn-row.ts'

@@ -4,11 +4,11 @@
  *     npx node bench/clients/clients.ts [PARAMETERS]
  *
  * PYTHON names an interpreter with PyTorch. The scripts in TensorFlow.js need `medoid install tensorflow`, or else
- * `test/tensorflow/run` with this file, which builds the binding for the CPU.
+ * `test/scenarios/tensorflow/run` with this file, which builds the binding for the CPU.
  */
 import { join } from 'node:path'
 import { TrainerScript } from '../../src/model/trainer/trainer-script.ts'
-import { quoted } from '../../test/client/scripts.ts'
+import { quoted } from '../../test/unit/client/scripts.ts'
 
 const parameters = Number(process.argv[2] ?? 10_000_000)
 const [warmUpRounds, rounds] = [3, 21]

@@ -2,8 +2,8 @@
 import { newSwarm } from '../../src/commands/swarm/init.ts'
 import type { TensorRange } from '../../src/gar/leeway.ts'
 import type { Learner } from '../../src/model/learner.ts'
-import { chooseTables } from '../../src/swarm/choose-tables.ts'
-import { type ResolvedSwarm, resolveSwarm } from '../../src/swarm/resolve-swarm.ts'
+import { chooseTables } from '../../src/swarm-file/choose-tables.ts'
+import { type ResolvedSwarm, resolveSwarm } from '../../src/swarm-file/resolve-swarm.ts'
 
 export interface ScriptShape {
   readonly dimension: number

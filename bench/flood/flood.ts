@@ -16,9 +16,9 @@ import { type Identity, newIdentity } from '../../src/peer/identity.ts'
 import { fetchDocument, join as joinSwarm } from '../../src/peer/membership/admission-client.ts'
 import { rosterDigest } from '../../src/peer/membership/roster.ts'
 import { abortable } from '../../src/util/signal.ts'
-import { HostilePeer } from '../../test/hostile-peer.ts'
-import { killAll, Medoid, setFlags } from '../../test/medoid-process.ts'
-import { DatagramPeer } from '../../test/peer/datagram-peer.ts'
+import { HostilePeer } from '../../test/harness/hostile-peer.ts'
+import { killAll, Medoid, setFlags } from '../../test/harness/medoid-process.ts'
+import { DatagramPeer } from '../../test/unit/peer/datagram-peer.ts'
 import {
   type Flood,
   memberDatagramFloods,

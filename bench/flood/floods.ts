@@ -7,11 +7,11 @@ import type { Stream } from '@libp2p/interface'
 import { encode } from 'it-length-prefixed'
 import { hashPayload, payloadDigest } from '../../src/gossip/chunks.ts'
 import { encodeRequest } from '../../src/gossip/pull-frames.ts'
-import type { Tag } from '../../src/mesh/mesh.ts'
+import type { Tag } from '../../src/messaging/mesh.ts'
 import { unsentBytes } from '../../src/peer/base/internals.ts'
 import type { DaemonStatus } from '../../src/status/status.ts'
-import { type HostilePeer, openSocket, yamuxHeader } from '../../test/hostile-peer.ts'
-import type { DatagramPeer } from '../../test/peer/datagram-peer.ts'
+import { type HostilePeer, openSocket, yamuxHeader } from '../../test/harness/hostile-peer.ts'
+import type { DatagramPeer } from '../../test/unit/peer/datagram-peer.ts'
 
 export interface FloodContext {
   /** The victim's multiaddr. */

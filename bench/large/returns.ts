@@ -1,6 +1,6 @@
 /**
  * What a late start, a crash and an outage cost a swarm, and whether `doctor` predicts it. Real daemons with the settings
- * of `medoid init --script` train on emulated links. Needs Linux with the tools that test/hosts/lines.ts names.
+ * of `medoid init --script` train on emulated links. Needs Linux with the tools that test/scenarios/hosts/lines.ts names.
  *
  *     npm run bench:returns -- [--python PATH] [--model google-t5/t5-small] [--members 4] [--accidents late,kill,drop]
  *
@@ -21,9 +21,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
-import { addressOf, Lines } from '../../test/hosts/lines.ts'
-import { TestNetwork } from '../../test/hosts/namespaces.ts'
-import { builtCli, Medoid, setFlags } from '../../test/medoid-process.ts'
+import { builtCli, Medoid, setFlags } from '../../test/harness/medoid-process.ts'
+import { addressOf, Lines } from '../../test/scenarios/hosts/lines.ts'
+import { TestNetwork } from '../../test/scenarios/hosts/namespaces.ts'
 import { type AccidentContext, accidents } from './returns/accidents.ts'
 import { readPrediction } from './returns/prediction.ts'
 import { Site } from './returns/site.ts'

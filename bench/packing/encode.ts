@@ -5,14 +5,14 @@
  * Python first sends the initial model. In each round it sends all trained models, and receives the next model.
  */
 import { writeFileSync } from 'node:fs'
-import { errorFeedback } from '../../src/protocols/local-steps/error-feedback.ts'
-import { asInRounds } from '../../src/protocols/local-steps/round-rule.ts'
-import { memoryStore } from '../../src/protocols/local-steps/round-store.ts'
-import { encodeUpdate, positionAt, updateFormatOf } from '../../src/protocols/local-steps/updates.ts'
+import { asInRounds } from '../../src/local-steps/round-rule.ts'
+import { memoryStore } from '../../src/local-steps/round-store.ts'
+import { errorFeedback } from '../../src/local-steps/updates/error-feedback.ts'
+import { encodeUpdate, positionAt, updateFormatOf } from '../../src/local-steps/updates/updates.ts'
 import { combineFor } from '../../src/protocols/run-options.ts'
 import { subtract } from '../../src/protocols/vectors.ts'
 import { loadVector } from '../../src/util/stored-data.ts'
-import { initSwarm } from '../../test/init-swarm.ts'
+import { initSwarm } from '../../test/harness/init-swarm.ts'
 import { receiveVector, sendVector } from '../fedavg/pipe.ts'
 
 const { rounds, path, ...shape } = JSON.parse(process.argv[2] ?? '')

@@ -10,8 +10,8 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { chunkAt, chunkCount } from '../../src/gossip/chunks.ts'
 import { packChunk, unpackChunk } from '../../src/gossip/packing.ts'
-import { quantisedRanges } from '../../src/protocols/local-steps/quantisation.ts'
-import { updateHeaderBytes } from '../../src/protocols/local-steps/update-passes.ts'
+import { quantisedRanges } from '../../src/local-steps/updates/quantisation.ts'
+import { updateHeaderBytes } from '../../src/local-steps/updates/update-passes.ts'
 import { makeTemporaryDirectory } from '../../src/util/temporary-directory.ts'
 
 function compressedBits(update: Uint8Array): number {

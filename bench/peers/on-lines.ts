@@ -1,6 +1,6 @@
 /** How long the sites wait for a round, if each has a line of its own. */
-import { addressOf, type Line, Lines } from '../../test/hosts/lines.ts'
-import { TestNetwork } from '../../test/hosts/namespaces.ts'
+import { addressOf, type Line, Lines } from '../../test/scenarios/hosts/lines.ts'
+import { TestNetwork } from '../../test/scenarios/hosts/namespaces.ts'
 import { type Run, type Task, withRun } from './measure.ts'
 import type { Result, Sample } from './results.ts'
 

@@ -1,5 +1,5 @@
 /** What a round costs all sites together, and their server if they have one, where no line holds them up. */
-import { TestNetwork } from '../../test/hosts/namespaces.ts'
+import { TestNetwork } from '../../test/scenarios/hosts/namespaces.ts'
 import { type Task, withRun } from './measure.ts'
 import type { Result, Sample } from './results.ts'
 

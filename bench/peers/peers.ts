@@ -19,7 +19,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { isDeepStrictEqual, parseArgs } from 'node:util'
-import type { Line } from '../../test/hosts/lines.ts'
+import type { Line } from '../../test/scenarios/hosts/lines.ts'
 import { type Contender, earlier, fastest, otherSettings, today } from './contenders.ts'
 import { install } from './environment.ts'
 import { measureOnLines } from './on-lines.ts'

@@ -2,8 +2,8 @@
 import { once } from 'node:events'
 import { cpus } from 'node:os'
 import { join } from 'node:path'
-import { addressOf, type Line, Lines } from '../../test/hosts/lines.ts'
-import { TestNetwork } from '../../test/hosts/namespaces.ts'
+import { addressOf, type Line, Lines } from '../../test/scenarios/hosts/lines.ts'
+import { TestNetwork } from '../../test/scenarios/hosts/namespaces.ts'
 
 const idleMs = () => cpus().reduce((sum, { times }) => sum + times.idle, 0)
 

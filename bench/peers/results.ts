@@ -1,5 +1,5 @@
 /** What the benchmark measures. results.json is a list of `Result`. */
-import type { Line } from '../../test/hosts/lines.ts'
+import type { Line } from '../../test/scenarios/hosts/lines.ts'
 import type { AveragingErrors } from './average.ts'
 
 /** The cost of one round. */

@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process'
 import { once } from 'node:events'
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import type { Host } from '../../test/hosts/namespaces.ts'
+import type { Host } from '../../test/scenarios/hosts/namespaces.ts'
 
 const ticksPerSecond = Number(execFileSync('getconf', ['CLK_TCK']))
 

@@ -13,8 +13,8 @@ import { join, resolve } from 'node:path'
 import { parseArgs } from 'node:util'
 import { gunzipSync } from 'node:zlib'
 import { makeTemporaryDirectory } from '../../src/util/temporary-directory.ts'
-import { setFlags } from '../../test/medoid-process.ts'
-import { RestartableSwarm } from '../../test/restartable-swarm.ts'
+import { setFlags } from '../../test/harness/medoid-process.ts'
+import { RestartableSwarm } from '../../test/harness/restartable-swarm.ts'
 import { describeSeeds, inTemporaryFolder } from './run.ts'
 
 const { values, positionals } = parseArgs({

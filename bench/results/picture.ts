@@ -1,5 +1,5 @@
 /** Draws the README's picture: a few learning curves, each with its name and result at its end. */
-import { pointsOf, render, seriesColours } from '../../src/lab/report/charts.ts'
+import { pointsOf, render, seriesColours } from '../../src/research/report/charts.ts'
 import type { Measurements, Seeds } from './measurements.ts'
 import { signFlip } from './plan.ts'
 

@@ -12,8 +12,8 @@ import { join, resolve } from 'node:path'
 import { parseArgs } from 'node:util'
 import { readOrCreateIdentity } from '../../src/peer/identity.ts'
 import { keyPath, makeStateDirectory } from '../../src/state/state-directory.ts'
-import { setFlags } from '../../test/medoid-process.ts'
-import { RestartableSwarm } from '../../test/restartable-swarm.ts'
+import { setFlags } from '../../test/harness/medoid-process.ts'
+import { RestartableSwarm } from '../../test/harness/restartable-swarm.ts'
 import { describeSeeds, inTemporaryFolder } from '../real-data/run.ts'
 
 const { values, positionals } = parseArgs({

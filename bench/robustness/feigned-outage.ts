@@ -1,7 +1,7 @@
 /** Attackers that pretend to one site that they are offline, so that it changes its rule, and attack the others. */
 import { interceptMessages } from '../../src/attack/intercept.ts'
 import type { Attack } from '../../src/attack/parse-attack.ts'
-import type { Mesh } from '../../src/mesh/mesh.ts'
+import type { Mesh } from '../../src/messaging/mesh.ts'
 
 /** The first site gets invalid vectors. Sending it nothing would have no effect, because members forward messages. */
 export function absentForFirstSite(attack: Attack): Attack {

@@ -5,7 +5,7 @@
 import type { Attack } from '../../src/attack/parse-attack.ts'
 import type { AttackedRule } from '../../src/attack/vector-attack.ts'
 import { parseRule, type ReadyRule } from '../../src/gar/pipeline.ts'
-import { wrapMesh } from '../../src/mesh/wrap-mesh.ts'
+import { wrapMesh } from '../../src/messaging/wrap-mesh.ts'
 
 /** Moves the last `count` items to the front. */
 const rotated = <T>(items: readonly T[], count: number) => [...items.slice(-count), ...items.slice(0, -count)]

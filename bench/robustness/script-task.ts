@@ -1,12 +1,12 @@
 /** Tasks that Python trains, while the simulator runs the swarm of `medoid init --script`. */
 import { join } from 'node:path'
 import type { TensorRange } from '../../src/gar/leeway.ts'
-import type { AttackerResult } from '../../src/lab/results.ts'
-import { runSimulatedSwarm } from '../../src/lab/run/simulated-swarm.ts'
-import { simulationOptions } from '../../src/lab/run/simulation-options.ts'
 import type { Layout } from '../../src/model/flatten.ts'
 import { type Learner, type ProbeOptions, probedSamples, wrapLearner } from '../../src/model/learner.ts'
-import { resolveSwarm } from '../../src/swarm/resolve-swarm.ts'
+import type { AttackerResult } from '../../src/research/results.ts'
+import { runSimulatedSwarm } from '../../src/research/runs/simulated-swarm.ts'
+import { simulationOptions } from '../../src/research/runs/simulation-options.ts'
+import { resolveSwarm } from '../../src/swarm-file/resolve-swarm.ts'
 import { isCodedError } from '../../src/util/coded-error.ts'
 import {
   differenceLearner,

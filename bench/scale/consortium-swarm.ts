@@ -7,7 +7,7 @@ import { setTimeout } from 'node:timers/promises'
 import { readOrCreateIdentity } from '../../src/peer/identity.ts'
 import { keyPath, makeStateDirectory } from '../../src/state/state-directory.ts'
 import type { DaemonReport } from '../../src/status/status.ts'
-import { builtCli, killAll, Medoid, onLoopback, setFlags } from '../../test/medoid-process.ts'
+import { builtCli, killAll, Medoid, onLoopback, setFlags } from '../../test/harness/medoid-process.ts'
 
 export interface ConsortiumPlan {
   /** It gets the swarm file, the state directories and the logs. */

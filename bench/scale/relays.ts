@@ -13,10 +13,10 @@ import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
-import { updateBytes } from '../../src/protocols/local-steps/updates.ts'
+import { updateBytes } from '../../src/local-steps/updates/updates.ts'
 import type { DaemonReport } from '../../src/status/status.ts'
 import { sha256, toHex } from '../../src/util/digest.ts'
-import { Medoid, onLoopback, setFlags } from '../../test/medoid-process.ts'
+import { Medoid, onLoopback, setFlags } from '../../test/harness/medoid-process.ts'
 import type { Sample } from '../large/probe.ts'
 
 const pathOf = (name: string) => fileURLToPath(new URL(name, import.meta.url))

@@ -1,4 +1,4 @@
-"""A loss for sites whose class frequencies differ. src/client/loss/balanced-loss.ts has the same formulas.
+"""A loss for sites whose class frequencies differ. src/client/balanced-loss.ts has the same formulas.
 
 Class weights remove half of a site's imbalance, and logit adjustment (Menon et al., ICLR 2021) removes the rest.
 No message of this file may quote a count or a label, because messages go into the log.

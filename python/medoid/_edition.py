@@ -6,7 +6,7 @@ import os
 
 from ._environment import warn
 
-#: The edition that introduces each behaviour of this package. src/util/editions/behaviours.ts has the whole table.
+#: The edition that introduces each behaviour of this package. src/util/behaviours.ts has the whole table.
 _BEHAVIOURS = {
     "strictScriptTensors": 2,
     "localGenerators": 2,

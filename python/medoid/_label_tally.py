@@ -1,4 +1,4 @@
-"""Compares the first training batches with the counts of the balanced loss, as src/client/loss/label-tally.ts does."""
+"""Compares the first training batches with the counts of the balanced loss, as src/client/label-tally.ts does."""
 
 from __future__ import annotations
 

@@ -2,7 +2,7 @@
 
 The copy has the shape of the original: a folder for every folder, and a file for every file. So `os.walk` and `rglob`
 find the same names. A link may stand in for a single file. The swarm's results do not depend on which files are links,
-because the daemon has a backup of them (src/verdict/script-files.ts).
+because the daemon has a backup of them (src/baseline/script-files.ts).
 """
 
 from __future__ import annotations

@@ -20,7 +20,7 @@ const sections: Readonly<Record<string, string>> = {
   Reference: 'docs/reference/*.md',
   Protocols: 'docs/reference/protocols/*.md',
   Examples: 'examples/**/README.md',
-  Project: '{CHANGELOG,CONTRIBUTING,SECURITY,test/vectors/**/README}.md',
+  Project: '{CHANGELOG,CONTRIBUTING,SECURITY,test/fixtures/vectors/**/README}.md',
 }
 
 /** Copies the whole checkout, because pages also link to examples, benchmarks and sources. */

@@ -1,8 +1,8 @@
 /** The tables of swarm files and scenarios in SETTINGS.md. Each meaning stands once in the manual. */
 import { isDeepStrictEqual } from 'node:util'
 import { newSwarm } from '../../src/commands/swarm/init.ts'
-import { scenarioRows } from '../../src/lab/scenario/scenario-schema.ts'
-import { settingRows } from '../../src/swarm/swarm-schema.ts'
+import { scenarioRows } from '../../src/research/scenarios/scenario-schema.ts'
+import { settingRows } from '../../src/swarm-file/swarm-schema.ts'
 import { type SettingRow, valueAt } from '../../src/util/settings-table.ts'
 import { bareRanges, code, table } from './table.ts'
 

@@ -6,7 +6,7 @@ import { execFileSync } from 'node:child_process'
 import { cpSync, existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
-import { Medoid, onLoopback, setFlags } from '../../test/medoid-process.ts'
+import { Medoid, onLoopback, setFlags } from '../../test/harness/medoid-process.ts'
 import { recordedIn } from '../../test/releases/releases.ts'
 
 const local = [...onLoopback, '--threads', '1', '--dataset', 'table.csv']

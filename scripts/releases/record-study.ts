@@ -2,7 +2,7 @@
 import { cpSync, existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
-import { Medoid, setFlags } from '../../test/medoid-process.ts'
+import { Medoid, setFlags } from '../../test/harness/medoid-process.ts'
 import { recordedIn } from '../../test/releases/releases.ts'
 import { startStudySites, studySites } from '../../test/releases/study-sites.ts'
 
@@ -28,7 +28,7 @@ export async function recordStudy(cli: string, stored: string): Promise<void> {
 
   mkdirSync(cwd)
   try {
-    cpSync(new URL('../../test/study/config-script.mjs', import.meta.url), join(cwd, 'code/train.mjs'))
+    cpSync(new URL('../../test/unit/study/config-script.mjs', import.meta.url), join(cwd, 'code/train.mjs'))
     const { peer } = JSON.parse(await medoid('key', '--data', member, '--json'))
     const settings = setFlags(['f=0', 'training.steps=3', 'config={step: 1}'])
     const study = ['--study', '--admit', peer, '--vary', 'config.step=[1, 2]']

@@ -1,6 +1,6 @@
 /** Decides what is proven for an exchange that ended without some vectors (docs/reference/PROOFS.md 5). */
-import type { ExchangeResult } from '../mesh/exchange.ts'
-import type { PeerId, Step } from '../mesh/mesh.ts'
+import type { ExchangeResult } from '../messaging/exchange.ts'
+import type { PeerId, Step } from '../messaging/mesh.ts'
 import { type FaultModel, trimmedMeanFactor } from './contraction.ts'
 import type { ExchangeReport } from './step-report.ts'
 

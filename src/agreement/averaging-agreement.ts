@@ -15,9 +15,9 @@
  */
 
 import { allFiniteBySimd } from '../gar/kernels/block-memory.ts'
-import { type Codec, streamedF32 } from '../mesh/codec.ts'
-import { type ExchangeResult, exchange, type WaitPolicy } from '../mesh/exchange.ts'
-import type { Mesh, PeerId, Step, Tag } from '../mesh/mesh.ts'
+import { type Codec, streamedF32 } from '../messaging/codec.ts'
+import { type ExchangeResult, exchange, type WaitPolicy } from '../messaging/exchange.ts'
+import type { Mesh, PeerId, Step, Tag } from '../messaging/mesh.ts'
 import { lazy } from '../util/lazy.ts'
 import type { Vector } from '../util/stored-data.ts'
 import { assessExchange, type KnownFaults } from './assess-exchange.ts'

@@ -1,6 +1,6 @@
 import { radius, squaredDistancesTo } from '../gar/spread.ts'
-import type { ExchangeResult } from '../mesh/exchange.ts'
-import type { Mesh } from '../mesh/mesh.ts'
+import type { ExchangeResult } from '../messaging/exchange.ts'
+import type { Mesh } from '../messaging/mesh.ts'
 import { lazy } from '../util/lazy.ts'
 import { isInMemory, loadVector, type Vector } from '../util/stored-data.ts'
 import { combineStored } from './combine-stored.ts'

@@ -1,5 +1,5 @@
 import { allFiniteBySimd } from '../gar/kernels/block-memory.ts'
-import type { Step } from '../mesh/mesh.ts'
+import type { Step } from '../messaging/mesh.ts'
 import type { Learner } from '../model/learner.ts'
 import { agreementError } from './errors.ts'
 import { type OnProgress, reportWork } from './step-report.ts'

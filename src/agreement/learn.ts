@@ -19,7 +19,7 @@
  *   safe because n is large enough: among any n - f vectors, the honest vectors outweigh the forged vectors.
  * What differs from the paper: docs/reference/protocols/learn.md.
  */
-import { defaultWindow, type Mesh, type Step } from '../mesh/mesh.ts'
+import { defaultWindow, type Mesh, type Step } from '../messaging/mesh.ts'
 import type { Learner } from '../model/learner.ts'
 import { type AgreementOptions, type AgreementWait, averagingAgreement } from './averaging-agreement.ts'
 import { computeGradient } from './compute-gradient.ts'

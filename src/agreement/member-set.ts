@@ -1,5 +1,5 @@
 /** Encodes a set of members as a bitmap. Bit i stands for member i. Bit 0 is the lowest bit of the first byte. */
-import type { PeerId } from '../mesh/mesh.ts'
+import type { PeerId } from '../messaging/mesh.ts'
 
 export function memberSetBytes(n: number): number {
   return Math.ceil(n / 8)

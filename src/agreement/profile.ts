@@ -10,7 +10,7 @@
  *   this (Guerraoui et al., "Garfield: system support for Byzantine machine learning", DSN 2021).
  * - `single`: one exchange of gradients and none of models, as in published simulators.
  */
-import type { Step } from '../mesh/mesh.ts'
+import type { Step } from '../messaging/mesh.ts'
 import { type FaultModel, provenContraction, roundsForHalvings } from './contraction.ts'
 import type { AgreementRule } from './rule.ts'
 

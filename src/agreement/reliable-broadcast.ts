@@ -23,11 +23,11 @@
  *   - The first honest READY needs at least 2f+1 ECHO votes, of which at least f+1 are honest. An honest member echoes
  *     only a payload that it has. So at least f+1 honest members can serve the payload.
  *
- * The mesh delivers only the first message of each member under a tag (mesh/mesh.ts), so nobody votes twice.
+ * The mesh delivers only the first message of each member under a tag (messaging/mesh.ts), so nobody votes twice.
  */
-import type { Codec } from '../mesh/codec.ts'
-import type { Delivery, Mesh, Milliseconds, PeerId, Tag } from '../mesh/mesh.ts'
-import { formatTag } from '../mesh/tag.ts'
+import type { Codec } from '../messaging/codec.ts'
+import type { Delivery, Mesh, Milliseconds, PeerId, Tag } from '../messaging/mesh.ts'
+import { formatTag } from '../messaging/tag.ts'
 import { Channel, mapAsync, merge, untilAborted } from '../util/channel.ts'
 import { fromHex, sha256, toHex } from '../util/digest.ts'
 import { abortable, withChildSignal } from '../util/signal.ts'

@@ -1,5 +1,5 @@
-import type { CollectOptions } from '../mesh/exchange.ts'
-import type { Milliseconds, PeerId, Step } from '../mesh/mesh.ts'
+import type { CollectOptions } from '../messaging/exchange.ts'
+import type { Milliseconds, PeerId, Step } from '../messaging/mesh.ts'
 import type { BytesOrFile } from '../util/stored-data.ts'
 
 export interface StepReport {

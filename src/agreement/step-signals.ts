@@ -2,7 +2,7 @@
  * One abort signal for each step. A peer that has finished a step keeps answering slower peers in the background. The
  * signal stops this work when the step leaves the window.
  */
-import type { Step } from '../mesh/mesh.ts'
+import type { Step } from '../messaging/mesh.ts'
 
 /** The abort reason that all steps share, because creating an error is slow. */
 const stepIsOver = new DOMException('the step has left the window', 'AbortError')

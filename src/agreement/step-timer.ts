@@ -2,7 +2,7 @@
  * The stopwatch of a step: how long a member computes, exchanges vectors, and applies rules. Calls may be nested: time
  * counts only for the innermost activity.
  */
-import type { Clock, Milliseconds } from '../mesh/mesh.ts'
+import type { Clock, Milliseconds } from '../messaging/mesh.ts'
 import type { StepTimes } from './step-report.ts'
 
 export class StepTimer {

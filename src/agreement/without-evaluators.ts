@@ -2,9 +2,9 @@
  * Keeps the models of evaluators out of an agreement. Evaluators still take part in the exchange, so that the others
  * wait for them, and they receive the result.
  */
-import { type CollectOptions, collect, type ExchangeResult } from '../mesh/exchange.ts'
-import type { Mesh, PeerId, Tag } from '../mesh/mesh.ts'
-import { wrapMesh } from '../mesh/wrap-mesh.ts'
+import { type CollectOptions, collect, type ExchangeResult } from '../messaging/exchange.ts'
+import type { Mesh, PeerId, Tag } from '../messaging/mesh.ts'
+import { wrapMesh } from '../messaging/wrap-mesh.ts'
 import { fallbackRule } from './guard.ts'
 
 interface TrainerOptions<T> extends Pick<CollectOptions<T>, 'codec' | 'onWaiting' | 'signal'> {

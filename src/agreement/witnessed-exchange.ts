@@ -17,9 +17,9 @@
  * A reliable broadcast completes only if enough members confirm it. So a member that is done keeps confirming
  * broadcasts for the slower members, until all broadcasts are complete or the option `helpSignal` aborts.
  */
-import type { Codec } from '../mesh/codec.ts'
-import type { ExchangeOptions, ExchangeResult } from '../mesh/exchange.ts'
-import type { Delivery, Mesh, PeerId, Tag } from '../mesh/mesh.ts'
+import type { Codec } from '../messaging/codec.ts'
+import type { ExchangeOptions, ExchangeResult } from '../messaging/exchange.ts'
+import type { Delivery, Mesh, PeerId, Tag } from '../messaging/mesh.ts'
 import { Channel, mapAsync, merge, untilAborted } from '../util/channel.ts'
 import { withChildSignal } from '../util/signal.ts'
 import { decodeMemberSet, encodeMemberSet } from './member-set.ts'

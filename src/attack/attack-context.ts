@@ -1,8 +1,8 @@
 /** The knowledge that attackers share: about each other, and about the swarm. */
 
-import type { Delivery, Milliseconds, PeerId, Step, Tag, TagPattern } from '../mesh/mesh.ts'
-import { formatTag } from '../mesh/tag.ts'
-import type { UpdateControl } from '../mesh/update-control.ts'
+import type { Delivery, Milliseconds, PeerId, Step, Tag, TagPattern } from '../messaging/mesh.ts'
+import { formatTag } from '../messaging/tag.ts'
+import type { UpdateControl } from '../messaging/update-control.ts'
 import type { Layout } from '../model/flatten.ts'
 import type { AttackLog } from './attack-log.ts'
 import type { AttackTeam } from './gradient/attack-team.ts'

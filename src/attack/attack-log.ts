@@ -4,8 +4,8 @@
  * The log compares the messages that the attacker's protocol code wants to send with those that leave. So it needs no
  * help from the attack, and treats built-in attacks, users' functions and scripts alike.
  */
-import type { Mesh, PeerId, Step, Tag } from '../mesh/mesh.ts'
-import { wrapMesh } from '../mesh/wrap-mesh.ts'
+import type { Mesh, PeerId, Step, Tag } from '../messaging/mesh.ts'
+import { wrapMesh } from '../messaging/wrap-mesh.ts'
 import type { CodedError } from '../util/coded-error.ts'
 import { sha256, toHex } from '../util/digest.ts'
 import { splitName } from '../util/parameter.ts'

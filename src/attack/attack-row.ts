@@ -1,6 +1,6 @@
 /** Types and helpers for defining the built-in attacks (attack-table.ts). Each kind of attack has its own helper. */
 import type { Poison } from '../data/sampling/poison.ts'
-import type { Mesh } from '../mesh/mesh.ts'
+import type { Mesh } from '../messaging/mesh.ts'
 import { type ParameterSet, type ParameterValues, whole, wordOr } from '../util/parameter.ts'
 import type { NoEffectReason } from './attack-conditions.ts'
 import type { AttackContext } from './attack-context.ts'

@@ -1,6 +1,6 @@
 /** An attack script in which the attackers overhear the honest vectors, and then all send the same forged vector. */
-import type { TagPattern } from '../mesh/mesh.ts'
-import { formatTag, matchesTag } from '../mesh/tag.ts'
+import type { TagPattern } from '../messaging/mesh.ts'
+import { formatTag, matchesTag } from '../messaging/tag.ts'
 import { requireVector } from './attack-shape.ts'
 import { encodeVector } from './intercept.ts'
 import {

@@ -7,7 +7,7 @@
  * not wait for each other.
  */
 
-import type { Mesh, PeerId } from '../mesh/mesh.ts'
+import type { Mesh, PeerId } from '../messaging/mesh.ts'
 import type { Learner } from '../model/learner.ts'
 import { isCodedError } from '../util/coded-error.ts'
 import { allFinite } from '../util/typed-array.ts'

@@ -7,8 +7,8 @@
  * members. Its protocol code always receives its own honest message, and so continues as if nothing had changed.
  */
 
-import type { Mesh, PeerId, Tag } from '../mesh/mesh.ts'
-import { wrapMesh } from '../mesh/wrap-mesh.ts'
+import type { Mesh, PeerId, Tag } from '../messaging/mesh.ts'
+import { wrapMesh } from '../messaging/wrap-mesh.ts'
 import { loadBytes } from '../util/stored-data.ts'
 import { copyBytes } from '../util/typed-array.ts'
 

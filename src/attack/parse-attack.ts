@@ -4,8 +4,8 @@
  */
 
 import type { Poison } from '../data/sampling/poison.ts'
-import type { Mesh, Step } from '../mesh/mesh.ts'
-import { wrapMesh } from '../mesh/wrap-mesh.ts'
+import type { Mesh, Step } from '../messaging/mesh.ts'
+import { wrapMesh } from '../messaging/wrap-mesh.ts'
 import { oneOf, type ParameterSet, readParameters, splitName, whole } from '../util/parameter.ts'
 import type { NoEffectReason } from './attack-conditions.ts'
 import { type AttackContext, rankOf } from './attack-context.ts'

@@ -15,9 +15,9 @@
  * are copies, so it cannot change the memory of other members.
  */
 
-import type { Clock, Mesh, Milliseconds, PeerId, Tag, TagPattern } from '../mesh/mesh.ts'
-import type { Offer } from '../mesh/outbox.ts'
-import { wrapMesh } from '../mesh/wrap-mesh.ts'
+import type { Clock, Mesh, Milliseconds, PeerId, Tag, TagPattern } from '../messaging/mesh.ts'
+import type { Offer } from '../messaging/outbox.ts'
+import { wrapMesh } from '../messaging/wrap-mesh.ts'
 import { Channel, untilAborted } from '../util/channel.ts'
 import { lazy } from '../util/lazy.ts'
 import type { Random } from '../util/prng.ts'

@@ -2,9 +2,9 @@
  * Attacks on how messages are sent, such as delaying or replaying them. Each function wraps the attacker's mesh, so the
  * protocol code runs unchanged.
  */
-import type { Mesh, Milliseconds, PeerId, Step, TagPattern } from '../mesh/mesh.ts'
-import { formatTag } from '../mesh/tag.ts'
-import { wrapMesh } from '../mesh/wrap-mesh.ts'
+import type { Mesh, Milliseconds, PeerId, Step, TagPattern } from '../messaging/mesh.ts'
+import { formatTag } from '../messaging/tag.ts'
+import { wrapMesh } from '../messaging/wrap-mesh.ts'
 import { isCodedError } from '../util/coded-error.ts'
 import { type AttackContext, type AttackedTags, rankOf } from './attack-context.ts'
 import {

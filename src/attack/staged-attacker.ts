@@ -2,10 +2,10 @@
  * Puts an attack between a member's protocol code and its mesh. The daemon and the simulator both use this class, so an
  * attack sees the same vectors in either.
  */
-import type { Mesh, Step, Tag } from '../mesh/mesh.ts'
-import { matchesTag } from '../mesh/tag.ts'
-import type { UpdateControl } from '../mesh/update-control.ts'
-import { wrapMesh } from '../mesh/wrap-mesh.ts'
+import type { Mesh, Step, Tag } from '../messaging/mesh.ts'
+import { matchesTag } from '../messaging/tag.ts'
+import type { UpdateControl } from '../messaging/update-control.ts'
+import { wrapMesh } from '../messaging/wrap-mesh.ts'
 import type { Learner } from '../model/learner.ts'
 import { type AttackContext, rankOf } from './attack-context.ts'
 import { AttackLog } from './attack-log.ts'

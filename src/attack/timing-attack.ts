@@ -5,10 +5,10 @@
  * A commitment that the attackers' closings omit needs the closings of all honest members. A victim that cannot get the
  * attackers' lists needs those closings for every other commitment too.
  */
-import type { Mesh, Milliseconds, PeerId, Step, Tag } from '../mesh/mesh.ts'
-import { matchesTag } from '../mesh/tag.ts'
-import type { CommitmentControl } from '../mesh/update-control.ts'
-import { wrapMesh } from '../mesh/wrap-mesh.ts'
+import type { Mesh, Milliseconds, PeerId, Step, Tag } from '../messaging/mesh.ts'
+import { matchesTag } from '../messaging/tag.ts'
+import type { CommitmentControl } from '../messaging/update-control.ts'
+import { wrapMesh } from '../messaging/wrap-mesh.ts'
 import { sha256Bytes } from '../util/digest.ts'
 import type { AttackContext } from './attack-context.ts'
 

@@ -7,9 +7,9 @@ import { clientError } from './errors.ts'
 import { downloadValues, listTensors } from './model-tensors.ts'
 import type { ModelInput } from './model-types.ts'
 import { warnOfOldNode } from './node-version.ts'
+import { openExchange } from './open-exchange.ts'
 import { isPlainObject } from './plain-object.ts'
 import { SwarmLoop } from './swarm-loop.ts'
-import { openExchange } from './wrapped/open-exchange.ts'
 
 const flagOptions = ['stableNames']
 const functionOptions = ['evaluate', 'validate']

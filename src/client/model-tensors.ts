@@ -4,7 +4,7 @@ import type { ShapedArray, TfLayer, TfLayersModel, TfVariable, TfWeight } from '
 import { filledTensor, withValues } from './native-tensors.ts'
 import { isPlainObject } from './plain-object.ts'
 import { downloadTensors, isTfTensor } from './tf-engine.ts'
-import { byCreation, byWrappedLayers } from './wrapped/weight-order.ts'
+import { byCreation, byWrappedLayers } from './weight-order.ts'
 
 export type FloatArray = Float32Array | Float64Array
 

@@ -1,9 +1,9 @@
 /** Turns a script's metrics into single numbers. No message quotes a value, because messages go into the log. */
 import type { TrainerReport } from '../model/trainer/messages.ts'
+import { usesBalancedLoss } from './balanced-loss.ts'
 import { classSizesOf } from './class-sizes.ts'
 import { evaluatesOnly } from './environment.ts'
 import { clientError } from './errors.ts'
-import { usesBalancedLoss } from './loss/balanced-loss.ts'
 import { warn } from './output.ts'
 import { isPlainObject } from './plain-object.ts'
 import { isTfTensor } from './tf-engine.ts'

@@ -7,7 +7,7 @@ import { ownAdversary, ownAttack } from '../attack/own-attack.ts'
 import { type Attack, parseAttack } from '../attack/parse-attack.ts'
 import type { ForgingOptions } from '../attack/script.ts'
 import type { AttackView, VectorAttack } from '../attack/vector-attack.ts'
-import type { PeerId } from '../mesh/mesh.ts'
+import type { PeerId } from '../messaging/mesh.ts'
 import { type Changed, type Renamed, renamed, twoWay } from './adapt.ts'
 import {
   currentPattern,

@@ -1,5 +1,5 @@
 /** The defaults of the release 8ddb182 that have changed since. Functions that only that release exports apply them. */
-import { isSection, type Section } from '../lab/scenario/sweep.ts'
+import { isSection, type Section } from '../research/scenarios/sweep.ts'
 
 const common = { agreement: { rule: 'nnm>trmean' }, training: { batches: 'uniform' } }
 

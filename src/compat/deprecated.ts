@@ -43,30 +43,6 @@ export type {
   /** @deprecated Use `ExtraInputs` from `medoid/protocol`. */
   ExtraInputs as Given,
 } from '../gar/gar.ts'
-export type {
-  /** @deprecated Use `CurvePoint` from `medoid/lab`. */
-  CurvePoint,
-  /** @deprecated Use `Measurement` from `medoid/lab`. */
-  Measurement,
-  /** @deprecated Use `RunOutcome` from `medoid/lab`. */
-  RunOutcome as Outcome,
-  /** @deprecated Use `RunResult` from `medoid/lab`. */
-  RunResult,
-} from '../lab/results.ts'
-export type {
-  /** @deprecated Use `ArmResult` from `medoid/lab`. */
-  ArmResult,
-  /** @deprecated Use `RunArmOptions` from `medoid/lab`. */
-  RunArmOptions as RunOptions,
-} from '../lab/run/run-arm.ts'
-export type {
-  /** @deprecated Use `MeasuredContraction` from `medoid/lab`. */
-  MeasuredContraction,
-  /** @deprecated Use `SpreadRecord` from `medoid/lab`. */
-  SpreadRecord,
-  /** @deprecated Use `VectorSpread` from `medoid/lab`. */
-  VectorSpread as Spread,
-} from '../lab/run-measurements.ts'
 export {
   /** @deprecated Use `bytes` from `medoid/protocol`. */
   bytes,
@@ -80,17 +56,17 @@ export {
   f64,
   /** @deprecated Use `u64` from `medoid/protocol`. */
   u64,
-} from '../mesh/codec.ts'
+} from '../messaging/codec.ts'
 export type {
   /** @deprecated Use `WaitPolicy` from `medoid/protocol`. */
   WaitPolicy as Wait,
-} from '../mesh/exchange.ts'
+} from '../messaging/exchange.ts'
 export {
   /** @deprecated Use `FaultKind` from `medoid/protocol`. */
   type FaultKind,
   /** @deprecated Use `faultKinds` from `medoid/protocol`. */
   faultKinds,
-} from '../mesh/fault.ts'
+} from '../messaging/fault.ts'
 export type {
   /** @deprecated Use `Clock` from `medoid/protocol`. */
   Clock,
@@ -102,7 +78,7 @@ export type {
   PeerId,
   /** @deprecated Use `Step` from `medoid/protocol`. */
   Step,
-} from '../mesh/mesh.ts'
+} from '../messaging/mesh.ts'
 export {
   /** @deprecated Use `QuadraticLearnerOptions` from `medoid/lab`. */
   type QuadraticLearnerOptions,
@@ -117,6 +93,30 @@ export {
   /** @deprecated Use `listRoles` from `medoid/protocol`. */
   listRoles as castOf,
 } from '../protocols/roles.ts'
+export type {
+  /** @deprecated Use `CurvePoint` from `medoid/lab`. */
+  CurvePoint,
+  /** @deprecated Use `Measurement` from `medoid/lab`. */
+  Measurement,
+  /** @deprecated Use `RunOutcome` from `medoid/lab`. */
+  RunOutcome as Outcome,
+  /** @deprecated Use `RunResult` from `medoid/lab`. */
+  RunResult,
+} from '../research/results.ts'
+export type {
+  /** @deprecated Use `MeasuredContraction` from `medoid/lab`. */
+  MeasuredContraction,
+  /** @deprecated Use `SpreadRecord` from `medoid/lab`. */
+  SpreadRecord,
+  /** @deprecated Use `VectorSpread` from `medoid/lab`. */
+  VectorSpread as Spread,
+} from '../research/run-measurements.ts'
+export type {
+  /** @deprecated Use `ArmResult` from `medoid/lab`. */
+  ArmResult,
+  /** @deprecated Use `RunArmOptions` from `medoid/lab`. */
+  RunArmOptions as RunOptions,
+} from '../research/runs/run-arm.ts'
 export {
   /** @deprecated Use `constantLatency` from `medoid/lab`. */
   constant as constantLatency,
@@ -130,11 +130,11 @@ export {
   logNormal as logNormalLatency,
   /** @deprecated Use `uniformLatency` from `medoid/lab`. */
   uniform as uniformLatency,
-} from '../sim/links.ts'
+} from '../research/simulator/links.ts'
 export {
   /** @deprecated Use `hashTrace` from `medoid/lab`. */
   hashTrace as hashOfTrace,
-} from '../sim/trace.ts'
+} from '../research/simulator/trace.ts'
 export {
   /** @deprecated Use `Random` from `medoid/protocol`. */
   type Random,

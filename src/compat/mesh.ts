@@ -1,8 +1,8 @@
 /** Tags, meshes and exchanges in their old shape. A tag's `round` was `hop`. */
 import { reliableBroadcast } from '../agreement/reliable-broadcast.ts'
 import { type WitnessedOptions, witnessedExchange } from '../agreement/witnessed-exchange.ts'
-import { mapIterable } from '../attack/former/map-iterable.ts'
-import { type ExchangeOptions, type ExchangeResult, exchange } from '../mesh/exchange.ts'
+import { mapIterable } from '../attack/map-iterable.ts'
+import { type ExchangeOptions, type ExchangeResult, exchange } from '../messaging/exchange.ts'
 import type {
   Delivery,
   DescribeTag,
@@ -13,8 +13,8 @@ import type {
   Tag,
   TagDescription,
   TagPattern,
-} from '../mesh/mesh.ts'
-import { formatTag, parseTag } from '../mesh/tag.ts'
+} from '../messaging/mesh.ts'
+import { formatTag, parseTag } from '../messaging/tag.ts'
 import { loadBytes } from '../util/stored-data.ts'
 import { type Changed, changed, type Renamed, renamed, twoWay } from './adapt.ts'
 

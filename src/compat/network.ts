@@ -1,9 +1,9 @@
 /** The simulator's network and clock. They take and give the fields of 8ddb182, and today's too. */
-import type { PeerId, Tag } from '../mesh/mesh.ts'
-import type { SimPublication } from '../sim/publications.ts'
-import type { SimMesh } from '../sim/sim-mesh.ts'
-import type { EventSeries, ProcessState } from '../sim/virtual-clock.ts'
-import type { SimWorld } from '../sim/world.ts'
+import type { PeerId, Tag } from '../messaging/mesh.ts'
+import type { SimPublication } from '../research/simulator/publications.ts'
+import type { SimMesh } from '../research/simulator/sim-mesh.ts'
+import type { EventSeries, ProcessState } from '../research/simulator/virtual-clock.ts'
+import type { SimWorld } from '../research/simulator/world.ts'
 import { type Changed, changed, type Renamed, twoWay } from './adapt.ts'
 import { currentTag, meshAdapter, type OldMesh, type OldTag } from './mesh.ts'
 

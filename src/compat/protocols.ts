@@ -1,5 +1,5 @@
 /** Protocols in their old shape. */
-import type { Member, PeerId, Step } from '../mesh/mesh.ts'
+import type { Member, PeerId, Step } from '../messaging/mesh.ts'
 import type { Learner } from '../model/learner.ts'
 import { describeLearn } from '../protocols/learn-row.ts'
 import type { Protocol, ProtocolPlan, RunOptions, Traffic } from '../protocols/protocol.ts'

@@ -1,8 +1,8 @@
 /** Scenarios in their old shape, with their old defaults. */
-import { type ArmResult, type RunArmOptions, runArm } from '../lab/run/run-arm.ts'
-import { type Arm, checkScenario, type Scenario, type Sweepable } from '../lab/scenario/scenario.ts'
-import { type ArmInput, type ArmSettings, armSchema, isRule } from '../lab/scenario/scenario-schema.ts'
-import { isSection } from '../lab/scenario/sweep.ts'
+import { type ArmResult, type RunArmOptions, runArm } from '../research/runs/run-arm.ts'
+import { type Arm, checkScenario, type Scenario, type Sweepable } from '../research/scenarios/scenario.ts'
+import { type ArmInput, type ArmSettings, armSchema, isRule } from '../research/scenarios/scenario-schema.ts'
+import { isSection } from '../research/scenarios/sweep.ts'
 import type { Changed } from './adapt.ts'
 import { type OldAttack, runnableAttack } from './attacks.ts'
 import { oldScenarioDefaults, withDefaults } from './defaults.ts'

@@ -1,6 +1,6 @@
 /** Adversary scripts in their old shape. An attacker was a `liar`, and `publish` was `say`. */
 
-import { mapIterable } from '../attack/former/map-iterable.ts'
+import { mapIterable } from '../attack/map-iterable.ts'
 import {
   type AdversaryWorld,
   type Attacker,
@@ -12,7 +12,7 @@ import {
   type Script,
   type ScriptOptions,
 } from '../attack/script.ts'
-import type { PeerId } from '../mesh/mesh.ts'
+import type { PeerId } from '../messaging/mesh.ts'
 import { type Changed, changed, renamed, twoWay } from './adapt.ts'
 import {
   currentPattern,

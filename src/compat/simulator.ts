@@ -1,14 +1,15 @@
 /** The simulator in its old shape. */
-import type { Adversary } from '../lab/run/simulated-attackers.ts'
+
+import type { PeerId } from '../messaging/mesh.ts'
+import type { Adversary } from '../research/runs/simulated-attackers.ts'
 import {
   runSimulatedSwarm,
   type SimulatedRun,
   type SimulatedSwarmOptions,
-} from '../lab/run/simulated-swarm.ts'
-import type { PeerId } from '../mesh/mesh.ts'
-import type { SimMesh } from '../sim/sim-mesh.ts'
-import { wiretap } from '../sim/wiretap.ts'
-import { type ReportedFault, type SimOptions, type SimWorld, simulate } from '../sim/world.ts'
+} from '../research/runs/simulated-swarm.ts'
+import type { SimMesh } from '../research/simulator/sim-mesh.ts'
+import { wiretap } from '../research/simulator/wiretap.ts'
+import { type ReportedFault, type SimOptions, type SimWorld, simulate } from '../research/simulator/world.ts'
 import { type Changed, liveView, type Renamed, renamed } from './adapt.ts'
 import { type OldStepReport, reportAdapter } from './agreement.ts'
 import { type OldAttack, runnableAttack } from './attacks.ts'

@@ -11,7 +11,7 @@
  *     73      1      s, length of the sender's peer id: 1 to 64
  *     74      s      the sender's peer id
  *     74+s    1      t, length of the tag: 1 to 160
- *     75+s    t      the tag, as text (mesh/tag.ts)
+ *     75+s    t      the tag, as text (messaging/tag.ts)
  *     75+s+t  64     Ed25519 signature of "medoid/announcement/2\n" and all fields above
  *     ------------   end of the signed part
  *     139+s+t 1      flags: bit 0 is set if the payload follows; the other bits are 0
@@ -21,9 +21,9 @@
  *
  * The signed part is evidence: two different signed parts under one tag prove to anyone that their sender equivocated.
  */
-import type { MessageClaim } from '../mesh/inbox.ts'
-import type { PeerId, Tag } from '../mesh/mesh.ts'
-import { formatTag, maxTagLength, parseTag } from '../mesh/tag.ts'
+import type { MessageClaim } from '../messaging/inbox.ts'
+import type { PeerId, Tag } from '../messaging/mesh.ts'
+import { formatTag, maxTagLength, parseTag } from '../messaging/tag.ts'
 import { sha256Bytes, toHex } from '../util/digest.ts'
 import { copyBytes } from '../util/typed-array.ts'
 import { concat, decodeWith, encodeText, encodeU8, encodeU64, MalformedFrameError } from './byte-fields.ts'

@@ -20,7 +20,7 @@
  *     8       8      counter, u64: 0 for the first datagram under the key, then 1 more each time
  *     ------------   from here: encrypted with AES-256-GCM
  *     16      1      t, length of the message's tag: 1 to 160
- *     17      t      the message's tag, as text (mesh/tag.ts)
+ *     17      t      the message's tag, as text (messaging/tag.ts)
  *     17+t    p      the payload, p bytes long
  *     ------------   end of the encrypted part
  *     17+t+p  16     GCM's authentication code over all fields above
@@ -35,8 +35,8 @@
  * sender sent.
  */
 import { createCipheriv, createDecipheriv, type KeyObject } from 'node:crypto'
-import type { Tag } from '../mesh/mesh.ts'
-import { formatTag, maxTagLength, parseTag } from '../mesh/tag.ts'
+import type { Tag } from '../messaging/mesh.ts'
+import { formatTag, maxTagLength, parseTag } from '../messaging/tag.ts'
 import { sha256Bytes } from '../util/digest.ts'
 import { concat, decodeWith, encodeText, encodeU16, encodeU64, MalformedFrameError } from './byte-fields.ts'
 

@@ -8,7 +8,7 @@ import {
   type GossipsubOpts,
   gossipsub,
 } from '@chainsafe/libp2p-gossipsub'
-import { gossipHeartbeatMs, gossipHeartbeats, gossipTargets } from '../mesh/relay-times.ts'
+import { gossipHeartbeatMs, gossipHeartbeats, gossipTargets } from '../messaging/relay-times.ts'
 import { sha256 } from '../util/digest.ts'
 
 /**

@@ -23,8 +23,8 @@
  *              1      status, as above. If the message does not exist yet, the server waits for it
  *              ...    only for status 0: an announcement (announcement.ts)
  */
-import type { PeerId, Tag } from '../mesh/mesh.ts'
-import { formatTag, maxTagLength, parseTag } from '../mesh/tag.ts'
+import type { PeerId, Tag } from '../messaging/mesh.ts'
+import { formatTag, maxTagLength, parseTag } from '../messaging/tag.ts'
 import { sha256Bytes } from '../util/digest.ts'
 import { concat, decodeWith, encodeText, encodeU8, encodeU32, MalformedFrameError } from './byte-fields.ts'
 import { chunkBytes } from './chunks.ts'

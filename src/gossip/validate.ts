@@ -12,10 +12,10 @@
  *
  * Comments name the verdict of each check: [REJECT] blames somebody, [IGNORE] drops the message without blame.
  */
-import { type FaultKind, type Verdict, verdictOf } from '../mesh/fault.ts'
-import type { Inbox, MessageClaim } from '../mesh/inbox.ts'
-import type { DescribeTag, Fault, PeerId, Tag } from '../mesh/mesh.ts'
-import { formatTag } from '../mesh/tag.ts'
+import { type FaultKind, type Verdict, verdictOf } from '../messaging/fault.ts'
+import type { Inbox, MessageClaim } from '../messaging/inbox.ts'
+import type { DescribeTag, Fault, PeerId, Tag } from '../messaging/mesh.ts'
+import { formatTag } from '../messaging/tag.ts'
 import { toHex } from '../util/digest.ts'
 import {
   type Announcement,

@@ -1,8 +1,8 @@
 /**
  * Errors about this peer's key, its network, and joining a swarm. For protocol violations by other members, see
- * mesh/fault.ts.
+ * messaging/fault.ts.
  */
-import type { Verdict } from '../mesh/fault.ts'
+import type { Verdict } from '../messaging/fault.ts'
 import { createErrorFactory, type Sentences } from '../util/coded-error.ts'
 import { formatDuration } from '../util/format.ts'
 import { medoidCommand, quoteWord } from '../util/shell-command.ts'

@@ -12,7 +12,7 @@ import { peerIdFromPrivateKey, peerIdFromString } from '@libp2p/peer-id'
 import type { Sign } from '../gossip/announcement.ts'
 import type { VerifySignature } from '../gossip/validate.ts'
 import { prefixes, signatureBytes } from '../gossip/wire.ts'
-import type { Member, PeerId } from '../mesh/mesh.ts'
+import type { Member, PeerId } from '../messaging/mesh.ts'
 import { writeFileAtomic } from '../util/write-file.ts'
 import { peerError } from './errors.ts'
 

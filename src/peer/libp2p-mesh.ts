@@ -16,10 +16,10 @@ import { pullProtocols } from '../gossip/packing.ts'
 import type { AskRequest, PullRequest } from '../gossip/pull-frames.ts'
 import { unsignedClaim } from '../gossip/validate.ts'
 import { protocolId } from '../gossip/wire.ts'
-import { deliveryOf } from '../mesh/delivery.ts'
-import { meshError } from '../mesh/errors.ts'
-import { verdictOf } from '../mesh/fault.ts'
-import type { Evidence, MessageClaim } from '../mesh/inbox.ts'
+import { deliveryOf } from '../messaging/delivery.ts'
+import { meshError } from '../messaging/errors.ts'
+import { verdictOf } from '../messaging/fault.ts'
+import type { Evidence, MessageClaim } from '../messaging/inbox.ts'
 import type {
   AskOptions,
   Delivery,
@@ -31,9 +31,9 @@ import type {
   Step,
   Tag,
   TagPattern,
-} from '../mesh/mesh.ts'
-import type { Offer } from '../mesh/outbox.ts'
-import { formatTag } from '../mesh/tag.ts'
+} from '../messaging/mesh.ts'
+import type { Offer } from '../messaging/outbox.ts'
+import { formatTag } from '../messaging/tag.ts'
 import { type BytesOrFile, loadBytes, type ScratchSpace, storeWithPauses } from '../util/stored-data.ts'
 import { systemClock, systemRandom } from './base/system.ts'
 import type { ByteCounts } from './base/traffic.ts'

@@ -6,7 +6,7 @@
  */
 import { maxAnnouncementBytes } from '../gossip/announcement.ts'
 import { chunkBytes } from '../gossip/chunks.ts'
-import type { Milliseconds } from '../mesh/mesh.ts'
+import type { Milliseconds } from '../messaging/mesh.ts'
 import { peerError } from './errors.ts'
 
 /**

@@ -2,7 +2,7 @@
  * Describes what an attacker can receive, know and send under a protocol. This lets medoid refuse attacks that would
  * have no effect.
  */
-import { defaultWindow } from '../mesh/mesh.ts'
+import { defaultWindow } from '../messaging/mesh.ts'
 import { claimsSizes, type Protocol, type ProtocolPlan } from './protocol.ts'
 
 export function attackConditionsFor(protocol: Protocol, role: string, plan: ProtocolPlan) {

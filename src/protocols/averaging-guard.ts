@@ -1,6 +1,6 @@
 import type { AgreementWait } from '../agreement/averaging-agreement.ts'
 import type { Guarantee, Phase } from '../agreement/guard.ts'
-import type { WaitPolicy } from '../mesh/exchange.ts'
+import type { WaitPolicy } from '../messaging/exchange.ts'
 import { assessBounds, assessUnlessReliable, requireNotReliable } from './guard.ts'
 import type { ProtocolPlan } from './protocol.ts'
 

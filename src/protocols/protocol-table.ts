@@ -1,24 +1,28 @@
 /** The table of protocols. CONTRIBUTING.md says how to add one. */
 import { agreementError } from '../agreement/errors.ts'
+import { localStepsRow } from '../local-steps/local-steps-row.ts'
+import { aggregathorRow } from '../research/protocols/aggregathor/aggregathor-row.ts'
+import { allreduceRow } from '../research/protocols/averaging/allreduce.ts'
+import { gossipAverageRow } from '../research/protocols/averaging/gossip-average.ts'
+import { localSgdRow } from '../research/protocols/averaging/local-sgd.ts'
+import { psAverageRow } from '../research/protocols/averaging/ps-average.ts'
+import { btardRow } from '../research/protocols/btard/btard-row.ts'
+import { byzsgdRow, guanyuRow } from '../research/protocols/byzsgd/byzsgd-row.ts'
+import {
+  clippedGossipRow,
+  csPlusRow,
+  gtsRow,
+} from '../research/protocols/clipped-gossip/clipped-gossip-rows.ts'
+import { dracoRow } from '../research/protocols/draco/draco-row.ts'
+import { kardamRow } from '../research/protocols/kardam/kardam-row.ts'
+import { liubeiRow } from '../research/protocols/liubei/liubei-row.ts'
+import { monnaRow } from '../research/protocols/monna/monna-row.ts'
+import { rpelRow } from '../research/protocols/rpel/rpel-row.ts'
+import { twoServerRow } from '../research/protocols/two-server/two-server-row.ts'
 import { readParameters, splitName } from '../util/parameter.ts'
 import { refuseLostMemory, refuseServerOptimiser } from './guard.ts'
 import { learnRow } from './learn-row.ts'
-import { localStepsRow } from './local-steps/local-steps-row.ts'
 import type { Protocol, ProtocolRow } from './protocol.ts'
-import { aggregathorRow } from './published/aggregathor/aggregathor-row.ts'
-import { allreduceRow } from './published/averaging/allreduce.ts'
-import { gossipAverageRow } from './published/averaging/gossip-average.ts'
-import { localSgdRow } from './published/averaging/local-sgd.ts'
-import { psAverageRow } from './published/averaging/ps-average.ts'
-import { btardRow } from './published/btard/btard-row.ts'
-import { byzsgdRow, guanyuRow } from './published/byzsgd/byzsgd-row.ts'
-import { clippedGossipRow, csPlusRow, gtsRow } from './published/clipped-gossip/clipped-gossip-rows.ts'
-import { dracoRow } from './published/draco/draco-row.ts'
-import { kardamRow } from './published/kardam/kardam-row.ts'
-import { liubeiRow } from './published/liubei/liubei-row.ts'
-import { monnaRow } from './published/monna/monna-row.ts'
-import { rpelRow } from './published/rpel/rpel-row.ts'
-import { twoServerRow } from './published/two-server/two-server-row.ts'
 import { withRecoveryFields } from './recovery-method.ts'
 
 export const protocolTable: Readonly<Record<string, ProtocolRow>> = {

@@ -12,16 +12,16 @@ import type { AgreementRule } from '../agreement/rule.ts'
 import type { ServerOptimiserState, StepReport } from '../agreement/step-report.ts'
 import type { TensorRange } from '../gar/leeway.ts'
 import type { RuleState, RuleTensor } from '../gar/rule-state.ts'
-import type { Decoder } from '../mesh/codec.ts'
-import type { DescribeTag, Member, Mesh, PeerId, Step, Tag } from '../mesh/mesh.ts'
-import type { UpdateControl } from '../mesh/update-control.ts'
-import type { WaitSettings, WaitTimes } from '../mesh/waiting/wait-times.ts'
+import type { OptimisedRounds } from '../local-steps/optimiser/schedule.ts'
+import type { Decoder } from '../messaging/codec.ts'
+import type { DescribeTag, Member, Mesh, PeerId, Step, Tag } from '../messaging/mesh.ts'
+import type { UpdateControl } from '../messaging/update-control.ts'
 import type { Layout } from '../model/flatten.ts'
 import type { Learner } from '../model/learner.ts'
-import type { Edition } from '../util/editions/behaviours.ts'
+import type { Edition } from '../util/behaviours.ts'
 import type { ParameterInputs, ParameterSet, ParameterValues } from '../util/parameter.ts'
 import type { StoredBytes, Vector } from '../util/stored-data.ts'
-import type { OptimisedRounds } from './local-steps/optimiser/schedule.ts'
+import type { WaitSettings, WaitTimes } from '../waiting/wait-times.ts'
 import type { ServerOptimiser } from './parse-optimiser.ts'
 import type { ReturnService } from './return-service.ts'
 import type { ResumedRound, RoundSaver } from './saved-round.ts'
@@ -44,7 +44,7 @@ export interface ProtocolPlan extends AgreementPlan {
   readonly commitReveal?: boolean | undefined
   /** Under local steps: turns the rule's result into the new model. @default the result is subtracted as it is */
   readonly serverOptimiser?: ServerOptimiser | undefined
-  /** The edition of the swarm (util/editions/behaviours.ts). @default 1 */
+  /** The edition of the swarm (util/behaviours.ts). @default 1 */
   readonly edition?: Edition | undefined
 }
 

@@ -14,10 +14,11 @@
  * - n - f members have finished, and half of the timeout has passed.
  * - The whole timeout has passed. It may begin anew while the connected members could still complete n - f.
  */
-import { Attendance } from '../mesh/attendance.ts'
-import { bytes } from '../mesh/codec.ts'
-import { collect, type ExchangeOptions, type WaitPolicy } from '../mesh/exchange.ts'
-import type { Mesh, Milliseconds, PeerId, Step, Tag, TagDescription } from '../mesh/mesh.ts'
+
+import { bytes } from '../messaging/codec.ts'
+import { Attendance } from '../messaging/deadlines/attendance.ts'
+import { collect, type ExchangeOptions, type WaitPolicy } from '../messaging/exchange.ts'
+import type { Mesh, Milliseconds, PeerId, Step, Tag, TagDescription } from '../messaging/mesh.ts'
 import { withChildSignal } from '../util/signal.ts'
 import { peersWithRole } from './roles.ts'
 

@@ -1,6 +1,6 @@
 /** Functions for the roles of members. The signed roster assigns the roles, so no member can choose its own. */
 import { agreementError } from '../agreement/errors.ts'
-import type { Member, PeerId } from '../mesh/mesh.ts'
+import type { Member, PeerId } from '../messaging/mesh.ts'
 import type { Protocol } from './protocol.ts'
 
 export function peersWithRole(members: readonly Member[], role: string): PeerId[] {

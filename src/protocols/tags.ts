@@ -1,4 +1,4 @@
-import type { Step, Tag, TagPattern } from '../mesh/mesh.ts'
+import type { Step, Tag, TagPattern } from '../messaging/mesh.ts'
 
 export const modelTag = (step: Step): Tag => ({ step, phase: 'model', kind: 'value', round: 0 })
 export const gradientTag = (step: Step): Tag => ({ step, phase: 'gradient', kind: 'value', round: 0 })

@@ -3,12 +3,12 @@ import type { ExchangeVectors } from '../agreement/averaging-agreement.ts'
 import { minVectors } from '../agreement/guard.ts'
 import { type LearnOptions, learn } from '../agreement/learn.ts'
 import { type OnProgress, type StepReport, waitingCallback } from '../agreement/step-report.ts'
-import type { Clock, Mesh } from '../mesh/mesh.ts'
-import type { RoundWaiting } from '../mesh/waiting/round-waiting.ts'
-import { TimedExchanges } from '../mesh/waiting/timed-exchanges.ts'
-import { exchangeTimes } from '../mesh/waiting/wait-times.ts'
-import type { WorkTimer } from '../mesh/waiting/work-timer.ts'
+import type { Clock, Mesh } from '../messaging/mesh.ts'
 import type { Learner } from '../model/learner.ts'
+import type { RoundWaiting } from '../waiting/round-waiting.ts'
+import { TimedExchanges } from '../waiting/timed-exchanges.ts'
+import { exchangeTimes } from '../waiting/wait-times.ts'
+import type { WorkTimer } from '../waiting/work-timer.ts'
 
 export async function* timedLearn(
   mesh: Mesh,

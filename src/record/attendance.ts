@@ -1,6 +1,6 @@
 /** Who was absent from a run that may start without some of its members, according to witnesses of whom f may lie. */
 import * as z from 'zod'
-import type { PeerId } from '../mesh/mesh.ts'
+import type { PeerId } from '../messaging/mesh.ts'
 import { maxMembers } from '../peer/limits.ts'
 import { peerIdSchema } from '../peer/membership/swarm-document.ts'
 

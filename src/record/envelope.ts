@@ -1,7 +1,7 @@
 /** Signed envelopes in the format DSSE (https://github.com/secure-systems-lab/dsse). The key id is the signer's peer id. */
 import * as z from 'zod'
 import type { Sign } from '../gossip/announcement.ts'
-import type { PeerId } from '../mesh/mesh.ts'
+import type { PeerId } from '../messaging/mesh.ts'
 import { createVerifier } from '../peer/identity.ts'
 import { maxStatementBytes } from '../peer/limits.ts'
 import { peerIdSchema, signatureSchema } from '../peer/membership/swarm-document.ts'

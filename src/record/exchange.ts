@@ -4,7 +4,7 @@
  */
 import { isDeepStrictEqual } from 'node:util'
 import * as z from 'zod'
-import type { Milliseconds, PeerId } from '../mesh/mesh.ts'
+import type { Milliseconds, PeerId } from '../messaging/mesh.ts'
 import { timeoutSignal } from '../peer/base/own-time.ts'
 import type { Host } from '../peer/host/host.ts'
 import { callTimeoutMs, maxStatementBytes, statementGraceMs } from '../peer/limits.ts'

@@ -6,7 +6,7 @@
  * honest, so no attacker's model passes that is farther away than honest ones are. Each of the h >= 2f + 1 honest members
  * vouches for at least h - f honest models, so one of those gets more than f vouchers.
  */
-import type { PeerId } from '../mesh/mesh.ts'
+import type { PeerId } from '../messaging/mesh.ts'
 import { relativeDistance, type WeightFile } from './weights.ts'
 
 /**

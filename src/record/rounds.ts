@@ -1,6 +1,6 @@
 /** Sets of rounds, as sorted ranges with gaps between them: `[[1, 5], [9, 20]]`. */
 import * as z from 'zod'
-import type { Step } from '../mesh/mesh.ts'
+import type { Step } from '../messaging/mesh.ts'
 import { maxRecordedRanges } from '../peer/limits.ts'
 
 export const roundsSchema = z

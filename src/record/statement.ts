@@ -3,7 +3,7 @@
  * members. docs/reference/RECORD-REFERENCE.md explains each field. Readers ignore unknown fields, so a later release may add some.
  */
 import * as z from 'zod'
-import type { Member, PeerId } from '../mesh/mesh.ts'
+import type { Member, PeerId } from '../messaging/mesh.ts'
 import { maxMembers, maxRosterChanges } from '../peer/limits.ts'
 import { nameSchema } from '../peer/membership/names.ts'
 import { rosterDigest, rosterSchema } from '../peer/membership/roster.ts'

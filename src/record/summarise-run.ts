@@ -1,5 +1,5 @@
 /** Who has trained in one run, and at what epsilon, according to its statements. */
-import type { PeerId, Step } from '../mesh/mesh.ts'
+import type { PeerId, Step } from '../messaging/mesh.ts'
 import type { RunLink, RunSummary } from './lineage.ts'
 import { confirmedRounds, countRounds, gapsIn, type Rounds } from './rounds.ts'
 import type { Observation, Statement } from './statement.ts'

@@ -1,5 +1,5 @@
 /** Decides where the defences beside the rule apply, and what the value `auto` means. */
-import { hasBehaviour } from '../util/editions/behaviours.ts'
+import { hasBehaviour } from '../util/behaviours.ts'
 import { splitName } from '../util/parameter.ts'
 import type { Edition } from './edition.ts'
 

@@ -1,6 +1,6 @@
-/** The setting `edition`. util/editions/behaviours.ts lists the behaviours that each edition introduces. */
+/** The setting `edition`. util/behaviours.ts lists the behaviours that each edition introduces. */
 import * as z from 'zod'
-import { type Edition, editions } from '../util/editions/behaviours.ts'
+import { type Edition, editions } from '../util/behaviours.ts'
 import { describeAllowed, setting } from '../util/settings-table.ts'
 
 export type { Edition }

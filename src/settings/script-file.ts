@@ -5,7 +5,7 @@
 import { readFile } from 'node:fs/promises'
 import { basename, extname } from 'node:path'
 import { attackError } from '../attack/errors.ts'
-import { withFormerNames } from '../attack/former/former-names.ts'
+import { withFormerNames } from '../attack/former-names.ts'
 import { ownAdversary, ownAttack } from '../attack/own-attack.ts'
 import type { Attack } from '../attack/parse-attack.ts'
 import type { Script } from '../attack/script.ts'

@@ -2,7 +2,7 @@
 import { rename } from 'node:fs/promises'
 import { join } from 'node:path'
 import * as z from 'zod'
-import type { Step } from '../mesh/mesh.ts'
+import type { Step } from '../messaging/mesh.ts'
 import { isDamagedTensorFile } from '../model/files/tensor-checksum.ts'
 import type { Evaluation } from '../model/learner.ts'
 import { withChecksum } from '../util/checksums/json-checksum.ts'

@@ -2,8 +2,8 @@
  * Tells a private run that began with isolated records from one that an earlier release began. The earlier run must go
  * on with the same samples, although its files may now be refused. No founder can choose this for a member.
  */
-import { isolatesRecords } from '../swarm/private-swarm.ts'
-import type { ResolvedSwarm } from '../swarm/resolve-swarm.ts'
+import { isolatesRecords } from '../swarm-file/private-swarm.ts'
+import type { ResolvedSwarm } from '../swarm-file/resolve-swarm.ts'
 import type { Log } from '../util/log.ts'
 import { writeFileAtomic } from '../util/write-file.ts'
 import { isPresent } from './damage/unreadable-file.ts'

@@ -2,7 +2,7 @@
 import { createReadStream, statSync } from 'node:fs'
 import { readdir, rename } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
-import type { Step } from '../mesh/mesh.ts'
+import type { Step } from '../messaging/mesh.ts'
 import { digestOfFile } from '../record/weights.ts'
 import type { Log } from '../util/log.ts'
 import { makeDirectory, writeFileAtomic } from '../util/write-file.ts'

@@ -3,7 +3,7 @@
  * repeat these steps, or it would sign conflicting messages. Under a new roster it may repeat them, because messages
  * signed for different rosters cannot conflict.
  */
-import type { Step } from '../mesh/mesh.ts'
+import type { Step } from '../messaging/mesh.ts'
 
 /**
  * The highest step and the newest roster for which a member may have signed messages. The member saves both, so that it

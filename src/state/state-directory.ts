@@ -22,7 +22,7 @@ import { existingParent, makeDirectory, writeFileAtomic } from '../util/write-fi
 import { stateError } from './errors.ts'
 import { checkStateFormat } from './format.ts'
 import type { Reservation } from './reservation.ts'
-import { removeSpare } from './saving/spare-file.ts'
+import { removeSpare } from './spare-file.ts'
 import { statePath } from './state-files.ts'
 import { jsonFile, parseJson, readIfExists } from './stored-file.ts'
 

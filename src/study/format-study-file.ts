@@ -1,8 +1,8 @@
 /** Writes the commented study file of `medoid init --study`. */
 import { stringify } from 'yaml'
-import { withFormat } from '../swarm/file-format.ts'
-import { formatScriptSwarmFile } from '../swarm/script-swarm-file.ts'
-import type { SwarmSettings } from '../swarm/swarm-schema.ts'
+import { withFormat } from '../swarm-file/file-format.ts'
+import { formatScriptSwarmFile } from '../swarm-file/script-swarm-file.ts'
+import type { SwarmSettings } from '../swarm-file/swarm-schema.ts'
 import { rowsOf } from '../util/settings-table.ts'
 import { type StudyTerms, termsSchema } from './terms.ts'
 

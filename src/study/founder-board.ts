@@ -1,6 +1,6 @@
 /** The founder's side of the polls: it records what sites report, and tells each what has changed. */
 import { randomUUID } from 'node:crypto'
-import type { PeerId } from '../mesh/mesh.ts'
+import type { PeerId } from '../messaging/mesh.ts'
 import {
   answerVotePoll,
   descriptionForOldRelease,

@@ -1,7 +1,7 @@
 /** A site's history: one record for each run of the study, whether or not the run took place at this site. */
 import { readdir } from 'node:fs/promises'
 import * as z from 'zod'
-import type { PeerId } from '../mesh/mesh.ts'
+import type { PeerId } from '../messaging/mesh.ts'
 import { digestSchema, peerIdSchema } from '../peer/membership/swarm-document.ts'
 import { configValueSchema } from '../settings/config.ts'
 import { isPresent } from '../state/damage/unreadable-file.ts'

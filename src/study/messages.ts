@@ -4,7 +4,7 @@
  * message, so a restart needs no further step.
  */
 import * as z from 'zod'
-import type { PeerId } from '../mesh/mesh.ts'
+import type { PeerId } from '../messaging/mesh.ts'
 import { type Identity, isSignedBy, signDocumentBytes } from '../peer/identity.ts'
 import { digestSchema, signatureSchema } from '../peer/membership/swarm-document.ts'
 import { causeSchema, runNumberSchema, runRequestSchema, siteStateSchema } from './history.ts'

@@ -1,6 +1,6 @@
 /** The history in a supervisor's memory. It stays right on a full disk, so that the other sites still learn the cause. */
 import { isDeepStrictEqual } from 'node:util'
-import type { PeerId } from '../mesh/mesh.ts'
+import type { PeerId } from '../messaging/mesh.ts'
 import { printable } from '../util/coded-error.ts'
 import type { Log } from '../util/log.ts'
 import { hasEnded, maxCauseLength, type SiteState, type StudyRun, type StudyRunState } from './history.ts'

@@ -1,4 +1,4 @@
-"""test/client/contract.test.ts has the figures that both clients share."""
+"""test/unit/client/contract.test.ts has the figures that both clients share."""
 
 import os
 import pickle

@@ -1,4 +1,4 @@
-"""`medoid.config` and `medoid.common_statistics`. test/e2e/script-inputs.test.ts tries them with daemons."""
+"""`medoid.config` and `medoid.common_statistics`. test/scenarios/e2e/script-inputs.test.ts tries them with daemons."""
 
 import json
 import pickle

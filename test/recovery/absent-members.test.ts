@@ -13,7 +13,7 @@ import { readIdentity } from '../../src/peer/identity.ts'
 import { rosterOf, signRoster } from '../../src/peer/membership/roster.ts'
 import { swarmIdOf } from '../../src/peer/membership/swarm-document.ts'
 import { keyPath, readMembership } from '../../src/state/state-directory.ts'
-import { formatSwarmDescription } from '../../src/swarm/swarm-file.ts'
+import { formatSwarmDescription } from '../../src/swarm-file/swarm-file.ts'
 import {
   firstTrainingMs,
   listMachines,

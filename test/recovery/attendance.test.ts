@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { openEnvelope } from '../../src/record/envelope.ts'
-import { checkAttendance } from '../consortium/attendance.ts'
-import { playOnDaemons } from '../consortium/on-daemons.ts'
+import { checkAttendance } from '../scenarios/consortium/attendance.ts'
+import { playOnDaemons } from '../scenarios/consortium/on-daemons.ts'
 import { listMachines, recordOf, startFirst } from '../virtual/listed-swarm.ts'
 import { fixedDeadline, simulateDaemons } from '../virtual/swarm.ts'
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { flipped } from '../stored-damage.ts'
+import { flipped } from '../harness/stored-damage.ts'
 import type { Machine } from '../virtual/machine.ts'
 import { simulateDaemons, type VirtualSwarm } from '../virtual/swarm.ts'
 

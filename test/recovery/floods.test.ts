@@ -1,11 +1,11 @@
 /** An attacker asks for models and positions without a pause, on links of 1 Mbit/s. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { checkClaims } from '../consortium/claims.ts'
-import type { Accident, Site } from '../consortium/consortium.ts'
-import { largeDimension } from '../consortium/draw-return.ts'
-import { type PlayedRun, playOnDaemons } from '../consortium/on-daemons.ts'
-import { checkReturns, returnChecks } from '../consortium/returns.ts'
+import { checkClaims } from '../scenarios/consortium/claims.ts'
+import type { Accident, Site } from '../scenarios/consortium/consortium.ts'
+import { largeDimension } from '../scenarios/consortium/draw-return.ts'
+import { type PlayedRun, playOnDaemons } from '../scenarios/consortium/on-daemons.ts'
+import { checkReturns, returnChecks } from '../scenarios/consortium/returns.ts'
 
 function play(lastRole: Site['role'], accidents: Accident[] = []): Promise<PlayedRun> {
   const roles = ['trainer', 'trainer', 'trainer', lastRole] as const

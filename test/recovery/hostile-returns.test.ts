@@ -5,7 +5,7 @@ import { setTimeout } from 'node:timers/promises'
 import { wrapLearner } from '../../src/model/learner.ts'
 import { Libp2pMesh } from '../../src/peer/libp2p-mesh.ts'
 import { Greeter } from '../../src/peer/messages/greeter.ts'
-import { withoutChecksum } from '../stored-damage.ts'
+import { withoutChecksum } from '../harness/stored-damage.ts'
 import { currentProcess } from '../virtual/process.ts'
 import { simulateDaemons, type VirtualSwarm } from '../virtual/swarm.ts'
 

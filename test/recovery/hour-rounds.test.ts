@@ -1,9 +1,9 @@
 /** What accidents and attackers cost four daemons whose rounds take an hour, under a limit of two hours. */
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
-import { assertAllCount, checkClaims } from '../consortium/claims.ts'
-import { type Consortium, hour, minute, type Site } from '../consortium/consortium.ts'
-import { playOnDaemons } from '../consortium/on-daemons.ts'
+import { assertAllCount, checkClaims } from '../scenarios/consortium/claims.ts'
+import { type Consortium, hour, minute, type Site } from '../scenarios/consortium/consortium.ts'
+import { playOnDaemons } from '../scenarios/consortium/on-daemons.ts'
 import { shortOrFull } from './length.ts'
 
 const siteOf = (role: Site['role']): Site => ({ role, trainingMs: role === 'attacker' ? 1 : hour, size: 100 })

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { largeDimension } from '../consortium/draw-return.ts'
-import { playOnDaemons } from '../consortium/on-daemons.ts'
-import { checkReturns } from '../consortium/returns.ts'
+import { largeDimension } from '../scenarios/consortium/draw-return.ts'
+import { playOnDaemons } from '../scenarios/consortium/on-daemons.ts'
+import { checkReturns } from '../scenarios/consortium/returns.ts'
 
 test('a needed site with a damaged checkpoint downloads each position once, also on a slow link', async () => {
   const run = await playOnDaemons({

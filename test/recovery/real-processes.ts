@@ -9,7 +9,7 @@ import { join } from 'node:path'
 import { suite, type TestContext, test } from 'node:test'
 import { setTimeout } from 'node:timers/promises'
 import type { DaemonStatus } from '../../src/status/status.ts'
-import type { SwarmInput } from '../../src/swarm/swarm-schema.ts'
+import type { SwarmInput } from '../../src/swarm-file/swarm-schema.ts'
 import { dimension } from './classifier.ts'
 import type { PacedOptions } from './paced-daemon.ts'
 

@@ -6,8 +6,8 @@ import { test } from 'node:test'
 import { setTimeout } from 'node:timers/promises'
 import { checkRecord } from '../../src/commands/verify/check-record.ts'
 import { makeTemporaryDirectory } from '../../src/util/temporary-directory.ts'
-import { builtCli as cli, Medoid, setFlags } from '../medoid-process.ts'
-import { RestartableSwarm } from '../restartable-swarm.ts'
+import { builtCli as cli, Medoid, setFlags } from '../harness/medoid-process.ts'
+import { RestartableSwarm } from '../harness/restartable-swarm.ts'
 
 const rounds = 20
 

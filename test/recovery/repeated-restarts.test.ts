@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { largeDimension } from '../consortium/draw-return.ts'
-import { playOnDaemons } from '../consortium/on-daemons.ts'
-import { checkReturns, returnChecks } from '../consortium/returns.ts'
+import { largeDimension } from '../scenarios/consortium/draw-return.ts'
+import { playOnDaemons } from '../scenarios/consortium/on-daemons.ts'
+import { checkReturns, returnChecks } from '../scenarios/consortium/returns.ts'
 
 test('sites that have just restarted wait for the next one as long as the others do', async () => {
   const { log } = await playOnDaemons({

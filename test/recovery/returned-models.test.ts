@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setTimeout } from 'node:timers/promises'
+import { maxExactParameters } from '../../src/local-steps/updates/updates.ts'
 import { quadraticLearner } from '../../src/model/quadratic-learner.ts'
-import { maxExactParameters } from '../../src/protocols/local-steps/updates.ts'
 import { returningSwarms } from '../virtual/schedule.ts'
 import { simulateDaemons } from '../virtual/swarm.ts'
 

@@ -4,7 +4,7 @@ import { test } from 'node:test'
 import { setTimeout } from 'node:timers/promises'
 import { formatStatus } from '../../src/commands/swarm/status.ts'
 import { wrapLearner } from '../../src/model/learner.ts'
-import type { SwarmInput } from '../../src/swarm/swarm-schema.ts'
+import type { SwarmInput } from '../../src/swarm-file/swarm-schema.ts'
 import type { Machine } from '../virtual/machine.ts'
 import { founding, simulateDaemons, type VirtualSwarm } from '../virtual/swarm.ts'
 

@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { conclusionLines } from '../../src/commands/shared/peer-lines.ts'
+import { maxExactParameters } from '../../src/local-steps/updates/updates.ts'
 import { wrapLearner } from '../../src/model/learner.ts'
 import { quadraticLearner } from '../../src/model/quadratic-learner.ts'
-import { maxExactParameters } from '../../src/protocols/local-steps/updates.ts'
-import type { SwarmInput } from '../../src/swarm/swarm-schema.ts'
+import type { SwarmInput } from '../../src/swarm-file/swarm-schema.ts'
 import { simulateDaemons, type VirtualSwarm } from '../virtual/swarm.ts'
 
 const steps = 8

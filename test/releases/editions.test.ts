@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'
 import { test } from 'node:test'
 import { init } from '../../src/commands/swarm/init.ts'
-import { type Edition, editions } from '../../src/util/editions/behaviours.ts'
+import { type Edition, editions } from '../../src/util/behaviours.ts'
 import { writtenByInit } from './init-cases.ts'
 import { folderOf } from './releases.ts'
 

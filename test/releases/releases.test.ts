@@ -12,8 +12,8 @@ import { readIdentity } from '../../src/peer/identity.ts'
 import { swarmIdOf, verifyDocument } from '../../src/peer/membership/swarm-document.ts'
 import { readFirstReleaseRun } from '../../src/state/first-release.ts'
 import { keyPath, modelPath, readMembership } from '../../src/state/state-directory.ts'
-import { releaseOfCommit } from '../../src/swarm/features.ts'
-import { parseSwarmDescription, readSwarmFile } from '../../src/swarm/swarm-file.ts'
+import { releaseOfCommit } from '../../src/swarm-file/features.ts'
+import { parseSwarmDescription, readSwarmFile } from '../../src/swarm-file/swarm-file.ts'
 import { folderOf, readRecord, releases, restoreDirectory, wordsOf } from './releases.ts'
 
 test('the releases are found', () => {
@@ -32,7 +32,7 @@ test('the releases are found', () => {
 })
 
 test('every command, flag and choice of every release still exists', async () => {
-  // The help no longer offers these. test/commands/swarm/declare.test.ts shows that they are accepted.
+  // The help no longer offers these. test/unit/commands/swarm/declare.test.ts shows that they are accepted.
   const unlisted = Object.keys(releaseOfCommit).map((commit) => `medoid up --oldest-member ${commit}`)
   const today = new Set([...(await readUsage()).flatMap(wordsOf), ...unlisted])
   const recorded = releases.flatMap((release) => readRecord(release).commands)

@@ -1,7 +1,7 @@
 /** Runs the sites of a release's stored study: when the release records it, and when a test continues it. */
 import assert from 'node:assert/strict'
-import { Medoid, type ProcessOptions } from '../medoid-process.ts'
-import { freePort } from '../study/real-sites.ts'
+import { Medoid, type ProcessOptions } from '../harness/medoid-process.ts'
+import { freePort } from '../unit/study/real-sites.ts'
 
 /** The directories of the sites. */
 export const studySites = ['founder', 'member'] as const

@@ -1,6 +1,7 @@
 /** A learner whose weights count the rounds, so that lost training shows, however soon a model converges again. */
+
+import { maxExactParameters } from '../../src/local-steps/updates/updates.ts'
 import type { Learner } from '../../src/model/learner.ts'
-import { maxExactParameters } from '../../src/protocols/local-steps/updates.ts'
 
 /** A dimension for each encoding of updates (docs/reference/protocols/local-steps.md). */
 export const encodings = { exact: 24, quantised: 10_240, compressed: 2 ** 17 } as const

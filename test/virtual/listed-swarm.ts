@@ -2,7 +2,7 @@
 import { setTimeout } from 'node:timers/promises'
 import { checkRecord } from '../../src/commands/verify/check-record.ts'
 import type { SwarmOrigin } from '../../src/daemon/membership/find-swarm.ts'
-import type { SwarmInput } from '../../src/swarm/swarm-schema.ts'
+import type { SwarmInput } from '../../src/swarm-file/swarm-schema.ts'
 import type { Machine } from './machine.ts'
 import { founding, type VirtualSwarm } from './swarm.ts'
 

@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict'
 import { setTimeout } from 'node:timers/promises'
 import { blockSteps } from '../../src/daemon/recovery/recovery-rules.ts'
-import { delayBudgetMs } from '../../src/mesh/adaptive-deadline.ts'
-import { maxStretch } from '../../src/mesh/patience.ts'
-import type { SwarmInput } from '../../src/swarm/swarm-schema.ts'
-import { roundLengthIn } from '../lost-training/round-length.ts'
+import { delayBudgetMs } from '../../src/messaging/deadlines/adaptive-deadline.ts'
+import { maxStretch } from '../../src/messaging/deadlines/patience.ts'
+import type { SwarmInput } from '../../src/swarm-file/swarm-schema.ts'
+import { roundLengthIn } from '../scenarios/lost-training/round-length.ts'
 import { countingLearner, type Encoding, encodings } from './counting-learner.ts'
 import { playEnding } from './ending.ts'
 import { watchForLostMomentum } from './lost-momentum.ts'
@@ -57,7 +57,7 @@ export const swarmTurns = swarmNames.flatMap((name, i): SwarmName[] =>
 )
 if (swarmTurns.length % 2 === 0) swarmTurns.push('default')
 
-/** Two of four seeds play a consortium (test/consortium), and the others each swarm in turn. */
+/** Two of four seeds play a consortium (test/scenarios/consortium), and the others each swarm in turn. */
 export function swarmOfSeed(seed: number): SwarmName | 'consortium' {
   const turn = 2 * Math.floor(seed / 4) + (seed % 2)
   return seed % 4 < 2 ? 'consortium' : (swarmTurns[turn % swarmTurns.length] as SwarmName)

@@ -2,8 +2,8 @@
 import { appendFileSync, readFileSync } from 'node:fs'
 import { askStatus } from '../../../src/daemon/status/control-socket.ts'
 import type { DaemonStatus } from '../../../src/status/status.ts'
-import type { Host } from '../../../test/hosts/namespaces.ts'
-import { killAll, Medoid, type ProcessOptions } from '../../../test/medoid-process.ts'
+import { killAll, Medoid, type ProcessOptions } from '../../../test/harness/medoid-process.ts'
+import type { Host } from '../../../test/scenarios/hosts/namespaces.ts'
 import { peakMemory, usedDisk } from './usage.ts'
 
 export interface SiteOptions {

@@ -7,7 +7,7 @@
  *   nearly the same time, at most 2f+4 rounds after the deadline for sending payloads.
  * Steps and proofs: docs/reference/protocols/btard.md#agreed-broadcast. The code below numbers the steps in the same way.
  */
-import type { Delivery, Mesh, Milliseconds, PeerId, Tag } from '../../mesh/mesh.ts'
+import type { Delivery, Mesh, Milliseconds, PeerId, Tag } from '../../messaging/mesh.ts'
 import { fromHex, sha256, toHex } from '../../util/digest.ts'
 import { abortable, withChildSignal } from '../../util/signal.ts'
 import { type BroadcastId, copyTag, doneTag, kingTag, payloadTag, viewTag } from './broadcast-messages.ts'

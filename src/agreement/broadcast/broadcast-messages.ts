@@ -7,8 +7,8 @@
  * - `done`: the hash of a member's final view.
  * - `copy`: a copy of another member's payload, sent only on request.
  */
-import { bytes, fixedBytes } from '../../mesh/codec.ts'
-import type { DescribeTag, PeerId, Step, Tag, TagDescription } from '../../mesh/mesh.ts'
+import { bytes, fixedBytes } from '../../messaging/codec.ts'
+import type { DescribeTag, PeerId, Step, Tag, TagDescription } from '../../messaging/mesh.ts'
 import { sha256Bytes } from '../../util/digest.ts'
 
 export interface BroadcastId {

@@ -5,8 +5,8 @@
  * agreed-broadcast.ts sends the messages, and docs/reference/protocols/btard.md explains the steps and thresholds. The mesh
  * delivers only the first message of each member under a tag, so no member can vote twice.
  */
-import type { FaultKind } from '../../mesh/fault.ts'
-import type { Delivery, PeerId } from '../../mesh/mesh.ts'
+import type { FaultKind } from '../../messaging/fault.ts'
+import type { Delivery, PeerId } from '../../messaging/mesh.ts'
 import { fromHex, sha256, sha256Bytes, toHex } from '../../util/digest.ts'
 
 export interface BroadcastGroup {

@@ -1,4 +1,4 @@
-import type { Delivery, Mesh, Milliseconds, TagPattern } from '../../mesh/mesh.ts'
+import type { Delivery, Mesh, Milliseconds, TagPattern } from '../../messaging/mesh.ts'
 import { abortable, withChildSignal } from '../../util/signal.ts'
 
 export interface Receiver {

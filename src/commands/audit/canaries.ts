@@ -17,7 +17,7 @@ import { withMomentumAt } from '../../model/training/momentum.ts'
 import type { PrivacyTarget } from '../../privacy/accountant.ts'
 import type { Protocol } from '../../protocols/protocol.ts'
 import type { Edition } from '../../settings/edition.ts'
-import { hasBehaviour } from '../../util/editions/behaviours.ts'
+import { hasBehaviour } from '../../util/behaviours.ts'
 import { observePositions } from './observe.ts'
 import { gaussianEpsilon, momentsOf } from './statistics.ts'
 

@@ -1,7 +1,8 @@
 /** What the other members see of a member. */
+
+import type { Bits } from '../../local-steps/updates/quantisation.ts'
+import { encodeUpdate, movePosition, positionAt, updateDecoder } from '../../local-steps/updates/updates.ts'
 import type { Learner } from '../../model/learner.ts'
-import type { Bits } from '../../protocols/local-steps/quantisation.ts'
-import { encodeUpdate, movePosition, positionAt, updateDecoder } from '../../protocols/local-steps/updates.ts'
 
 export interface ObservedRounds {
   readonly rounds: number

@@ -1,5 +1,6 @@
 /** `medoid doctor`: checks whether this machine can run a peer, and says what to change. */
 
+import { keepScriptFiles } from '../../baseline/script-files.ts'
 import { baseCost, predictCost } from '../../daemon/cost/predict-cost.ts'
 import { withKindOfData } from '../../daemon/learner/founder-data.ts'
 import { readMachine } from '../../daemon/start/machine.ts'
@@ -11,7 +12,6 @@ import { Cleanup } from '../../util/cleanup.ts'
 import { isCodedError } from '../../util/coded-error.ts'
 import { makeTemporaryDirectory } from '../../util/temporary-directory.ts'
 import { existingParent } from '../../util/write-file.ts'
-import { keepScriptFiles } from '../../verdict/script-files.ts'
 import { founderDirectory } from '../shared/choices.ts'
 import { type ExitCode, exitCodes } from '../shared/exit-codes.ts'
 import { withRunToContinue } from '../swarm/continue-run.ts'

@@ -13,8 +13,8 @@ import { Ledger } from '../../privacy/ledger.ts'
 import { locateLedger } from '../../privacy/open-ledger.ts'
 import { planRun } from '../../privacy/spending.ts'
 import { readMembership } from '../../state/state-directory.ts'
-import { privacyTarget, protectedUnit } from '../../swarm/private-swarm.ts'
-import type { ResolvedSwarm } from '../../swarm/resolve-swarm.ts'
+import { privacyTarget, protectedUnit } from '../../swarm-file/private-swarm.ts'
+import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
 import type { PrivacyFlags } from '../shared/options.ts'
 import {
   budgetLine,

@@ -21,8 +21,8 @@ import {
   writingDirectory,
 } from '../../state/state-directory.ts'
 import { filesFor, rowOf } from '../../state/state-files.ts'
-import { canChangeRoster } from '../../swarm/resize-swarm.ts'
-import { decodeSwarmDescription } from '../../swarm/swarm-file.ts'
+import { canChangeRoster } from '../../swarm-file/resize-swarm.ts'
+import { decodeSwarmDescription } from '../../swarm-file/swarm-file.ts'
 import { silentLog } from '../../util/log.ts'
 import { valueAt } from '../../util/settings-table.ts'
 import { medoidCommand } from '../../util/shell-command.ts'

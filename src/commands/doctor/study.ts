@@ -1,8 +1,8 @@
 /** The check of a study file. */
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { readStudyToCheck } from '../../study/preview/checked-study.ts'
-import { checkFeasible, expiryWarnings } from '../../study/preview/feasibility.ts'
+import { readStudyToCheck } from '../../study/checked-study.ts'
+import { checkFeasible, expiryWarnings } from '../../study/feasibility.ts'
 import type { DoctorFlags, ReportFinding } from './checks.ts'
 
 /** If `--swarm` names a study file, checks it, and replaces it by the swarm file of one run, in the folder `scratch`. */

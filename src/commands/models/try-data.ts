@@ -5,7 +5,7 @@ import { tryModel } from '../../daemon/learner/try-model.ts'
 import { requireOneBatch } from '../../daemon/start/preflight.ts'
 import type { DataReport } from '../../data/check-data.ts'
 import { isModelFile } from '../../model/training/open-model.ts'
-import type { ResolvedSwarm } from '../../swarm/resolve-swarm.ts'
+import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
 import { isCodedError } from '../../util/coded-error.ts'
 import { makeTemporaryDirectory } from '../../util/temporary-directory.ts'
 

@@ -1,7 +1,7 @@
 /** The processes of a rehearsal: starts them, shows their status and their warnings, and waits for their end. */
 import { setTimeout } from 'node:timers/promises'
-import { recordMs } from '../../page/run-watcher.ts'
-import { SwarmSource } from '../../page/swarm-source.ts'
+import { recordMs } from '../../dashboard/run-watcher.ts'
+import { SwarmSource } from '../../dashboard/swarm-source.ts'
 import type { DaemonReport, DaemonStatus } from '../../status/status.ts'
 import { abortable } from '../../util/signal.ts'
 import { commandError } from '../shared/errors.ts'

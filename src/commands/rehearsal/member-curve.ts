@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs'
-import { ownCurve } from '../../page/swarm-source.ts'
+import { ownCurve } from '../../dashboard/swarm-source.ts'
 import type { PlottedPoint } from '../../status/run-content.ts'
 import { RunRecord } from '../../status/run-record.ts'
 import { recordPath } from '../shared/page.ts'

@@ -1,11 +1,11 @@
 /** The output of a rehearsal: its first line, and the result. */
 
-import { uncheckedLabelLines } from '../../page/label-check-text.ts'
-import { maxListedMembers } from '../../page/large-swarm.ts'
+import { outcomeLines } from '../../baseline/outcome.ts'
+import { uncheckedLabelLines } from '../../dashboard/label-check-text.ts'
+import { maxListedMembers } from '../../dashboard/large-swarm.ts'
 import { asStaged } from '../../status/finding-advice.ts'
 import { printable } from '../../util/coded-error.ts'
 import { alignColumns, formatEpsilon } from '../../util/format.ts'
-import { outcomeLines } from '../../verdict/outcome.ts'
 import type { MemberReport, RehearsalReport } from './report.ts'
 import { clearHonest, reportAttacks } from './staged-attack.ts'
 

@@ -1,6 +1,6 @@
 /** The progress of a rehearsal: a live table in a terminal, and a few lines elsewhere. */
 
-import { maxListedMembers } from '../../page/large-swarm.ts'
+import { maxListedMembers } from '../../dashboard/large-swarm.ts'
 import type { DaemonStatus } from '../../status/status.ts'
 import { alignColumns, shownStep } from '../../util/format.ts'
 import { describeActivity, evaluationText, progressPauseMs } from '../shared/progress-line.ts'

@@ -1,7 +1,8 @@
 /** The result of a rehearsal, which `--report` writes to a file. */
+
+import type { OwnModel } from '../../baseline/personalised-model.ts'
+import type { MemberVerdict } from '../../baseline/verdict.ts'
 import type { DaemonReport, DaemonStatus, TestResult } from '../../status/status.ts'
-import type { OwnModel } from '../../verdict/own-model.ts'
-import type { MemberVerdict } from '../../verdict/verdict.ts'
 import type { RehearsalMember } from './members.ts'
 
 export interface RehearsalReport {

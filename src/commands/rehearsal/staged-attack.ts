@@ -3,7 +3,7 @@
  * Every other warning remains one, also if it concerns an attacker: its script may fail like anyone's.
  */
 import { describeCounts } from '../../attack/attack-log.ts'
-import { faultKinds, isViolation } from '../../mesh/fault.ts'
+import { faultKinds, isViolation } from '../../messaging/fault.ts'
 import { printable } from '../../util/coded-error.ts'
 import type { MemberReport } from './report.ts'
 

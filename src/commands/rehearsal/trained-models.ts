@@ -1,6 +1,7 @@
 /** Measures and keeps the models that the members of a rehearsal have saved. */
 import { cp } from 'node:fs/promises'
 import { basename, join, relative } from 'node:path'
+import { readStoredLearner } from '../../baseline/stored-learner.ts'
 import { readTensorFile } from '../../model/files/model-file.ts'
 import type { TensorFile } from '../../model/files/safetensors.ts'
 import { onnxName } from '../../model/files/trained-model.ts'
@@ -8,7 +9,6 @@ import { measureBackdoor } from '../../model/use/backdoor-success.ts'
 import { isPresent } from '../../state/damage/unreadable-file.ts'
 import { modelPath } from '../../state/state-directory.ts'
 import { rowOf } from '../../state/state-files.ts'
-import { readStoredLearner } from '../../verdict/stored-learner.ts'
 import { commandError } from '../shared/errors.ts'
 import type { RehearsalMember } from './members.ts'
 

@@ -6,9 +6,9 @@ import {
   type ComparisonPoint,
   compareSystems,
   referenceAttack,
-} from '../../lab/report/comparison.ts'
-import { drawComparison } from '../../lab/report/comparison-pictures.ts'
-import { curvesCsv, summarise, summaryCsv, tableNotes } from '../../lab/report/summary.ts'
+} from '../../research/report/comparison.ts'
+import { drawComparison } from '../../research/report/comparison-pictures.ts'
+import { curvesCsv, summarise, summaryCsv, tableNotes } from '../../research/report/summary.ts'
 import { alignColumns, formatBytes } from '../../util/format.ts'
 import { readScenarioFile } from './scenario-file.ts'
 import { type Presentation, type SimulateContext, type SimulateFlags, simulateScenario } from './simulate.ts'

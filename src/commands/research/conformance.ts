@@ -1,10 +1,10 @@
 /** `medoid conformance`: compares rules, attacks and gradients with the results of published implementations. */
 import { readdir } from 'node:fs/promises'
-import type { RuleRunner, RuleRunnerOptions } from '../../lab/conformance/rule-runner.ts'
-import { createRuleRunner } from '../../lab/conformance/rule-runner.ts'
-import type { CaseResult } from '../../lab/conformance/run-cases.ts'
-import { countOutcomes, runConformance } from '../../lab/conformance/run-cases.ts'
 import type { EngineName } from '../../model/engines/engine.ts'
+import type { RuleRunner, RuleRunnerOptions } from '../../research/conformance/rule-runner.ts'
+import { createRuleRunner } from '../../research/conformance/rule-runner.ts'
+import type { CaseResult } from '../../research/conformance/run-cases.ts'
+import { countOutcomes, runConformance } from '../../research/conformance/run-cases.ts'
 import { type ExitCode, exitCodes } from '../shared/exit-codes.ts'
 import type { Screen } from '../shared/terminal.ts'
 

@@ -59,7 +59,7 @@ export function declareConformance(program: Command, { screen, signal, setExitCo
   program
     .command('conformance')
     .description('compare rules, attacks and gradients with the results of published implementations')
-    .argument('<dir>', 'a directory of test cases, such as test/vectors')
+    .argument('<dir>', 'a directory of test cases, such as test/fixtures/vectors')
     .addOption(kernelsOption())
     .addOption(
       new Option('--backend <name>', 'the same as --kernels').choices(kernelChoices).conflicts('kernels'),
@@ -73,7 +73,10 @@ export function declareConformance(program: Command, { screen, signal, setExitCo
     .option('--json', 'print each case as a line of JSON, and the counts as the last line', false)
     .addHelpText(
       'after',
-      examples('medoid conformance test/vectors', 'medoid conformance test/vectors/gradients'),
+      examples(
+        'medoid conformance test/fixtures/vectors',
+        'medoid conformance test/fixtures/vectors/gradients',
+      ),
     )
     .action(async (directory: string, { backend, ...flags }: ConformanceChoice) => {
       const { conformance } = await import('./conformance.ts')

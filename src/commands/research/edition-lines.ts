@@ -1,4 +1,4 @@
-import type { Run } from '../../lab/report/runs.ts'
+import type { Run } from '../../research/report/runs.ts'
 import { editionOf, newestEdition } from '../../settings/edition.ts'
 
 /**

@@ -1,9 +1,9 @@
 /** Executes the runs of a scenario in parallel processes. */
 import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
-import type { Run } from '../../lab/report/runs.ts'
-import type { CurvePoint } from '../../lab/results.ts'
-import type { ArmResult } from '../../lab/run/run-arm.ts'
+import type { Run } from '../../research/report/runs.ts'
+import type { CurvePoint } from '../../research/results.ts'
+import type { ArmResult } from '../../research/runs/run-arm.ts'
 import { forkModule, siblingModule } from '../../util/module-file.ts'
 import type { RunReply, RunRequest } from './run-process.ts'
 

@@ -1,9 +1,9 @@
 /** A process of `medoid simulate`: takes one run after another from its parent, and returns the results. */
 import { createWriteStream } from 'node:fs'
 import { finished } from 'node:stream/promises'
-import { selectRuns } from '../../lab/report/runs.ts'
-import type { CurvePoint } from '../../lab/results.ts'
-import { type ArmResult, runArm } from '../../lab/run/run-arm.ts'
+import { selectRuns } from '../../research/report/runs.ts'
+import type { CurvePoint } from '../../research/results.ts'
+import { type ArmResult, runArm } from '../../research/runs/run-arm.ts'
 import { readScenarioFile } from './scenario-file.ts'
 
 /** Asks a child process of `medoid simulate` to run one arm with one seed. */

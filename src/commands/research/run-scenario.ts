@@ -1,7 +1,7 @@
 /** Lets a scenario file run as a program: `node my-scenario.ts [DIR]`. */
 import { readFile } from 'node:fs/promises'
 import { fileURLToPath } from 'node:url'
-import type { Scenario } from '../../lab/scenario/scenario.ts'
+import type { Scenario } from '../../research/scenarios/scenario.ts'
 import { exitCodeOf, exitCodes } from '../shared/exit-codes.ts'
 import { onStopRequest } from '../shared/stop-requests.ts'
 import { onOutputFailure, Screen } from '../shared/terminal.ts'

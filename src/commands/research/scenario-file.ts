@@ -1,10 +1,10 @@
 /** Reads scenario files: YAML, or a TypeScript or JavaScript module that exports a scenario. */
 import { readFile } from 'node:fs/promises'
 import { parse } from 'yaml'
-import { scenarioError } from '../../lab/errors.ts'
-import { checkScenario, type Scenario } from '../../lab/scenario/scenario.ts'
-import { isSection } from '../../lab/scenario/sweep.ts'
-import { withScripts } from '../../lab/scenario/with-scripts.ts'
+import { scenarioError } from '../../research/errors.ts'
+import { checkScenario, type Scenario } from '../../research/scenarios/scenario.ts'
+import { isSection } from '../../research/scenarios/sweep.ts'
+import { withScripts } from '../../research/scenarios/with-scripts.ts'
 import { importModule, isModulePath, isReadAsCommonJs } from '../../util/module-file.ts'
 
 export interface ScenarioFile {

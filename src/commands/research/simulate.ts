@@ -2,18 +2,18 @@
 
 import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
-import { sparseCurveNotes } from '../../lab/report/pictures.ts'
+import { sparseCurveNotes } from '../../research/report/pictures.ts'
 import {
   type JournalMatch,
   type Run,
   type RunSelection,
   relabelResult,
   selectRuns,
-} from '../../lab/report/runs.ts'
-import { summarise, tableNotes } from '../../lab/report/summary.ts'
-import type { CurvePoint, RunResult } from '../../lab/results.ts'
-import { type JournalLine, readJournal } from '../../lab/results.ts'
-import type { Scenario } from '../../lab/scenario/scenario.ts'
+} from '../../research/report/runs.ts'
+import { summarise, tableNotes } from '../../research/report/summary.ts'
+import type { CurvePoint, RunResult } from '../../research/results.ts'
+import { type JournalLine, readJournal } from '../../research/results.ts'
+import type { Scenario } from '../../research/scenarios/scenario.ts'
 import { medoidCommand } from '../../util/shell-command.ts'
 import { stateRoot } from '../shared/choices.ts'
 import { commandError } from '../shared/errors.ts'

@@ -3,17 +3,17 @@
 import { appendFile, mkdir, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
-import { drawSweep, pictureNames } from '../../lab/report/pictures.ts'
-import { type JournalMatch, matchJournal, type Run } from '../../lab/report/runs.ts'
-import { curvesCsv, summarise, summaryCsv } from '../../lab/report/summary.ts'
+import { drawSweep, pictureNames } from '../../research/report/pictures.ts'
+import { type JournalMatch, matchJournal, type Run } from '../../research/report/runs.ts'
+import { curvesCsv, summarise, summaryCsv } from '../../research/report/summary.ts'
 import {
   appendToJournal,
   formatJournalLine,
   type RunResult,
   readJournal,
   writeJournal,
-} from '../../lab/results.ts'
-import type { Scenario } from '../../lab/scenario/scenario.ts'
+} from '../../research/results.ts'
+import type { Scenario } from '../../research/scenarios/scenario.ts'
 import { isPresent } from '../../state/damage/unreadable-file.ts'
 import { lockFile } from '../../util/file-lock.ts'
 import { writeFileAtomic } from '../../util/write-file.ts'

@@ -1,8 +1,8 @@
 /** The output of `medoid simulate`: progress, and the table at the end. */
 
-import type { Run } from '../../lab/report/runs.ts'
-import type { ArmSummary, MeanMinMax } from '../../lab/report/summary.ts'
-import type { MeasuredContraction } from '../../lab/run-measurements.ts'
+import type { Run } from '../../research/report/runs.ts'
+import type { ArmSummary, MeanMinMax } from '../../research/report/summary.ts'
+import type { MeasuredContraction } from '../../research/run-measurements.ts'
 import { alignColumns } from '../../util/format.ts'
 import type { Screen } from '../shared/terminal.ts'
 import type { RunEnding } from './run-pool.ts'

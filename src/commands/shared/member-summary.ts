@@ -1,8 +1,8 @@
 /** The lines that stand for the members of a large swarm in `medoid up`, `status` and `members`. */
 
-import { findConcerns, viewMembers } from '../../page/attention.ts'
-import { listMembers, maxListedMembers } from '../../page/large-swarm.ts'
-import { namesIn, viewFormerMembers } from '../../page/member-view.ts'
+import { findConcerns, viewMembers } from '../../dashboard/attention.ts'
+import { listMembers, maxListedMembers } from '../../dashboard/large-swarm.ts'
+import { namesIn, viewFormerMembers } from '../../dashboard/member-view.ts'
 import type { DaemonStatus } from '../../status/status.ts'
 
 type Warning = NonNullable<DaemonStatus['warnings']>[number]

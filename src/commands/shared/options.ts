@@ -3,8 +3,8 @@ import { parse } from 'yaml'
 import type { SwarmOrigin } from '../../daemon/membership/find-swarm.ts'
 import type { DaemonOptions } from '../../daemon/start/options.ts'
 import { parseInvitation } from '../../peer/network/invitation.ts'
-import type { EarlierRelease } from '../../swarm/earlier-members.ts'
-import { readSwarmFile } from '../../swarm/swarm-file.ts'
+import type { EarlierRelease } from '../../swarm-file/earlier-members.ts'
+import { readSwarmFile } from '../../swarm-file/swarm-file.ts'
 import { commandError } from './errors.ts'
 
 export interface OriginFlags {

@@ -1,7 +1,7 @@
 /** The option `--rule FILE` of `init`, `up` and `demo`. */
 
 import { isScriptPath, readRuleFile } from '../../settings/script-file.ts'
-import type { OwnRuleCopy } from '../../swarm/own-rule-setting.ts'
+import type { OwnRuleCopy } from '../../swarm-file/own-rule-setting.ts'
 import { sha256, toHex } from '../../util/digest.ts'
 import { commandError } from './errors.ts'
 

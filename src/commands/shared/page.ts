@@ -5,15 +5,15 @@ import { existsSync, readdirSync, statSync } from 'node:fs'
 import { mkdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import * as z from 'zod'
-import type { PageServer } from '../../page/page-server.ts'
-import { type RunSource, RunWatcher } from '../../page/run-watcher.ts'
+import { verdictError } from '../../baseline/errors.ts'
+import type { PageServer } from '../../dashboard/dashboard-server.ts'
+import { type RunSource, RunWatcher } from '../../dashboard/run-watcher.ts'
 import { isPresent } from '../../state/damage/unreadable-file.ts'
 import { keepForeignJson } from '../../state/foreign-files.ts'
 import { checkStateFormat } from '../../state/format.ts'
 import { RunRecord } from '../../status/run-record.ts'
 import { isStudyDirectory, studyPaths } from '../../study/study-directory.ts'
 import { writeFileAtomic } from '../../util/write-file.ts'
-import { verdictError } from '../../verdict/errors.ts'
 import { stateRoot } from './choices.ts'
 import { printEarlierRuns } from './earlier-runs.ts'
 
@@ -21,7 +21,7 @@ export const recordPath = (directory: string) => join(directory, 'runs.sqlite')
 const addressPath = (directory: string) => join(directory, 'page.json')
 
 /** Loads the page server on demand, which saves 7 MB in a peer that serves no page. */
-const loadServer = () => import('../../page/page-server.ts')
+const loadServer = () => import('../../dashboard/dashboard-server.ts')
 
 const addressSchema = z.object({
   port: z.int().min(1).max(65_535),

@@ -1,8 +1,8 @@
 /** Short texts about a peer and its swarm, which `up`, `status` and the demo share. */
 
-import { findConcerns, viewMembers } from '../../page/attention.ts'
-import { isSummarised } from '../../page/large-swarm.ts'
-import { listNames, namesIn } from '../../page/member-view.ts'
+import { findConcerns, viewMembers } from '../../dashboard/attention.ts'
+import { isSummarised } from '../../dashboard/large-swarm.ts'
+import { listNames, namesIn } from '../../dashboard/member-view.ts'
 import type { DaemonStatus, TestResult } from '../../status/status.ts'
 import { printable } from '../../util/coded-error.ts'
 import { formatDuration, shownStep } from '../../util/format.ts'

@@ -2,10 +2,10 @@
 import { attackTable } from '../../attack/attack-table.ts'
 import { splitAttacks } from '../../attack/parse-attack.ts'
 import { predictsClass } from '../../data/data-settings.ts'
-import { fixedDeadlineMs } from '../../mesh/adaptive-deadline.ts'
+import { fixedDeadlineMs } from '../../messaging/deadlines/adaptive-deadline.ts'
 import { asksForCommitments, canWaitForSlow } from '../../settings/defences.ts'
-import { resizeSwarm } from '../../swarm/resize-swarm.ts'
-import { type ResolvedSwarm, resolveUncheckedSwarm } from '../../swarm/resolve-swarm.ts'
+import { resizeSwarm } from '../../swarm-file/resize-swarm.ts'
+import { type ResolvedSwarm, resolveUncheckedSwarm } from '../../swarm-file/resolve-swarm.ts'
 
 export const methods = ['medoid', 'FedAvg'] as const
 export type Method = (typeof methods)[number]

@@ -1,5 +1,5 @@
 /** The table and the plot of a stress test. */
-import { drawBars } from '../../lab/report/charts.ts'
+import { drawBars } from '../../research/report/charts.ts'
 import { printable } from '../../util/coded-error.ts'
 import { alignColumns } from '../../util/format.ts'
 import { batchNormAdvice } from '../rehearsal/batch-norm.ts'

@@ -1,5 +1,5 @@
 /** `medoid study members`: lists the sites of a study, or casts a vote on them. */
-import type { PeerId } from '../../mesh/mesh.ts'
+import type { PeerId } from '../../messaging/mesh.ts'
 import { readStudyHistory, type StudyHistory } from '../../study/history.ts'
 import {
   badSiteChange,
@@ -25,7 +25,7 @@ import { openVoteOf } from '../../study/membership/tallies.ts'
 import { readOpenVotes, readOwnVote } from '../../study/membership/vote-files.ts'
 import { majorityOf, missingVotes, requiredVoters } from '../../study/membership/vote-rules.ts'
 import { type Study, siteNames } from '../../study/study-file.ts'
-import { hasBehaviour } from '../../util/editions/behaviours.ts'
+import { hasBehaviour } from '../../util/behaviours.ts'
 import { alignColumns } from '../../util/format.ts'
 import { medoidCommand } from '../../util/shell-command.ts'
 import { describeNeededVotes } from '../shared/describe-votes.ts'

@@ -1,6 +1,7 @@
 /** Reads the change of the sites that the arguments of `medoid study members` describe. */
-import type { PeerId } from '../../mesh/mesh.ts'
-import { shortPeer } from '../../page/member-view.ts'
+
+import { shortPeer } from '../../dashboard/member-view.ts'
+import type { PeerId } from '../../messaging/mesh.ts'
 import { isPeerId } from '../../peer/identity.ts'
 import { isName, nameRule } from '../../peer/membership/names.ts'
 import { badSiteChange } from '../../study/membership/cast-vote.ts'

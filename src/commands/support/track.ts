@@ -4,11 +4,11 @@
  */
 import { existsSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { verdictError } from '../../baseline/errors.ts'
 import { isStudyDirectory, studyPaths } from '../../study/study-directory.ts'
 import { isCodedError, printable } from '../../util/coded-error.ts'
 import { withoutCredentials } from '../../util/credentials.ts'
 import { quoteWord } from '../../util/shell-command.ts'
-import { verdictError } from '../../verdict/errors.ts'
 import { stateRoot } from '../shared/choices.ts'
 import { commandError } from '../shared/errors.ts'
 import { recentDirectories, recordPath } from '../shared/page.ts'

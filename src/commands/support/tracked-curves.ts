@@ -1,8 +1,8 @@
 /** The curves of a tracked run: one for each site, and their summary. */
-import { inTraining, mergePoints, shownFigures } from '../../page/figures.ts'
-import { shortPeer } from '../../page/member-view.ts'
-import { canPool, combineMetric } from '../../page/pooling.ts'
-import { SwarmSource } from '../../page/swarm-source.ts'
+import { inTraining, mergePoints, shownFigures } from '../../dashboard/figures.ts'
+import { shortPeer } from '../../dashboard/member-view.ts'
+import { canPool, combineMetric } from '../../dashboard/pooling.ts'
+import { SwarmSource } from '../../dashboard/swarm-source.ts'
 import type { PlottedPoint, ReportedFigures, SwarmState } from '../../status/run-content.ts'
 import { maxPointsPerCurve } from '../../status/run-record.ts'
 

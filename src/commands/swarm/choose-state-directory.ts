@@ -18,12 +18,12 @@ import {
   reserveDirectory,
   type StoredMembership,
 } from '../../state/state-directory.ts'
-import { storedTables } from '../../swarm/choose-tables.ts'
-import { withoutUpgradeNotice } from '../../swarm/earlier-members.ts'
-import type { ResolvedSwarm } from '../../swarm/resolve-swarm.ts'
-import { withReadingOf } from '../../swarm/signed-reading.ts'
-import { decodeSwarmDescription, formatSwarmDescription } from '../../swarm/swarm-file.ts'
-import type { SwarmSettings } from '../../swarm/swarm-schema.ts'
+import { storedTables } from '../../swarm-file/choose-tables.ts'
+import { withoutUpgradeNotice } from '../../swarm-file/earlier-members.ts'
+import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
+import { withReadingOf } from '../../swarm-file/signed-reading.ts'
+import { decodeSwarmDescription, formatSwarmDescription } from '../../swarm-file/swarm-file.ts'
+import type { SwarmSettings } from '../../swarm-file/swarm-schema.ts'
 import type { CodedError } from '../../util/coded-error.ts'
 import { type Log, logLineOf } from '../../util/log.ts'
 import { valueAt } from '../../util/settings-table.ts'

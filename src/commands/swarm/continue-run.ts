@@ -17,7 +17,7 @@ import { type AdmittedRun, readRunState, type StoredRunState } from '../../state
 import { takeLock, writingDirectory } from '../../state/state-directory.ts'
 import { RunRecord } from '../../status/run-record.ts'
 import type { DaemonStatus } from '../../status/status.ts'
-import { decodeSwarmDescription, formatSwarmDescription } from '../../swarm/swarm-file.ts'
+import { decodeSwarmDescription, formatSwarmDescription } from '../../swarm-file/swarm-file.ts'
 import { silentLog } from '../../util/log.ts'
 import { valueAt } from '../../util/settings-table.ts'
 import { medoidCommand } from '../../util/shell-command.ts'

@@ -1,6 +1,6 @@
 /** The settings of `medoid init`, for scenarios. Every simulated figure of the defaults comes through here. */
-import type { SwarmSettings } from '../../swarm/swarm-schema.ts'
-import { hasBehaviour } from '../../util/editions/behaviours.ts'
+import type { SwarmSettings } from '../../swarm-file/swarm-schema.ts'
+import { hasBehaviour } from '../../util/behaviours.ts'
 import { newSwarm } from './init.ts'
 
 /** The settings that decide what a swarm learns. A scenario has the same fields. */

@@ -14,9 +14,9 @@ import {
   askWithdrawal,
   type ChangeAnswer,
 } from '../../daemon/status/control-socket.ts'
-import { findConcerns, viewMembers } from '../../page/attention.ts'
-import { isSummarised, maxListedMembers } from '../../page/large-swarm.ts'
-import { type MemberStatus, shortPeer } from '../../page/member-view.ts'
+import { findConcerns, viewMembers } from '../../dashboard/attention.ts'
+import { isSummarised, maxListedMembers } from '../../dashboard/large-swarm.ts'
+import { type MemberStatus, shortPeer } from '../../dashboard/member-view.ts'
 import { isPeerId } from '../../peer/identity.ts'
 import { maxPatienceMs } from '../../peer/limits.ts'
 import type { Proposal } from '../../peer/membership/roster-change.ts'

@@ -1,6 +1,7 @@
 /** Says before a run what its privacy will cost, for `check` and `doctor`. */
 import { completeDataSettings } from '../../daemon/learner/data-facts.ts'
 import { taskOf } from '../../daemon/learner/first-model.ts'
+import { roomText } from '../../dashboard/privacy-text.ts'
 import { type DataSettings, mnistSettings } from '../../data/data-settings.ts'
 import { declaredFacts } from '../../data/declared-facts.ts'
 import { tableDataset, tableLayout } from '../../data/kinds/table-dataset.ts'
@@ -8,7 +9,6 @@ import type { ModelTask } from '../../model/built-in/define-model.ts'
 import { sizeOf } from '../../model/graph/graph.ts'
 import { parametersOf } from '../../model/graph/parameters.ts'
 import { isModelFile, openModel } from '../../model/training/open-model.ts'
-import { roomText } from '../../page/privacy-text.ts'
 import {
   calibrateNoise,
   maxSafeNoiseRatio,
@@ -17,8 +17,8 @@ import {
 } from '../../privacy/accountant.ts'
 import type { Ledger } from '../../privacy/ledger.ts'
 import { budgetForRuns, noiseWarning, planRun } from '../../privacy/spending.ts'
-import { privacyTarget, protectedUnit } from '../../swarm/private-swarm.ts'
-import type { ResolvedSwarm } from '../../swarm/resolve-swarm.ts'
+import { privacyTarget, protectedUnit } from '../../swarm-file/private-swarm.ts'
+import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
 import { printable } from '../../util/coded-error.ts'
 import { formatEpsilon } from '../../util/format.ts'
 

@@ -9,8 +9,8 @@ import {
   type RememberedOptions,
   writeOptions,
 } from '../../state/stored-options.ts'
+import { hasBehaviour } from '../../util/behaviours.ts'
 import { printable, reasonOf } from '../../util/coded-error.ts'
-import { hasBehaviour } from '../../util/editions/behaviours.ts'
 import type { Log } from '../../util/log.ts'
 import { commandError } from '../shared/errors.ts'
 

@@ -1,12 +1,12 @@
 /** Asks a training script for the sizes that decide what privacy costs. */
 
+import type { Warn } from '../../baseline/file-backup.ts'
+import { keepScriptFiles } from '../../baseline/script-files.ts'
 import { scriptFacts, withTemporaryScript } from '../../daemon/learner/script-facts.ts'
 import { checkPrivateMember } from '../../daemon/start/privacy-choices.ts'
 import { startTrainer } from '../../model/trainer/trainer.ts'
-import type { ResolvedSwarm } from '../../swarm/resolve-swarm.ts'
+import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
 import { silentLog } from '../../util/log.ts'
-import type { Warn } from '../../verdict/file-backup.ts'
-import { keepScriptFiles } from '../../verdict/script-files.ts'
 import { founderDirectory } from '../shared/choices.ts'
 import type { KnownSizes } from './privacy-forecast.ts'
 

@@ -5,12 +5,18 @@ import { join } from 'node:path'
 import { shortStanding } from '../../agreement/standing-text.ts'
 import { daemonError } from '../../daemon/errors.ts'
 import { askStatus, explainSilence } from '../../daemon/status/control-socket.ts'
+import { foldFaults, viewMembers } from '../../dashboard/attention.ts'
+import { labelCheckText } from '../../dashboard/label-check-text.ts'
+import { isSummarised, listMembers, maxListedMembers } from '../../dashboard/large-swarm.ts'
+import {
+  countTimes,
+  type MemberView,
+  namesIn,
+  viewFormerMembers,
+  vouchText,
+} from '../../dashboard/member-view.ts'
+import { privacyText } from '../../dashboard/privacy-text.ts'
 import { isRestored } from '../../model/trainer/ways-back.ts'
-import { foldFaults, viewMembers } from '../../page/attention.ts'
-import { labelCheckText } from '../../page/label-check-text.ts'
-import { isSummarised, listMembers, maxListedMembers } from '../../page/large-swarm.ts'
-import { countTimes, type MemberView, namesIn, viewFormerMembers, vouchText } from '../../page/member-view.ts'
-import { privacyText } from '../../page/privacy-text.ts'
 import { formatInvitation } from '../../peer/network/invitation.ts'
 import { readRunState } from '../../state/run-state.ts'
 import { isInUse, readLockHolder } from '../../state/state-directory.ts'

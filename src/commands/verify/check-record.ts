@@ -1,7 +1,7 @@
 /** Finds out what a record proves, and what its signers merely observed. It trusts no single statement. */
 
-import type { Member, PeerId } from '../../mesh/mesh.ts'
-import { formatTag } from '../../mesh/tag.ts'
+import type { Member, PeerId } from '../../messaging/mesh.ts'
+import { formatTag } from '../../messaging/tag.ts'
 import { isModelFile } from '../../model/training/open-model.ts'
 import { verifyRoster } from '../../peer/membership/roster.ts'
 import { hasMember } from '../../peer/membership/roster-history.ts'
@@ -26,9 +26,9 @@ import {
 } from '../../record/statement.ts'
 import { lackingRounds, summariseRun, trainedRounds, unobservedRounds } from '../../record/summarise-run.ts'
 import { agreed, safeLowerBound, safeMedian } from '../../record/witnesses.ts'
-import { canChangeRoster, historyOf, recordF } from '../../swarm/resize-swarm.ts'
-import { parseSwarmDescription } from '../../swarm/swarm-file.ts'
-import type { SwarmSettings } from '../../swarm/swarm-schema.ts'
+import { canChangeRoster, historyOf, recordF } from '../../swarm-file/resize-swarm.ts'
+import { parseSwarmDescription } from '../../swarm-file/swarm-file.ts'
+import type { SwarmSettings } from '../../swarm-file/swarm-schema.ts'
 
 export type RecordFindings = Awaited<ReturnType<typeof checkRecord>>
 

@@ -1,6 +1,7 @@
 /** Words what a record says about many members: it groups those that are alike, and names those that stand out. */
-import type { PeerId } from '../../mesh/mesh.ts'
-import { maxListedMembers } from '../../page/large-swarm.ts'
+
+import { maxListedMembers } from '../../dashboard/large-swarm.ts'
+import type { PeerId } from '../../messaging/mesh.ts'
 import { printable } from '../../util/coded-error.ts'
 import { isMany } from '../../util/format.ts'
 import type { RecordFindings } from './check-record.ts'

@@ -1,6 +1,6 @@
 /** Words for the model card what members have published about their own data. It clears only those that were checked. */
 import { publishedFindings } from '../../daemon/status/errors.ts'
-import type { PeerId } from '../../mesh/mesh.ts'
+import type { PeerId } from '../../messaging/mesh.ts'
 import { everReportedIn, type Journal } from '../../record/journal.ts'
 
 const scope =

@@ -1,5 +1,5 @@
 /** Words what a record says about each of its members. */
-import type { PeerId } from '../../mesh/mesh.ts'
+import type { PeerId } from '../../messaging/mesh.ts'
 import { findLookAlike } from '../../peer/membership/names.ts'
 import type { Spending } from '../../record/lineage.ts'
 import type { Rounds } from '../../record/rounds.ts'

@@ -1,7 +1,8 @@
 /** Puts the findings about a record into sections, for the terminal and for a model card in Markdown. */
-import type { PeerId } from '../../mesh/mesh.ts'
-import { attendanceText } from '../../page/attendance-text.ts'
-import { resultsTable } from '../../page/site-results.ts'
+
+import { attendanceText } from '../../dashboard/attendance-text.ts'
+import { resultsTable } from '../../dashboard/site-results.ts'
+import type { PeerId } from '../../messaging/mesh.ts'
 import type { Journal } from '../../record/journal.ts'
 import { countRounds } from '../../record/rounds.ts'
 import { printable } from '../../util/coded-error.ts'

@@ -8,9 +8,9 @@ import {
   replaceAutoOptimiser,
   waitsByBandwidth,
 } from '../../settings/defences.ts'
-import { masksClasses } from '../../swarm/class-mask.ts'
-import { resolveSwarm } from '../../swarm/resolve-swarm.ts'
-import type { SwarmSettings } from '../../swarm/swarm-schema.ts'
+import { masksClasses } from '../../swarm-file/class-mask.ts'
+import { resolveSwarm } from '../../swarm-file/resolve-swarm.ts'
+import type { SwarmSettings } from '../../swarm-file/swarm-schema.ts'
 import { valueAt } from '../../util/settings-table.ts'
 
 /** Returns settings and sections, separated by spaces, with the condition under which they count. All others always do. */

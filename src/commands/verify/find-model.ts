@@ -1,5 +1,5 @@
 /** Finds the members that vouch for a model file. */
-import type { PeerId } from '../../mesh/mesh.ts'
+import type { PeerId } from '../../messaging/mesh.ts'
 import { digestOfFile, digestsOfOnnx, openWeightFile } from '../../record/weights.ts'
 import type { RecordFindings } from './check-record.ts'
 

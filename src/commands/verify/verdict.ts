@@ -1,5 +1,5 @@
 /** The verdict on a model whose weights have more than f vouchers. It says "Accepted" only without a reservation. */
-import type { PeerId } from '../../mesh/mesh.ts'
+import type { PeerId } from '../../messaging/mesh.ts'
 import { maxNearDistance } from '../../record/statement.ts'
 import type { RecordFindings } from './check-record.ts'
 import { distanceText, nameLister } from './describe-members.ts'

@@ -2,8 +2,8 @@
 
 import { readFile, stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
+import { isSummarised } from '../../dashboard/large-swarm.ts'
 import { utf16Of } from '../../data/tables/decode-text.ts'
-import { isSummarised } from '../../page/large-swarm.ts'
 import { isPeerId } from '../../peer/identity.ts'
 import { maxMembers, maxStatementBytes } from '../../peer/limits.ts'
 import { recordError } from '../../record/errors.ts'

@@ -1,11 +1,11 @@
 /** How long f attackers can make a run with a timetable take. It assumes sound links, and no vote on the limit. */
 
 import { swarmTimes } from '../../daemon/waiting/swarm-times.ts'
-import { maxStretch } from '../../mesh/patience.ts'
-import { lagDelays, noWishes, trainingLimitMs, type WaitTimes } from '../../mesh/waiting/wait-times.ts'
+import { maxStretch } from '../../messaging/deadlines/patience.ts'
 import { hasCommitments } from '../../settings/defences.ts'
-import type { ResolvedSwarm } from '../../swarm/resolve-swarm.ts'
+import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
 import { formatDuration } from '../../util/format.ts'
+import { lagDelays, noWishes, trainingLimitMs, type WaitTimes } from '../../waiting/wait-times.ts'
 
 /** The rounds and the closing agreement take at most the sum of three terms. */
 export interface LongestRun {

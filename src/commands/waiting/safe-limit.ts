@@ -1,4 +1,4 @@
-import type { WaitTimes } from '../../mesh/waiting/wait-times.ts'
+import type { WaitTimes } from '../../waiting/wait-times.ts'
 
 /** With this limit, attackers cannot shut out a member that trains for `trainingMs`, even after an outage. */
 export function safeLimitMs({ updatesMs, messageMs }: WaitTimes, trainingMs: number): number {

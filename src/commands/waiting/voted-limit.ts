@@ -1,7 +1,7 @@
 /** Votes end with their swarm. So `init --from` writes a voted limit into the new swarm file, which all members accept. */
 import type { StoredRunState } from '../../state/run-state.ts'
 import { readPatience } from '../../state/state-directory.ts'
-import type { SwarmSettings } from '../../swarm/swarm-schema.ts'
+import type { SwarmSettings } from '../../swarm-file/swarm-schema.ts'
 import { formatDuration } from '../../util/format.ts'
 
 /** @param data the state directory of the earlier run */

@@ -1,5 +1,5 @@
 /** Keeps a latecomer from ending with other facts about the data than the members that started the run. */
-import type { Clock, Milliseconds } from '../../mesh/mesh.ts'
+import type { Clock, Milliseconds } from '../../messaging/mesh.ts'
 import type { AttendanceKeeper } from './attendance-keeper.ts'
 
 export type StartAttendance = Pick<AttendanceKeeper, 'isAbsent' | 'untilConfirmedOnTime'>

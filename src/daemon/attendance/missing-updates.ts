@@ -1,5 +1,5 @@
 /** Counts the members without an update in each recent round. Each of them uses up one of the f tolerated faults. */
-import type { PeerId, Step } from '../../mesh/mesh.ts'
+import type { PeerId, Step } from '../../messaging/mesh.ts'
 import { maxNotedSteps } from '../../peer/limits.ts'
 import { isMiss, type Mark } from '../status/member-history.ts'
 

@@ -7,7 +7,7 @@
  */
 import { EventEmitter, once } from 'node:events'
 import * as z from 'zod'
-import type { PeerId } from '../../mesh/mesh.ts'
+import type { PeerId } from '../../messaging/mesh.ts'
 import type { Host } from '../../peer/host/host.ts'
 import { maxStartNoteBytes } from '../../peer/limits.ts'
 import { digestSchema } from '../../peer/membership/swarm-document.ts'

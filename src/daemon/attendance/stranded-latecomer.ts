@@ -1,5 +1,5 @@
 /** Tells a latecomer what to do if the other members have left, as they do at the end of the run. */
-import type { Milliseconds, PeerId } from '../../mesh/mesh.ts'
+import type { Milliseconds, PeerId } from '../../messaging/mesh.ts'
 import { systemClock } from '../../peer/base/system.ts'
 import type { RosterHistory } from '../../peer/membership/roster-history.ts'
 import { type Log, logLineOf } from '../../util/log.ts'

@@ -10,10 +10,10 @@
  * So the first honest member to start has seen all members, or has waited the whole time. Neither the founder nor f
  * attackers can shorten the wait, and a member that arrives meanwhile does not prolong it.
  */
-import type { Member, Milliseconds, PeerId } from '../../mesh/mesh.ts'
+import type { Member, Milliseconds, PeerId } from '../../messaging/mesh.ts'
 import { systemClock } from '../../peer/base/system.ts'
 import { confirmedAbsent } from '../../record/attendance.ts'
-import type { ResolvedSwarm } from '../../swarm/resolve-swarm.ts'
+import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
 import { withChildSignal } from '../../util/signal.ts'
 import type { StatusTracker } from '../status/status-tracker.ts'
 import type { AttendanceFile } from './attendance-file.ts'

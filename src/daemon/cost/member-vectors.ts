@@ -1,7 +1,7 @@
 /** Counts the bytes of the members' vectors at one peer. They lie in memory, or on disk if the peer streams. */
 import { stateVectorCount } from '../../protocols/parse-optimiser.ts'
 import { modelTag } from '../../protocols/tags.ts'
-import type { ResolvedSwarm } from '../../swarm/resolve-swarm.ts'
+import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
 
 /** The size of one float32 copy of the trainable parameters. */
 export const copyBytesOf = ({ plan }: ResolvedSwarm): number =>

@@ -3,7 +3,7 @@
  * makes it independently.
  */
 
-import type { ResolvedSwarm } from '../../swarm/resolve-swarm.ts'
+import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
 import { wasmMemoryBytes } from '../../util/machine/address-space.ts'
 import { memoryLimit } from '../../util/machine/memory-limit.ts'
 import { memberVectors } from './member-vectors.ts'

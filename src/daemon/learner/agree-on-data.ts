@@ -26,10 +26,10 @@ import {
   maxSummaryBytes,
   type SummaryOptions,
 } from '../../data/shared-facts.ts'
-import { bytes, fixedBytes } from '../../mesh/codec.ts'
-import { exchange } from '../../mesh/exchange.ts'
-import type { DescribeTag, Mesh, Milliseconds, PeerId, Tag, TagDescription } from '../../mesh/mesh.ts'
-import { formatTag } from '../../mesh/tag.ts'
+import { bytes, fixedBytes } from '../../messaging/codec.ts'
+import { exchange } from '../../messaging/exchange.ts'
+import type { DescribeTag, Mesh, Milliseconds, PeerId, Tag, TagDescription } from '../../messaging/mesh.ts'
+import { formatTag } from '../../messaging/tag.ts'
 import type { Traffic } from '../../protocols/protocol.ts'
 import { sha256Bytes } from '../../util/digest.ts'
 import { withChildSignal } from '../../util/signal.ts'

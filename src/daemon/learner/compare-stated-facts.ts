@@ -15,7 +15,7 @@ import { Trainer } from '../../model/trainer/trainer.ts'
 import type { Host } from '../../peer/host/host.ts'
 import { maxStatedFactsBytes } from '../../peer/limits.ts'
 import { shareWithMembers } from '../../peer/services/share-with-members.ts'
-import type { SwarmSettings } from '../../swarm/swarm-schema.ts'
+import type { SwarmSettings } from '../../swarm-file/swarm-schema.ts'
 import type { Log } from '../../util/log.ts'
 import { daemonError } from '../errors.ts'
 

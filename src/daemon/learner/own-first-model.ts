@@ -4,7 +4,7 @@
  */
 
 import { readFile, stat } from 'node:fs/promises'
-import type { Mesh, PeerId } from '../../mesh/mesh.ts'
+import type { Mesh, PeerId } from '../../messaging/mesh.ts'
 import { isExternal, type Learner } from '../../model/learner.ts'
 import type { Host } from '../../peer/host/host.ts'
 import { FirstModelNotes } from '../../peer/services/first-model-notes.ts'

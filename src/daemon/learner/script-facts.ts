@@ -7,7 +7,7 @@ import { parseProtocol, withTrainerDefaults } from '../../protocols/protocol-tab
 import { replaceAutoOptimiser } from '../../settings/defences.ts'
 import { editionOf } from '../../settings/edition.ts'
 import type { StoredMembership } from '../../state/state-directory.ts'
-import type { SwarmSettings } from '../../swarm/swarm-schema.ts'
+import type { SwarmSettings } from '../../swarm-file/swarm-schema.ts'
 import { splitName } from '../../util/parameter.ts'
 import { makeConfidentialDirectory } from '../../util/temporary-directory.ts'
 import { sharesVariable } from '../membership/member-number.ts'

@@ -8,7 +8,7 @@ import { scaleWarnings, unreportedReason } from '../../data/common/scale-warning
 import { listSome } from '../../data/findings.ts'
 import { newestReading } from '../../data/reading.ts'
 import { type DataSummary, emptySummary } from '../../data/shared-facts.ts'
-import type { Mesh } from '../../mesh/mesh.ts'
+import type { Mesh } from '../../messaging/mesh.ts'
 import { writeModelFile } from '../../model/files/model-file.ts'
 import {
   decodeFeatureStatistics,
@@ -24,9 +24,9 @@ import { shareWithMembers } from '../../peer/services/share-with-members.ts'
 import { writeWithChecksumFile } from '../../state/damage/checksum-file.ts'
 import { statePath } from '../../state/state-files.ts'
 import { jsonFile, readIfExists } from '../../state/stored-file.ts'
-import type { SwarmSettings } from '../../swarm/swarm-schema.ts'
+import type { SwarmSettings } from '../../swarm-file/swarm-schema.ts'
+import { hasBehaviour } from '../../util/behaviours.ts'
 import { sha256, toHex } from '../../util/digest.ts'
-import { hasBehaviour } from '../../util/editions/behaviours.ts'
 import { daemonError } from '../errors.ts'
 import { agreeOrFetch, type FactsOptions, fetchSignedFacts, sentPath } from './data-facts.ts'
 

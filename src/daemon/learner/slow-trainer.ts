@@ -1,5 +1,5 @@
 /** Keeps a peer in step with its swarm while its trainer fails, restarts or is slow. */
-import type { Mesh, PeerId, Step } from '../../mesh/mesh.ts'
+import type { Mesh, PeerId, Step } from '../../messaging/mesh.ts'
 import type { ExternalLearner, GradientOptions, Learner, StepsOptions } from '../../model/learner.ts'
 import { wrapLearner } from '../../model/learner.ts'
 import { type Log, logLineOf } from '../../util/log.ts'

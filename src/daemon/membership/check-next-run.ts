@@ -3,13 +3,13 @@
  * derive these settings, and takes their id from the founder. But both change only the members and the last round.
  */
 import { isDeepStrictEqual } from 'node:util'
-import type { PeerId } from '../../mesh/mesh.ts'
+import type { PeerId } from '../../messaging/mesh.ts'
 import { stateError } from '../../state/errors.ts'
 import { readRoster } from '../../state/run-state.ts'
 import type { StoredMembership } from '../../state/state-directory.ts'
-import { resizeSwarm } from '../../swarm/resize-swarm.ts'
-import type { SwarmSettings } from '../../swarm/swarm-schema.ts'
-import { hasBehaviour } from '../../util/editions/behaviours.ts'
+import { resizeSwarm } from '../../swarm-file/resize-swarm.ts'
+import type { SwarmSettings } from '../../swarm-file/swarm-schema.ts'
+import { hasBehaviour } from '../../util/behaviours.ts'
 import type { Log } from '../../util/log.ts'
 import { readNames } from './member-names.ts'
 import { type NextRunChoice, peerNamed, serverRoles } from './next-run.ts'

@@ -18,11 +18,15 @@ import {
 import { canReturn } from '../../protocols/recovery-method.ts'
 import { stateError } from '../../state/errors.ts'
 import { readMembership, type StoredMembership } from '../../state/state-directory.ts'
-import { needsUpgradeNotice, withoutUpgradeNotice, withUpgradeNotice } from '../../swarm/earlier-members.ts'
-import { swarmError } from '../../swarm/errors.ts'
-import { requireAdmitted } from '../../swarm/resize-swarm.ts'
-import { checkFounder, type ResolvedSwarm } from '../../swarm/resolve-swarm.ts'
-import { formatSwarmDescription, parseSwarmDescription } from '../../swarm/swarm-file.ts'
+import {
+  needsUpgradeNotice,
+  withoutUpgradeNotice,
+  withUpgradeNotice,
+} from '../../swarm-file/earlier-members.ts'
+import { swarmError } from '../../swarm-file/errors.ts'
+import { requireAdmitted } from '../../swarm-file/resize-swarm.ts'
+import { checkFounder, type ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
+import { formatSwarmDescription, parseSwarmDescription } from '../../swarm-file/swarm-file.ts'
 import { CodedError, isCodedError } from '../../util/coded-error.ts'
 import { type Log, logLineOf } from '../../util/log.ts'
 import { daemonError } from '../errors.ts'

@@ -3,8 +3,8 @@
  * admission.
  */
 
-import type { PeerId } from '../../mesh/mesh.ts'
-import { isSummarised } from '../../page/large-swarm.ts'
+import { isSummarised } from '../../dashboard/large-swarm.ts'
+import type { PeerId } from '../../messaging/mesh.ts'
 import type { Identity } from '../../peer/identity.ts'
 import { maxAddresses } from '../../peer/limits.ts'
 import { join } from '../../peer/membership/admission-client.ts'
@@ -21,9 +21,9 @@ import {
   type StoredMembership,
   writeMembership,
 } from '../../state/state-directory.ts'
-import { allowsAbsence, idleWaitWarning } from '../../swarm/absent-members.ts'
-import { MemberFeatures } from '../../swarm/features.ts'
-import { canChangeRoster, historyOf, requireAdmitted } from '../../swarm/resize-swarm.ts'
+import { allowsAbsence, idleWaitWarning } from '../../swarm-file/absent-members.ts'
+import { MemberFeatures } from '../../swarm-file/features.ts'
+import { canChangeRoster, historyOf, requireAdmitted } from '../../swarm-file/resize-swarm.ts'
 import type { CodedError } from '../../util/coded-error.ts'
 import { logLineOf } from '../../util/log.ts'
 import { abortable, withChildSignal } from '../../util/signal.ts'

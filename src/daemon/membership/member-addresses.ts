@@ -3,7 +3,7 @@
  * So a member that has moved is found after a restart too. A wrong address only costs a dial, because each names its key.
  */
 import * as z from 'zod'
-import type { PeerId } from '../../mesh/mesh.ts'
+import type { PeerId } from '../../messaging/mesh.ts'
 import type { Host } from '../../peer/host/host.ts'
 import { isPeerId } from '../../peer/identity.ts'
 import { maxAddresses } from '../../peer/limits.ts'

@@ -1,6 +1,6 @@
 /** Keeps the signed names of a run's members in `names.json`, and puts them into the log. */
 import * as z from 'zod'
-import type { PeerId } from '../../mesh/mesh.ts'
+import type { PeerId } from '../../messaging/mesh.ts'
 import { peerError } from '../../peer/errors.ts'
 import type { Host } from '../../peer/host/host.ts'
 import {
@@ -16,8 +16,8 @@ import {
 import { hasMember, type RosterHistory } from '../../peer/membership/roster-history.ts'
 import type { StoredMembership } from '../../state/state-directory.ts'
 import { jsonFile } from '../../state/stored-file.ts'
-import { swarmError } from '../../swarm/errors.ts'
-import type { SwarmSettings } from '../../swarm/swarm-schema.ts'
+import { swarmError } from '../../swarm-file/errors.ts'
+import type { SwarmSettings } from '../../swarm-file/swarm-schema.ts'
 import type { Log, LogFields } from '../../util/log.ts'
 
 const fileIn = (data: string) => jsonFile(data, 'names.json', z.array(signedNameSchema), { indent: 2 })

@@ -1,7 +1,7 @@
-import type { PeerId } from '../../mesh/mesh.ts'
+import type { PeerId } from '../../messaging/mesh.ts'
 import type { StoredMembership } from '../../state/state-directory.ts'
-import { decodeSwarmDescription } from '../../swarm/swarm-file.ts'
-import type { SwarmSettings } from '../../swarm/swarm-schema.ts'
+import { decodeSwarmDescription } from '../../swarm-file/swarm-file.ts'
+import type { SwarmSettings } from '../../swarm-file/swarm-schema.ts'
 import { valueAt } from '../../util/settings-table.ts'
 
 /**

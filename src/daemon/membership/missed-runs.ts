@@ -5,8 +5,8 @@
 import { swarmIdOf } from '../../peer/membership/swarm-document.ts'
 import { readRunState } from '../../state/run-state.ts'
 import type { StoredMembership } from '../../state/state-directory.ts'
-import { parseSwarmDescription } from '../../swarm/swarm-file.ts'
-import type { SwarmSettings } from '../../swarm/swarm-schema.ts'
+import { parseSwarmDescription } from '../../swarm-file/swarm-file.ts'
+import type { SwarmSettings } from '../../swarm-file/swarm-schema.ts'
 import { numberedMembers } from './member-number.ts'
 
 /** Whether `offered` continues a run of the same members that came after the stored one. */

@@ -2,16 +2,16 @@
  * The swarm that continues a finished run. Every member derives the same settings from its own state directory, and
  * starts from its own last checkpoint, as after a power cut. So the founder can change neither the model nor the roster.
  */
-import type { Member, PeerId } from '../../mesh/mesh.ts'
+import type { Member, PeerId } from '../../messaging/mesh.ts'
 import { isPeerId } from '../../peer/identity.ts'
 import { swarmIdOf } from '../../peer/membership/swarm-document.ts'
 import { canReturn } from '../../protocols/recovery-method.ts'
 import { stateError } from '../../state/errors.ts'
 import { readRoster } from '../../state/run-state.ts'
 import type { StoredMembership } from '../../state/state-directory.ts'
-import { resizeSwarm } from '../../swarm/resize-swarm.ts'
-import { type ResolvedSwarm, resolveSwarm } from '../../swarm/resolve-swarm.ts'
-import { hasBehaviour } from '../../util/editions/behaviours.ts'
+import { resizeSwarm } from '../../swarm-file/resize-swarm.ts'
+import { type ResolvedSwarm, resolveSwarm } from '../../swarm-file/resolve-swarm.ts'
+import { hasBehaviour } from '../../util/behaviours.ts'
 import { medoidCommand } from '../../util/shell-command.ts'
 import { daemonError } from '../errors.ts'
 import { readNames, withNames } from './member-names.ts'

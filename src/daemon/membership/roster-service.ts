@@ -2,8 +2,8 @@
  * Manages the roster of a running daemon: votes for the changes that the operator requests, and stores changes once
  * they are decided.
  */
-import type { Evidence } from '../../mesh/inbox.ts'
-import type { PeerId, Step } from '../../mesh/mesh.ts'
+import type { Evidence } from '../../messaging/inbox.ts'
+import type { PeerId, Step } from '../../messaging/mesh.ts'
 import type { Host } from '../../peer/host/host.ts'
 import { maxOpenVotes, maxRosterChanges } from '../../peer/limits.ts'
 import {
@@ -23,8 +23,8 @@ import { RosterSync } from '../../peer/membership/roster-sync.ts'
 import { RosterVotes } from '../../peer/membership/roster-votes.ts'
 import type { ChangeRequest, StoredChanges } from '../../state/state-directory.ts'
 import type { DaemonStatus } from '../../status/status.ts'
-import { canChangeRoster, resizeSwarm } from '../../swarm/resize-swarm.ts'
-import { assessSwarm, type ResolvedSwarm } from '../../swarm/resolve-swarm.ts'
+import { canChangeRoster, resizeSwarm } from '../../swarm-file/resize-swarm.ts'
+import { assessSwarm, type ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
 import { toHex } from '../../util/digest.ts'
 import type { Log } from '../../util/log.ts'
 import { daemonError } from '../errors.ts'

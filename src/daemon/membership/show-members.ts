@@ -2,7 +2,7 @@
  * Tells a joiner's operator who will receive its updates. The founder chooses both the ids and their names, so only the
  * operator can check them. The ids are printed whole, because a key with a given ending is easy to make.
  */
-import type { PeerId } from '../../mesh/mesh.ts'
+import type { PeerId } from '../../messaging/mesh.ts'
 import type { KnownSwarm } from './find-swarm.ts'
 
 /** The log cuts a line after 1,024 characters, and a member with its name takes up to 116. */

@@ -1,5 +1,5 @@
 /** Tells the exchanges of a protocol whom to wait for: the connected members that take part in the current step. */
-import type { PeerId } from '../../mesh/mesh.ts'
+import type { PeerId } from '../../messaging/mesh.ts'
 import { Channel, untilAborted } from '../../util/channel.ts'
 
 export class AwaitedMembers {

@@ -1,5 +1,5 @@
 /** What the attestations of the training members prove, if at most f of them lie. */
-import type { PeerId, Step } from '../../mesh/mesh.ts'
+import type { PeerId, Step } from '../../messaging/mesh.ts'
 import type { Attestations } from './collect-attestations.ts'
 import type { Attestation } from './model-source.ts'
 

@@ -1,5 +1,5 @@
 /** Asks the members which models they hold, until enough have answered. */
-import type { Clock, Milliseconds, PeerId } from '../../mesh/mesh.ts'
+import type { Clock, Milliseconds, PeerId } from '../../messaging/mesh.ts'
 import { withChildSignal } from '../../util/signal.ts'
 import type { ModelHolders } from './model-holders.ts'
 import type { Attestation } from './model-source.ts'

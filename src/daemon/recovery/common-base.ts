@@ -6,7 +6,7 @@
  * attacker could bring that about at will: it splits the models, and then pretends to return. So a member first asks all
  * that stay. Any one of them can object, and the returning member then downloads positions.
  */
-import type { PeerId, Step } from '../../mesh/mesh.ts'
+import type { PeerId, Step } from '../../messaging/mesh.ts'
 import type { AttestationAnswer } from '../../peer/services/attestations.ts'
 import type { BaseQuestion } from '../../protocols/return-service.ts'
 import { digestOfModel } from './model-digest.ts'

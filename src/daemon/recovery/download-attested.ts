@@ -6,7 +6,7 @@
  * twice as long as the one before. A sender is given up if it has sent nothing in a turn, or has had the time
  * that the slowest allowed link needs.
  */
-import type { Milliseconds, PeerId, Step } from '../../mesh/mesh.ts'
+import type { Milliseconds, PeerId, Step } from '../../messaging/mesh.ts'
 import { callTimeoutMs } from '../../peer/limits.ts'
 import { withChildSignal } from '../../util/signal.ts'
 import type { AttestationOptions } from './collect-attestations.ts'

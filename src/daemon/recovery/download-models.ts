@@ -1,5 +1,5 @@
 /** Downloads the models for a median. No member can hold it up for ever, and this member's link may be slow. */
-import type { Clock, Milliseconds, PeerId } from '../../mesh/mesh.ts'
+import type { Clock, Milliseconds, PeerId } from '../../messaging/mesh.ts'
 import { withChildSignal } from '../../util/signal.ts'
 import type { ModelHolders } from './model-holders.ts'
 import type { StepModel } from './model-source.ts'

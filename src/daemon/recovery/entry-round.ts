@@ -3,7 +3,7 @@
  * - The others have completed the round before, so that the member downloads exactly the model that they train.
  * - They have learnt of its return before they fixed their updates (common-base.ts).
  */
-import type { Milliseconds, PeerId, Step } from '../../mesh/mesh.ts'
+import type { Milliseconds, PeerId, Step } from '../../messaging/mesh.ts'
 import { callTimeoutMs } from '../../peer/limits.ts'
 import type { AttestationAnswer } from '../../peer/services/attestations.ts'
 import { attestedStep, attestersOf, type Claim, newestFirst } from './claims.ts'

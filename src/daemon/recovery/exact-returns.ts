@@ -1,9 +1,9 @@
 /** Connects the parts with which a member of local steps returns exactly, and helps others to. */
-import type { Mesh, PeerId, Step } from '../../mesh/mesh.ts'
+import type { Mesh, PeerId, Step } from '../../messaging/mesh.ts'
 import { callTimeoutMs } from '../../peer/limits.ts'
 import type { Greeter } from '../../peer/messages/greeter.ts'
 import type { ReturnService } from '../../protocols/return-service.ts'
-import type { ResolvedSwarm } from '../../swarm/resolve-swarm.ts'
+import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
 import { CommonBase } from './common-base.ts'
 import { chooseEntryRound, type EntryRequest } from './entry-round.ts'
 import { fileTimeoutMs, modelBytes } from './handover.ts'

@@ -1,5 +1,5 @@
 /** The other members as the sources of a state transfer: what they attest, and the models that they send. */
-import type { Clock, PeerId } from '../../mesh/mesh.ts'
+import type { Clock, PeerId } from '../../messaging/mesh.ts'
 import type { Greeter } from '../../peer/messages/greeter.ts'
 import type { AskForAttestation, AttestationAnswer } from '../../peer/services/attestations.ts'
 import type { FetchFile } from '../../peer/services/member-files.ts'

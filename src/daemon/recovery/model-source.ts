@@ -3,7 +3,7 @@
  * `requested-models.ts` implement it.
  */
 import type { ServerOptimiserState } from '../../agreement/step-report.ts'
-import type { Step } from '../../mesh/mesh.ts'
+import type { Step } from '../../messaging/mesh.ts'
 import type { Rounds } from '../../record/rounds.ts'
 
 /** The model after a complete step. */

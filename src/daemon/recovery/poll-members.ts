@@ -1,5 +1,5 @@
 /** Asks members the same question again and again, until their answers settle it. */
-import type { Clock, Milliseconds, PeerId } from '../../mesh/mesh.ts'
+import type { Clock, Milliseconds, PeerId } from '../../messaging/mesh.ts'
 import { firstPauseMs } from '../../peer/limits.ts'
 import { answerOf, type CallResult } from '../../peer/membership/json-call.ts'
 import { withChildSignal } from '../../util/signal.ts'

@@ -1,5 +1,5 @@
 /** The inputs of the latest rounds of one roster: this member's own, and those that the others attest. */
-import type { Clock, Milliseconds, PeerId, Step } from '../../mesh/mesh.ts'
+import type { Clock, Milliseconds, PeerId, Step } from '../../messaging/mesh.ts'
 import { callTimeoutMs, maxMembers } from '../../peer/limits.ts'
 import type {
   AskForAttestation,

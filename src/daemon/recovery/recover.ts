@@ -6,8 +6,8 @@
  */
 
 import type { StepReport } from '../../agreement/step-report.ts'
-import type { Mesh, Milliseconds, PeerId, Step } from '../../mesh/mesh.ts'
-import { wrapMesh } from '../../mesh/wrap-mesh.ts'
+import type { Mesh, Milliseconds, PeerId, Step } from '../../messaging/mesh.ts'
+import { wrapMesh } from '../../messaging/wrap-mesh.ts'
 import type { Learner } from '../../model/learner.ts'
 import type { Greeter } from '../../peer/messages/greeter.ts'
 import type { PostponedPayloads } from '../../peer/pull/postponed-payloads.ts'

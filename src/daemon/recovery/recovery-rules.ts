@@ -20,8 +20,8 @@
  * A member of local steps reserves single rounds. If it has also stored their messages, it skips nothing (resuming/).
  * A member of LEARN reserves single steps while they are long.
  */
-import type { Milliseconds, PeerId, Step } from '../../mesh/mesh.ts'
-import { Quorums } from '../../mesh/quorums.ts'
+import type { Milliseconds, PeerId, Step } from '../../messaging/mesh.ts'
+import { Quorums } from '../../messaging/quorums.ts'
 
 /**
  * The default number of steps in a block. At the start of each block, a member saves the number of the block's last

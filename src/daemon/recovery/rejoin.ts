@@ -4,7 +4,7 @@
  * all members attest step 0.
  */
 
-import type { Step } from '../../mesh/mesh.ts'
+import type { Step } from '../../messaging/mesh.ts'
 import type { ResumedRound } from '../../protocols/saved-round.ts'
 import type { EntryRequest } from './entry-round.ts'
 import type { Attestation, StepModel } from './model-source.ts'

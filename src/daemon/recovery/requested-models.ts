@@ -2,7 +2,7 @@
  * Lets a member that returns after an absence request the current model from the others. This is for protocols in which
  * members do not regularly broadcast their models, such as protocols with servers.
  */
-import type { Mesh, Milliseconds, PeerId, Step } from '../../mesh/mesh.ts'
+import type { Mesh, Milliseconds, PeerId, Step } from '../../messaging/mesh.ts'
 import type { Greeter } from '../../peer/messages/greeter.ts'
 import type { FetchFile } from '../../peer/services/member-files.ts'
 import { withChildSignal } from '../../util/signal.ts'

@@ -16,7 +16,7 @@
  * Why the median is new enough: attackers take at most f of the 2f + 1 places, so the f + 1 newest honest models are
  *   among them. A median of 2f + 1 values lies within the range of any f + 1 of them.
  */
-import type { Milliseconds, Step } from '../../mesh/mesh.ts'
+import type { Milliseconds, Step } from '../../messaging/mesh.ts'
 import { distance } from '../../protocols/vectors.ts'
 import { attestedStep, attestersOf, type Claim, newestFirst, usualLead } from './claims.ts'
 import {

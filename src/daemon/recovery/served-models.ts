@@ -1,5 +1,5 @@
 /** Sends this member's latest model to members that return. */
-import type { PeerId, Step } from '../../mesh/mesh.ts'
+import type { PeerId, Step } from '../../messaging/mesh.ts'
 import { fileFrameBytes } from '../../peer/limits.ts'
 import { type BytesOrFile, readBytes } from '../../util/stored-data.ts'
 import { bytesOf, declareFrozen } from '../../util/typed-array.ts'

@@ -4,7 +4,7 @@
  * That member may be an attacker. So it must also pass on the signed statements of more than f members that vouch for its
  * weights, as `medoid verify` demands. One of these is honest, and has saved the same weights or has found them near its own.
  */
-import type { Member, Mesh, Milliseconds, PeerId, Step } from '../../mesh/mesh.ts'
+import type { Member, Mesh, Milliseconds, PeerId, Step } from '../../messaging/mesh.ts'
 import { callTimeoutMs } from '../../peer/limits.ts'
 import type { Greeter } from '../../peer/messages/greeter.ts'
 import type { FetchFile } from '../../peer/services/member-files.ts'

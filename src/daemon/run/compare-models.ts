@@ -2,7 +2,7 @@
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { fallbackRule } from '../../agreement/guard.ts'
-import type { PeerId } from '../../mesh/mesh.ts'
+import type { PeerId } from '../../messaging/mesh.ts'
 import { systemClock } from '../../peer/base/system.ts'
 import type { Host } from '../../peer/host/host.ts'
 import { callTimeoutMs, statementGraceMs } from '../../peer/limits.ts'

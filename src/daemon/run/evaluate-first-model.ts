@@ -1,5 +1,5 @@
 /** The whole work of a member in an evaluation. No protocol runs, so nothing can change the model. */
-import type { Milliseconds } from '../../mesh/mesh.ts'
+import type { Milliseconds } from '../../messaging/mesh.ts'
 import type { Evaluation } from '../../model/learner.ts'
 import { waitForFinish } from '../../protocols/rendezvous.ts'
 import { logMissing, rendezvousOptions } from './rendezvous-options.ts'

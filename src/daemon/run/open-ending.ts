@@ -3,12 +3,12 @@
  * roster change "this step is the last". A majority of signatures for one step decides it. Under the new roster, members
  * take that step again without training, and close as after any last step.
  */
-import type { Milliseconds, PeerId, Step } from '../../mesh/mesh.ts'
+import type { Milliseconds, PeerId, Step } from '../../messaging/mesh.ts'
 import { systemClock } from '../../peer/base/system.ts'
 import { readEndVote, writeEndVote } from '../../state/state-directory.ts'
 import type { DaemonStatus } from '../../status/status.ts'
-import { isLeftOut } from '../../swarm/fold.ts'
-import { canChangeRoster } from '../../swarm/resize-swarm.ts'
+import { isLeftOut } from '../../swarm-file/fold.ts'
+import { canChangeRoster } from '../../swarm-file/resize-swarm.ts'
 import { logLineOf } from '../../util/log.ts'
 import { daemonError } from '../errors.ts'
 import type { KnownSwarm } from '../membership/find-swarm.ts'

@@ -1,7 +1,7 @@
 /** Logs findings, and keeps them across restarts and `--rounds`. */
 import { resolve } from 'node:path'
 import * as z from 'zod'
-import { labelCheckText } from '../../page/label-check-text.ts'
+import { labelCheckText } from '../../dashboard/label-check-text.ts'
 import { jsonFile } from '../../state/stored-file.ts'
 import { reasonOf } from '../../util/coded-error.ts'
 import { logLineOf } from '../../util/log.ts'

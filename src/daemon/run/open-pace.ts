@@ -1,7 +1,7 @@
-/** A member's waiting (mesh/patience.ts, mesh/waiting), and its counts of the steps in which it has trained. */
+/** A member's waiting (messaging/deadlines/patience.ts, mesh/waiting), and its counts of the steps in which it has trained. */
 
-import type { Milliseconds, PeerId, Step } from '../../mesh/mesh.ts'
-import { Patience, type WorkClaim } from '../../mesh/patience.ts'
+import { Patience, type WorkClaim } from '../../messaging/deadlines/patience.ts'
+import type { Milliseconds, PeerId, Step } from '../../messaging/mesh.ts'
 import { isExternal } from '../../model/learner.ts'
 import { Trainer } from '../../model/trainer/trainer.ts'
 import { systemClock } from '../../peer/base/system.ts'
@@ -11,7 +11,7 @@ import type { Sharing } from '../../peer/services/share-with-members.ts'
 import { learnerSize } from '../../protocols/learner-size.ts'
 import { hasTimetable } from '../../settings/defences.ts'
 import { readPatience, type WaitVotes, writePatience } from '../../state/state-directory.ts'
-import { isLeftOut } from '../../swarm/fold.ts'
+import { isLeftOut } from '../../swarm-file/fold.ts'
 import type { CodedError } from '../../util/coded-error.ts'
 import type { MissCause } from '../../util/format.ts'
 import { logLineOf } from '../../util/log.ts'

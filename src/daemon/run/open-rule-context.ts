@@ -1,9 +1,9 @@
 /** Gives a rule that remembers rounds its stored state, and its view of this member's model and data. */
 import type { RuleState } from '../../gar/rule-state.ts'
-import type { Mesh } from '../../mesh/mesh.ts'
+import type { Mesh } from '../../messaging/mesh.ts'
 import type { RuleContext } from '../../protocols/protocol.ts'
 import { readRuleState, ruleStatePath, writeRuleState } from '../../state/rule-state-file.ts'
-import type { ResolvedSwarm } from '../../swarm/resolve-swarm.ts'
+import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
 import { reasonOf } from '../../util/coded-error.ts'
 import type { OpenedLearner } from '../learner/open-learner.ts'
 import type { PeerContext } from '../start/open-peer.ts'

@@ -1,5 +1,5 @@
 /** Tells the log and the record which rounds the swarm's model lacks, whenever this member resumes training. */
-import type { Step } from '../../mesh/mesh.ts'
+import type { Step } from '../../messaging/mesh.ts'
 import { maxAttackersByRole } from '../../protocols/roles.ts'
 import { confirmedRounds } from '../../record/rounds.ts'
 import { logLineOf } from '../../util/log.ts'

@@ -1,5 +1,5 @@
 /** A finished member that is started again serves the final model to members that have missed the end of the run. */
-import type { Milliseconds } from '../../mesh/mesh.ts'
+import type { Milliseconds } from '../../messaging/mesh.ts'
 import { fileTimeoutMs, modelBytes } from '../recovery/handover.ts'
 import type { TrainOptions } from './train-options.ts'
 

@@ -1,6 +1,6 @@
 /** Reads the signed record of a finished run, and keeps only the valid statements of its members. */
 import { join } from 'node:path'
-import type { PeerId } from '../../mesh/mesh.ts'
+import type { PeerId } from '../../messaging/mesh.ts'
 import { openEnvelope, signerOf } from '../../record/envelope.ts'
 import {
   findVouchers,
@@ -14,7 +14,7 @@ import { agreed } from '../../record/witnesses.ts'
 import { readRoster } from '../../state/run-state.ts'
 import { readMembership, type StoredMembership } from '../../state/state-directory.ts'
 import { parseJson, readIfExists } from '../../state/stored-file.ts'
-import { recordF } from '../../swarm/resize-swarm.ts'
+import { recordF } from '../../swarm-file/resize-swarm.ts'
 
 export type StoredRecord = Awaited<ReturnType<typeof openRecord>>
 

@@ -1,6 +1,6 @@
 /** Follows the protocol step by step: records each report, and evaluates and saves the model at intervals. */
 import type { StepReport } from '../../agreement/step-report.ts'
-import type { Step } from '../../mesh/mesh.ts'
+import type { Step } from '../../messaging/mesh.ts'
 import type { Log } from '../../util/log.ts'
 import { withChildSignal } from '../../util/signal.ts'
 import { UnprovenRoundLog } from '../status/throttled-warnings.ts'

@@ -1,11 +1,11 @@
 /** The parts of a member that take part in training under one roster. */
 
-import type { Mesh, Step } from '../../mesh/mesh.ts'
+import type { Mesh, Step } from '../../messaging/mesh.ts'
 import type { Layout } from '../../model/flatten.ts'
 import type { Evaluation, ExternalLearner, Learner } from '../../model/learner.ts'
 import type { RuleContext, RunOptions } from '../../protocols/protocol.ts'
-import type { TrySave } from '../../state/saving/save-model.ts'
-import type { ResolvedSwarm } from '../../swarm/resolve-swarm.ts'
+import type { TrySave } from '../../state/save-model.ts'
+import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
 import type { Log } from '../../util/log.ts'
 import type { AttendanceKeeper } from '../attendance/attendance-keeper.ts'
 import type { OpenedAggregator } from '../learner/open-aggregator.ts'

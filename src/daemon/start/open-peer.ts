@@ -1,7 +1,7 @@
 /** Opens the parts of a peer that do not depend on its swarm: state directory, key and libp2p host. */
 
 import { resolve } from 'node:path'
-import type { PeerId } from '../../mesh/mesh.ts'
+import type { PeerId } from '../../messaging/mesh.ts'
 import { type ConnectionRefusal, refusalSentences, refusalVerdicts } from '../../peer/errors.ts'
 import { createHost, type Host } from '../../peer/host/host.ts'
 import type { Identity } from '../../peer/identity.ts'

@@ -9,7 +9,7 @@ import { type LocatedLedger, lockLedger, peekAtLedger } from '../../privacy/open
 import { planRun } from '../../privacy/spending.ts'
 import { removeWithChecksumFile } from '../../state/damage/checksum-file.ts'
 import { bookmarkPath, dataFactsPath, firstModelPath } from '../../state/state-directory.ts'
-import { privacyTarget, protectedUnit, withoutNoise } from '../../swarm/private-swarm.ts'
+import { privacyTarget, protectedUnit, withoutNoise } from '../../swarm-file/private-swarm.ts'
 import { reasonOf } from '../../util/coded-error.ts'
 import type { Log } from '../../util/log.ts'
 import { makeDirectory } from '../../util/write-file.ts'

@@ -7,9 +7,9 @@ import { privacyError } from '../../privacy/errors.ts'
 import type { LedgerSearch } from '../../privacy/open-ledger.ts'
 import { epsilonRange } from '../../settings/privacy.ts'
 import { bookmarkPath, publicLedgerPath } from '../../state/state-directory.ts'
-import { swarmError } from '../../swarm/errors.ts'
-import { checkPrivateSwarm, protectedUnit, unitOfGroup } from '../../swarm/private-swarm.ts'
-import type { ResolvedSwarm } from '../../swarm/resolve-swarm.ts'
+import { swarmError } from '../../swarm-file/errors.ts'
+import { checkPrivateSwarm, protectedUnit, unitOfGroup } from '../../swarm-file/private-swarm.ts'
+import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
 import type { DaemonOptions } from './options.ts'
 
 export interface PrivacyOptions

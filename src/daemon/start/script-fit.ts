@@ -1,12 +1,12 @@
 /** Finds scripts that would run in a swarm without an error, but whose result would not be a model trained together. */
-import type { PeerId } from '../../mesh/mesh.ts'
+import type { PeerId } from '../../messaging/mesh.ts'
 import { modelError } from '../../model/errors.ts'
 import { untrainedLength } from '../../model/learner.ts'
 import { digestOfColumns } from '../../model/trainer/feature-statistics.ts'
 import type { Trainer } from '../../model/trainer/trainer.ts'
-import type { ResolvedSwarm } from '../../swarm/resolve-swarm.ts'
+import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
+import { hasBehaviour } from '../../util/behaviours.ts'
 import { printable } from '../../util/coded-error.ts'
-import { hasBehaviour } from '../../util/editions/behaviours.ts'
 import { daemonError } from '../errors.ts'
 
 /** In edition 1 it only warns. @throws DAEMON_UNFIT_SCRIPT */

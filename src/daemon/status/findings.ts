@@ -4,7 +4,7 @@
  */
 import * as z from 'zod'
 import { isAboutUnits } from '../../data/compare-facts.ts'
-import type { PeerId, Step } from '../../mesh/mesh.ts'
+import type { PeerId, Step } from '../../messaging/mesh.ts'
 import type { Evaluation } from '../../model/learner.ts'
 import type { PublishedMetrics } from '../../peer/services/published-metrics.ts'
 import type { LabelCheckState } from '../../status/status.ts'

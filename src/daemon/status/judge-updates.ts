@@ -1,6 +1,7 @@
 /** Notices a member whose updates have a far smaller or larger norm than its number of samples explains. */
-import type { PeerId } from '../../mesh/mesh.ts'
-import { quantisationRatio } from '../../page/update-norm.ts'
+
+import { quantisationRatio } from '../../dashboard/update-norm.ts'
+import type { PeerId } from '../../messaging/mesh.ts'
 
 /** A finding needs this many unusual updates in a row. */
 export const judgedRounds = 5

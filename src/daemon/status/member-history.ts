@@ -5,7 +5,7 @@
  * Notes of other members correct the last steps. A member is believed if it says that it did not train. And this peer
  * has missed a step if more than f members say so.
  */
-import type { PeerId, Step } from '../../mesh/mesh.ts'
+import type { PeerId, Step } from '../../messaging/mesh.ts'
 import { maxNotedSteps } from '../../peer/limits.ts'
 import type { Note } from '../../peer/services/member-notes.ts'
 import type { DaemonStatus } from '../../status/status.ts'

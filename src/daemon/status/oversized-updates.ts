@@ -4,7 +4,7 @@
  * Only the start counts. Once the others have converged, an honest site with unusual data can send ten times their norm.
  * And the median is no reference, because attackers can lower the median norm while they raise the median size.
  */
-import type { PeerId, Step } from '../../mesh/mesh.ts'
+import type { PeerId, Step } from '../../messaging/mesh.ts'
 import type { MeasuredUpdate, UpdateComparison } from './judge-updates.ts'
 
 /** An update is oversized above this multiple of the explained norm, and clearly sound below `soundFactor`. */

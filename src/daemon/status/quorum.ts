@@ -4,7 +4,7 @@
  * An absent member counts like an attacker, and each role is counted separately. For example, a swarm that tolerates
  * two attacking workers loses its quorum when three workers are absent.
  */
-import type { Member, PeerId } from '../../mesh/mesh.ts'
+import type { Member, PeerId } from '../../messaging/mesh.ts'
 import type { DaemonStatus } from '../../status/status.ts'
 import { type Log, logLineOf } from '../../util/log.ts'
 import { daemonError } from '../errors.ts'

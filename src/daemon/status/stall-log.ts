@@ -1,6 +1,6 @@
 /** Logs the beginning and the end of a stall. */
 
-import type { Step } from '../../mesh/mesh.ts'
+import type { Step } from '../../messaging/mesh.ts'
 import type { AddressBook } from '../../peer/membership/admission-frames.ts'
 import { type Log, logLineOf } from '../../util/log.ts'
 import { daemonError } from '../errors.ts'

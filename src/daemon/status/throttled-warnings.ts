@@ -4,7 +4,7 @@
  * the count is logged from time to time. So no peer can flood the log.
  */
 import type { AgreementReport } from '../../agreement/step-report.ts'
-import type { Step } from '../../mesh/mesh.ts'
+import type { Step } from '../../messaging/mesh.ts'
 import { type Log, logLineOf } from '../../util/log.ts'
 import { daemonError } from '../errors.ts'
 

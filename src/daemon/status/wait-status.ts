@@ -1,9 +1,10 @@
 /** The fields of the status that say for whom a round waits, and for how long at most. */
-import type { Milliseconds, PeerId } from '../../mesh/mesh.ts'
-import type { Patience } from '../../mesh/patience.ts'
-import type { Wait } from '../../mesh/waiting/round-wait.ts'
-import type { WorkTimer } from '../../mesh/waiting/work-timer.ts'
+
+import type { Patience } from '../../messaging/deadlines/patience.ts'
+import type { Milliseconds, PeerId } from '../../messaging/mesh.ts'
 import type { DaemonStatus } from '../../status/status.ts'
+import type { Wait } from '../../waiting/round-wait.ts'
+import type { WorkTimer } from '../../waiting/work-timer.ts'
 
 /** The waiting of rounds with a timetable. */
 export interface WaitSource {

@@ -2,9 +2,9 @@
  * Nobody waits for a member that says that it skips a round. If it could take part anyway, it could choose at no cost
  * which members use its update. So its commitment cancels that hello, and is a fault.
  */
-import type { Mesh } from '../../mesh/mesh.ts'
-import type { AnnouncedSkips } from '../../mesh/waiting/round-waiting.ts'
+import type { Mesh } from '../../messaging/mesh.ts'
 import type { Greeter } from '../../peer/messages/greeter.ts'
+import type { AnnouncedSkips } from '../../waiting/round-waiting.ts'
 import type { RecoveryRules } from '../recovery/recovery-rules.ts'
 
 interface Hellos {

@@ -2,22 +2,23 @@
  * Connects the rounds with a timetable (mesh/waiting) to a daemon. The members' hellos, notes and votes go in. The current
  * wait comes out, for the status and the warnings.
  */
-import type { FaultKind } from '../../mesh/fault.ts'
-import type { Milliseconds, PeerId, Step } from '../../mesh/mesh.ts'
-import type { Patience, PatienceOptions } from '../../mesh/patience.ts'
-import type { Quorums } from '../../mesh/quorums.ts'
-import type { WorkStatement } from '../../mesh/waiting/member-table.ts'
-import { RoundPace } from '../../mesh/waiting/round-pace.ts'
-import type { RoundWait, Wait } from '../../mesh/waiting/round-wait.ts'
-import type { RoundWaiting } from '../../mesh/waiting/round-waiting.ts'
+
+import type { Patience, PatienceOptions } from '../../messaging/deadlines/patience.ts'
+import type { FaultKind } from '../../messaging/fault.ts'
+import type { Milliseconds, PeerId, Step } from '../../messaging/mesh.ts'
+import type { Quorums } from '../../messaging/quorums.ts'
+import { systemClock } from '../../peer/base/system.ts'
+import type { WorkStatement } from '../../waiting/member-table.ts'
+import { RoundPace } from '../../waiting/round-pace.ts'
+import type { RoundWait, Wait } from '../../waiting/round-wait.ts'
+import type { RoundWaiting } from '../../waiting/round-waiting.ts'
 import {
   agreedLimitMs,
   type LimitWishes,
   type WaitSettings,
   type WaitTimes,
-} from '../../mesh/waiting/wait-times.ts'
-import { WorkTimer } from '../../mesh/waiting/work-timer.ts'
-import { systemClock } from '../../peer/base/system.ts'
+} from '../../waiting/wait-times.ts'
+import { WorkTimer } from '../../waiting/work-timer.ts'
 import type { RecoveryRules } from '../recovery/recovery-rules.ts'
 import type { StatusTracker } from '../status/status-tracker.ts'
 import type { FaultCounter } from '../status/throttled-warnings.ts'

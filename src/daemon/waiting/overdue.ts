@@ -2,17 +2,18 @@
  * Decides when a member says that its own training is overdue, so that a script that hangs costs the others one wait.
  * Other members can only make that later.
  */
-import type { Milliseconds } from '../../mesh/mesh.ts'
-import { tolerance } from '../../mesh/patience.ts'
-import { never } from '../../mesh/waiting/member-table.ts'
+
+import { tolerance } from '../../messaging/deadlines/patience.ts'
+import type { Milliseconds } from '../../messaging/mesh.ts'
+import { never } from '../../waiting/member-table.ts'
 import {
   agreedLimitMs,
   type LimitWishes,
   trainingLimitMs,
   type WaitSettings,
   type WaitTimes,
-} from '../../mesh/waiting/wait-times.ts'
-import type { WorkTimer } from '../../mesh/waiting/work-timer.ts'
+} from '../../waiting/wait-times.ts'
+import type { WorkTimer } from '../../waiting/work-timer.ts'
 
 /** A script with short rounds may pause for this long, for example to compile a kernel or to fill a cache. */
 const minOverdueMs: Milliseconds = 120_000

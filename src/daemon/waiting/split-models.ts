@@ -3,7 +3,7 @@
  * models in their notes. Among f + 1 members with other fingerprints, one is honest.
  */
 import type { StepReport } from '../../agreement/step-report.ts'
-import type { PeerId, Step } from '../../mesh/mesh.ts'
+import type { PeerId, Step } from '../../messaging/mesh.ts'
 import { comparedRounds, maxNotedSteps } from '../../peer/limits.ts'
 import type { Note } from '../../peer/services/member-notes.ts'
 import type { CodedError } from '../../util/coded-error.ts'

@@ -1,6 +1,6 @@
-import { exchangeTimes, type WaitTimes } from '../../mesh/waiting/wait-times.ts'
 import { canLimitRounds, hasTimetable } from '../../settings/defences.ts'
-import type { ResolvedSwarm } from '../../swarm/resolve-swarm.ts'
+import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
+import { exchangeTimes, type WaitTimes } from '../../waiting/wait-times.ts'
 
 type Swarm = Pick<ResolvedSwarm, 'settings' | 'plan' | 'protocol'>
 

@@ -2,14 +2,14 @@
  * Names the members that make rounds wait. A delay counts only from the time until which attackers can hold up an honest
  * member, and only while a quorum has answered. So neither their victims are named, nor the peers of a bad own link.
  */
-import { delayBudgetMs } from '../../mesh/adaptive-deadline.ts'
-import type { Milliseconds, PeerId } from '../../mesh/mesh.ts'
-import { hugeRatio, type Patience, tolerance } from '../../mesh/patience.ts'
-import { never } from '../../mesh/waiting/member-table.ts'
-import type { Wait } from '../../mesh/waiting/round-wait.ts'
+import { delayBudgetMs } from '../../messaging/deadlines/adaptive-deadline.ts'
+import { hugeRatio, type Patience, tolerance } from '../../messaging/deadlines/patience.ts'
+import type { Milliseconds, PeerId } from '../../messaging/mesh.ts'
 import { peerError } from '../../peer/errors.ts'
 import type { CodedError } from '../../util/coded-error.ts'
 import { type Log, logLineOf } from '../../util/log.ts'
+import { never } from '../../waiting/member-table.ts'
+import type { Wait } from '../../waiting/round-wait.ts'
 import { daemonError } from '../errors.ts'
 
 /** A member that has used this share of its time is named, so an attacker cannot hide by being just in time. */

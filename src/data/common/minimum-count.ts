@@ -2,7 +2,7 @@
  * The minimum count: a member sends no statistic that comes from fewer values, because it would reveal single records.
  * The mean and the deviation of two values give both. docs/concepts/DATA-FLOWS.md#the-minimum-count has the scope.
  */
-import { hasBehaviour } from '../../util/editions/behaviours.ts'
+import { hasBehaviour } from '../../util/behaviours.ts'
 import { inQuotes, listSome } from '../findings.ts'
 import type { PartSurvey } from '../local-data.ts'
 import type { DataSummary } from '../shared-facts.ts'

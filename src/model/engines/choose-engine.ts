@@ -1,11 +1,11 @@
 /** Chooses the engine for a model, by timing one gradient on each candidate engine of this machine. */
 import type { Graph } from '../graph/graph.ts'
-import { describePlacement, type OperationCounts } from './cuda/placement.ts'
 import { type Engine, type EngineName, engineLabels, type GradientTask } from './engine.ts'
 import { engineError } from './errors.ts'
 import { findGraphicsCards, type GraphicsCard } from './graphics-cards.ts'
 import { tensorflowNeeds } from './missing-software.ts'
 import { openEngine } from './open-engine.ts'
+import { describePlacement, type OperationCounts } from './placement.ts'
 import { runTrials, type TrialOptions } from './run-trials.ts'
 import type { EngineMeasurement } from './trial.ts'
 

@@ -7,7 +7,7 @@ import type { Graph } from '../graph/graph.ts'
 import { writeGraph } from '../graph/write.ts'
 import { turnTelemetryOff } from '../telemetry.ts'
 import { loadPackage } from './added-engines.ts'
-import { cudaEngine } from './cuda/cuda.ts'
+import { cudaEngine } from './cuda.ts'
 import {
   type CompiledGraph,
   type CompileOptions,

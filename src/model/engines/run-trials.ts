@@ -8,9 +8,9 @@ import { closeSync } from 'node:fs'
 import { formatBytes } from '../../util/format.ts'
 import { memoryLimit } from '../../util/machine/memory-limit.ts'
 import { forkModule, siblingModule } from '../../util/module-file.ts'
-import { openLogFile } from './cuda/placement.ts'
 import type { EngineName, GradientTask } from './engine.ts'
 import { engineError } from './errors.ts'
+import { openLogFile } from './placement.ts'
 import type { Trial, TrialFeed, TrialRequest } from './trial.ts'
 
 export interface TrialLimits {

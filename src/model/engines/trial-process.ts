@@ -1,5 +1,5 @@
 /** The process in which `runTrials` measures engines. */
-import { requireCudnn } from './cuda/cuda.ts'
+import { requireCudnn } from './cuda.ts'
 import { openEngine } from './open-engine.ts'
 import { serveTrials } from './trial.ts'
 

@@ -6,10 +6,10 @@ import { Worker } from 'node:worker_threads'
 import { isCodedError } from '../../util/coded-error.ts'
 import { siblingModule } from '../../util/module-file.ts'
 import type { Graph, Tensor } from '../graph/graph.ts'
-import { type OperationCounts, watchPlacement } from './cuda/placement.ts'
 import type { Engine, EngineName, GradientTask, NamedTensors } from './engine.ts'
 import { openDeviceFiles } from './graphics-cards.ts'
 import { describeMissingSoftware } from './missing-software.ts'
+import { type OperationCounts, watchPlacement } from './placement.ts'
 
 /**
  * An input tensor for the process that benchmarks engines. To save memory, each tensor is sent in a separate message,

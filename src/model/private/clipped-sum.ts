@@ -6,8 +6,8 @@
  * (`clipping-graph.ts`). The slow way runs the ordinary graph once for each record, and clips in float64.
  */
 import { type Samples, takeRows } from '../../data/samples.ts'
-import { roundsProducts } from '../engines/cuda/tf32.ts'
 import type { CompiledGraph, Engine } from '../engines/engine.ts'
+import { roundsProducts } from '../engines/tf32.ts'
 import { graphError } from '../graph/errors.ts'
 import type { Graph, Tensor } from '../graph/graph.ts'
 import { clippingGraph } from '../graph/records/clipping-graph.ts'

@@ -1,7 +1,7 @@
 /** Trains a graph by the private mechanism. */
 import { type Dataset, readClasses, type Samples, subsetOf } from '../../data/samples.ts'
 import { privacyError } from '../../privacy/errors.ts'
-import { turnTf32Off } from '../engines/cuda/tf32.ts'
+import { turnTf32Off } from '../engines/tf32.ts'
 import { type Learner, wrapLearner } from '../learner.ts'
 import { GraphLearner, type GraphLearnerOptions } from '../training/graph-learner.ts'
 import type { GraphNetwork } from '../training/graph-network.ts'

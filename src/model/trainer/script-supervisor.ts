@@ -5,8 +5,8 @@
  * that it left its loop asks for the end of the run. It is started again only for evaluations and the final model.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
+import { hasBehaviour } from '../../util/behaviours.ts'
 import { type CodedError, isCodedError } from '../../util/coded-error.ts'
-import { hasBehaviour } from '../../util/editions/behaviours.ts'
 import { type Log, logLineOf } from '../../util/log.ts'
 import { modelError } from '../errors.ts'
 import type { ScriptHealth } from '../learner.ts'

@@ -1,6 +1,6 @@
 /**
  * Gradient cases: ONNX files, each with the loss and the gradients that PyTorch computes for it. They are in
- * `test/vectors/gradients`. The README there describes their format.
+ * `test/fixtures/vectors/gradients`. The README there describes their format.
  */
 import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'

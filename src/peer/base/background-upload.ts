@@ -3,7 +3,7 @@
  * writes a piece only when the operating system has taken the previous one, and smaller pieces if that takes long.
  */
 import type { Connection, Stream } from '@libp2p/interface'
-import type { Milliseconds } from '../../mesh/mesh.ts'
+import type { Milliseconds } from '../../messaging/mesh.ts'
 import { abortable } from '../../util/signal.ts'
 import { pieceBytes } from '../limits.ts'
 import { sendQueueOf } from './internals.ts'

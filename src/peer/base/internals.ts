@@ -1,6 +1,6 @@
 /**
  * All uses of private fields of libp2p, yamux, Noise and gossipsub. Their versions are pinned. Each function throws if
- * its field is missing, and test/peer/base/internals.test.ts calls them all.
+ * its field is missing, and test/unit/peer/base/internals.test.ts calls them all.
  */
 
 import type { KeyObject } from 'node:crypto'

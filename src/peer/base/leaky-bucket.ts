@@ -1,5 +1,5 @@
 /** A leaky-bucket rate limiter. An `Allowance` gives the size of the bucket and the rate at which it drains. */
-import type { Milliseconds } from '../../mesh/mesh.ts'
+import type { Milliseconds } from '../../messaging/mesh.ts'
 import type { Allowance } from '../limits.ts'
 
 export class LeakyBucket {

@@ -6,7 +6,7 @@
  * stream. So the connection keeps the window, and its downloads share it.
  */
 import type { Stream, StreamMuxer } from '@libp2p/interface'
-import type { Milliseconds } from '../../mesh/mesh.ts'
+import type { Milliseconds } from '../../messaging/mesh.ts'
 import { maxDownloadWindowBytes, pieceBytes } from '../limits.ts'
 import { controlWindow, grantWindow } from './internals.ts'
 import { systemClock } from './system.ts'

@@ -4,7 +4,7 @@
  * Timeouts and periodic work follow this time. By the wall clock, an overloaded swarm would take its members for gone,
  * and spend what processor time is left on probes, new connections and second downloads. This way it only slows down.
  */
-import type { Milliseconds } from '../../mesh/mesh.ts'
+import type { Milliseconds } from '../../messaging/mesh.ts'
 
 /**
  * Returns the processor time that this thread has used. Node.js 22.18 lacks `threadCpuUsage`, so the event loop's

@@ -3,7 +3,7 @@ import type { Connection, Libp2p, PeerId as Libp2pPeerId, Stream } from '@libp2p
 import { decode, encode } from 'it-length-prefixed'
 import { pipe } from 'it-pipe'
 import type { Uint8ArrayList } from 'uint8arraylist'
-import type { Milliseconds } from '../../mesh/mesh.ts'
+import type { Milliseconds } from '../../messaging/mesh.ts'
 import { joinInto } from '../../util/typed-array.ts'
 import { maxLengthBytes } from '../limits.ts'
 import { IdleTimer, timeoutSignal } from './own-time.ts'

@@ -1,6 +1,6 @@
 /** The clock and the random numbers of a daemon, both from the operating system. */
 import { randomFillSync } from 'node:crypto'
-import type { Clock } from '../../mesh/mesh.ts'
+import type { Clock } from '../../messaging/mesh.ts'
 import { type Random, randomFrom } from '../../util/prng.ts'
 import { IdleTimer } from './own-time.ts'
 

@@ -1,7 +1,7 @@
 /** Measures this peer's traffic: the bytes on its sockets, and the time that transfers take. */
 import type { Socket } from 'node:net'
 import type { MultiaddrConnection } from '@libp2p/interface'
-import type { Milliseconds, PeerId } from '../../mesh/mesh.ts'
+import type { Milliseconds, PeerId } from '../../messaging/mesh.ts'
 import { socketOf } from './internals.ts'
 
 export interface ByteCounts {

@@ -6,7 +6,7 @@
  * so that no download looks stalled.
  */
 import type { Stream } from '@libp2p/interface'
-import type { Clock, Milliseconds, PeerId } from '../../mesh/mesh.ts'
+import type { Clock, Milliseconds, PeerId } from '../../messaging/mesh.ts'
 
 /** Half of the time after which a client gives up a silent server. */
 const maxPauseMs: Milliseconds = 1_000

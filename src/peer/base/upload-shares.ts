@@ -8,7 +8,7 @@
  * An honest member always asks on its newest connection, and continues an aborted download there.
  */
 import type { Connection, Stream } from '@libp2p/interface'
-import type { PeerId } from '../../mesh/mesh.ts'
+import type { PeerId } from '../../messaging/mesh.ts'
 import { connectionChangeAllowance, pieceBytes } from '../limits.ts'
 import { unsentBytes } from './internals.ts'
 import { LeakyBucket } from './leaky-bucket.ts'

@@ -13,7 +13,7 @@
  * strangers at other addresses send a flood.
  */
 import { BlockList } from 'node:net'
-import type { Milliseconds, PeerId } from '../../mesh/mesh.ts'
+import type { Milliseconds, PeerId } from '../../messaging/mesh.ts'
 import {
   maxReadCostMs,
   maxWorkCreditMs,

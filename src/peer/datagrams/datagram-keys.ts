@@ -16,8 +16,8 @@ import {
   ReplayWindow,
   type UdpPorts,
 } from '../../gossip/datagram.ts'
-import type { FaultKind } from '../../mesh/fault.ts'
-import type { Fault, Milliseconds, PeerId } from '../../mesh/mesh.ts'
+import type { FaultKind } from '../../messaging/fault.ts'
+import type { Fault, Milliseconds, PeerId } from '../../messaging/mesh.ts'
 import { socketOf, transportOf } from '../base/internals.ts'
 import { IdleTimer } from '../base/own-time.ts'
 import { isInvalidFrame, receiveFrames, sendFrame } from '../base/stream-io.ts'

@@ -4,8 +4,8 @@
  * enough for any honest member.
  */
 import type { DatagramContent } from '../../gossip/datagram.ts'
-import type { InboxLimits } from '../../mesh/inbox.ts'
-import type { Milliseconds, Step } from '../../mesh/mesh.ts'
+import type { InboxLimits } from '../../messaging/inbox.ts'
+import type { Milliseconds, Step } from '../../messaging/mesh.ts'
 
 export interface DatagramQueueOptions {
   readonly limits: InboxLimits

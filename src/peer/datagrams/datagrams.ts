@@ -17,9 +17,9 @@ import {
   type UdpPorts,
 } from '../../gossip/datagram.ts'
 import { protocolId } from '../../gossip/wire.ts'
-import type { Verdict } from '../../mesh/fault.ts'
-import type { InboxLimits } from '../../mesh/inbox.ts'
-import type { Fault, Member, PeerId, Step, Tag } from '../../mesh/mesh.ts'
+import type { Verdict } from '../../messaging/fault.ts'
+import type { InboxLimits } from '../../messaging/inbox.ts'
+import type { Fault, Member, PeerId, Step, Tag } from '../../messaging/mesh.ts'
 import type { Host } from '../host/host.ts'
 import type { Presence } from '../host/presence.ts'
 import {

@@ -14,7 +14,7 @@ import type {
   StreamMuxerFactory,
 } from '@libp2p/interface'
 import { yamux } from '@libp2p/yamux'
-import type { Milliseconds, PeerId } from '../../mesh/mesh.ts'
+import type { Milliseconds, PeerId } from '../../messaging/mesh.ts'
 import { FrameCheck } from '../base/frame-check.ts'
 import { socketOf } from '../base/internals.ts'
 import { LeakyBucket } from '../base/leaky-bucket.ts'

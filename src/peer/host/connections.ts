@@ -9,7 +9,7 @@
 import { setMaxListeners } from 'node:events'
 import type { Connection } from '@libp2p/interface'
 import { multiaddr } from '@multiformats/multiaddr'
-import type { Milliseconds, PeerId } from '../../mesh/mesh.ts'
+import type { Milliseconds, PeerId } from '../../messaging/mesh.ts'
 import { permutation } from '../../util/prng.ts'
 import { ownTimeMs } from '../base/own-time.ts'
 import { systemClock, systemRandom } from '../base/system.ts'

@@ -3,7 +3,7 @@
  * wall clock, an overloaded machine would spend much of a long round on them.
  */
 import type { GossipSub } from '@chainsafe/libp2p-gossipsub'
-import { gossipHeartbeatMs, isLargeSwarm } from '../../mesh/relay-times.ts'
+import { gossipHeartbeatMs, isLargeSwarm } from '../../messaging/relay-times.ts'
 import { skipHeartbeats } from '../base/internals.ts'
 import { ownTimeMs } from '../base/own-time.ts'
 import { maxSkippedHeartbeats } from '../limits.ts'

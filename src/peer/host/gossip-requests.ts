@@ -1,8 +1,8 @@
 /** Decides when gossipsub requests (IWANT) the messages that members have listed (IHAVE), and from whom. */
 import type { GossipSub } from '@chainsafe/libp2p-gossipsub'
 import { gossipIdToKey, messageIdBytes } from '../../gossip/gossipsub.ts'
-import type { Milliseconds, PeerId } from '../../mesh/mesh.ts'
-import { gossipRequestDelayMs, isLargeSwarm } from '../../mesh/relay-times.ts'
+import type { Milliseconds, PeerId } from '../../messaging/mesh.ts'
+import { gossipRequestDelayMs, isLargeSwarm } from '../../messaging/relay-times.ts'
 import { copyBytes } from '../../util/typed-array.ts'
 import { hasSeen, interceptListedIds } from '../base/internals.ts'
 import { IdleTimer, ownTimeMs } from '../base/own-time.ts'

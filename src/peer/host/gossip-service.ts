@@ -2,7 +2,7 @@
 import type { GossipSub, GossipSubComponents } from '@chainsafe/libp2p-gossipsub'
 import type { Topology } from '@libp2p/interface'
 import { createGossipsub } from '../../gossip/gossipsub.ts'
-import type { Milliseconds } from '../../mesh/mesh.ts'
+import type { Milliseconds } from '../../messaging/mesh.ts'
 import { openStreamsInParallel } from '../base/internals.ts'
 import type { Gater } from '../network/gater.ts'
 import { paceHeartbeats } from './gossip-heartbeats.ts'

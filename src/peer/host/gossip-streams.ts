@@ -5,7 +5,7 @@
  * connection breaks while another connection stays, gossipsub never opens another.
  */
 import type { Connection, Libp2p, PeerId, Stream, Topology } from '@libp2p/interface'
-import type { Milliseconds } from '../../mesh/mesh.ts'
+import type { Milliseconds } from '../../messaging/mesh.ts'
 import { IdleTimer } from '../base/own-time.ts'
 import { openConnection } from '../base/stream-io.ts'
 import { stretchFactor } from '../base/stretch-factor.ts'

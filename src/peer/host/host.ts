@@ -13,7 +13,7 @@ import type { Ed25519PrivateKey, Libp2p, PeerId as Libp2pPeerId } from '@libp2p/
 import { tcp } from '@libp2p/tcp'
 import { createLibp2p } from 'libp2p'
 import type { Sign } from '../../gossip/announcement.ts'
-import type { PeerId } from '../../mesh/mesh.ts'
+import type { PeerId } from '../../messaging/mesh.ts'
 import { type ByteCounts, SocketMeter } from '../base/traffic.ts'
 import { UploadShares } from '../base/upload-shares.ts'
 import { WorkBudget } from '../base/work-budget.ts'

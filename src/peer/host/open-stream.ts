@@ -4,7 +4,7 @@
  */
 import type { Connection, Stream } from '@libp2p/interface'
 import { encode } from 'it-length-prefixed'
-import type { Milliseconds } from '../../mesh/mesh.ts'
+import type { Milliseconds } from '../../messaging/mesh.ts'
 import { muxerOf, skipFirstBytes } from '../base/internals.ts'
 import { timeoutSignal } from '../base/own-time.ts'
 

@@ -1,6 +1,6 @@
 /** Asks the router to forward this peer's ports, by UPnP. Only `--upnp` loads this module. */
 import type { Multiaddr } from '@multiformats/multiaddr'
-import type { Milliseconds } from '../../mesh/mesh.ts'
+import type { Milliseconds } from '../../messaging/mesh.ts'
 import { printable, reasonOf } from '../../util/coded-error.ts'
 import { componentsOf } from '../base/internals.ts'
 import { peerError } from '../errors.ts'

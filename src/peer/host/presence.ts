@@ -1,6 +1,6 @@
 /** Tracks which members are connected. */
 import type { Connection } from '@libp2p/interface'
-import type { Member, Milliseconds, PeerId } from '../../mesh/mesh.ts'
+import type { Member, Milliseconds, PeerId } from '../../messaging/mesh.ts'
 import { Channel, untilAborted } from '../../util/channel.ts'
 import type { Host } from './host.ts'
 

@@ -1,7 +1,7 @@
 /** Tells which members accept connections, and which ones depend on a relay. */
 import type { Connection } from '@libp2p/interface'
 import { multiaddr } from '@multiformats/multiaddr'
-import type { PeerId } from '../../mesh/mesh.ts'
+import type { PeerId } from '../../messaging/mesh.ts'
 import { reachOf } from '../network/address-scope.ts'
 import { endpointOf, relayOf } from '../network/addresses.ts'
 import { isPunched } from '../network/hole-punch.ts'

@@ -1,6 +1,6 @@
 /** What the dialers of all members (connections.ts) share: the available relays, and the pace of dials through them. */
 import type { Connection } from '@libp2p/interface'
-import type { Milliseconds, PeerId } from '../../mesh/mesh.ts'
+import type { Milliseconds, PeerId } from '../../messaging/mesh.ts'
 import { IdleTimer } from '../base/own-time.ts'
 import { maxCircuitDials } from '../limits.ts'
 import { relayOf } from '../network/addresses.ts'

@@ -9,7 +9,7 @@ import type { Connection, IdentifyResult, Libp2p, Stream } from '@libp2p/interfa
 import { peerIdFromString } from '@libp2p/peer-id'
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import { admissionProtocols, protocolId, wireVersionOf } from '../../gossip/wire.ts'
-import type { Milliseconds, PeerId } from '../../mesh/mesh.ts'
+import type { Milliseconds, PeerId } from '../../messaging/mesh.ts'
 import { type CodedError, isCodedError, printable, reasonOf } from '../../util/coded-error.ts'
 import { abortable } from '../../util/signal.ts'
 import { systemClock } from '../base/system.ts'

@@ -20,7 +20,7 @@
 
 import type { Stream } from '@libp2p/interface'
 import * as z from 'zod'
-import type { PeerId } from '../../mesh/mesh.ts'
+import type { PeerId } from '../../messaging/mesh.ts'
 import { abortable } from '../../util/signal.ts'
 import { isInvalidFrame, isTruncatedFrame, receiveFrames, sendFrame } from '../base/stream-io.ts'
 import { maxAddresses, maxAdmissionRequestBytes, maxMembers } from '../limits.ts'

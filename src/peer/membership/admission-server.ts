@@ -28,7 +28,7 @@
 
 import type { Connection, Libp2p, Stream } from '@libp2p/interface'
 import { admissionProtocols, protocolId } from '../../gossip/wire.ts'
-import type { Milliseconds, PeerId } from '../../mesh/mesh.ts'
+import type { Milliseconds, PeerId } from '../../messaging/mesh.ts'
 import { type CodedError, printable } from '../../util/coded-error.ts'
 import { closeWithin, endReading, tryOn } from '../base/stream-io.ts'
 import { peerError } from '../errors.ts'

@@ -11,7 +11,7 @@
 import { randomUUID } from 'node:crypto'
 import type { Connection } from '@libp2p/interface'
 import * as z from 'zod'
-import type { PeerId } from '../../mesh/mesh.ts'
+import type { PeerId } from '../../messaging/mesh.ts'
 import { systemClock } from '../base/system.ts'
 import type { Host } from '../host/host.ts'
 import { lastPauseMs } from '../limits.ts'

@@ -2,7 +2,7 @@
 import type { Connection, Stream, StreamHandler, StreamHandlerOptions } from '@libp2p/interface'
 import type { z } from 'zod'
 import { type ProtocolName, protocolId } from '../../gossip/wire.ts'
-import type { PeerId } from '../../mesh/mesh.ts'
+import type { PeerId } from '../../messaging/mesh.ts'
 import { abortable } from '../../util/signal.ts'
 import { timeoutSignal } from '../base/own-time.ts'
 import { closeWithin, endReading, sendFrame } from '../base/stream-io.ts'

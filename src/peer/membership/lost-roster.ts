@@ -4,7 +4,7 @@
  * recognises by its own signature.
  */
 import type { Connection, Libp2p } from '@libp2p/interface'
-import type { Milliseconds, PeerId } from '../../mesh/mesh.ts'
+import type { Milliseconds, PeerId } from '../../messaging/mesh.ts'
 import { systemClock } from '../base/system.ts'
 import { admissionRequestTimeoutMs } from '../limits.ts'
 import { type JoinOptions, requestRoster } from './admission-client.ts'

@@ -4,7 +4,7 @@
  */
 import { EventEmitter, once, setMaxListeners } from 'node:events'
 import type { Connection } from '@libp2p/interface'
-import type { Milliseconds, PeerId } from '../../mesh/mesh.ts'
+import type { Milliseconds, PeerId } from '../../messaging/mesh.ts'
 import { systemClock } from '../base/system.ts'
 import type { Host } from '../host/host.ts'
 import { firstPauseMs, lastPauseMs } from '../limits.ts'

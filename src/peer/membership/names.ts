@@ -9,7 +9,7 @@
 import * as z from 'zod'
 import type { Sign } from '../../gossip/announcement.ts'
 import { prefixes } from '../../gossip/wire.ts'
-import type { PeerId } from '../../mesh/mesh.ts'
+import type { PeerId } from '../../messaging/mesh.ts'
 import { canonicalJson, toHex } from '../../util/digest.ts'
 import { createVerifier } from '../identity.ts'
 import { type Roster, rosterDigest } from './roster.ts'

@@ -7,8 +7,8 @@
  */
 import { decodeAnnouncement, encodeAnnouncement, signatureOf } from '../../gossip/announcement.ts'
 import { sameBytes } from '../../gossip/chunks.ts'
-import type { Member, PeerId, Step, Tag } from '../../mesh/mesh.ts'
-import { formatTag } from '../../mesh/tag.ts'
+import type { Member, PeerId, Step, Tag } from '../../messaging/mesh.ts'
+import { formatTag } from '../../messaging/tag.ts'
 import { sha256, toHex } from '../../util/digest.ts'
 import { maxMembers, maxRosterChanges } from '../limits.ts'
 import { type Roster, rosterDigest } from './roster.ts'

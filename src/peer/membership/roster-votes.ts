@@ -3,7 +3,7 @@
  * history. This is a state machine without sockets and files.
  */
 import type { Sign } from '../../gossip/announcement.ts'
-import type { PeerId } from '../../mesh/mesh.ts'
+import type { PeerId } from '../../messaging/mesh.ts'
 import {
   isSameProposal,
   type Proposal,

@@ -7,7 +7,7 @@
  */
 import { randomBytes } from 'node:crypto'
 import * as z from 'zod'
-import type { Member, PeerId } from '../../mesh/mesh.ts'
+import type { Member, PeerId } from '../../messaging/mesh.ts'
 import { canonicalJson, sha256 } from '../../util/digest.ts'
 import { peerError } from '../errors.ts'
 import { type Identity, isSignedBy, signDocumentBytes } from '../identity.ts'

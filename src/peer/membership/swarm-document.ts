@@ -1,10 +1,10 @@
 /**
  * The swarm document: the description of a swarm, signed by its founder. The swarm id is a digest of the description
  * and the founder's peer id. So a joiner that knows the id recognises the right document, no matter which peer sends
- * it. `swarm/swarm-file.ts` reads the description.
+ * it. `swarm-file/swarm-file.ts` reads the description.
  */
 import * as z from 'zod'
-import type { PeerId } from '../../mesh/mesh.ts'
+import type { PeerId } from '../../messaging/mesh.ts'
 import { sha256, toHex } from '../../util/digest.ts'
 import { peerError } from '../errors.ts'
 import { type Identity, isPeerId, isSignedBy, signDocumentBytes } from '../identity.ts'

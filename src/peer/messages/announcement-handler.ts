@@ -16,12 +16,12 @@ import {
   validateDatagram,
   verifyAnnouncement,
 } from '../../gossip/validate.ts'
-import { deliveryOf } from '../../mesh/delivery.ts'
-import { EarlyMessages } from '../../mesh/early-messages.ts'
-import type { FaultKind } from '../../mesh/fault.ts'
-import { type Inbox, type MessageClaim, sizeFault } from '../../mesh/inbox.ts'
-import type { Fault, PeerId, Step, Tag } from '../../mesh/mesh.ts'
-import { formatTag } from '../../mesh/tag.ts'
+import { deliveryOf } from '../../messaging/delivery.ts'
+import { EarlyMessages } from '../../messaging/early-messages.ts'
+import type { FaultKind } from '../../messaging/fault.ts'
+import { type Inbox, type MessageClaim, sizeFault } from '../../messaging/inbox.ts'
+import type { Fault, PeerId, Step, Tag } from '../../messaging/mesh.ts'
+import { formatTag } from '../../messaging/tag.ts'
 import type { BytesOrFile } from '../../util/stored-data.ts'
 import { copyBytes } from '../../util/typed-array.ts'
 import { LeakyBucket } from '../base/leaky-bucket.ts'

@@ -3,9 +3,9 @@
  * again.
  */
 
-import type { Inbox } from '../../mesh/inbox.ts'
-import type { Fault, PeerId, Tag } from '../../mesh/mesh.ts'
-import { isLargeSwarm } from '../../mesh/relay-times.ts'
+import type { Inbox } from '../../messaging/inbox.ts'
+import type { Fault, PeerId, Tag } from '../../messaging/mesh.ts'
+import { isLargeSwarm } from '../../messaging/relay-times.ts'
 import { abortable } from '../../util/signal.ts'
 import type { BytesOrFile } from '../../util/stored-data.ts'
 import { stretchFactor } from '../base/stretch-factor.ts'

@@ -5,10 +5,10 @@
  * In a small swarm, a peer sends the messages of third members unasked, which is fastest. In a large one, it only offers
  * them, so that its traffic grows linearly with n.
  */
-import type { PeerId } from '../../mesh/mesh.ts'
-import type { Outbox } from '../../mesh/outbox.ts'
-import { isLargeSwarm } from '../../mesh/relay-times.ts'
-import { parseTag } from '../../mesh/tag.ts'
+import type { PeerId } from '../../messaging/mesh.ts'
+import type { Outbox } from '../../messaging/outbox.ts'
+import { isLargeSwarm } from '../../messaging/relay-times.ts'
+import { parseTag } from '../../messaging/tag.ts'
 import type { MemberStreams } from '../host/member-streams.ts'
 import type { Presence } from '../host/presence.ts'
 import { catchUpRetryMs } from '../limits.ts'

@@ -2,9 +2,9 @@
  * Counts the faults of members by kind. The number of entries is limited, because attackers can commit any number of
  * faults.
  */
-import type { FaultKind } from '../../mesh/fault.ts'
-import type { Fault, PeerId } from '../../mesh/mesh.ts'
-import { formatTag } from '../../mesh/tag.ts'
+import type { FaultKind } from '../../messaging/fault.ts'
+import type { Fault, PeerId } from '../../messaging/mesh.ts'
+import { formatTag } from '../../messaging/tag.ts'
 import { maxCountedFaults } from '../limits.ts'
 
 /** All faults of one kind by one peer. */

@@ -8,7 +8,7 @@ import { decodeAnnouncement, encodeAnnouncement, maxAnnouncementBytes } from '..
 import { gossipIdToKey, gossipMessageId, seenKeyOf } from '../../gossip/gossipsub.ts'
 import type { ValidationEffects } from '../../gossip/validate.ts'
 import { topicOf } from '../../gossip/wire.ts'
-import type { PeerId } from '../../mesh/mesh.ts'
+import type { PeerId } from '../../messaging/mesh.ts'
 import { cachedMessagesOf, cacheForListing, forgetSeen, gossipToOne, markSeen } from '../base/internals.ts'
 import { stretchFactor } from '../base/stretch-factor.ts'
 import { hasGossipStream } from '../host/gossip-streams.ts'

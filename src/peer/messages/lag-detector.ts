@@ -3,7 +3,7 @@
  * message beyond this peer's window. Attackers can claim any step, so more than f members with the same role must be
  * ahead. At least one of those members is honest.
  */
-import type { PeerId, Step } from '../../mesh/mesh.ts'
+import type { PeerId, Step } from '../../messaging/mesh.ts'
 
 export interface LagDetectorOptions {
   readonly roleOf: (peer: PeerId) => string

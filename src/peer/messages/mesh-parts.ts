@@ -1,8 +1,8 @@
 /** Creates the components of the libp2p mesh, such as the inbox and the outbox. Also defines the mesh's options. */
 
-import { Inbox, type InboxLimits } from '../../mesh/inbox.ts'
-import type { DescribeTag, Fault, Member, PeerId, Step } from '../../mesh/mesh.ts'
-import { Outbox } from '../../mesh/outbox.ts'
+import { Inbox, type InboxLimits } from '../../messaging/inbox.ts'
+import type { DescribeTag, Fault, Member, PeerId, Step } from '../../messaging/mesh.ts'
+import { Outbox } from '../../messaging/outbox.ts'
 import type { Random } from '../../util/prng.ts'
 import type { ScratchSpace } from '../../util/stored-data.ts'
 import { systemClock } from '../base/system.ts'

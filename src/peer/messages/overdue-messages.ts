@@ -2,8 +2,8 @@
  * Decides when a member of a large swarm asks for messages that gossip may have lost. While many are overdue and some of
  * them still arrive, their senders are just slow, and each answer would be a second copy.
  */
-import type { Clock } from '../../mesh/mesh.ts'
-import { gossipTargets } from '../../mesh/relay-times.ts'
+import type { Clock } from '../../messaging/mesh.ts'
+import { gossipTargets } from '../../messaging/relay-times.ts'
 import { abortable } from '../../util/signal.ts'
 import { askPauseMs } from '../limits.ts'
 

@@ -7,8 +7,8 @@
 
 import { type Envelope, encodeAnnouncement, type Sign, signEnvelope } from '../../gossip/announcement.ts'
 import { type ChunkHashes, hashLargePayload, payloadDigest, sameBytes } from '../../gossip/chunks.ts'
-import type { DescribeTag, PeerId, Step, Tag } from '../../mesh/mesh.ts'
-import { formatTag } from '../../mesh/tag.ts'
+import type { DescribeTag, PeerId, Step, Tag } from '../../messaging/mesh.ts'
+import { formatTag } from '../../messaging/tag.ts'
 import { type BytesOrFile, loadBytes } from '../../util/stored-data.ts'
 import { copyBytes, isFrozen } from '../../util/typed-array.ts'
 import type { Payload, StepMemory } from '../pull/payload.ts'

@@ -1,6 +1,6 @@
 /** Repeats a send to a member until it succeeds. Each member has one attempt at a time. */
-import type { Milliseconds, PeerId } from '../../mesh/mesh.ts'
-import { isLargeSwarm } from '../../mesh/relay-times.ts'
+import type { Milliseconds, PeerId } from '../../messaging/mesh.ts'
+import { isLargeSwarm } from '../../messaging/relay-times.ts'
 import { systemClock } from '../base/system.ts'
 import type { Presence } from '../host/presence.ts'
 import { lastResendPauseMs } from '../limits.ts'

@@ -9,7 +9,7 @@
 import type { Connection, Libp2p, Stream } from '@libp2p/interface'
 import { CODE_P2P, type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import { protocolId } from '../../gossip/wire.ts'
-import type { Milliseconds } from '../../mesh/mesh.ts'
+import type { Milliseconds } from '../../messaging/mesh.ts'
 import { LeakyBucket } from '../base/leaky-bucket.ts'
 import { closeWithin } from '../base/stream-io.ts'
 import { systemClock } from '../base/system.ts'

@@ -4,7 +4,7 @@
  */
 import type { Connection, Libp2p } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
-import type { Milliseconds } from '../../mesh/mesh.ts'
+import type { Milliseconds } from '../../messaging/mesh.ts'
 import { withChildSignal } from '../../util/signal.ts'
 import { componentsOf } from '../base/internals.ts'
 import { IdleTimer } from '../base/own-time.ts'

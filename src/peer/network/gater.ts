@@ -13,7 +13,7 @@ import type {
 } from '@libp2p/interface'
 import { CODE_P2P_CIRCUIT, CODE_TCP } from '@multiformats/multiaddr'
 import { admissionProtocols } from '../../gossip/wire.ts'
-import type { Milliseconds, PeerId } from '../../mesh/mesh.ts'
+import type { Milliseconds, PeerId } from '../../messaging/mesh.ts'
 import { GreetingCheck } from '../base/frame-check.ts'
 import { inspectFirstBytes } from '../base/internals.ts'
 import type { SocketMeter } from '../base/traffic.ts'

@@ -5,7 +5,7 @@
 import type { Identify } from '@libp2p/identify'
 import type { Connection, IdentifyResult, Libp2p, PeerId as Libp2pPeerId } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
-import type { Milliseconds, PeerId } from '../../mesh/mesh.ts'
+import type { Milliseconds, PeerId } from '../../messaging/mesh.ts'
 import { muxerOf, ping, socketOf, transportOf } from '../base/internals.ts'
 import { lineOf } from '../base/line.ts'
 import { IdleTimer } from '../base/own-time.ts'

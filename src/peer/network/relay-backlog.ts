@@ -3,7 +3,7 @@
  * number grows with the square of the members.
  */
 import type { Stream } from '@libp2p/interface'
-import type { Milliseconds } from '../../mesh/mesh.ts'
+import type { Milliseconds } from '../../messaging/mesh.ts'
 
 /** One direction of a circuit. */
 export interface CircuitFlow {

@@ -4,7 +4,7 @@
  * its own pairs.
  */
 import type { Connection, Libp2p } from '@libp2p/interface'
-import type { Milliseconds, PeerId } from '../../mesh/mesh.ts'
+import type { Milliseconds, PeerId } from '../../messaging/mesh.ts'
 import { sha256 } from '../../util/digest.ts'
 import { relayOf } from './addresses.ts'
 import { isPunched } from './hole-punch.ts'

@@ -13,7 +13,7 @@
  */
 import type { Connection, Libp2p, Stream } from '@libp2p/interface'
 import { peerIdFromMultihash, peerIdFromString } from '@libp2p/peer-id'
-import type { Milliseconds, PeerId } from '../../mesh/mesh.ts'
+import type { Milliseconds, PeerId } from '../../messaging/mesh.ts'
 import { componentsOf, exemptFromStreamLimit } from '../base/internals.ts'
 import { LeakyBucket } from '../base/leaky-bucket.ts'
 import { timeoutSignal } from '../base/own-time.ts'

@@ -7,7 +7,7 @@ import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
 import { isIPv4 } from 'node:net'
 import { setInterval } from 'node:timers/promises'
-import type { Milliseconds } from '../../mesh/mesh.ts'
+import type { Milliseconds } from '../../messaging/mesh.ts'
 import { withChildSignal } from '../../util/signal.ts'
 import { maxRouterAnswerBytes, maxRouterCandidates } from '../limits.ts'
 

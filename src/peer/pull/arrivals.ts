@@ -1,7 +1,7 @@
 /** Lets a mirror (mirror-choice.ts) pass on the chunks of a payload while it is still downloading the rest. */
 import type { Envelope } from '../../gossip/announcement.ts'
-import type { Step } from '../../mesh/mesh.ts'
-import { formatTag } from '../../mesh/tag.ts'
+import type { Step } from '../../messaging/mesh.ts'
+import { formatTag } from '../../messaging/tag.ts'
 import { toHex } from '../../util/digest.ts'
 import { abortable } from '../../util/signal.ts'
 import type { Payload } from './payload.ts'

@@ -7,8 +7,8 @@
  */
 import type { Connection, Stream } from '@libp2p/interface'
 import { encodeRequest } from '../../gossip/pull-frames.ts'
-import type { Milliseconds, PeerId, Tag } from '../../mesh/mesh.ts'
-import { formatTag } from '../../mesh/tag.ts'
+import type { Milliseconds, PeerId, Tag } from '../../messaging/mesh.ts'
+import { formatTag } from '../../messaging/tag.ts'
 import { lineOf } from '../base/line.ts'
 import { sendFrame, tryOn } from '../base/stream-io.ts'
 import type { MemberStreams } from '../host/member-streams.ts'

@@ -4,8 +4,8 @@
  * the models that differ cross the network. The protocol receives the same messages as without this saving.
  */
 import type { Envelope } from '../../gossip/announcement.ts'
-import type { Milliseconds, PeerId, Step } from '../../mesh/mesh.ts'
-import { formatTag } from '../../mesh/tag.ts'
+import type { Milliseconds, PeerId, Step } from '../../messaging/mesh.ts'
+import { formatTag } from '../../messaging/tag.ts'
 import { toHex } from '../../util/digest.ts'
 import { abortable, withChildSignal } from '../../util/signal.ts'
 import { systemClock } from '../base/system.ts'

@@ -10,7 +10,7 @@
  * or by another mirror. If it fails for over a third of the origins, it is avoided for all. Otherwise some pair of
  * members would run into it in nearly every round.
  */
-import type { PeerId, Step } from '../../mesh/mesh.ts'
+import type { PeerId, Step } from '../../messaging/mesh.ts'
 import type { Attachment } from '../host/reachability.ts'
 import { rankRelays } from '../network/relay-choice.ts'
 

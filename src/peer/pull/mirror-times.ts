@@ -7,7 +7,7 @@
  *
  * Durations are kept per byte, and count from the request.
  */
-import type { Milliseconds, PeerId } from '../../mesh/mesh.ts'
+import type { Milliseconds, PeerId } from '../../messaging/mesh.ts'
 
 /** A mirror may take this many times as long as expected. The deadline of a round allows about the same. */
 const tolerance = 1.5

@@ -6,7 +6,7 @@
  * replaced at once.
  */
 import type { Envelope } from '../../gossip/announcement.ts'
-import type { Milliseconds, PeerId } from '../../mesh/mesh.ts'
+import type { Milliseconds, PeerId } from '../../messaging/mesh.ts'
 import { withChildSignal } from '../../util/signal.ts'
 import { IdleTimer, ownTimeMs } from '../base/own-time.ts'
 import type { Reachability } from '../host/reachability.ts'

@@ -12,7 +12,7 @@ import {
   sameBytes,
 } from '../../gossip/chunks.ts'
 import { freeUnpacked, unpackChunk } from '../../gossip/packing.ts'
-import type { Step } from '../../mesh/mesh.ts'
+import type { Step } from '../../messaging/mesh.ts'
 import { sha256Bytes } from '../../util/digest.ts'
 import type { BytesOrFile, ScratchFile, ScratchSpace } from '../../util/stored-data.ts'
 import { copyBytes, copyInto, joinInto } from '../../util/typed-array.ts'

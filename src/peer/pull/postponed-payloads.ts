@@ -3,8 +3,8 @@
  * the member sees how far the others are.
  */
 import type { Envelope } from '../../gossip/announcement.ts'
-import type { Step, Tag, TagPattern } from '../../mesh/mesh.ts'
-import { matchesTag } from '../../mesh/tag.ts'
+import type { Step, Tag, TagPattern } from '../../messaging/mesh.ts'
+import { matchesTag } from '../../messaging/tag.ts'
 import { abortable, withChildSignal } from '../../util/signal.ts'
 
 export type AnnouncedPayload = Pick<Envelope, 'from' | 'tag'>

@@ -3,8 +3,8 @@
  * (`TagDescription.maxPrefetched`), an attacker could fill the disk by sending large, valid messages for every step of
  * the window.
  */
-import type { PeerId, Step, Tag, TagPattern } from '../../mesh/mesh.ts'
-import { matchesTag } from '../../mesh/tag.ts'
+import type { PeerId, Step, Tag, TagPattern } from '../../messaging/mesh.ts'
+import { matchesTag } from '../../messaging/tag.ts'
 import { abortable } from '../../util/signal.ts'
 
 export class PrefetchLimit {

@@ -13,8 +13,8 @@ import {
   maxAnswerBytes,
   type RequestFrame,
 } from '../../gossip/pull-frames.ts'
-import type { FaultKind } from '../../mesh/fault.ts'
-import type { Milliseconds } from '../../mesh/mesh.ts'
+import type { FaultKind } from '../../messaging/fault.ts'
+import type { Milliseconds } from '../../messaging/mesh.ts'
 import { IdleTimer } from '../base/own-time.ts'
 import { type Bytes, isInvalidFrame, receiveFrames, sendFrame } from '../base/stream-io.ts'
 import { maxPullTimeouts } from '../limits.ts'

@@ -3,7 +3,7 @@
  * are about as slow, the bottleneck is this peer's own link or processor. Asking a second member would then only
  * duplicate the traffic.
  */
-import type { Milliseconds, PeerId } from '../../mesh/mesh.ts'
+import type { Milliseconds, PeerId } from '../../messaging/mesh.ts'
 import type { Line } from '../base/line.ts'
 import { defaultWireLimits, pieceBytes } from '../limits.ts'
 

@@ -18,7 +18,7 @@ import {
   type RequestFrame,
 } from '../../gossip/pull-frames.ts'
 import { protocolId } from '../../gossip/wire.ts'
-import type { DescribeTag, Fault, Milliseconds, PeerId } from '../../mesh/mesh.ts'
+import type { DescribeTag, Fault, Milliseconds, PeerId } from '../../messaging/mesh.ts'
 import { sha256Bytes } from '../../util/digest.ts'
 import { BackgroundUpload } from '../base/background-upload.ts'
 import { exemptFromStreamLimit, unsentBytes } from '../base/internals.ts'

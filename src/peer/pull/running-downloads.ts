@@ -4,8 +4,8 @@
  * its result if they have the same content. A forger thereby delays the position by one fast download.
  */
 import type { Envelope } from '../../gossip/announcement.ts'
-import type { Milliseconds } from '../../mesh/mesh.ts'
-import { formatTag } from '../../mesh/tag.ts'
+import type { Milliseconds } from '../../messaging/mesh.ts'
+import { formatTag } from '../../messaging/tag.ts'
 import { toHex } from '../../util/digest.ts'
 import { withChildSignal } from '../../util/signal.ts'
 import { systemClock } from '../base/system.ts'

@@ -17,7 +17,7 @@
  */
 import { peerIdFromString } from '@libp2p/peer-id'
 import * as z from 'zod'
-import type { PeerId } from '../../mesh/mesh.ts'
+import type { PeerId } from '../../messaging/mesh.ts'
 import { openConnection } from '../base/stream-io.ts'
 import type { Host } from '../host/host.ts'
 import { maxAttestationBytes, maxAttestedRanges, maxMembers } from '../limits.ts'

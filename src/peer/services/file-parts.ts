@@ -5,7 +5,7 @@
  * remaining part, or the rest of a part that has nearly stopped. So the parts follow the members' speeds, and a member
  * that receives the file meanwhile helps from then on. Nothing is checked here: the caller must check the whole file.
  */
-import type { Clock, Milliseconds, PeerId } from '../../mesh/mesh.ts'
+import type { Clock, Milliseconds, PeerId } from '../../messaging/mesh.ts'
 import { abortable, withChildSignal } from '../../util/signal.ts'
 import type { FetchFile, FilePart, FileRequest } from './member-files.ts'
 

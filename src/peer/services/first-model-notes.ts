@@ -7,7 +7,7 @@
  *     {"source":"own","digest":"..."}       it keeps its own weights. A run that began in 0.5.0 has no digest
  */
 import * as z from 'zod'
-import type { Milliseconds, PeerId } from '../../mesh/mesh.ts'
+import type { Milliseconds, PeerId } from '../../messaging/mesh.ts'
 import { abortable, withChildSignal } from '../../util/signal.ts'
 import { systemClock } from '../base/system.ts'
 import type { Host } from '../host/host.ts'

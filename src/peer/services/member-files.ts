@@ -13,7 +13,7 @@
 import type { Stream } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 import * as z from 'zod'
-import type { PeerId } from '../../mesh/mesh.ts'
+import type { PeerId } from '../../messaging/mesh.ts'
 import { abortable } from '../../util/signal.ts'
 import { BackgroundUpload } from '../base/background-upload.ts'
 import { LeakyBucket } from '../base/leaky-bucket.ts'

@@ -7,7 +7,7 @@
  *     {"measurement":{"step":12,"accuracy":0.93,"loss":0.21,"samples":400,"metrics":{"auroc":0.98}}}
  */
 import * as z from 'zod'
-import type { PeerId } from '../../mesh/mesh.ts'
+import type { PeerId } from '../../messaging/mesh.ts'
 import { printable } from '../../util/coded-error.ts'
 import { abortable } from '../../util/signal.ts'
 import { timeoutSignal } from '../base/own-time.ts'

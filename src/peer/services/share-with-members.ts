@@ -1,6 +1,6 @@
 /** Shares a value that changes with each member. A call carries the caller's value, and its answer the receiver's. */
 import type { Connection } from '@libp2p/interface'
-import type { PeerId } from '../../mesh/mesh.ts'
+import type { PeerId } from '../../messaging/mesh.ts'
 import type { Host } from '../host/host.ts'
 import { type CallProtocol, call, serveCalls } from '../membership/json-call.ts'
 import { MemberSender } from '../membership/member-sender.ts'

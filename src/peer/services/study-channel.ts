@@ -7,7 +7,7 @@
 import type { Connection } from '@libp2p/interface'
 import * as z from 'zod'
 import { protocolId } from '../../gossip/wire.ts'
-import type { Milliseconds, PeerId } from '../../mesh/mesh.ts'
+import type { Milliseconds, PeerId } from '../../messaging/mesh.ts'
 import { abortable } from '../../util/signal.ts'
 import { sendFrame } from '../base/stream-io.ts'
 import { createHost, type Host } from '../host/host.ts'

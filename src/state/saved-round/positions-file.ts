@@ -2,7 +2,7 @@
 
 import { open, statfs } from 'node:fs/promises'
 import * as z from 'zod'
-import type { Step } from '../../mesh/mesh.ts'
+import type { Step } from '../../messaging/mesh.ts'
 import { decodeHeader, safetensorsHeader } from '../../model/files/safetensors.ts'
 import { readValidHeader } from '../../model/files/tensor-checksum.ts'
 import type { ResumedRound, SavedPosition } from '../../protocols/saved-round.ts'
@@ -12,8 +12,8 @@ import { piecesOf, type ReservedFile, storedPieceBytes } from '../../util/stored
 import { unlessAbsent, writeFileAtomic } from '../../util/write-file.ts'
 import { checksumOfCheckpoint, zeroChecksum } from '../damage/checkpoint-checksum.ts'
 import { stateError } from '../errors.ts'
-import { largeModelParameters } from '../saving/model-file-pace.ts'
-import { replaceThroughSpare, spareBytes } from '../saving/spare-file.ts'
+import { largeModelParameters } from '../model-file-pace.ts'
+import { replaceThroughSpare, spareBytes } from '../spare-file.ts'
 import { statePath } from '../state-files.ts'
 import { parseJson } from '../stored-file.ts'
 

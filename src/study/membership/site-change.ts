@@ -1,6 +1,6 @@
 /** A change of a study's sites and the votes for it, in the form in which they are sent and stored. */
 import * as z from 'zod'
-import type { PeerId } from '../../mesh/mesh.ts'
+import type { PeerId } from '../../messaging/mesh.ts'
 import { createSigner, createVerifier, type Identity } from '../../peer/identity.ts'
 import { maxMembers } from '../../peer/limits.ts'
 import { nameSchema } from '../../peer/membership/names.ts'

@@ -1,5 +1,5 @@
 /** The sites are a property of each run, because the members can vote to change them between two runs. */
-import type { PeerId } from '../../mesh/mesh.ts'
+import type { PeerId } from '../../messaging/mesh.ts'
 import { type Study, siteName } from '../study-file.ts'
 import { type DecidedChange, type SiteChange, siteChangeText } from './site-change.ts'
 

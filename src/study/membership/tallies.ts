@@ -1,5 +1,5 @@
 /** Counts the open votes. A site has at most one. */
-import type { PeerId } from '../../mesh/mesh.ts'
+import type { PeerId } from '../../messaging/mesh.ts'
 import { type SiteVote, siteChangeText, type Tally } from './site-change.ts'
 
 export function openVoteOf(tallies: readonly Tally[], peer: PeerId): SiteVote | undefined {

@@ -4,11 +4,11 @@
  * A site has one open vote, and the vote names the list that it changes. Any two majorities share an honest site. So two
  * changes of one list can both pass only with a vote that was withdrawn.
  */
-import type { PeerId } from '../../mesh/mesh.ts'
+import type { PeerId } from '../../messaging/mesh.ts'
 import { maxMembers } from '../../peer/limits.ts'
 import { findLookAlike } from '../../peer/membership/names.ts'
+import { hasBehaviour } from '../../util/behaviours.ts'
 import { isCodedError, reasonOf } from '../../util/coded-error.ts'
-import { hasBehaviour } from '../../util/editions/behaviours.ts'
 import { type Study, siteName } from '../study-file.ts'
 import { changedStudy } from './changed-study.ts'
 import { type DecidedChange, isVoteOf, maxSiteChanges, type SiteChange, type Tally } from './site-change.ts'

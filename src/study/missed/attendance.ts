@@ -1,9 +1,9 @@
 /** Which sites a run can start without. */
 
-import type { PeerId } from '../../mesh/mesh.ts'
-import { allowsAbsence } from '../../swarm/absent-members.ts'
-import { resolveUncheckedSwarm } from '../../swarm/resolve-swarm.ts'
-import type { SwarmSettings } from '../../swarm/swarm-schema.ts'
+import type { PeerId } from '../../messaging/mesh.ts'
+import { allowsAbsence } from '../../swarm-file/absent-members.ts'
+import { resolveUncheckedSwarm } from '../../swarm-file/resolve-swarm.ts'
+import type { SwarmSettings } from '../../swarm-file/swarm-schema.ts'
 import { hasEnded, type StudyRun } from '../history.ts'
 
 export const sitesThatEnded = ({ sites }: StudyRun): PeerId[] =>

@@ -1,6 +1,6 @@
 /** Checks a fetched record and model. It trusts neither their sender nor the founder. */
 import { isFinalModel, openRecord, type StoredRecord } from '../../daemon/run/stored-record.ts'
-import type { PeerId } from '../../mesh/mesh.ts'
+import type { PeerId } from '../../messaging/mesh.ts'
 import { verifyRoster } from '../../peer/membership/roster.ts'
 import { swarmIdOf, verifyDocument } from '../../peer/membership/swarm-document.ts'
 import { openEnvelope, signerOf } from '../../record/envelope.ts'

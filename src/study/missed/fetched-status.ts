@@ -1,8 +1,8 @@
 /** Gives a fetched run a last status, so that the tables, the dashboard and `medoid status` read it like any other run. */
 import type { StoredRecord } from '../../daemon/run/stored-record.ts'
-import type { Member, PeerId } from '../../mesh/mesh.ts'
-import { pointOf } from '../../page/figures.ts'
-import { shortPeer } from '../../page/member-view.ts'
+import { pointOf } from '../../dashboard/figures.ts'
+import { shortPeer } from '../../dashboard/member-view.ts'
+import type { Member, PeerId } from '../../messaging/mesh.ts'
 import { attendanceOf } from '../../record/attendance.ts'
 import { findVouchers } from '../../record/statement.ts'
 import { safeMedian } from '../../record/witnesses.ts'

@@ -1,6 +1,6 @@
 /** The founder's side of the transfers: it serves finished runs, collects summaries, and fetches what it has missed. */
 import { setImmediate } from 'node:timers/promises'
-import type { PeerId } from '../../mesh/mesh.ts'
+import type { PeerId } from '../../messaging/mesh.ts'
 import { finishersOf, hasResult, type StudyRun } from '../history.ts'
 import { settingsOfRun } from '../run-settings.ts'
 import type { StudySite } from '../site.ts'

@@ -1,5 +1,5 @@
 /** Turns the pieces that arrive with polls into files. Each other site has at most one open request. */
-import type { PeerId } from '../../mesh/mesh.ts'
+import type { PeerId } from '../../messaging/mesh.ts'
 import { formatBytes } from '../../util/format.ts'
 import { type FilePiece, minFilePieceBytes, type PieceRequest } from './transfer-messages.ts'
 

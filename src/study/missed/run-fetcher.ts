@@ -1,6 +1,6 @@
 /** Fetches the runs that other sites have finished without this one, in the background and one at a time. */
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { PeerId } from '../../mesh/mesh.ts'
+import type { PeerId } from '../../messaging/mesh.ts'
 import { printable, reasonOf } from '../../util/coded-error.ts'
 import { finishersOf, hasEnded, type StudyRun } from '../history.ts'
 import type { StudySite } from '../site.ts'

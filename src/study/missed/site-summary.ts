@@ -5,7 +5,7 @@
 import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import * as z from 'zod'
-import type { PeerId } from '../../mesh/mesh.ts'
+import type { PeerId } from '../../messaging/mesh.ts'
 import { isSignedBy, signDocumentBytes } from '../../peer/identity.ts'
 import { maxMetricNames } from '../../peer/limits.ts'
 import { digestSchema } from '../../peer/membership/swarm-document.ts'

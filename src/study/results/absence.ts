@@ -1,7 +1,8 @@
 /** What a study's table says about the sites that were absent from a run. */
-import type { PeerId } from '../../mesh/mesh.ts'
-import { attendanceText } from '../../page/attendance-text.ts'
-import type { ComparedRun, RunFlag } from '../../page/study/results.ts'
+
+import { attendanceText } from '../../dashboard/attendance-text.ts'
+import type { ComparedRun, RunFlag } from '../../dashboard/study/results.ts'
+import type { PeerId } from '../../messaging/mesh.ts'
 import { confirmedRounds, type Rounds } from '../../record/rounds.ts'
 import type { StudyRun } from '../history.ts'
 import type { RunEvidence } from './run-evidence.ts'

@@ -1,9 +1,8 @@
 /** Makes one row of a study's table from the run's entry in the history and from its state directory. */
 
-import type { PeerId } from '../../mesh/mesh.ts'
-import { figuresOf } from '../../page/figures.ts'
-import { shortPeer } from '../../page/member-view.ts'
-import { obstacleToPooling, pool, type SiteResult } from '../../page/site-results.ts'
+import { figuresOf } from '../../dashboard/figures.ts'
+import { shortPeer } from '../../dashboard/member-view.ts'
+import { obstacleToPooling, pool, type SiteResult } from '../../dashboard/site-results.ts'
 import type {
   ComparedRun,
   RunFlag,
@@ -11,7 +10,8 @@ import type {
   SiteInRun,
   SiteSpending,
   TrainersFigures,
-} from '../../page/study/results.ts'
+} from '../../dashboard/study/results.ts'
+import type { PeerId } from '../../messaging/mesh.ts'
 import { countRounds } from '../../record/rounds.ts'
 import { trainedRounds } from '../../record/summarise-run.ts'
 import type { ConfigValue } from '../../settings/config.ts'

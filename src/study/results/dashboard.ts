@@ -1,8 +1,8 @@
 /** Serves the dashboard of a study from a site's files. It needs no supervisor, and follows one that runs. */
 import { existsSync } from 'node:fs'
-import type { PeerId } from '../../mesh/mesh.ts'
-import type { PageServer } from '../../page/page-server.ts'
-import { serveStudy } from '../../page/study/study-server.ts'
+import type { PageServer } from '../../dashboard/dashboard-server.ts'
+import { serveStudy } from '../../dashboard/study/study-server.ts'
+import type { PeerId } from '../../messaging/mesh.ts'
 import type { PlottedPoint } from '../../status/run-content.ts'
 import { hasEnded, readStudyHistory, type StudyRun } from '../history.ts'
 import { sitesEver } from '../membership/site-lists.ts'

@@ -1,20 +1,21 @@
 /** The plot of a leave-one-site-out cross-validation, for `medoid study list --plot` and for the dashboard. */
-import { drawForest, type ForestGroup } from '../../lab/report/charts.ts'
+
 import {
   crossValidationsOf,
   formatScore,
   heldOutScore,
   isVoidRun,
   type SiteFold,
-} from '../../page/study/folds.ts'
+} from '../../dashboard/study/folds.ts'
 import {
   describeVariant,
   figureIn,
   flagKinds,
   type StudyResults,
   sitesWithRole,
-} from '../../page/study/results.ts'
-import { combinedTitle } from '../../page/study/tables.ts'
+} from '../../dashboard/study/results.ts'
+import { combinedTitle } from '../../dashboard/study/tables.ts'
+import { drawForest, type ForestGroup } from '../../research/report/charts.ts'
 import { printable } from '../../util/coded-error.ts'
 
 /** Returns an SVG with a line for each fold, also for those that have no score. */

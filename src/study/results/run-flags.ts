@@ -3,8 +3,8 @@
  * the model. A flag only asks for care, so the word of one member suffices.
  */
 
-import type { PeerId } from '../../mesh/mesh.ts'
-import type { RunFlag } from '../../page/study/results.ts'
+import type { RunFlag } from '../../dashboard/study/results.ts'
+import type { PeerId } from '../../messaging/mesh.ts'
 import { confirmedRounds, countRounds, gapsIn } from '../../record/rounds.ts'
 import { watchedBy } from '../../record/summarise-run.ts'
 import { shownStep } from '../../util/format.ts'

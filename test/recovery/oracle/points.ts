@@ -2,7 +2,7 @@
 import { basename } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { type Connection, TypedEventEmitter } from '@libp2p/interface'
-import { formatTag } from '../../../src/mesh/tag.ts'
+import { formatTag } from '../../../src/messaging/tag.ts'
 import { Libp2pMesh } from '../../../src/peer/libp2p-mesh.ts'
 import type { Machine } from '../../virtual/machine.ts'
 import { currentProcess } from '../../virtual/process.ts'

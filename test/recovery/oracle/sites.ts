@@ -5,7 +5,7 @@ import { layoutOf } from '../../../src/model/flatten.ts'
 import { type ExternalLearner, wrapLearner } from '../../../src/model/learner.ts'
 import { storedSwarms } from '../../../src/state/local-tensors.ts'
 import { readIfExists } from '../../../src/state/stored-file.ts'
-import { type ResolvedSwarm, resolveSwarm } from '../../../src/swarm/resolve-swarm.ts'
+import { type ResolvedSwarm, resolveSwarm } from '../../../src/swarm-file/resolve-swarm.ts'
 import { writeFileAtomic } from '../../../src/util/write-file.ts'
 import {
   type Consortium,
@@ -13,7 +13,7 @@ import {
   scriptModelOf,
   scriptSwarm,
   siteLearner,
-} from '../../consortium/consortium.ts'
+} from '../../scenarios/consortium/consortium.ts'
 import type { Machine } from '../../virtual/machine.ts'
 
 export interface Setup {

@@ -14,7 +14,7 @@ import {
 import { type AddressInfo, createServer, type Socket } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { killAll, Medoid, onLoopback } from '../../medoid-process.ts'
+import { killAll, Medoid, onLoopback } from '../../harness/medoid-process.ts'
 import { folderOf, readRecord } from '../releases.ts'
 import type { WayBack } from './exceptions.ts'
 import { columnsOf, curvesOf, type Fact, type Facts, metricsOf, shapeOf, withoutIds } from './facts.ts'

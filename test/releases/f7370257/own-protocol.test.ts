@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { canReturn, withRecoveryFields } from '../../../src/protocols/recovery-method.ts'
-import { resolveSwarm } from '../../../src/swarm/resolve-swarm.ts'
+import { resolveSwarm } from '../../../src/swarm-file/resolve-swarm.ts'
 import { type Protocol, parseProtocol, type Tag } from './src/protocol.ts'
 
 const { plan } = resolveSwarm({})

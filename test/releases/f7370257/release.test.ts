@@ -4,7 +4,7 @@ import { test } from 'node:test'
 import { ownRule, readModel } from '../../../src/index.ts'
 import { readTensorFile } from '../../../src/model/files/model-file.ts'
 import { layoutOf } from '../../../src/model/flatten.ts'
-import { formatSwarmDescription, readSwarmFile } from '../../../src/swarm/swarm-file.ts'
+import { formatSwarmDescription, readSwarmFile } from '../../../src/swarm-file/swarm-file.ts'
 import { folderOf } from '../releases.ts'
 
 const storedPath = (name: string) => folderOf('f7370257', 'stored', name)

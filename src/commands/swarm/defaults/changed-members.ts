@@ -1,7 +1,7 @@
 /** For `medoid init --from`: lets the settings that `init` derives from the members follow a change of the members. */
-import type { ResolvedSwarm } from '../../../swarm/resolve-swarm.ts'
-import { resolveOwnSwarm } from '../../../swarm/swarm-file.ts'
-import type { SwarmSettings } from '../../../swarm/swarm-schema.ts'
+import type { ResolvedSwarm } from '../../../swarm-file/resolve-swarm.ts'
+import { resolveOwnSwarm } from '../../../swarm-file/swarm-file.ts'
+import type { SwarmSettings } from '../../../swarm-file/swarm-schema.ts'
 import { applyAssignments } from '../../shared/options.ts'
 import { givenIn } from './given-value.ts'
 import { absenceDefaults, derivedF } from './membership.ts'

@@ -1,10 +1,10 @@
 /** Chooses the defences that `medoid init` writes. docs/reference/RESULTS.md has the measurements. */
 
 import { canWaitForSlow, hasDefences } from '../../../settings/defences.ts'
-import { masksClasses } from '../../../swarm/class-mask.ts'
-import { unknownTo } from '../../../swarm/features.ts'
-import type { SwarmSettings } from '../../../swarm/swarm-schema.ts'
-import { hasBehaviour } from '../../../util/editions/behaviours.ts'
+import { masksClasses } from '../../../swarm-file/class-mask.ts'
+import { unknownTo } from '../../../swarm-file/features.ts'
+import type { SwarmSettings } from '../../../swarm-file/swarm-schema.ts'
+import { hasBehaviour } from '../../../util/behaviours.ts'
 
 /** Lower values lose what masking gains on non-IID data, and higher ones resist attackers less. */
 const softMask = 4

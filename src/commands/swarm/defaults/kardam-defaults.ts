@@ -1,5 +1,5 @@
 /** The training settings of `medoid init` for Kardam. */
-import { hasBehaviour } from '../../../util/editions/behaviours.ts'
+import { hasBehaviour } from '../../../util/behaviours.ts'
 import type { GivenValue } from './given-value.ts'
 
 const sgdRate = 0.1

@@ -1,7 +1,7 @@
 /** The settings of `medoid init --learn` and `medoid demo --learn`. learn-defences.ts hardens them. */
 
 import type { ModelName } from '../../../settings/training.ts'
-import { resolveOwnSwarm } from '../../../swarm/swarm-file.ts'
+import { resolveOwnSwarm } from '../../../swarm-file/swarm-file.ts'
 import { splitName } from '../../../util/parameter.ts'
 import type { LearnRule } from '../../shared/choices.ts'
 import { commandError } from '../../shared/errors.ts'

@@ -1,8 +1,8 @@
 /** Chooses the defences that `medoid init --learn` adds. docs/reference/RESULTS.md has the measurements. */
 import { canWaitForSlow } from '../../../settings/defences.ts'
-import { masksClasses } from '../../../swarm/class-mask.ts'
-import { swarmError } from '../../../swarm/errors.ts'
-import type { ResolvedSwarm } from '../../../swarm/resolve-swarm.ts'
+import { masksClasses } from '../../../swarm-file/class-mask.ts'
+import { swarmError } from '../../../swarm-file/errors.ts'
+import type { ResolvedSwarm } from '../../../swarm-file/resolve-swarm.ts'
 import type { CodedError } from '../../../util/coded-error.ts'
 import type { LearnRule } from '../../shared/choices.ts'
 import { givenIn } from './given-value.ts'

@@ -1,7 +1,7 @@
 /** Chooses how many faulty and absent members a new swarm tolerates. */
-import type { ResolvedSwarm } from '../../../swarm/resolve-swarm.ts'
-import type { SwarmSettings } from '../../../swarm/swarm-schema.ts'
-import { hasBehaviour } from '../../../util/editions/behaviours.ts'
+import type { ResolvedSwarm } from '../../../swarm-file/resolve-swarm.ts'
+import type { SwarmSettings } from '../../../swarm-file/swarm-schema.ts'
+import { hasBehaviour } from '../../../util/behaviours.ts'
 import { splitName } from '../../../util/parameter.ts'
 
 /** A larger share of faulty members costs accuracy on small non-IID sites. */

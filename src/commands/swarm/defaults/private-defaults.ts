@@ -1,8 +1,8 @@
 /** The settings with which `medoid init --private` and `medoid demo --private` train. */
 
 import { calibrateNoise } from '../../../privacy/accountant.ts'
-import { privacyTarget } from '../../../swarm/private-swarm.ts'
-import type { ResolvedSwarm } from '../../../swarm/resolve-swarm.ts'
+import { privacyTarget } from '../../../swarm-file/private-swarm.ts'
+import type { ResolvedSwarm } from '../../../swarm-file/resolve-swarm.ts'
 import { shareOfMnist } from '../privacy-forecast.ts'
 
 export const defaultEpsilon = 3

@@ -1,6 +1,6 @@
 /** Takes up the round that an earlier process has saved (saved-rounds.ts). */
-import type { Mesh, Step, Tag } from '../../../mesh/mesh.ts'
-import { formatTag } from '../../../mesh/tag.ts'
+import type { Mesh, Step, Tag } from '../../../messaging/mesh.ts'
+import { formatTag } from '../../../messaging/tag.ts'
 import type { ResumedRound } from '../../../protocols/saved-round.ts'
 import { stateError } from '../../../state/errors.ts'
 import type { Reservation } from '../../../state/reservation.ts'

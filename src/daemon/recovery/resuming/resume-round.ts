@@ -1,5 +1,5 @@
 /** Decides whether a restarted member goes on from its saved round, or downloads the others' model instead. */
-import type { PeerId, Step } from '../../../mesh/mesh.ts'
+import type { PeerId, Step } from '../../../messaging/mesh.ts'
 import type { AttestationAnswer } from '../../../peer/services/attestations.ts'
 import { attestedStep, attestersOf, type Claim, newestFirst } from '../claims.ts'
 import { attestationOf } from '../model-digest.ts'

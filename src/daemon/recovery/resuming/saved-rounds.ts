@@ -9,8 +9,8 @@
  * member skips what it may have signed (recovery-rules.ts). That is the price of a full disk, and of rounds that are too
  * short to be worth saving.
  */
-import type { Clock, Milliseconds, Step, Tag } from '../../../mesh/mesh.ts'
-import { matchesTag } from '../../../mesh/tag.ts'
+import type { Clock, Milliseconds, Step, Tag } from '../../../messaging/mesh.ts'
+import { matchesTag } from '../../../messaging/tag.ts'
 import type { WithheldRound } from '../../../privacy/withheld-round.ts'
 import type { BegunRound, RoundSaver } from '../../../protocols/saved-round.ts'
 import { updateTags } from '../../../protocols/tags.ts'

@@ -24,7 +24,10 @@ export const researchProbes: Record<string, Probe> = {
       site.seeFiles('v.npy')
       await site.see('aggregate v.json --rule nothing --f 1')
       await site.see('aggregate v.json --rule krum --f 3')
-      cpSync(join(import.meta.dirname, '../../../vectors/average.json'), site.path('vectors/average.json'))
+      cpSync(
+        join(import.meta.dirname, '../../../fixtures/vectors/average.json'),
+        site.path('vectors/average.json'),
+      )
       await site.see('conformance vectors --json', everyLine)
     },
   },

@@ -1,5 +1,5 @@
 /** Parts of commands, and readers of their output, that several probes use. */
-import { setFlags } from '../../../medoid-process.ts'
+import { setFlags } from '../../../harness/medoid-process.ts'
 import { type Fact, shapeOf } from '../facts.ts'
 import { jsonLines } from '../site.ts'
 

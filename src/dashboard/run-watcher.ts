@@ -1,0 +1,134 @@
+/** Records a run, and sends its changes to the browsers that have the page open. */
+
+import type { PlottedPoint, RunContent, RunState } from '../status/run-content.ts'
+import type { NewRun, RunRecord } from '../status/run-record.ts'
+import type { PageHistory } from './dashboard-history.ts'
+import { thinHistory } from './site-curves.ts'
+
+export interface RunSample extends RunContent {
+  readonly run: NewRun
+  /** Whether all steps of the run are done. */
+  readonly isComplete: boolean
+}
+
+/** Supplies the page with the live state of a swarm, or of a sweep of simulations. */
+export interface RunSource {
+  /** Returns the current state, and the curve points added since the last call. Undefined until the run has started. */
+  sample(): RunSample | undefined
+}
+
+export interface RunWatcherOptions {
+  readonly record: RunRecord
+  /** The live run to watch. If absent, the page shows only recorded runs. */
+  readonly source?: RunSource | undefined
+  /** See `RunRecord.begin`. */
+  readonly isFresh?: boolean | undefined
+  /**
+   * Called the first time that reading or writing the run's record fails, for example because the disk is full. The run
+   * continues.
+   */
+  readonly onRecordError?: (error: unknown) => void
+}
+
+export type PageListener = (...event: ['history', PageHistory] | ['update', RunContent]) => void
+
+const updateMs = 1000
+export const recordMs = 5000
+
+export class RunWatcher implements Disposable {
+  readonly record: RunRecord
+  readonly #options: RunWatcherOptions
+  readonly #listeners = new Set<PageListener>()
+  readonly #recordTimer = setInterval(() => this.#save(), recordMs).unref()
+  #updateTimer: NodeJS.Timeout | undefined
+  #unsaved: readonly PlottedPoint[] = []
+  #run: number | undefined
+  #hasFailed = false
+
+  constructor(options: RunWatcherOptions) {
+    this.#options = options
+    this.record = options.record
+  }
+
+  state(): RunState | undefined {
+    return this.#update()?.state
+  }
+
+  /** Sends `listener` the history, and then an update every second. The returned function ends the subscription. */
+  subscribe(listener: PageListener): () => void {
+    const sample = this.#save()
+    listener('history', this.#history())
+    if (sample !== undefined) listener('update', { state: sample.state, points: [] })
+    this.#listeners.add(listener)
+    if (this.#listeners.size === 1) this.#updateTimer = setInterval(() => this.#update(), updateMs).unref()
+    return () => {
+      this.#listeners.delete(listener)
+      if (this.#listeners.size === 0) clearInterval(this.#updateTimer)
+    }
+  }
+
+  /**
+   * Records the last state, and sends it to the browsers. An unfinished run stays open in the database, so that a
+   * restarted peer can continue it.
+   */
+  [Symbol.dispose](): void {
+    clearInterval(this.#recordTimer)
+    clearInterval(this.#updateTimer)
+    this.flush()
+    this.#sendHistory()
+  }
+
+  /** Records the state now, and ends the run in the record if it is complete. */
+  flush(): void {
+    const sample = this.#save()
+    const run = this.#run
+    if (run !== undefined && sample?.isComplete) this.#tryRecord(() => this.record.end(run))
+  }
+
+  #update(): RunSample | undefined {
+    const sample = this.#options.source?.sample()
+    if (sample === undefined) return undefined
+    const { state, points } = sample
+    this.#unsaved = this.#unsaved.concat(points)
+    for (const listener of this.#listeners) listener('update', { state, points })
+    return sample
+  }
+
+  #save(): RunSample | undefined {
+    const sample = this.#update()
+    if (sample === undefined) return undefined
+    this.#tryRecord(() => {
+      const isNew = this.#run === undefined
+      this.#run ??= this.record.begin(sample.run, this.#options.isFresh)
+      this.record.add(this.#run, { state: sample.state, points: this.#unsaved })
+      if (isNew) this.#sendHistory()
+    })
+    this.#unsaved = []
+    return sample
+  }
+
+  #sendHistory(): void {
+    for (const listener of this.#listeners) listener('history', this.#history())
+  }
+
+  #history(): PageHistory {
+    const current = this.#run
+    const content = current === undefined ? undefined : this.#tryRecord(() => this.record.read(current))
+    return {
+      runs: this.#tryRecord(() => this.record.runs()) ?? [],
+      isLive: this.#options.source !== undefined,
+      current,
+      points: content?.state.kind === 'swarm' ? thinHistory(content.points) : (content?.points ?? []),
+    }
+  }
+
+  #tryRecord<T>(use: () => T): T | undefined {
+    try {
+      return use()
+    } catch (error) {
+      if (!this.#hasFailed) this.#options.onRecordError?.(error)
+      this.#hasFailed = true
+      return undefined
+    }
+  }
+}

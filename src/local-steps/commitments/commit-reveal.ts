@@ -1,0 +1,259 @@
+/**
+ * Commit, then reveal: a round in which no member sees an honest update before its own is fixed. An attacker that has
+ * seen the honest updates can copy their noise, and then looks more typical than any honest member.
+ *
+ * Each member does this:
+ *   1. Publish a commitment to its update, and collect those of the others.
+ *   2. Publish a closing, which lists them.
+ *   3. Reveal the update once n - f trainers have closed.
+ *   4. Collect the updates whose commitment most closings list (closings.ts). Only these enter the rule.
+ *
+ * A late update still moves its sender's position, so the sender takes part again in the next round. It enters this
+ * round only if the round would otherwise stall. That takes more than f members that attack, or are absent or slow.
+ *
+ * `RoundWait` decides when each step happens. This file tells it what has arrived, and carries out its decisions.
+ */
+import { type Codec, decodeDelivery } from '../../messaging/codec.ts'
+import { askDirectly, type ExchangeResult } from '../../messaging/exchange.ts'
+import type { Delivery, Mesh, Milliseconds, PeerId, Step, Tag } from '../../messaging/mesh.ts'
+import { abortable, withChildSignal } from '../../util/signal.ts'
+import { type Action, type RoundRules, RoundWait, type Wait } from '../../waiting/round-wait.ts'
+import { type PublishedPositions, updateTags } from '../updates/positions.ts'
+import { ClosingLists } from './closing-lists.ts'
+import { Closings } from './closings.ts'
+import { closingFor, closingListTags, closingTags, commitTags } from './commitment-messages.ts'
+import { commitmentFor, RevealedUpdates } from './revealed-updates.ts'
+
+export interface RoundContext {
+  readonly mesh: Mesh
+  readonly positions: PublishedPositions
+  readonly rules: RoundRules
+  /** Calls `proceed` on all rounds. */
+  readonly onChange: () => void
+  readonly onWait: (wait: Wait, tag: Tag) => void
+  readonly onFalseSkip: (peer: PeerId, step: Step) => void
+  /** Aborts `signal` with an error of work in the background. */
+  readonly fail: (error: unknown) => void
+  readonly signal: AbortSignal
+}
+
+/** The wait that this member is in. */
+interface OpenWait {
+  /** The tag of the vectors. */
+  readonly tag: Tag
+  readonly reveal: (() => Promise<void>) | undefined
+  readonly end: (isComplete: boolean) => void
+  readonly signal: AbortSignal
+  latest?: Wait
+}
+
+export class CommitReveal {
+  readonly wait: RoundWait
+  readonly #step: Step
+  readonly #context: RoundContext
+  readonly #closings: Closings
+  readonly #lists: ClosingLists
+  /** The members that had said that they skip this round before anybody could begin it. */
+  #skipping = new Set<PeerId>()
+  #updates: RevealedUpdates | undefined
+  #open: OpenWait | undefined
+
+  constructor(step: Step, context: RoundContext) {
+    const { mesh, rules, onChange } = context
+    this.#step = step
+    this.#context = context
+    this.wait = new RoundWait(step, rules)
+    this.#closings = new Closings(rules.quorums)
+    this.#lists = new ClosingLists(mesh, step, rules.quorums.trainers, (listed) => {
+      this.#closings.count(listed)
+      this.#updates?.review()
+      onChange()
+    })
+  }
+
+  addCommitment(delivery: Delivery): void {
+    this.#lists.addCommitment(delivery)
+    this.wait.addCommitment(delivery.from)
+    this.#reportFalseSkips()
+  }
+
+  /** Reports those of `peers` that commit in this round, or have done so. */
+  expectSkips(peers: readonly PeerId[]): void {
+    this.#skipping = new Set(peers)
+    this.#reportFalseSkips()
+  }
+
+  addClosing(delivery: Delivery): void {
+    if (!this.#closings.add(delivery)) return
+    this.wait.addClosing(delivery.from, this.#context.mesh.clock.now())
+    this.#lists.add(delivery)
+  }
+
+  /** Carries out all decisions that are due. Returns the time of the next one. */
+  proceed(now: Milliseconds): Milliseconds {
+    for (;;) {
+      const decision = this.wait.decide(now)
+      if (decision.is === 'wait' && this.#open) this.#report(decision, this.#open)
+      if (decision.is !== 'go') return decision.until
+      this.#act(decision.to).catch(this.#context.fail)
+    }
+  }
+
+  /**
+   * Tells `positions` which updates the rule may use. Returns false if this member must rejoin the others instead.
+   *
+   * @param startedBy the time by which all honest members have begun to train
+   */
+  async exchangeUpdates(update: Uint8Array, startedBy: Milliseconds): Promise<boolean> {
+    const { mesh, positions, rules, onChange, signal } = this.#context
+    const [step, wait] = [this.#step, this.wait]
+    const commitment = await commitmentFor(mesh, update, mesh.self, step)
+    signal.throwIfAborted()
+    await mesh.publish({ ...commitTags, step }, commitment, { commitsTo: update })
+
+    const { quorums } = rules
+    const { decoder } = positions
+    const updates = new RevealedUpdates({
+      mesh,
+      step,
+      quorums,
+      decoder,
+      closings: this.#closings,
+      own: { update, commitment },
+      wait,
+      onChange,
+    })
+    const tag = { ...updateTags, step }
+    let revealed: Promise<void> | undefined
+    this.#updates = updates
+    wait.awaitCommitments(startedBy, mesh.clock.now())
+    const isComplete = await this.#waitWhile(
+      tag,
+      (signal) => Promise.all([updates.follow(signal), positions.applyOnArrival(step, signal)]),
+      () => (revealed = mesh.publish(tag, update)),
+    )
+    this.#updates = undefined
+    // The next round reuses the memory of `update`.
+    await revealed
+    if (!isComplete) return false
+    for (const { peer, value } of updates.holding) positions.take(peer, step, value)
+    positions.committed.admit(step, updates.holding)
+
+    wait.awaitPositions(() => new Set(positions.movedIn(step).map(({ peer }) => peer)), mesh.clock.now())
+    return this.#waitWhile(tag, async (waiting) => {
+      // With the longer signal, because requests for the positions of further members continue after the wait.
+      await positions.after(step, rules.updateQuorum, signal)
+      wait.addQuorumOfPositions()
+      onChange()
+      const senders = updates.holding.map(({ peer }) => peer)
+      const present = senders.filter((peer) => !rules.members.isAbsent(peer, step))
+      await positions.waitForDownloads(step, present, waiting)
+    })
+  }
+
+  /**
+   * Returns the trainers' models; undefined if this member must rejoin the others.
+   *
+   * @param mesh the mesh that encodes the models
+   */
+  async collectModels<T>(
+    mesh: Mesh,
+    tag: Tag,
+    codec: Codec<T>,
+    isLast: boolean,
+  ): Promise<ExchangeResult<T> | undefined> {
+    const { rules, onChange } = this.#context
+    const values = new Map<PeerId, T>()
+    const invalid = new Set<PeerId>()
+    const receive = async (signal: AbortSignal) => {
+      for await (const delivery of mesh.listen(tag, { signal })) {
+        const { from } = delivery
+        const decoded = decodeDelivery(codec, delivery)
+        if ('value' in decoded) {
+          values.set(from, decoded.value)
+          this.wait.accept(from)
+        } else {
+          invalid.add(from)
+          this.wait.refuse(from)
+          mesh.blame({ peer: from, kind: decoded.fault, tag })
+        }
+        onChange()
+      }
+    }
+    this.wait.awaitModels(isLast, mesh.clock.now())
+    if (!(await this.#waitWhile(tag, receive))) return undefined
+    const { trainers } = rules.quorums
+    return {
+      received: trainers.flatMap((peer) => (values.has(peer) ? { peer, value: values.get(peer) as T } : [])),
+      missing: trainers.filter((peer) => !values.has(peer)),
+      invalid: trainers.filter((peer) => invalid.has(peer)),
+    }
+  }
+
+  /** Runs `work` until it ends, or until the decision is to aggregate. Returns false if it is to rejoin. */
+  #waitWhile(
+    tag: Tag,
+    work: (signal: AbortSignal) => Promise<unknown>,
+    reveal?: OpenWait['reveal'],
+  ): Promise<boolean> {
+    return withChildSignal(this.#context.signal, async (signal) => {
+      const { promise, resolve, reject } = Promise.withResolvers<boolean>()
+      this.#open = { tag, reveal, end: resolve, signal }
+      work(signal).then(() => resolve(true), reject)
+      this.#context.onChange()
+      try {
+        return await abortable(promise, signal)
+      } finally {
+        this.#open = undefined
+      }
+    })
+  }
+
+  async #act(action: Action): Promise<void> {
+    const { mesh, positions, rules } = this.#context
+    const [step, open] = [this.#step, this.#open]
+    switch (action) {
+      case 'close': {
+        if (!rules.quorums.isTrainer(mesh.self)) return
+        const list = this.#lists.ownList()
+        mesh.offer({ ...closingListTags, step }, list)
+        return mesh.publish({ ...closingTags, step }, closingFor(rules.quorums.trainers, list))
+      }
+      case 'reveal':
+        if (open) this.#lists.startAsking(open.signal)
+        return open?.reveal?.()
+      case 'admit-late':
+        return positions.admitLate(step)
+      case 'aggregate':
+        return open?.end(true)
+      case 'rejoin':
+        return open?.end(false)
+    }
+  }
+
+  #reportFalseSkips(): void {
+    for (const peer of this.#skipping)
+      if (this.wait.hasCommitted(peer) && this.#skipping.delete(peer))
+        this.#context.onFalseSkip(peer, this.#step)
+  }
+
+  #report(wait: Wait, open: OpenWait): void {
+    if (wait.why !== open.latest?.why && wait.why !== 'positions') void this.#askIfLost(wait, open)
+    open.latest = wait
+    this.#context.onWait(wait, open.tag)
+  }
+
+  /** Asks for the messages that are still missing after a while, in case gossip has lost them. */
+  async #askIfLost({ why }: Wait, open: OpenWait): Promise<void> {
+    const { mesh, rules } = this.#context
+    const { tag, signal } = open
+    await mesh.clock.sleep(Math.min(rules.times.graceMs, rules.times.updatesMs) / 2, { signal })
+    if (signal.aborted || open.latest?.why !== why) return
+    const { peers } = open.latest
+    if (why === 'commitments') askDirectly(mesh, { ...tag, ...commitTags }, peers, signal)
+    if (why === 'updates' || why === 'models') askDirectly(mesh, tag, peers, signal)
+    // An update may lack only the closings that make it hold.
+    if (why === 'updates' || why === 'closings')
+      askDirectly(mesh, { ...tag, ...closingTags }, this.#closings.open, signal)
+  }
+}

@@ -1,0 +1,147 @@
+/**
+ * Lists the runs of a scenario, one for each arm and seed. Finds their results in the journal, the log of past runs.
+ */
+import { createHash } from 'node:crypto'
+import { canonicalJson, type Json } from '../../util/digest.ts'
+import { scenarioError } from '../errors.ts'
+import { type JournalLine, journalFormat, type RunResult } from '../results.ts'
+import type { Arm, Scenario } from '../scenarios/scenario.ts'
+import type { ArmSettings } from '../scenarios/scenario-schema.ts'
+
+export interface Run {
+  readonly digest: string
+  readonly arm: Arm
+  readonly seed: number
+  readonly settings: ArmSettings
+}
+
+export interface RunSelection {
+  /** Replaces the seeds of the scenario. */
+  readonly seed?: number | undefined
+  /** Selects only the arm with this number, counted from 1. */
+  readonly arm?: number | undefined
+}
+
+/**
+ * Returns the selected runs in the order of the scenario: arm by arm, seed by seed.
+ *
+ * @param source the text of the scenario file. It is part of the identity of runs with custom rules or attacks, so
+ *   editing their code repeats those runs
+ * @throws SCENARIO_NO_SUCH_ARM
+ */
+export function selectRuns(
+  { arms }: Scenario,
+  source: string,
+  { seed, arm: number }: RunSelection = {},
+): Run[] {
+  const chosen = number === undefined ? arms : arms.filter((arm) => arm.number === number)
+  if (chosen.length === 0)
+    throw scenarioError({ code: 'SCENARIO_NO_SUCH_ARM', arm: number ?? 0, arms: arms.length })
+  return chosen.flatMap((arm) =>
+    (seed === undefined ? arm.seeds : [seed]).map((seed) => makeRun(arm, seed, source)),
+  )
+}
+
+/** Returns the run of an arm with `seed`, which can be any seed, even one that the scenario does not list. */
+export function makeRun(arm: Arm, seed: number, source: string): Run {
+  const settings = { ...arm.settings, seed }
+  return { digest: digestSettings(settings, source), arm, seed, settings }
+}
+
+/**
+ * Returns a digest of all settings except the label, as 16 hexadecimal digits. Stored results are looked up by it.
+ *
+ * A custom rule or attack is code, which the settings do not show. So if the settings have one, the digest also covers
+ * the text of the scenario file, `source`. After an edit of that file, the stored results are no longer found. An edit
+ * of a file that the scenario file imports goes unnoticed.
+ */
+export function digestSettings(settings: ArmSettings, source = ''): string {
+  const { label: _, ...rest } = settings
+  const described = plain(rest, source)
+  return createHash('sha256')
+    .update(canonicalJson({ journalFormat, settings: described }))
+    .digest('hex')
+    .slice(0, 16)
+}
+
+function plain(value: unknown, source: string): Json {
+  if (typeof value !== 'object' || value === null) return value as Json
+  if (Array.isArray(value)) return value.map((one) => plain(one, source))
+  if ('text' in value) return { own: String(value.text), source }
+  return Object.fromEntries(Object.entries(value).map(([name, one]) => [name, plain(one, source)]))
+}
+
+/**
+ * The results for one scenario that were found in the journal, the log of past runs. The journal may also hold runs of
+ * other scenarios and of older versions.
+ */
+export interface JournalMatch {
+  /**
+   * All recorded results of the scenario's arms, grouped by arm. Within an arm, the seeds that the scenario lists come
+   * first, then any other recorded seeds.
+   */
+  readonly results: readonly RunResult[]
+  /** The recorded runs that are not in `results`, such as runs of other scenarios. */
+  readonly unmatched: readonly JournalLine[]
+}
+
+/**
+ * Finds the results of a scenario in `journal`, the log of past runs.
+ *
+ * @param source the text of the scenario file. The file can define custom rules and attacks, so a result that used them
+ *   matches only if this text is unchanged
+ */
+export function matchJournal(
+  { arms }: Scenario,
+  source: string,
+  journal: ReadonlyMap<string, JournalLine>,
+): JournalMatch {
+  const recorded = [...journal.values()].flatMap(({ result }) => (result === undefined ? [] : [result.seed]))
+  const seeds = [...new Set(recorded)].sort((a, b) => a - b)
+  const others = new Map(journal)
+  const results = arms.flatMap((arm) =>
+    [...new Set([...arm.seeds, ...seeds])].flatMap((seed) => {
+      const run = makeRun(arm, seed, source)
+      const result = journal.get(run.digest)?.result
+      if (result === undefined) return []
+      others.delete(run.digest)
+      return [relabelResult(run, result)]
+    }),
+  )
+  return { results, unmatched: [...others.values()] }
+}
+
+/**
+ * Returns `result` with the current number and label of its arm. The arm may have been renumbered or relabelled since
+ * the run.
+ */
+export function relabelResult(
+  { digest, arm, seed }: Run,
+  result: Omit<RunResult, 'digest' | 'arm' | 'label' | 'seed'>,
+): RunResult {
+  // The keys have a fixed order, so that a new result and a result from the journal give the same bytes.
+  const { outcome, sentence, standing, final, curve } = result
+  const { steps, unprovenRounds, fallbackRounds, refusedSteps, contraction } = result
+  const { work, virtualMs, traceHash, epsilon, attackers } = result
+  return {
+    digest,
+    arm: arm.number,
+    label: arm.label,
+    seed,
+    outcome,
+    sentence,
+    standing,
+    final,
+    curve,
+    steps,
+    unprovenRounds,
+    fallbackRounds,
+    refusedSteps,
+    contraction,
+    work,
+    virtualMs,
+    traceHash,
+    ...(epsilon !== undefined && { epsilon }),
+    ...(attackers && { attackers }),
+  }
+}

@@ -1,0 +1,38 @@
+/** What the rounds with a timetable get from the process that runs them, and what they tell it. */
+import type { Milliseconds, PeerId, Step, Tag } from '../messaging/mesh.ts'
+import type { WorkStatement } from './member-table.ts'
+import type { RoundWait, Wait } from './round-wait.ts'
+import type { LimitWishes, WaitSettings } from './wait-times.ts'
+import type { WorkTimer } from './work-timer.ts'
+
+/** The rounds that other members skip, according to their hellos. */
+export interface AnnouncedSkips {
+  /** Returns the members that skip `step`. */
+  of(step: Step): readonly PeerId[]
+  /** Call this if `peer` has committed under `tag`, provably after it said that it skips that step. */
+  refute(peer: PeerId, tag: Tag): void
+}
+
+export interface RoundWaiting {
+  readonly settings: WaitSettings
+  /** Returns what another member has said about a step. @default every member is working */
+  readonly statementOf?: (peer: PeerId, step: Step) => WorkStatement
+  /** Returns the longest training time that a member has stated, or 0. @default 0 */
+  readonly trainingMsOf?: (peer: PeerId) => Milliseconds
+  /** @default no votes and no sizes */
+  readonly wishes?: () => LimitWishes
+  /** Calls `onChange` whenever one of these three may have another result, until `signal` aborts. */
+  readonly watch?: (onChange: () => void, signal: AbortSignal) => void
+  /** Returns the members that evaluate before their first round. They are present without a hello. @default none */
+  readonly measuring?: () => readonly PeerId[]
+  /** @default no member sends hellos */
+  readonly skips?: AnnouncedSkips | undefined
+  /** How much later than this member another one may begin the first round, which no reveal precedes. @default 0 */
+  readonly startSpreadMs?: Milliseconds
+  /** @default a timer that ends with this call of the protocol */
+  readonly work?: WorkTimer
+  /** Gets each round for which this member has the model. */
+  readonly onRound?: (round: Pick<RoundWait, 'isClosing'>) => void
+  /** Gets each decision to wait, and undefined when the wait is over. */
+  readonly onWait?: (wait: Wait | undefined) => void
+}

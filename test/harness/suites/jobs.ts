@@ -1,0 +1,66 @@
+/** Turns the table of suites into jobs. */
+import { globSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import type { Row } from './table.ts'
+
+export interface Job {
+  readonly stage: string
+  readonly command: string
+  readonly files: readonly string[]
+  readonly expectedSeconds: number
+}
+
+export interface Selection {
+  /** Names of suites or stages. */
+  readonly groups: readonly string[]
+  /** If there are any, a file's path or stage must contain one. */
+  readonly words: readonly string[]
+}
+
+export const nameOf = ({ files }: Job): string =>
+  `${files[0]}${files.length > 1 ? ` and ${files.length - 1} more` : ''}`
+
+/** Returns the selected jobs, longest first, and what is wrong with the table or the selection. */
+export function planJobs(root: string, table: readonly Row[], { groups, words }: Selection) {
+  const problems: string[] = []
+  const places = new Map<string, { file: string; row: Row; seconds: number }>()
+  for (const row of table)
+    for (const [pattern, seconds] of Object.entries(row.files)) {
+      const files = globSync(pattern, { cwd: root }).sort()
+      if (files.length === 0)
+        problems.push(`No file matches ${pattern}. Correct test/harness/suites/table.ts.`)
+      for (const file of files) if (!places.has(file)) places.set(file, { file, row, seconds })
+    }
+  for (const file of testFiles(root))
+    if (!places.has(file)) problems.push(`${file} is in no suite. Add it to test/harness/suites/table.ts.`)
+
+  const offered = [...places.values()].filter(
+    ({ row }) => groups.includes(row.suite) || groups.includes(row.stage),
+  )
+  const matches = (words.length > 0 ? words : ['']).flatMap((word) => {
+    const found = offered.filter(({ file, row }) => `${row.stage} ${file}`.includes(word))
+    if (found.length === 0) problems.push(`No test of ${groups.join(' or ')} matches "${word}".`)
+    return found
+  })
+
+  const jobs: Job[] = []
+  for (const [{ stage, command, filesPerJob = 1 }, left] of Map.groupBy(new Set(matches), ({ row }) => row))
+    while (left.length > 0) {
+      const taken = left.splice(0, filesPerJob)
+      const expectedSeconds = taken.reduce((sum, { seconds }) => sum + seconds, 0)
+      jobs.push({ stage, command, files: taken.map(({ file }) => file), expectedSeconds })
+    }
+  return { jobs: jobs.sort((a, b) => b.expectedSeconds - a.expectedSeconds), problems }
+}
+
+/** Returns the files that are named like a test, or that declare one at their top level. */
+function testFiles(root: string): string[] {
+  const sources = globSync('{bench,examples,python,scripts,src,test}/**/*.{ts,tsx,mts,js,mjs,py}', {
+    cwd: root,
+    exclude: (path) => /(?:node_modules|site-packages)$/.test(path),
+  })
+  const hasName = (file: string) => /\.test\.\w+$|\/test_[^/]*\.py$|_test\.py$/.test(file)
+  const declares = (file: string) =>
+    file.startsWith('test/') && /^(?:test|suite|describe)\(/m.test(readFileSync(join(root, file), 'utf8'))
+  return sources.filter((file) => hasName(file) || declares(file)).sort()
+}

@@ -1,0 +1,244 @@
+/** Every check of the project, with its suite. A file belongs to the first row that matches it. */
+
+export interface Row {
+  /** `npm test` runs `quick`, and `npm run test:all` runs `rest`. A `manual` check has a command of its own. */
+  readonly suite: 'quick' | 'rest' | 'manual'
+  readonly stage: string
+  /** A shell command, in which `"$@"` stands for the files. */
+  readonly command: string
+  /** @default 1 */
+  readonly filesPerJob?: number
+  /** Patterns of files, with the rough seconds of one file on one core. The longest jobs start first. */
+  readonly files: Readonly<Record<string, number>>
+}
+
+const nodeTest = 'node --test-timeout=300000 --test-reporter=spec'
+
+/** For files that open sockets, start processes, or change the environment or the working directory. */
+const batched = { command: 'node --test-reporter=spec test/harness/suites/batch.ts "$@"', filesPerJob: 10 }
+
+/** For a file that measures its process, or must be the first to load a module. */
+const separate = { ...batched, filesPerJob: 1 }
+
+/** Daemons from the same stored directory have the same keys and ports, and must never meet. */
+const inTurn = { ...batched, filesPerJob: Number.POSITIVE_INFINITY }
+
+/** Refuses sockets and processes, and is twice as fast in simulations. */
+const sealed = { command: `${nodeTest} test/harness/suites/in-process.ts "$@"` }
+
+/** Files share their modules and optimised code. More would be slower: the heap grows, and the code sees too many types. */
+const shared = { ...sealed, filesPerJob: 24 }
+
+/** Importing the frameworks takes longer than most files' tests. */
+const pytest = { command: 'test/pytorch/run "$@"', filesPerJob: Number.POSITIVE_INFINITY }
+
+const row = (
+  suite: Row['suite'],
+  stage: string,
+  way: string | Pick<Row, 'command' | 'filesPerJob'>,
+  files: Row['files'],
+): Row => ({ suite, stage, files, ...(typeof way === 'string' ? { command: way } : way) })
+
+export const table: readonly Row[] = [
+  row('rest', 'lint', 'npm run --silent lint', { 'biome.json': 30 }),
+  row('rest', 'types', 'npm run --silent check', { 'tsconfig.json': 40 }),
+
+  row('quick', 'e2e', separate, { 'test/scenarios/e2e/demo.test.ts': 30 }),
+  row('rest', 'e2e', inTurn, { 'test/scenarios/e2e/{releases/*,more-rounds,script-model}.test.ts': 65 }),
+  row('rest', 'e2e', separate, {
+    'test/scenarios/e2e/{healthy-rehearsal,protocols}.test.ts': 100,
+    'test/scenarios/tutorials/*.test.ts': 80,
+    'test/scenarios/e2e/{big-payload,resolved-once}.test.ts': 30,
+  }),
+  row('rest', 'e2e', { ...batched, filesPerJob: 5 }, { 'test/scenarios/e2e/**/*.test.ts': 30 }),
+
+  row('quick', 'unit', batched, {
+    'test/repository/{docs,manual}.test.ts': 4,
+    'test/scenarios/fuzz/corpus.test.ts': 4,
+    'test/harness/suites/*.test.ts': 4,
+  }),
+  row('rest', 'unit', separate, {
+    'test/unit/client/*.test.ts': 15,
+    'test/unit/daemon/heap-growth.test.ts': 1,
+    'test/unit/data/kinds/picture-source.test.ts': 4,
+    'test/unit/gar/kernels/simd-missing.test.ts': 4,
+    'test/unit/model/engines/{choose-engine,install,threads}.test.ts': 4,
+    'test/unit/model/engines/{cuda,webgpu}.test.ts': 15,
+    'test/unit/peer/hostile.test.ts': 40,
+  }),
+  row('rest', 'unit', batched, {
+    'test/{scenarios/operator/coverage,releases/releases}.test.ts': 8,
+    'test/repository/stale-build.test.ts': 4,
+    'test/repository/examples.test.ts': 40,
+    'test/repository/docs-site.test.ts': 2,
+    'test/unit/attack/script-both-ways.test.ts': 4,
+    'test/unit/commands/hostile-models.test.ts': 4,
+    'test/unit/commands/model-outputs.test.ts': 15,
+    'test/unit/commands/audit/audit.test.ts': 40,
+    'test/unit/commands/doctor/doctor.test.ts': 4,
+    'test/unit/commands/models/model.test.ts': 4,
+    'test/unit/commands/research/compare.test.ts': 4,
+    'test/unit/commands/research/simulate.test.ts': 40,
+    'test/unit/commands/shared/stop-requests.test.ts': 4,
+    'test/unit/commands/shared/terminal.test.ts': 15,
+    'test/unit/commands/support/track.test.ts': 4,
+    'test/unit/commands/swarm/{check,choose-state-directory,defences,private,remembered-flags,run-state}.test.ts': 4,
+    'test/unit/baseline/script-files.test.ts': 4,
+    'test/unit/daemon/{damaged-state,names,record,return}.test.ts': 15,
+    'test/unit/daemon/roster-changes.test.ts': 15,
+    'test/unit/daemon/learner/batch-norm.test.ts': 4,
+    'test/unit/daemon/membership/{absent-members,dishonest-founder,large-swarm-log,moved-members}.test.ts': 4,
+    'test/unit/daemon/start/{open-peer,preflight,warn-of-open-swarm}.test.ts': 4,
+    'test/unit/state/{format,member-ips,state-directory}.test.ts': 4,
+    'test/unit/daemon/status/control-socket.test.ts': 4,
+    'test/unit/swarm-file/streaming.test.ts': 15,
+    'test/unit/research/own-model.test.ts': 4,
+    'test/unit/model/{calibration,trained-model}.test.ts': 4,
+    'test/unit/model/{learner-contract,own-data}.test.ts': 15,
+    'test/unit/model/engines/{graphics-cards,series}.test.ts': 4,
+    'test/unit/model/graph/constants.test.ts': 4,
+    'test/unit/model/private/private-learner.test.ts': 4,
+    'test/unit/model/trainer/phases.test.ts': 15,
+    'test/unit/model/trainer/{script-device,script-gradients,stopping}.test.ts': 4,
+    'test/unit/model/trainer/trainer.test.ts': 40,
+    'test/scenarios/package/{earlier-installations,pinned-node,set-up,trim}.test.ts': 4,
+    'test/scenarios/package/built.test.ts': 15,
+    'test/unit/dashboard/{dashboard-server,run-record}.test.ts': 4,
+    'test/unit/peer/{disk-share,failed-writes,floods}.test.ts': 4,
+    'test/unit/peer/{datagrams-hostile,member-calls,no-blame,streamed-exchange}.test.ts': 15,
+    'test/unit/peer/{admission,libp2p-mesh}.test.ts': 40,
+    'test/unit/peer/base/{internals,line,work-budget}.test.ts': 4,
+    'test/unit/peer/datagrams/datagrams.test.ts': 4,
+    'test/unit/peer/host/{connections,libp2p-tuning}.test.ts': 4,
+    'test/unit/peer/host/host.test.ts': 15,
+    'test/unit/peer/messages/{gossip-equivocation,gossip-topic}.test.ts': 4,
+    'test/unit/peer/messages/{large-swarm,withheld}.test.ts': 40,
+    'test/unit/peer/network/{local-discovery,probes,upnp,websocket}.test.ts': 4,
+    'test/unit/peer/network/{addresses,many-circuits,relay}.test.ts': 15,
+    'test/unit/peer/pull/{equal-payloads,mirrors}.test.ts': 15,
+    'test/unit/peer/pull/{learn-payloads,packed-pull,upload-window}.test.ts': 4,
+    'test/unit/peer/services/{published-metrics,share-with-members}.test.ts': 4,
+    'test/unit/privacy/bookmarks.test.ts': 2,
+    'test/unit/privacy/promise.test.ts': 15,
+    'test/unit/local-steps/updates/updates.test.ts': 4,
+    'test/unit/local-steps/streaming.test.ts': 15,
+    'test/unit/record/exchange.test.ts': 4,
+    'test/releases/8ddb182/state.test.ts': 4,
+    'test/releases/8ddb182/release.test.ts': 15,
+    'test/releases/f7370257/release.test.ts': 15,
+    'test/unit/research/simulator/seeded.test.ts': 4,
+    'test/unit/study/{channel,continuation,missed-runs,restored-founder,supervisors}.test.ts': 15,
+    'test/unit/study/membership/{dishonest-founder,votes}.test.ts': 15,
+    'test/unit/study/fidelity/{frozen-code,script-usage}.test.ts': 8,
+    'test/unit/util/shell-command.test.ts': 4,
+    'test/unit/util/machine/memory-limit.test.ts': 1,
+  }),
+  row(
+    'rest',
+    'recovery',
+    { ...sealed, filesPerJob: 8 },
+    {
+      'test/recovery/*.test.ts': 25,
+      'test/scenarios/setting-effects/*.test.ts': 35,
+    },
+  ),
+  // These train or search for seconds.
+  row('rest', 'unit', sealed, {
+    'test/unit/daemon/life-cycle/failing-swarm.test.ts': 15,
+    'test/unit/gar/{kernels/vector-cache,threads/run-on-threads}.test.ts': 15,
+    'test/unit/model/{engines/tfjs,worker-learner}.test.ts': 15,
+    'test/unit/protocols/first-recipes.test.ts': 70,
+  }),
+  row('rest', 'unit', shared, {
+    'test/unit/agreement/{learn,reliable-broadcast}.test.ts': 10,
+    'test/unit/attack/{backdoor,harm}.test.ts': 10,
+    'test/unit/attack/strength.test.ts': 35,
+    'test/unit/model/probe.test.ts': 8,
+    'test/unit/privacy/guide-figures.test.ts': 4,
+    'test/unit/commands/research/break.test.ts': 15,
+    'test/scenarios/consortium/search.test.ts': 10,
+    'test/unit/data/one-more-record.test.ts': 20,
+    'test/unit/research/{backdoor-success,conformance/vectors,label-flip,paper-examples,protocols,run-arm,simulated-swarm}.test.ts': 10,
+    'test/unit/model/train-on-files.test.ts': 8,
+    'test/unit/protocols/{adaptive-deadlines,attacks}.test.ts': 15,
+    'test/unit/research/protocols/**/*.test.ts': 3,
+    'test/unit/bench/*.test.ts': 13,
+    'test/unit/agreement/{contraction-search,witnessed-exchange}.test.ts': 6,
+    'test/unit/attack/{every-attack,gradient-attack,sizes,timing-attack}.test.ts': 7,
+    'test/unit/commands/{research/aggregate,research/scenario-swarm,verify/describe-briefly}.test.ts': 6,
+    'test/unit/{commands/models,gar/kernels,gar/threads,research/conformance}/**/*.test.ts': 2,
+    'test/{unit/research,scenarios/exports}/*.test.ts': 2,
+    'test/unit/daemon/{first-weights,learner/open-aggregator}.test.ts': 3,
+    'test/unit/data/{kinds/picture-data,tables/leaks}.test.ts': 3,
+    'test/unit/gar/{leeway,spread}.test.ts': 4,
+    'test/unit/model/{built-in,engines}/*.test.ts': 3,
+    'test/unit/messaging/deadlines/pacemaker.test.ts': 5,
+    'test/unit/model/{create-learners,gradient-cases,private/clipped-sum}.test.ts': 5,
+    'test/unit/local-steps/{updates/error-feedback,two-groups}.test.ts': 8,
+    'test/unit/local-steps/optimiser/{idle-rounds,optimiser-gaps}.test.ts': 8,
+    'test/unit/local-steps/commitments/{commit-reveal,staged-attackers}.test.ts': 6,
+    'test/releases/behaviour/behaviour.test.ts': 6,
+    'test/unit/state/checksum-formats.test.ts': 4,
+  }),
+  row('quick', 'fast', shared, {
+    'test/repository/{architecture,protocol-pages}.test.ts': 1,
+    'test/scenarios/{chaos,lost-training,package}/**/*.test.ts': 1,
+    'test/{releases,unit}/**/*.test.ts': 1,
+  }),
+
+  row('rest', 'pytorch', pytest, {
+    'test/pytorch/test_{daemons,endings,first_model,keras,record,second_run,tracking}.py': 70,
+  }),
+  row('rest', 'pytorch', pytest, { 'test/pytorch/test_*.py': 15 }),
+  row('rest', 'pytorch', '"$PYTHON" "$@"', { 'test/pytorch/pytorch_round_trip.py': 15 }),
+  row('rest', 'pytorch', 'test/pytorch/device/run --imitate', { 'test/pytorch/device/test_*.py': 70 }),
+  row('rest', 'python', '"$@"', { 'test/pytorch/{oldest,versions}': 60 }),
+  row('rest', 'lint', '"$@"', { 'test/pytorch/lint': 100 }),
+  row('rest', 'lint', 'node "$@"', { 'scripts/docs-site/site.ts': 40 }),
+  row('rest', 'exports', 'PYTHONPATH=test/pytorch/startup "$PYTHON" "$@"', {
+    'test/scenarios/exports/table.py': 120,
+  }),
+
+  row('rest', 'cuda', 'test/scenarios/cuda/run', { 'test/scenarios/cuda/provider.ts': 50 }),
+  // One job, because two would both build the binding.
+  row(
+    'rest',
+    'tensorflow',
+    { command: 'test/scenarios/tensorflow/run "$@"', filesPerJob: Number.POSITIVE_INFINITY },
+    {
+      'test/scenarios/tensorflow/native.ts': 60,
+      'test/scenarios/tensorflow/client.ts': 25,
+      'test/scenarios/tensorflow/snippets.ts': 25,
+    },
+  ),
+  row('rest', 'package', 'test/scenarios/package/run', { 'test/scenarios/package/life.ts': 110 }),
+  row('rest', 'package', 'node --test-reporter=spec "$@"', { 'test/scenarios/package/tutorial.ts': 150 }),
+  row('rest', 'replay', 'node "$@"', { 'test/releases/replay.ts': 190 }),
+  row('rest', 'hosts', 'node "$@"', { 'test/scenarios/hosts/{any-network,isolation}.ts': 90 }),
+
+  // `npm run test:long` has the full form of these searches.
+  row('rest', 'chaos', 'node "$@" --minutes 3 --seed 94 --members 5', {
+    'test/scenarios/chaos/chaos.ts': 230,
+  }),
+  // The seeds draw a private swarm, a restored backup, a missed run with f = 1, a damaged checkpoint, and a study with
+  // a restored founder. Choose them again after a change of the actions or their weights.
+  row('rest', 'operator', 'node "$@" --seeds 7001,7007,7015,7021,7060 --shrinks 0', {
+    'test/scenarios/operator/operator.ts': 150,
+  }),
+  // failing-swarm.test.ts plays the first hundred seeds.
+  row('rest', 'life-cycle', 'node "$@" --schedules 900 --seed 101', {
+    'test/scenarios/life-cycle/life-cycle.ts': 35,
+  }),
+  row('rest', 'life-cycle', 'node "$@" --schedules 50 --jobs 1', {
+    'test/scenarios/life-cycle/daemon-life-cycle.ts': 150,
+  }),
+
+  row('manual', 'heart', 'node "$@" FOLDER', { 'test/scenarios/package/heart-study.ts': 240 }),
+  row('manual', 'mixed', 'node "$@" CLONE', { 'test/scenarios/e2e/releases/mixed-members.ts': 240 }),
+  row('manual', 'five-sites', 'test/scenarios/tensorflow/run "$@"', {
+    'test/scenarios/tensorflow/five-sites.ts': 120,
+  }),
+  row('manual', 'upnp', 'npm run test:upnp', { 'test/scenarios/hosts/upnp.ts': 60 }),
+  row('manual', 'restarts', 'node "$@"', { 'test/recovery/real-restarts.ts': 150 }),
+  row('manual', 'processes', 'npm run test:recovery:processes', { 'test/recovery/real-processes.ts': 600 }),
+]

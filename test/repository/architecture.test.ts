@@ -1,0 +1,449 @@
+/** Who may import whom: the table of docs/reference/ARCHITECTURE.md, held. */
+import assert from 'node:assert/strict'
+import { globSync, readFileSync } from 'node:fs'
+import { dirname, join, normalize } from 'node:path'
+import { test } from 'node:test'
+import { fileURLToPath } from 'node:url'
+
+const root = fileURLToPath(new URL('../..', import.meta.url))
+
+/** Every folder of `src` and the folders whose values it may import. A folder that is not here may not exist. */
+const mayImport: Readonly<Record<string, readonly string[]>> = {
+  util: [],
+  messaging: ['util'],
+  waiting: ['messaging', 'util'],
+  gar: ['util'],
+  data: ['gar', 'util'],
+  privacy: ['util'],
+  model: ['data', 'gar', 'privacy', 'util'],
+  settings: ['agreement', 'attack', 'gar', 'model', 'protocols', 'util'],
+  attack: ['gar', 'messaging', 'util'],
+  agreement: ['gar', 'messaging', 'util'],
+  protocols: ['agreement', 'gar', 'messaging', 'util', 'waiting'],
+  'local-steps': ['agreement', 'gar', 'messaging', 'protocols', 'util', 'waiting'],
+  gossip: ['messaging', 'util'],
+  peer: ['gossip', 'messaging', 'util'],
+  record: ['data', 'gossip', 'messaging', 'model', 'peer', 'util'],
+  'research/protocols': ['agreement', 'gar', 'messaging', 'protocols', 'util'],
+  'research/simulator': ['messaging', 'util'],
+  research: [
+    'agreement',
+    'attack',
+    'data',
+    'gar',
+    'local-steps',
+    'messaging',
+    'model',
+    'privacy',
+    'protocols',
+    'research/simulator',
+    'settings',
+    'util',
+    'waiting',
+  ],
+  status: ['util'],
+  'swarm-file': [
+    'agreement',
+    'data',
+    'gar',
+    'messaging',
+    'model',
+    'peer',
+    'privacy',
+    'protocols',
+    'settings',
+    'util',
+  ],
+  state: [
+    'agreement',
+    'data',
+    'gar',
+    'messaging',
+    'model',
+    'peer',
+    'protocols',
+    'record',
+    'settings',
+    'status',
+    'swarm-file',
+    'util',
+  ],
+  baseline: [
+    'daemon',
+    'dashboard',
+    'data',
+    'messaging',
+    'model',
+    'privacy',
+    'record',
+    'settings',
+    'state',
+    'status',
+    'swarm-file',
+    'util',
+  ],
+  daemon: [
+    'agreement',
+    'attack',
+    'dashboard',
+    'data',
+    'gar',
+    'gossip',
+    'messaging',
+    'model',
+    'peer',
+    'privacy',
+    'protocols',
+    'record',
+    'settings',
+    'state',
+    'status',
+    'swarm-file',
+    'util',
+    'waiting',
+  ],
+  study: [
+    'daemon',
+    'dashboard',
+    'messaging',
+    'peer',
+    'protocols',
+    'record',
+    'research',
+    'settings',
+    'state',
+    'status',
+    'swarm-file',
+    'util',
+  ],
+  dashboard: ['status', 'util'],
+  client: ['model', 'util'],
+  compat: [
+    'agreement',
+    'attack',
+    'commands',
+    'daemon',
+    'data',
+    'gar',
+    'messaging',
+    'model',
+    'protocols',
+    'research',
+    'research/simulator',
+    'state',
+    'status',
+    'swarm-file',
+    'util',
+  ],
+  commands: [
+    'agreement',
+    'attack',
+    'baseline',
+    'daemon',
+    'dashboard',
+    'data',
+    'gar',
+    'gossip',
+    'local-steps',
+    'messaging',
+    'model',
+    'peer',
+    'privacy',
+    'protocols',
+    'record',
+    'research',
+    'research/simulator',
+    'settings',
+    'state',
+    'status',
+    'study',
+    'swarm-file',
+    'util',
+    'waiting',
+  ],
+}
+
+/** The lists of all protocols, which alone may import one. */
+const protocolLists = ['src/protocols/protocol-table.ts', 'src/protocols/protocol-passes.ts']
+
+/** The subfolders of a folder, from top to bottom. Each imports only those that follow it. */
+const subfolders: Readonly<Record<string, readonly string[]>> = {
+  daemon: ['run', 'waiting', 'start', 'cost', 'learner', 'attendance', 'membership', 'recovery', 'status'],
+  peer: ['messages', 'services', 'datagrams', 'membership', 'pull', 'host', 'network', 'base'],
+  model: [
+    'thread',
+    'use',
+    'create',
+    'private',
+    'training',
+    'files',
+    'trainer',
+    'built-in',
+    'engines',
+    'graph',
+  ],
+  data: ['kinds', 'folders', 'parts', 'tables', 'values', 'sampling', 'formats', 'common'],
+  research: ['conformance', 'report', 'runs', 'scenarios'],
+  commands: [
+    'audit',
+    'verify',
+    'doctor',
+    'support',
+    'study',
+    'swarm',
+    'stress',
+    'rehearsal',
+    'models',
+    'research',
+    'waiting',
+    'shared',
+  ],
+  gar: ['threads', 'rules', 'kernels'],
+}
+
+/** Single files whose types another folder may know. */
+const sharedTypes: Readonly<Record<string, readonly string[]>> = {
+  agreement: ['src/model/learner.ts'],
+  attack: ['src/model/learner.ts', 'src/model/flatten.ts', 'src/data/sampling/poison.ts'],
+  messaging: ['src/waiting/round-waiting.ts', 'src/waiting/wait-times.ts'],
+  protocols: ['src/model/learner.ts', 'src/model/flatten.ts', 'src/local-steps/optimiser/schedule.ts'],
+  'local-steps': ['src/model/learner.ts', 'src/model/flatten.ts'],
+  'research/protocols': ['src/model/learner.ts', 'src/model/flatten.ts'],
+  status: ['src/model/trainer/script-usage.ts'],
+}
+
+/** Packages and built-in modules that only some places may know. */
+const guarded: readonly { readonly what: RegExp; readonly only: RegExp; readonly why: string }[] = [
+  {
+    what: /^@tensorflow\/|^webgpu$|^onnxruntime/,
+    only: /^src\/model\/(?:engines\/)/,
+    why: 'only engines know onnxruntime and tfjs',
+  },
+  {
+    what: /^libp2p$|^@libp2p\/|^@chainsafe\/|^@multiformats\//,
+    only: /^src\/(?:peer\/|gossip\/gossipsub\.ts$)/,
+    why: 'only peer and the set-up of gossipsub know libp2p',
+  },
+  { what: /^vega/, only: /^src\/research\/report\/charts\.ts$/, why: 'only charts know Vega' },
+  {
+    what: /^commander$/,
+    only: /^src\/(?:cli|commands\/\w+\/declare|commands\/shared\/declaration)\.ts$/,
+    why: 'argv lives in cli.ts and the declarations',
+  },
+  {
+    what: /^node:|^[a-z@]/,
+    only: /^src\/(?!(?:agreement|gar(?!\/threads)|messaging|waiting|attack|protocols|local-steps|research\/(?:protocols|simulator))\/)/,
+    why: 'what a proof speaks about touches nothing but its arguments',
+  },
+]
+
+interface Import {
+  readonly file: string
+  readonly target: string
+  readonly typeOnly: boolean
+}
+
+/** AssemblyScript is another language: its modules import one another, and nothing here. */
+const otherLanguage = [
+  'src/gar/kernels/simd/assembly/**',
+  'src/research/protocols/two-server/ring/assembly/**',
+]
+const files = globSync('src/**/*.ts', { cwd: root, exclude: otherLanguage }).map((file) =>
+  file.replaceAll('\\', '/'),
+)
+
+function importsOf(file: string): Import[] {
+  const text = readFileSync(join(root, file), 'utf8').replace(/\/\*[\s\S]*?\*\//g, '')
+  const statements = text.matchAll(/^\s*(?:import|export)\s+(type\s+)?(?:[^'"`;]*?\sfrom\s+)?'([^']+)'/gm)
+  const dynamic = text.matchAll(/\bimport\(\s*'([^']+)'\s*\)/g)
+  return [
+    ...[...statements].map(([, type, target = '']) => ({ file, target, typeOnly: type !== undefined })),
+    ...[...dynamic].map(([, target = '']) => ({ file, target, typeOnly: false })),
+  ]
+}
+
+const imports = files.flatMap(importsOf)
+const isLocal = ({ target }: Import) => target.startsWith('.')
+const resolved = ({ file, target }: Import) => normalize(join(dirname(file), target)).replaceAll('\\', '/')
+const folderOf = (file: string) => /^src\/(research\/(?:protocols|simulator)|[^/]+)\//.exec(file)?.[1] ?? ''
+
+test('the sources and their imports are found at all', () => {
+  assert.ok(files.length > 60, `${files.length} files`)
+  assert.ok(imports.length > 200, `${imports.length} imports`)
+})
+
+test('every folder of src is in the table', () => {
+  const folders = new Set(files.map(folderOf).filter((folder) => folder !== ''))
+  assert.deepEqual(
+    [...folders].filter((folder) => !(folder in mayImport)),
+    [],
+    'add each of these folders to `mayImport` in this file and to the table in docs/reference/ARCHITECTURE.md',
+  )
+})
+
+test('every local import names a file that exists', () => {
+  const missing = imports.filter(isLocal).filter((item) => !files.includes(resolved(item)))
+  assert.deepEqual(
+    missing.map(({ file, target }) => `${file}: ${target}`),
+    [],
+  )
+})
+
+test('a folder imports only the folders that the table allows', () => {
+  const broken = imports.filter(isLocal).filter((item) => {
+    const [from, to] = [folderOf(item.file), folderOf(resolved(item))]
+    if (from === '' || from === to || protocolLists.includes(item.file)) return false
+    if (item.typeOnly && sharedTypes[from]?.includes(resolved(item))) return false
+    return !mayImport[from]?.includes(to)
+  })
+  assert.deepEqual(
+    broken.map(({ file, target }) => `${file} imports ${target}`),
+    [],
+  )
+})
+
+test('a subfolder imports only the subfolders below it', () => {
+  const subfolderOf = (file: string) => /^src\/[^/]+\/([^/]+)\//.exec(file)?.[1]
+  const broken = imports.filter(isLocal).filter((item) => {
+    const order = subfolders[folderOf(item.file)]
+    const [from, to] = [subfolderOf(item.file), subfolderOf(resolved(item))]
+    if (order === undefined || from === undefined || to === undefined) return false
+    if (folderOf(resolved(item)) !== folderOf(item.file)) return false
+    return !order.includes(from) || order.indexOf(to) < order.indexOf(from)
+  })
+  assert.deepEqual(
+    broken.map(({ file, target }) => `${file} imports ${target}`),
+    [],
+    'move the file, or name its subfolder in `subfolders` in this file',
+  )
+})
+
+test('cli.ts imports commands, and no source imports an entry point of the package', () => {
+  const fromCli = imports.filter((item) => item.file === 'src/cli.ts' && isLocal(item)).map(resolved)
+  assert.deepEqual(
+    fromCli.filter((file) => !/^src\/(commands|util)\//.test(file)),
+    [],
+  )
+  const entryPoints = ['src/index.ts', 'src/protocol.ts', 'src/lab.ts', 'src/client.ts']
+  assert.deepEqual(
+    imports.filter(isLocal).filter((item) => entryPoints.includes(resolved(item))),
+    [],
+  )
+  assert.deepEqual(
+    files.filter((file) => file !== 'src/index.ts' && file.endsWith('/index.ts')),
+    [],
+    'src/index.ts is the only index file: import from the file that defines a name',
+  )
+})
+
+test('only src/index.ts imports compat', () => {
+  const importers = imports.filter((item) => isLocal(item) && folderOf(resolved(item)) === 'compat')
+  const outside = importers.map(({ file }) => file).filter((file) => folderOf(file) !== 'compat')
+  assert.deepEqual([...new Set(outside)], ['src/index.ts'])
+})
+
+for (const { what, only, why } of guarded)
+  test(`${why}: ${what.source}`, () => {
+    const outside = imports.filter(
+      (item) => !isLocal(item) && what.test(item.target) && !only.test(item.file),
+    )
+    assert.deepEqual(
+      outside.map(({ file, target }) => `${file} imports ${target}`),
+      [],
+    )
+  })
+
+test('time and chance come from the mesh and from seeds wherever a proof or a replay depends on them', () => {
+  const pure = files.filter((file) =>
+    /^src\/(agreement|gar|messaging|waiting|attack|protocols|local-steps|research)\//.test(file),
+  )
+  const broken = pure.filter((file) =>
+    /\bMath\.random\b|\bDate\.now\b|\bnew Date\b|\bperformance\.now\b|\bset(?:Timeout|Interval)\(/.test(
+      readFileSync(join(root, file), 'utf8'),
+    ),
+  )
+  assert.deepEqual(broken, [])
+})
+
+test('no files import each other in a circle, types included', () => {
+  const edges = new Map<string, string[]>()
+  for (const item of imports.filter(isLocal))
+    edges.set(item.file, [...(edges.get(item.file) ?? []), resolved(item)])
+  const done = new Set<string>()
+  const walk = (file: string, path: readonly string[]): void => {
+    assert.ok(!path.includes(file), `a circle: ${[...path, file].join(' -> ')}`)
+    if (done.has(file)) return
+    for (const next of edges.get(file) ?? []) walk(next, [...path, file])
+    done.add(file)
+  }
+  for (const file of files) walk(file, [])
+})
+
+test('no two files export the same name, so that a search for a name finds one thing', () => {
+  const declaration = /^export (?:async )?(?:function\*?|const|class|interface|type) (\w+)/gm
+  const declared = files.flatMap((file) => {
+    const names = readFileSync(join(root, file), 'utf8').matchAll(declaration)
+    return [...new Set(names.map(([, name]) => name))].map((name) => ({ name, file }))
+  })
+  const repeated = [...Map.groupBy(declared, ({ name }) => name)].filter(([, places]) => places.length > 1)
+  assert.deepEqual(
+    repeated.map(([name, places]) => `${name}: ${places.map(({ file }) => file).join(', ')}`),
+    [],
+    'give each meaning its own name, or keep one definition',
+  )
+})
+
+/** Returns the files and packages that `file` can load, at once or later. */
+function loadedBy(file: string): ReadonlySet<string> {
+  const byFile = Map.groupBy(
+    imports.filter(({ typeOnly }) => !typeOnly),
+    (item) => item.file,
+  )
+  const loaded = new Set([file])
+  for (const next of loaded)
+    for (const item of byFile.get(next) ?? []) loaded.add(isLocal(item) ? resolved(item) : item.target)
+  return loaded
+}
+
+test('the client loads no package, so a script has only its own TensorFlow.js', () => {
+  const loaded = [...loadedBy('src/client.ts')]
+  assert.ok(loaded.includes('src/client/exchange.ts'))
+  assert.deepEqual(
+    loaded.filter((name) => !/^(?:node:|src\/)/.test(name)),
+    [],
+  )
+})
+
+test('only the commands for scenarios and conformance load the simulations', () => {
+  // Stress tests and studies draw charts, which need no other part of research/. Every daemon loads the table of protocols.
+  const simulationsIn = (file: string) =>
+    [...loadedBy(file)].filter(
+      (loaded) =>
+        ['research', 'research/simulator'].includes(folderOf(loaded)) &&
+        loaded !== 'src/research/report/charts.ts',
+    )
+  assert.notDeepEqual(simulationsIn('src/commands/research/simulate.ts'), [])
+  const product = files.filter((file) =>
+    /^src\/commands\/(?!research\/)|\/research\/aggregate\.ts$/.test(file),
+  )
+  assert.ok(product.includes('src/commands/swarm/up.ts'))
+  for (const file of product) assert.deepEqual(simulationsIn(file), [], file)
+})
+
+test("only internals.ts reaches into libp2p's private fields", () => {
+  const reaching = files.filter(
+    (file) =>
+      file.startsWith('src/peer/') &&
+      /\bReflect\.[gs]et\(|\bas unknown as\b|\bas object\b|@ts-(?:expect-error|ignore)/.test(
+        readFileSync(join(root, file), 'utf8'),
+      ),
+  )
+  assert.deepEqual(reaching, ['src/peer/base/internals.ts'])
+})
+
+test('only one function removes a directory with its content, and it has made that directory', () => {
+  const removing = files.filter((file) =>
+    /\bmkdtemp|\brm(?:dir)?(?:Sync)?\(.*(?:\n.*)?recursive/.test(readFileSync(join(root, file), 'utf8')),
+  )
+  assert.deepEqual(removing, ['src/util/temporary-directory.ts'])
+})

@@ -1,0 +1,273 @@
+/** The documents say what the code does: no code, option, setting, folder or file is left out, and none is made up. */
+import assert from 'node:assert/strict'
+import { execFileSync } from 'node:child_process'
+import { existsSync, globSync, readFileSync } from 'node:fs'
+import { basename, dirname, join, normalize } from 'node:path'
+import { test } from 'node:test'
+import { headingOf } from '../../scripts/reference/commands.ts'
+import { renewedPages } from '../../scripts/settings.ts'
+import { readUsage } from '../../scripts/usage.ts'
+import { parseAttack, splitAttacks } from '../../src/attack/parse-attack.ts'
+import { exitCodeOf, exitCodes } from '../../src/commands/shared/exit-codes.ts'
+import { parseRule } from '../../src/gar/pipeline.ts'
+import { faultKinds } from '../../src/messaging/fault.ts'
+import { refusalVerdicts } from '../../src/peer/errors.ts'
+import { settingRows } from '../../src/swarm-file/swarm-schema.ts'
+import { CodedError } from '../../src/util/coded-error.ts'
+import { isModulePath } from '../../src/util/module-file.ts'
+import {
+  anchorsIn,
+  inlineCode,
+  linksIn,
+  pageOf,
+  pages,
+  root,
+  section,
+  shellCommands,
+  tableRows,
+} from '../harness/markdown.ts'
+import { withPython } from '../unit/model/trainer/line-trainer.ts'
+
+const errors = pageOf('docs/reference/ERRORS.md')
+const codePattern = /^[A-Z]+(?:_[A-Z]+)+$/
+const unquoted = (cell: string) => cell.replaceAll('`', '')
+
+/** Related codes share a row, whose first cell lists them. */
+const codesIn = (cell: string) => inlineCode({ text: cell }).filter((code) => codePattern.test(code))
+
+/** Every error code that has a message in the sources. */
+async function errorCodes(): Promise<string[]> {
+  const modules = globSync('src/**/*.ts', { cwd: root }).filter((file) =>
+    /export const \w+Sentences\b/.test(readFileSync(join(root, file), 'utf8')),
+  )
+  const exported = await Promise.all(modules.map((file) => import(join(root, file)) as Promise<object>))
+  return exported
+    .flatMap((module) => Object.entries(module))
+    .filter(([name]) => name.endsWith('Sentences'))
+    .flatMap(([, sentences]) => Object.keys(sentences))
+}
+
+const codes = await errorCodes()
+const usage = await readUsage()
+
+test('docs/reference/ERRORS.md has one row for each error code and each fault', () => {
+  const documented = tableRows(errors).flatMap(([cell = '']) => codesIn(cell))
+  const known = [...codes, ...Object.keys(faultKinds)]
+  assert.ok(codes.length > 50, `only ${codes.length} codes were found in src`)
+  const missing = known.filter((code) => !documented.includes(code))
+  assert.deepEqual(
+    missing,
+    [],
+    `add a row to docs/reference/ERRORS.md for each of these codes: ${missing.join(', ')}`,
+  )
+  const extra = documented.filter((code, i) => !known.includes(code) || documented.indexOf(code) !== i)
+  assert.deepEqual(
+    extra,
+    [],
+    `docs/reference/ERRORS.md has rows for unknown codes, or two for one: ${extra.join(', ')}`,
+  )
+})
+
+test('every row of docs/reference/ERRORS.md is complete, and every fault has its verdict', () => {
+  for (const [code = '', ...cells] of tableRows(errors))
+    assert.ok(
+      cells.every((cell) => cell.length > 3),
+      `fill in all cells of the row for ${code} in docs/reference/ERRORS.md`,
+    )
+  const rows = ['Faults', 'Refused connections'].flatMap((title) => tableRows(section(errors, title)))
+  // A cell beyond the table's columns would not be shown.
+  for (const [code = '', ...cells] of tableRows(errors).filter(([cell = '']) => codesIn(cell).length > 0))
+    assert.equal(cells.length, rows.some(([fault]) => fault === code) ? 2 : 1, `the cells after ${code}`)
+  const documented = new Map(
+    rows.flatMap(([cell = '', verdict]) => codesIn(cell).map((code) => [code, verdict])),
+  )
+  const faults = Object.entries(faultKinds).map(([kind, [verdict]]) => [kind, verdict] as const)
+  for (const [code, verdict] of [...faults, ...Object.entries(refusalVerdicts)])
+    assert.equal(documented.get(code), verdict, `the verdict of ${code} in docs/reference/ERRORS.md`)
+})
+
+test('the exit codes are those of the program, and each error ends it with the one that ERRORS.md says', () => {
+  const rows = tableRows(section(errors, 'Exit codes'))
+  const documented = rows.map(([number, name = '']) => [unquoted(name), Number(number)])
+  assert.deepEqual(Object.fromEntries(documented), exitCodes)
+  for (const code of codes) {
+    const row = rows.find(([, , when = '']) =>
+      inlineCode({ text: when }).some((pattern) => covers(pattern, code)),
+    )
+    const expected = row === undefined ? exitCodes.failed : Number(row[0])
+    assert.equal(exitCodeOf(new CodedError({ code }, '')), expected, code)
+  }
+})
+
+test('no document names a code that does not exist', () => {
+  const known = [...codes, ...Object.keys(faultKinds)]
+  const prefixes = new Set(known.map((code) => code.split('_', 1).join()))
+  for (const page of pages)
+    for (const code of inlineCode(page).filter((code) => /^[A-Z]+(?:_[A-Z]+)*(?:_\*)?$/.test(code)))
+      if (prefixes.has(code.split('_', 1).join()) && code.includes('_'))
+        assert.ok(
+          known.some((one) => covers(code, one)),
+          `${page.path}: ${code}`,
+        )
+})
+
+test('PYTHON.md has the signatures and docstrings of the package', withPython, () => {
+  const written = execFileSync('python3', ['scripts/python_reference.py'], { cwd: root, encoding: 'utf8' })
+  const advice = 'run: python3 scripts/python_reference.py > docs/reference/PYTHON.md'
+  assert.equal(pageOf('docs/reference/PYTHON.md').text, written, advice)
+})
+
+test('the reference lists every setting, command, option, attack and state file as the code has them', () => {
+  for (const [path, text] of renewedPages(usage))
+    assert.ok(pageOf(path).text === text, `${path} is out of date. Run: npx node scripts/settings.ts`)
+  const sections = pageOf('docs/reference/CLI.md').text.split(/^#+ /m)
+  const sectionOf = (name: string) => {
+    const command = usage.find((one) => one.name === name) ?? assert.fail(`there is no command ${name}`)
+    return sections.find((one) => one.startsWith(`\`${headingOf(command)}\`\n`)) ?? ''
+  }
+  for (const command of usage) {
+    const text = sectionOf(command.name)
+    for (const { name, flags } of command.options.filter(({ name }) => name !== '--help'))
+      assert.ok(text.includes(`\`${flags}\``) || text.includes(`\`${name}\``), `${command.name} ${flags}`)
+    for (const [, home = '', names = ''] of text.matchAll(/^As for `(.+?)`: (.*)/gm))
+      for (const name of inlineCode({ text: names }))
+        assert.match(sectionOf(home), new RegExp(`^\\| \`${name}[ \`]`, 'm'), `${command.name} ${name}`)
+  }
+  const settings = inlineCode(pageOf('docs/reference/SETTINGS.md'))
+  for (const { path } of settingRows().filter(({ allowed }) => allowed !== undefined)) {
+    const [section = '', ...field] = path.split('.')
+    assert.ok(
+      settings.includes(path) || [section, field.join('.')].every((one) => settings.includes(one)),
+      path,
+    )
+  }
+})
+
+test('the help shows at most one default for an option, and none that is empty or off', () => {
+  for (const { name, options } of usage)
+    for (const { flags, about } of options)
+      assert.doesNotMatch(about, /default: (\[\]|false)|default: .*default: /, `${name} ${flags}`)
+})
+
+test('the help of an option that shows a Python script also shows one for Node.js', () => {
+  for (const { name, options } of usage)
+    for (const { flags, about } of options)
+      assert.equal(about.includes('node train.mjs'), about.includes('python train.py'), `${name} ${flags}`)
+})
+
+test('every relative link leads to a file that exists, and to a heading in it', () => {
+  for (const page of pages)
+    for (const link of linksIn(page).filter((target) => !/^[a-z]+:/.test(target))) {
+      const [file = '', anchor] = link.split('#')
+      const path = file === '' ? page.path : normalize(join(dirname(page.path), file))
+      assert.ok(existsSync(join(root, path)), `${page.path} links to ${link}`)
+      if (anchor !== undefined)
+        assert.ok(anchorsIn(pageOf(path)).includes(anchor), `${page.path} links to ${link}`)
+    }
+})
+
+test('every path of the manual that the product names exists, with its heading', () => {
+  const files = globSync(['src/**/*.ts', 'python/**/*.{py,toml}', 'deploy/*.*', 'deploy/Dockerfile'], {
+    cwd: root,
+  })
+  const mentions = files.flatMap((file) => {
+    const found = readFileSync(join(root, file), 'utf8').matchAll(
+      /(?<![\w-])(docs\/[\w/-]+\.md)(?:#([\w-]+))?/g,
+    )
+    return [...found].map(([, path = '', anchor]) => ({ file, path, anchor }))
+  })
+  assert.ok(mentions.length > 50, `only ${mentions.length} paths were found`)
+  for (const { file, path, anchor } of mentions) {
+    assert.ok(existsSync(join(root, path)), `${file} names ${path}. docs/README.md lists all pages`)
+    if (anchor !== undefined)
+      assert.ok(anchorsIn(pageOf(path)).includes(anchor), `${file} names ${path}#${anchor}`)
+  }
+})
+
+test('every heading that the product cites in quotes exists', () => {
+  const files = globSync(['src/**/*.ts', 'python/**/*.py', 'examples/**/*.{ts,py}'], { cwd: root })
+  const headingFirst = /"(?<heading>[A-Z][^"\n]+?)\\?" (?:in|of) (?<path>docs\/[\w/-]+\.md)/g
+  const pathFirst = /(?<path>docs\/[\w/-]+\.md),? (?:under )?\\?"(?<heading>[A-Z][^"\n]+?)\\?"/g
+  const cited = files.flatMap((file) => {
+    const text = readFileSync(join(root, file), 'utf8')
+    return [...text.matchAll(headingFirst), ...text.matchAll(pathFirst)].map(({ groups }) => ({
+      file,
+      path: groups?.path,
+      heading: groups?.heading,
+    }))
+  })
+  assert.ok(cited.length > 0)
+  for (const { file, path = '', heading } of cited) {
+    const headings = readFileSync(join(root, path), 'utf8').match(/(?<=^#+ ).*/gm)
+    assert.ok(
+      headings?.some((one) => one === heading),
+      `${file} cites "${heading}" in ${path}`,
+    )
+  }
+})
+
+test('docs/README.md lists every page of the manual by its file name', () => {
+  const { text } = pageOf('docs/README.md')
+  for (const path of globSync('*/**/*.md', { cwd: join(root, 'docs') }))
+    assert.ok(text.includes(`[${basename(path)}](${path})`), `add ${path} to docs/README.md`)
+})
+
+test('every command in the documents can be run: npm scripts, commands, options, attacks, rules and files exist', () => {
+  const commands = pages.flatMap((page) => shellCommands(page).map((command) => ({ page, command })))
+  assert.ok(commands.length > 30, `${commands.length} commands were found`)
+  for (const { page, command } of commands) {
+    const problem = problemOf(command)
+    assert.equal(problem, undefined, `${page.path}: ${command}: ${problem}`)
+  }
+})
+
+test('ARCHITECTURE.md has a row for every folder of src', () => {
+  const rows = tableRows(section(pageOf('docs/reference/ARCHITECTURE.md'), 'Who may import whom'))
+  const folders = new Set(globSync('src/*/**/*.ts', { cwd: root }).map((file) => file.split(/[\\/]/)[1]))
+  assert.deepEqual(new Set(rows.map(([folder = '']) => unquoted(folder))), folders)
+})
+
+/** Whether `pattern`, a code or a beginning such as `GAR_*`, means `code`. */
+function covers(pattern: string, code: string): boolean {
+  return pattern.endsWith('_*') ? code.startsWith(pattern.slice(0, -1)) : pattern === code
+}
+
+/** Why a command of the documents cannot be run as it stands; undefined where it can. */
+function problemOf(command: string): string | undefined {
+  // A quoted argument, such as the command of --trainer, is one word.
+  const words = (command.match(/'[^']*'|\S+/g) ?? []).filter((word) => word !== 'npx')
+  const [program, first = '', second = ''] = words
+  if (program === 'medoid') return problemOfMedoid(words.slice(1))
+  if (program === 'node')
+    return words.slice(1).find((word) => /[\w-]\/[\w.-]/.test(word) && !existsSync(join(root, word)))
+  const ownCommands = ['audit', 'ci', 'install', 'install-scripts', 'outdated', 'pack', 'rebuild']
+  if (program !== 'npm' || ownCommands.includes(first)) return undefined
+  const script = first === 'run' ? second : first
+  const { scripts } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as { scripts: object }
+  if (!(script in scripts)) return `there is no script ${script}`
+  const extra = words.indexOf('--')
+  return script === 'start' && extra > 0 ? problemOfMedoid(['demo', ...words.slice(extra + 1)]) : undefined
+}
+
+function problemOfMedoid(words: readonly string[]): string | undefined {
+  const [first = '', second = ''] = words.filter((word) => !word.startsWith('-'))
+  const hasSubcommands = usage.some((one) => one.name.startsWith(`${first} `))
+  const name = hasSubcommands && /^[a-z]/.test(second) ? `${first} ${second}` : first
+  // In a heading of CLI.md, and in prose: `medoid [options] [command]`, `medoid --help`.
+  const command = usage.find((one) => one.name === (name.startsWith('[') ? '' : name))
+  if (command === undefined) return `there is no command ${name}`
+  const options = words.filter((word) => word.startsWith('--'))
+  const unknown = options.find((option) => !command.options.some((one) => one.name === option))
+  if (unknown !== undefined) return `${name} has no option ${unknown}`
+  for (const [i, word] of words.entries()) {
+    const value = words[i + 1] ?? ''
+    if (word === '--attack' && /^[a-z]/.test(value)) checkAttacks(value)
+    if (/^--(?:model-)?rule$/.test(word) && /^[a-z]/.test(value)) parseRule(value)
+  }
+  return undefined
+}
+
+/** Names of the table can be read; scripts are the reader's own. */
+function checkAttacks(text: string): void {
+  for (const one of splitAttacks(text)) if (!isModulePath(one)) parseAttack(one)
+}

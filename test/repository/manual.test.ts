@@ -1,0 +1,66 @@
+/** The manual is short, and describes today's product. */
+import assert from 'node:assert/strict'
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { editions } from '../../src/util/behaviours.ts'
+import { releases } from '../../src/util/settings-table.ts'
+import { pages, root } from '../harness/markdown.ts'
+
+const manual = pages.filter(({ path }) => path.startsWith('docs/'))
+const maxWords = 136_000
+
+test('the manual has at most 136,000 words, as wc counts them', () => {
+  const words = manual.reduce((sum, { text }) => sum + (text.match(/\S+/g)?.length ?? 0), 0)
+  assert.ok(manual.length > 50, `only ${manual.length} pages were found`)
+  assert.ok(words <= maxWords, `docs/ has ${words} words. Remove ${words - maxWords} that repeat others`)
+})
+
+const historyPages = ['docs/reference/UPGRADING.md', 'docs/reference/SETTINGS.md']
+
+/** The meaning of these options depends on a release or an edition. */
+const rowOfHistoryOption = /^\| `--(?:oldest-member|await-vote|min-count)\b/
+
+const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as { version: string }
+
+/** Whether the line names another release, or any edition except by the setting that selects the newest. */
+function namesHistory(line: string): boolean {
+  // An address or a protocol id has a dot or a slash before such a number.
+  const versions: string[] = line.match(/(?<![\w./])\d+\.\d+\.\d+(?!\.?\d)/g) ?? []
+  const selected = Array.from(line.matchAll(/\bedition(?:: |=)(\d+)/g), ([, edition]) => Number(edition))
+  return (
+    releases.some((release) => release !== version && versions.includes(release)) ||
+    selected.some((edition) => edition !== editions.at(-1)) ||
+    /\beditions? \d|\bthe preview\]?(?![-\w])/i.test(line.replace(/\]\([^)]*\)/g, ']'))
+  )
+}
+
+test('releases and editions are recognised, and addresses are not', () => {
+  for (const line of [
+    'Members of 0.5.0.',
+    'In edition 3, it',
+    '--set edition=1',
+    '[The preview](a.md) wrote',
+  ])
+    assert.ok(namesHistory(line), line)
+  for (const line of [
+    '/ip4/192.0.2.1',
+    '/relay/0.2.0/hop',
+    `medoid-${version}.tgz`,
+    `edition: ${editions.at(-1)}`,
+  ])
+    assert.ok(!namesHistory(line), line)
+})
+
+test('earlier releases and editions appear only in UPGRADING.md and SETTINGS.md', () => {
+  const mentions = manual
+    .filter(({ path }) => !historyPages.includes(path))
+    .flatMap(({ path, text }) =>
+      text
+        .split('\n')
+        .flatMap((line, i) =>
+          namesHistory(line) && !rowOfHistoryOption.test(line) ? `${path}:${i + 1}` : [],
+        ),
+    )
+  assert.deepEqual(mentions, [], `move these to UPGRADING.md: ${mentions.join(', ')}`)
+})

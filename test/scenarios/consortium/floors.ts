@@ -1,0 +1,38 @@
+/** Watches the rounds that honest daemons reserve on their disks. A restart may skip them, so none may lie ahead. */
+import assert from 'node:assert/strict'
+import type { Step } from '../../../src/messaging/mesh.ts'
+import type { Reservation } from '../../../src/state/reservation.ts'
+import { parseJson } from '../../../src/state/stored-file.ts'
+import type { ResolvedSwarm } from '../../../src/swarm-file/resolve-swarm.ts'
+import type { VirtualSwarm } from '../../virtual/swarm.ts'
+import { sitesWith } from './consortium.ts'
+import type { RunLog } from './run-log.ts'
+
+export interface StoredFloor {
+  readonly site: number
+  readonly floor: Step
+  /** The end of the block of the latest round that an honest site had reached by then. */
+  readonly limit: Step
+}
+
+/** Returns a list that grows whenever a site stores another floor. */
+export function watchFloors(swarm: VirtualSwarm, log: RunLog, { protocol }: ResolvedSwarm): StoredFloor[] {
+  assert.ok(protocol.recovery?.kind === 'catch-up')
+  const { blockSteps } = protocol.recovery
+  const floors: StoredFloor[] = []
+  for (const site of sitesWith(log.consortium, 'trainer', 'evaluator')) {
+    const { disk } = swarm.at(site)
+    let seen: Buffer | undefined
+    // Each write ends with a sync of the directory.
+    disk.beforeOperation = (operation) => {
+      const file = operation === 'sync' && disk.backUp().get('floor.json')
+      if (!file || file === seen) return
+      seen = file
+      const { floor } = parseJson(file.toString()) as Reservation
+      // If a restarted site skips a round that needs it, all go on with the next one.
+      const reached = log.reached + Number(log.absences.some(({ kind }) => kind === 'restart'))
+      floors.push({ site, floor, limit: Math.ceil(reached / blockSteps) * blockSteps })
+    }
+  }
+  return floors
+}

@@ -1,0 +1,138 @@
+/** A healthy rehearsal with the settings of `init` prints only what applies to it, whatever its task and language. */
+import assert from 'node:assert/strict'
+import { writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { recordPath } from '../../../src/commands/shared/page.ts'
+import { RunRecord } from '../../../src/status/run-record.ts'
+import { setFlags } from '../../harness/medoid-process.ts'
+import { MedoidProcess, temporaryDirectory } from './daemons.ts'
+
+/** Every line that such a rehearsal may print before its result. */
+const expectedLines = [
+  /^$/,
+  /^4 peers train /,
+  /^page: http:/,
+  /^\d of 4 peers up/,
+  /^models: /,
+  /^round limit: /,
+  /^peer(?: \d)? {2}/,
+  /^All 4 peers were honest; their models are equal\.$/,
+]
+const linesOfScripts = [
+  /^To compare with training alone, add --baseline\./,
+  /^peers? [\d, ]+: the script trains on cpu/,
+]
+const linesOfVerdicts = [
+  /^Each honest peer now trains alone/,
+  /^The swarm .* peer \d/,
+  /^4 peers also have a personalised model, such as \S+own\.safetensors$/,
+]
+
+interface Kind {
+  readonly files: Readonly<Record<string, string>>
+  readonly init: readonly string[]
+  readonly options: readonly string[]
+  readonly furtherLines: readonly RegExp[]
+  readonly result: RegExp
+}
+
+function builtIn(targetOf: (x: number) => string, ...settings: readonly string[]) {
+  const table = (site: number) => {
+    const inputs = Array.from({ length: 600 }, (_, i) => Math.sin(1000 * site + i))
+    return ['x,y', ...inputs.map((x) => `${x},${targetOf(x)}`)].join('\n')
+  }
+  const files = Object.fromEntries([1, 2, 3, 4].map((site) => [`${site}.csv`, table(site)]))
+  return {
+    files,
+    init: setFlags(['model=table:hidden=8', 'task.data=own', 'data.target=y', ...settings]),
+    options: Object.keys(files).flatMap((name) => ['--dataset', name]),
+  }
+}
+
+const script = (program: string, name: string, text: string) => ({
+  files: { [name]: text },
+  init: ['--script'],
+  options: ['--trainer', `${JSON.stringify(program)} ${name}`],
+  furtherLines: linesOfScripts,
+})
+
+/** @param metrics the entries that `evaluate` returns, which may use the weight `w` */
+const python = (metrics: string) =>
+  script(
+    'python3',
+    'train.py',
+    `import medoid
+model = {"w": [0.0]}
+def evaluate():
+    w = model["w"][0]
+    return {"samples": 50, ${metrics}}
+with medoid.join(model, evaluate) as swarm:
+    while swarm.receive():
+        model["w"][0] += 0.2 * (1 - model["w"][0])
+        swarm.send(samples=200)`,
+  )
+
+const javascript = (metrics: string) =>
+  script(
+    process.execPath,
+    'train.mjs',
+    `import * as medoid from '${new URL('../../../src/client.ts', import.meta.url)}'
+const w = new Float32Array(1)
+const swarm = await medoid.join({ w }, { evaluate: () => ({ samples: 50, ${metrics} }) })
+while (await swarm.receive()) {
+  w[0] += 0.2 * (1 - w[0])
+  await swarm.send({ samples: 200 })
+}`,
+  )
+
+const kinds: Record<string, Kind> = {
+  'a built-in classifier': {
+    ...builtIn((x) => (x > 0 ? 'ill' : 'well')),
+    furtherLines: [...linesOfVerdicts, /^Accuracy on each peer's own test samples/],
+    result: /got [\d.]+(?: to [\d.]+)? of their test samples right/,
+  },
+  'a built-in regression': {
+    ...builtIn((x) => `${3 * x}`, 'data.predict=number'),
+    furtherLines: linesOfVerdicts,
+    result: /had a loss of /,
+  },
+  'a classifier in JavaScript': { ...javascript('accuracy: 0.5 + w[0] / 4'), result: /got 0\.\d+ of / },
+  'a regression in Python': { ...python('"loss": (1 - w) ** 2'), result: /had a loss of / },
+  'a survival model in Python': {
+    ...python('"concordance": 0.5 + w / 4'),
+    result: /reported concordance 0\.\d+ /,
+  },
+}
+
+for (const [name, { files, init, options, furtherLines, result }] of Object.entries(kinds))
+  test(`a healthy rehearsal of ${name} has no warning and no idle advice, and ends with its result and the next command`, async () => {
+    const directory = await temporaryDirectory()
+    for (const [file, text] of Object.entries(files)) await writeFile(join(directory, file), text)
+    await new MedoidProcess(
+      directory,
+      'init',
+      's.yaml',
+      ...init,
+      ...setFlags(['training.steps=6', 'evaluation.everySteps=1']),
+    ).succeeds()
+    const rehearsal = new MedoidProcess(directory, 'rehearse', '--swarm', 's.yaml', ...options)
+    const lines = (await rehearsal.succeeds()).trimEnd().split('\n')
+
+    const allowed = [...expectedLines, ...furtherLines]
+    const unexpected = lines.slice(0, -4).filter((line) => !allowed.some((pattern) => pattern.test(line)))
+    assert.deepEqual([unexpected, rehearsal.errors], [[], ''])
+    const ending = lines.slice(-4).join('\n')
+    assert.match(ending, /^Result: the 4 honest peers .* after 6 rounds in \d+ s\.\n\nNext:\n/)
+    assert.match(ending, result)
+    assert.match(ending, new RegExp(`medoid up --swarm s\\.yaml ${options[0]} .* # start the real swarm$`))
+
+    // Each round takes far less than the second between two polls of the members.
+    using record = new RunRecord(recordPath(join(directory, '.medoid/rehearsal')), { readOnly: true })
+    const points = record.read(record.currentRun(undefined))?.points ?? []
+    const measured = points.filter(({ figures }) =>
+      ['loss', 'accuracy', 'concordance'].some((one) => one in figures),
+    )
+    const rounds = measured.flatMap(({ curve, step }) => (curve === 'peer 2' && step > 0 ? step : []))
+    assert.deepEqual(rounds, [1, 2, 3, 4, 5, 6])
+  })

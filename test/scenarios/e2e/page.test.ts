@@ -1,0 +1,193 @@
+/** The page in a real browser: of live daemons, of a sweep, and of recorded runs. */
+import assert from 'node:assert/strict'
+import { readFile, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { after, type TestContext, test } from 'node:test'
+import type { BrowserContextOptions, Page } from 'playwright-core'
+import sharp from 'sharp'
+import { watchRun } from '../../../src/commands/shared/page.ts'
+import { shortPeer } from '../../../src/dashboard/member-view.ts'
+import { SwarmSource } from '../../../src/dashboard/swarm-source.ts'
+import { startBrowser } from '../../unit/dashboard/browser.ts'
+import { consortiumAt, siteNames, troubled } from '../../unit/dashboard/consortium.ts'
+import { sampleSwarm, statusOf } from '../../unit/dashboard/sample-swarm.ts'
+import { MedoidProcess, startSwarm, temporaryDirectory, waitForStatus } from './daemons.ts'
+
+const browser = await startBrowser()
+after(() => browser.close())
+
+const address = /http:\/\/127\.0\.0\.1:\d+\/[0-9a-f]{32}\//
+
+/** Opens a tab. The test fails if a script in it throws. */
+async function openTab(t: TestContext, options: BrowserContextOptions = {}): Promise<Page> {
+  const tab = await browser.newPage(options)
+  const errors: Error[] = []
+  tab.on('pageerror', (error) => errors.push(error))
+  tab.setDefaultTimeout(240_000)
+  t.after(async () => {
+    await tab.close()
+    assert.deepEqual(errors, [])
+  })
+  return tab
+}
+
+const waitForBadge = (tab: Page, text: string) => tab.getByRole('status').filter({ hasText: text }).waitFor()
+
+/** Presses a button with the keyboard, and returns the file that the page saves. */
+async function save(tab: Page, name: string): Promise<Buffer> {
+  const [download] = await Promise.all([
+    tab.waitForEvent('download'),
+    tab.getByRole('button', { name }).press('Enter'),
+  ])
+  return readFile(await download.path())
+}
+
+test("a daemon's page follows the run, names the liar, and survives the daemon's restart", async (t) => {
+  const tab = await openTab(t)
+  const { peers, data, restart } = await startSwarm(
+    4,
+    [
+      ...['agreement.protocol=local-steps:local=1', 'training.steps=100000'],
+      ...['training.learningRate.rate=0.1', 'evaluation.everySteps=1', 'evaluation.samples=16'],
+    ],
+    [[], ['--publish-metrics'], [], ['--attack', 'gaussian']],
+  )
+  const [founder] = peers
+  assert.ok(founder)
+  await tab.goto(await founder.says(address))
+  const [, publisher, silent, liar] = await Promise.all(
+    data.map(async (one) => shortPeer((await waitForStatus(one, () => true)).peer)),
+  )
+  await tab.getByText(new RegExp(`The rule ignores [^.]*${liar}`)).waitFor()
+  await tab.getByRole('button', { name: `${publisher}` }).waitFor()
+  assert.equal(await tab.getByRole('button', { name: `${silent}` }).count(), 0)
+  // The table of results follows that of the members.
+  const rows = tab.getByRole('row', { name: new RegExp(`^${liar}`) })
+  assert.match(await rows.first().innerText(), /\d [kM]B/)
+  assert.equal(await tab.getByText('Who broke the protocol?').count(), 0)
+  const step = await tab.getByText(/^\d+ of 100000$/).innerText()
+  await tab.getByText(step, { exact: true }).waitFor({ state: 'detached' })
+
+  // A new visitor makes the daemon write its record, so the steps so far must survive SIGKILL.
+  await tab.reload()
+  await waitForBadge(tab, 'Live')
+  for (const peer of peers) peer.kill('SIGKILL')
+  await founder.ended()
+  await waitForBadge(tab, 'No connection')
+  assert.equal(await restart(0).says(address), tab.url())
+  await waitForBadge(tab, 'Live')
+  assert.match(`${await save(tab, 'Save as CSV')}`, /^this peer,1,/m)
+  assert.equal(await tab.getByRole('button', { name: 'Show' }).count(), 1)
+})
+
+test('the page of a sweep shows the results of ended arms, and the curve of an arm that still runs', async (t) => {
+  const [tab, directory] = [await openTab(t), await temporaryDirectory()]
+  const arms = [
+    { label: 'short', training: { steps: 10 } },
+    { label: 'endless', training: { steps: 1_000_000 } },
+  ]
+  const task = { data: 'quadratic', dimension: 8 }
+  await writeFile(
+    join(directory, 'tiny.yaml'),
+    JSON.stringify({ name: 'tiny', n: 4, f: 1, task, arms, evaluation: { everySteps: 50 } }),
+  )
+  const sweep = new MedoidProcess(directory, 'simulate', 'tiny.yaml', '--jobs', '1')
+  await tab.goto(await sweep.says(address))
+  await tab.getByRole('button', { name: /endless/ }).waitFor()
+  await tab.getByRole('row', { name: /short.* 1 of 1 .*within the proof/ }).waitFor()
+  sweep.kill('SIGINT')
+  assert.equal(await sweep.ended(), 130)
+})
+
+test('a page outlasts its run, and medoid open compares and exports runs, on a phone and by keyboard', async (t) => {
+  const tab = await openTab(t, { viewport: { width: 360, height: 740 }, colorScheme: 'dark' })
+  const root = await temporaryDirectory()
+  for (const id of ['first', 'second']) {
+    let step = 40
+    const swarm = { ...statusOf(0, 0).swarm, id, name: id }
+    const source = new SwarmSource(
+      () => sampleSwarm(step, { swarm, gpu: 'Tesla T4' }),
+      () => 'learn',
+    )
+    await using page = await watchRun(source, {
+      directory: join(root, '.medoid/peer-1'),
+      page: true,
+      warn: assert.fail,
+    })
+    await tab.goto(`${page.url}`)
+    await waitForBadge(tab, 'Live')
+    step = swarm.steps
+  }
+  await waitForBadge(tab, 'Ended')
+  await tab.getByText('180 of 180').waitFor()
+
+  await tab.goto(await new MedoidProcess(root, 'open', '--no-browser').says(address))
+  await waitForBadge(tab, 'Record of run 2')
+  for (const text of ['The rule ignored peer 6 and peer 7.', 'Seen first in round 1', 'Tesla T4'])
+    await tab.getByText(text).waitFor()
+  assert.doesNotMatch(
+    await tab.getByRole('region').filter({ hasNotText: 'Settings' }).allInnerTexts().then(String),
+    /\b(?:steps?|vectors?|tag|trmean|f = 2)\b/i,
+  )
+  await tab.getByRole('row', { name: /first/ }).getByRole('button', { name: 'Compare' }).press('Enter')
+  await tab.getByRole('button', { name: /^run 1 / }).waitFor()
+  await tab.locator('canvas').waitFor()
+  assert.equal(await tab.evaluate('document.documentElement.scrollWidth'), 360)
+  assert.match(`${await save(tab, 'Save as CSV')}`, /^peer 5,180,[^,]+,0\.94/m)
+  const { isOpaque, entropy } = await sharp(await save(tab, 'Save as PNG')).stats()
+  assert.ok(isOpaque && entropy > 0)
+})
+
+test('the first screen of a swarm with 71 members says who needs attention, and each member is one click away', async (t) => {
+  const tab = await openTab(t, { viewport: { width: 1366, height: 768 } })
+  const source = new SwarmSource(
+    () => [{ name: 'this peer', status: consortiumAt(30) }],
+    () => 'learn',
+  )
+  await using page = await watchRun(source, {
+    directory: await temporaryDirectory(),
+    page: true,
+    warn: assert.fail,
+  })
+  await tab.goto(`${page.url}`)
+  const attention = tab.getByRole('region', { name: 'Who needs attention?' })
+  const text = await attention.innerText()
+  for (const i of Object.values(troubled).flat()) assert.ok(text.includes(`${siteNames[i]}`), siteNames[i])
+  const { y = 768, height = 0 } = (await attention.boundingBox()) ?? {}
+  assert.ok(y + height < 768)
+  await tab.getByText('9 attackers tolerated').waitFor()
+  await tab.getByRole('button', { name: 'median of 63 sites' }).waitFor()
+  assert.ok((await tab.getByRole('row').count()) < 30)
+  assert.ok((await tab.getByRole('button').count()) < 12)
+  await tab.getByText('All 71 members').click()
+  await tab.getByRole('row', { name: /^Jena Clinic/ }).waitFor()
+  await tab.setViewportSize({ width: 360, height: 740 })
+  // The plot shrinks a frame later. The page's content security policy forbids `waitForFunction` with a string.
+  await tab.waitForFunction(() => Reflect.get(globalThis, 'document').documentElement.scrollWidth === 360)
+})
+
+test('after its run, a member with cheap data of its own gets a verdict in its output, its report and its page', async (t) => {
+  const table = join(await temporaryDirectory(), 'patients.csv')
+  const rows = Array.from({ length: 200 }, (_, i) => `${i},${i < 60 ? 'ill' : 'well'}`)
+  await writeFile(table, ['x,y', ...rows].join('\n'))
+  const settings = ['agreement.protocol=local-steps', 'f=0', 'training.steps=6', 'model=table:hidden=8']
+  const { peers, data, directory } = await startSwarm(
+    2,
+    [...settings, 'task.data=own', 'data.kind=table', 'data.target=y'],
+    [[], ['--no-baseline']].map((flags) => ['--dataset', table, '--backend', 'cpu', ...flags]),
+  )
+  for (const peer of peers) await peer.succeeds()
+  const [sentence = ''] =
+    /^The swarm .* this peer.*$/m.exec(peers[0]?.output ?? '') ?? assert.fail(peers[0]?.output)
+  const reports = await Promise.all(
+    data.map(async (one) => JSON.parse(await readFile(join(one, 'report.json'), 'utf8'))),
+  )
+  assert.equal(reports[0].verdict.together.accuracy, reports[0].evaluation.accuracy)
+  assert.equal(reports[1].verdict, undefined)
+
+  const tab = await openTab(t)
+  await tab.goto(
+    await new MedoidProcess(directory, 'open', '--no-browser', '--data', data[0] ?? '').says(address),
+  )
+  await tab.getByRole('region', { name: 'Has the swarm helped?' }).getByText(sentence).waitFor()
+})

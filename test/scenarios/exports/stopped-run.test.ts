@@ -1,0 +1,50 @@
+/** The release f7370257 trained the buffer of files/stopped/buffer.onnx, and signed swarm.json with 11 parameters. */
+import assert from 'node:assert/strict'
+import { cp, mkdtemp, readFile, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { type TestContext, test } from 'node:test'
+import { makeFirstModel } from '../../../src/daemon/learner/first-model.ts'
+import { formatSwarmDescription, readSwarmFile } from '../../../src/swarm-file/swarm-file.ts'
+
+async function copyOfRun(t: TestContext): Promise<string> {
+  const folder = await mkdtemp(join(tmpdir(), 'medoid-exports-'))
+  t.after(() => rm(folder, { recursive: true }))
+  await cp(new URL('files/stopped', import.meta.url), folder, { recursive: true })
+  return folder
+}
+
+async function found(folder: string, signal: AbortSignal) {
+  const swarm = await readSwarmFile(join(folder, 'swarm.yaml'))
+  const options = { data: folder, dataset: join(folder, 'data.npz'), backend: 'cpu', signal } as const
+  return (await makeFirstModel(swarm, options)).settings
+}
+
+test('a founder continues a run of f7370257 with the same parameters and the same id', async (t) => {
+  const folder = await copyOfRun(t)
+  const { document } = JSON.parse(await readFile(join(folder, 'swarm.json'), 'utf8'))
+  const settings = await found(folder, t.signal)
+  assert.equal(settings.modelFile.parameters, 11)
+  assert.equal(formatSwarmDescription(settings), document.description)
+})
+
+test('a new swarm with the same file does not train the buffer', async (t) => {
+  const folder = await copyOfRun(t)
+  await rm(join(folder, 'swarm.json'))
+  assert.equal((await found(folder, t.signal)).modelFile.parameters, 8)
+})
+
+test('a new swarm trains the buffer only for members of f7370257, and otherwise knows that they cannot follow', async (t) => {
+  const folder = await copyOfRun(t)
+  const { document } = JSON.parse(await readFile(join(folder, 'swarm.json'), 'utf8'))
+  await rm(join(folder, 'swarm.json'))
+  const options = {
+    data: folder,
+    dataset: join(folder, 'data.npz'),
+    backend: 'cpu',
+    signal: t.signal,
+  } as const
+  const earlier = await makeFirstModel(await readSwarmFile(join(folder, 'swarm.yaml'), 'f7370257'), options)
+  assert.equal(formatSwarmDescription(earlier.settings), document.description)
+  assert.ok((await makeFirstModel(await readSwarmFile(join(folder, 'swarm.yaml')), options)).hasTensorRoles)
+})

@@ -1,0 +1,14 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { outdatedFiles } from '../../../scripts/packaging/version.ts'
+
+test('the Python package and the manual have the version of package.json', () => {
+  assert.deepEqual([...outdatedFiles().keys()], [], 'Run: npm run version')
+})
+
+test('a new version reaches each copy', () => {
+  const files = outdatedFiles('99.1.2')
+  assert.match(`${files.get('python/pyproject.toml')}`, /^version = "99\.1\.2"$/m)
+  assert.match(`${files.get('python/medoid/__init__.py')}`, /^__version__ = "99\.1\.2"$/m)
+  assert.match(`${files.get('docs/guides/INSTALL.md')}`, /medoid-99\.1\.2-\*\.whl/)
+})

@@ -1,0 +1,67 @@
+/** Runs the README's commands and programs in order, from the file itself, on real daemons. */
+import assert from 'node:assert/strict'
+import { existsSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { root } from '../../harness/markdown.ts'
+import { type Block, blocksOf, figuresIn, follow, makeReaderFolder, readLogs } from './follow-page.ts'
+
+const blocks = blocksOf('README.md')
+
+/** The blocks that another part of CI runs. `evidence` matches the place in `runner` that does so. */
+const runElsewhere = [
+  {
+    block: /^sh\nnpm start +#.*\nnpm test +#.*\n$/,
+    runner: '.ci/run',
+    evidence: /^[^#\n]*npm start\b.*^[^#\n]*npm test\b/ms,
+  },
+  {
+    block: /^ts\n.*medoid\.join\(/s,
+    runner: 'test/scenarios/tensorflow/client.ts',
+    evidence: /blocksOf\('README\.md'\)/,
+  },
+  { block: /^python\n.*medoid\.join\(/s, runner: 'test/pytorch/test_manual.py', evidence: /"README\.md"/ },
+]
+
+const blocksLike = (pattern: RegExp): Block[] =>
+  blocks.filter(({ language, code }) => pattern.test(`${language}\n${code}`))
+
+for (const { block, runner, evidence } of runElsewhere)
+  test(`${runner} runs one block of the README`, () => {
+    assert.equal(blocksLike(block).length, 1)
+    assert.match(readFileSync(join(root, runner), 'utf8'), evidence)
+  })
+
+test('a block that nothing runs, a failure in the background and an invented output each fail a page', async (t) => {
+  const folder = await makeReaderFolder()
+  const followOne = (language: string, code: string) => follow([{ language, code }], folder, t.signal)
+  await assert.rejects(followOne('ts', '// unused.ts\n'), /No command runs this block/)
+  await assert.rejects(followOne('bash', 'true\n'), /No command runs this block/)
+  await assert.rejects(followOne('sh', 'npx node missing.ts &\nwait\n'), /missing\.ts ended with 1/)
+  await assert.rejects(followOne('text', 'Result\n'), /No command printed/)
+})
+
+test('in the other blocks, daemons and an embedded peer withstand an adversary that ruins averaging', async (t) => {
+  const folder = await makeReaderFolder()
+  const skipped = runElsewhere.flatMap(({ block }) => blocksLike(block))
+  const printed = await follow(
+    blocks.filter((block) => !skipped.includes(block)),
+    folder,
+    t.signal,
+  )
+  const output = [printed, ...readLogs(folder)].join('\n')
+
+  const daemons = figuresIn(readLogs(folder).join('\n'), /^done +30 steps, .*?accuracy ([\d.]+)/gm)
+  const embedded = figuresIn(printed, /^Accuracy (\d\.\d+)/gm)
+  assert.deepEqual([daemons.length, embedded.length], [3, 1], output)
+  assert.ok(Math.min(...daemons, ...embedded) > 0.75, output)
+  assert.match(output, /^attack +forged [1-9]/m)
+  assert.match(printed, /^warning +FINDING_LEFT_OUT/m)
+
+  const [robust = 0, averaged = 1] = figuresIn(printed, /^\d +(?:LEARN with MDA|averaging) +([\d.]+)/gm)
+  assert.ok(robust > 0.75 && averaged < 0.5, printed)
+  t.diagnostic(
+    `accuracy ${embedded} on daemons; simulated, ${robust} with MDA and ${averaged} with averaging`,
+  )
+  assert.ok(existsSync(join(folder, 'results/accuracy.svg')))
+})

@@ -1,0 +1,58 @@
+/** Starts a client's script against the daemon's real side of the trainer protocol. */
+import { tmpdir } from 'node:os'
+import type { TestContext } from 'node:test'
+import type { ScriptRunFacts } from '../../../src/model/trainer/messages.ts'
+import { TrainerScript, type TrainerScriptOptions } from '../../../src/model/trainer/trainer-script.ts'
+
+export const quoted = (word: string): string => `'${word.replaceAll("'", `'\\''`)}'`
+
+export interface StartOptions extends Partial<Omit<TrainerScriptOptions, 'run'>> {
+  readonly run?: Partial<ScriptRunFacts>
+}
+
+const facts: ScriptRunFacts = {
+  phase: 'swarm',
+  member: 3,
+  name: 'Zurich',
+  members: 4,
+  shares: undefined,
+  steps: 6,
+  local: 2,
+  frozen: [],
+  edition: 3,
+  oldestMember: undefined,
+  state: tmpdir(),
+  dataset: undefined,
+}
+
+export async function startScript(t: TestContext, command: string, { run, ...options }: StartOptions = {}) {
+  const lines: string[] = []
+  const script = await TrainerScript.start({
+    command,
+    timeoutMs: undefined,
+    onOutput: (line) => lines.push(line),
+    signal: new AbortController().signal,
+    swarms: async () => ['this-swarm'],
+    run: { ...facts, ...run },
+    ...options,
+  })
+  t.after(() => script.stop())
+  return {
+    script,
+    /** Trains one round from `model`. */
+    train: (model: ArrayLike<number>, round = 1, more: { last?: true; probe?: true } = {}) =>
+      script.train(Float32Array.from(model), { step: round, round, ...more }, async (training) => ({
+        model: await training.read(new Float32Array(model.length)),
+        report: training.report,
+        gradients: await training.readGradients(),
+      })),
+    /** Resolves with undefined if the script ends well. */
+    end: (model: ArrayLike<number>) => script.end(Float32Array.from(model), false),
+    /** The values of each line `EVENT [values]` so far. Complete only after the script has ended. */
+    told: (event: string): unknown[][] =>
+      lines
+        .filter((line) => line.startsWith(`${event} [`))
+        .map((line) => JSON.parse(line.slice(event.length))),
+    warnings: () => lines.filter((line) => line.startsWith('medoid: warning: ')).join('\n'),
+  }
+}

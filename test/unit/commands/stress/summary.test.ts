@@ -1,0 +1,137 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import {
+  attacksToTry,
+  type Method,
+  planCases,
+  searches,
+  swarmOfCase,
+  withTimeToSearch,
+} from '../../../../src/commands/stress/cases.ts'
+import { drawSummary, summaryLines } from '../../../../src/commands/stress/output.ts'
+import type { StressRun } from '../../../../src/commands/stress/report.ts'
+import { type Summary, summariseStress } from '../../../../src/commands/stress/summary.ts'
+import { checkPrivateSettings } from '../../../../src/swarm-file/private-swarm.ts'
+import { initSwarm } from '../../../harness/init-swarm.ts'
+
+/** Site k has 10 k test samples. */
+function run(method: Method, behaviour: string, losses: Record<number, number>): StressRun {
+  const sites = Object.entries(losses).map(([site, loss]) => ({
+    site: Number(site),
+    trainingSamples: 1,
+    testSamples: 10 * Number(site),
+    metrics: { loss },
+  }))
+  return { method, behaviour, sites, rule: 'r', f: 1, folder: '', seconds: 1, outcome: 'finished', notes: [] }
+}
+
+const cases = planCases(initSwarm(), ['alie', './<b>.ts'])
+const runs = [
+  run('medoid', 'honest', { 1: 1, 2: 1000, 3: 5 }),
+  run('medoid', 'left-out', { 1: 5, 3: 5 }),
+  run('FedAvg', 'left-out', { 1: 6, 3: 6 }),
+  run('medoid', 'silent', { 1: 7, 3: 7 }),
+  run('medoid', 'alie', { 1: 9, 3: 9 }),
+  run('FedAvg', 'alie', { 1: 1 }),
+  run('medoid', './<b>.ts', { 1: 8, 3: 8 }),
+  { ...run('FedAvg', './<b>.ts', {}), outcome: 'diverged' as const },
+]
+
+function summaryOf(sign: 1 | -1, more: Partial<Summary> = {}): Summary {
+  return {
+    ...summariseStress(runs, cases, 2, { name: 'loss', sign }),
+    attackerSees: 'this round',
+    strongestAttack: { tried: true, objectives: ['loss', 'margin'] },
+    ...more,
+  }
+}
+
+test('every cell covers the same honest sites, or has no value', () => {
+  assert.deepEqual(summariseStress(runs, cases, 2, undefined).rows.map(Object.values), [
+    ['honest', (10 * 1 + 30 * 5) / 40, 'not run'],
+    ['repeat', 'not run', 'not run'],
+    ['left-out', 5, 6],
+    ['silent', 7, 6],
+    ['alie', 9, 'no value'],
+    ['./<b>.ts', 8, 'diverged'],
+  ])
+})
+
+test('the worst attack follows the direction of the metric, beside the run without the site', () => {
+  const printed = (sign: 1 | -1) => summaryLines(summaryOf(sign), runs).join('\n')
+  assert.match(printed(-1), /medoid: 9\.000 \(alie\), against 5\.000 without site 2/)
+  assert.match(printed(1), /medoid: 7\.000 \(silent\)/)
+})
+
+test('an unknown metric is refused with the known ones', () => {
+  assert.throws(() => summariseStress(runs, cases, 2, { name: 'auc', sign: 1 }), /These are: loss\./)
+})
+
+test('the plot names a run without a bar, and keeps a file name as text', async () => {
+  assert.match(await drawSummary(summaryOf(-1)), /&lt;b&gt;\.ts \(FedAvg: diverged\)/)
+})
+
+test('FedAvg in a private swarm keeps the noise, and reveals no sizes', () => {
+  const swarm = initSwarm({ privacy: { epsilon: 2 } })
+  const averaging = swarmOfCase(swarm, { method: 'FedAvg', behaviour: 'left-out' })
+  checkPrivateSettings(averaging)
+  const { n, f, privacy, training } = averaging.settings
+  assert.deepEqual([n, f, privacy, training], [3, 0, swarm.settings.privacy, swarm.settings.training])
+})
+
+test('FedAvg keeps the edition, and so the quantisation and all that a script may use', () => {
+  const editionIn = (behaviour: string) =>
+    swarmOfCase(initSwarm(), { method: 'FedAvg', behaviour }).plan.edition ?? 1
+  assert.deepEqual(['honest', 'left-out', 'nan'].map(editionIn), [3, 3, 3])
+})
+
+test('the output and the plot say what the attacker lacked', async () => {
+  const printed = (more: Partial<Summary>) => summaryLines(summaryOf(-1, more), runs).join('\n')
+  assert.doesNotMatch(printed({}), /not tried|Only one|earlier rounds/)
+  assert.match(printed({ attackerSees: 'earlier rounds' }), /saw only the updates of earlier rounds/)
+  assert.match(
+    printed({ strongestAttack: { tried: true, objectives: ['loss'] } }),
+    /Only one .* tried: ascent, .* The other, margin, .* may do more harm/,
+  )
+  const untried = { strongestAttack: { tried: false, reason: 'No gradient.' } } as const
+  assert.match(printed(untried), /strongest known attack was not tried.* No gradient\./)
+  assert.match(await drawSummary(summaryOf(-1, untried)), /strongest known attack was not tried/)
+})
+
+test('the attacks with gradients are tried by default, except in a private swarm', () => {
+  assert.deepEqual(attacksToTry(initSwarm(), {}).slice(-2), ['ascent:claim=huge', 'margin:claim=huge'])
+  assert.doesNotMatch(attacksToTry(initSwarm({ privacy: { epsilon: 2 } }), {}).join(), /ascent|margin/)
+})
+
+test('FedAvg has neither commitments nor a server optimiser', () => {
+  const swarm = initSwarm({ agreement: { commitReveal: true, serverOptimiser: 'nesterov' } })
+  const defencesOf = (method: Method) => {
+    const { agreement } = swarmOfCase(swarm, { method, behaviour: 'left-out' }).settings
+    return [agreement.commitReveal, agreement.serverOptimiser]
+  }
+  assert.deepEqual(defencesOf('medoid'), [true, 'nesterov'])
+  assert.deepEqual(defencesOf('FedAvg'), [undefined, undefined])
+})
+
+test('members wait for an attacker that searches, but not for one that may send nothing', () => {
+  const behaviours = ['margin:claim=huge', 'oppose', 'silent', 'delay', './margin.ts', 'honest']
+  assert.deepEqual(behaviours.filter(searches), ['margin:claim=huge', 'oppose'])
+  const deadlineMs = (seconds: number, synchrony = {}) =>
+    withTimeToSearch(initSwarm({ synchrony, agreement: { commitReveal: false } }), seconds).settings.synchrony
+      .deadlineMs
+  assert.deepEqual(
+    [deadlineMs(3), deadlineMs(300), deadlineMs(300, { deadlineMs: 400_000 }), deadlineMs(1e6)],
+    [60_000, 300_000, 400_000, 86_400_000],
+  )
+})
+
+test('an attacker that searches meets the waiting that init writes, and gets time under any other', () => {
+  const swarm = initSwarm()
+  assert.deepEqual(withTimeToSearch(swarm, 300).settings, swarm.settings)
+  for (const other of [
+    initSwarm({ synchrony: { waitForSlow: false } }),
+    initSwarm({ synchrony: { deadlineMs: 1000 } }),
+    swarmOfCase(swarm, { method: 'FedAvg', behaviour: 'margin' }),
+  ])
+    assert.equal(withTimeToSearch(other, 300).settings.synchrony.deadlineMs, 300_000)
+})

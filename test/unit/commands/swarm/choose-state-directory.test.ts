@@ -1,0 +1,83 @@
+import assert from 'node:assert/strict'
+import { mkdtemp, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { after, before, test } from 'node:test'
+import {
+  chooseStateDirectory,
+  rejectDatasetAsStateDirectory,
+} from '../../../../src/commands/swarm/choose-state-directory.ts'
+import { newIdentity } from '../../../../src/peer/identity.ts'
+import { rosterOf, signRoster } from '../../../../src/peer/membership/roster.ts'
+import { signDocument, swarmIdOf } from '../../../../src/peer/membership/swarm-document.ts'
+import { makeStateDirectory, takeLock, writeMembership } from '../../../../src/state/state-directory.ts'
+import { type ResolvedSwarm, resolveSwarm } from '../../../../src/swarm-file/resolve-swarm.ts'
+import { formatSwarmDescription } from '../../../../src/swarm-file/swarm-file.ts'
+
+const here = process.cwd()
+before(async () => process.chdir(await mkdtemp(join(tmpdir(), 'medoid-choose-'))))
+after(() => process.chdir(here))
+
+const address = '/ip4/127.0.0.1/tcp/9/p2p/12D3KooWLFHmm9HCp3KPkGrJxznDSCwbnhbrXTY7zSHibnP23KW6'
+
+test('joiners that start at the same moment get different directories, which only they can lock', async () => {
+  const chosen = await Promise.all([1, 2, 3].map(() => chooseStateDirectory({ kind: 'join', address })))
+  assert.deepEqual(
+    chosen.toSorted(),
+    [1, 2, 3].map((k) => join('.medoid', `peer-${k}`)),
+  )
+  const lock = await takeLock(chosen[0] ?? '')
+  await assert.rejects(takeLock(chosen[0] ?? ''), { code: 'DAEMON_DATA_IN_USE' })
+  await lock.release()
+})
+
+/** Makes `data` the directory of a founder that has signed `settings`. */
+async function found(data: string, { settings }: ResolvedSwarm): Promise<void> {
+  await makeStateDirectory(data)
+  const founder = await newIdentity()
+  const document = await signDocument(founder, formatSwarmDescription(settings))
+  const { signature, roster } = await signRoster(
+    founder,
+    rosterOf(swarmIdOf(document), [{ peer: founder.peer, role: 'peer' }]),
+  )
+  await writeMembership(data, {
+    document,
+    signed: { signature, roster: { ...roster, members: [...roster.members] } },
+    addresses: {},
+    hasBegun: true,
+  })
+}
+
+test('a founder returns to the directory of its swarm, and another swarm gets another directory', async () => {
+  const [one, two] = [resolveSwarm({ seed: 1 }), resolveSwarm({ seed: 2 })]
+  const file = resolveSwarm({
+    model: 'models/own.onnx',
+    weights: 'models/first.safetensors',
+    task: { data: 'own', split: 'own' },
+  })
+  // As the founder signs it, after it has read the model.
+  const { settings } = file
+  const modelFile = { ...settings.modelFile, sha256: 'ab'.repeat(32), bytes: 100, parameters: 10 }
+  const signed = {
+    ...file,
+    settings: { ...settings, model: 'own.onnx', weights: 'first.safetensors', modelFile },
+  }
+  const at = (name: string) => join('.medoid', name)
+  await found(at('founder'), one)
+  await found(at('founder-2'), signed)
+  assert.equal(await chooseStateDirectory({ kind: 'found', swarm: file }), at('founder-2'))
+  assert.equal(await chooseStateDirectory({ kind: 'found', swarm: two }), at('founder-3'))
+  assert.equal(await chooseStateDirectory({ kind: 'found', swarm: one }), at('founder'))
+})
+
+test('a folder of samples is refused as a new state directory, so that no key is left in it', async () => {
+  await rejectDatasetAsStateDirectory('not-there-yet')
+  const folder = await mkdtemp('samples-')
+  await writeFile(join(folder, 'patients.csv'), 'age\n1\n')
+  await assert.rejects(rejectDatasetAsStateDirectory(folder), {
+    code: 'COMMAND_BAD_OPTION',
+    message: /--dataset/,
+  })
+  await writeFile(join(folder, 'identity.key'), '')
+  await rejectDatasetAsStateDirectory(folder)
+})

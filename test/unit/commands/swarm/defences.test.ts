@@ -1,0 +1,205 @@
+/** The defences that `medoid init` writes, and what becomes of them when a user changes the swarm. */
+
+import assert from 'node:assert/strict'
+import { readFileSync } from 'node:fs'
+import { mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { fileURLToPath } from 'node:url'
+import { applyAssignments } from '../../../../src/commands/shared/options.ts'
+import { newSwarm } from '../../../../src/commands/swarm/init.ts'
+import { initSettings } from '../../../../src/commands/swarm/init-settings.ts'
+import { prepareScript } from '../../../../src/commands/swarm/up-trainer.ts'
+import { effectiveSettings } from '../../../../src/commands/verify/effective-settings.ts'
+import type { Trainer } from '../../../../src/model/trainer/trainer.ts'
+import type { ChangedRoster } from '../../../../src/peer/membership/roster-history.ts'
+import { planOfArm, resolveArm } from '../../../../src/research/scenarios/resolve-arm.ts'
+import { defineScenario } from '../../../../src/research/scenarios/scenario.ts'
+import { describeDefences } from '../../../../src/swarm-file/describe-defences.ts'
+import { describeEarlierMembers } from '../../../../src/swarm-file/earlier-members.ts'
+import { unknownTo } from '../../../../src/swarm-file/features.ts'
+import { withFormat } from '../../../../src/swarm-file/file-format.ts'
+import { swarmUnder } from '../../../../src/swarm-file/resize-swarm.ts'
+import type { ResolvedSwarm } from '../../../../src/swarm-file/resolve-swarm.ts'
+import { formatScriptSwarmFile } from '../../../../src/swarm-file/script-swarm-file.ts'
+import {
+  formatSwarmDescription,
+  formatSwarmFile,
+  parseSwarmDescription,
+  parseSwarmFile,
+} from '../../../../src/swarm-file/swarm-file.ts'
+import { silentLog } from '../../../../src/util/log.ts'
+import { releases } from '../../../../src/util/settings-table.ts'
+import { folderOf } from '../../../releases/releases.ts'
+
+const fileOf = (...set: string[]) => withFormat(formatSwarmFile(newSwarm(set).settings), 'swarm-1')
+
+/** Reads the default file after the user has changed these settings in it. */
+const edited = (...changes: string[]) =>
+  parseSwarmFile(fileOf(), undefined, (written) => applyAssignments(changes, written))
+
+function written({ settings: { training, agreement, synchrony } }: ResolvedSwarm): string {
+  const { commitReveal, serverOptimiser } = agreement
+  const [{ softMask }, { waitForSlow }] = [training, synchrony]
+  const all = Object.entries({ softMask, commitReveal, serverOptimiser, waitForSlow })
+  return all.flatMap(([name, value]) => (value === undefined ? [] : name)).join(' ')
+}
+
+const numbers = ['task.data=own', 'model=table', 'data.kind=table', 'data.predict=number']
+const kinds: readonly (readonly [set: string[], defences: string])[] = [
+  [[], 'softMask commitReveal serverOptimiser waitForSlow'],
+  [['f=0'], 'softMask'],
+  [['synchrony.policy=quorum'], 'softMask serverOptimiser'],
+  [['synchrony.deadlineMs=5000'], 'softMask commitReveal serverOptimiser'],
+  [['training.batches=uniform'], 'commitReveal serverOptimiser waitForSlow'],
+  [['training.loss=mse'], 'commitReveal serverOptimiser waitForSlow'],
+  [numbers, 'commitReveal serverOptimiser waitForSlow'],
+  [['privacy.epsilon=3'], 'commitReveal waitForSlow'],
+  [['edition=1'], ''],
+  [['edition=2'], ''],
+  [['edition=2', 'agreement.serverOptimiser=auto'], 'softMask commitReveal serverOptimiser waitForSlow'],
+  [['agreement.protocol=learn'], ''],
+]
+
+test('init writes each defence only where it has an effect', () => {
+  for (const [set, defences] of kinds) assert.equal(written(newSwarm(set)), defences, `${set}`)
+  const { settings, plan } = newSwarm([])
+  assert.deepEqual(
+    [settings.training.softMask, plan.commitReveal, plan.serverOptimiser?.kind],
+    [4, true, 'nesterov'],
+  )
+})
+
+test('--set overrides each defence', () => {
+  const off = ['training.softMask=9', 'agreement.commitReveal=false', 'agreement.serverOptimiser=none']
+  const { settings, plan } = newSwarm(off)
+  assert.deepEqual(
+    [settings.training.softMask, plan.commitReveal, plan.serverOptimiser],
+    [9, undefined, undefined],
+  )
+})
+
+test("a script's file has no mask, and a comment on each other defence", () => {
+  const text = formatScriptSwarmFile(newSwarm([]).settings, [])
+  assert.equal(written(parseSwarmFile(text)), 'commitReveal serverOptimiser waitForSlow')
+  assert.match(text, /^ {2}commitReveal: auto +# \w.*\n {2}serverOptimiser: auto +# \w/m)
+  assert.match(text, /^ {2}waitForSlow: true +# \w/m)
+})
+
+test('auto follows a later change of f, the policy, the protocol or the edition', () => {
+  const active = ({ plan }: ResolvedSwarm) => [plan.commitReveal, plan.serverOptimiser?.kind]
+  assert.equal(edited('f=0').plan.serverOptimiser, undefined)
+  assert.equal(edited('f=0', 'agreement.serverOptimiser=nesterov').plan.serverOptimiser?.kind, 'nesterov')
+  assert.deepEqual(active(edited('synchrony.policy=quorum')), [undefined, 'nesterov'])
+  assert.deepEqual(active(edited('agreement.protocol=learn', 'lookupTables=none')), [undefined, undefined])
+  assert.deepEqual(active(edited('edition=2')), [true, 'nesterov'])
+  assert.deepEqual(active(edited('edition=1')), [undefined, undefined])
+})
+
+test('the arms of a scenario get the defences of init where they apply', () => {
+  const { arms } = defineScenario({
+    name: 'baselines',
+    ...initSettings(),
+    arms: [{}, { f: 0 }, { agreement: { protocol: 'learn' } }],
+  })
+  const plans = arms.map(({ settings }) => planOfArm(resolveArm(settings)))
+  assert.deepEqual(
+    plans.map(({ serverOptimiser }) => serverOptimiser?.kind),
+    ['nesterov', undefined, undefined],
+  )
+  assert.deepEqual([plans[0]?.commitReveal, arms[0]?.settings.training.softMask], [true, 4])
+})
+
+test('commitReveal: true is refused where members cannot commit, but not with f = 0', () => {
+  const asked = 'agreement.commitReveal=true'
+  const message = /agreement\.commitReveal.*auto or false, unless the protocol is local-steps/
+  for (const change of ['agreement.protocol=learn', 'synchrony.policy=quorum', 'edition=1']) {
+    assert.throws(() => newSwarm([asked, change]), { code: 'SWARM_BAD_VALUE', message })
+    const scenario = { name: 'refused', ...applyAssignments([asked, change], initSettings()) }
+    assert.throws(() => defineScenario(scenario), { code: 'SCENARIO_BAD_VALUE', message })
+  }
+  assert.equal(newSwarm([asked, 'f=0']).settings.agreement.commitReveal, true)
+})
+
+test('a run keeps its server optimiser when a removal lowers f to 0', () => {
+  const roster = { members: [{}, {}, {}], removed: new Map() } as unknown as ChangedRoster
+  const swarm = newSwarm([])
+  const { settings, plan } = swarmUnder(swarm, roster)
+  assert.deepEqual([plan.f, plan.serverOptimiser], [0, swarm.plan.serverOptimiser])
+  assert.equal(settings.agreement.serverOptimiser, 'nesterov')
+})
+
+test('a Flower app keeps plain FedAvg, unless the file names an optimiser', async (t) => {
+  const script = fileURLToPath(new URL('../../model/trainer/normalised.ts', import.meta.url))
+  const signedOptimiser = async (hello: object, ...set: string[]) => {
+    const data = await mkdtemp(join(tmpdir(), 'medoid-defences-'))
+    const started: Trainer[] = []
+    const { origin } = await prepareScript(
+      { kind: 'found', swarm: newSwarm(set) },
+      {
+        command: `'${process.execPath}' '${script}' '${JSON.stringify({ hello })}'`,
+        ...{ data, dataset: undefined, log: silentLog, signal: t.signal },
+        onStart: (trainer) => started.push(trainer),
+      },
+    )
+    for (const trainer of started) await trainer.abort()
+    await rm(data, { recursive: true })
+    assert.ok(origin.kind === 'found')
+    return parseSwarmDescription(formatSwarmDescription(origin.swarm.settings)).plan.serverOptimiser?.kind
+  }
+  assert.equal(await signedOptimiser({}), 'nesterov')
+  assert.equal(await signedOptimiser({ expectsFedAvg: true }), undefined)
+  assert.equal(await signedOptimiser({ expectsFedAvg: true }, 'agreement.serverOptimiser=adam'), 'adam')
+})
+
+test('--oldest-member leaves the defences out, and otherwise the founder says who must upgrade', () => {
+  for (const [set] of kinds)
+    for (const release of ['0.3.0', '0.4.0', '0.5.0'] as const) {
+      const swarm = parseSwarmFile(fileOf(...set), release)
+      const signed = parseSwarmDescription(formatSwarmDescription(swarm.settings))
+      assert.equal(unknownTo(release, signed.settings), undefined)
+      const facts = ({ plan }: ResolvedSwarm) => [plan.edition, plan.commitReveal, plan.serverOptimiser]
+      assert.deepEqual(facts(swarm), facts(signed), "the founder's plan is that of its members")
+    }
+  for (const release of releases.slice(releases.indexOf('0.6.0')))
+    assert.equal(written(parseSwarmFile(fileOf(), release)), written(newSwarm([])), release)
+  assert.match(describeEarlierMembers(newSwarm([]), '') ?? '', /0\.5\.0 and earlier must upgrade/)
+})
+
+test('--oldest-member refuses a defence that the user has asked for', () => {
+  for (const name of ['agreement.commitReveal=true', 'agreement.serverOptimiser=adam'])
+    assert.throws(() => parseSwarmFile(fileOf(name), '0.5.0'), {
+      code: 'SWARM_BAD_VALUE',
+      message: new RegExp(`0\\.5\\.0 does not know ${name.split('=')[0]}`),
+    })
+})
+
+test('check and verify name the defences that have an effect', () => {
+  const described = (swarm: ResolvedSwarm) => describeDefences(swarm).join('\n')
+  assert.match(
+    described(edited()),
+    /^defences +a soft mask of 4; commit-then-reveal; .* nesterov:.*; waiting for slow members$/,
+  )
+  assert.match(described(edited('f=0')), /^defences +a soft mask of 4$/)
+  assert.match(described(edited('training.softMask=0')), /^defences +commit-then-reveal;.*\nmask +none/)
+  assert.match(described(parseSwarmFile(fileOf().replace('softMask: 4', ''))), /^warning .*softMask/m)
+  const earlier = parseSwarmFile(
+    readFileSync(folderOf('7105fb2c', 'stored/swarm.yaml'), 'utf8'),
+    undefined,
+    (file) => ({ ...file, n: 4, f: 1 }),
+  )
+  assert.match(described(earlier), /^defences +only the rule/)
+  assert.equal(effectiveSettings(edited().settings).agreement.serverOptimiser, 'nesterov')
+  const plain = JSON.stringify(effectiveSettings(edited('f=0', 'training.batches=uniform').settings))
+  assert.doesNotMatch(plain, /softMask|commitReveal|serverOptimiser|waitForSlow/)
+})
+
+test('the signed words keep their meaning, so that two releases never run one swarm with different optimisers', () => {
+  const meaningOf = (word: string) => edited(`agreement.serverOptimiser=${word}`).plan.serverOptimiser?.text
+  assert.deepEqual(['auto', 'nesterov', 'adam'].map(meaningOf), [
+    'nesterov:momentum=0.3,decay=0.3',
+    'nesterov:momentum=0.3,decay=0.3',
+    'adam:rate=0.01,beta1=0.9,beta2=0.99,epsilon=0.001',
+  ])
+})

@@ -1,0 +1,200 @@
+/** The option `--learn` of `medoid init` and of the demo. */
+import assert from 'node:assert/strict'
+import { existsSync } from 'node:fs'
+import { readFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { learnRules } from '../../../../src/commands/shared/choices.ts'
+import { planCases, swarmOfCase } from '../../../../src/commands/stress/cases.ts'
+import { type DemoFlags, withLearnSizes, withQuickRounds } from '../../../../src/commands/swarm/demo.ts'
+import { type InitFlags, init, newSwarm, withLearnDefaults } from '../../../../src/commands/swarm/init.ts'
+import { initStudy } from '../../../../src/commands/swarm/init-study.ts'
+import { requireGuarantee } from '../../../../src/daemon/start/preflight.ts'
+import { readOrCreateIdentity } from '../../../../src/peer/identity.ts'
+import { unknownTo } from '../../../../src/swarm-file/features.ts'
+import { equalWeightsWarning, idleSettingWarnings } from '../../../../src/swarm-file/idle-settings.ts'
+import { readSwarmFile } from '../../../../src/swarm-file/swarm-file.ts'
+import { type Release, releases } from '../../../../src/util/settings-table.ts'
+import { makeTemporaryDirectory } from '../../../../src/util/temporary-directory.ts'
+
+async function written(flags: Partial<InitFlags>, print = (_: string) => {}, oldestMember?: Release) {
+  await using directory = await makeTemporaryDirectory('medoid-learn-')
+  const file = join(directory.path, 'swarm.yaml')
+  await init({ file, data: directory.path, set: [], ...flags }, print)
+  return await readSwarmFile(file, oldestMember)
+}
+
+test('each rule gets the fewest members for which it is proven', async () => {
+  // MDA needs 4f + 1 members, or 6f + 1 if some are late. The trimmed mean needs 3f + 2u + 1.
+  const cases = [
+    ['mda', [], [5, 1, 'mda']],
+    ['mda', ['f=2'], [9, 2, 'mda']],
+    ['mda', ['f=0'], [4, 0, 'mda']],
+    ['mda', ['n=20'], [20, 4, 'mda']],
+    ['mda', ['synchrony.policy=quorum'], [7, 1, 'mda']],
+    ['median', [], [4, 1, 'trmean']],
+    ['median', ['synchrony.late=f'], [6, 1, 'trmean']],
+  ] as const
+  for (const [learn, set, expected] of cases)
+    for (const script of [false, true]) {
+      const swarm = await written({ learn, set, script })
+      const { n, f, agreement } = swarm.settings
+      assert.deepEqual([n, f, agreement.modelRule], expected)
+      assert.equal(agreement.protocol, 'learn')
+      assert.ok(agreement.rule.split('>').includes(learn), agreement.rule)
+      assert.equal(requireGuarantee(swarm, false).standing, 'proven')
+    }
+})
+
+async function printedBy(flags: Partial<InitFlags>): Promise<string> {
+  const lines: string[] = []
+  await written(flags, (line) => lines.push(line))
+  return lines.join('\n')
+}
+
+test('each choice gets the defences that suit its model', async () => {
+  const cases: readonly [Partial<InitFlags>, string, number | undefined][] = [
+    [{ learn: 'mda' }, 'normalise>nnm>mda', 2],
+    [{ learn: 'median' }, 'median', 4],
+    [{ learn: 'mda', script: true }, 'normalise>nnm>mda>clamp', undefined],
+    [{ learn: 'mda', set: ['training.optimiser.kind=adam'] }, 'normalise>nnm>mda>clamp', 2],
+    [
+      { learn: 'mda', set: ['task.data=own', 'model=table', 'data.predict=number'] },
+      'normalise>nnm>mda',
+      undefined,
+    ],
+    [{ learn: 'mda', set: ['f=0'] }, 'mda', 2],
+    [{ learn: 'mda', set: ['agreement.rule=mda', 'training.softMask=1'] }, 'mda', 1],
+  ]
+  for (const [flags, rule, softMask] of cases) {
+    const { agreement, training, synchrony, f } = (await written(flags)).settings
+    assert.deepEqual([agreement.rule, training.softMask], [rule, softMask])
+    assert.equal(synchrony.waitForSlow, f > 0 || undefined)
+    assert.doesNotMatch(await printedBy(flags), /^warning/m)
+  }
+})
+
+test('several exchanges of gradients, or a named edition, keep plain MDA with a warning', async () => {
+  const causes = [
+    'agreement.profile=proven',
+    'agreement.profile=garfield',
+    'edition=1',
+    'edition=2',
+    'edition=3',
+  ]
+  for (const cause of causes) {
+    const flags = { learn: 'mda', set: [cause] } as const
+    const swarm = await written(flags)
+    assert.equal(swarm.plan.rule.text, 'mda')
+    assert.equal(swarm.settings.training.softMask, cause.startsWith('edition') ? undefined : 2)
+    assert.equal(requireGuarantee(swarm, false).standing, 'proven')
+    assert.match(await printedBy(flags), /^warning +DAEMON_PLAIN_MDA/m)
+  }
+})
+
+test('--oldest-member admits every release, and says what that costs', async () => {
+  for (const script of [false, true]) {
+    assert.match(unknownTo('0.8.0', (await written({ learn: 'mda', script })).settings) ?? '', /normalise/)
+    for (const release of releases.filter((one) => one >= '0.2.0' && one <= '0.8.0')) {
+      const swarm = await written({ learn: 'mda', script }, undefined, release)
+      assert.equal(swarm.plan.rule.text, script ? 'mda>clamp' : 'mda')
+      assert.match(swarm.weakenedRule?.message ?? '', /^DAEMON_PLAIN_MDA/)
+    }
+  }
+  const median = await written({ learn: 'median' }, undefined, '0.8.0')
+  assert.deepEqual([median.settings.training.softMask, median.weakenedRule], [4, undefined])
+  await assert.rejects(
+    written({ learn: 'mda', set: ['agreement.rule=normalise>geomed'] }, undefined, '0.8.0'),
+    /SWARM_BAD_VALUE.*does not know the rule normalise>geomed/,
+  )
+})
+
+test('init says what is proven, and what LEARN ignores', async () => {
+  const printed = await printedBy({ learn: 'mda', set: ['agreement.halvings=2'] })
+  assert.match(
+    printed,
+    /^proof +n = 5, f = 1: honest models provably stay together\. .* learn .* not proven$/m,
+  )
+  assert.match(printed, /^note .*count equally, however many samples/m)
+  assert.match(printed, /^warning +SWARM_NO_EFFECT: agreement.halvings has no effect/m)
+  assert.match(equalWeightsWarning(await written({ learn: 'mda' }))?.message ?? '', /samples/)
+  assert.equal(equalWeightsWarning(await written({})), undefined)
+})
+
+test('a script gets as many rounds as by default, and no setting that it ignores', async () => {
+  const [swarm, plain] = [await written({ learn: 'mda', script: true }), await written({ script: true })]
+  assert.equal(swarm.settings.training.steps, plain.settings.training.steps)
+  assert.equal(swarm.settings.training.scriptMomentum, 0)
+  assert.deepEqual(idleSettingWarnings(swarm), [])
+})
+
+test('Adam gets its own learning rate, and own images are standardised', async () => {
+  const set = ['task.data=own', 'training.optimiser.kind=adam']
+  const { training, data } = (await written({ learn: 'median', set })).settings
+  assert.deepEqual([training.learningRate.rate, data.normalise], [0.001, 'all'])
+})
+
+test('too few listed members get one error with the remedy, and no file', async () => {
+  await using directory = await makeTemporaryDirectory('medoid-learn-')
+  const idOf = async (name: string) => (await readOrCreateIdentity(join(directory.path, name))).peer
+  const admit = await Promise.all(['a', 'b', 'c'].map(idOf))
+  const flags = { file: join(directory.path, 'swarm.yaml'), data: directory.path, set: [], admit }
+  const message =
+    /^COMMAND_TOO_FEW_MEMBERS: .* needs 5 members .* has 4, .* Add 1 more, or choose --learn median/
+  await assert.rejects(
+    init({ ...flags, learn: 'mda' }, () => {}),
+    { message },
+  )
+  await assert.rejects(
+    initStudy({ ...flags, learn: 'mda', study: true, vary: [] }, () => {}),
+    { message },
+  )
+  assert.equal(existsSync(flags.file), false)
+  await assert.rejects(written({ learn: 'median', admit: admit.slice(1) }), /needs 4 .* fewer attackers/)
+
+  await initStudy({ ...flags, learn: 'median', study: true, vary: [] }, () => {})
+  assert.match(
+    await readFile(flags.file, 'utf8'),
+    /protocol: learn .*\n +rule: median .*waitForAbsentMs: 600000/s,
+  )
+})
+
+test('another protocol contradicts the option', () =>
+  assert.rejects(written({ learn: 'mda', set: ['agreement.protocol=monna'] }), { code: 'COMMAND_CONFLICT' }))
+
+test('the demo has as many peers as its attackers need', () => {
+  const sizesWith = (given: Partial<DemoFlags>) => {
+    const flags = { peers: 7, byzantine: 2, ...given } as DemoFlags
+    const { peers, byzantine } = withLearnSizes(flags, (option) => !(option in given))
+    return [peers, byzantine]
+  }
+  assert.deepEqual(sizesWith({}), [7, 2])
+  assert.deepEqual(sizesWith({ learn: 'mda' }), [5, 1])
+  assert.deepEqual(sizesWith({ learn: 'mda', byzantine: 2 }), [9, 2])
+  assert.deepEqual(sizesWith({ learn: 'median', peers: 6 }), [6, 1])
+})
+
+test('every run of a stress test can start, and its FedAvg takes one step in a round', () => {
+  for (const learn of learnRules)
+    for (const policy of ['synchronous', 'reliable']) {
+      const swarm = newSwarm(withLearnDefaults([`synchrony.policy=${policy}`], { learn }))
+      for (const one of planCases(swarm, ['alie'])) {
+        const planned = swarmOfCase(swarm, one)
+        assert.equal(requireGuarantee(planned, false).standing, 'proven')
+        assert.deepEqual(
+          [planned.protocol.localSteps, planned.plan.rule.text],
+          one.method === 'FedAvg'
+            ? [1, newSwarm(['agreement.rule=lenient']).plan.rule.text]
+            : [undefined, swarm.plan.rule.text],
+        )
+      }
+    }
+})
+
+test('--quick shortens only a plain demo whose rounds the user has not chosen', () => {
+  const roundsOf = (given: Partial<DemoFlags>) =>
+    withQuickRounds({ steps: 28, ...given } as DemoFlags, (option) => !(option in given)).steps
+  assert.deepEqual([roundsOf({}), roundsOf({ quick: true })], [28, 20])
+  for (const other of [{ steps: 28 }, { learn: 'mda' }, { epsilon: 3 }] as const)
+    assert.equal(roundsOf({ quick: true, ...other }), 28)
+})

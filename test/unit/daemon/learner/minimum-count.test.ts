@@ -1,0 +1,186 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { withoutRareClasses } from '../../../../src/daemon/learner/founder-classes.ts'
+import { statisticsToSend } from '../../../../src/daemon/learner/script-statistics.ts'
+import { MetricMinimum } from '../../../../src/daemon/status/metric-minimum.ts'
+import { checkData } from '../../../../src/data/check-data.ts'
+import { isUnreported } from '../../../../src/data/common/common-moments.ts'
+import { minimumOf, summaryToSend, valueCountsOf } from '../../../../src/data/common/minimum-count.ts'
+import { dataSettings } from '../../../../src/data/data-settings.ts'
+import { openLocalData } from '../../../../src/data/open-data.ts'
+import { combineSummaries, encodeSummary } from '../../../../src/data/shared-facts.ts'
+import type { Evaluation } from '../../../../src/model/learner.ts'
+import { labelledSchema } from '../../../../src/model/trainer/script-labels.ts'
+import { editions, hasBehaviour } from '../../../../src/util/behaviours.ts'
+import { floatArray } from '../../data/private-files.ts'
+import { type Files, type Settings, save } from '../../data/saved-files.ts'
+
+function member(edition: number, chosen?: number) {
+  const warnings: string[] = []
+  return { warnings, minimum: minimumOf({ edition, n: 2 }, chosen, (one) => void warnings.push(one)) }
+}
+
+async function open(files: Files, given: Settings) {
+  const samples = dataSettings.parse(given)
+  const source = await save(files)
+  const data = await openLocalData(samples, source)
+  await data.close()
+  return { ...data, samples, source }
+}
+
+/** Ten rows have a dose and the ward "north". Nine have a troponin value and the ward "attic", and one the class "kuru". */
+const rows = Array.from({ length: 40 }, (_, i) =>
+  [
+    i < 10 ? i : '',
+    i < 9 ? 87.25 : 'NA',
+    i < 9 ? 'attic' : i < 19 ? 'north' : 'south',
+    i === 0 ? 'kuru' : ['flu', 'well'][i % 2],
+  ].join(),
+)
+const openTable = (given: Settings = {}) =>
+  open({ 'a.csv': ['dose,troponin,ward,y', ...rows].join('\n') }, { kind: 'table', target: 'y', ...given })
+
+test('a table sends nothing from fewer than ten values, unless the member chooses so or the edition is old', async () => {
+  const { summary, train } = await openTable()
+  const sentBy = ({ minimum }: ReturnType<typeof member>) =>
+    Buffer.from(encodeSummary(summaryToSend(summary, valueCountsOf(train), minimum))).toString()
+  const [usual, lowered, earlier] = [member(3), member(3, 1), member(2)]
+  const sent = sentBy(usual)
+  assert.doesNotMatch(sent, /87\.25|attic|kuru/)
+  assert.match(sent, /"dose",4\.5,.*"north"/)
+  assert.match(usual.warnings.join(), /withholds .* of "troponin"; .* "attic" in "ward", "kuru" in "y"/)
+  for (const one of [lowered, earlier]) assert.match(sentBy(one), /87\.25.*attic.*kuru/)
+  assert.deepEqual(lowered.warnings, [])
+  assert.match(earlier.warnings.join(), /sends .* may reveal single records: .*"troponin"/)
+})
+
+test('a text sends no rare word, and nine long arrays count as nine values', async () => {
+  const { minimum, warnings } = member(3)
+  const text = await open({ 'a.txt': ` Smith${' patient'.repeat(10)}` }, { kind: 'text', tokens: 'words' })
+  assert.deepEqual(
+    [...summaryToSend(text.summary, valueCountsOf(text.train), minimum).words.keys()],
+    [' patient'],
+  )
+  assert.match(warnings.join(), /1 rare words/)
+  const arrays = await open(
+    {
+      'x.npy': floatArray(
+        [9, 50, 50],
+        Array.from({ length: 22_500 }, (_, i) => i),
+      ),
+      'label.npy': floatArray(
+        [9],
+        Array.from({ length: 9 }, (_, i) => i),
+      ),
+    },
+    { kind: 'arrays', normalise: 'arrays', predict: 'number' },
+  )
+  const { numbers } = summaryToSend(arrays.summary, valueCountsOf(arrays.train), minimum)
+  assert.deepEqual([...numbers.values()].map(isUnreported), [true, true])
+})
+
+test('a founder signs no rare class that its swarm file does not list', async () => {
+  const own = await openTable()
+  const { minimum, warnings } = member(3)
+  assert.deepEqual(withoutRareClasses(own, own, minimum).terms.get('y')?.toSorted(), ['flu', 'well'])
+  assert.match(warnings.join(), /"kuru" have fewer than 10 samples.*data\.classes/)
+  assert.equal(withoutRareClasses(own, own, member(2).minimum), own.summary)
+  const listed = await openTable({ classes: ['flu', 'kuru', 'well'] })
+  assert.equal(withoutRareClasses(listed, listed, minimum), listed.summary)
+  assert.throws(() => withoutRareClasses(own, own, member(3, 20).minimum), { code: 'DAEMON_UNFIT_DATA' })
+})
+
+test("a script's withheld column looks like an empty one, and one without counts gets a warning", () => {
+  const own = { columns: ['age', 'troponin', 'empty'], mean: [60, 660.9, 0], std: [12, 573.6, 0] }
+  const { minimum, warnings } = member(3)
+  const { numbers } = statisticsToSend({ ...own, count: [200, 2, 0] }, minimum)
+  assert.deepEqual([numbers.get('0')?.mean, numbers.get('1')], [60, numbers.get('2')])
+  assert.match(warnings.join(), /deviation of "troponin"\./)
+  statisticsToSend(own, minimum)
+  assert.match(`${warnings[1]}`, /cannot check/)
+})
+
+test('metrics on fewer than ten samples are withheld, with one warning', () => {
+  const measured = (samples: number): Evaluation => ({ loss: 1, accuracy: 0.5, samples })
+  const trained = {
+    ...measured(0),
+    fromScript: { source: 'training', metrics: {}, trainedSamples: 3 },
+  } as const
+  const answers = ({ minimum }: ReturnType<typeof member>) => {
+    const metrics = new MetricMinimum(minimum)
+    return [measured(10), measured(9), trained, measured(0)].map((one) => metrics.allows(one))
+  }
+  const [usual, earlier] = [member(3), member(2)]
+  assert.deepEqual(answers(usual), [true, false, false, false])
+  assert.match(usual.warnings.join('\n'), /^.*withholds .* metrics on 9 samples.*\n.*cannot check.*$/)
+  for (const one of [earlier, member(3, 1)]) assert.deepEqual(answers(one), [true, true, true, true])
+  assert.match(earlier.warnings.join(), /may reveal single records/)
+})
+
+test("a script's per-class metrics are withheld if its labels show a rare class", () => {
+  const metrics = { auc: 0.9, f1_0: 0.8, f1_1: 0.5 }
+  const published = (ill: number, ofMasks = {}) => {
+    const labels = Array.from({ length: 40 }, (_, i) => Number(i < ill))
+    const check = labelledSchema.parse({
+      classes: ['well', 'ill'],
+      labels,
+      scores: labels.flatMap((one) => [0, one]),
+      ...ofMasks,
+    })
+    const result = { step: 1, loss: 1, accuracy: 0.5, samples: 40, metrics }
+    const fromScript = { source: 'evaluation', metrics, perClass: ['f1_0', 'f1_1'] } as const
+    return new MetricMinimum(member(3).minimum).withoutRareClasses(result, {
+      ...result,
+      fromScript,
+      labelChecks: [check],
+    }).metrics
+  }
+  assert.deepEqual([published(9), published(10)], [{ auc: 0.9 }, metrics])
+  const ofPixels = [undefined, [9, 40], [10, 40]].map((maskCounts) =>
+    published(20, { masks: true, maskCounts }),
+  )
+  assert.deepEqual(ofPixels, [{ auc: 0.9 }, { auc: 0.9 }, metrics])
+})
+
+test('unreadable cells do not count towards the ten values', async () => {
+  const { summary, train } = await openTable()
+  const columns = train.columns.map((note) => (note.column === 'dose' ? { ...note, odd: 1 } : note))
+  const sent = summaryToSend(summary, valueCountsOf({ ...train, columns }), member(3).minimum)
+  assert.ok(isUnreported(sent.numbers.get('dose') ?? assert.fail()))
+})
+
+for (const edition of editions) {
+  test(`in edition ${edition}, a chosen minimum withholds statistics, categories and the founder's classes`, async () => {
+    const own = await openTable()
+    for (const n of [1, 4]) {
+      const minimum = minimumOf({ edition, n }, 10, () => {})
+      const sent = encodeSummary(summaryToSend(own.summary, valueCountsOf(own.train), minimum))
+      assert.doesNotMatch(Buffer.from(sent).toString(), /87\.25|attic|kuru/)
+      assert.deepEqual(withoutRareClasses(own, own, minimum).terms.get('y')?.toSorted(), ['flu', 'well'])
+    }
+  })
+
+  test(`in edition ${edition}, a rare or uncounted column has no effect on the common statistics`, () => {
+    const sent = (mean: number, count?: number[]) =>
+      statisticsToSend(
+        { columns: ['age'], mean: [mean], std: [mean / 10], ...(count && { count }) },
+        member(edition, 20).minimum,
+      )
+    const hasSpread = hasBehaviour({ edition }, 'spreadBetweenSites')
+    const large = [sent(50, [20]), sent(60, [20])]
+    for (const small of [sent(81, [19]), sent(81)])
+      assert.deepEqual(
+        combineSummaries([...large, small], 0, { hasSpread }),
+        combineSummaries(large, 0, { hasSpread }),
+      )
+  })
+}
+
+test('a quantity that counts as classes gets the advice to predict a number, and never to publish its values', async () => {
+  const doses = Array.from({ length: 30 }, (_, i) => `${i % 7},${i + 0.25}`)
+  const own = await open({ 'a.csv': ['x,y', ...doses].join('\n') }, { kind: 'table', target: 'y' })
+  const message = /^(?!.*(?:data\.classes|min-count)).*set data\.predict to number/s
+  assert.throws(() => withoutRareClasses(own, own, member(3).minimum), { message })
+  const { findings } = await checkData(own.samples, own.source)
+  assert.match(findings.map(({ text }) => text).join(), message)
+})

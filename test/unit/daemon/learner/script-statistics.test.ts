@@ -1,0 +1,62 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { newSwarm } from '../../../../src/commands/swarm/init.ts'
+import { statisticsOfSummary, summaryOfStatistics } from '../../../../src/daemon/learner/script-statistics.ts'
+import { checkScriptStatistics } from '../../../../src/daemon/start/script-fit.ts'
+import { newestReading } from '../../../../src/data/reading.ts'
+import {
+  combineSummaries,
+  emptySummary,
+  maxSummaryBytes,
+  summaryBytes,
+} from '../../../../src/data/shared-facts.ts'
+import {
+  digestOfColumns,
+  type FeatureStatistics,
+  tensorWithStatistics,
+} from '../../../../src/model/trainer/feature-statistics.ts'
+import type { Trainer } from '../../../../src/model/trainer/trainer.ts'
+
+const own = { columns: ['age'], mean: [50], std: [9] }
+const site = (mean: number, std: number) => summaryOfStatistics({ ...own, mean: [mean], std: [std] })
+
+test('neither an attacker nor a site without values moves a column out of the honest range', () => {
+  for (const fourth of [site(1e300, 1e-30), site(-1e9, 1e9), site(0, 0), emptySummary]) {
+    const combined = combineSummaries([site(48, 8), site(50, 9), site(52, 10), fourth], 1, {
+      reading: newestReading,
+    })
+    const { mean, std } = statisticsOfSummary(combined, own.columns)
+    assert.ok(Math.abs(Number(mean[0]) - 50) <= 2 && Math.abs(Number(std[0]) - 9) <= 1, `${mean} ${std}`)
+  }
+})
+
+test('the widest table fits into a summary, and keeps the order of its columns', () => {
+  const mean = Array.from({ length: 10_000 }, (_, i) => Math.fround(i / 7))
+  const wide = { columns: mean.map(() => 'x'.repeat(256)), mean, std: mean }
+  assert.ok(summaryBytes(summaryOfStatistics(wide)) < maxSummaryBytes)
+  assert.deepEqual(statisticsOfSummary(combineSummaries([summaryOfStatistics(wide)], 0), wide.columns), wide)
+})
+
+test('a script is refused unless it asks for the statistics that the founder has signed', () => {
+  const signed = `scriptModel.statistics="${digestOfColumns(own)}"`
+  const check = (ownStatistics: FeatureStatistics | undefined, ...settings: string[]) =>
+    checkScriptStatistics(newSwarm(settings), { ownStatistics } as Trainer)
+  check(own, signed)
+  check(undefined, 'privacy.epsilon=3')
+  assert.throws(() => check(own, signed, 'privacy.epsilon=3'), /the swarm is private/)
+  assert.throws(() => check(own, signed, 'edition=1'), /edition: 2/)
+  assert.throws(() => check(own), /the founder's does not/)
+  assert.throws(() => check(undefined, signed), /this one does not/)
+})
+
+test('random weights and a bias of zeros are not taken for statistics', () => {
+  const found = (before: number[], after: number[]) => {
+    const layout = [{ name: 'w', shape: [before.length], start: 0, end: before.length }]
+    return tensorWithStatistics(layout, before.length, Float32Array.from(before), Float32Array.from(after))
+  }
+  assert.deepEqual([found([1, 1], [1, 9]), found([0], [50])], ['w', 'w'])
+  assert.deepEqual(
+    [found([3, 4], [5, 6]), found([3], [5]), found([0, 0], [0, 0])],
+    [undefined, undefined, undefined],
+  )
+})

@@ -1,0 +1,224 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import type { AgreementReport, StepReport } from '../../../../src/agreement/step-report.ts'
+import { viewMembers } from '../../../../src/dashboard/attention.ts'
+import { statusSchema } from '../../../../src/status/status.ts'
+import { learnTogether } from '../../agreement/learn-swarm.ts'
+import { threeMemberTracker } from '../three-member-tracker.ts'
+
+const agreement = (
+  received: string[],
+  missing: string[],
+  more: Partial<AgreementReport> = {},
+): AgreementReport => ({
+  rounds: 1,
+  received,
+  missing,
+  before: new Float32Array(1),
+  after: new Float32Array(1),
+  spreadBefore: 2,
+  spreadAfter: undefined,
+  hasShrunk: undefined,
+  exchanges: [{ late: 0, factor: 0.5 }],
+  unprovenRounds: 0,
+  fallbackRounds: 0,
+  ...more,
+})
+
+const step = (number: number, gradient: AgreementReport, model: AgreementReport): StepReport => ({
+  step: number,
+  gradient,
+  model,
+  times: { computeMs: 10, exchangeMs: 30, ruleMs: 5 },
+})
+
+test('the status has the members, spreads and unproven rounds of a step', () => {
+  const made = threeMemberTracker()
+  const all = ['p1', 'p2', 'p3']
+  made.recordStep(step(1, agreement(all, []), agreement(all, [])), 0)
+  const doubtful = { unprovenRounds: 1, fallbackRounds: 1 }
+  made.recordStep(step(2, agreement(['p1', 'p2'], ['p3']), agreement(['p1', 'p2'], ['p3'], doubtful)), 0)
+  const status = made.status()
+  assert.deepEqual(statusSchema.parse(status), status)
+  assert.equal(status.step, 2)
+  assert.deepEqual(
+    status.members.map(({ peer, lastHeardStep, missed }) => [peer, lastHeardStep, missed]),
+    [
+      ['p1', 2, 0],
+      ['p2', 2, 0],
+      ['p3', 1, 1],
+    ],
+  )
+  assert.deepEqual(status.model, {
+    before: 2,
+    rounds: 1,
+    exchanges: [{ late: 0, factor: 0.5 }],
+    unproven: 1,
+  })
+  assert.equal(status.unprovenRounds, 1)
+  assert.equal(status.fallbackRounds, 1)
+  assert.deepEqual([status.measuredAgreements, status.unshrunkAgreements], [0, 0])
+  assert.deepEqual(
+    status.faults.map(({ peer, code, count }) => [peer, code, count]),
+    [['p3', 'CODEC_NOT_FINITE', 2]],
+  )
+})
+
+test('whether the spread shrank is reported for agreements of several rounds only', async () => {
+  for (const [profile, measured] of [
+    ['practical', 0],
+    // Models at every step; gradients from the second on, of which the first asks for no halving.
+    ['proven', 5 + 4],
+  ] as const) {
+    const made = threeMemberTracker()
+    const { reports } = await learnTogether({ n: 4, f: 1, seed: 7, steps: 5, profile })
+    for (const report of reports[0] ?? []) made.recordStep(report, 0)
+    const status = made.status()
+    assert.deepEqual(statusSchema.parse(status), status)
+    assert.deepEqual([status.measuredAgreements, status.unshrunkAgreements], [measured, 0], profile)
+    const { before = 0, after, shrunk, rounds = 0 } = status.gradient ?? {}
+    assert.equal(rounds > 1, measured > 0)
+    assert.equal(shrunk, measured === 0 ? undefined : true)
+    assert.ok(after === undefined ? measured === 0 : after < before, `${before} -> ${after}`)
+  }
+})
+
+test('an agreement of several rounds that did not shrink the spread is counted', async () => {
+  const made = threeMemberTracker()
+  const { reports } = await learnTogether({ n: 4, f: 1, seed: 7, steps: 1, profile: 'proven' })
+  const [report] = reports[0] ?? []
+  assert.ok(report?.model !== undefined && report.model.rounds > 1)
+  const { spreadBefore } = report.model
+  const stuck = { ...report.model, spreadAfter: spreadBefore, hasShrunk: false }
+  made.recordStep({ ...report, model: stuck }, 0)
+  const { measuredAgreements, unshrunkAgreements, model } = made.status()
+  assert.deepEqual([measuredAgreements, unshrunkAgreements, model?.shrunk], [1, 1, false])
+})
+
+test('the time of a round counts as network during transfers, and as waiting otherwise', () => {
+  const made = threeMemberTracker()
+  made.recordStep(step(1, agreement([], []), agreement([], [])), 12)
+  // A transfer can outlast the exchange that it was for.
+  made.recordStep(step(2, agreement([], []), agreement([], [])), 100)
+  assert.deepEqual(made.status().times, { compute: 20, network: 42, rule: 10, waiting: 18 })
+})
+
+test('members are connected as the mesh reports, and this peer always is', () => {
+  const made = threeMemberTracker()
+  made.setPresent(new Set(['p2']))
+  assert.deepEqual(
+    made.status().members.map(({ self, connected }) => [self, connected]),
+    [
+      [true, true],
+      [false, true],
+      [false, false],
+    ],
+  )
+})
+
+test('a stall is shown while it lasts', () => {
+  const made = threeMemberTracker()
+  const progress = { step: 1, doing: 'exchange', phase: 'model', waitingFor: ['p2'] } as const
+  made.updateProgress({ ...progress, stalled: true })
+  assert.equal(made.status().stalled, true)
+  assert.equal(made.status().doing, 'exchanging models')
+  // BTARD has a phase of several words already.
+  made.updateProgress({ ...progress, phase: 'scalars', stalled: true })
+  assert.equal(made.status().doing, 'exchanging scalars')
+  assert.deepEqual(made.status().waitingFor, ['p2'])
+  made.enterPhase('done', 'measuring')
+  assert.equal(made.status().stalled, false)
+  assert.deepEqual(made.status().waitingFor, [])
+})
+
+test('attendance and refused steps count under protocols that report no agreement', () => {
+  const made = threeMemberTracker()
+  const times = { computeMs: 0, exchangeMs: 0, ruleMs: 0 }
+  const nothing = { gradient: undefined, model: undefined, times }
+  made.recordStep({ ...nothing, step: 1, received: ['p2'], missing: ['p3'] }, 0)
+  made.recordStep({ ...nothing, step: 2, refusal: 'more than 1 lie' }, 0)
+  const { members, refusedSteps, role } = made.status()
+  assert.deepEqual(
+    members.map(({ lastHeardStep, missed }) => [lastHeardStep, missed]),
+    [
+      [0, 0],
+      [1, 0],
+      [0, 1],
+    ],
+  )
+  assert.deepEqual([refusedSteps, role], [1, 'peer'])
+})
+
+test('an invalid vector explains one missed step, and an equivocation all later ones', () => {
+  const causesAfter = (code: string) => {
+    const made = threeMemberTracker(code)
+    made.setPresent(new Set(['p2', 'p3']))
+    const without = agreement(['p1', 'p2'], ['p3'])
+    for (const number of [1, 2, 3]) made.recordStep(step(number, without, without), 0)
+    return made.status().members[2]?.missedBy
+  }
+  assert.deepEqual(causesAfter('CODEC_NOT_FINITE'), { invalid: 1, late: 2 })
+  assert.deepEqual(causesAfter('MESH_EQUIVOCATION'), { invalid: 3 })
+})
+
+test('the status has the metrics of up to 100 classes', () => {
+  const listedOf = (length: number) => {
+    const tracker = threeMemberTracker()
+    const perfect = { samples: 1, recall: 1, precision: 1, f1: 1, auc: 1 }
+    const byClass = Array.from({ length }, (_, i) => ({ name: `${i}`, ...perfect }))
+    const figures = { count: length, loss: 0, byClass }
+    tracker.recordEvaluation(1, { loss: 0, accuracy: 1, samples: length, figures })
+    return tracker.status().evaluation?.byClass?.length
+  }
+  assert.deepEqual([100, 101].map(listedOf), [100, undefined])
+})
+
+/** Says how p3 is reported after MDA has dropped its vector in every round, at this relative distance. */
+function afterDrops(rounds: number, distance: number) {
+  const made = threeMemberTracker()
+  const kept = { weight: 0.5, distance: 1 }
+  made.setInfluenceSource(() => [kept, kept, { weight: 0, distance }])
+  const all = agreement(['p1', 'p2', 'p3'], [])
+  for (let round = 1; round <= rounds; round++) made.recordStep(step(round, all, all), 0)
+  const { history, isIgnored } = viewMembers(statusSchema.parse(made.status()))[2] ?? {}
+  return { ignored: history?.ignored, isIgnored, findings: made.findings.all.map(({ code }) => code) }
+}
+
+test('under LEARN, drops of a vector that is no outlier are counted, but name nobody', () => {
+  assert.deepEqual(afterDrops(40, 2), { ignored: 40, isIgnored: false, findings: [] })
+})
+
+test('under LEARN, an outlier is named at once, and any member that a long run never uses', () => {
+  assert.deepEqual(afterDrops(10, 4), { ignored: 10, isIgnored: true, findings: ['FINDING_LEFT_OUT'] })
+  assert.deepEqual(afterDrops(200, 2).findings, ['FINDING_LEFT_OUT'])
+})
+
+test('under LEARN, a member that has restarted is named only if it remains an outlier', () => {
+  const peers = ['p1', 'p2', 'p3']
+  for (const restarted of ['p1', 'p3']) {
+    const made = threeMemberTracker()
+    made.setInfluenceSource(() => peers.map((peer) => ({ distance: peer === restarted ? 5 : 1 })))
+    for (const present of [peers, ['p1', 'p2'], peers]) made.setPresent(new Set(present))
+    const all = agreement(peers, [])
+    const namedAfter = (first: number, last: number) => {
+      for (let round = first; round <= last; round++) made.recordStep(step(round, all, all), 0)
+      return made.findings.all.map(({ about }) => about)
+    }
+    assert.deepEqual(namedAfter(41, 55), [])
+    assert.deepEqual(namedAfter(56, 110), [restarted])
+  }
+})
+
+test('under LEARN, an outlier cannot stay unnamed by restarting again and again', () => {
+  const peers = ['p1', 'p2', 'p3']
+  const made = threeMemberTracker()
+  made.setInfluenceSource(() => peers.map((peer) => ({ distance: peer === 'p3' ? 10 : 1 })))
+  made.setPresent(new Set(peers))
+  for (let round = 1; round <= 80; round++) {
+    const missing = round % 10 === 1 ? ['p3'] : []
+    const present = peers.filter((peer) => !missing.includes(peer))
+    made.setPresent(new Set(present))
+    made.recordStep(step(round, agreement(present, missing), agreement(present, missing)), 0)
+  }
+  assert.ok(made.findings.all.some(({ code, about }) => code === 'FINDING_LEFT_OUT' && about === 'p3'))
+})

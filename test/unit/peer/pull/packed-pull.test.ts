@@ -1,0 +1,46 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { protocolId } from '../../../../src/gossip/wire.ts'
+import { bytes } from '../../../../src/messaging/codec.ts'
+import type { DescribeTag, Tag } from '../../../../src/messaging/mesh.ts'
+import { seededRandom } from '../../../../src/util/prng.ts'
+import { connectAll, newKeys, rosterOf, startNode, stop } from '../loopback.ts'
+
+const random = seededRandom(1, 'packed pull')
+/** A chunk that packs to a quarter, and half a chunk that does not pack. */
+const payload = Uint8Array.from(
+  { length: 1.5 * 2 ** 20 },
+  (_, i) => random.uniform() * (i < 2 ** 20 ? 4 : 256),
+)
+const describe: DescribeTag = ({ round }) => ({
+  maxBytes: payload.length,
+  codec: bytes,
+  audience: 'all',
+  isPackable: round > 0,
+})
+
+for (const [server, expected] of [
+  ['of this release', [1, 0.5, 0.5]],
+  ['of an earlier release', [1, 1, 1]],
+] as const)
+  test(`a server ${server} packs what it can, and the payload arrives whole`, async (t) => {
+    const keys = await newKeys(2)
+    const nodes = await Promise.all(keys.map((key) => startNode(key, rosterOf(keys), { describe })))
+    t.after(() => stop(nodes))
+    const [sender = assert.fail(), receiver = assert.fail()] = nodes
+    if (server === 'of an earlier release') await sender.host.node.unhandle(protocolId('packed-pull'))
+    await connectAll(nodes.map(({ host }) => host))
+    const received = () => receiver.host.meter.bytesByPeer().get(sender.mesh.self)?.bytesIn ?? 0
+    for (const { mesh } of nodes) mesh.advance(1)
+    for (const [round, share] of expected.entries()) {
+      const tag: Tag = { step: 1, phase: 'gradient', kind: 'value', round }
+      const before = received()
+      await sender.mesh.publish(tag, payload)
+      for await (const delivery of receiver.mesh.listen(tag, { signal: t.signal })) {
+        assert.equal(Buffer.compare(delivery.payload, payload), 0)
+        break
+      }
+      assert.equal(((received() - before) / payload.length).toFixed(1), share.toFixed(1))
+    }
+    assert.deepEqual([sender.faults, receiver.faults], [[], []])
+  })

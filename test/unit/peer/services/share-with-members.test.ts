@@ -1,0 +1,64 @@
+import assert from 'node:assert/strict'
+import { type TestContext, test } from 'node:test'
+import * as z from 'zod'
+import { shareWithMembers } from '../../../../src/peer/services/share-with-members.ts'
+import { connect } from '../loopback.ts'
+import { dialOnly, startMembers, webSocket } from '../network/members.ts'
+
+const protocol = { name: 'note', request: z.int(), answer: z.int(), maxBytes: 16 } as const
+
+async function pair(t: TestContext, isServing = true) {
+  const [a, b] = await startMembers(t, dialOnly, webSocket)
+  await connect(a, b)
+  const state = { value: 1, failures: 0, received: [] as number[] }
+  const sender = shareWithMembers(a, protocol, { valueFor: () => state.value, onValue() {} })
+  const receiver = shareWithMembers(b, protocol, {
+    valueFor: () => 0,
+    onValue(_, value) {
+      state.received.push(value)
+      if (state.failures-- > 0) throw new Error('not ready')
+    },
+  })
+  if (isServing) await receiver.serve()
+  const tell = (...values: number[]) => {
+    for (const value of values) {
+      state.value = value
+      sender.changed()
+    }
+    return sender.settled(t.signal)
+  }
+  const calls = (count: number) =>
+    sender.settled(t.signal, { isAwaited: () => state.received.length < count })
+  return { a, b, state, sender, receiver, tell, calls }
+}
+
+test('only the latest news are sent, and again after a failure and on a new connection', async (t) => {
+  const { a, b, state, tell, calls } = await pair(t)
+  await tell(1, 2, 3)
+  await tell(3)
+  state.failures = 1
+  await tell(4)
+  await calls(4)
+  await a.node.hangUp(b.node.peerId)
+  await connect(a, b)
+  await calls(5)
+  assert.deepEqual(state.received, [1, 3, 4, 4, 4])
+})
+
+test('a first call that fails is repeated', { timeout: 20_000 }, async (t) => {
+  const { state, tell, calls } = await pair(t)
+  state.failures = 2
+  await tell(1)
+  await calls(3)
+  assert.deepEqual(state.received, [1, 1, 1])
+})
+
+test('a member that lacks the protocol is tried once, and then only on request', async (t) => {
+  const { b, state, sender, receiver, tell } = await pair(t, false)
+  await tell(1)
+  await receiver.serve()
+  for (const value of [2, 3]) await tell(value)
+  sender.ask(b.self)
+  await sender.settled(t.signal)
+  assert.deepEqual(state.received, [3])
+})

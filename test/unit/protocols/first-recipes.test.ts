@@ -1,0 +1,72 @@
+/**
+ * The first recipe on each protocol's page learns MNIST. Its `medoid init` runs as printed, and the simulator then runs the
+ * swarm file that it has written, in place of the daemons of `medoid up`.
+ */
+import assert from 'node:assert/strict'
+import { mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { basename, join } from 'node:path'
+import { test } from 'node:test'
+import { Command } from 'commander'
+import { readScenarioFile } from '../../../src/commands/research/scenario-file.ts'
+import { Screen } from '../../../src/commands/shared/terminal.ts'
+import { declareInit } from '../../../src/commands/swarm/declare.ts'
+import { runArm } from '../../../src/research/runs/run-arm.ts'
+import { type Page, pages, section, shellCommands } from '../../harness/markdown.ts'
+
+/** On all 10,000 test images. Guessing reaches 0.1. */
+const minAccuracy = 0.85
+
+/** The only recipes that the test shortens, each with the option that it adds to `medoid init`. */
+const shortened: Readonly<Record<string, readonly string[]>> = {
+  'learn.md': ['--set', 'training.steps=60'],
+}
+
+const protocolPages = pages.filter(({ path }) => path.startsWith('docs/reference/protocols/'))
+assert.ok(protocolPages.length > 0)
+
+for (const page of protocolPages)
+  test(`the first recipe of ${page.path} reaches an accuracy of ${minAccuracy}`, async (t) => {
+    const directory = await mkdtemp(join(tmpdir(), 'medoid-recipe-'))
+    t.after(() => rm(directory, { recursive: true }))
+    const { initOptions, outsideProof } = firstRecipe(page)
+    await runInit(directory, [...initOptions, ...(shortened[basename(page.path)] ?? [])])
+
+    const path = join(directory, 'scenario.yaml')
+    // Evaluations during the run do not change the model.
+    const evaluation = { everySteps: 0 }
+    await writeFile(path, JSON.stringify({ name: 'recipe', swarm: 'swarm.yaml', outsideProof, evaluation }))
+    const { scenario } = await readScenarioFile(path)
+    const [arm = assert.fail('the scenario has no arm')] = scenario.arms
+    const { outcome, sentence, final } = await runArm(arm.settings)
+
+    assert.equal(outcome, 'done', sentence ?? '')
+    t.diagnostic(`accuracy ${final?.accuracy}`)
+    assert.ok(Number(final?.accuracy) >= minAccuracy, `the accuracy is ${final?.accuracy}`)
+  })
+
+/** protocol-pages.test.ts checks that each recipe consists of `init`, `check` and `up`. */
+function firstRecipe(page: Page): { initOptions: string[]; outsideProof: boolean } {
+  const [init = '', , up = ''] = shellCommands({ ...page, ...section(page, 'Try it') })
+  const words = (init.match(/'[^']*'|\S+/g) ?? []).map((word) => word.replaceAll("'", ''))
+  return {
+    initOptions: words.slice(words.indexOf('swarm.yaml') + 1),
+    outsideProof: up.endsWith(' --outside-proof'),
+  }
+}
+
+/** Runs `medoid init swarm.yaml` with the parser of the command line. */
+async function runInit(directory: string, options: readonly string[]): Promise<void> {
+  const program = new Command().exitOverride()
+  const ignore = () => {}
+  declareInit(program, {
+    screen: new Screen(process.stdout),
+    print: ignore,
+    signal: new AbortController().signal,
+    setExitCode: ignore,
+    setGraceMs: ignore,
+    outliveOutput: ignore,
+  })
+  const words = ['init', join(directory, 'swarm.yaml'), '--data', directory, ...options]
+  await program.parseAsync(words, { from: 'user' })
+}

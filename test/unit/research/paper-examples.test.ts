@@ -1,0 +1,105 @@
+/**
+ * The index of the examples, and its experiments from papers. On MNIST they would take minutes, so here every arm
+ * minimises a noisy quadratic loss instead.
+ */
+import assert from 'node:assert/strict'
+import { globSync, readFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { test } from 'node:test'
+import { readScenarioFile } from '../../../src/commands/research/scenario-file.ts'
+import { runArm } from '../../../src/research/runs/run-arm.ts'
+
+const folder = join(import.meta.dirname, '../../../examples')
+const read = (file: string) => readFileSync(join(folder, file), 'utf8')
+const matchesOf = (text: string, pattern: RegExp) =>
+  Array.from(text.matchAll(pattern), ([, part = '']) => part)
+const index = read('README.md')
+const programs = globSync('**/*.{ts,mjs,py,sh}', { cwd: folder })
+
+test('the index leads to every example: by a link, by the README of its folder, or by a linked program', () => {
+  const reached = new Set(matchesOf(index, /\]\((\w[^)#]*)\)/g))
+  for (const file of reached)
+    for (const imported of matchesOf(read(file), /from '(\.[^']+)'/g))
+      reached.add(join(dirname(file), imported))
+  const missing = programs.filter(
+    (file) => !reached.has(file) && !reached.has(join(dirname(file), 'README.md')),
+  )
+  assert.deepEqual(missing, [], 'Add them to examples/README.md.')
+})
+
+test('the commands in examples use the Node.js of the clone, because Node.js 20 cannot run TypeScript', () => {
+  for (const file of programs) assert.doesNotMatch(read(file), /(?<!npx )node examples\/\S+\.ts/, file)
+})
+
+/** Returns the final loss of the arm with a label. It is infinite if the arm diverged. */
+type Losses = (label: string) => number
+
+async function simulate(file: string, steps: number): Promise<Losses> {
+  const losses = new Map<string, number>()
+  const { scenario } = await readScenarioFile(join(folder, file))
+  for (const { label, settings } of scenario.arms) {
+    const {
+      outcome,
+      sentence,
+      final,
+      attackers = [],
+    } = await runArm({
+      ...settings,
+      task: { ...settings.task, data: 'quadratic', dimension: 400, apart: 0, noise: 0.3 },
+      training: { ...settings.training, steps },
+    })
+    assert.match(outcome, /done|diverged/, `${label}: ${sentence}`)
+    assert.doesNotMatch(
+      attackers.flatMap(({ warnings }) => warnings).join(),
+      /ATTACK_(DID|SENT)_NOTHING/,
+      label,
+    )
+    losses.set(label, final?.loss ?? Number.POSITIVE_INFINITY)
+  }
+  return (label) => losses.get(label) ?? assert.fail(`${file} has no arm "${label}"`)
+}
+
+interface Claim {
+  readonly rounds: number
+  /** Two arms, of which the first must end with less than half the loss of the second. */
+  readonly beats?: readonly [string, string]
+  /** Two arms that must end with the same loss, up to rounding. */
+  readonly equals?: readonly [string, string]
+}
+
+const claims: Readonly<Record<string, Claim>> = {
+  'learn-mda.ts': { rounds: 6, beats: ['LEARN with MDA, ipm', 'average, ipm'] },
+  'krum-paper.ts': { rounds: 4, beats: ['Krum, random', 'average, random'] },
+  'trimmed-mean.ts': { rounds: 4, beats: ['trimmed mean, reverse:scale=10', 'average, reverse:scale=10'] },
+  'bulyan.ts': { rounds: 12, beats: ['Bulyan, one poisoned coordinate', 'Krum, one poisoned coordinate'] },
+  'fall-of-empires-small.ts': {
+    rounds: 40,
+    beats: ['median (f = 12), none', 'median (f = 12), ipm:tau=10,from=31'],
+  },
+  'draco.ts': { rounds: 4, equals: ['DRACO, cyclic code, constant', 'DRACO, repetition code, none'] },
+  'kardam.ts': {
+    rounds: 120,
+    beats: ['Kardam (f = 2), gradient times -100', 'trusting all workers (f = 0), gradient times -100'],
+  },
+  'lossy-links.ts': { rounds: 4, equals: ['fill=nan, multikrum', 'fill=drop-vector, multikrum'] },
+  'lying-server.ts': { rounds: 6, beats: ['guanyu, sign-flip', 'aggregathor, sign-flip'] },
+  'two-server.ts': {
+    rounds: 4,
+    equals: ['Multi-Krum, two servers, reverse:scale=10', 'Multi-Krum, one server, reverse:scale=10'],
+  },
+}
+
+test('every experiment in the table of papers is tested here, and has its results in RESEARCH.md', () => {
+  const listed = matchesOf(index.slice(index.indexOf('## By paper')), /\]\((\S+)\) \|/g)
+  assert.deepEqual(listed, Object.keys(claims))
+  const headings = matchesOf(read('../docs/reference/RESEARCH.md'), /^### (.+)/gm)
+  for (const file of listed) assert.ok(headings.includes(file.replace('.ts', '')), file)
+})
+
+for (const [file, { rounds, beats, equals }] of Object.entries(claims))
+  test(`every arm of examples/${file} runs, and the arms compare as expected`, async () => {
+    const lossOf = await simulate(file, rounds)
+    const ratioOf = ([first, second]: readonly [string, string]) => lossOf(first) / lossOf(second)
+    if (beats) assert.ok(ratioOf(beats) < 0.5, `ratio ${ratioOf(beats)}`)
+    if (equals) assert.ok(Math.abs(ratioOf(equals) - 1) < 1e-4, `ratio ${ratioOf(equals)}`)
+  })

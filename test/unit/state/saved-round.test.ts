@@ -1,0 +1,46 @@
+import assert from 'node:assert/strict'
+import { readdir, stat, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { largeModelParameters } from '../../../src/state/model-file-pace.ts'
+import { openPositions, writePositions } from '../../../src/state/saved-round/positions-file.ts'
+import { maxInlineBytes, removeSavedRound, writePayload } from '../../../src/state/saved-round/round-file.ts'
+import { makeTemporaryDirectory } from '../../../src/util/temporary-directory.ts'
+
+test("removing a saved round leaves a script's files with similar names", async () => {
+  await using data = await makeTemporaryDirectory('medoid-saved-')
+  const own = ['medoid-round-5-best-model-0.bin', 'medoid-round-5.bin', 'medoid-round-5.safetensors']
+  for (const name of own) await writeFile(join(data.path, name), '')
+  await writePositions(data.path, 4, [])
+  const payload = new Uint8Array(maxInlineBytes + 1)
+  await writePayload(data.path, { step: 5, phase: 'gradient', kind: 'update', round: 0 }, payload)
+  await writePayload(data.path, { step: 5, phase: 'first-moment', kind: 'value', round: 1 }, payload)
+  await removeSavedRound(data.path)
+  assert.deepEqual((await readdir(data.path)).sort(), own)
+})
+
+test('large positions replace each other, stay private, and leave no spare file behind', async () => {
+  await using data = await makeTemporaryDirectory('medoid-saved-')
+  const reserve = () => new Uint8Array(4 * largeModelParameters)
+  const flags = { isCoarse: false, isBelieved: false, isIdle: false }
+  for (const step of [1, 2, 3]) {
+    const position = {
+      peer: 'a',
+      digest: 'b',
+      step,
+      size: 1,
+      trainedNorm: 2,
+      ...flags,
+      bytes: reserve().fill(step),
+    }
+    await writePositions(data.path, step, [position])
+    assert.deepEqual(await (await openPositions(data.path))?.readPositions(reserve), [position])
+  }
+  const files = await Promise.all((await readdir(data.path)).map((name) => stat(join(data.path, name))))
+  assert.deepEqual(
+    files.map(({ mode }) => mode & 0o777),
+    [0o600, 0o600],
+  )
+  await removeSavedRound(data.path)
+  assert.deepEqual(await readdir(data.path), [])
+})

@@ -1,0 +1,67 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { newSwarm } from '../../../src/commands/swarm/init.ts'
+import { lookupTablesOf } from '../../../src/model/graph/parameters.ts'
+import { openModel } from '../../../src/model/training/open-model.ts'
+import { chooseTables } from '../../../src/swarm-file/choose-tables.ts'
+import { forMembersOf } from '../../../src/swarm-file/earlier-members.ts'
+import { unknownTo } from '../../../src/swarm-file/features.ts'
+import { resolveSwarm } from '../../../src/swarm-file/resolve-swarm.ts'
+import { formatSwarmDescription, parseSwarmDescription } from '../../../src/swarm-file/swarm-file.ts'
+
+const words = { name: 'words', start: 0, end: 6 }
+const users = { name: 'users', start: 6, end: 10 }
+const model = { layout: [words, users], tables: ['words'] }
+const chosen = (set: string[], signed?: object) => chooseTables(newSwarm(set), model, signed)
+const signing = (lookupTables: (typeof words)[]) =>
+  resolveSwarm({ ...newSwarm(['model=10', 'edition=1']).settings, lookupTables })
+const refused = { code: 'SWARM_BAD_VALUE', message: /lookupTables/ }
+
+test("a new swarm has the model's tables and the named ones", () => {
+  assert.deepEqual(chosen([]), [words])
+  assert.deepEqual(chosen(['lookupTables=[users]']), [words, users])
+  assert.throws(() => chosen(['lookupTables=[user]']), refused)
+  assert.throws(() => chosen(['lookupTables=[users]', 'agreement.rule=trmean']), refused)
+})
+
+test('other swarms have none', () => {
+  const sets = 'lookupTables=none f=0 privacy.epsilon=3 agreement.rule=lenient agreement.protocol=learn'
+  for (const set of sets.split(' ')) assert.equal(chosen([set]), undefined, set)
+  const { lookupTables: _, ...earlier } = newSwarm([]).settings
+  assert.equal(chooseTables(resolveSwarm(earlier), model), undefined)
+  assert.equal(chooseTables(forMembersOf('0.3.0', newSwarm([])), model), undefined)
+})
+
+test('a stored run keeps its tables whatever the script says now, and another wish makes another swarm', () => {
+  assert.equal(chosen([], {}), undefined)
+  for (const set of [[], ['lookupTables=[users]']])
+    assert.deepEqual(chosen(set, { lookupTables: [users] }), [users])
+  for (const wish of ['none', '[words]'])
+    assert.notDeepEqual(chosen([`lookupTables=${wish}`], { lookupTables: [users] }), [users])
+})
+
+test('only tables are signed, and only they keep out members of 0.3.0', () => {
+  const { settings } = newSwarm(['edition=1'])
+  assert.doesNotMatch(formatSwarmDescription(settings), /lookupTables/)
+  assert.equal(unknownTo('0.3.0', settings), undefined)
+  const joined = parseSwarmDescription(formatSwarmDescription(signing([users]).settings))
+  assert.deepEqual(joined.plan.tables, [users])
+  assert.equal(unknownTo('0.3.0', joined.settings), 'lookupTables')
+})
+
+test('tables that overlap or leave the model are refused', () => {
+  for (const tables of [[words, words], [{ ...users, end: 11 }], [{ ...users, end: 6 }]])
+    assert.throws(() => signing(tables), refused)
+})
+
+test('the tables of a graph are those whose rows the data choose', async () => {
+  const tablesOf = async (name: string) => lookupTablesOf(await openModel(name, { seed: 1 }))
+  assert.deepEqual(await tablesOf('mlp:hidden=2'), [])
+  assert.match(`${await tablesOf('table')}`, /^categories\.embedding[^,]*$/)
+  assert.match(`${await tablesOf('gpt:layers=1,width=4')}`, /^token[^,]*$/)
+  for (const form of ['defaults', 'older', 'recipe'])
+    assert.match(
+      `${await tablesOf(`${import.meta.dirname}/../exports/files/tokens-${form}.onnx`)}`,
+      /^embedding\.weight$/,
+    )
+})
