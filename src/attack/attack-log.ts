@@ -230,6 +230,9 @@ export function attackWarnings(
   return warnings
 }
 
+/** Whether a message of `attackWarnings` says that the attacker behaved like an honest member. */
+export const didNothing = (warning: string): boolean => warning.startsWith('ATTACK_DID_NOTHING')
+
 /** Returns the counts in words: `forged 10 of 10 updates, and saw 30 honest ones`. */
 export function describeCounts(counts: AttackCounts): string {
   const { updates, forged, withheld, honestSeen, sawEarlierRounds } = counts

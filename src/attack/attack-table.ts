@@ -7,7 +7,7 @@
  * - the attack changes how messages are sent;
  * - the attacker trains on poisoned data.
  */
-import { between, number, oneOf, whole, wordOr } from '../util/parameter.ts'
+import { between, notWith, number, oneOf, onlyWith, whole, wordOr } from '../util/parameter.ts'
 import {
   type AttackRow,
   claimParameter,
@@ -102,7 +102,7 @@ export const attackTable: Readonly<Record<string, AttackRow>> = {
       'and f, as a normal quantile over the `honest` or over `all` vectors',
     {
       tau: wordOr('1.5', ['auto'], number(0)),
-      of: oneOf('honest', 'all'),
+      of: onlyWith('tau', ['auto'], oneOf('honest', 'all')),
       direction: oneOf('up', 'down'),
       ddof,
     },
@@ -143,7 +143,7 @@ export const attackTable: Readonly<Record<string, AttackRow>> = {
   ),
   mimic: commonVector(
     'sends a copy of an honest vector: the one at `target`, or one that it chooses during the first `warmup` exchanges because it varies most',
-    { target: wordOr('learned', ['learned'], whole(0, maxWhole, 0)), warmup: whole(1, maxWhole, 20) },
+    { target: wordOr('learned', ['learned'], whole(0, maxWhole, 0)), warmup: onlyWith('target', ['learned'], whole(1, maxWhole, 20)) },
     ({ target, warmup }) => (target === 'learned' ? learningMimic(warmup) : mimic(target)),
   ),
   'one-coordinate': searching(
@@ -260,7 +260,7 @@ export const attackTable: Readonly<Record<string, AttackRow>> = {
   backdoor: individualVector(
     'trains on images with a trigger, labelled 0, and sends the result; with `tau`, clamped to tau standard deviations around the ' +
       'honest mean, which is harder to detect but less effective',
-    { tau: wordOr('any', ['any'], number(0)), ddof },
+    { tau: wordOr('any', ['any'], number(0)), ddof: notWith('tau', 'any', ddof) },
     ({ tau, ddof }) => (tau === 'any' ? ({ own }) => Float32Array.from(own) : clampToSpread(tau, ddof)),
     'backdoor',
   ),

@@ -172,13 +172,18 @@ interface ParsedAttackParameters {
   readonly written: readonly string[]
 }
 
-function parseAttackParameters(attack: string, row: AttackRow, text: string): ParsedAttackParameters {
-  const all = {
+/** Returns an attack's own parameters, and those that it shares with other attacks. */
+export function parametersOfAttack(row: AttackRow): ParameterSet {
+  return {
     ...row.parameters,
     ...(row.changesMessages && timingParameters),
     claim: claimParameter,
     ...(row.changesMessages && { view: viewParameter }),
   }
+}
+
+function parseAttackParameters(attack: string, row: AttackRow, text: string): ParsedAttackParameters {
+  const all = parametersOfAttack(row)
   const { values, given } = readParameters<ParameterSet>(all, text, (problem) => {
     if (problem.kind !== 'value')
       throw attackError({

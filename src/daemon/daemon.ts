@@ -20,7 +20,7 @@ import { readMembership, writeChanges } from '../state/state-directory.ts'
 import type { DaemonReport } from '../status/status.ts'
 import { allowsAbsence } from '../swarm-file/absent-members.ts'
 import { describeEarlierMembers } from '../swarm-file/earlier-members.ts'
-import { equalWeightsWarning, idleLimitWarnings } from '../swarm-file/idle-settings.ts'
+import { equalWeightsWarning, idleAttackWarnings, idleModelWarnings } from '../swarm-file/idle-settings.ts'
 import { howToPause } from '../swarm-file/pausing.ts'
 import { canChangeRoster } from '../swarm-file/resize-swarm.ts'
 import { withOwnRule } from '../swarm-file/resolve-swarm.ts'
@@ -118,7 +118,9 @@ async function prepare(given: CompleteOptions, cleanup: Cleanup, { isDry = false
   if (options.learner === undefined && found.settings.config !== undefined)
     log.warn('the setting config has no effect, because only a script of --trainer reads it')
   if (options.learner === undefined)
-    for (const warning of idleLimitWarnings(found)) log.warn(...logLineOf(warning))
+    for (const warning of idleModelWarnings(found)) log.warn(...logLineOf(warning))
+  if (options.attack !== undefined)
+    for (const warning of idleAttackWarnings(options.attack.kind, found)) log.warn(...logLineOf(warning))
   const ofWeights = options.learner instanceof Trainer ? equalWeightsWarning(found) : undefined
   if (ofWeights !== undefined) log.warn(...logLineOf(ofWeights))
   await requireSignedFacts(found.settings, options.learner, log, async (fact) => {

@@ -81,6 +81,8 @@ export interface RunResult {
   readonly epsilon?: number
   /** What each attacker did. Absent without attackers. */
   readonly attackers?: readonly AttackerResult[]
+  /** The rules and attacks of the arm that did not act, such as `agreement.rule`. Absent if all did. */
+  readonly unused?: readonly string[]
 }
 
 export interface AttackerResult extends AttackCounts {
@@ -173,6 +175,7 @@ const fields = z.strictObject({
     .nullable(),
   virtualMs: z.number(),
   traceHash: z.string().nullable(),
+  unused: z.array(z.string()).exactOptional(),
   epsilon: z.number().exactOptional(),
   attackers: z
     .array(

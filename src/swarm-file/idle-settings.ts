@@ -1,15 +1,30 @@
-/** Finds the settings that somebody has chosen for a swarm of scripts, although they have no effect there. */
+/** Finds the settings that somebody has chosen for a swarm, although they have no effect there. */
+import { isDeepStrictEqual } from 'node:util'
+import type { Attack } from '../attack/parse-attack.ts'
+import { findIdleReason, type IdleValue, needing, protocolEffects } from '../settings/effects.ts'
+import { learnerEffects } from '../settings/learner-effects.ts'
+import { idleAttackValues, idleProtocolParameters } from '../settings/parameter-effects.ts'
 import type { CodedError } from '../util/coded-error.ts'
 import { valueAt } from '../util/settings-table.ts'
 import { swarmError } from './errors.ts'
 import type { ResolvedSwarm } from './resolve-swarm.ts'
-import { whyNoEffect } from './script-effects.ts'
-import { settingRows } from './swarm-schema.ts'
+import { changeOthers, whyNoEffect } from './script-effects.ts'
+import { type SwarmSettings, settingRows } from './swarm-schema.ts'
 
 /** Values that ask for nothing. `own` says that members have their own data, which holds for every script. */
 const neutralValues: readonly unknown[] = [undefined, false, 'auto', 'none', 'own']
 
-/** Returns one warning for each reason. @param counts chooses the settings to look at, by the parts of their paths */
+const modelEffects = [
+  ...protocolEffects,
+  ...learnerEffects,
+  needing<SwarmSettings>(['task.alpha'], 'task.split: dirichlet', ({ settings }) => settings.task.split === 'dirichlet'),
+]
+
+/**
+ * Returns the warnings for a swarm of scripts, one for each reason.
+ *
+ * @param counts chooses the settings to look at, by the parts of their paths
+ */
 export function idleSettingWarnings(
   swarm: ResolvedSwarm,
   counts = (_: readonly string[]) => true,
@@ -26,15 +41,36 @@ export function idleSettingWarnings(
     const { paths = [] } = idle.get(reason + remedy) ?? {}
     idle.set(reason + remedy, { paths: [...paths, path], reason, remedy })
   }
-  return Array.from(idle.values(), (problem) => swarmError({ code: 'SWARM_NO_EFFECT', ...problem }))
+  return [
+    ...idle.values().map((problem) => swarmError({ code: 'SWARM_NO_EFFECT', ...problem })),
+    ...warningsOf(idleProtocolParameters(swarm).filter(({ path }) => counts(path.split('.')))),
+  ]
 }
 
-/** These settings depend on the others in the same way with a built-in model as with a script. */
-const ofAnyModel = ['agreement.halvings', 'synchrony.roundLimitMs', 'synchrony.minMbitPerSecond']
+/** Returns the warnings for a swarm whose members train a built-in model or an ONNX file. */
+export function idleModelWarnings(swarm: ResolvedSwarm): CodedError[] {
+  const idle = settingRows().flatMap(({ path, allowed, fallback }) => {
+    const value = valueAt(swarm.settings, path.split('.'))
+    const isChosen = allowed !== undefined && !neutralValues.includes(value) && !isDeepStrictEqual(value, fallback)
+    const reason = isChosen ? findIdleReason(modelEffects, path, swarm) : undefined
+    return reason === undefined ? [] : { path, subject: path, reason }
+  })
+  return warningsOf([...idle, ...idleProtocolParameters(swarm)])
+}
 
-/** Returns the part of `idleSettingWarnings` that also holds without a script. */
-export function idleLimitWarnings(swarm: ResolvedSwarm): CodedError[] {
-  return idleSettingWarnings(swarm, (names) => ofAnyModel.includes(names.join('.')))
+/** Returns the warnings for a staged attack that does nothing in this swarm, or has parameters without effect. */
+export function idleAttackWarnings(attack: Attack, swarm: ResolvedSwarm): CodedError[] {
+  return warningsOf(idleAttackValues(attack, swarm, swarm.settings.training.steps))
+}
+
+function warningsOf(idle: readonly IdleValue[]): CodedError[] {
+  return Array.from(
+    Map.groupBy(idle, ({ reason }) => reason),
+    ([reason, values]) => {
+      const paths = values.map(({ subject }) => subject)
+      return swarmError({ code: 'SWARM_NO_EFFECT', paths, reason, remedy: changeOthers })
+    },
+  )
 }
 
 /** Returns a warning if the protocol weighs no member by its size. Only the default protocol can. */

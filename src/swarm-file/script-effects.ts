@@ -1,13 +1,5 @@
 /** For every setting of a swarm: whether it has an effect when the members train with a script, and why not. */
-import { canReturn } from '../protocols/recovery-method.ts'
-import {
-  canLimitRounds,
-  canWaitForSlow,
-  hasDefences,
-  hasTimetable,
-  waitsByBandwidth,
-} from '../settings/defences.ts'
-import { allowsLeeway, ignoresAutoTables } from '../settings/lookup-tables.ts'
+import { findIdleReason, protocolEffects } from '../settings/effects.ts'
 import type { ResolvedSwarm } from './resolve-swarm.ts'
 
 export interface NoEffect {
@@ -18,26 +10,28 @@ export interface NoEffect {
   readonly isFinal: boolean
 }
 
-type Effect = (swarm: ResolvedSwarm) => NoEffect | undefined
+type ScriptEffect = (swarm: ResolvedSwarm) => NoEffect | undefined
 
-const always: Effect = () => undefined
+const always: ScriptEffect = () => undefined
 
 const never =
-  (reason: string, key?: string): Effect =>
+  (reason: string, key?: string): ScriptEffect =>
   () => ({
     reason,
     remedy: `Use config.${key ?? 'KEY'} instead, and read it in the script from medoid.config`,
     isFinal: true,
   })
 
+export const changeOthers = 'Change the other settings, or do without it'
+
 const onlyIf =
-  (condition: string, holds: (swarm: ResolvedSwarm) => boolean): Effect =>
+  (condition: string, holds: (swarm: ResolvedSwarm) => boolean): ScriptEffect =>
   (swarm) =>
     holds(swarm)
       ? undefined
       : {
           reason: `that needs ${condition}`,
-          remedy: 'Change the other settings, or do without it',
+          remedy: changeOthers,
           isFinal: false,
         }
 
@@ -48,16 +42,25 @@ const ownOptimiser = never('a script has its own optimiser')
 const ownRate = never('a script has its own optimiser', 'lr')
 const ownBatches = never('a script draws its own batches', 'batch')
 
-const underLearn = onlyIf('the protocol learn', ({ protocol }) => protocol.hasProfiles === true)
 const ifListed = onlyIf(
   'membership.policy: listed',
   ({ settings }) => settings.membership.policy === 'listed',
 )
-const ifRuleUsed = (rule: 'rule' | 'modelRule') =>
-  onlyIf('a protocol that uses this rule', ({ protocol }) => protocol.rules.includes(rule))
+
+/** Returns the rows of settings that depend on the protocol alone. */
+const ofProtocol = (...paths: readonly string[]) =>
+  Object.fromEntries(
+    paths.map((path): [string, ScriptEffect] => [
+      path,
+      (swarm) => {
+        const reason = findIdleReason(protocolEffects, path, swarm)
+        return reason === undefined ? undefined : { reason, remedy: changeOthers, isFinal: false }
+      },
+    ]),
+  )
 
 /** A setting that a swarm refuses where it would have no effect, such as `membership.sizes`, counts as `always`. */
-export const scriptEffects: Readonly<Record<string, Effect>> = {
+export const scriptEffects: Readonly<Record<string, ScriptEffect>> = {
   edition: always,
   name: always,
   n: always,
@@ -154,49 +157,11 @@ export const scriptEffects: Readonly<Record<string, Effect>> = {
   'privacy.clip': always,
 
   'agreement.protocol': always,
-  'agreement.profile': underLearn,
-  'agreement.halvings': onlyIf(
-    'the protocol learn with the profile proven and derived rounds. The protocol local-steps has a parameter halvings instead',
-    ({ protocol, plan }) =>
-      protocol.hasProfiles === true && plan.profile === 'proven' && plan.rounds === undefined,
-  ),
-  'agreement.rounds': underLearn,
-  'agreement.modelRounds': underLearn,
   'agreement.growingBatch': ownBatches,
-  'agreement.rule': ifRuleUsed('rule'),
-  'agreement.modelRule': ifRuleUsed('modelRule'),
-  'agreement.commitReveal': onlyIf(
-    'f > 0, the protocol local-steps, the policy synchronous and edition 2 or later',
-    ({ settings, plan }) => plan.f > 0 && hasDefences(settings) && plan.policy === 'synchronous',
-  ),
-  'agreement.serverOptimiser': onlyIf(
-    'the protocol local-steps',
-    ({ protocol }) => protocol.localSteps !== undefined,
-  ),
-  lookupTables: onlyIf('f > 0, the protocol local-steps and a rule with >clamp', (swarm) =>
-    Array.isArray(swarm.settings.lookupTables) ? allowsLeeway(swarm) : !ignoresAutoTables(swarm),
-  ),
-
   'synchrony.policy': always,
-  'synchrony.late': onlyIf('the policy synchronous or quorum', ({ plan }) => plan.policy !== 'reliable'),
   // Under every policy it also bounds the waits before the first round and during a recovery.
   'synchrony.deadlineMs': always,
-  'synchrony.missLimit': onlyIf(
-    'the policy synchronous and a swarm without commitments or a round limit',
-    ({ plan, settings }) => plan.policy === 'synchronous' && !hasTimetable(settings),
-  ),
-  'synchrony.waitForSlow': onlyIf(
-    'f > 0, the policy synchronous, deadlineMs: auto and a protocol with recovery',
-    (swarm) => canWaitForSlow(swarm.settings) && canReturn(swarm),
-  ),
-  'synchrony.roundLimitMs': onlyIf(
-    'f > 0, and commitments (agreement.commitReveal) or LEARN with the policy synchronous',
-    ({ settings }) => canLimitRounds(settings),
-  ),
-  'synchrony.minMbitPerSecond': onlyIf(
-    'f > 0, deadlineMs: auto, and commitments (agreement.commitReveal) or LEARN with a round limit',
-    ({ settings }) => waitsByBandwidth(settings),
-  ),
+  ...ofProtocol(...protocolEffects.flatMap(({ paths }) => paths)),
 
   'membership.policy': always,
   'membership.peers': ifListed,

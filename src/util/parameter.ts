@@ -23,6 +23,8 @@ export interface Parameter<T, Input extends string | number = string | number> {
   read(text: string): T | undefined
   /** The canonical text of a value. @default `String(value)` */
   format?(value: T): string
+  /** Present if the parameter has an effect only with some values of another one. */
+  readonly needs?: { readonly parameter: string; readonly text: string; accepts(value: string): boolean }
   /** Never set at run time. This property exists only to carry the type `Input`. */
   readonly input?: Input
 }
@@ -89,6 +91,18 @@ export function wordOr<const W extends readonly string[], T, Input extends strin
     words,
     read: (text) => words.find((word) => word === text) ?? other.read(text),
   }
+}
+
+/** Marks `parameter` as one that has an effect only if the parameter `other` is one of `words`. */
+export function onlyWith<P extends Parameter<unknown>>(other: string, words: readonly string[], parameter: P): P {
+  const text = `${other}=${words.join(' or ')}`
+  return { ...parameter, needs: { parameter: other, text, accepts: (value: string) => words.includes(value) } }
+}
+
+/** Marks `parameter` as one that has no effect if the parameter `other` is `word`. */
+export function notWith<P extends Parameter<unknown>>(other: string, word: string, parameter: P): P {
+  const text = `another value than ${other}=${word}`
+  return { ...parameter, needs: { parameter: other, text, accepts: (value: string) => value !== word } }
 }
 
 /** Why a parameter list, such as `tau=2,dev=std`, is invalid. */

@@ -206,6 +206,7 @@ const sharedTypes: Readonly<Record<string, readonly string[]>> = {
   agreement: ['src/model/learner.ts'],
   attack: ['src/model/learner.ts', 'src/model/flatten.ts', 'src/data/sampling/poison.ts'],
   messaging: ['src/waiting/round-waiting.ts', 'src/waiting/wait-times.ts'],
+  'swarm-file': ['src/attack/parse-attack.ts'],
   protocols: ['src/model/learner.ts', 'src/model/flatten.ts', 'src/local-steps/optimiser/schedule.ts'],
   'local-steps': ['src/model/learner.ts', 'src/model/flatten.ts'],
   'research/protocols': ['src/model/learner.ts', 'src/model/flatten.ts'],

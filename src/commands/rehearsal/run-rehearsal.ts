@@ -27,6 +27,7 @@ import { readMeasuredRun, roundLimitAdvice } from '../waiting/suggest-limit.ts'
 import { batchNormAdvice, needsFrozenBatchNorm } from './batch-norm.ts'
 import { dominantSiteAdvice } from './dominant-site.ts'
 import { glossaryLines } from './glossary.ts'
+import { describeRules } from './idle-values.ts'
 import { labelSkewAdvice, needsBalancedLoss } from './label-skew.ts'
 import { LocalSwarm } from './local-swarm.ts'
 import {
@@ -107,8 +108,7 @@ export async function runRehearsal(
         : await keepScriptFiles({ folder: process.cwd(), data: root }, protection)
     const members = await createMembers(root, rehearsal)
     const { model, training, agreement } = swarm.settings
-    const protocol = swarm.protocol.hasProfiles ? 'LEARN, ' : ''
-    const rules = `${protocol}${swarm.plan.rule.text} on gradients and ${agreement.modelRule} on models`
+    const rules = describeRules(swarm)
     const trained = trainer === undefined ? model : "the script's model"
     screen.print(
       introduction(members.length, attacks, `${trained} for ${training.steps} rounds with ${rules}`),

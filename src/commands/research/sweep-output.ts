@@ -160,13 +160,15 @@ function digits(range: MeanMinMax | null): string {
  * Returns the problems of an arm for the summary table, such as `2 diverged, outside the proof`. Empty if there were
  * none.
  */
-function notesOf({ outcomes, standing, sentence, runs, fallbackRounds, refusedSteps }: ArmSummary): string {
+function notesOf(summary: ArmSummary): string {
+  const { outcomes, standing, sentence, runs, fallbackRounds, refusedSteps, unused = [] } = summary
   const others = (['diverged', 'stalled', 'refused'] as const).flatMap((outcome) => {
     const count = outcomes[outcome] ?? 0
     return count === 0 ? [] : [count === runs ? outcome : `${count} ${outcome}`]
   })
   const notes = [
     ...others,
+    ...unused.map((subject) => `${subject} did not act`),
     ...(standing === 'outside-proof' && outcomes.refused === undefined ? ['outside the proof'] : []),
     ...(refusedSteps === 0 ? [] : [`${refusedSteps} rounds refused`]),
     ...(fallbackRounds === 0 ? [] : [`${fallbackRounds} exchanges by trimmed mean instead`]),

@@ -21,7 +21,7 @@ import { checkFeasible, expiryWarnings } from '../../study/feasibility.ts'
 import { idleWaitWarning } from '../../swarm-file/absent-members.ts'
 import { describeDefences } from '../../swarm-file/describe-defences.ts'
 import { toleranceLines } from '../../swarm-file/describe-tolerance.ts'
-import { idleLimitWarnings, idleSettingWarnings } from '../../swarm-file/idle-settings.ts'
+import { idleModelWarnings, idleSettingWarnings } from '../../swarm-file/idle-settings.ts'
 import { isOwnRuleSetting } from '../../swarm-file/own-rule-setting.ts'
 import { checkPrivateSwarm, privacyTarget } from '../../swarm-file/private-swarm.ts'
 import { assessSwarm, type ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
@@ -142,7 +142,7 @@ async function checkSwarm(
   }
   const idleWait = idleWaitWarning(swarm)
   if (!json && idleWait) print(`warning    ${idleWait.message}`)
-  const idle = isForScript ? idleSettingWarnings(swarm) : idleLimitWarnings(swarm)
+  const idle = isForScript ? idleSettingWarnings(swarm) : idleModelWarnings(swarm)
   if (!json) for (const { message } of idle) print(`warning    ${message}`)
   if (!json && !isForScript) for (const note of optimiserNote(training)) print(`note       ${note}`)
   if (!json && forecast) for (const line of forecastLines(forecast)) print(`privacy    ${line}`)

@@ -16,7 +16,7 @@ import { idleWaitWarning } from '../../swarm-file/absent-members.ts'
 import { withDirectory } from '../../swarm-file/data-directory.ts'
 import { toleranceLines } from '../../swarm-file/describe-tolerance.ts'
 import { withFormat } from '../../swarm-file/file-format.ts'
-import { idleLimitWarnings, idleSettingWarnings } from '../../swarm-file/idle-settings.ts'
+import { idleModelWarnings, idleSettingWarnings } from '../../swarm-file/idle-settings.ts'
 import { ownRuleSetting } from '../../swarm-file/own-rule-setting.ts'
 import { checkPrivateSettings, missingFacts, protectedUnit } from '../../swarm-file/private-swarm.ts'
 import {
@@ -184,7 +184,7 @@ export async function init({ file, set, ...flags }: InitFlags, print: (line: str
       'note         fewer than 4 members cannot outvote an attacker. If all trust each other, write f: 0 in the file, or pass --set f=0',
     )
   const isForScript = flags.script || continuesScript
-  const idle = isForScript ? statedIdleWarnings(swarm, assignments) : idleLimitWarnings(swarm)
+  const idle = isForScript ? statedIdleWarnings(swarm, assignments) : idleModelWarnings(swarm)
   const plainMda = flags.learn && plainMdaWarning(swarm, assignments)
   for (const { message } of plainMda ? [...idle, plainMda] : idle) print(`warning      ${message}`)
   for (const note of [...fedAdamNote(swarm), ...equalWeightsNote(swarm)]) print(`note         ${note}`)

@@ -7,6 +7,7 @@ import { scenarioError } from '../errors.ts'
 import { type JournalLine, journalFormat, type RunResult } from '../results.ts'
 import type { Arm, Scenario } from '../scenarios/scenario.ts'
 import type { ArmSettings } from '../scenarios/scenario-schema.ts'
+import { unusedOf } from './idle-notes.ts'
 
 export interface Run {
   readonly digest: string
@@ -123,6 +124,7 @@ export function relabelResult(
   const { outcome, sentence, standing, final, curve } = result
   const { steps, unprovenRounds, fallbackRounds, refusedSteps, contraction } = result
   const { work, virtualMs, traceHash, epsilon, attackers } = result
+  const unused = unusedOf(arm, [result])
   return {
     digest,
     arm: arm.number,
@@ -143,5 +145,6 @@ export function relabelResult(
     traceHash,
     ...(epsilon !== undefined && { epsilon }),
     ...(attackers && { attackers }),
+    ...(unused.length > 0 && { unused }),
   }
 }

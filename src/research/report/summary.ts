@@ -4,10 +4,10 @@ import type { AttackCounts } from '../../attack/attack-log.ts'
 import { type Edition, editionOf } from '../../settings/edition.ts'
 import type { CurvePoint, RunOutcome, RunResult } from '../results.ts'
 import type { MeasuredContraction, WorkCounts } from '../run-measurements.ts'
-import { idleLimitNotes } from '../scenarios/idle-limits.ts'
 import { differingPaths, settingAt } from '../scenarios/labels.ts'
 import { describeSites } from '../scenarios/same-sites.ts'
 import type { Arm, Scenario } from '../scenarios/scenario.ts'
+import { equalArmNotes, idleValueNotes, unusedOf } from './idle-notes.ts'
 
 /** Mean, minimum and maximum of a figure over the seeds of an arm. */
 export interface MeanMinMax {
@@ -24,6 +24,8 @@ export interface ArmSummary {
   readonly edition: Edition
   /** The value of each setting in which the scenario's arms differ, by its path. Absent if there is none. */
   readonly swept?: Readonly<Record<string, string>>
+  /** The rules and attacks of the arm that did not act, such as `agreement.rule`. Absent if all did. */
+  readonly unused?: readonly string[]
   readonly runs: number
   /** Number of runs for each outcome. */
   readonly outcomes: Readonly<Partial<Record<RunOutcome, number>>>
@@ -77,7 +79,9 @@ export function summarise({ arms }: Scenario, results: readonly RunResult[]): Ar
   })
 }
 
-function summaryOf({ number, label, settings }: Arm, results: readonly RunResult[]): ArmSummary {
+function summaryOf(arm: Arm, results: readonly RunResult[]): ArmSummary {
+  const { number, label, settings } = arm
+  const unused = unusedOf(arm, results)
   const outcomes: Partial<Record<RunOutcome, number>> = {}
   for (const { outcome } of results) outcomes[outcome] = (outcomes[outcome] ?? 0) + 1
   const over = (figure: 'accuracy' | 'loss' | 'spread') =>
@@ -91,6 +95,7 @@ function summaryOf({ number, label, settings }: Arm, results: readonly RunResult
     arm: number,
     label,
     edition: editionOf(settings),
+    ...(unused.length > 0 && { unused }),
     runs: results.length,
     outcomes,
     standing: results[0]?.standing ?? 'impossible',
@@ -136,7 +141,7 @@ function sumOfCounts(all: readonly AttackCounts[]): AttackCounts | undefined {
   }
 }
 
-/** Returns the notes under a table: where it was measured, and which attacks did nothing or were blind. */
+/** Returns the notes under a table: where it was measured, what had no effect, and which attacks were blind. */
 export function tableNotes({ arms }: Scenario, results: readonly RunResult[]): string[] {
   const lines = results
     .filter(({ outcome }) => outcome === 'done')
@@ -145,7 +150,8 @@ export function tableNotes({ arms }: Scenario, results: readonly RunResult[]): s
     )
   return [
     ...describeSites(arms.map(({ settings }) => settings)),
-    ...idleLimitNotes(arms.map(({ settings }) => settings)),
+    ...idleValueNotes(arms),
+    ...equalArmNotes(arms, results),
     ...earlierRoundsNote(results),
     ...new Set(lines),
   ]

@@ -1,7 +1,7 @@
 /** The worst accuracy over the attacks of a sweep, for each rule and number of attackers. */
 
 import type { RunResult } from '../results.ts'
-import { differingPaths, formatLabelPart, formatSetting } from '../scenarios/labels.ts'
+import { differingPaths, formatLabelPart, formatSetting, nameOfMethod } from '../scenarios/labels.ts'
 import { attackerCount } from '../scenarios/resolve-arm.ts'
 import type { Arm, Scenario } from '../scenarios/scenario.ts'
 
@@ -87,6 +87,6 @@ function rowNamer(arms: readonly Arm[]): (arm: Arm) => string {
   }
   return ({ settings }) => {
     const parts = pathsOf.get(settings.label)?.map((path) => formatLabelPart(settings, path)) ?? []
-    return [settings.label || formatSetting(settings.agreement.rule), ...parts].join(', ')
+    return [settings.label || nameOfMethod(settings), ...parts].join(', ')
   }
 }

@@ -1,9 +1,13 @@
 /** Labels the arms of a scenario (its combinations of settings) by the settings in which they differ. */
+import { splitAttacks } from '../../attack/parse-attack.ts'
 import { valueAt } from '../../util/settings-table.ts'
+import { isIdleSetting, namedAttacks } from './idle-values.ts'
 import { type ArmSettings, scenarioRows } from './scenario-schema.ts'
 
 /** The settings whose values explain themselves. An arm's label shows only the value: `median`, not `rule=median`. */
 const obvious = new Set(['agreement.rule', 'attack', 'model', 'task.split', 'agreement.protocol'])
+
+const rulePaths = ['agreement.rule', 'agreement.modelRule']
 
 /** Settings that come first in an arm's label. The others follow in the order of the settings table. */
 const first = ['agreement.protocol', 'agreement.rule', 'agreement.modelRule', 'attack']
@@ -20,11 +24,24 @@ const silent = new Set(['seed', 'label', 'outsideProof'])
 export function labelArms(arms: readonly ArmSettings[]): string[] {
   const labels = arms.map((arm) => {
     const alike = arm.label === '' ? arms : arms.filter(({ label }) => label === arm.label)
-    const parts = differingPaths(alike, silent).map((path) => formatLabelPart(arm, path))
-    if (arm.label === '' && parts.length === 0) return formatLabelPart(arm, 'agreement.rule')
+    const parts = differingPaths(alike, silent)
+      .filter((path) => isWorthNaming(arm, path, alike))
+      .map((path) => formatLabelPart(arm, path))
+    if (arm.label === '' && parts.length === 0) return nameOfMethod(arm)
     return [arm.label, ...parts].filter((part) => part !== '').join(', ')
   })
   return makeUnique(labels)
+}
+
+/** A rule that does not run is named only to tell its arm from another one in which it does not run either. */
+function isWorthNaming(arm: ArmSettings, path: string, alike: readonly ArmSettings[]): boolean {
+  if (!rulePaths.includes(path) || !isIdleSetting(arm, path)) return true
+  return alike.some((other) => isIdleSetting(other, path) && settingAt(other, path) !== settingAt(arm, path))
+}
+
+/** Returns the rule on gradients, or the protocol if that rule does not run. */
+export function nameOfMethod(arm: ArmSettings): string {
+  return settingAt(arm, isIdleSetting(arm, 'agreement.rule') ? 'agreement.protocol' : 'agreement.rule')
 }
 
 /** Adds a number to each repeated label: `median`, `median (2)`. */
@@ -57,9 +74,18 @@ export function differingPaths(arms: readonly ArmSettings[], hidden: ReadonlySet
 
 /** Formats one setting for an arm's label, such as `n=7`. Self-explanatory values stand alone, such as `median`. */
 export function formatLabelPart(arm: ArmSettings, path: string): string {
-  const value = settingAt(arm, path)
+  if (path === 'attack') return nameOfAttacks(arm)
+  const value = marked(settingAt(arm, path), rulePaths.includes(path) && isIdleSetting(arm, path))
   return obvious.has(path) ? value : `${path.split('.').at(-1)}=${value}`
 }
+
+function nameOfAttacks(arm: ArmSettings): string {
+  const attacks = namedAttacks(arm)
+  const texts = typeof arm.attack === 'string' ? splitAttacks(arm.attack) : [arm.attack.text]
+  return texts.map((text, i) => marked(text, attacks[i]?.whyIdle !== undefined)).join()
+}
+
+const marked = (name: string, isIdle: boolean) => (isIdle ? `${name} (unused)` : name)
 
 export function settingAt(arm: ArmSettings, path: string): string {
   return formatSetting(valueAt(arm, path.split('.')))

@@ -6,9 +6,11 @@
 
 import type { AgreementRule } from '../../agreement/rule.ts'
 import type { Attack } from '../../attack/parse-attack.ts'
+import type { IdleValue } from '../../settings/effects.ts'
 import { firstProblem } from '../../util/settings-table.ts'
 import { scenarioError } from '../errors.ts'
 import { checkArm } from './check-arm.ts'
+import { findIdleValues } from './idle-values.ts'
 import { labelArms } from './labels.ts'
 import { measureAtSameSites } from './same-sites.ts'
 import { type ArmInput, type ArmSettings, armSchema } from './scenario-schema.ts'
@@ -52,6 +54,8 @@ export interface Arm {
   readonly seeds: readonly number[]
   /** The arm's settings, with `seed` set to the first of `seeds`. */
   readonly settings: ArmSettings
+  /** The values that the scenario states for this arm, although they have no effect. Absent if there is none. */
+  readonly idle?: readonly IdleValue[]
 }
 
 /**
@@ -92,7 +96,9 @@ export function checkScenario(value: unknown, defaults: Section = {}): Scenario 
     const { seed, ...rest } = mergeSections(defaults, combination)
     const seeds = Array.isArray(seed) ? seed : [seed]
     const repeated = seeds.map((seed) => parse(seed === undefined ? rest : { ...rest, seed }, position, arm))
-    return { settings: repeated[0] as ArmSettings, seeds: repeated.map(({ seed }) => seed) }
+    const settings = repeated[0] as ArmSettings
+    const idle = findIdleValues(settings, combination)
+    return { settings, seeds: repeated.map(({ seed }) => seed), ...(idle.length > 0 && { idle }) }
   })
   checkBackends(parsed.map(({ settings }) => settings))
   const runs = parsed.reduce((sum, { seeds }) => sum + seeds.length, 0)

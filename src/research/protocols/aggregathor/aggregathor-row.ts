@@ -5,7 +5,7 @@ import { assessBounds, assessIfSynchronous, type SizeRequirement } from '../../.
 import { protocolRow } from '../../../protocols/protocol.ts'
 import { onlyPeerWithRole, roleOf } from '../../../protocols/roles.ts'
 import { type CodedError, isCodedError } from '../../../util/coded-error.ts'
-import { oneOf, type Parameter } from '../../../util/parameter.ts'
+import { oneOf, onlyWith, type Parameter } from '../../../util/parameter.ts'
 import { gradientWorker } from '../one-server.ts'
 import { aggregathorServer } from './aggregathor-server.ts'
 import { sendChunks } from './chunk-transport.ts'
@@ -33,7 +33,7 @@ const chunkBytes: Parameter<number> = {
 
 export const aggregathorRow = protocolRow(
   'AggregaThor: a trusted server applies the rule to the gradients of workers. They may travel in chunks over a transport that loses some.',
-  { lossy: oneOf('no', 'yes'), fill: oneOf(...fillPolicies), chunk: chunkBytes },
+  { lossy: oneOf('no', 'yes'), fill: onlyWith('lossy', ['yes'], oneOf(...fillPolicies)), chunk: onlyWith('lossy', ['yes'], chunkBytes) },
   ({ lossy: isLossy, fill, chunk }) => {
     const lossy: LossyTransport | undefined = isLossy === 'yes' ? { fill, chunkBytes: chunk } : undefined
     const chunkingFor = (dimension: number) => lossy && chunkingOf(dimension, lossy.chunkBytes)

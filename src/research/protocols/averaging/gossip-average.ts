@@ -28,7 +28,7 @@ import { protocolRow, type RunOptions } from '../../../protocols/protocol.ts'
 import { describeModels, includeOwn, serverless, takeLocalStep } from '../../../protocols/serverless.ts'
 import { modelTag } from '../../../protocols/tags.ts'
 import { weightedSum } from '../../../protocols/vectors.ts'
-import { oneOf, whole } from '../../../util/parameter.ts'
+import { oneOf, onlyWith, whole } from '../../../util/parameter.ts'
 import { gatherVectors } from '../gather-vectors.ts'
 import { createGraph, type GraphKind, graphKinds, maxDegree } from '../topology/graph.ts'
 import { metropolisWeights } from '../topology/metropolis-weights.ts'
@@ -42,7 +42,7 @@ export interface GossipGraph {
 
 export const gossipAverageRow = protocolRow(
   'D-PSGD: each peer takes a step of its own, and averages its model with its neighbours in a graph. A baseline without a defence.',
-  { graph: oneOf(...graphKinds), degree: whole(2, 1000, 4), seed: whole(1, 1_000_000, 1) },
+  { graph: oneOf(...graphKinds), degree: onlyWith('graph', ['random'], whole(2, 1000, 4)), seed: onlyWith('graph', ['random'], whole(1, 1_000_000, 1)) },
   (gossip) => ({
     ...serverless,
     recovery: { kind: 'handover' },

@@ -3,7 +3,7 @@ import type { Guarantee } from '../../../agreement/guard.ts'
 import { assessBounds, assessUnlessReliable, type SizeRequirement } from '../../../protocols/guard.ts'
 import { type ProtocolPlan, protocolRow } from '../../../protocols/protocol.ts'
 import { describeModels, serverless } from '../../../protocols/serverless.ts'
-import { oneOf, whole, wordOr } from '../../../util/parameter.ts'
+import { oneOf, onlyWith, whole, wordOr } from '../../../util/parameter.ts'
 import { createGraph, type GraphKind, maxDegree, type Topology } from '../topology/graph.ts'
 import { metropolisWeights } from '../topology/metropolis-weights.ts'
 import { clippedGossip, maxAttackerWeight } from './clipped-gossip.ts'
@@ -52,8 +52,8 @@ function gossipRow(about: string, variant: GossipVariant) {
     about,
     {
       graph: oneOf(...kinds),
-      degree: wordOr('auto', ['auto'], whole(2, 4095, 4)),
-      seed: whole(1, 1_000_000, 1),
+      degree: onlyWith('graph', ['random'], wordOr('auto', ['auto'], whole(2, 4095, 4))),
+      seed: onlyWith('graph', ['random'], whole(1, 1_000_000, 1)),
       liars: wordOr('auto', ['auto'], whole(0, 4095, 0)),
     },
     (parameters) => ({

@@ -4,7 +4,7 @@ import { defaultWindow } from '../../../messaging/mesh.ts'
 import { assessBounds } from '../../../protocols/guard.ts'
 import { type ProtocolPlan, protocolRow } from '../../../protocols/protocol.ts'
 import { roleOf } from '../../../protocols/roles.ts'
-import { between, oneOf, whole } from '../../../util/parameter.ts'
+import { between, oneOf, onlyWith, whole } from '../../../util/parameter.ts'
 import { describeOneServer, gradientWorker } from '../one-server.ts'
 import { dampenings, kardamServer } from './kardam-server.ts'
 
@@ -15,7 +15,7 @@ export const kardamRow = protocolRow(
   'Kardam: a trusted server uses gradients as they arrive, with less weight for stale ones. Two filters limit how fast gradients change, and how often a worker may contribute.',
   {
     dampening: oneOf(...dampenings),
-    alpha: between(0, 10, 0.2),
+    alpha: onlyWith('dampening', ['exponential'], between(0, 10, 0.2)),
     batch: whole(1, 1000, 1),
   },
   ({ dampening, alpha, batch: perUpdate }) => ({

@@ -1,0 +1,67 @@
+/** Says when a setting of medoid's own training, or of the data that it reads, has no effect. */
+import type * as z from 'zod'
+import { type Effect, needing } from './effects.ts'
+import type { trainingSettings } from './training.ts'
+
+export interface LearnerSettings {
+  readonly training: z.infer<typeof trainingSettings>
+  readonly data: { readonly kind: string; readonly predict: string; readonly tokens: string }
+  readonly privacy?: unknown
+}
+
+const onlyIf = needing<LearnerSettings>
+
+const forKinds = (kinds: readonly string[], names: readonly string[]) =>
+  onlyIf(
+    names.map((name) => `data.${name}`),
+    `data.kind: ${kinds.join(' or ')}`,
+    ({ settings }) => kinds.includes(settings.data.kind),
+  )
+
+export const learnerEffects: readonly Effect<LearnerSettings>[] = [
+  onlyIf(
+    ['training.learningRate.factor', 'training.learningRate.everySteps'],
+    'training.learningRate.kind: step',
+    ({ settings }) => settings.training.learningRate.kind === 'step',
+  ),
+  onlyIf(
+    ['training.learningRate.decay'],
+    'training.learningRate.kind: inverse',
+    ({ settings }) => settings.training.learningRate.kind === 'inverse',
+  ),
+  onlyIf(
+    ['training.optimiser.momentum', 'training.weightPrior'],
+    'the optimiser sgd',
+    ({ settings }) => settings.training.optimiser.kind === 'sgd',
+  ),
+  onlyIf(
+    ['training.optimiser.beta1', 'training.optimiser.beta2', 'training.optimiser.epsilon'],
+    'the optimiser adam or adamw',
+    ({ settings }) => settings.training.optimiser.kind !== 'sgd',
+  ),
+  {
+    paths: ['training.batch', 'training.batches', 'training.softMask', 'agreement.growingBatch'],
+    whyNone: ({ settings }) => (settings.privacy ? 'privacy.sampling draws the batches' : undefined),
+  },
+  onlyIf(
+    ['training.softMask'],
+    'balanced batches',
+    ({ settings }) => settings.training.batches !== 'uniform',
+  ),
+  onlyIf(
+    ['training.batches', 'training.softMask', 'data.classes', 'data.merge'],
+    'samples with classes',
+    ({ settings: { data } }) => data.kind !== 'text' && data.predict === 'class',
+  ),
+  forKinds(['table'], ['categories', 'scales', 'levels', 'encoding', 'decimal']),
+  forKinds(['table', 'arrays'], ['inputs', 'predict']),
+  forKinds(['images', 'table', 'arrays'], ['target', 'normalise', 'exact']),
+  forKinds(['images', 'table'], ['charset']),
+  forKinds(['images'], ['height', 'width', 'channels']),
+  forKinds(['text'], ['tokens', 'vocabulary', 'window']),
+  onlyIf(
+    ['data.vocabulary'],
+    'data.tokens: characters or words',
+    ({ settings }) => settings.data.tokens !== 'bytes',
+  ),
+]
