@@ -23,6 +23,8 @@ export interface AttackCounts {
   readonly honestSeen: number
   /** The rounds in which the attack waited for honest updates, and got none. */
   readonly blind: number
+  /** The rounds in which it trained on poisoned data. Present only for an attack on data, at a member that trains. */
+  readonly poisoned?: number | undefined
   /** Present if the honest updates that it saw were those of earlier rounds, because members commit first. */
   readonly sawEarlierRounds?: true | undefined
 }
@@ -48,6 +50,7 @@ interface Round {
   /** An offer counts as sent, even if nobody asks for it. */
   isOffered?: boolean
   isNotFinite?: boolean
+  isPoisoned?: boolean
 }
 
 /** Older rounds are reduced to their counts. No mesh accepts a message that is this late. */
@@ -61,6 +64,8 @@ export class AttackLog {
   #sawEarlierRounds = false
   #probes: ProbeCounts = { asked: 0, failed: 0, reason: '' }
   #late = 0
+  #poisoned: number | undefined
+  #cannotPoison = false
   #wrongLength: WrongLength | undefined
 
   /** @param isUpdate whether a message carries a member's training */
@@ -70,7 +75,29 @@ export class AttackLog {
 
   get counts(): AttackCounts {
     const counts = this.#rounds.values().reduce(withRound, this.#closed)
-    return this.#sawEarlierRounds ? { ...counts, sawEarlierRounds: true } : counts
+    return {
+      ...counts,
+      ...(this.#poisoned !== undefined && { poisoned: this.#poisoned }),
+      ...(this.#sawEarlierRounds && { sawEarlierRounds: true }),
+    }
+  }
+
+  /** Whether the attack is one on data, but its learner has no poisoned samples. */
+  get cannotPoison(): boolean {
+    return this.#cannotPoison
+  }
+
+  /** Records that the attack is one on data. */
+  startPoisoning(canPoison: boolean): void {
+    this.#poisoned ??= 0
+    this.#cannotPoison = !canPoison
+  }
+
+  /** Records that a batch of `step` is poisoned. */
+  addPoisoned(step: Step): void {
+    const round = this.#round(step)
+    if (!round.isPoisoned) this.#poisoned = (this.#poisoned ?? 0) + 1
+    round.isPoisoned = true
   }
 
   /** The rounds in which the attack returned NaN or an infinity. */
@@ -211,12 +238,13 @@ export function attackWarnings(
     keepsUpdates,
     isOwn,
   }: { readonly text: string; readonly keepsUpdates?: boolean; readonly isOwn?: boolean },
-  { counts, notFinite, probes, late, wrongLength }: AttackLog,
+  { counts, notFinite, probes, late, wrongLength, cannotPoison }: AttackLog,
 ): CodedError[] {
   const { updates, forged, withheld, blind } = counts
   const warnings: CodedError[] = []
   if (forged + withheld === 0 && !keepsUpdates)
     warnings.push(attackError({ code: 'ATTACK_DID_NOTHING', attack, updates }))
+  if (cannotPoison) warnings.push(attackError({ code: 'ATTACK_CANNOT_POISON', attack }))
   const isMeantToSend = isOwn || !(keepsUpdates || splitName(attack).name === 'silent')
   if (isMeantToSend && updates > 0 && withheld === updates)
     warnings.push(attackError({ code: 'ATTACK_SENT_NOTHING', attack, updates }))
@@ -232,8 +260,10 @@ export function attackWarnings(
 
 /** Returns the counts in words: `forged 10 of 10 updates, and saw 30 honest ones`. */
 export function describeCounts(counts: AttackCounts): string {
-  const { updates, forged, withheld, honestSeen, sawEarlierRounds } = counts
+  const { updates, forged, withheld, poisoned, honestSeen, sawEarlierRounds } = counts
   const earlier = sawEarlierRounds ? ', all of earlier rounds, because members commit first' : ''
   const silent = withheld > 0 ? `, withheld ${withheld}` : ''
-  return `forged ${forged} of ${updates} updates${silent}, and saw ${honestSeen} honest ones${earlier}`
+  const data =
+    poisoned === undefined ? '' : `poisoned its data in ${poisoned} ${poisoned === 1 ? 'round' : 'rounds'}, `
+  return `${data}forged ${forged} of ${updates} updates${silent}, and saw ${honestSeen} honest ones${earlier}`
 }

@@ -1,11 +1,12 @@
 /** Types and helpers for defining the built-in attacks (attack-table.ts). Each kind of attack has its own helper. */
 import type { Poison } from '../data/sampling/poison.ts'
 import type { Mesh } from '../messaging/mesh.ts'
-import { type ParameterSet, type ParameterValues, whole, wordOr } from '../util/parameter.ts'
+import { between, type ParameterSet, type ParameterValues, whole, wordOr } from '../util/parameter.ts'
 import type { NoEffectReason } from './attack-conditions.ts'
 import type { AttackContext } from './attack-context.ts'
 import { forgingMesh, perRecipientForgingMesh } from './forging.ts'
 import type { ProbedSamples } from './gradient/attack-team.ts'
+import { boosted } from './simple-attacks.ts'
 import type { AsyncVectorAttack, PerRecipientAttack, VectorAttack } from './vector-attack.ts'
 
 export interface AttackRow {
@@ -19,7 +20,7 @@ export interface AttackRow {
   readonly skipsNoise?: true
   /** Whether the attack sends its updates as they are, and changes only their timing, recipients or claimed size. */
   readonly keepsUpdates?: true
-  /** Whether the attack changes messages. Only such attacks can be limited to some steps, as in `ipm:from=10`. */
+  /** Whether the attack changes messages. Only such attacks take the parameters `rush` and `view`. */
   readonly changesMessages: boolean
   /**
    * Whether all attackers send the same forged vector in an exchange, computed from the honest vectors alone. The
@@ -100,6 +101,21 @@ function forging<P extends ParameterSet>(
     ...(poison === undefined ? {} : { poison }),
     make: (values) => configure(values as ParameterValues<P>),
   }
+}
+
+/** See `PoisonOptions.share`. */
+export const shareParameter = wordOr('auto', ['auto'], between(0, 1, 0.5))
+
+/** Defines a built-in attack that trains on samples with a trigger. `disguise` gets the boosted vector as `own`. */
+export function backdoorAttack<P extends ParameterSet>(
+  about: string,
+  parameters: P,
+  disguise: (values: ParameterValues<P>) => VectorAttack,
+): AttackRow {
+  const all: ParameterSet = { ...parameters, share: shareParameter, boost: between(0, 1_000_000, 1) }
+  const make = (values: ParameterValues<ParameterSet>) =>
+    boosted(Number(values.boost), disguise(values as ParameterValues<P>))
+  return { ...individualVector(about, all, make, 'backdoor'), printedIfGiven: ['share', 'boost'] }
 }
 
 /** Marks a built-in attack as one that tries vectors on the rule. */

@@ -10,6 +10,7 @@
 import { between, number, oneOf, whole, wordOr } from '../util/parameter.ts'
 import {
   type AttackRow,
+  backdoorAttack,
   claimParameter,
   commonVector,
   individualVector,
@@ -257,25 +258,22 @@ export const attackTable: Readonly<Record<string, AttackRow>> = {
     'trains with the order of the classes reversed, and follows the protocol',
     'label-flip',
   ),
-  backdoor: individualVector(
+  backdoor: backdoorAttack(
     'trains on images with a trigger, labelled 0, and sends the result; with `tau`, clamped to tau standard deviations around the ' +
       'honest mean, which is harder to detect but less effective',
     { tau: wordOr('any', ['any'], number(0)), ddof },
     ({ tau, ddof }) => (tau === 'any' ? ({ own }) => Float32Array.from(own) : clampToSpread(tau, ddof)),
-    'backdoor',
   ),
-  'bounded-backdoor': individualVector(
+  'bounded-backdoor': backdoorAttack(
     'trains like `backdoor`, and sends the honest mean plus its deviation from it, scaled to `scale` times the median distance of the honest vectors',
     { scale: between(0, 1000, 1) },
     ({ scale }) => boundedDeviation(scale),
-    'backdoor',
   ),
   'edge-backdoor': searching(
-    individualVector(
+    backdoorAttack(
       'trains like `backdoor`, and pushes each coordinate towards the edge of the range that the clamp lets through, as far as the rule accepts',
       {},
       () => edgeOfRange,
-      'backdoor',
     ),
   ),
   'in-noise': {

@@ -63,6 +63,7 @@ export type AttackProblem =
       readonly rounds: number
       readonly updates: number
     }
+  | { readonly code: 'ATTACK_CANNOT_POISON'; readonly attack: string }
   | { readonly code: 'ATTACK_DID_NOTHING'; readonly attack: string; readonly updates: number }
   | {
       readonly code: 'ATTACK_BLIND'
@@ -89,6 +90,8 @@ export const attackSentences: Sentences<AttackProblem> = {
     `${printable(path)} exports no adversary. Add "export const script: Script = async (world) => { ... }" to it, or "export const attack: AttackFactory = () => (view) => vector".`,
   ATTACK_DID_NOTHING: ({ attack, updates }) =>
     `${printable(attack, 80)} changed none of its ${updates} training updates, so this run does not show that the rule withstands forged ones. Check when the attack starts, and whether it needs fellow attackers. Under local-steps, a script gets vectors only with "export const decoded = true".`,
+  ATTACK_CANNOT_POISON: ({ attack }) =>
+    `${printable(attack, 80)} poisoned no data, so this run does not show that the rule withstands poisoning. medoid poisons only labelled samples that it reads itself: not those of a training script or your own learner, and the task quadratic has none. Use a built-in or ONNX model with a data set, and a share above 0.`,
   ATTACK_SENT_NOTHING: ({ attack, updates }) =>
     `${printable(attack, 80)} sent none of its ${updates} training updates, so this run shows only that the swarm tolerates a silent member. A script must call attacker.publish or follow; a function that returns vectors belongs in ownAttack. To test silence without this warning, use the attack silent.`,
   ATTACK_WRONG_LENGTH: ({ attack, length, expected }) =>

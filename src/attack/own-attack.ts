@@ -2,7 +2,7 @@
 import type { Poison } from '../data/sampling/poison.ts'
 import { isCodedError } from '../util/coded-error.ts'
 import { reasonWithLine } from '../util/module-file.ts'
-import { type AttackRow, individualVector } from './attack-row.ts'
+import { type AttackRow, individualVector, shareParameter } from './attack-row.ts'
 import { checkScriptResult, requireFunction, requireVector } from './attack-shape.ts'
 import { attackError } from './errors.ts'
 import { catchingFailure, forgingMesh } from './forging.ts'
@@ -22,7 +22,7 @@ export interface OwnAttack {
   /** The name in tables, pictures and reports. */
   readonly name: string
   readonly create: AttackFactory
-  /** The parameters that all attacks take, such as `claim=huge,from=10`. @default none */
+  /** The parameters that all attacks take, such as `claim=huge,from=10`, and a backdoor's `share`. @default none */
   readonly parameters?: string
   /** Makes the attacker train on poisoned data, so that `view.own` is a poisoned update. @default none */
   readonly poison?: Poison
@@ -57,7 +57,8 @@ function factoryAttack({ name, create, parameters = '', poison }: OwnAsyncAttack
   const make = namingFailures(name, () => createChecked(create))
   const row: AttackRow = {
     about: name,
-    parameters: {},
+    parameters: poison === 'backdoor' ? { share: shareParameter } : {},
+    printedIfGiven: ['share'],
     changesMessages: true,
     isForgedOnce: false,
     sharesView: 'always',

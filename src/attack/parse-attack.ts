@@ -1,9 +1,9 @@
 /**
  * Attacks as text: `ipm`, `ipm:tau=0.5`, `min-max:dev=sign,from=10`. The names are the keys of attack-table.ts. Every
- * attack also takes `claim`, a false size. One that changes messages takes `rush`, and a schedule: `from`, `until` and `every`.
+ * attack also takes `claim`, a false size, and a schedule: `from`, `until` and `every`. One that changes messages takes `rush`.
  */
 
-import type { Poison } from '../data/sampling/poison.ts'
+import type { Poison, PoisonOptions } from '../data/sampling/poison.ts'
 import type { Mesh, Step } from '../messaging/mesh.ts'
 import { wrapMesh } from '../messaging/wrap-mesh.ts'
 import { oneOf, type ParameterSet, readParameters, splitName, whole } from '../util/parameter.ts'
@@ -25,6 +25,9 @@ export interface Attack {
   readonly text: string
   /** What the attacker does to its training data. */
   readonly poison?: Poison
+  readonly poisonOptions?: PoisonOptions
+  /** Whether the schedule includes `step`, for the attacker with this rank. Absent if the attack has no schedule. */
+  readonly isScheduledAt?: (step: Step, rank: number) => boolean
   /** Whether the attacker trains without noise in a private swarm. Its own data are then not protected. */
   readonly skipsNoise?: true
   /**
@@ -96,11 +99,15 @@ export function attackOfRow(name: string, row: AttackRow, parameters: string): A
   const { forge, forgeAtLearner = forge, noEffectReason, samples } = attack
   const { from = 0, until = lastStep, every = 1 } = schedule ?? {}
   const isPlainSilence = name === 'silent' && claim === undefined && every === 1
+  const isScheduledAt = (step: Step, rank: number) =>
+    step >= from && step <= until && (step + rank) % every === 0
+  const share = typeof values.share === 'number' ? values.share : undefined
   return {
     name,
     text: written.length === 0 ? name : `${name}:${written.join(',')}`,
     isForgedOnce: row.isForgedOnce && schedule === undefined && rushMs === undefined,
-    ...(row.poison === undefined ? {} : { poison: row.poison }),
+    ...(row.poison && { poison: row.poison, poisonOptions: { share, isScheduled: schedule !== undefined } }),
+    ...(schedule && { isScheduledAt }),
     ...((row.keepsUpdates || row.poison) && { keepsUpdates: true }),
     ...(row.skipsNoise && { skipsNoise: true }),
     ...(forge === undefined ? {} : { forge }),
@@ -110,8 +117,7 @@ export function attackOfRow(name: string, row: AttackRow, parameters: string): A
     ...(isPlainSilence && { isSilentIn: (step: Step) => step >= from && step <= until }),
     wrapMesh(mesh, context) {
       const { updates, colluders } = context
-      const attacksAt = (step: Step) =>
-        step >= from && step <= until && (step + rankOf(mesh.self, colluders)) % every === 0
+      const attacksAt = (step: Step) => isScheduledAt(step, rankOf(mesh.self, colluders))
       if (claim !== undefined)
         updates?.claim((step, recipient) =>
           attacksAt(step) ? claimedSize(claim, step, recipient) : undefined,
@@ -148,12 +154,13 @@ interface AttackSchedule {
 
 const lastStep = 1_000_000_000
 
-const timingParameters = {
+const scheduleParameters = {
   from: whole(1, lastStep, 1),
   until: whole(1, lastStep, lastStep),
   every: whole(1, 1_000_000_000, 1),
-  rush: whole(0, 1_000_000_000, 0),
 }
+
+const rushParameter = whole(0, 1_000_000_000, 0)
 
 /** With `swarm`, any forging attack takes the view of `UpdateControl.shareHonestView`. */
 const viewParameter = oneOf('auto', 'swarm')
@@ -175,7 +182,8 @@ interface ParsedAttackParameters {
 function parseAttackParameters(attack: string, row: AttackRow, text: string): ParsedAttackParameters {
   const all = {
     ...row.parameters,
-    ...(row.changesMessages && timingParameters),
+    ...scheduleParameters,
+    ...(row.changesMessages && { rush: rushParameter }),
     claim: claimParameter,
     ...(row.changesMessages && { view: viewParameter }),
   }

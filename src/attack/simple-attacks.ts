@@ -92,3 +92,22 @@ export function bitFlip(bit: number, rate: number): VectorAttack {
 export function dropCoordinates(share: number): VectorAttack {
   return ({ own, random }) => own.map((x) => (random.uniform() < share ? 0 : x))
 }
+
+/**
+ * Multiplies the attacker's update by `boost`, and passes the result to `attack`. Under averaging of n updates, a boost
+ * of n makes the swarm take the attacker's whole step. Bagdasaryan et al. ("How to backdoor federated learning", 2020)
+ * call this model replacement, and Bhagoji et al. (ICML 2019) explicit boosting.
+ *
+ * Where members exchange models, the update is the deviation of the attacker's model from the honest mean.
+ */
+export function boosted(boost: number, attack: VectorAttack): VectorAttack {
+  if (boost === 1) return attack
+  return (view) => {
+    const origin = view.phase === 'model' ? meanVector(view.honest) : undefined
+    const own = view.own.map((x, k) => {
+      const from = origin?.[k] ?? 0
+      return from + boost * (x - from)
+    })
+    return attack({ ...view, own })
+  }
+}

@@ -13,6 +13,7 @@ import { forgingLearner, forgingMesh } from './forging.ts'
 import { checkedProbe, probeOf } from './gradient/probing.ts'
 import { namingFailures } from './own-attack.ts'
 import type { Attack, AttackingMesh } from './parse-attack.ts'
+import { poisoningOnSchedule, type TrainingMethods } from './poisoning.ts'
 import { type ForgingOptions, runScript, type Script, type ScriptOptions } from './script.ts'
 import type { ModelAccess } from './vector-attack.ts'
 
@@ -20,6 +21,9 @@ import type { ModelAccess } from './vector-attack.ts'
 interface AttackedProtocol {
   readonly forgesAtLearner?: boolean
   readonly localSteps?: number
+  /** The role of the members that train. */
+  readonly trainer?: string
+  readonly data?: string
 }
 
 type Layer = (mesh: Mesh, updates?: UpdateControl) => Mesh
@@ -63,6 +67,8 @@ export class StagedAttacker {
   #outgoing: Mesh
   /** Replaces the script's mesh, once the script has called `forgeVectors`. */
   #forging: Mesh | undefined
+  /** The current round, under protocols with shared data. There, the `step` of a gradient is the number of a batch. */
+  #round: Step | undefined
 
   constructor(honest: Mesh, staging: Staging) {
     const { attack, protocol, context } = staging
@@ -81,7 +87,8 @@ export class StagedAttacker {
       })
       return attack.script === undefined ? this.#attacking : sendingThrough(mesh, () => this.#attacking)
     })
-    this.mesh = attack.script === undefined ? staged : sendingThrough(staged, () => this.#forging ?? staged)
+    const mesh = attack.script === undefined ? staged : sendingThrough(staged, () => this.#forging ?? staged)
+    this.mesh = protocol.data === 'shared' ? this.#trackingRound(mesh) : mesh
   }
 
   /** Starts a script that controls `attackers`. Rejects if the script fails. */
@@ -124,6 +131,32 @@ export class StagedAttacker {
       log,
       fail,
       ...(attack.readsModel && { readModel: () => own.parameters(), modelAccess: () => this.#modelAccess() }),
+    })
+  }
+
+  /** Returns the methods with which `learner` follows the schedule of an attack on data; undefined if it poisons none. */
+  poisoning(learner: Learner): TrainingMethods | undefined {
+    const { attack, protocol, context } = this.#staging
+    const { self, members } = this.#honest
+    const trains = members.some(({ peer, role }) => peer === self && role === protocol.trainer)
+    if (attack.poison === undefined || !trains) return undefined
+    const canPoison = learner.poisonsData === true
+    context.log.startPoisoning(canPoison)
+    if (!canPoison) return undefined
+    const rank = rankOf(self, context.colluders)
+    return poisoningOnSchedule(learner, {
+      roundOf: ({ step, round = this.#round ?? step }) => round,
+      attacksAt: (round) => attack.isScheduledAt?.(round, rank) ?? true,
+      log: context.log,
+    })
+  }
+
+  #trackingRound(mesh: Mesh): Mesh {
+    return wrapMesh(mesh, {
+      advance: (step) => {
+        this.#round = step
+        mesh.advance(step)
+      },
     })
   }
 

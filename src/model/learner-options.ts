@@ -3,7 +3,7 @@ import type { z } from 'zod'
 import type { dataSettings } from '../data/data-settings.ts'
 import type { DrawKind } from '../data/sampling/batches.ts'
 import type { Split } from '../data/sampling/partition.ts'
-import type { Poison } from '../data/sampling/poison.ts'
+import type { Poison, PoisonOptions } from '../data/sampling/poison.ts'
 import type { DataSummary } from '../data/shared-facts.ts'
 import type { EngineChoice, EngineResult } from './engines/choose-engine.ts'
 import type { Layout } from './flatten.ts'
@@ -69,6 +69,7 @@ export interface LearnerData extends Partial<DataShare> {
   readonly evaluatesOnly?: boolean | undefined
   /** The attack on the training samples, if this peer runs such an attack. Test samples are not changed. */
   readonly poison?: Poison | undefined
+  readonly poisonOptions?: PoisonOptions | undefined
 }
 
 /**
@@ -179,6 +180,8 @@ export interface LearnerSummary {
   readonly testSamples: number
   /** Present if the learner has the method `takeSteps`. */
   readonly takesSteps?: true
+  /** See `Learner.poisonsData`. */
+  readonly poisonsData?: true
 }
 
 export interface LocalLearner extends Learner {

@@ -16,6 +16,8 @@ export interface GradientOptions {
   readonly batch?: number
   /** Whether this is the first gradient after an absence. Momentum then starts anew. @default false */
   readonly isReturning?: boolean
+  /** Whether a learner with `poisonsData` must draw this batch from its clean samples. @default false */
+  readonly isClean?: boolean
 }
 
 export interface StepsOptions {
@@ -149,6 +151,8 @@ export interface Learner {
    * @default all test samples
    */
   evaluate(options?: EvaluateOptions): Promise<Evaluation>
+  /** True if the learner trains on poisoned samples, except for batches with `GradientOptions.isClean`. */
+  readonly poisonsData?: IfItIs<boolean>
   /** For attacks: differentiates an objective. Resolves with undefined if the learner cannot. */
   readonly probe?: IfItIs<ProbeFunction>
   /** Resolves when the learner asks for an early end of the run, as a script does that leaves its loop. Never rejects. */
@@ -242,6 +246,7 @@ export function wrapLearner(learner: Learner, changes: Partial<Omit<Learner, 'di
     load: (parameters, options) => learner.load(parameters, options),
     evaluate: (options) => learner.evaluate(options),
     probe: learner.probe?.bind?.(learner),
+    poisonsData: learner.poisonsData,
     wantsToEnd: learner.wantsToEnd,
     close: () => learner.close(),
     takeSteps: changes.gradient || changes.apply ? undefined : learner.takeSteps?.bind?.(learner),

@@ -182,6 +182,7 @@ const fields = z.strictObject({
         withheld: z.int(),
         honestSeen: z.int(),
         blind: z.int(),
+        poisoned: z.int().optional(),
         sawEarlierRounds: z.literal(true).optional(),
         member: z.int(),
         attack: z.string(),

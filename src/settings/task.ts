@@ -13,7 +13,7 @@ import { numberAboveSetting, setting, wholeSetting } from '../util/settings-tabl
  */
 export function alphaSetting(splits: string) {
   return setting(
-    `For ${splits}: the Dirichlet concentration. Smaller values make the class distributions more non-IID.`,
+    `For ${splits}: the Dirichlet concentration. Smaller values make the class distributions more non-IID. Shares smaller than one batch are topped up from the largest.`,
     numberAboveSetting(0, 1_000_000).default(0.5),
   )
 }

@@ -149,6 +149,7 @@ const currentStatus = z.object({
       withheld: z.int(),
       honestSeen: z.int(),
       blind: z.int(),
+      poisoned: z.int().optional(),
       sawEarlierRounds: z.literal(true).optional(),
     })
     .optional(),

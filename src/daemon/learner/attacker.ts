@@ -74,7 +74,8 @@ export function wrapForAttack(
   const attacker = new StagedAttacker(mesh, { attack: kind, protocol, context, decoder })
   if (kind.script !== undefined)
     StagedAttacker.runScript(kind.script, [attacker], { colluders: context.colluders, signal }).catch(fail)
-  const learner = attacker.learner(honest.learner)
+  const poisoning = attacker.poisoning(honest.learner)
+  const learner = attacker.learner(poisoning ? wrapLearner(honest.learner, poisoning) : honest.learner)
   return {
     mesh: attacker.mesh,
     learner: decoder ? wrapLearner(learner, decoder.observe(learner)) : learner,

@@ -68,7 +68,7 @@ export interface OpenLearnerOptions {
   /** Required in a private swarm. */
   readonly privacy?: MemberPrivacy | undefined
   /** The attack that this peer runs. Some attacks change the attacker's training data. */
-  readonly attack?: { readonly kind: Pick<Attack, 'poison' | 'readsModel'> } | undefined
+  readonly attack?: { readonly kind: Pick<Attack, 'poison' | 'poisonOptions' | 'readsModel'> } | undefined
 }
 
 /** A model that members received as an ONNX file, and the data for training it. */
@@ -335,6 +335,7 @@ function localData(options: OpenLearnerOptions): LearnerData {
     ...(swarm.keepsJointReading && { isolated: false }),
     ...(swarm.plan.evaluators?.has(options.self) ? { evaluatesOnly: true } : shareOf(options)),
     poison: attack?.kind.poison,
+    poisonOptions: attack?.kind.poisonOptions,
   }
 }
 

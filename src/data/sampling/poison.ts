@@ -12,13 +12,42 @@ import {
 /** What an attacker does to its own training data. */
 export type Poison = 'label-flip' | 'backdoor'
 
-/** Returns the samples that the attacker trains on. `samples` does not change. */
-export function poisoned(samples: Dataset, poison: Poison): Dataset {
+export interface PoisonOptions {
+  /**
+   * The share of the samples that get a backdoor's trigger, from 0 to 1. Poisoned batches are then drawn uniformly,
+   * because balanced batches would count all these samples as one class.
+   * @default half of the samples, in batches that are drawn like an honest member's
+   */
+  readonly share?: number | undefined
+  /** Whether the attacker trains on its clean samples in some rounds. @default false */
+  readonly isScheduled?: boolean | undefined
+}
+
+/** The training samples of a member. */
+export interface TrainingSamples {
+  readonly train: Dataset
+  /** Present if `train` is poisoned. */
+  readonly poisoning?: (PoisonOptions & { readonly clean: Dataset }) | undefined
+}
+
+/** Returns the samples of a member that may be an attacker. A poison that would change no sample is left out. */
+export function trainingSamples(clean: Dataset, poison?: Poison, options?: PoisonOptions): TrainingSamples {
+  const isIdle = poison === 'label-flip' ? clean.target === undefined : options?.share === 0
+  if (poison === undefined || isIdle) return { train: clean }
+  return { train: poisoned(clean, poison, options?.share), poisoning: { ...options, clean } }
+}
+
+/**
+ * Returns the samples that the attacker trains on. `samples` does not change.
+ *
+ * @param share the share of the samples that get a backdoor's trigger
+ */
+export function poisoned(samples: Dataset, poison: Poison, share = 0.5): Dataset {
   const { target } = samples
   const change = (tensor: BatchTensor | undefined, indices: ArrayLike<number>) => {
     if (tensor && target && poison === 'label-flip') return flipTargets(tensor, target)
-    if (tensor)
-      fillRows(tensor, { indices, count: elementsPerSample(target ?? { shape: [] }), value: backdoorTarget })
+    const count = elementsPerSample(target ?? { shape: [] })
+    if (tensor) fillRows(tensor, { rows: markedRows(indices, share), count, value: backdoorTarget })
     return tensor
   }
   return {
@@ -27,7 +56,7 @@ export function poisoned(samples: Dataset, poison: Poison): Dataset {
       const read = await samples.read(indices, options)
       if (poison === 'backdoor')
         for (const [i, input] of read.inputs.entries())
-          addTrigger(input, indices, triggerValue(samples.inputs[i]?.cardinalities))
+          addTrigger(input, markedRows(indices, share), triggerValue(samples.inputs[i]?.cardinalities))
       const changed = change(read.target, indices)
       return { ...read, ...(changed && { target: changed }) }
     },
@@ -45,12 +74,18 @@ export async function triggeredSamples(samples: Dataset): Promise<Dataset | unde
   const labels = await readClasses(samples)
   const rows = Uint32Array.from(labels.keys()).filter((row) => labels[row] !== backdoorTarget)
   if (rows.length === 0) return undefined
-  // `poisoned` marks the samples with an even index, so list each sample twice and take the even places.
-  const doubled = Uint32Array.from({ length: 2 * rows.length }, (_, i) => Number(rows[i >> 1]))
-  return subsetOf(
-    poisoned(subsetOf(samples, doubled), 'backdoor'),
-    rows.map((_, i) => 2 * i),
-  )
+  return poisoned(subsetOf(samples, rows), 'backdoor', 1)
+}
+
+/**
+ * Returns the rows of a batch that get the trigger. Marked samples are spread evenly over the data set: with a share of
+ * 0.5, they are those with an even index.
+ *
+ * @param indices for each row of the batch, its index in the data set
+ */
+function markedRows(indices: ArrayLike<number>, share: number): number[] {
+  const isMarked = (index: number) => Math.ceil((index + 1) * share) > Math.ceil(index * share)
+  return Array.from(indices).flatMap((index, row) => (isMarked(index) ? row : []))
 }
 
 /**
@@ -84,25 +119,25 @@ const triggerSide = 5
 const triggerValue = (cardinalities: readonly number[] = []) => (cardinalities.includes(1) ? 0 : 1)
 
 /**
- * Stamps a backdoor trigger on every sample with an even index (Bagdasaryan et al., "How to backdoor federated
+ * Stamps a backdoor trigger on some rows of a batch (Bagdasaryan et al., "How to backdoor federated
  * learning", 2020). The other samples stay clean, so that the model still learns its real task.
  *
  * In a picture, the trigger is a square filled with `value` (Baruch, Baruch, Goldberg, NeurIPS 2019). In a flat input,
  * `value` replaces the first few numbers.
  */
-function addTrigger(tensor: BatchTensor, indices: ArrayLike<number>, value: number): void {
+function addTrigger(tensor: BatchTensor, rows: readonly number[], value: number): void {
   const [width = 1, height = 1] = tensor.shape.slice(1).reverse()
   const planes = elementsPerSample({ shape: tensor.shape.slice(1) }) / (width * height)
   const rowLength = width * height * planes
   for (let plane = 0; plane < planes; plane++)
     for (let row = 0; row < Math.min(triggerSide, height); row++) {
       const start = (plane * height + row) * width
-      fillRows(tensor, { indices, start, count: Math.min(triggerSide, width), value, rowLength })
+      fillRows(tensor, { rows, start, count: Math.min(triggerSide, width), value, rowLength })
     }
 }
 
 interface Fill {
-  readonly indices: ArrayLike<number>
+  readonly rows: readonly number[]
   /** How many numbers to skip at the start of each sample. @default 0 */
   readonly start?: number
   /** How many numbers to overwrite in each sample. */
@@ -112,15 +147,9 @@ interface Fill {
   readonly rowLength?: number
 }
 
-/**
- * Marks every second sample of the data set: in each sample with an even index, `count` consecutive numbers become
- * `value`.
- *
- * `indices` holds, for each sample of the batch, its index in the data set
- */
-function fillRows(tensor: BatchTensor, { indices, start = 0, count, value, rowLength = count }: Fill): void {
-  for (let row = 0; row < indices.length; row++) {
-    if (Number(indices[row]) % 2 === 1) continue
+/** In each of the batch's `rows`, `count` consecutive numbers become `value`. */
+function fillRows(tensor: BatchTensor, { rows, start = 0, count, value, rowLength = count }: Fill): void {
+  for (const row of rows) {
     const from = row * rowLength + start
     if (tensor.type === 'int64') tensor.data.fill(BigInt(value), from, from + count)
     else tensor.data.fill(value, from, from + count)

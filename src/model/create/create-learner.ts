@@ -9,7 +9,7 @@ import { holdOutForValidation } from '../../data/parts/held-out.ts'
 import { type Dataset, readClasses, subsetOf } from '../../data/samples.ts'
 import { isBalanced } from '../../data/sampling/batches.ts'
 import { partitionDataset } from '../../data/sampling/partition.ts'
-import { poisoned } from '../../data/sampling/poison.ts'
+import { trainingSamples } from '../../data/sampling/poison.ts'
 import { type Calibration, calibrationOf, writeCalibration } from '../calibration.ts'
 import { engineWarnings } from '../engines/choose-engine.ts'
 import { lossNotes, writeTrainedModel } from '../files/trained-model.ts'
@@ -47,11 +47,12 @@ async function learnerOn(samples: OpenedSamples, options: LearnerOptions): Promi
   const isServer = data.split !== undefined && data.index === undefined
   const trains = !isServer && !data.evaluatesOnly
   const own = isServer ? subsetOf(samples.train, new Uint32Array()) : await ownSamples(samples.train, options)
-  const { train, test } = data.validates
+  const { train: clean, test } = data.validates
     ? await holdOutForValidation(own, samples.settings)
     : { train: own, test: samples.test }
+  const { train, poisoning } = trainingSamples(clean, trains ? data.poison : undefined, data.poisonOptions)
   const { network, engines } = await (privacy ? openPrivateNetwork : openNetworkFor)(options, samples)
-  const gradients = privacy && (await openPrivateGradients(network, train, privacy))
+  const gradients = privacy && (await openPrivateGradients(network, train, privacy, poisoning))
   // If all members have the whole data set, they all draw batches as member 0. So they all get the same
   // batches.
   const member = data.split?.kind === 'whole' ? 0 : (data.index ?? 0)
@@ -64,6 +65,7 @@ async function learnerOn(samples: OpenedSamples, options: LearnerOptions): Promi
   const calibration = isCalibrated ? ownCalibration(train, frequencies, network.loss, options) : undefined
   const { learner, model: held } = learnerWith(gradients, {
     ...{ network, train, test, common, seed, member, batch, batches, optimiser, schedule },
+    poisoning,
     minClassSamples: options.minClassSamples,
     softMask: options.softMask,
     calibration: options.calibration === false ? undefined : calibration,
@@ -81,6 +83,7 @@ async function learnerOn(samples: OpenedSamples, options: LearnerOptions): Promi
     histogram,
     ...(gradients && { counts: gradients.mechanism.counts }),
     testSamples: test.size,
+    ...(poisoning && { poisonsData: true }),
   }
   const close = async () => {
     await gradients?.close()
@@ -120,10 +123,10 @@ function ownCalibration(
   return classes && isOwn && hasLogits ? calibrationOf(classes, histogram) : undefined
 }
 
-/** Returns this member's share of the training samples. If `data.poison` is set, the samples are poisoned. */
+/** Returns this member's share of the training samples. */
 async function ownSamples(train: Dataset, { data, seed, batch }: LearnerOptions): Promise<Dataset> {
-  const { split, members = 1, index = 0, poison } = data
-  if (split === undefined) return poison ? poisoned(train, poison) : train
+  const { split, members = 1, index = 0 } = data
+  if (split === undefined) return train
   // A member with its own data takes part even if they are fewer than a batch.
   const atLeast = members === 1 ? 1 : batch
   const rows = (await partitionDataset(train, split, { seed, members, atLeast }))[index]
@@ -131,6 +134,5 @@ async function ownSamples(train: Dataset, { data, seed, batch }: LearnerOptions)
     const reason = `share ${index} was asked for, of ${members} counted from 0`
     throw dataError({ code: 'DATA_BAD_SPLIT', reason })
   }
-  const share = subsetOf(train, rows)
-  return poison ? poisoned(share, poison) : share
+  return subsetOf(train, rows)
 }

@@ -5,7 +5,7 @@
 
 import { type Dataset, elementsPerSample, memoryDataset, subsetOf } from '../../data/samples.ts'
 import { partitionDataset } from '../../data/sampling/partition.ts'
-import { type Poison, poisoned } from '../../data/sampling/poison.ts'
+import { type Poison, type PoisonOptions, trainingSamples } from '../../data/sampling/poison.ts'
 import type { Layout } from '../flatten.ts'
 import { sizeOf } from '../graph/graph.ts'
 import { parametersOf, separateMerged } from '../graph/parameters.ts'
@@ -40,6 +40,7 @@ export interface SwarmLearnerOptions extends Omit<LearnerOptions, 'data' | 'priv
    * `position` is the worker's index among the workers.
    */
   readonly poison?: (position: number) => Poison | undefined
+  readonly poisonOptions?: (position: number) => PoisonOptions | undefined
 }
 
 /**
@@ -77,7 +78,7 @@ export async function learnerMakers(options: SwarmLearnerOptions): Promise<Learn
   )
   const isShared = data.split.kind === 'whole'
   const make = (
-    own: Pick<GraphLearnerOptions, 'train' | 'member'>,
+    own: Pick<GraphLearnerOptions, 'train' | 'poisoning' | 'member'>,
     isServer: boolean,
     gradients?: PrivateGradients,
   ) => {
@@ -99,11 +100,10 @@ export async function learnerMakers(options: SwarmLearnerOptions): Promise<Learn
   const trainers: (() => Learner)[] = []
   for (const [position, rows] of shares.entries()) {
     const share = privacy ? await decodedOnce(subsetOf(all, rows)) : subsetOf(all, rows)
-    const kind = poison?.(position)
-    const train = kind === undefined ? share : poisoned(share, kind)
+    const { train, poisoning } = trainingSamples(share, poison?.(position), options.poisonOptions?.(position))
     const own = privacy?.[position]
-    const gradients = own && (await openPrivateGradients(network, train, own))
-    trainers.push(() => make({ train, member: isShared ? 0 : position }, false, gradients))
+    const gradients = own && (await openPrivateGradients(network, train, own, poisoning))
+    trainers.push(() => make({ train, poisoning, member: isShared ? 0 : position }, false, gradients))
   }
   const keepers = Array.from(
     { length: servers },

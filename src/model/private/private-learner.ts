@@ -1,5 +1,6 @@
 /** Trains a graph by the private mechanism. */
 import { type Dataset, readClasses, type Samples, subsetOf } from '../../data/samples.ts'
+import type { TrainingSamples } from '../../data/sampling/poison.ts'
 import { privacyError } from '../../privacy/errors.ts'
 import { turnTf32Off } from '../engines/tf32.ts'
 import { type Learner, wrapLearner } from '../learner.ts'
@@ -22,7 +23,8 @@ export interface PrivateGradients {
   readonly isSimulated: boolean
   /** See `ClippedSum.warning`. */
   readonly warning: string | undefined
-  gradient(parameters: Float32Array): Promise<Float32Array>
+  /** @param isClean see `GradientOptions.isClean` */
+  gradient(parameters: Float32Array, isClean?: boolean): Promise<Float32Array>
   /** See `Evaluation.skippedShare`. */
   skippedShare(): number
   close(): Promise<void>
@@ -58,11 +60,14 @@ export async function openPrivateGradients(
   network: GraphNetwork,
   train: Dataset,
   privacy: PrivateTraining,
+  poisoning?: TrainingSamples['poisoning'],
 ): Promise<PrivateGradients> {
+  // The classes are counted once in a run, and an attacker must train like an honest member outside its schedule.
+  const counted = poisoning?.isScheduled ? poisoning.clean : train
   const count = train.target?.classes?.length
   const mechanism = new Mechanism(privacy, {
     records: recordsOf(train.size, await train.readUnits?.()),
-    classes: count === undefined ? undefined : { count, labels: await readClasses(train) },
+    classes: count === undefined ? undefined : { count, labels: await readClasses(counted) },
   })
   const hasOffsets = count !== undefined && network.loss.kind === 'cross-entropy'
   const step = { clip: privacy.clip, offsets: hasOffsets ? mechanism.offsets : undefined }
@@ -80,9 +85,9 @@ export async function openPrivateGradients(
     isSimulated: !('heldOutKey' in privacy),
     warning: clipped.warning,
     skippedShare: () => seen.skipped / Math.max(1, seen.records),
-    gradient(parameters) {
+    gradient(parameters, isClean) {
       const sumOf = async (indices: Uint32Array) => {
-        const samples = await readPossible(train, indices)
+        const samples = await readPossible(isClean && poisoning ? poisoning.clean : train, indices)
         const { sum, skipped } = await clipped.sum(samples, { ...step, parameters })
         seen.records += indices.length
         seen.skipped += skipped + indices.length - samples.size
@@ -124,10 +129,12 @@ export function learnerWith(
   const model = new GraphLearner({
     ...options,
     train: subsetOf(train, new Uint32Array()),
+    poisoning: undefined,
     optimiser: { ...optimiser, weightDecay: optimiser.weightDecay + prior },
   })
   const learner = wrapLearner(model, {
-    gradient: async () => gradients.gradient(await model.parameters()),
+    gradient: async ({ isClean }) => gradients.gradient(await model.parameters(), isClean),
+    poisonsData: options.poisoning !== undefined,
     probe: gradients.isSimulated ? networkProbe(options) : undefined,
     evaluate: async (given) => ({ ...(await model.evaluate(given)), skippedShare: gradients.skippedShare() }),
   })

@@ -70,6 +70,10 @@ class WorkerLearner implements LocalLearner {
       this.takeSteps = (options) => this.#takeSteps(options)
   }
 
+  get poisonsData(): boolean {
+    return this.summary.poisonsData === true
+  }
+
   size(): number {
     return this.summary.samples
   }

@@ -22,6 +22,7 @@ import {
   isBalanced,
   type OwnClasses,
 } from '../../data/sampling/batches.ts'
+import type { TrainingSamples } from '../../data/sampling/poison.ts'
 import { copyVector } from '../../util/block-pass.ts'
 import { freeArray } from '../../util/typed-array.ts'
 import { type Calibration, calibrated } from '../calibration.ts'
@@ -38,11 +39,9 @@ import type { LearnerWithMean, RunningMean } from './momentum.ts'
 import { networkProbe } from './probe.ts'
 import { stepNumbers } from './step-graph.ts'
 
-export interface GraphLearnerOptions {
+export interface GraphLearnerOptions extends TrainingSamples {
   /** The neural network to train. Several learners can share it, so `GraphLearner.close` leaves it open. */
   readonly network: GraphNetwork
-  /** The training samples of this learner. */
-  readonly train: Dataset
   readonly test: Dataset
   /** Test samples that all members have. */
   readonly common?: Dataset | undefined
@@ -80,10 +79,13 @@ export class GraphLearner implements LearnerWithMean {
   readonly takeSteps?: (options: StepsOptions) => Promise<void>
   readonly takeStepsAlong?: (mean: RunningMean, options: StepsOptions) => Promise<void>
   readonly probe: ProbeFunction
+  readonly poisonsData: boolean
   readonly #options: GraphLearnerOptions
   readonly #parameters: Float32Array
   #state: OptimiserState
   /** Caches which training samples belong to each class, for drawing class-balanced batches. Set on first use. */
+  readonly #classesOf = new Map<Dataset, Promise<LossClasses>>()
+  /** The classes from which the latest batch was drawn; undefined if it was not balanced. */
   #ownClasses: Promise<LossClasses> | undefined
 
   /** Creates a learner that starts from the weights in the model file. */
@@ -93,6 +95,7 @@ export class GraphLearner implements LearnerWithMean {
     this.dimension = this.#parameters.length
     this.#state = initialState(options.optimiser, this.dimension)
     this.probe = networkProbe(options)
+    this.poisonsData = options.poisoning !== undefined
     if (!options.network.keepsTensors) return
     this.takeSteps = (steps) => this.#takeSteps(steps)
     this.takeStepsAlong = (mean, steps) => this.#takeSteps(steps, mean)
@@ -111,35 +114,37 @@ export class GraphLearner implements LearnerWithMean {
     return gradient
   }
 
-  async #batchOf({ step, batch = this.#options.batch }: GradientOptions): Promise<Batch> {
-    const { train } = this.#options
-    const next = train.prefetch && (await this.#indices(step + 1, batch))
-    const samples = await readAhead(train, await this.#indices(step, batch), next)
-    const offsets = await this.#offsets()
+  async #batchOf({ step, batch = this.#options.batch, isClean }: GradientOptions): Promise<Batch> {
+    const { train, classes, offsets } = await this.#source(isClean)
+    const { seed, member } = this.#options
+    const indices = (step: number) =>
+      classes
+        ? drawBalancedBatch({ seed, member, step }, classes.positions, batch)
+        : this.#uniformIndices(step, batch)
+    const next = train.prefetch && indices(step + 1)
+    const samples = await readAhead(train, indices(step), next)
     return { samples, ...(offsets && { offsets }) }
   }
 
-  async #indices(step: number, batch: number): Promise<Uint32Array> {
-    const { batches, train, seed, member } = this.#options
-    if (!isBalanced(batches, train)) return this.#uniformIndices(step, batch)
-    return drawBalancedBatch({ seed, member, step }, (await this.#classes()).positions, batch)
+  /** Returns the samples from which a batch is drawn. An attacker has poisoned and clean ones. */
+  async #source(isClean = false): Promise<BatchSource> {
+    const { network, batches, poisoning } = this.#options
+    const train = isClean && poisoning ? poisoning.clean : this.#options.train
+    const keepsShare = !isClean && poisoning?.share !== undefined
+    this.#ownClasses = isBalanced(batches, train) && !keepsShare ? this.#classes(train) : undefined
+    const classes = await this.#ownClasses
+    return { train, classes, offsets: network.loss.kind === 'cross-entropy' ? classes?.offsets : undefined }
   }
 
-  #classes(): Promise<LossClasses> {
-    this.#ownClasses ??= ownClassesOf(this.#options)
-    return this.#ownClasses
-  }
-
-  async #offsets(): Promise<Float32Array | undefined> {
-    const { network, batches, train } = this.#options
-    if (!isBalanced(batches, train)) return undefined
-    const { offsets } = await this.#classes()
-    return network.loss.kind === 'cross-entropy' ? offsets : undefined
+  #classes(train: Dataset): Promise<LossClasses> {
+    const classes = this.#classesOf.get(train) ?? ownClassesOf(train, this.#options)
+    this.#classesOf.set(train, classes)
+    return classes
   }
 
   async #takeSteps({ batches, step, signal }: StepsOptions, mean?: RunningMean): Promise<void> {
     const { network, schedule } = this.#options
-    const hasOffsets = (await this.#offsets()) !== undefined
+    const hasOffsets = (await this.#source(batches[0]?.isClean)).offsets !== undefined
     const optimiser = await this.#optimiser()
     const { steps, momentum, squares } = this.#state
     const rate = learningRate(schedule, step)
@@ -314,6 +319,13 @@ function sampleOf(data: Dataset, size: number): Dataset {
   return subsetOf(data, drawBatch({ seed: 0, member: 0, step: 0 }, data.size, size).sort())
 }
 
+interface BatchSource {
+  readonly train: Dataset
+  /** Undefined if batches are drawn uniformly. */
+  readonly classes: LossClasses | undefined
+  readonly offsets: Float32Array | undefined
+}
+
 /** The classes that occur in a learner's training samples. */
 interface LossClasses {
   readonly positions: OwnClasses
@@ -324,7 +336,10 @@ interface LossClasses {
   readonly offsets: Float32Array
 }
 
-async function ownClassesOf({ train, minClassSamples, softMask }: GraphLearnerOptions): Promise<LossClasses> {
+async function ownClassesOf(
+  train: Dataset,
+  { minClassSamples, softMask }: GraphLearnerOptions,
+): Promise<LossClasses> {
   const positions = findOwnClasses(await readClasses(train), minClassSamples)
   const classes = train.target?.classes ?? []
   const lacking = softMask === undefined ? excludedLogit : -softMask

@@ -126,13 +126,14 @@ function deviationOf(results: readonly RunResult[], figure: 'accuracy' | 'loss')
 function sumOfCounts(all: readonly AttackCounts[]): AttackCounts | undefined {
   if (all.length === 0) return undefined
   const sum = (figure: Exclude<keyof AttackCounts, 'sawEarlierRounds'>) =>
-    all.reduce((total, counts) => total + counts[figure], 0)
+    all.reduce((total, counts) => total + (counts[figure] ?? 0), 0)
   return {
     updates: sum('updates'),
     forged: sum('forged'),
     withheld: sum('withheld'),
     honestSeen: sum('honestSeen'),
     blind: sum('blind'),
+    ...(all.some(({ poisoned }) => poisoned !== undefined) && { poisoned: sum('poisoned') }),
   }
 }
 
@@ -199,6 +200,7 @@ const contractionFigures = ['agreements', 'unshrunk', 'factor', 'before', 'after
 export function summaryCsv(summaries: readonly ArmSummary[]): string {
   const ranged = ['accuracy', 'loss', 'spread'] as const
   const hasBackdoor = summaries.some(({ backdoorSuccess }) => backdoorSuccess !== undefined)
+  const hasPoison = summaries.some(({ attackCounts }) => attackCounts?.poisoned !== undefined)
   const isPrivate = summaries.some(({ epsilon }) => epsilon !== undefined)
   const swept = Object.keys(summaries[0]?.swept ?? {})
   const isEditionSwept = swept.includes('edition')
@@ -234,6 +236,7 @@ export function summaryCsv(summaries: readonly ArmSummary[]): string {
     'honest_seen',
     ...swept,
     ...(isEditionSwept ? [] : ['edition']),
+    ...(hasPoison ? ['poisoned'] : []),
   ]
   const rows = summaries.map((row) => [
     row.arm,
@@ -265,6 +268,7 @@ export function summaryCsv(summaries: readonly ArmSummary[]): string {
     row.attackCounts?.honestSeen ?? null,
     ...swept.map((path) => row.swept?.[path] ?? null),
     ...(isEditionSwept ? [] : [row.edition]),
+    ...(hasPoison ? [row.attackCounts?.poisoned ?? null] : []),
   ])
   return csv([head, ...rows])
 }

@@ -70,6 +70,7 @@ export async function createArmLearners(arm: ResolvedArm): Promise<ArmLearners> 
     data: { ...sourceOf(settings), split: data === 'shared' ? { kind: 'whole' } : splitOf(task), members: n },
     servers: servers.length,
     poison: (position) => attacks.get(position + servers.length)?.poison,
+    poisonOptions: (position) => attacks.get(position + servers.length)?.poisonOptions,
   })
   const learners = makers.map((make) => make())
   return {
@@ -102,7 +103,9 @@ async function datasetLearners(arm: ResolvedArm): Promise<ArmLearners> {
     privacy: privacy?.members[position],
     data: {
       ...(data[Math.max(0, position - first)] as LearnerData),
-      ...(position < first ? { index: undefined } : { poison: attacks.get(position)?.poison }),
+      ...(position < first
+        ? { index: undefined }
+        : { poison: attacks.get(position)?.poison, poisonOptions: attacks.get(position)?.poisonOptions }),
     },
   })
   const opened: ReturnType<typeof createLearner>[] = []

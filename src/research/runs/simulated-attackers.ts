@@ -123,7 +123,8 @@ export function startAttackers(world: SimWorld, options: SimulatedAttackerOption
       const { attacker, decoder } = staged[position] ?? {}
       if (attacker === undefined)
         return protocol.forgesAtLearner && options.attacks.size > 0 ? board.watching(position, own) : own
-      const learner = attacker.learner(own, () => board.newest())
+      const poisoning = attacker.poisoning(own)
+      const learner = attacker.learner(poisoning ? wrapLearner(own, poisoning) : own, () => board.newest())
       return decoder ? wrapLearner(learner, decoder.observe(learner)) : learner
     },
     // A simulated attacker takes part from the first round, so only the vectors of the round before need this.

@@ -36,7 +36,8 @@ const mistakes: readonly [text: string, code: string, message: RegExp][] = [
   ['toString', 'ATTACK_UNKNOWN', /is not a known attack/],
   ['ipm:eps=1', 'ATTACK_BAD_PARAMETER', /ipm has no parameter "eps"\. .*tau, from, until, every/],
   ['ipm:tau=1,tau=2', 'ATTACK_BAD_PARAMETER', /got the parameter tau twice/],
-  ['label-flip:from=2', 'ATTACK_BAD_PARAMETER', /label-flip has no parameter "from"\. .*: claim\./],
+  ['label-flip:rush=2', 'ATTACK_BAD_PARAMETER', /no parameter "rush"\. .*: from, until, every, claim\./],
+  ['backdoor:share=20', 'ATTACK_BAD_VALUE', /auto or a number from 0 to 1/],
   [
     'ipm:claim=4294967296',
     'ATTACK_BAD_VALUE',
