@@ -36,7 +36,7 @@ export function isScriptPath(text: unknown): text is string {
 }
 
 /** Splits `./attack.ts:from=10` after the path. */
-function splitParameters(text: string): { readonly path: string; readonly parameters: string } {
+export function splitParameters(text: string): { readonly path: string; readonly parameters: string } {
   const [, path = text, parameters = ''] = /^(.+\.m?[jt]s):(\w+=[\w=,]*)$/.exec(text) ?? []
   return { path, parameters }
 }

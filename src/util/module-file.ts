@@ -24,6 +24,9 @@ export function importModule(path: string): Promise<Readonly<Record<string, unkn
 /** `src/` or `dist/`. */
 const ownCode = fileURLToPath(new URL('..', import.meta.url))
 
+/** Whether the file at `path` is a part of medoid. */
+export const isMedoidModule = (path: string): boolean => path.startsWith(ownCode)
+
 /** Matches `at f (FILE:3:7)` and `at FILE:3:7`, and the line `FILE:3` that Node.js puts before a syntax error. */
 const place = /(?:^|^\s+at (?:async )?|^\s+at .*? \()(file:\/\/\/\S+?|\/.+?):(\d+)(?::\d+)?\)?$/gm
 
@@ -36,7 +39,7 @@ export function reasonWithLine(error: unknown): string {
   const stack = error instanceof Error ? (error.stack ?? '') : ''
   for (const [, location = '', line] of stack.matchAll(place)) {
     const file = location.startsWith('file:') ? fileURLToPath(location) : location
-    if (file.startsWith(ownCode) || file.includes(`${sep}node_modules${sep}`)) continue
+    if (isMedoidModule(file) || file.includes(`${sep}node_modules${sep}`)) continue
     const brief = reason.length > maxReasonLength ? `${reason.slice(0, maxReasonLength)}...` : reason
     return `${brief} (${basename(file)}:${line})`
   }
@@ -59,10 +62,10 @@ export const noDebugger = '--disable-sigusr1'
 export const childOptions = (): string[] => [noDebugger, ...addressSpaceOptions()]
 
 /** Starts `module` in a child process with an IPC channel. */
-export function forkModule(module: URL | string, options: ForkOptions = {}): ChildProcess {
+export function forkModule(module: URL | string, options: ForkOptions = {}, args: readonly string[] = []): ChildProcess {
   // Only with the default `execArgv` does Node.js leave out the parent's `--eval`.
   const env = { ...process.env, NODE_OPTIONS: `${process.env.NODE_OPTIONS ?? ''} ${noDebugger}` }
-  return fork(module, { ...options, env })
+  return fork(module, args, { ...options, env })
 }
 
 /**

@@ -4,12 +4,14 @@ import { once } from 'node:events'
 import type { Run } from '../../research/report/runs.ts'
 import type { CurvePoint } from '../../research/results.ts'
 import type { ArmResult } from '../../research/runs/run-arm.ts'
+import { codeOf } from '../../research/scenarios/namesakes.ts'
 import { forkModule, siblingModule } from '../../util/module-file.ts'
 import type { RunReply, RunRequest } from './run-process.ts'
 
 export interface PoolOptions {
   /** The scenario file. Each process reads this file, because a user's functions cannot be sent to a process. */
   readonly path: string
+  readonly version: RunRequest['version']
   readonly jobs: number
   /** The file that gets a line for each delivered message (`--trace`). Allowed only if there is exactly one run. */
   readonly trace?: string | undefined
@@ -37,12 +39,18 @@ export async function runInProcesses(runs: readonly Run[], options: PoolOptions)
     for (let run = waiting.shift(); run !== undefined; run = waiting.shift()) {
       signal.throwIfAborted()
       if (child === undefined || child.exitCode !== null || child.signalCode !== null) {
-        child = forkModule(siblingModule(import.meta.url, 'run-process'))
+        // A scenario may read the command line, and must then find the same in every process.
+        child = forkModule(siblingModule(import.meta.url, 'run-process'), {}, process.argv.slice(2))
         processes.add(child)
       }
       onStart(run)
       const ending = await runIn(child, run, options)
       signal.throwIfAborted()
+      // A user's code may keep state in its module or closure, which must not reach the next run.
+      if (codeOf(run.settings).length > 0) {
+        child.kill()
+        child = undefined
+      }
       await onEnd(run, ending)
     }
     child?.kill()
@@ -57,7 +65,7 @@ export async function runInProcesses(runs: readonly Run[], options: PoolOptions)
 
 /** Runs `run` in the process `child`. If the process ends early, only this run fails. */
 async function runIn(child: ChildProcess, run: Run, options: PoolOptions): Promise<RunEnding> {
-  const { path, trace, onStep, onPoint } = options
+  const { path, version, trace, onStep, onPoint } = options
   const over = new AbortController()
   const answered = new Promise<RunEnding>((resolve) => {
     const receive = (reply: RunReply) => {
@@ -82,7 +90,7 @@ async function runIn(child: ChildProcess, run: Run, options: PoolOptions): Promi
     (): Promise<RunEnding> => answered,
   )
   try {
-    child.send({ path, arm: run.arm.number, seed: run.seed, trace } satisfies RunRequest)
+    child.send({ path, version, arm: run.arm.number, seed: run.seed, trace } satisfies RunRequest)
     return await Promise.race([answered, died])
   } finally {
     over.abort()

@@ -4,12 +4,15 @@ import { finished } from 'node:stream/promises'
 import { selectRuns } from '../../research/report/runs.ts'
 import type { CurvePoint } from '../../research/results.ts'
 import { type ArmResult, runArm } from '../../research/runs/run-arm.ts'
-import { readScenarioFile } from './scenario-file.ts'
+import { digestOfCode } from '../../util/code-inputs.ts'
+import { readScenarioFile, type ScenarioFile } from './scenario-file.ts'
 
 /** Asks a child process of `medoid simulate` to run one arm with one seed. */
 export interface RunRequest {
   /** The scenario file. */
   readonly path: string
+  /** What the parent has read: the scenario's `source`, and the digests of the user's modules by path. */
+  readonly version: { readonly source: string; readonly files: Readonly<Record<string, string>> }
   readonly arm: number
   readonly seed: number
   /** The file to which the log of all message deliveries is written. If absent, no log is written. */
@@ -26,8 +29,23 @@ export type RunReply =
 /** Steps between two progress messages. */
 const progressEverySteps = 5
 
-async function run({ path, arm, seed, trace }: RunRequest): Promise<ArmResult> {
-  const { scenario, source } = await readScenarioFile(path)
+/** The scenario is read once, so that an edit during the sweep does not reach this process. */
+let scenarioFile: ScenarioFile | undefined
+
+/** Rejects if the files differ from those that the parent has read: it would store the result under a wrong digest. */
+async function readUnchanged({ path, version }: RunRequest): Promise<ScenarioFile> {
+  const changed = (name: string) => new Error(`${name} has changed since the sweep began. Repeat the command.`)
+  const file = await readScenarioFile(path)
+  for (const [name, digest] of Object.entries(version.files))
+    if ((await digestOfCode(name)) !== digest) throw changed(name)
+  if (file.source !== version.source) throw changed(path)
+  return file
+}
+
+async function run(request: RunRequest): Promise<ArmResult> {
+  const { arm, seed, trace } = request
+  scenarioFile ??= await readUnchanged(request)
+  const { scenario, source } = scenarioFile
   const [chosen] = selectRuns(scenario, source, { arm, seed })
   if (chosen === undefined) throw new RangeError(`there is no arm ${arm}`)
   const file = trace === undefined ? undefined : createWriteStream(trace)

@@ -11,6 +11,8 @@ export interface ScenarioFile {
   readonly path: string
   /** The text of the file, followed by the texts of the scripts that the scenario names. */
   readonly source: string
+  /** The paths of those scripts. */
+  readonly scripts?: readonly string[]
   readonly scenario: Scenario
   /** The swarm file that the scenario names, as it is written there. */
   readonly swarmPath?: string
@@ -31,8 +33,8 @@ export async function readScenarioFile(path: string): Promise<ScenarioFile> {
   const isModule = isModulePath(path)
   const described = isModule ? await exported(path) : parseYaml(source)
   if (isModule && isDefined(described)) return { path, source, scenario: described }
-  const { scenario, sources } = await withScripts(described, path)
-  const file = { path, source: [source, ...sources].join('\n') }
+  const { scenario, sources, scripts } = await withScripts(described, path)
+  const file = { path, scripts, source: [source, ...sources].join('\n') }
   if (!isSection(scenario) || scenario.swarm === undefined) {
     try {
       return { ...file, scenario: checkScenario(scenario) }

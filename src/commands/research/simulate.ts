@@ -6,6 +6,7 @@ import { sparseCurveNotes } from '../../research/report/pictures.ts'
 import {
   type JournalMatch,
   type Run,
+  type RunInputs,
   type RunSelection,
   relabelResult,
   selectRuns,
@@ -23,6 +24,7 @@ import type { Screen } from '../shared/terminal.ts'
 import { editionLines } from './edition-lines.ts'
 import { type RunEnding, runInProcesses } from './run-pool.ts'
 import { readScenarioFile, type ScenarioFile } from './scenario-file.ts'
+import { readRunInputs, repetitionLines, reusableResults } from './stored-results.ts'
 import {
   journalPath,
   makeSweepDirectory,
@@ -101,7 +103,8 @@ export async function simulateScenario(
       value: `${jobs}`,
       allowed: 'a whole number from 1 up',
     })
-  const runs = shardOf(selectRuns(file.scenario, file.source, flags), flags.shard)
+  const inputs = await readRunInputs(file, out)
+  const runs = shardOf(selectRuns(file.scenario, file.source, flags, inputs), flags.shard)
   if (trace !== undefined && runs.length > 1)
     throw commandError({
       code: 'COMMAND_CONFLICT',
@@ -116,9 +119,9 @@ export async function simulateScenario(
     })
   for (const path of [flags.json, trace]) await checkOutputFile(path)
   const sweep = async () => {
-    const { done, failures } = await runMissing(file, runs, { ...flags, jobs }, surroundings)
+    const { done, failures } = await runMissing({ ...file, inputs }, runs, { ...flags, jobs }, surroundings)
     // Tables and pictures of a part of the seeds would mislead.
-    if (flags.shard === undefined) await show(file, runs, done, flags, surroundings, presentation)
+    if (flags.shard === undefined) await show({ ...file, inputs }, runs, done, flags, surroundings, presentation)
     const traceHash = runs.length === 1 ? [...done.values()][0]?.traceHash : undefined
     if (traceHash) surroundings.screen.print(`trace hash: ${traceHash}`)
     if (failures.length > 0) throw failed(file, runs, failures)
@@ -139,6 +142,10 @@ function shardOf(runs: readonly Run[], shard = '1/1'): Run[] {
   throw commandError({ code: 'COMMAND_BAD_OPTION', option: '--shard', value: shard, allowed })
 }
 
+interface SweepFile extends ScenarioFile {
+  readonly inputs: Required<RunInputs>
+}
+
 interface Ended {
   readonly done: ReadonlyMap<Run, RunResult>
   readonly failures: readonly Run[]
@@ -146,16 +153,17 @@ interface Ended {
 
 /** Executes the runs that have no saved result yet. If `out` is set, saves the new results in that directory. */
 async function runMissing(
-  file: ScenarioFile,
+  file: SweepFile,
   runs: readonly Run[],
   { out, trace, jobs, page, shard }: Omit<SimulateFlags, 'file'> & { readonly jobs: number },
   { screen, signal }: SimulateContext,
 ): Promise<Ended> {
   const journal = out === undefined ? new Map<string, JournalLine>() : await readJournal(journalPath(out))
   // A trace can only be written during a run. So the run is repeated even if its result is known.
-  const done = new Map(trace === undefined ? runs.flatMap((run) => known(run, journal)) : [])
+  const done = reusableResults(trace === undefined ? runs : [], file.inputs, journal)
   const waiting = runs.filter((run) => !done.has(run))
   screen.print(introduction(file, runs, done.size))
+  for (const line of repetitionLines(waiting, file, file.inputs, journal)) screen.print(line)
   for (const line of [...editionLines(runs, file.swarmPath), ...(file.notes ?? [])]) screen.print(line)
 
   const source = new SweepSource(file.scenario.name, `${count(runs.length, 'run')} of ${file.path}`, runs)
@@ -193,7 +201,9 @@ async function runMissing(
   const onPoint = (run: Run, point: CurvePoint) => source.addPoint(run, point)
   const onStart = (run: Run) => progress.started(run)
   try {
-    await runInProcesses(waiting, { path: file.path, jobs, trace, onStart, onStep, onPoint, onEnd, signal })
+    const { path, source: text, inputs } = file
+    const version = { source: text, files: inputs.code.files }
+    await runInProcesses(waiting, { path, version, jobs, trace, onStart, onStep, onPoint, onEnd, signal })
     await writer?.finish(signal)
   } finally {
     progress.settle()
@@ -203,7 +213,7 @@ async function runMissing(
 
 /** Prints and writes the results. If `out` is set, includes the scenario's earlier results from that directory. */
 async function show(
-  file: ScenarioFile,
+  file: SweepFile,
   runs: readonly Run[],
   done: ReadonlyMap<Run, RunResult>,
   { out, json }: Pick<SimulateFlags, 'out' | 'json'>,
@@ -211,7 +221,8 @@ async function show(
   presentation: Presentation,
 ): Promise<void> {
   const { scenario } = file
-  const matched = out === undefined ? undefined : await sortJournal(out, file)
+  const fresh = new Set(done.keys().map(({ digest }) => digest))
+  const matched = out === undefined ? undefined : await sortJournal(out, file, file.inputs, fresh)
   const results = matched?.results ?? runs.flatMap((run) => done.get(run) ?? [])
   for (const line of presentation.lines(scenario, results)) screen.print(line)
   if (json !== undefined)
@@ -228,12 +239,6 @@ function failed({ path }: ScenarioFile, runs: readonly Run[], failures: readonly
     medoidCommand('simulate', path, '--arm', `${arm.number}`, '--seed', `${seed}`),
   )
   return commandError({ code: 'COMMAND_RUNS_FAILED', failed: failures.length, runs: runs.length, again })
-}
-
-/** Returns `[[run, result]]` if the journal has a result for the run; otherwise `[]`. */
-function known(run: Run, journal: ReadonlyMap<string, JournalLine>): [Run, RunResult][] {
-  const result = journal.get(run.digest)?.result
-  return result === undefined ? [] : [[run, relabelResult(run, result)]]
 }
 
 /** Describes the stored results that do not belong to any of `runs`. */

@@ -19,6 +19,8 @@ const siteSchema = z.object({
 const runSchema = z.object({
   method: z.enum(methods),
   behaviour: z.string(),
+  /** See `AttackInputs.stamp`. */
+  attackInputs: z.string().optional(),
   /** Absent in the runs of medoid 0.5.0, which are all of `local-steps`. */
   protocol: z.string().optional(),
   rule: z.string(),

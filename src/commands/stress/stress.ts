@@ -12,6 +12,7 @@ import { listedSizeLines } from '../rehearsal/members.ts'
 import type { RehearsalContext } from '../rehearsal/run-rehearsal.ts'
 import { commandError } from '../shared/errors.ts'
 import { writeOutputFile } from '../shared/output-file.ts'
+import { type AttackInputs, readAttackInputs, reusableRuns } from './attack-inputs.ts'
 import {
   attacksToTry,
   firstCase,
@@ -46,6 +47,10 @@ export async function stress(
   const metric = flags.metric === undefined ? undefined : parseBestMetric(flags.metric)
   const attacks = attacksToTry(swarm, flags)
   const cases = planCases(swarm, attacks)
+  const attackInputs = new Map<string, AttackInputs>()
+  for (const attack of attacks) attackInputs.set(attack, await readAttackInputs(attack))
+  const reusable = reusableRuns(report.runs, attackInputs)
+  report.runs = reusable.runs
   const plannedRuns = () => cases.flatMap((one) => report.runs.filter((run) => isSameCase(run, one)))
 
   const runIfMissing = async (one: StressCase): Promise<void> => {
@@ -57,14 +62,14 @@ export async function stress(
     )
     const run = await runStressCase(setup, one, report, context)
     requireReference(run, out)
-    report.runs.push(run)
+    report.runs.push({ ...run, attackInputs: attackInputs.get(one.behaviour)?.stamp })
     // Inputs count from the end of the first run, in which a script may download or cache its data.
     report.inputs = { ...(await inputsOf(setup, attacks)), ...report.inputs }
     await writeJson(join(out, reportName), report)
   }
 
   screen.print(`Stress test in ${out}. To resume it, repeat this command with --out ${quoteWord(out)}`)
-  for (const line of listedSizeLines(swarm.settings)) screen.print(line)
+  for (const line of [...reusable.lines, ...listedSizeLines(swarm.settings)]) screen.print(line)
   await runIfMissing(firstCase)
   const sized = claimsSizes(swarm.plan) ? firstCase : sizingCase
   if (report.attacker === undefined) await runIfMissing(sized)

@@ -2,17 +2,33 @@
  * Lists the runs of a scenario, one for each arm and seed. Finds their results in the journal, the log of past runs.
  */
 import { createHash } from 'node:crypto'
+import type { CodeInputs } from '../../util/code-inputs.ts'
 import { canonicalJson, type Json } from '../../util/digest.ts'
 import { scenarioError } from '../errors.ts'
 import { type JournalLine, journalFormat, type RunResult } from '../results.ts'
+import { codeOf } from '../scenarios/namesakes.ts'
 import type { Arm, Scenario } from '../scenarios/scenario.ts'
-import type { ArmSettings } from '../scenarios/scenario-schema.ts'
+import { type ArmSettings, isAttack, isRule } from '../scenarios/scenario-schema.ts'
+import { correctionOf } from './corrections.ts'
+import { inputPaths } from './input-files.ts'
 
 export interface Run {
   readonly digest: string
   readonly arm: Arm
   readonly seed: number
   readonly settings: ArmSettings
+}
+
+/** What a scenario's runs depend on, besides their settings and the text of the scenario. */
+export interface RunInputs {
+  readonly code?: CodeInputs
+  /** The digests of data and model files, by their paths in the settings. */
+  readonly files?: ReadonlyMap<string, string>
+}
+
+/** Returns why a stored result with the digest of `settings` may still have had other inputs; undefined if it cannot. */
+export function doubtOf(settings: ArmSettings, { code }: RunInputs): string | undefined {
+  return codeOf(settings).length > 0 ? code?.doubt : undefined
 }
 
 export interface RunSelection {
@@ -33,33 +49,39 @@ export function selectRuns(
   { arms }: Scenario,
   source: string,
   { seed, arm: number }: RunSelection = {},
+  inputs: RunInputs = {},
 ): Run[] {
   const chosen = number === undefined ? arms : arms.filter((arm) => arm.number === number)
   if (chosen.length === 0)
     throw scenarioError({ code: 'SCENARIO_NO_SUCH_ARM', arm: number ?? 0, arms: arms.length })
   return chosen.flatMap((arm) =>
-    (seed === undefined ? arm.seeds : [seed]).map((seed) => makeRun(arm, seed, source)),
+    (seed === undefined ? arm.seeds : [seed]).map((seed) => makeRun(arm, seed, source, inputs)),
   )
 }
 
 /** Returns the run of an arm with `seed`, which can be any seed, even one that the scenario does not list. */
-export function makeRun(arm: Arm, seed: number, source: string): Run {
+export function makeRun(arm: Arm, seed: number, source: string, inputs: RunInputs = {}): Run {
   const settings = { ...arm.settings, seed }
-  return { digest: digestSettings(settings, source), arm, seed, settings }
+  return { digest: digestSettings(settings, source, inputs), arm, seed, settings }
 }
 
 /**
  * Returns a digest of all settings except the label, as 16 hexadecimal digits. Stored results are looked up by it.
  *
  * A custom rule or attack is code, which the settings do not show. So if the settings have one, the digest also covers
- * the text of the scenario file, `source`. After an edit of that file, the stored results are no longer found. An edit
- * of a file that the scenario file imports goes unnoticed.
+ * the text of the scenario file, `source`, and the inputs of that code. It covers data and model files, and corrections
+ * of medoid, too. A run that has none of these keeps the digest that earlier releases gave it.
  */
-export function digestSettings(settings: ArmSettings, source = ''): string {
+export function digestSettings(settings: ArmSettings, source = '', { code, files }: RunInputs = {}): string {
   const { label: _, ...rest } = settings
   const described = plain(rest, source)
+  const inputs = [
+    ...(codeOf(settings).length > 0 ? [code?.digest, code?.doubt] : []),
+    ...inputPaths(settings).map((path) => files?.get(path)),
+    correctionOf(settings),
+  ].filter((input) => input !== undefined)
   return createHash('sha256')
-    .update(canonicalJson({ journalFormat, settings: described }))
+    .update(canonicalJson({ journalFormat, settings: described, ...(inputs.length > 0 && { inputs }) }))
     .digest('hex')
     .slice(0, 16)
 }
@@ -67,7 +89,7 @@ export function digestSettings(settings: ArmSettings, source = ''): string {
 function plain(value: unknown, source: string): Json {
   if (typeof value !== 'object' || value === null) return value as Json
   if (Array.isArray(value)) return value.map((one) => plain(one, source))
-  if ('text' in value) return { own: String(value.text), source }
+  if (isRule(value) || isAttack(value)) return { own: String(value.text), source }
   return Object.fromEntries(Object.entries(value).map(([name, one]) => [name, plain(one, source)]))
 }
 
@@ -90,18 +112,22 @@ export interface JournalMatch {
  *
  * @param source the text of the scenario file. The file can define custom rules and attacks, so a result that used them
  *   matches only if this text is unchanged
+ * @param fresh the digests of the runs that this command has executed. Where inputs are in doubt, only these match
  */
 export function matchJournal(
   { arms }: Scenario,
   source: string,
   journal: ReadonlyMap<string, JournalLine>,
+  inputs: RunInputs = {},
+  fresh: ReadonlySet<string> = new Set(),
 ): JournalMatch {
   const recorded = [...journal.values()].flatMap(({ result }) => (result === undefined ? [] : [result.seed]))
   const seeds = [...new Set(recorded)].sort((a, b) => a - b)
   const others = new Map(journal)
   const results = arms.flatMap((arm) =>
     [...new Set([...arm.seeds, ...seeds])].flatMap((seed) => {
-      const run = makeRun(arm, seed, source)
+      const run = makeRun(arm, seed, source, inputs)
+      if (doubtOf(run.settings, inputs) !== undefined && !fresh.has(run.digest)) return []
       const result = journal.get(run.digest)?.result
       if (result === undefined) return []
       others.delete(run.digest)

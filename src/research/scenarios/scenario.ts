@@ -10,6 +10,7 @@ import { firstProblem } from '../../util/settings-table.ts'
 import { scenarioError } from '../errors.ts'
 import { checkArm } from './check-arm.ts'
 import { labelArms } from './labels.ts'
+import { numberNamesakes } from './namesakes.ts'
 import { measureAtSameSites } from './same-sites.ts'
 import { type ArmInput, type ArmSettings, armSchema } from './scenario-schema.ts'
 import { expandCombinations, isSection, mergeSections, type Section } from './sweep.ts'
@@ -97,8 +98,9 @@ export function checkScenario(value: unknown, defaults: Section = {}): Scenario 
   checkBackends(parsed.map(({ settings }) => settings))
   const runs = parsed.reduce((sum, { seeds }) => sum + seeds.length, 0)
   if (runs > maxRuns) throw scenarioError({ code: 'SCENARIO_TOO_MANY_RUNS', runs, most: maxRuns })
-  const labels = labelArms(parsed.map(({ settings }) => settings))
-  const fair = measureAtSameSites(parsed.map(({ settings }) => settings))
+  const distinct = numberNamesakes(parsed.map(({ settings }) => settings))
+  const labels = labelArms(distinct)
+  const fair = measureAtSameSites(distinct)
   return {
     name: textOf('name', name, 64),
     about: about === '' ? '' : textOf('about', about, 1000),

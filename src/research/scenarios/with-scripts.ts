@@ -1,12 +1,14 @@
 /** Loads the attacks and rules that a scenario names by their files. */
 import { dirname, resolve } from 'node:path'
-import { isScriptPath, readRuleFile, readScriptFile } from '../../settings/script-file.ts'
+import { isScriptPath, readRuleFile, readScriptFile, splitParameters } from '../../settings/script-file.ts'
 import { isSection, type Section } from './sweep.ts'
 
 export interface WithScripts {
   readonly scenario: unknown
   /** The source code of each attack or rule module that the scenario refers to. */
   readonly sources: readonly string[]
+  /** The paths of those modules. */
+  readonly scripts: readonly string[]
 }
 
 /**
@@ -19,17 +21,17 @@ export interface WithScripts {
 export async function withScripts(scenario: unknown, scenarioPath: string): Promise<WithScripts> {
   const sources = new Map<string, string>()
   const loader = (read: (file: string) => Promise<{ readonly source: string; readonly value: unknown }>) => {
-    const loaded = new Map<string, unknown>()
+    const loaded = new Map<string, ReturnType<typeof read>>()
     const load = async (setting: unknown): Promise<unknown> => {
       if (Array.isArray(setting)) return Promise.all(setting.map(load))
       if (!isScriptPath(setting)) return setting
       const file = resolve(dirname(scenarioPath), setting)
-      if (!loaded.has(file)) {
-        const { source, value } = await read(file)
-        sources.set(file, source)
-        loaded.set(file, value)
-      }
-      return loaded.get(file)
+      // Arms load at the same time, and those that name one file must get one object.
+      const loading = loaded.get(file) ?? read(file)
+      loaded.set(file, loading)
+      const { source, value } = await loading
+      sources.set(file, source)
+      return value
     }
     return load
   }
@@ -54,7 +56,12 @@ export async function withScripts(scenario: unknown, scenarioPath: string): Prom
   }
   const loaded = await loadSection(scenario)
   // Scripts finish loading in any order, and the digests of runs must not depend on it.
-  return { scenario: loaded, sources: [...sources].sort().map(([, source]) => source) }
+  const sorted = [...sources].sort()
+  return {
+    scenario: loaded,
+    sources: sorted.map(([, source]) => source),
+    scripts: sorted.map(([file]) => splitParameters(file).path),
+  }
 }
 
 async function withRules(agreement: Section, load: (rule: unknown) => Promise<unknown>): Promise<Section> {

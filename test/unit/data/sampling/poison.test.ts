@@ -21,6 +21,15 @@ async function read(dataset: Dataset, rows: readonly number[]) {
 
 const attacked = (poison: Poison, rows: readonly number[]) => read(poisoned(samples, poison), rows)
 
+test('a backdoor marks the given share of the samples, and by default every second one', async () => {
+  const targetsWith = async (share?: number) =>
+    (await read(poisoned(samples, 'backdoor', share), [0, 1, 2, 3])).targets
+  assert.deepEqual(await targetsWith(), [0, 1, 0, 9])
+  assert.deepEqual(await targetsWith(0.25), [0, 1, 7, 9])
+  assert.deepEqual(await targetsWith(0.75), [0, 0, 0, 9])
+  assert.deepEqual(await targetsWith(1), [0, 0, 0, 0])
+})
+
 test('flipped labels are 9 - y, and the images stay', async () => {
   const { targets, pixels: seen } = await attacked('label-flip', [0, 1, 2, 3])
   assert.deepEqual(targets, [6, 8, 2, 0])

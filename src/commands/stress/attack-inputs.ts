@@ -1,0 +1,42 @@
+/** Finds the stored runs of a stress test whose attack may no longer be the same. */
+import { parseAttack } from '../../attack/parse-attack.ts'
+import { correctionOfAttack } from '../../research/report/corrections.ts'
+import { isScriptPath, readScriptFile, splitParameters } from '../../settings/script-file.ts'
+import { readCodeInputs } from '../../util/code-inputs.ts'
+import type { StressRun } from './report.ts'
+
+export interface AttackInputs {
+  /** What a run stores as `attackInputs`. Undefined if the attack depends only on its text and its file. */
+  readonly stamp: string | undefined
+  /** Whether equal stamps prove that the attack is the same. */
+  readonly isComplete: boolean
+  /** The explanation if a stored run is repeated. */
+  readonly reason: string
+}
+
+export async function readAttackInputs(text: string): Promise<AttackInputs> {
+  const isScript = isScriptPath(text)
+  const correction = correctionOfAttack(isScript ? (await readScriptFile(text)).attack : parseAttack(text))
+  const { digest, doubt } = await readCodeInputs(isScript ? [splitParameters(text).path] : [])
+  const change = digest && 'its imports or environment variables may have changed'
+  return {
+    stamp: [correction, digest].filter(Boolean).join(' ') || undefined,
+    isComplete: doubt === undefined,
+    reason: doubt ?? change ?? correction ?? 'its inputs have changed',
+  }
+}
+
+/** Returns the stored runs that can be reused, and a line for each attack whose runs cannot. */
+export function reusableRuns(
+  stored: readonly StressRun[],
+  attacks: ReadonlyMap<string, AttackInputs>,
+): { readonly runs: StressRun[]; readonly lines: string[] } {
+  const lines = new Set<string>()
+  const runs = stored.filter(({ behaviour, attackInputs }) => {
+    const inputs = attacks.get(behaviour)
+    if (inputs === undefined || (inputs.isComplete && inputs.stamp === attackInputs)) return true
+    lines.add(`The runs of ${behaviour} are repeated: ${inputs.reason}.`)
+    return false
+  })
+  return { runs, lines: [...lines] }
+}

@@ -1,0 +1,87 @@
+/** Digests the data and model files of an arm, so that a stored result is reused only for the same contents. */
+import { createHash } from 'node:crypto'
+import { createReadStream, existsSync } from 'node:fs'
+import { readdir, readFile, realpath, stat } from 'node:fs/promises'
+import { dirname, join } from 'node:path'
+import { picturePattern } from '../../data/parts/find-files.ts'
+import { readGraph } from '../../model/graph/read.ts'
+import { isModelFile } from '../../model/training/open-model.ts'
+import { isCodedError } from '../../util/coded-error.ts'
+import { sha256, toHex } from '../../util/digest.ts'
+import type { ArmSettings } from '../scenarios/scenario-schema.ts'
+
+/** Returns the paths of the files and directories that an arm reads. */
+export function inputPaths({ task, model }: ArmSettings): string[] {
+  if (task.data === 'quadratic') return []
+  const data = (task.datasets ?? [task.data]).filter((source) => source !== 'mnist')
+  return isModelFile(model) ? [...data, model] : data
+}
+
+/**
+ * Returns a digest for each of the arms' `inputPaths`. It depends on no time or place, so shards on different machines
+ * agree on it. A file that cannot be read gets a digest too, because its run will report the error.
+ *
+ * @param out the directory for the results, which may lie among the data
+ */
+export async function digestInputFiles(arms: readonly ArmSettings[], out: string): Promise<Map<string, string>> {
+  const skipped = await realpath(out).catch(() => out)
+  const digests = new Map<string, string>()
+  for (const arm of arms)
+    for (const path of inputPaths(arm)) {
+      if (digests.has(path)) continue
+      const parts = [await describe(path, /./, [skipped])]
+      if (isModelFile(path)) for (const file of await weightFiles(path)) parts.push(await digestFile(file))
+      // A table of images names files beside it.
+      else if (arm.data.kind === 'images' && (await stat(path).catch(() => undefined))?.isFile())
+        parts.push(await describe(dirname(path), picturePattern, [skipped]))
+      digests.set(path, toHex(sha256(JSON.stringify(parts))))
+    }
+  return digests
+}
+
+/** A file's digest, or a directory's entries with their names. */
+type Contents = string | [name: string, contents: Contents][]
+
+/** @param skipped real paths of directories. The parents of `path` are among them, since links can form a loop */
+async function describe(path: string, pattern: RegExp, skipped: readonly string[]): Promise<Contents> {
+  const names = await readdir(path).catch(() => undefined)
+  if (names === undefined) return digestFile(path)
+  const inner = [...skipped, await realpath(path)]
+  const entries: Exclude<Contents, string> = []
+  for (const name of names.filter((name) => !name.startsWith('.')).sort()) {
+    const entry = join(path, name)
+    const stats = await stat(entry).catch(() => undefined)
+    const isData = stats?.isDirectory()
+      ? !inner.includes(await realpath(entry)) && !existsSync(join(entry, '.in-use'))
+      : stats?.isFile() && pattern.test(name)
+    const contents = isData ? await describe(entry, pattern, inner) : []
+    if (contents.length > 0) entries.push([name, contents])
+  }
+  return entries
+}
+
+async function digestFile(path: string): Promise<string> {
+  const hash = createHash('sha256')
+  try {
+    for await (const chunk of createReadStream(path)) hash.update(chunk)
+    return hash.digest('hex')
+  } catch {
+    return 'unreadable'
+  }
+}
+
+/** Returns the files in which an ONNX model keeps weights (external data). */
+async function weightFiles(model: string): Promise<Set<string>> {
+  const files = new Set<string>()
+  const bytes = await readFile(model).catch(() => undefined)
+  if (bytes === undefined) return files
+  try {
+    readGraph(bytes, (piece) => {
+      files.add(join(dirname(model), piece.file))
+      return new Uint8Array(piece.bytes)
+    })
+  } catch (error) {
+    if (!isCodedError(error) && !(error instanceof RangeError)) throw error
+  }
+  return files
+}

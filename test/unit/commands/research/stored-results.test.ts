@@ -1,0 +1,153 @@
+/** A stored result is reused only for the same inputs. */
+import assert from 'node:assert/strict'
+import { execFile } from 'node:child_process'
+import { mkdir, mkdtemp, readFile, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { dirname, join } from 'node:path'
+import { test } from 'node:test'
+import { promisify } from 'node:util'
+import { ownAttack } from '../../../../src/attack/own-attack.ts'
+import { readScenarioFile } from '../../../../src/commands/research/scenario-file.ts'
+import { readRunInputs } from '../../../../src/commands/research/stored-results.ts'
+import { readAttackInputs, reusableRuns } from '../../../../src/commands/stress/attack-inputs.ts'
+import type { StressRun } from '../../../../src/commands/stress/report.ts'
+import { doubtOf, selectRuns } from '../../../../src/research/report/runs.ts'
+import { readJournal } from '../../../../src/research/results.ts'
+import { runArm } from '../../../../src/research/runs/run-arm.ts'
+import { armSchema } from '../../../../src/research/scenarios/scenario-schema.ts'
+
+const directory = await mkdtemp(join(tmpdir(), 'medoid-stored-'))
+const out = join(directory, 'out')
+
+async function write(name: string, text: string): Promise<string> {
+  const path = join(directory, name)
+  await mkdir(dirname(path), { recursive: true })
+  await writeFile(path, text)
+  return path
+}
+
+async function runsOf(path: string) {
+  const file = await readScenarioFile(path)
+  const inputs = await readRunInputs(file, out)
+  return selectRuns(file.scenario, file.source, {}, inputs).map(({ digest, arm, settings }) => ({
+    digest,
+    label: arm.label,
+    doubt: doubtOf(settings, inputs),
+  }))
+}
+
+const digestOf = async (path: string) => (await runsOf(path))[0]?.digest
+const attack = 'export const attack = () => ({ own }) => own.map((x) => -x)'
+
+test('files of one name get different labels and digests, and one file keeps its name', async () => {
+  for (const folder of ['weak', 'strong'])
+    await write(`${folder}/mine.mjs`, `${attack}\nexport const rule = (vectors) => vectors[0]`)
+  const files = '[./weak/mine.mjs, ./strong/mine.mjs]'
+  for (const setting of [`attack: ${files}`, `agreement: { rule: ${files} }`]) {
+    const [weak, strong] = await runsOf(await write('twins.yaml', `name: x\n${setting}`))
+    assert.deepEqual([weak?.label, strong?.label], ['mine #1', 'mine #2'])
+    assert.notEqual(weak?.digest, strong?.digest)
+  }
+  const arms = 'arms: [{ attack: ./weak/mine.mjs }, { attack: ./weak/mine.mjs, label: b }, { attack: zero }]'
+  assert.equal((await runsOf(await write('one.yaml', `name: x\n${arms}`)))[0]?.label, 'mine')
+})
+
+test('the digest covers imported files and named variables, and anything else is a doubt', async () => {
+  await write('deep.mjs', 'export const strength = 1')
+  await write('helper.mjs', "export * from './deep.mjs'\nprocess.env.MEDOID_TEST_STRENGTH")
+  const script = await write('importing.mjs', `import './helper.mjs'\n// A process\n${attack}`)
+  const path = await write('imports.yaml', 'name: x\nattack: [./importing.mjs, zero]')
+  const [first, builtIn] = await runsOf(path)
+  assert.equal(first?.doubt, undefined)
+  const stored = [{ behaviour: script, attackInputs: (await readAttackInputs(script)).stamp } as StressRun]
+  const stressed = async () => reusableRuns(stored, new Map([[script, await readAttackInputs(script)]]))
+  assert.deepEqual(await stressed(), { runs: stored, lines: [] })
+
+  await write('deep.mjs', 'export const strength = 2')
+  const edited = await digestOf(path)
+  assert.deepEqual((await stressed()).runs, [])
+  process.env.MEDOID_TEST_STRENGTH = '3'
+  assert.equal(new Set([first?.digest, edited, await digestOf(path)]).size, 3)
+  for (const [code, doubt] of [
+    ['process.argv[2]', 'uses process.argv'],
+    ['const { A } = process.env', 'uses process.env'],
+    ["import { readFileSync } from 'node:fs'", 'imports node:fs'],
+    ["await import('./other.mjs')", 'uses import'],
+  ] as const) {
+    await write('deep.mjs', code)
+    const [own, other] = await runsOf(path)
+    assert.deepEqual([own?.doubt, other], [`deep.mjs ${doubt}`, builtIn])
+  }
+})
+
+test('the digest covers the contents of data and model files', async () => {
+  const [table, model] = [await write('data/a/t.csv', '1'), await write('m.onnx', '1')]
+  const path = await write('files.yaml', `name: x\nmodel: ${model}\ntask: { data: ${directory}/data }`)
+  const digests = [await digestOf(path)]
+  await writeFile(table, '1')
+  assert.equal(await digestOf(path), digests[0])
+  for (const file of [table, model]) {
+    await writeFile(file, '2')
+    digests.push(await digestOf(path))
+  }
+  assert.equal(new Set(digests).size, 3)
+})
+
+test('runs keep the digests of 0.8.0, unless their behaviour was corrected', async () => {
+  await write('plain.mjs', attack)
+  const path = await write('old.yaml', 'name: x\nattack: [backdoor, ./plain.mjs, "backdoor:from=5"]')
+  const [backdoor, own, scheduled] = await runsOf(path)
+  assert.deepEqual([backdoor?.digest, own?.digest], ['64e5ded5cbf4d0af', '3448139f99666e78'])
+  assert.notEqual(scheduled?.digest, '133f231a97532186')
+})
+
+test('a stopped and resumed sweep over strengths, rules and protocols equals each arm run alone', async () => {
+  const common = {
+    ...{ edition: 3, n: 4, f: 1, outsideProof: true },
+    task: { data: 'quadratic', dimension: 3 },
+    training: { steps: 3 },
+  }
+  // The attack counts its calls, so it would notice an earlier run in its process.
+  const make = (strength: number, calls = 0) =>
+    ownAttack('mine', ({ own }) => own.map((x) => x * (1 + strength / ++calls)))
+  const agreements = [
+    { protocol: 'learn', rule: 'median' },
+    { protocol: 'local-steps', rule: 'trmean' },
+  ]
+  const source = new URL('../../../../src/', import.meta.url).href
+  const program = (strengths: string) => `import { defineScenario, runScenario } from '${source}lab.ts'
+    import { ownAttack } from '${source}attack/own-attack.ts'
+    const make = ${make}
+    export const scenario = defineScenario({
+      ...${JSON.stringify(common)}, name: 'x', label: 'same',
+      attack: ${strengths}.map((strength) => make(Number(strength))),
+      arms: ${JSON.stringify(agreements.map((agreement) => ({ agreement })))},
+    })
+    await runScenario(scenario, import.meta.url)`
+  const journal = join(out, 'runs.jsonl')
+  const sweep = async (path: string, ...words: string[]) =>
+    (await promisify(execFile)(process.execPath, [path, out, ...words])).stdout
+  const assertAsAlone = async (strengths: readonly number[]) => {
+    const stored = [...(await readJournal(journal)).values()].map(({ result }) => result)
+    const arms = agreements.flatMap((agreement) => strengths.map((strength) => ({ agreement, strength })))
+    for (const [i, { agreement, strength }] of arms.entries()) {
+      const { final, traceHash } = await runArm(armSchema.parse({ ...common, agreement, attack: make(strength) }))
+      assert.deepEqual([stored[i]?.final, stored[i]?.traceHash], [final, traceHash])
+    }
+    for (const field of ['label', 'traceHash'] as const)
+      assert.equal(new Set(stored.slice(0, arms.length).map((one) => one?.[field])).size, arms.length)
+  }
+
+  const path = await write('sweep.mjs', program('[-0.1, -10]'))
+  await sweep(path)
+  const [table, whole] = [await readFile(join(out, 'summary.csv'), 'utf8'), await readFile(journal, 'utf8')]
+  await writeFile(journal, whole.slice(0, -20))
+  assert.match(await sweep(path), /4 runs, 3 of which already have results\n(?!.*repeated)/)
+  assert.equal(await readFile(join(out, 'summary.csv'), 'utf8'), table)
+  await assertAsAlone([-0.1, -10])
+
+  const withArguments = await write('arguments.mjs', program('process.argv.slice(3)'))
+  await sweep(withArguments, '1')
+  assert.match(await sweep(withArguments, '2'), /^2 runs are repeated .*: arguments.mjs uses process.argv/m)
+  await assertAsAlone([2])
+})
