@@ -240,9 +240,9 @@ export function attackWarnings(
   }: { readonly text: string; readonly keepsUpdates?: boolean; readonly isOwn?: boolean },
   { counts, notFinite, probes, late, wrongLength, cannotPoison }: AttackLog,
 ): CodedError[] {
-  const { updates, forged, withheld, blind } = counts
+  const { updates, forged, withheld, poisoned, blind } = counts
   const warnings: CodedError[] = []
-  if (forged + withheld === 0 && !keepsUpdates)
+  if (forged + withheld === 0 && (!keepsUpdates || poisoned === 0))
     warnings.push(attackError({ code: 'ATTACK_DID_NOTHING', attack, updates }))
   if (cannotPoison) warnings.push(attackError({ code: 'ATTACK_CANNOT_POISON', attack }))
   const isMeantToSend = isOwn || !(keepsUpdates || splitName(attack).name === 'silent')

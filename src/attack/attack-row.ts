@@ -20,6 +20,8 @@ export interface AttackRow {
   readonly skipsNoise?: true
   /** Whether the attack sends its updates as they are, and changes only their timing, recipients or claimed size. */
   readonly keepsUpdates?: true
+  /** Whether the attack never waits for the honest vectors, so that `rush` changes nothing. */
+  readonly isBlind?: true
   /** Whether the attack changes messages. Only such attacks take the parameters `rush` and `view`. */
   readonly changesMessages: boolean
   /**
@@ -145,6 +147,8 @@ export function vectorPerRecipient<P extends ParameterSet>(
 }
 
 interface OptionalProperties<P extends ParameterSet> extends Pick<AttackRow, 'keepsUpdates'> {
+  /** Whether the attack waits for the honest vectors. */
+  readonly readsOthers?: true
   readonly forgeAtLearner?: (values: ParameterValues<P>) => VectorAttack
   readonly noEffectReason?: (values: ParameterValues<P>) => NoEffectReason
 }
@@ -154,7 +158,7 @@ export function sendingAttack<P extends ParameterSet>(
   about: string,
   parameters: P,
   wrapMesh: (mesh: Mesh, values: ParameterValues<P>, context: AttackContext) => Mesh,
-  { forgeAtLearner, noEffectReason, keepsUpdates }: OptionalProperties<P> = {},
+  { forgeAtLearner, noEffectReason, keepsUpdates, readsOthers }: OptionalProperties<P> = {},
 ): AttackRow {
   const configure = (values: ParameterValues<P>): ConfiguredAttack => ({
     wrapMesh: (mesh, context) => wrapMesh(mesh, values, context),
@@ -166,6 +170,7 @@ export function sendingAttack<P extends ParameterSet>(
     parameters,
     changesMessages: true,
     isForgedOnce: false,
+    ...(!readsOthers && { isBlind: true }),
     ...(keepsUpdates && { keepsUpdates }),
     make: (values) => configure(values as ParameterValues<P>),
   }

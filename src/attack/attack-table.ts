@@ -144,7 +144,10 @@ export const attackTable: Readonly<Record<string, AttackRow>> = {
   ),
   mimic: commonVector(
     'sends a copy of an honest vector: the one at `target`, or one that it chooses during the first `warmup` exchanges because it varies most',
-    { target: wordOr('learned', ['learned'], whole(0, maxWhole, 0)), warmup: onlyWith('target', ['learned'], whole(1, maxWhole, 20)) },
+    {
+      target: wordOr('learned', ['learned'], whole(0, maxWhole, 0)),
+      warmup: onlyWith('target', ['learned'], whole(1, maxWhole, 20)),
+    },
     ({ target, warmup }) => (target === 'learned' ? learningMimic(warmup) : mimic(target)),
   ),
   'one-coordinate': searching(
@@ -338,7 +341,7 @@ export const attackTable: Readonly<Record<string, AttackRow>> = {
     },
     (mesh, { scale, ...timing }, context) =>
       forgingMesh(mistimingMesh(mesh, timing, context), () => reverse(scale), context),
-    { forgeAtLearner: ({ scale }) => reverse(scale) },
+    { forgeAtLearner: ({ scale }) => reverse(scale), readsOthers: true },
   ),
   replay: sendingAttack(
     'sends its vector of `age` rounds ago, or the latest one before, as the current one',

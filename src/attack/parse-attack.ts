@@ -163,7 +163,7 @@ const scheduleParameters = {
 const rushParameter = whole(0, 1_000_000_000, 0)
 
 /** With `swarm`, any forging attack takes the view of `UpdateControl.shareHonestView`. */
-const viewParameter = oneOf('auto', 'swarm')
+export const viewParameter = oneOf('auto', 'swarm')
 
 interface ParsedAttackParameters {
   readonly values: Readonly<Record<string, unknown>>

@@ -5,6 +5,7 @@
 import { roundsPerStep } from '../agreement/profile.ts'
 import type { Protocol, ProtocolPlan } from '../protocols/protocol.ts'
 import { canReturn } from '../protocols/recovery-method.ts'
+import { splitName } from '../util/parameter.ts'
 import {
   canLimitRounds,
   canWaitForSlow,
@@ -86,8 +87,9 @@ export const protocolEffects: readonly Effect[] = [
   ),
   needing(
     ['agreement.profile'],
-    'derived rounds or modelRounds',
-    ({ plan }) => plan.rounds === undefined || plan.modelRounds === undefined,
+    'derived values of the exchanges that it sets: rounds for garfield, modelRounds for single',
+    ({ plan: { profile, rounds, modelRounds } }) =>
+      (rounds === undefined && profile !== 'single') || (modelRounds === undefined && profile !== 'garfield'),
   ),
   needing(
     ['agreement.halvings'],
@@ -108,6 +110,11 @@ export const protocolEffects: readonly Effect[] = [
   needing(['lookupTables'], 'f > 0, the protocol local-steps and a rule with >clamp', (swarm) =>
     Array.isArray(swarm.settings.lookupTables) ? allowsLeeway(swarm) : !ignoresAutoTables(swarm),
   ),
+  {
+    paths: ['synchrony.policy', 'synchrony.missLimit'],
+    whyNone: ({ protocol }) =>
+      splitName(protocol.text).name === 'kardam' ? 'nobody waits under kardam' : undefined,
+  },
   needing(['synchrony.late'], 'the policy synchronous or quorum', ({ plan }) => plan.policy !== 'reliable'),
   needing(
     ['synchrony.missLimit'],

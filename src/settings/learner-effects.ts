@@ -24,6 +24,17 @@ export const learnerEffects: readonly Effect<LearnerSettings>[] = [
     'training.learningRate.kind: step',
     ({ settings }) => settings.training.learningRate.kind === 'step',
   ),
+  {
+    paths: ['training.learningRate.kind', 'training.learningRate.factor', 'training.learningRate.everySteps'],
+    whyNone: ({
+      settings: {
+        training: { learningRate, steps },
+      },
+    }) =>
+      learningRate.kind === 'step' && learningRate.everySteps >= steps
+        ? `the learning rate first falls after ${learningRate.everySteps} rounds, and the run has ${steps}`
+        : undefined,
+  },
   onlyIf(
     ['training.learningRate.decay'],
     'training.learningRate.kind: inverse',
@@ -55,7 +66,7 @@ export const learnerEffects: readonly Effect<LearnerSettings>[] = [
   ),
   forKinds(['table'], ['categories', 'scales', 'levels', 'encoding', 'decimal']),
   forKinds(['table', 'arrays'], ['inputs', 'predict']),
-  forKinds(['images', 'table', 'arrays'], ['target', 'normalise', 'exact']),
+  forKinds(['images', 'table', 'arrays'], ['target', 'normalise', 'exact', 'group']),
   forKinds(['images', 'table'], ['charset']),
   forKinds(['images'], ['height', 'width', 'channels']),
   forKinds(['text'], ['tokens', 'vocabulary', 'window']),

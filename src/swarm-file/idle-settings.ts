@@ -17,7 +17,11 @@ const neutralValues: readonly unknown[] = [undefined, false, 'auto', 'none', 'ow
 const modelEffects = [
   ...protocolEffects,
   ...learnerEffects,
-  needing<SwarmSettings>(['task.alpha'], 'task.split: dirichlet', ({ settings }) => settings.task.split === 'dirichlet'),
+  needing<SwarmSettings>(
+    ['task.alpha'],
+    'task.split: dirichlet',
+    ({ settings }) => settings.task.split === 'dirichlet',
+  ),
 ]
 
 /**
@@ -51,7 +55,8 @@ export function idleSettingWarnings(
 export function idleModelWarnings(swarm: ResolvedSwarm): CodedError[] {
   const idle = settingRows().flatMap(({ path, allowed, fallback }) => {
     const value = valueAt(swarm.settings, path.split('.'))
-    const isChosen = allowed !== undefined && !neutralValues.includes(value) && !isDeepStrictEqual(value, fallback)
+    const isChosen =
+      allowed !== undefined && !neutralValues.includes(value) && !isDeepStrictEqual(value, fallback)
     const reason = isChosen ? findIdleReason(modelEffects, path, swarm) : undefined
     return reason === undefined ? [] : { path, subject: path, reason }
   })

@@ -158,7 +158,6 @@ export const scriptEffects: Readonly<Record<string, ScriptEffect>> = {
 
   'agreement.protocol': always,
   'agreement.growingBatch': ownBatches,
-  'synchrony.policy': always,
   // Under every policy it also bounds the waits before the first round and during a recovery.
   'synchrony.deadlineMs': always,
   ...ofProtocol(...protocolEffects.flatMap(({ paths }) => paths)),

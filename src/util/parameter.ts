@@ -94,9 +94,16 @@ export function wordOr<const W extends readonly string[], T, Input extends strin
 }
 
 /** Marks `parameter` as one that has an effect only if the parameter `other` is one of `words`. */
-export function onlyWith<P extends Parameter<unknown>>(other: string, words: readonly string[], parameter: P): P {
+export function onlyWith<P extends Parameter<unknown>>(
+  other: string,
+  words: readonly string[],
+  parameter: P,
+): P {
   const text = `${other}=${words.join(' or ')}`
-  return { ...parameter, needs: { parameter: other, text, accepts: (value: string) => words.includes(value) } }
+  return {
+    ...parameter,
+    needs: { parameter: other, text, accepts: (value: string) => words.includes(value) },
+  }
 }
 
 /** Marks `parameter` as one that has no effect if the parameter `other` is `word`. */

@@ -12,8 +12,16 @@ interface Staging {
   readonly byzantine?: number | undefined
 }
 
-export async function idleValueLines(swarm: ResolvedSwarm, { trainer, attack, byzantine }: Staging): Promise<string[]> {
-  const named = attack === undefined ? [] : splitAttacks(attack).map((text) => text.trim()).filter(Boolean)
+export async function idleValueLines(
+  swarm: ResolvedSwarm,
+  { trainer, attack, byzantine }: Staging,
+): Promise<string[]> {
+  const named =
+    attack === undefined
+      ? []
+      : splitAttacks(attack)
+          .map((text) => text.trim())
+          .filter(Boolean)
   const staged = named.slice(0, byzantine)
   const warnings = trainer === undefined ? idleModelWarnings(swarm) : scriptWarnings(swarm)
   for (const text of new Set(staged)) {
@@ -24,7 +32,10 @@ export async function idleValueLines(swarm: ResolvedSwarm, { trainer, attack, by
     ...warnings.map(({ message }) => `warning: ${message}`),
     ...named
       .slice(staged.length)
-      .map((text) => `warning: the attack ${text} has no effect, because --byzantine ${byzantine} leaves no attacker for it`),
+      .map(
+        (text) =>
+          `warning: the attack ${text} has no effect, because --byzantine ${byzantine} leaves no attacker for it`,
+      ),
   ]
 }
 

@@ -19,7 +19,8 @@ export function idleValueNotes(arms: readonly Arm[]): string[] {
     return usedValues.get(path)?.has(settingAt(settings, path))
   }
   const sentences = arms.flatMap((arm) => {
-    const idle = arm.idle?.filter(({ path }) => !(forOtherArms.test(path) && isUsedElsewhere(arm, path))) ?? []
+    const idle =
+      arm.idle?.filter(({ path }) => !(forOtherArms.test(path) && isUsedElsewhere(arm, path))) ?? []
     return Array.from(
       Map.groupBy(idle, ({ reason }) => reason),
       ([reason, values]) => {
@@ -40,8 +41,12 @@ export function idleValueNotes(arms: readonly Arm[]): string[] {
 export function equalArmNotes(arms: readonly Arm[], results: readonly RunResult[]): string[] {
   const resultsOf = Map.groupBy(results, ({ arm }) => arm)
   const measured = ({ number }: Arm) =>
-    JSON.stringify(resultsOf.get(number)?.map(({ seed, traceHash, final, curve }) => [seed, traceHash, final, curve]))
-  const finished = arms.filter(({ number }) => resultsOf.get(number)?.every(({ outcome }) => outcome === 'done'))
+    JSON.stringify(
+      resultsOf.get(number)?.map(({ seed, traceHash, final, curve }) => [seed, traceHash, final, curve]),
+    )
+  const finished = arms.filter(({ number }) =>
+    resultsOf.get(number)?.every(({ outcome }) => outcome === 'done'),
+  )
   return [...Map.groupBy(finished, measured).values()].flatMap((equal) => {
     const paths = differingPaths(
       equal.map(({ settings }) => settings),
@@ -59,8 +64,15 @@ export function unusedOf({ idle = [] }: Arm, results: readonly Pick<RunResult, '
     results.flatMap(({ attackers = [] }) => attackers),
     ({ attack }) => attack,
   )
-  const passive = [...byAttack].filter(([, attackers]) => attackers.every(({ warnings }) => warnings.some(didNothing)))
-  return [...new Set([...named.map(({ subject }) => subject), ...passive.map(([attack]) => `the attack ${attack}`)])]
+  const passive = [...byAttack].filter(([, attackers]) =>
+    attackers.every(({ warnings }) => warnings.some(didNothing)),
+  )
+  return [
+    ...new Set([
+      ...named.map(({ subject }) => subject),
+      ...passive.map(([attack]) => `the attack ${attack}`),
+    ]),
+  ]
 }
 
 function nameArms(arms: readonly Arm[]): string {

@@ -10,8 +10,8 @@ import { codeOf } from '../scenarios/namesakes.ts'
 import type { Arm, Scenario } from '../scenarios/scenario.ts'
 import { type ArmSettings, isAttack, isRule } from '../scenarios/scenario-schema.ts'
 import { correctionOf } from './corrections.ts'
-import { inputPaths } from './input-files.ts'
 import { unusedOf } from './idle-notes.ts'
+import { inputPaths } from './input-files.ts'
 
 export interface Run {
   readonly digest: string

@@ -9,15 +9,22 @@ import {
   protocolEffects,
 } from '../../settings/effects.ts'
 import { learnerEffects } from '../../settings/learner-effects.ts'
-import { idleAttackValues, idleProtocolParameters, whyAttackIsIdle } from '../../settings/parameter-effects.ts'
+import {
+  idleAttackValues,
+  idleProtocolParameters,
+  whyAttackIsIdle,
+} from '../../settings/parameter-effects.ts'
 import { valueAt } from '../../util/settings-table.ts'
 import { planOfArm, type ResolvedArm, resolveArm } from './resolve-arm.ts'
 import { type ArmSettings, scenarioRows } from './scenario-schema.ts'
 
 const onlyIf = needing<ArmSettings>
 
-const unless = (paths: readonly string[], reason: string, isIdle: (arm: Configuration<ArmSettings>) => boolean) =>
-  ({ paths, whyNone: (arm) => (isIdle(arm) ? reason : undefined) }) satisfies Effect<ArmSettings>
+const unless = (
+  paths: readonly string[],
+  reason: string,
+  isIdle: (arm: Configuration<ArmSettings>) => boolean,
+) => ({ paths, whyNone: (arm) => (isIdle(arm) ? reason : undefined) }) satisfies Effect<ArmSettings>
 
 const ofSplit = ['task.split', 'task.alpha', 'task.shards', 'task.sizes']
 const ofLinks = ['latency', 'latencyMs', 'jitterMs', 'sigma', 'lossyMembers', 'retransmitMs']
@@ -28,7 +35,9 @@ const simulationEffects: readonly Effect<ArmSettings>[] = [
     [
       ...ofSplit,
       ...['data', 'model', 'lookupTables', 'backend', 'evaluation.samples', 'agreement.growingBatch'],
-      ...['batch', 'batches', 'softMask', 'weightPrior', 'train', 'freeze', 'loss'].map((name) => `training.${name}`),
+      ...['batch', 'batches', 'softMask', 'weightPrior', 'train', 'freeze', 'loss'].map(
+        (name) => `training.${name}`,
+      ),
     ],
     'the task quadratic has neither samples nor a model',
     ({ settings }) => settings.task.data === 'quadratic',
@@ -43,15 +52,26 @@ const simulationEffects: readonly Effect<ArmSettings>[] = [
     'MNIST has its own format',
     ({ settings: { task } }) => task.data === 'mnist' && task.datasets === undefined,
   ),
-  unless(ofSplit, 'each member has a data set of its own', ({ settings }) => settings.task.datasets !== undefined),
-  unless(ofSplit, 'all members have the same data under this protocol', ({ protocol }) => protocol.data === 'shared'),
+  unless(
+    ofSplit,
+    'each member has a data set of its own',
+    ({ settings }) => settings.task.datasets !== undefined,
+  ),
+  unless(
+    ofSplit,
+    'all members have the same data under this protocol',
+    ({ protocol }) => protocol.data === 'shared',
+  ),
   onlyIf(['task.alpha'], 'task.split: dirichlet or sizes', ({ settings }) =>
     ['dirichlet', 'sizes'].includes(settings.task.split),
   ),
   onlyIf(['task.shards'], 'task.split: shards', ({ settings }) => settings.task.split === 'shards'),
   onlyIf(['task.sizes'], 'task.split: sizes', ({ settings }) => settings.task.split === 'sizes'),
-  onlyIf(['evaluation.samples', 'evaluation.members'], 'evaluation.everySteps below training.steps, and above 0', ({ settings: { evaluation, training } }) =>
-    evaluation.everySteps > 0 && evaluation.everySteps < training.steps,
+  onlyIf(
+    ['evaluation.samples', 'evaluation.members'],
+    'evaluation.everySteps below training.steps, and above 0',
+    ({ settings: { evaluation, training } }) =>
+      evaluation.everySteps > 0 && evaluation.everySteps < training.steps,
   ),
 
   onlyIf(['byzantine', 'byzantineServers'], 'an attack', ({ settings }) => settings.attack !== 'none'),
@@ -62,13 +82,29 @@ const simulationEffects: readonly Effect<ArmSettings>[] = [
     'network.order: timely',
     ({ settings }) => settings.network.order === 'timely',
   ),
-  unless(['network.patience'], 'messages arrive by their latency', ({ settings }) => settings.network.order === 'timely'),
+  unless(
+    ['network.patience'],
+    'messages arrive by their latency',
+    ({ settings }) => settings.network.order === 'timely',
+  ),
   onlyIf(['network.jitterMs'], 'network.latency: uniform or exponential', ({ settings }) =>
     ['uniform', 'exponential'].includes(settings.network.latency),
   ),
-  onlyIf(['network.sigma'], 'network.latency: log-normal', ({ settings }) => settings.network.latency === 'log-normal'),
-  onlyIf(['network.lossyMembers', 'network.retransmitMs'], 'network.loss above 0', ({ settings }) => settings.network.loss > 0),
-  onlyIf(['network.loss'], 'network.lossyMembers above 0', ({ settings }) => settings.network.lossyMembers !== 0),
+  onlyIf(
+    ['network.sigma'],
+    'network.latency: log-normal',
+    ({ settings }) => settings.network.latency === 'log-normal',
+  ),
+  onlyIf(
+    ['network.lossyMembers', 'network.retransmitMs'],
+    'network.loss above 0',
+    ({ settings }) => settings.network.loss > 0,
+  ),
+  onlyIf(
+    ['network.loss'],
+    'network.lossyMembers above 0',
+    ({ settings }) => settings.network.lossyMembers !== 0,
+  ),
 ]
 
 const armEffects = [...simulationEffects, ...protocolEffects, ...learnerEffects]
@@ -109,7 +145,7 @@ export function namedAttacks(settings: ArmSettings) {
       : `the list has ${attacks.length} attacks for ${size} ${size === 1 ? 'attacker' : 'attackers'}`
   return attacks.map((attack, i) => ({
     attack,
-    whyIdle: i < size ? whyAttackIsIdle(attack, arm, settings.training.steps) : whyUnassigned,
+    whyIdle: i < size ? whyAttackIsIdle(attack, settings.training.steps) : whyUnassigned,
   }))
 }
 
@@ -123,8 +159,20 @@ export function findIdleValues(settings: ArmSettings, written: unknown): IdleVal
   })
   const ofAttacks = namedAttacks(settings).flatMap(({ attack, whyIdle: reason }) =>
     reason === undefined
-      ? idleAttackValues(attack, arm, settings.training.steps)
+      ? idleAttackValues(attack, arm, settings.training.steps, {
+          buffers: 'simulated members exchange no buffers',
+        })
       : { path: 'attack', subject: `the attack ${attack.text}`, reason },
   )
-  return [...ofSettings, ...idleProtocolParameters(arm), ...ofAttacks]
+  return [...ofSettings, ...idleProtocolParameters(arm, parameterReasons(arm)), ...ofAttacks]
+}
+
+function parameterReasons({ settings: { task, network }, protocol, plan }: PlannedArm) {
+  // Only the dimension of this task is known without reading the data.
+  const isExact =
+    task.data === 'quadratic' && protocol.describeUpdates?.({ ...plan, dimension: task.dimension }).isExact
+  return {
+    ...(isExact && { bits: 'the updates of so small a model are not quantised' }),
+    ...(network.loss === 0 && { fill: 'that needs network.loss above 0' }),
+  }
 }

@@ -97,9 +97,7 @@ export function checkScenario(value: unknown, defaults: Section = {}): Scenario 
     const { seed, ...rest } = mergeSections(defaults, combination)
     const seeds = Array.isArray(seed) ? seed : [seed]
     const repeated = seeds.map((seed) => parse(seed === undefined ? rest : { ...rest, seed }, position, arm))
-    const settings = repeated[0] as ArmSettings
-    const idle = findIdleValues(settings, combination)
-    return { settings, seeds: repeated.map(({ seed }) => seed), ...(idle.length > 0 && { idle }) }
+    return { settings: repeated[0] as ArmSettings, seeds: repeated.map(({ seed }) => seed) }
   })
   checkBackends(parsed.map(({ settings }) => settings))
   const runs = parsed.reduce((sum, { seeds }) => sum + seeds.length, 0)
@@ -110,12 +108,11 @@ export function checkScenario(value: unknown, defaults: Section = {}): Scenario 
   return {
     name: textOf('name', name, 64),
     about: about === '' ? '' : textOf('about', about, 1000),
-    arms: parsed.map((arm, i) => ({
-      number: i + 1,
-      label: labels[i] as string,
-      ...arm,
-      settings: fair[i] as ArmSettings,
-    })),
+    arms: parsed.map(({ seeds }, i) => {
+      const settings = fair[i] as ArmSettings
+      const idle = findIdleValues(settings, combinations[i]?.combination)
+      return { number: i + 1, label: labels[i] as string, settings, seeds, ...(idle.length > 0 && { idle }) }
+    }),
   }
 }
 

@@ -33,7 +33,11 @@ const chunkBytes: Parameter<number> = {
 
 export const aggregathorRow = protocolRow(
   'AggregaThor: a trusted server applies the rule to the gradients of workers. They may travel in chunks over a transport that loses some.',
-  { lossy: oneOf('no', 'yes'), fill: onlyWith('lossy', ['yes'], oneOf(...fillPolicies)), chunk: onlyWith('lossy', ['yes'], chunkBytes) },
+  {
+    lossy: oneOf('no', 'yes'),
+    fill: onlyWith('lossy', ['yes'], oneOf(...fillPolicies)),
+    chunk: onlyWith('lossy', ['yes'], chunkBytes),
+  },
   ({ lossy: isLossy, fill, chunk }) => {
     const lossy: LossyTransport | undefined = isLossy === 'yes' ? { fill, chunkBytes: chunk } : undefined
     const chunkingFor = (dimension: number) => lossy && chunkingOf(dimension, lossy.chunkBytes)

@@ -42,7 +42,11 @@ export interface GossipGraph {
 
 export const gossipAverageRow = protocolRow(
   'D-PSGD: each peer takes a step of its own, and averages its model with its neighbours in a graph. A baseline without a defence.',
-  { graph: oneOf(...graphKinds), degree: onlyWith('graph', ['random'], whole(2, 1000, 4)), seed: onlyWith('graph', ['random'], whole(1, 1_000_000, 1)) },
+  {
+    graph: oneOf(...graphKinds),
+    degree: onlyWith('graph', ['random'], whole(2, 1000, 4)),
+    seed: onlyWith('graph', ['random'], whole(1, 1_000_000, 1)),
+  },
   (gossip) => ({
     ...serverless,
     recovery: { kind: 'handover' },

@@ -4,7 +4,7 @@ import { parseAgreementRule } from '../../../agreement/rule.ts'
 import type { Step } from '../../../messaging/mesh.ts'
 import { assessBounds, assessIfSynchronous, requireSynchronous } from '../../../protocols/guard.ts'
 import { type ProtocolPlan, protocolRow } from '../../../protocols/protocol.ts'
-import { oneOf, whole, wordOr } from '../../../util/parameter.ts'
+import { oneOf, onlyWith, whole, wordOr } from '../../../util/parameter.ts'
 import { largestF, listBounds, type PaperBounds, type ServerGroup } from '../byzsgd/assess.ts'
 import { replicatedServer } from '../byzsgd/replicated-server.ts'
 import { describeReplicated, readReplicatedRoles, roles, vectorTraffic } from '../byzsgd/replication.ts'
@@ -22,7 +22,7 @@ export const liubeiRow = protocolRow(
     servers: whole(1, 100, 4),
     serverF: wordOr('most', ['most'], whole(0, 100, 0)),
     gather: whole(1, 1_000_000, 10),
-    window: whole(10, 100_000, 100),
+    window: onlyWith('filters', ['both', 'lipschitz'], whole(10, 100_000, 100)),
     warm: whole(0, 100_000, 0),
     filters: oneOf('both', 'models', 'lipschitz', 'none'),
     contract: oneOf('median', 'trmean'),

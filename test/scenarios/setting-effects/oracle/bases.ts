@@ -31,10 +31,35 @@ export function underProtocol(protocol: string): Base {
   )
   const settings = variants.find((variant) => {
     const [arm] = checkScenario({ name: protocol, ...variant }).arms
-    return arm && parseProtocol(protocol).assess(planOfArm(resolveArm(arm.settings))).standing !== 'impossible'
+    return (
+      arm && parseProtocol(protocol).assess(planOfArm(resolveArm(arm.settings))).standing !== 'impossible'
+    )
   })
   if (settings === undefined) throw new Error(`${protocol} accepts no base of the oracle`)
   return { name: protocol, settings }
+}
+
+/**
+ * Whether a value changes a run also depends on the numbers: a median of an odd count has no two middles, and a
+ * deadline needs a late member. So a trial that shows nothing is repeated with each of these changes.
+ */
+export const harsherVariants: readonly Section[] = [
+  { n: 10, f: 2, byzantine: 2, task: { noise: 1 }, network: { jitterMs: 1500 }, training: { steps: 8 } },
+  {
+    n: 9,
+    f: 1,
+    byzantine: 2,
+    task: { apart: 300, noise: 30 },
+    network: { loss: 0.2 },
+    training: { steps: 24 },
+  },
+  { n: 12, f: 1, workMs: 100, slow: [{ members: [1, 7], workMs: 3000 }], training: { steps: 8 } },
+]
+
+/** The default protocol as `medoid init` sets it up. */
+export function withDefences({ name, settings }: Base): Base {
+  const agreement = { rule: 'lenient>clamp', commitReveal: 'auto', serverOptimiser: 'auto' }
+  return { name: `${name} with defences`, settings: mergeSections(settings, { agreement }) }
 }
 
 /** Bulyan needs seven members. The attacker splits the honest ones, so that each exchange matters. */
@@ -107,7 +132,9 @@ export async function writeData(folder: string): Promise<void> {
   }
   await writeFile(join(folder, 'rows.csv'), tableOf(300))
   for (const site of [0, 1, 2, 3]) await writeFile(join(folder, `site-${site}.csv`), tableOf(100))
-  const words = Array.from({ length: 600 }, () => pick(['sea', 'Salt', 'année', 'wind', 'quay', 'fjord', 'zephyr']))
+  const words = Array.from({ length: 600 }, () =>
+    pick(['sea', 'Salt', 'année', 'wind', 'quay', 'fjord', 'zephyr']),
+  )
   await writeFile(join(folder, 'text.txt'), words.join(' '))
   for (let i = 0; i < 60; i++) {
     const classFolder = join(folder, 'images', i % 3 === 0 ? 'yes' : 'no')

@@ -1,10 +1,12 @@
 /** Runs a trial as a user would: each scenario alone, so that no warning can come from comparing two arms. */
-import { tableNotes } from '../../../../src/research/report/summary.ts'
+
 import { makeRun, relabelResult } from '../../../../src/research/report/runs.ts'
+import { tableNotes } from '../../../../src/research/report/summary.ts'
 import { runArm } from '../../../../src/research/runs/run-arm.ts'
 import { checkScenario } from '../../../../src/research/scenarios/scenario.ts'
-import type { Section } from '../../../../src/research/scenarios/sweep.ts'
+import { mergeSections, type Section } from '../../../../src/research/scenarios/sweep.ts'
 import { isCodedError } from '../../../../src/util/coded-error.ts'
+import { harsherVariants } from './bases.ts'
 import type { Trial } from './trials.ts'
 
 /**
@@ -40,7 +42,27 @@ async function observe(settings: Section): Promise<Observation | undefined> {
 
 const bases = new Map<string, Observation | undefined>()
 
-export async function judge({ base, changed, words }: Trial): Promise<Verdict> {
+/** @param triesHarder whether a silent trial is repeated in harsher scenarios */
+export async function judge(trial: Trial, triesHarder: boolean): Promise<Verdict> {
+  const verdict = await judgeOnce(trial)
+  // Some rules need more members than the base has.
+  const isOpen =
+    verdict === 'silent' || (verdict === 'refused' && trial.subject.startsWith('agreement.rule '))
+  if (!isOpen || !triesHarder) return verdict
+  for (const variant of harsherVariants) {
+    const harsher = (settings: Section) => mergeSections(settings, variant)
+    const again = await judgeOnce({
+      ...trial,
+      base: harsher(trial.base),
+      changed: trial.changed.map(harsher),
+    })
+    if (again === 'effect') return again
+  }
+  return verdict
+}
+
+async function judgeOnce(trial: Trial): Promise<Verdict> {
+  const { base, changed } = trial
   const key = JSON.stringify(base)
   if (!bases.has(key)) bases.set(key, await observe(base))
   const before = bases.get(key)
@@ -49,18 +71,19 @@ export async function judge({ base, changed, words }: Trial): Promise<Verdict> {
   for (const settings of changed) {
     const after = await observe(settings)
     if (after === undefined) continue
-    const isSaid = after.notes.some((note) => saysNoEffect(note, words))
-    if (after.run !== before.run) return isSaid && !words.startsWith('attack') ? 'false warning' : 'effect'
+    const isSaid = after.notes.some((note) => saysNoEffect(note, trial))
+    // An attacker that does nothing still waits for the honest vectors, which changes the times of its messages.
+    if (after.run !== before.run) return isSaid && trial.words !== 'attack' ? 'false warning' : 'effect'
     if (isSaid) return 'said'
     verdict = 'silent'
   }
   return verdict
 }
 
-function saysNoEffect(note: string, words: string): boolean {
-  if (words === 'attack' && note.includes('ATTACK_DID_NOTHING')) return true
+function saysNoEffect(note: string, { subject, words }: Trial): boolean {
+  if (note.includes('ATTACK_DID_NOTHING')) return words === 'attack'
   const [, subjects = ''] = /^warning: (?:arm \d+: )?(.*?) ha(?:s|ve) no effect/.exec(note) ?? []
-  // A parameter has no effect if its whole rule or attack has none.
-  const names = words.startsWith('parameter') ? [words, 'attack', 'agreement.rule'] : [words]
-  return subjects.split(', ').some((subject) => names.includes(subject.replace(/^the | of \S+$/g, '')))
+  // If a whole attack has no effect, neither have its parameters.
+  if (subjects.startsWith('the attack ')) return subject.startsWith('attack')
+  return subjects.split(', ').some((named) => named.replace(/^the | of \S+$/g, '') === words)
 }

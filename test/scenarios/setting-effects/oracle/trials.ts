@@ -7,7 +7,14 @@ import { armSchema, scenarioRows } from '../../../../src/research/scenarios/scen
 import { mergeSections, type Section } from '../../../../src/research/scenarios/sweep.ts'
 import type { ParameterSet } from '../../../../src/util/parameter.ts'
 import { valueAt } from '../../../../src/util/settings-table.ts'
-import { type Base, dataBases, underProtocol, withSplittingAttacker, withStraggler } from './bases.ts'
+import {
+  type Base,
+  dataBases,
+  underProtocol,
+  withDefences,
+  withSplittingAttacker,
+  withStraggler,
+} from './bases.ts'
 import { otherValues } from './values.ts'
 
 export interface Trial {
@@ -79,22 +86,24 @@ function parameterTrials(
   return Object.entries(parameters)
     .filter(([name]) => !given.some((pair) => pair.startsWith(`${name}=`)))
     .flatMap(([name, { allowed, default: current, read, words }]) =>
-      otherValues('', allowed, current).slice(0, isCommon(name) ? 1 : undefined).flatMap((all) => {
-        const values = all.filter((value) => read(`${value}`) !== undefined)
-        const subject = `${path} ${owner}:${name}`
-        if (values.length === 0) return []
-        const trial = {
-          name: trialName(subject, values, place),
-          subject,
-          words: `parameter ${name}`,
-          base: settingsWith(given),
-          changed: values.map((value) => settingsWith([...given, `${name}=${value}`])),
-        }
-        if (given.length > 0 || words === undefined || isCommon(name)) return [trial]
-        const own = Object.fromEntries(Object.entries(parameters).filter(([other]) => !isCommon(other)))
-        const pair = `${name}=${values[0]}`
-        return [trial, ...parameterTrials(base, { path, owner, parameters: own }, textOf, [pair])]
-      }),
+      otherValues('', allowed, current)
+        .slice(0, isCommon(name) ? 1 : undefined)
+        .flatMap((all) => {
+          const values = all.filter((value) => read(`${value}`) !== undefined)
+          const subject = `${path} ${owner}:${name}`
+          if (values.length === 0) return []
+          const trial = {
+            name: trialName(subject, values, place),
+            subject,
+            words: `parameter ${name}`,
+            base: settingsWith(given),
+            changed: values.map((value) => settingsWith([...given, `${name}=${value}`])),
+          }
+          if (given.length > 0 || words === undefined || isCommon(name)) return [trial]
+          const own = Object.fromEntries(Object.entries(parameters).filter(([other]) => !isCommon(other)))
+          const pair = `${name}=${values[0]}`
+          return [trial, ...parameterTrials(base, { path, owner, parameters: own }, textOf, [pair])]
+        }),
     )
 }
 
@@ -121,15 +130,22 @@ const rules = [...ruleTable.keys()].filter((name) => name !== 'multikrum').map((
 /** These attackers follow the protocol in every round of a tiny scenario. */
 const dormantAttack = 'reverse:from=1000'
 
-const isOfLearner = (path: string) => /^(?:task|data|model|training|privacy|evaluation|lookupTables)\b/.test(path)
+const isOfLearner = (path: string) =>
+  /^(?:task|data|model|training|privacy|evaluation|lookupTables|agreement\.growingBatch)\b/.test(path)
 const isOfProtocol = (path: string) =>
-  /^(?:agreement\.|synchrony\.|training\.(?:momentum|weightDecay|learningRate\.rate)|task\.apart|f$|byzantine|workMs|crashes)/.test(path)
+  /^(?:agreement\.|synchrony\.|training\.(?:momentum|weightDecay|learningRate\.rate)|task\.apart|f$|byzantine|workMs|crashes)/.test(
+    path,
+  )
 const isOfWaiting = (path: string) => path.startsWith('synchrony.')
 
 export function allTrials(folder: string): Trial[] {
   const protocols = Object.keys(protocolTable).map(underProtocol)
   const learn = underProtocol('learn')
-  const main = [learn, underProtocol('local-steps')]
+  const withoutDeadlines = {
+    name: 'learn with a quorum',
+    settings: withValue(learn.settings, 'synchrony.policy', 'quorum'),
+  }
+  const main = [learn, withDefences(underProtocol('local-steps'))]
   const data = dataBases(folder)
   const [table = learn] = data
   const images = data.filter(({ name }) => name.endsWith('images'))
@@ -152,7 +168,11 @@ export function allTrials(folder: string): Trial[] {
       ...settingTrials(withStraggler(base), isOfWaiting),
       ...siblingTrials(withStraggler(base), isOfWaiting),
       ...[...ruleTable].flatMap(([owner, { parameters }]) =>
-        parameterTrials(withSplittingAttacker(base), { path: 'agreement.rule', owner, parameters }, asRule(owner)),
+        parameterTrials(
+          withSplittingAttacker(base),
+          { path: 'agreement.rule', owner, parameters },
+          asRule(owner),
+        ),
       ),
     ]),
     ...Object.entries(attackTable).flatMap(([owner, row]) =>
@@ -162,6 +182,7 @@ export function allTrials(folder: string): Trial[] {
     ),
     ...settingTrials(learn, (path) => !isOfProtocol(path)),
     ...siblingTrials(learn, (path) => /^(?:network|training\.learningRate)\./.test(path)),
+    ...siblingTrials(withoutDeadlines, (path) => path === 'network.order'),
     ...data.flatMap((base) => settingTrials(base, isOfLearner)),
     ...siblingTrials(table, (path) => /^(?:task|training\.optimiser|training\.batches)\b/.test(path)),
     ...choiceTrials(table, 'attack', dormantAttack, attacks),

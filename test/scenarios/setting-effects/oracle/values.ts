@@ -19,6 +19,7 @@ const examples: Section = {
   'data.charset': 'windows-1251',
   'training.train': ['*bias'],
   'training.freeze': ['*bias'],
+  'privacy.epsilon': 4,
   model: 'table:hidden=3',
   lookupTables: 'auto',
   'agreement.serverOptimiser': 'adam',
@@ -45,9 +46,10 @@ export function otherValues(name: string, allowed: string, current: unknown): Al
 function otherNumbers(allowed: string, current: number): number[] {
   if (!/number|multiple/.test(allowed)) return []
   const [, min = 0] = /(?:from|above) (-?[\d.]+(?:e-?\d+)?)/.exec(allowed)?.map(Number) ?? []
-  const [, max = Number.POSITIVE_INFINITY] = /(?:to|most) ([\d.]+(?:e-?\d+)?)/.exec(allowed)?.map(Number) ?? []
+  const [, max = Number.POSITIVE_INFINITY] =
+    /(?:to|most) ([\d.]+(?:e-?\d+)?)/.exec(allowed)?.map(Number) ?? []
   const candidates = /whole|multiple/.test(allowed)
     ? [2, current + 1, 1, Math.max(0, min), 8]
-    : [current / 2 || 0.3, current / 1000 || 300, 1e-9, 100 * current]
+    : [current / 2 || 0.3, current / 1000 || 300, 1e-9, 100 * current, 1000]
   return [...new Set(candidates)].filter((value) => value >= min && value <= max && (value > 0 || min === 0))
 }

@@ -1,0 +1,65 @@
+/** The trials in which a value may change nothing although no warning says so. */
+
+export interface Exception {
+  /** Matches the names of trials, such as `training.batch=numbers | learn on a table`. */
+  readonly trials: RegExp
+  readonly reason: string
+}
+
+export const exceptions: readonly Exception[] = [
+  {
+    trials:
+      /^(?:agreement\.commitReveal|synchrony\.waitForSlow|lookupTables|data\.normalise)=(?:auto|false|none) /,
+    reason: 'the value asks for nothing, or for something wherever that is possible',
+  },
+  {
+    trials: /^(?:training\.batches=balanced|training\.loss=cross-entropy|data\.reading=2) /,
+    reason: 'the default chooses this value for these data',
+  },
+  {
+    trials: /^attack \S+:view=swarm \| local-steps/,
+    reason: 'with commitments, and in a search on the rule, the default chooses this view',
+  },
+  {
+    trials: /^(?:synchrony\.late|outsideProof)=/,
+    reason: 'the setting concerns the guard, which reports what is proven and may refuse the run',
+  },
+  {
+    trials: /^synchrony\.(?:deadlineMs|missLimit|roundLimitMs|waitForSlow|minMbitPerSecond)=/,
+    reason: 'the setting limits a wait, and changes only a run that reaches the limit',
+  },
+  {
+    trials: /^agreement\.protocol liubei:contract=/,
+    reason: 'among four servers, the trimmed mean is the median',
+  },
+  {
+    trials: /^agreement\.protocol rpel:(?:delta|horizon)=/,
+    reason: 'the parameter enters a bound that is rounded to whole peers, and a small swarm pulls from all',
+  },
+  {
+    trials: /^agreement\.rule=fill>/,
+    reason: 'the stage changes only coordinates that a member leaves at 0, and the task has none',
+  },
+  {
+    trials: /^edition=/,
+    reason: 'an edition is a set of behaviours, of which a run may meet none',
+  },
+  {
+    trials: /^backend=/,
+    reason: 'the setting chooses the engine, which may well give the same bits',
+  },
+  {
+    trials:
+      /^data\.(?:decimal|charset|reading|normalise|exact|encoding|inputs|categories)=|^data\.target=.* on images/,
+    reason:
+      'the setting describes files, and changes only those that have such columns, characters or numbers',
+  },
+  {
+    trials: /^training\.softMask=/,
+    reason: 'the mask changes only the loss of a member that lacks a class',
+  },
+  {
+    trials: /^evaluation\.members=/,
+    reason: 'the mean over more members is the same if their models are equal',
+  },
+]

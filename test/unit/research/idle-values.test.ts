@@ -1,0 +1,73 @@
+/** No row, legend or line of runs.jsonl credits a rule or an attack that did not act. */
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { summaryTable } from '../../../src/commands/research/sweep-output.ts'
+import { relabelResult, selectRuns } from '../../../src/research/report/runs.ts'
+import { summarise, tableNotes } from '../../../src/research/report/summary.ts'
+import { runArm } from '../../../src/research/runs/run-arm.ts'
+import { checkScenario } from '../../../src/research/scenarios/scenario.ts'
+
+const tiny = {
+  name: 'tiny',
+  edition: 3,
+  n: 7,
+  f: 2,
+  outsideProof: true,
+  task: { data: 'quadratic', dimension: 4 },
+  training: { steps: 3 },
+}
+
+const labelsOf = (settings: object) => checkScenario({ ...tiny, ...settings }).arms.map(({ label }) => label)
+
+async function simulate(settings: object) {
+  const scenario = checkScenario({ ...tiny, ...settings })
+  const results = []
+  for (const run of selectRuns(scenario, '')) results.push(relabelResult(run, await runArm(run.settings)))
+  return { results, table: summaryTable(summarise(scenario, results)), notes: tableNotes(scenario, results) }
+}
+
+test('a label names a rule only as unused if the protocol does not run it', () => {
+  const rule = ['median', 'multikrum']
+  assert.deepEqual(labelsOf({ agreement: { protocol: ['ps-average', 'aggregathor'], rule } }), [
+    'ps-average, median (unused)',
+    'ps-average, multikrum (unused)',
+    'aggregathor, median',
+    'aggregathor, multikrum',
+  ])
+  assert.deepEqual(labelsOf({ agreement: { protocol: 'ps-average', rule: 'median' } }), ['ps-average'])
+  assert.deepEqual(labelsOf({ agreement: { rule, rounds: 0 } }), ['median (unused)', 'multikrum (unused)'])
+  const arms = [{ agreement: { protocol: 'ps-average' } }, { agreement: { rule: 'median' } }]
+  assert.deepEqual(labelsOf({ arms }), ['ps-average', 'learn, median'])
+})
+
+test('a label marks an attack that has no attacker, or begins after the last round', () => {
+  assert.deepEqual(labelsOf({ attack: ['ipm', 'ipm:from=4', 'ipm,alie,zero'] }), [
+    'ipm',
+    'ipm:from=4 (unused)',
+    'ipm,alie,zero (unused)',
+  ])
+  assert.deepEqual(labelsOf({ f: 0, attack: ['none', 'ipm'] }), ['none', 'ipm (unused)'])
+})
+
+test("the user's own label stays, and the result and the row say what did not act", async () => {
+  const agreement = { protocol: 'ps-average', rule: 'median' }
+  const { results, table, notes } = await simulate({ label: 'robust', attack: 'label-flip', agreement })
+  assert.equal(results[0]?.label, 'robust')
+  assert.deepEqual(results[0]?.unused, ['agreement.rule', 'the attack label-flip'])
+  assert.match(table[1] ?? '', /agreement\.rule did not act, the attack label-flip did not act/)
+  assert.match(notes[0] ?? '', /^warning: agreement\.rule has no effect, because the protocol ps-average/)
+})
+
+test('arms with equal results are named, with the setting whose values made no difference', async () => {
+  const { notes } = await simulate({
+    agreement: { rule: ['clipping:c=50>median', 'clipping:c=60>median', 'krum'] },
+  })
+  assert.deepEqual(notes, [
+    'warning: arms 1, 2 gave equal results, so their different agreement.rule had no effect in this scenario',
+  ])
+})
+
+test('a baseline without an attack may share the number of attackers with the other arms', async () => {
+  assert.deepEqual((await simulate({ byzantine: 1, attack: ['none', 'ipm'] })).notes, [])
+  assert.match(`${(await simulate({ byzantine: 1 })).notes}`, /byzantine has no effect/)
+})
