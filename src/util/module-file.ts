@@ -62,7 +62,11 @@ export const noDebugger = '--disable-sigusr1'
 export const childOptions = (): string[] => [noDebugger, ...addressSpaceOptions()]
 
 /** Starts `module` in a child process with an IPC channel. */
-export function forkModule(module: URL | string, options: ForkOptions = {}, args: readonly string[] = []): ChildProcess {
+export function forkModule(
+  module: URL | string,
+  options: ForkOptions = {},
+  args: readonly string[] = [],
+): ChildProcess {
   // Only with the default `execArgv` does Node.js leave out the parent's `--eval`.
   const env = { ...process.env, NODE_OPTIONS: `${process.env.NODE_OPTIONS ?? ''} ${noDebugger}` }
   return fork(module, args, { ...options, env })

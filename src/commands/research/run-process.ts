@@ -34,7 +34,8 @@ let scenarioFile: ScenarioFile | undefined
 
 /** Rejects if the files differ from those that the parent has read: it would store the result under a wrong digest. */
 async function readUnchanged({ path, version }: RunRequest): Promise<ScenarioFile> {
-  const changed = (name: string) => new Error(`${name} has changed since the sweep began. Repeat the command.`)
+  const changed = (name: string) =>
+    new Error(`${name} has changed since the sweep began. Repeat the command.`)
   const file = await readScenarioFile(path)
   for (const [name, digest] of Object.entries(version.files))
     if ((await digestOfCode(name)) !== digest) throw changed(name)

@@ -121,7 +121,8 @@ export async function simulateScenario(
   const sweep = async () => {
     const { done, failures } = await runMissing({ ...file, inputs }, runs, { ...flags, jobs }, surroundings)
     // Tables and pictures of a part of the seeds would mislead.
-    if (flags.shard === undefined) await show({ ...file, inputs }, runs, done, flags, surroundings, presentation)
+    if (flags.shard === undefined)
+      await show({ ...file, inputs }, runs, done, flags, surroundings, presentation)
     const traceHash = runs.length === 1 ? [...done.values()][0]?.traceHash : undefined
     if (traceHash) surroundings.screen.print(`trace hash: ${traceHash}`)
     if (failures.length > 0) throw failed(file, runs, failures)

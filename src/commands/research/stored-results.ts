@@ -23,7 +23,11 @@ export async function readRunInputs(
 }
 
 /** Returns the stored results of `runs` whose inputs are known to be the same. */
-export function reusableResults(runs: readonly Run[], inputs: RunInputs, journal: Journal): Map<Run, RunResult> {
+export function reusableResults(
+  runs: readonly Run[],
+  inputs: RunInputs,
+  journal: Journal,
+): Map<Run, RunResult> {
   const reusable = new Map<Run, RunResult>()
   for (const run of runs) {
     const result = journal.get(run.digest)?.result
@@ -42,7 +46,9 @@ export function repetitionLines(
 ): string[] {
   const reused = reusableResults(selectRuns(scenario, source, {}, inputs), inputs, journal)
   const taken = new Set(reused.keys().map(({ digest }) => digest))
-  const others = [...journal.values()].flatMap(({ digest, result }) => (taken.has(digest) ? [] : (result ?? [])))
+  const others = [...journal.values()].flatMap(({ digest, result }) =>
+    taken.has(digest) ? [] : (result ?? []),
+  )
   const reasons = waiting
     .filter(({ arm, seed }) =>
       others.some((other) => other.seed === seed && (other.label === arm.label || other.arm === arm.number)),

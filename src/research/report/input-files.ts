@@ -23,7 +23,10 @@ export function inputPaths({ task, model }: ArmSettings): string[] {
  *
  * @param out the directory for the results, which may lie among the data
  */
-export async function digestInputFiles(arms: readonly ArmSettings[], out: string): Promise<Map<string, string>> {
+export async function digestInputFiles(
+  arms: readonly ArmSettings[],
+  out: string,
+): Promise<Map<string, string>> {
   const skipped = await realpath(out).catch(() => out)
   const digests = new Map<string, string>()
   for (const arm of arms)

@@ -151,11 +151,11 @@ export const table: readonly Row[] = [
   }),
   row('rest', 'unit', shared, {
     'test/unit/agreement/{learn,reliable-broadcast}.test.ts': 10,
-    'test/unit/attack/{backdoor,harm}.test.ts': 10,
+    'test/unit/attack/{backdoor,harm,poisoning}.test.ts': 10,
     'test/unit/attack/strength.test.ts': 35,
     'test/unit/model/probe.test.ts': 8,
     'test/unit/privacy/guide-figures.test.ts': 4,
-    'test/unit/commands/research/break.test.ts': 15,
+    'test/unit/commands/research/{break,stored-results}.test.ts': 15,
     'test/scenarios/consortium/search.test.ts': 10,
     'test/unit/data/one-more-record.test.ts': 20,
     'test/unit/research/{backdoor-success,conformance/vectors,label-flip,paper-examples,protocols,run-arm,simulated-swarm}.test.ts': 10,

@@ -131,7 +131,9 @@ test('a stopped and resumed sweep over strengths, rules and protocols equals eac
     const stored = [...(await readJournal(journal)).values()].map(({ result }) => result)
     const arms = agreements.flatMap((agreement) => strengths.map((strength) => ({ agreement, strength })))
     for (const [i, { agreement, strength }] of arms.entries()) {
-      const { final, traceHash } = await runArm(armSchema.parse({ ...common, agreement, attack: make(strength) }))
+      const { final, traceHash } = await runArm(
+        armSchema.parse({ ...common, agreement, attack: make(strength) }),
+      )
       assert.deepEqual([stored[i]?.final, stored[i]?.traceHash], [final, traceHash])
     }
     for (const field of ['label', 'traceHash'] as const)
