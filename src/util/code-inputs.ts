@@ -26,7 +26,7 @@ const outsideValue =
   /\bprocess\b(?!\.(?:exit|stdout|stderr))(?:\.\w+)?|\b(?:import|require|fetch|eval)(?=\s*\()|\bDate\b|\bMath\.random\b|\b(?:performance|crypto)\.\w+/
 
 /** Returns the digest of a file's bytes; undefined if the file cannot be read. */
-export async function digestOfCode(path: string): Promise<string | undefined> {
+export async function digestOfModule(path: string): Promise<string | undefined> {
   const bytes = await readFile(path).catch(() => undefined)
   return bytes && toHex(sha256(bytes))
 }

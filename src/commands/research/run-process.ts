@@ -4,7 +4,7 @@ import { finished } from 'node:stream/promises'
 import { selectRuns } from '../../research/report/runs.ts'
 import type { CurvePoint } from '../../research/results.ts'
 import { type ArmResult, runArm } from '../../research/runs/run-arm.ts'
-import { digestOfCode } from '../../util/code-inputs.ts'
+import { digestOfModule } from '../../util/code-inputs.ts'
 import { readScenarioFile, type ScenarioFile } from './scenario-file.ts'
 
 /** Asks a child process of `medoid simulate` to run one arm with one seed. */
@@ -38,7 +38,7 @@ async function readUnchanged({ path, version }: RunRequest): Promise<ScenarioFil
     new Error(`${name} has changed since the sweep began. Repeat the command.`)
   const file = await readScenarioFile(path)
   for (const [name, digest] of Object.entries(version.files))
-    if ((await digestOfCode(name)) !== digest) throw changed(name)
+    if ((await digestOfModule(name)) !== digest) throw changed(name)
   if (file.source !== version.source) throw changed(path)
   return file
 }

@@ -6,9 +6,9 @@ import { sparseCurveNotes } from '../../research/report/pictures.ts'
 import {
   type JournalMatch,
   type Run,
-  type RunInputs,
   type RunSelection,
   relabelResult,
+  type SweepInputs,
   selectRuns,
 } from '../../research/report/runs.ts'
 import { summarise, tableNotes } from '../../research/report/summary.ts'
@@ -24,7 +24,7 @@ import type { Screen } from '../shared/terminal.ts'
 import { editionLines } from './edition-lines.ts'
 import { type RunEnding, runInProcesses } from './run-pool.ts'
 import { readScenarioFile, type ScenarioFile } from './scenario-file.ts'
-import { readRunInputs, repetitionLines, reusableResults } from './stored-results.ts'
+import { readSweepInputs, repetitionLines, reusableResults } from './stored-results.ts'
 import {
   journalPath,
   makeSweepDirectory,
@@ -103,7 +103,7 @@ export async function simulateScenario(
       value: `${jobs}`,
       allowed: 'a whole number from 1 up',
     })
-  const inputs = await readRunInputs(file, out)
+  const inputs = await readSweepInputs(file, out)
   const runs = shardOf(selectRuns(file.scenario, file.source, flags, inputs), flags.shard)
   if (trace !== undefined && runs.length > 1)
     throw commandError({
@@ -144,7 +144,7 @@ function shardOf(runs: readonly Run[], shard = '1/1'): Run[] {
 }
 
 interface SweepFile extends ScenarioFile {
-  readonly inputs: Required<RunInputs>
+  readonly inputs: Required<SweepInputs>
 }
 
 interface Ended {

@@ -1,7 +1,7 @@
 /** Decides which stored results a sweep reuses, and explains why it repeats the others. */
 import { correctionOf } from '../../research/report/corrections.ts'
 import { digestInputFiles, inputPaths } from '../../research/report/input-files.ts'
-import { doubtOf, type Run, type RunInputs, relabelResult, selectRuns } from '../../research/report/runs.ts'
+import { doubtOf, type Run, relabelResult, type SweepInputs, selectRuns } from '../../research/report/runs.ts'
 import type { JournalLine, RunResult } from '../../research/results.ts'
 import { codeOf } from '../../research/scenarios/namesakes.ts'
 import { readCodeInputs } from '../../util/code-inputs.ts'
@@ -11,10 +11,10 @@ import type { ScenarioFile } from './scenario-file.ts'
 type Journal = ReadonlyMap<string, JournalLine>
 
 /** @param out the directory for results. Without it nothing is stored, so the data need no digest */
-export async function readRunInputs(
+export async function readSweepInputs(
   { path, scripts = [], scenario }: ScenarioFile,
   out: string | undefined,
-): Promise<Required<RunInputs>> {
+): Promise<Required<SweepInputs>> {
   const arms = scenario.arms.map(({ settings }) => settings)
   return {
     code: await readCodeInputs(isModulePath(path) ? [path, ...scripts] : scripts),
@@ -25,7 +25,7 @@ export async function readRunInputs(
 /** Returns the stored results of `runs` whose inputs are known to be the same. */
 export function reusableResults(
   runs: readonly Run[],
-  inputs: RunInputs,
+  inputs: SweepInputs,
   journal: Journal,
 ): Map<Run, RunResult> {
   const reusable = new Map<Run, RunResult>()
@@ -41,7 +41,7 @@ export function reusableResults(
 export function repetitionLines(
   waiting: readonly Run[],
   { scenario, source }: ScenarioFile,
-  inputs: RunInputs,
+  inputs: SweepInputs,
   journal: Journal,
 ): string[] {
   const reused = reusableResults(selectRuns(scenario, source, {}, inputs), inputs, journal)
@@ -59,7 +59,7 @@ export function repetitionLines(
   return [`${subject} repeated despite stored results: ${[...new Set(reasons)].join('; ')}`]
 }
 
-function reasonToRepeat({ settings }: Run, inputs: RunInputs): string | undefined {
+function reasonToRepeat({ settings }: Run, inputs: SweepInputs): string | undefined {
   const doubt = doubtOf(settings, inputs)
   if (doubt !== undefined) return `${doubt}, so medoid cannot tell whether your code does the same as before`
   const suspects = [

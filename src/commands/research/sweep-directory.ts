@@ -4,7 +4,7 @@ import { appendFile, mkdir, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { drawSweep, pictureNames } from '../../research/report/pictures.ts'
-import { type JournalMatch, matchJournal, type Run, type RunInputs } from '../../research/report/runs.ts'
+import { type JournalMatch, matchJournal, type Run, type SweepInputs } from '../../research/report/runs.ts'
 import { curvesCsv, summarise, summaryCsv } from '../../research/report/summary.ts'
 import {
   appendToJournal,
@@ -138,7 +138,7 @@ export async function sweepFiles(scenario: Scenario, results: readonly RunResult
 export async function sortJournal(
   directory: string,
   { scenario, source }: Pick<ScenarioFile, 'scenario' | 'source'>,
-  inputs?: RunInputs,
+  inputs?: SweepInputs,
   fresh?: ReadonlySet<string>,
 ): Promise<JournalMatch> {
   const matched = matchJournal(scenario, source, await readJournal(journalPath(directory)), inputs, fresh)

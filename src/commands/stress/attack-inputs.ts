@@ -1,6 +1,7 @@
 /** Finds the stored runs of a stress test whose attack may no longer be the same. */
+
+import { correctionOfAttack } from '../../attack/corrected-attacks.ts'
 import { parseAttack } from '../../attack/parse-attack.ts'
-import { correctionOfAttack } from '../../research/report/corrections.ts'
 import { isScriptPath, readScriptFile, splitParameters } from '../../settings/script-file.ts'
 import { readCodeInputs } from '../../util/code-inputs.ts'
 import type { StressRun } from './report.ts'

@@ -2,14 +2,9 @@
  * The settings for which medoid's behaviour has been corrected, so that results of earlier releases must not be reused.
  * A correction's text is part of the digest of its runs: rewording it repeats them.
  */
-import type { Attack } from '../../attack/parse-attack.ts'
+import { correctionOfAttack } from '../../attack/corrected-attacks.ts'
 import { resolveArm } from '../scenarios/resolve-arm.ts'
 import type { ArmSettings } from '../scenarios/scenario-schema.ts'
-
-/** Returns what earlier releases did wrong under `attack`, if anything. */
-export function correctionOfAttack({ poisonOptions }: Attack): string | undefined {
-  return poisonOptions?.isScheduled ? 'medoid up to 0.8.0 poisoned data outside the schedule' : undefined
-}
 
 /** Returns what earlier releases did wrong in an arm, if anything. */
 export function correctionOf(settings: ArmSettings): string | undefined {

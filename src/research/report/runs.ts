@@ -20,14 +20,14 @@ export interface Run {
 }
 
 /** What a scenario's runs depend on, besides their settings and the text of the scenario. */
-export interface RunInputs {
+export interface SweepInputs {
   readonly code?: CodeInputs
   /** The digests of data and model files, by their paths in the settings. */
   readonly files?: ReadonlyMap<string, string>
 }
 
 /** Returns why a stored result with the digest of `settings` may still have had other inputs; undefined if it cannot. */
-export function doubtOf(settings: ArmSettings, { code }: RunInputs): string | undefined {
+export function doubtOf(settings: ArmSettings, { code }: SweepInputs): string | undefined {
   return codeOf(settings).length > 0 ? code?.doubt : undefined
 }
 
@@ -49,7 +49,7 @@ export function selectRuns(
   { arms }: Scenario,
   source: string,
   { seed, arm: number }: RunSelection = {},
-  inputs: RunInputs = {},
+  inputs: SweepInputs = {},
 ): Run[] {
   const chosen = number === undefined ? arms : arms.filter((arm) => arm.number === number)
   if (chosen.length === 0)
@@ -60,7 +60,7 @@ export function selectRuns(
 }
 
 /** Returns the run of an arm with `seed`, which can be any seed, even one that the scenario does not list. */
-export function makeRun(arm: Arm, seed: number, source: string, inputs: RunInputs = {}): Run {
+export function makeRun(arm: Arm, seed: number, source: string, inputs: SweepInputs = {}): Run {
   const settings = { ...arm.settings, seed }
   return { digest: digestSettings(settings, source, inputs), arm, seed, settings }
 }
@@ -72,7 +72,11 @@ export function makeRun(arm: Arm, seed: number, source: string, inputs: RunInput
  * the text of the scenario file, `source`, and the inputs of that code. It covers data and model files, and corrections
  * of medoid, too. A run that has none of these keeps the digest that earlier releases gave it.
  */
-export function digestSettings(settings: ArmSettings, source = '', { code, files }: RunInputs = {}): string {
+export function digestSettings(
+  settings: ArmSettings,
+  source = '',
+  { code, files }: SweepInputs = {},
+): string {
   const { label: _, ...rest } = settings
   const described = plain(rest, source)
   const inputs = [
@@ -118,7 +122,7 @@ export function matchJournal(
   { arms }: Scenario,
   source: string,
   journal: ReadonlyMap<string, JournalLine>,
-  inputs: RunInputs = {},
+  inputs: SweepInputs = {},
   fresh: ReadonlySet<string> = new Set(),
 ): JournalMatch {
   const recorded = [...journal.values()].flatMap(({ result }) => (result === undefined ? [] : [result.seed]))

@@ -8,7 +8,7 @@ import { test } from 'node:test'
 import { promisify } from 'node:util'
 import { ownAttack } from '../../../../src/attack/own-attack.ts'
 import { readScenarioFile } from '../../../../src/commands/research/scenario-file.ts'
-import { readRunInputs } from '../../../../src/commands/research/stored-results.ts'
+import { readSweepInputs } from '../../../../src/commands/research/stored-results.ts'
 import { readAttackInputs, reusableRuns } from '../../../../src/commands/stress/attack-inputs.ts'
 import type { StressRun } from '../../../../src/commands/stress/report.ts'
 import { doubtOf, selectRuns } from '../../../../src/research/report/runs.ts'
@@ -28,7 +28,7 @@ async function write(name: string, text: string): Promise<string> {
 
 async function runsOf(path: string) {
   const file = await readScenarioFile(path)
-  const inputs = await readRunInputs(file, out)
+  const inputs = await readSweepInputs(file, out)
   return selectRuns(file.scenario, file.source, {}, inputs).map(({ digest, arm, settings }) => ({
     digest,
     label: arm.label,
