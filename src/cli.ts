@@ -5,7 +5,7 @@ import { declareAudit } from './commands/audit/declare.ts'
 import { declareDoctor } from './commands/doctor/declare.ts'
 import * as models from './commands/models/declare.ts'
 import * as research from './commands/research/declare.ts'
-import { type CommandContext, checkWaysBack } from './commands/shared/declaration.ts'
+import { type CommandContext, checkWaysBack, watchRepeatedOptions } from './commands/shared/declaration.ts'
 import { type ExitCode, exitCodeOf, exitCodes } from './commands/shared/exit-codes.ts'
 import { onStopRequest } from './commands/shared/stop-requests.ts'
 import { flushOutput, onOutputFailure, Screen } from './commands/shared/terminal.ts'
@@ -137,6 +137,7 @@ Exit codes:
 for (const [heading, group] of Object.entries(declarations))
   for (const declare of group) declare(program.commandsGroup(heading), context)
 program.commandsGroup('Other commands:').helpCommand(true)
+watchRepeatedOptions(program, (line) => console.error(line))
 
 /** Returns the help text of an option. Omits the default if it is `false` or an empty list. */
 function optionDescription(option: Option): string {

@@ -7,6 +7,8 @@ import { createErrorFactory, type Sentences } from '../util/coded-error.ts'
 import { formatDuration } from '../util/format.ts'
 import { medoidCommand, quoteWord } from '../util/shell-command.ts'
 
+export type AddressUse = 'join' | 'listen' | 'announce'
+
 export type PeerProblem =
   // The key file.
   | { readonly code: 'PEER_KEY_EXISTS'; readonly path: string }
@@ -17,7 +19,15 @@ export type PeerProblem =
   | { readonly code: 'PEER_WRONG_SWARM'; readonly expected: string; readonly found: string }
   | { readonly code: 'PEER_NOT_A_MEMBER_YET'; readonly self: string; readonly needed: number }
   | { readonly code: 'PEER_BAD_ROSTER'; readonly reason: string }
-  | { readonly code: 'PEER_BAD_ADDRESS'; readonly address: string; readonly reason: string }
+  | {
+      readonly code: 'PEER_BAD_ADDRESS'
+      readonly address: string
+      readonly reason: string
+      /** @default join */
+      readonly use?: AddressUse
+      /** Whether this peer goes on with the other addresses of the list. */
+      readonly isLeftOut?: boolean
+    }
   | { readonly code: 'PEER_UNREACHABLE'; readonly address: string; readonly reason: string }
   | {
       readonly code: 'PEER_WIRE_VERSION'
@@ -37,7 +47,12 @@ export type PeerProblem =
   | { readonly code: 'PEER_BAD_REQUEST'; readonly peer: string; readonly reason: string }
   // The network.
   | { readonly code: 'PEER_OPEN_SWARM'; readonly address: string }
-  | { readonly code: 'PEER_CANNOT_LISTEN'; readonly addresses: string; readonly reason: string }
+  | {
+      readonly code: 'PEER_CANNOT_LISTEN'
+      readonly addresses: string
+      readonly reason: string
+      readonly remedy?: string
+    }
   | { readonly code: 'PEER_NO_PORT_MAPPING'; readonly reason: string }
   | { readonly code: 'PEER_BAD_PROXY'; readonly variable: string; readonly isIgnored: boolean }
   | {
@@ -62,6 +77,12 @@ export type PeerProblem =
   | { readonly code: 'PEER_NOT_IN_ROSTER'; readonly self: string }
   | { readonly code: 'PEER_FOREIGN_KEY'; readonly peer: string }
 
+const addressUses: Readonly<Record<AddressUse, { readonly name: string; readonly example: string }>> = {
+  join: { name: 'an address to join', example: '/ip4/192.0.2.1/tcp/4001/p2p/12D3KooW...' },
+  listen: { name: 'an address to listen on', example: '/ip4/0.0.0.0/tcp/4001' },
+  announce: { name: 'an address that members can dial', example: '/dns4/example.org/tcp/4001' },
+}
+
 export const peerSentences: Sentences<PeerProblem> = {
   PEER_KEY_EXISTS: ({ path }) =>
     `The key ${path} exists, and medoid never replaces a key. Use it, or choose another directory with --data.`,
@@ -74,8 +95,8 @@ export const peerSentences: Sentences<PeerProblem> = {
   PEER_WRONG_SWARM: ({ expected, found }) =>
     `The swarm id is ${found}, not ${expected}. Check --swarm-id and the address. With --rounds, the founder must have begun, with the same --rounds, --add and --drop.`,
   PEER_BAD_ROSTER: ({ reason }) => `The roster is invalid: ${reason}. Tell the founder.`,
-  PEER_BAD_ADDRESS: ({ address, reason }) =>
-    `"${address}" is not a peer address: ${reason}. An address looks like /ip4/192.0.2.1/tcp/4001/p2p/12D3KooW...`,
+  PEER_BAD_ADDRESS: ({ address, reason, use = 'join', isLeftOut }) =>
+    `"${address}" is not ${addressUses[use].name}: ${reason}. ${isLeftOut ? 'This peer uses the other addresses.' : `An address looks like ${addressUses[use].example}`}`,
   PEER_UNREACHABLE: ({ address, reason }) =>
     `No peer can be reached at ${address}: ${reason}. Check the address, and that the other peer runs. If its run has ended without this peer, start it again. medoid up keeps trying.`,
   PEER_WIRE_VERSION: ({ peer, ours, theirs }) =>
@@ -102,8 +123,8 @@ export const peerSentences: Sentences<PeerProblem> = {
     `${peer} sent an invalid admission request and was disconnected: ${reason}. You need not do anything.`,
   PEER_OPEN_SWARM: ({ address }) =>
     `This swarm admits the first peers that ask, and other machines can reach ${address}. One stranger can take all free places, read the updates and control the model. Outside a trusted network, each joiner runs medoid key, and the founder lists their ids: by medoid init --admit ID,ID,ID, or in the swarm file by policy: listed and peers.`,
-  PEER_CANNOT_LISTEN: ({ addresses, reason }) =>
-    `Cannot listen on ${addresses}: ${reason}. Choose another address or port, or stop the program that uses it.`,
+  PEER_CANNOT_LISTEN: ({ addresses, reason, remedy = 'Choose another address or port with --listen' }) =>
+    `Cannot listen on ${addresses}: ${reason}. ${remedy}.`,
   PEER_NO_PORT_MAPPING: ({ reason }) =>
     `The router forwards no port to this peer: ${reason}. Switch on UPnP in the router, or leave out --upnp: members relay for this peer.`,
   PEER_BAD_PROXY: ({ variable, isIgnored }) =>

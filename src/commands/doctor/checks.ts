@@ -23,10 +23,12 @@ import { guessKind } from '../../data/open-data.ts'
 import type { EngineResult } from '../../model/engines/choose-engine.ts'
 import { findGraphicsCards } from '../../model/engines/graphics-cards.ts'
 import { createHost, type Host } from '../../peer/host/host.ts'
+import { missingIpv6Warning } from '../../peer/host/listen-failure.ts'
 import { newIdentity } from '../../peer/identity.ts'
 import { fetchDocument } from '../../peer/membership/admission-client.ts'
 import { type ReachableAddress, reachOf } from '../../peer/network/address-scope.ts'
 import { requestDialBacks } from '../../peer/network/dial-back.ts'
+import { withUsableAddresses } from '../../peer/network/given-addresses.ts'
 import { findProxyProblem } from '../../peer/network/proxy.ts'
 import { firstReleaseError } from '../../state/first-release.ts'
 import { readRunState } from '../../state/run-state.ts'
@@ -36,7 +38,7 @@ import type { Cleanup } from '../../util/cleanup.ts'
 import { isCodedError } from '../../util/coded-error.ts'
 import { formatBytes } from '../../util/format.ts'
 import { commandError } from '../shared/errors.ts'
-import { type OriginFlags, readOrigin } from '../shared/options.ts'
+import { joinWarnings, type OriginFlags, readOrigin } from '../shared/options.ts'
 import { type NetworkFlags, readNetwork } from '../swarm/network-options.ts'
 import type { UpFlags } from '../swarm/up.ts'
 
@@ -56,11 +58,13 @@ export async function checkListening(
   { say, cleanup }: { readonly say: ReportFinding; readonly cleanup: Cleanup },
 ): Promise<Host> {
   const { key } = await newIdentity()
-  const network = await readNetwork(flags)
+  const network = withUsableAddresses(await readNetwork(flags), ({ message }) => say('warning', message))
   const addresses = network.listen
   const host = await createHost({ key, ...network })
   cleanup.add(() => host.close())
-  if (addresses.length === 0) say('ok', 'none: this peer only dials out')
+  const missingIpv6 = missingIpv6Warning(host.node, addresses)
+  if (missingIpv6) say('warning', missingIpv6.message)
+  else if (addresses.length === 0) say('ok', 'none: this peer only dials out')
   else if (addresses.some((address) => address.endsWith('/tcp/0')))
     say('ok', 'any free port. To open one in a firewall, choose it: --listen /ip4/0.0.0.0/tcp/4001')
   else say('ok', `${addresses.join(', ')} is free`)
@@ -92,6 +96,7 @@ export async function findSwarmToCheck(
   }: { readonly say: ReportFinding; readonly host: Host | undefined; readonly signal: AbortSignal },
 ): Promise<ResolvedSwarm | undefined> {
   const origin = await readOrigin(flags)
+  for (const { message } of joinWarnings(flags)) say('warning', message)
   if (origin.kind === 'found') {
     say('ok', `${flags.swarm} is valid`)
     return origin.swarm

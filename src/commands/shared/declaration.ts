@@ -1,10 +1,14 @@
 /** What the declarations of all commands share: their context, common options, and parsers for values. */
 
-import { InvalidArgumentError, Option } from 'commander'
+import type { EventEmitter } from 'node:events'
+import { type Command, InvalidArgumentError, Option } from 'commander'
 import { listedWaysBack, waysBack } from '../../model/trainer/ways-back.ts'
+import { createLog, logLineOf } from '../../util/log.ts'
+import { splitWords } from '../../util/split-words.ts'
 import { backendChoices, kernelChoices } from './choices.ts'
 import { commandError } from './errors.ts'
 import type { ExitCode } from './exit-codes.ts'
+import { type GivenOption, repeatedOptionWarnings } from './repeated-options.ts'
 import type { Screen } from './terminal.ts'
 
 /** The process in which a command runs. */
@@ -41,13 +45,66 @@ export function examples(...lines: readonly string[]): string {
   return `\nExamples:\n${lines.map((line) => `  ${line}`).join('\n')}`
 }
 
+type Values = readonly string[]
+
 /** Collects the values of an option that can be repeated. */
-export function collectValues(value: string, before: readonly string[]): readonly string[] {
+export function collectValues(value: string, before: Values = []): Values {
   return [...before, value]
 }
 
-export function list(value: string): readonly string[] {
-  return value.split(',').map((part) => part.trim())
+/** Collects values that are separated by commas. They may contain spaces, as names do. */
+export function list(value: string, before: Values = []): Values {
+  return [...before, ...value.split(',').map((part) => part.trim())]
+}
+
+export function addressList(value: string, before: Values = []): Values {
+  return [...before, ...splitWords(value)]
+}
+
+/** Collects a list that its command splits itself. */
+export function commaText(value: string, before?: string): string {
+  return before === undefined ? value : `${before},${value}`
+}
+
+/** The last `--join` is tried first, so that a script can still override an earlier one. */
+export function joinText(value: string, before?: string): string {
+  return before === undefined ? value : `${value},${before}`
+}
+
+/** Drops the line end of a pasted value. */
+export const trimmed = (value: string): string => value.trim()
+
+const listParsers: readonly unknown[] = [collectValues, list, addressList, commaText, joinText]
+
+/**
+ * Makes the commands of `program` warn of each value that a later option replaces. Call it after all declarations. A list
+ * must have one of the `listParsers`: it then collects all values, in place of its default.
+ */
+export function watchRepeatedOptions(program: Command, write: (line: string) => void): void {
+  const given: GivenOption[] = []
+  const watch = (command: Command): void => {
+    for (const option of command.options)
+      (command as Command & EventEmitter).prependListener(`option:${option.name()}`, (value?: string) => {
+        const name = option.attributeName()
+        const isList = listParsers.includes(option.parseArg)
+        const text = value === undefined ? `${option.long}` : `${option.long} ${value}`
+        if (isList && command.getOptionValueSource(name) === 'default')
+          command.setOptionValue(name, undefined)
+        if (!isList) given.push({ target: name, text })
+        // A list of assignments, such as --set, keeps the last value of each name.
+        else if (option.flags.includes('=')) given.push({ target: `${name} ${value?.split('=')[0]}`, text })
+      })
+    for (const subcommand of command.commands) watch(subcommand)
+  }
+  watch(program)
+  program.hook('preAction', (_, command) => {
+    const warnings = repeatedOptionWarnings(given.splice(0))
+    if (warnings.length === 0) return
+    // With `--log json`, programs parse each line of stderr.
+    const { log: format = 'text', logLevel: level = 'warn' } = command.opts()
+    const log = createLog({ level, format, write })
+    for (const warning of warnings) log.warn(...logLineOf(warning))
+  })
 }
 
 export function wholeNumber(value: string): number {

@@ -13,6 +13,7 @@ export type CommandProblem =
     }
   | { readonly code: 'COMMAND_SEVERAL_PEERS'; readonly directories: readonly string[] }
   | { readonly code: 'COMMAND_CONFLICT'; readonly options: string }
+  | { readonly code: 'COMMAND_REPEATED_OPTION'; readonly ignored: string; readonly used: string }
   | {
       readonly code: 'COMMAND_RUNS_FAILED'
       readonly failed: number
@@ -69,6 +70,8 @@ export const commandSentences: Sentences<CommandProblem> = {
   COMMAND_SEVERAL_PEERS: ({ directories }) =>
     `Peers run in ${directories.join(', ')}. Choose one of these directories with --data.`,
   COMMAND_CONFLICT: ({ options }) => `${options} exclude each other. Leave out one of them.`,
+  COMMAND_REPEATED_OPTION: ({ ignored, used }) =>
+    `"${printable(ignored)}" is ignored, because "${printable(used)}" follows it. Leave out one of them.`,
   COMMAND_RUNS_FAILED: ({ failed, runs, again }) =>
     `${failed} of ${runs} runs failed. To repeat them one by one:\n${again.map((line) => `  ${line}`).join('\n')}`,
   COMMAND_INPUT_TOO_LARGE: ({ file, maxBytes }) =>

@@ -5,6 +5,7 @@ import type { DaemonOptions } from '../../daemon/start/options.ts'
 import { parseInvitation } from '../../peer/network/invitation.ts'
 import type { EarlierRelease } from '../../swarm-file/earlier-members.ts'
 import { readSwarmFile } from '../../swarm-file/swarm-file.ts'
+import type { CodedError } from '../../util/coded-error.ts'
 import { commandError } from './errors.ts'
 
 export interface OriginFlags {
@@ -55,6 +56,13 @@ export async function readOrigin({
   if (swarmId !== undefined && invitation.swarmId !== swarmId)
     throw commandError({ code: 'COMMAND_CONFLICT', options: '--swarm-id and an invitation to another swarm' })
   return { kind: 'join', ...invitation }
+}
+
+/** Returns a warning for each part of `--join` that `readOrigin` leaves out. @throws PEER_BAD_ADDRESS */
+export function joinWarnings({ join }: OriginFlags): CodedError[] {
+  const warnings: CodedError[] = []
+  if (join !== undefined) parseInvitation(join, (warning) => warnings.push(warning))
+  return warnings
 }
 
 /**

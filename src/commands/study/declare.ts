@@ -3,10 +3,12 @@ import { type Command, Option } from 'commander'
 import { logFormats } from '../../util/log.ts'
 import { studyDirectory } from '../shared/choices.ts'
 import {
+  addressList,
   type CommandContext,
   collectValues,
   decimalNumber,
   examples,
+  joinText,
   minCountOption,
   wholeNumber,
 } from '../shared/declaration.ts'
@@ -49,18 +51,18 @@ function declareStudyUp(study: Command, { print, signal, setGraceMs, outliveOutp
     )
     .option('--dataset <path>', "file or directory with this site's training data")
     .addOption(dataOption())
-    .option('--join <multiaddr>', "at all sites but the founder: the founder's address")
+    .option('--join <multiaddr>', "at all sites but the founder: the founder's address; repeatable", joinText)
     .option('--await-vote', 'at a new site of a study of edition 2: wait until the members vote it in')
     .option(
       '--listen <multiaddr>',
       'address to listen on; repeatable; the founder needs a fixed port',
-      collectValues,
+      addressList,
       [],
     )
     .option(
       '--announce <multiaddr>',
       'public address, if it differs from --listen; repeatable',
-      collectValues,
+      addressList,
       [],
     )
     .option('--dial-only', 'make only outgoing connections')
@@ -135,7 +137,7 @@ const gridOption = () =>
 
 const holdOutOption = () =>
   new Option('--hold-out <site>', 'like --leave-one-out, but only the fold of this site; repeatable')
-    .argParser((name, before: string[] = []) => [...before, name])
+    .argParser(collectValues)
     .conflicts('leaveOneOut')
 
 function declareQueue(study: Command, { print }: CommandContext): void {

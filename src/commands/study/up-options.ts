@@ -5,7 +5,7 @@ import { realpath } from 'node:fs/promises'
 import { resolve } from 'node:path'
 import { requireBudget, requireEpsilon } from '../../daemon/start/privacy-choices.ts'
 import { maxThreads } from '../../gar/threads/aggregator.ts'
-import { parseAddresses } from '../../peer/network/invitation.ts'
+import { readJoinAddresses } from '../../peer/network/given-addresses.ts'
 import { locateLedger } from '../../privacy/open-ledger.ts'
 import { studyError } from '../../study/errors.ts'
 import { findBypass } from '../../study/fidelity/trainer-command.ts'
@@ -17,6 +17,7 @@ import { hasBehaviour } from '../../util/behaviours.ts'
 import type { CodedError } from '../../util/coded-error.ts'
 import { sha256, toHex } from '../../util/digest.ts'
 import type { LogFormat } from '../../util/log.ts'
+import { splitWords } from '../../util/split-words.ts'
 import { applyDeviceFlags } from '../shared/devices.ts'
 import { commandError } from '../shared/errors.ts'
 import type { NetworkFlags } from '../swarm/network-options.ts'
@@ -125,11 +126,15 @@ export function checkFounderFlags({ join, listen }: StudyUpFlags): void {
 }
 
 /** Returns the addresses of `--join`, each with the founder's id. @throws COMMAND_BAD_OPTION, PEER_BAD_ADDRESS */
-export function founderAddress({ join }: StudyUpFlags, { terms: { founder } }: Study): string {
+export function founderAddress(
+  { join }: StudyUpFlags,
+  { terms: { founder } }: Study,
+  warn: (warning: CodedError) => void = () => {},
+): string {
   if (join === undefined)
     throw badOption('--join', join, "the founder's address, such as /dns4/example.org/tcp/4001")
-  const addresses = join.split(',').map((one) => (one.includes('/p2p/') ? one : `${one}/p2p/${founder}`))
-  parseAddresses(addresses.join())
+  const { addresses, warnings } = readJoinAddresses(splitWords(join), founder)
+  for (const warning of warnings) warn(warning)
   if (addresses.every((one) => one.endsWith(`/p2p/${founder}`))) return addresses.join()
   throw badOption('--join', join, `an address of the study's founder, ${founder}`)
 }

@@ -2,6 +2,7 @@
 
 import { resolve } from 'node:path'
 import { createHost } from '../../peer/host/host.ts'
+import { withUsableAddresses } from '../../peer/network/given-addresses.ts'
 import { formatAddresses } from '../../peer/network/invitation.ts'
 import { openFounderChannel, servePolls } from '../../peer/services/study-channel.ts'
 import { ledgerDirectory } from '../../privacy/bookmarks.ts'
@@ -19,6 +20,7 @@ import { type SiteOptions, StudySite } from '../../study/site.ts'
 import { lockStudy } from '../../study/study-directory.ts'
 import { readStudyFile, siteName, siteNames } from '../../study/study-file.ts'
 import { hasBehaviour } from '../../util/behaviours.ts'
+import type { CodedError } from '../../util/coded-error.ts'
 import { formatBytes } from '../../util/format.ts'
 import { logLineOf } from '../../util/log.ts'
 import { openPeerOutput } from '../shared/peer-output.ts'
@@ -54,8 +56,9 @@ export async function studyUp(flags: StudyUpFlags, print: Print, signal: AbortSi
   await checkLedger(flags)
   const isFounder = identity.peer === study.terms.founder
   if (isFounder) checkFounderFlags(flags)
-  const address = isFounder ? undefined : founderAddress(flags, study)
-  const network = await readNetwork(flags)
+  const warn = (warning: CodedError) => void warnings.push(warning)
+  const address = isFounder ? undefined : founderAddress(flags, study, warn)
+  const network = withUsableAddresses(await readNetwork(flags), warn)
 
   const data = resolve(flags.data)
   using _lock = await lockStudy(data, 'lock')

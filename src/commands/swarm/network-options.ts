@@ -3,6 +3,8 @@ import { readFile } from 'node:fs/promises'
 import { defaultListen } from '../../daemon/start/options.ts'
 import { isMultiaddr } from '../../peer/network/addresses.ts'
 import type { Certificate } from '../../peer/network/certificate.ts'
+import { multiaddrOfEndpoint, readListenAddresses } from '../../peer/network/given-addresses.ts'
+import { splitWords } from '../../util/split-words.ts'
 import { commandError } from '../shared/errors.ts'
 
 export interface NetworkFlags {
@@ -23,8 +25,10 @@ export interface NetworkSettings {
 }
 
 /**
+ * Checks the options. The addresses stay as they were given, so that `withUsableAddresses` can warn once a log is open.
+ *
  * @param swarm the swarm file, if the same command line names one
- * @throws COMMAND_CONFLICT, COMMAND_BAD_OPTION
+ * @throws COMMAND_CONFLICT, COMMAND_BAD_OPTION, PEER_BAD_ADDRESS
  */
 export async function readNetwork(flags: NetworkFlags, swarm?: string): Promise<NetworkSettings> {
   const { listen, announce, dialOnly = false, upnp = false, certificate } = flags
@@ -39,11 +43,12 @@ export async function readNetwork(flags: NetworkFlags, swarm?: string): Promise<
     throw commandError({ code: 'COMMAND_CONFLICT', options: `--dial-only and ${conflict}` })
   if (upnp && announce.length > 0)
     throw commandError({ code: 'COMMAND_CONFLICT', options: '--upnp and --announce' })
-  const malformed = announce.find((address) => !isMultiaddr(address))
+  const malformed = announce.flatMap(splitWords).find((address) => !isMultiaddr(address))
   if (malformed !== undefined) {
-    const allowed = 'a multiaddr, such as /dns4/example.org/tcp/4001'
+    const allowed = `a multiaddr, such as ${multiaddrOfEndpoint(malformed) ?? '/dns4/example.org/tcp/4001'}`
     throw commandError({ code: 'COMMAND_BAD_OPTION', option: '--announce', value: malformed, allowed })
   }
+  readListenAddresses(listen)
   return {
     listen: dialOnly || listen.length > 0 ? listen : defaultListen,
     announce,

@@ -28,7 +28,7 @@ import { hasBehaviour } from '../../util/behaviours.ts'
 import { reasonOf } from '../../util/coded-error.ts'
 import { type Log, type LogFormat, type LogLevel, logLineOf } from '../../util/log.ts'
 import { commandError } from '../shared/errors.ts'
-import type { PrivacyFlags } from '../shared/options.ts'
+import { joinWarnings, type PrivacyFlags } from '../shared/options.ts'
 import { checkOutputFile, writeOutputFile } from '../shared/output-file.ts'
 import { readOwnRule } from '../shared/own-rule-file.ts'
 import { conclusionLines } from '../shared/peer-lines.ts'
@@ -125,6 +125,7 @@ export async function up(words: UpFlags, context: UpContext): Promise<DaemonRepo
   const screen = new Screen(new LossyOutput(stdout))
   const output = openPeerOutput(typed, screen, stderr)
   const { log } = output
+  for (const warning of joinWarnings(typed)) log.warn(...logLineOf(warning))
   let trainer: Trainer | undefined
   const roundStop: RoundStop = new RoundStop(context.signal, (ms) => {
     if (trainer?.health() === 'restarting') return roundStop.release()

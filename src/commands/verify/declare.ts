@@ -1,6 +1,6 @@
 /** The options and the help of `medoid verify`. */
 import type { Command } from 'commander'
-import { type CommandContext, examples } from '../shared/declaration.ts'
+import { type CommandContext, examples, list } from '../shared/declaration.ts'
 import type { VerifyFlags } from './verify.ts'
 
 export function declareVerify(program: Command, { print }: CommandContext): void {
@@ -14,7 +14,7 @@ export function declareVerify(program: Command, { print }: CommandContext): void
     .option(
       '--signer <peers>',
       'refuse the model unless each of these keys vouches for it; peer ids, separated by commas; repeatable',
-      (text, before: string[] = []) => [...before, ...text.split(',').map((peer) => peer.trim())],
+      list,
     )
     .option('--strict', 'fail unless the verdict is "Accepted"')
     .option(

@@ -4,6 +4,7 @@
  */
 
 import { join } from 'node:path'
+import { peerError } from '../../peer/errors.ts'
 import type { Host } from '../../peer/host/host.ts'
 import type { Identity } from '../../peer/identity.ts'
 import { maxDescriptionLength } from '../../peer/limits.ts'
@@ -187,10 +188,11 @@ async function openOrigin(
 type JoinOrigin = Extract<SwarmOrigin, { readonly kind: 'join' }>
 
 async function requestDocument(
-  { data, openHost, log, signal }: FindSwarmOptions,
+  { data, identity, openHost, log, signal }: FindSwarmOptions,
   { address, swarmId, mayContinue, isDerived }: JoinOrigin,
   membership: StoredMembership | undefined,
 ): Promise<SwarmDocument> {
+  checkOwnId(address, identity, log)
   const { node } = await openHost()
   using wait = mayContinue ? new FounderWait(log) : undefined
   const request = {
@@ -209,6 +211,19 @@ async function requestDocument(
   }
 }
 
+/** A peer cannot dial its own id. @throws PEER_BAD_ADDRESS if no address has another one */
+function checkOwnId(address: string, { peer }: Identity, log: Log): void {
+  const all = address.split(',')
+  const own = all.filter((one) => one.endsWith(`/p2p/${peer}`))
+  if (own[0] === undefined) return
+  const reason =
+    "it ends in this peer's own id. Pass the address of another member, or give a new member its own directory with --data"
+  const isLeftOut = own.length < all.length
+  const error = peerError({ code: 'PEER_BAD_ADDRESS', address: own[0], reason, isLeftOut })
+  if (!isLeftOut) throw error
+  log.warn(...logLineOf(error))
+}
+
 /** Returns the text that a founder signs. A stored run keeps its text, with or without the notice to upgrade. */
 function describeForMembers(swarm: ResolvedSwarm, membership: StoredMembership | undefined): string {
   const description = formatSwarmDescription(swarm.settings)
@@ -223,7 +238,7 @@ function isSameSwarm(
 ): boolean {
   if (swarmId !== undefined) return swarmId === swarmIdOf(document)
   const peers = [...signed.roster.members.map(({ peer }) => peer), ...Object.keys(addresses)]
-  return peers.some((peer) => address.endsWith(`/p2p/${peer}`))
+  return address.split(',').some((one) => peers.some((peer) => one.endsWith(`/p2p/${peer}`)))
 }
 
 /** Returns the swarm that a document describes. Reuses `resolved` if it has the same settings. */

@@ -4,6 +4,7 @@ import { resolve } from 'node:path'
 import type { PeerId } from '../../messaging/mesh.ts'
 import { type ConnectionRefusal, refusalSentences, refusalVerdicts } from '../../peer/errors.ts'
 import { createHost, type Host } from '../../peer/host/host.ts'
+import { missingIpv6Warning } from '../../peer/host/listen-failure.ts'
 import type { Identity } from '../../peer/identity.ts'
 import { findProxyProblem } from '../../peer/network/proxy.ts'
 import { servePolls } from '../../peer/services/study-channel.ts'
@@ -105,7 +106,7 @@ export async function openPeer(options: CompleteOptions, cleanup: Cleanup): Prom
 }
 
 async function startHost(
-  { data, origin, listen, announce, certificate, answerPoll }: CompleteOptions,
+  { data, origin, listen, announce, certificate, answerPoll, log }: CompleteOptions,
   { key, peer }: Identity,
   {
     faults,
@@ -137,6 +138,8 @@ async function startHost(
         })
   opened = host
   cleanup.add(() => host.close())
+  const missingIpv6 = missingIpv6Warning(host.node, listen)
+  if (missingIpv6) log.warn(...logLineOf(missingIpv6))
   if (answerPoll !== undefined) await servePolls(host, answerPoll)
   cleanup.add(await keepMemberIps(data, host.work))
   const given = membership && origin.kind === 'join' ? origin.address.split(',') : []

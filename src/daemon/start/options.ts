@@ -3,11 +3,15 @@
 import type { AggregatorOptions } from '../../gar/threads/aggregator.ts'
 import type { Learner } from '../../model/learner.ts'
 import type { BackendChoice } from '../../model/learner-options.ts'
+import { peerError } from '../../peer/errors.ts'
 import type { Certificate } from '../../peer/network/certificate.ts'
+import { withUsableAddresses } from '../../peer/network/given-addresses.ts'
+import { parseInvitation } from '../../peer/network/invitation.ts'
 import type { DaemonReport, DaemonStatus } from '../../status/status.ts'
 import type { OwnRuleCopy } from '../../swarm-file/own-rule-setting.ts'
 import type { SwarmSettings } from '../../swarm-file/swarm-schema.ts'
-import { type Log, silentLog } from '../../util/log.ts'
+import type { CodedError } from '../../util/coded-error.ts'
+import { type Log, logLineOf, silentLog } from '../../util/log.ts'
 import type { AttackChoice } from '../learner/attacker.ts'
 import type { KnownSwarm, SwarmOrigin } from '../membership/find-swarm.ts'
 import type { RoundStop } from '../recovery/resuming/round-stop.ts'
@@ -185,16 +189,28 @@ export type CompleteOptions = Omit<DaemonOptions, Defaults> & {
   readonly [K in Defaults]: NonNullable<DaemonOptions[K]>
 }
 
+/** Also warns of each address that can never work. @throws PEER_BAD_ADDRESS */
 export function completeOptions(options: DaemonOptions): CompleteOptions {
+  const { listen = defaultListen, announce = [], log = silentLog } = options
+  const warn = (warning: CodedError) => log.warn(...logLineOf(warning))
   return {
     ...options,
-    listen: options.listen ?? defaultListen,
+    ...withUsableAddresses({ listen, announce }, warn),
+    origin: withUsableOrigin(options.origin, warn),
     dataset: options.dataset ?? (options.origin.kind === 'found' ? options.origin.swarm.dataset : undefined),
-    announce: options.announce ?? [],
     backend: options.backend ?? 'auto',
     rules: options.rules ?? {},
     outsideProof: options.outsideProof ?? false,
-    log: options.log ?? silentLog,
+    log,
     signal: options.signal ?? new AbortController().signal,
   }
+}
+
+function withUsableOrigin(origin: SwarmOrigin, warn: (warning: CodedError) => void): SwarmOrigin {
+  if (origin.kind !== 'join' || origin.address === '') return origin
+  const invitation = parseInvitation(origin.address, warn)
+  const [expected, found] = [origin.swarmId, invitation.swarmId]
+  if (expected !== undefined && found !== undefined && expected !== found)
+    throw peerError({ code: 'PEER_WRONG_SWARM', expected, found })
+  return { ...origin, ...invitation }
 }

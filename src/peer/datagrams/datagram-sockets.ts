@@ -18,7 +18,7 @@ import type { PeerId } from '../../messaging/mesh.ts'
 import { LeakyBucket } from '../base/leaky-bucket.ts'
 import { systemClock } from '../base/system.ts'
 import type { SocketMeter } from '../base/traffic.ts'
-import { peerError } from '../errors.ts'
+import { listenFailure } from '../host/listen-failure.ts'
 import {
   datagramBufferBytes,
   datagramPauseMs,
@@ -214,9 +214,7 @@ async function withFreePort(endpoint: UdpEndpoint): Promise<UdpEndpoint> {
     await listening
     return { ...endpoint, port: probe.address().port }
   } catch (cause) {
-    const reason = cause instanceof Error ? cause.message : String(cause)
-    const addresses = `/${family}/${address}/udp/${port}`
-    throw peerError({ code: 'PEER_CANNOT_LISTEN', addresses, reason }, { cause })
+    throw listenFailure([`/${family}/${address}/udp/${port}`], cause)
   } finally {
     probe.close()
   }

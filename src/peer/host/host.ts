@@ -17,7 +17,7 @@ import type { PeerId } from '../../messaging/mesh.ts'
 import { type ByteCounts, SocketMeter } from '../base/traffic.ts'
 import { UploadShares } from '../base/upload-shares.ts'
 import { WorkBudget } from '../base/work-budget.ts'
-import { type ConnectionRefusal, peerError } from '../errors.ts'
+import type { ConnectionRefusal } from '../errors.ts'
 import { createSigner } from '../identity.ts'
 import {
   defaultHostLimits,
@@ -37,6 +37,7 @@ import { webSockets } from '../network/websocket-transport.ts'
 import { ConnectionGuard } from './connection-guard.ts'
 import { membersGossipsub } from './gossip-service.ts'
 import { batchWrites, quietLogging } from './libp2p-tuning.ts'
+import { listenFailure } from './listen-failure.ts'
 
 export interface HostOptions {
   readonly key: Ed25519PrivateKey
@@ -135,8 +136,7 @@ export async function createHost(options: HostOptions): Promise<Host> {
     await node.start()
   } catch (cause) {
     await node.stop()
-    const reason = cause instanceof Error ? cause.message : String(cause)
-    throw peerError({ code: 'PEER_CANNOT_LISTEN', addresses: options.listen.join(', '), reason }, { cause })
+    throw listenFailure(options.listen, cause)
   }
   const links = new Links(node, (peer) => gater.isMember(peer))
   return {

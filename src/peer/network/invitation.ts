@@ -5,11 +5,13 @@
  *     medoid:<swarm id>,/ip4/192.0.2.1/tcp/4001/p2p/12D3KooW...,/dns4/example.org/tcp/443/tls/ws/p2p/12D3KooW...
  */
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
-import { printable } from '../../util/coded-error.ts'
+import { type CodedError, printable } from '../../util/coded-error.ts'
+import { splitWords } from '../../util/split-words.ts'
 import { peerError } from '../errors.ts'
 import { maxInvitedAddresses } from '../limits.ts'
 import { reachOf, widestFirst } from './address-scope.ts'
 import { transportFor } from './addresses.ts'
+import { readJoinAddresses } from './given-addresses.ts'
 
 export interface Invitation {
   /** Multiaddrs, separated by commas. */
@@ -17,11 +19,29 @@ export interface Invitation {
   readonly swarmId?: string
 }
 
-/** Reads an invitation, or multiaddrs without a swarm id. Throws PEER_BAD_ADDRESS. */
-export function parseInvitation(text: string): Invitation {
-  const [, swarmId, address = text] = /^medoid:([0-9a-f]{64}),(.*)$/.exec(text) ?? []
-  parseAddresses(address)
-  return { address, ...(swarmId !== undefined && { swarmId }) }
+const swarmPrefix = /^medoid:([0-9a-f]{64})$/
+
+/**
+ * Reads invitations and multiaddrs, as a person has pasted them. Of invitations to different swarms, the first counts.
+ *
+ * @param warn is called for each part that is left out
+ * @throws PEER_BAD_ADDRESS
+ */
+export function parseInvitation(text: string, warn: (warning: CodedError) => void = () => {}): Invitation {
+  const words = splitWords(text)
+  const [swarmId, ...otherIds] = new Set(words.flatMap((word) => swarmPrefix.exec(word)?.[1] ?? []))
+  const given = words.filter((word) => !swarmPrefix.test(word))
+  const { addresses, warnings } = readJoinAddresses(given.length > 0 ? given : words)
+  const leaveOut = (address: string, reason: string) =>
+    warn(peerError({ code: 'PEER_BAD_ADDRESS', address, reason, isLeftOut: true }))
+  for (const warning of warnings) warn(warning)
+  for (const id of otherIds) leaveOut(`medoid:${id}`, `this peer joins only one swarm, ${swarmId}`)
+  for (const address of addresses.slice(maxInvitedAddresses))
+    leaveOut(address, `only ${maxInvitedAddresses} addresses are tried`)
+  return {
+    address: addresses.slice(0, maxInvitedAddresses).join(),
+    ...(swarmId !== undefined && { swarmId }),
+  }
 }
 
 /**
@@ -62,7 +82,7 @@ export function parseAddress(text: string): Multiaddr {
   try {
     address = multiaddr(text)
   } catch (cause) {
-    throw error(text.startsWith('medoid:') ? 'the invitation is incomplete' : 'it is not a multiaddr', cause)
+    throw error('it is not a multiaddr', cause)
   }
   if (address.getComponents().at(-1)?.name !== 'p2p') throw error('it does not end in /p2p/<peer id>')
   if (transportFor(address) === undefined) throw error('it names neither TCP nor a WebSocket')

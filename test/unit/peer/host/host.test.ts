@@ -171,12 +171,19 @@ test('the error for an address in use names it', async () => {
   await once(taken, 'listening')
   const address = taken.address()
   assert.ok(address !== null && typeof address === 'object')
-  const listen = [`/ip4/127.0.0.1/tcp/${address.port}`]
-  await assert.rejects(createHost({ key: (await newKey()).key, listen }), (error) => {
-    assert.ok(isCodedError(error, 'PEER_CANNOT_LISTEN'))
-    return error.message.includes(String(address.port))
-  })
-  taken.close()
+  try {
+    for (const transport of ['', '/ws']) {
+      const used = `/ip4/127.0.0.1/tcp/${address.port}${transport}`
+      await assert.rejects(
+        createHost({ key: (await newKey()).key, listen: ['/ip4/127.0.0.1/tcp/0', used] }),
+        {
+          message: `PEER_CANNOT_LISTEN: Cannot listen on ${used}: the port is already in use. Choose another port with --listen, or stop the program that uses it.`,
+        },
+      )
+    }
+  } finally {
+    taken.close()
+  }
 })
 
 test('a mesh cannot be opened by a host that is not in the roster, or with contradicting limits', async () => {
