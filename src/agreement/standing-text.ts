@@ -25,12 +25,17 @@ export function withOwnRuleCaveat(standing: string): string {
 /** LEARN's sentences begin with their profile (profile.ts). */
 const ofLearn = /^[^:]*: (?:practical|proven|garfield): /
 
+/** The sentence of robust local steps begins with its closing agreement (local-steps-row.ts). */
+const ofLocalSteps = /^[^:]*: after [^:]* the distance between honest models provably shrinks/
+
+const learningCaveat = 'That they learn under attack is not proven'
+
 function summaryOf(standing: string): string {
   if (standing.endsWith(ownRuleCaveat))
     return `${ownRuleCaveat}. medoid check lists what holds regardless of it`
-  if (ofLearn.test(standing))
-    return 'honest models provably stay together. That they learn under attack is not proven'
-  return 'these settings have proven guarantees. medoid check lists them'
+  if (ofLearn.test(standing)) return `honest models provably stay together. ${learningCaveat}`
+  if (ofLocalSteps.test(standing)) return `honest models provably move closer at the end. ${learningCaveat}`
+  return 'the swarm is large enough for its protocol. medoid check states what is proven, and for which assumptions'
 }
 
 /** Keeps only n and f of a `provenStanding`. Outside the proof, the text gives the reason, and stays. */

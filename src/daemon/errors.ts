@@ -311,7 +311,7 @@ export const daemonSentences: Sentences<DaemonProblem> = {
   DAEMON_TOO_FEW_PRESENT: ({ role, members, away, tolerated, advice }) =>
     `${away} of ${members} members with the role ${role} are disconnected, and at most ${tolerated} may be. Until ${away - tolerated} of them return, the proven guarantee does not hold.${advice ? ` ${advice}` : ''}`,
   DAEMON_UNPROVEN_ROUND: ({ step, phase, late }) =>
-    `Round ${step}: an exchange of ${phase}s missed ${late} vectors that may be honest, too many for the proof. It is counted as unproven. Absent members count towards f, so the proof still holds if they and the attackers together are at most f.`,
+    `Round ${step}: an exchange of ${phase}s ended without ${late} late ${late === 1 ? 'member' : 'members'}. The proof covers that only if late members, absent members and attackers together are at most f. This peer cannot check that, so it counts the exchange as unproven.`,
 }
 
 export const daemonError = createErrorFactory(daemonSentences)

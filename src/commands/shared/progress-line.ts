@@ -17,7 +17,9 @@ export function progressLine(status: DaemonStatus): string {
   const spread = model && `spread ${(model.after ?? model.before).toPrecision(3)}`
   const result =
     evaluation && `${evaluationText(evaluation, 1)} at step ${shownStep({ step: evaluation.step, swarm })}`
-  const unproven = status.unprovenRounds > 0 && `${status.unprovenRounds} exchanges beyond the proof`
+  const unproven =
+    status.unprovenRounds > 0 &&
+    `${status.unprovenRounds} ${status.unprovenRounds === 1 ? 'exchange' : 'exchanges'} beyond the proof`
   const faultCount = count > 0 && `${count} faults`
   const join = (...parts: readonly unknown[]) => parts.filter(Boolean).join(' | ')
   if (!isSummarised(swarm))

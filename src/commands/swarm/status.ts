@@ -292,7 +292,8 @@ function linkText(
 /** Formats how far apart the members' vectors were in the first exchange and, if there were several, in the last. */
 function spreadText({ before, after, unproven, exchanges }: NonNullable<DaemonStatus['model']>): string {
   const spreads = [before, ...(after === undefined ? [] : [after])].map((spread) => spread.toPrecision(3))
-  const label = unproven === 0 ? [] : [`beyond the proof in ${unproven} of ${exchanges.length} exchanges`]
+  const noun = exchanges.length === 1 ? 'exchange' : 'exchanges'
+  const label = unproven === 0 ? [] : [`beyond the proof in ${unproven} of ${exchanges.length} ${noun}`]
   return [spreads.join(' -> '), ...label].join(', ')
 }
 

@@ -231,7 +231,7 @@ function whatIsProven(protocol: string): string {
   if (protocol === 'learn') return `Then the honest members' models provably stay together. ${limit}`
   if (protocol.startsWith('local-steps'))
     return `Then the honest members' models provably move closer at the end. ${limit}`
-  return "The protocol's proof covers that."
+  return 'The technical details state what is proven then.'
 }
 
 function Proof({ swarm: { status } }: Pick<SwarmProps, 'swarm'>) {

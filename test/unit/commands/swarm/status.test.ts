@@ -29,7 +29,7 @@ test('unproven rounds are marked in the line of the guarantee and in that of the
   const calm = await linesAfter('practical')
   assert.ok(!calm.some((line) => line.includes('beyond the proof in') || line.includes('did not hold')))
   const lines = await linesAfter('practical', [() => {}])
-  assert.match(lineOf(lines, 'models'), /, beyond the proof in 1 of 1 exchanges$/)
+  assert.match(lineOf(lines, 'models'), /, beyond the proof in 1 of 1 exchange$/)
   const proof = lines.findIndex((line) => line.startsWith('proof'))
   assert.match(
     lines[proof + 1] ?? '',

@@ -87,7 +87,7 @@ test('the first unproven round is logged at once, later ones as a count', async 
     rounds.add(step, 'model', model)
   }
   const line = (step: number, more: object) => [
-    `Round ${step}: an exchange of gradients missed 1 vectors that may be honest, too many for the proof. It is counted as unproven. Absent members count towards f, so the proof still holds if they and the attackers together are at most f.`,
+    `Round ${step}: an exchange of gradients ended without 1 late member. The proof covers that only if late members, absent members and attackers together are at most f. This peer cannot check that, so it counts the exchange as unproven.`,
     { code: 'DAEMON_UNPROVEN_ROUND', ...more },
   ]
   // Two rounds a step: the rest of the first five, and the first of the sixth.
