@@ -2,6 +2,7 @@
 import { stringify } from 'yaml'
 import { withFormat } from '../swarm-file/file-format.ts'
 import { formatScriptSwarmFile } from '../swarm-file/script-swarm-file.ts'
+import type { ShownSettings } from '../swarm-file/short-swarm-file.ts'
 import type { SwarmSettings } from '../swarm-file/swarm-schema.ts'
 import { rowsOf } from '../util/settings-table.ts'
 import { type StudyTerms, termsSchema } from './terms.ts'
@@ -18,6 +19,7 @@ export function formatStudyFile(
   settings: SwarmSettings,
   terms: StudyTerms,
   stated: readonly string[],
+  isShown?: ShownSettings,
 ): string {
   // The largest f that leaves a proof when one site does not train.
   const foldF = Math.max(0, Math.min(settings.f, Math.floor((settings.n - 2) / 3)))
@@ -34,7 +36,7 @@ export function formatStudyFile(
     const entry = formatTerm(path, value ?? Reflect.get(examples, path))
     lines.push(`  # ${about}`, ...entry.map((line) => (value === undefined ? `  # ${line}` : `  ${line}`)))
   }
-  const swarm = formatScriptSwarmFile(settings, stated).replace(/^(?:#.*\n){2}/, heading)
+  const swarm = formatScriptSwarmFile(settings, stated, isShown).replace(/^(?:#.*\n){2}/, heading)
   return `${withFormat(swarm, 'script-1')}${lines.join('\n')}\n`
 }
 

@@ -1,6 +1,6 @@
 /** The short swarm file of `medoid init --script`. It has only the settings that count for a training script. */
 import { exampleTrainer } from '../model/trainer/script-language.ts'
-import { commonComments, formatMainSettings } from './short-swarm-file.ts'
+import { commonComments, formatMainSettings, type ShownSettings } from './short-swarm-file.ts'
 import type { SwarmSettings } from './swarm-schema.ts'
 
 export const scriptFileTitle = '# A swarm for a training script.'
@@ -17,7 +17,11 @@ const ignoredByScripts =
   /^(?:(?:task|data|training\.learningRate)\.|model$|training\.(?:momentum|weightPrior|softMask)$)/
 
 /** @param stated the paths of the settings that the user has chosen. They are written even if a script ignores them */
-export function formatScriptSwarmFile(settings: SwarmSettings, stated: readonly string[]): string {
+export function formatScriptSwarmFile(
+  settings: SwarmSettings,
+  stated: readonly string[],
+  isShown?: ShownSettings,
+): string {
   const isStated = (path: string) => stated.some((one) => `${path}.`.startsWith(`${one}.`))
   const isIgnored = (path: string) =>
     ignoredByScripts.test(path) &&
@@ -29,6 +33,7 @@ export function formatScriptSwarmFile(settings: SwarmSettings, stated: readonly 
       settings,
       comments,
       (path, isDefault) => !isDefault && (isStated(path) || !isIgnored(path)),
+      isShown,
     ),
   ].join('\n')
 }

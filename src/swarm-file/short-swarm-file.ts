@@ -54,23 +54,27 @@ const builtInComments: Comments = {
   'evaluation.everySteps': 'rounds between two evaluations',
 }
 
-/** Settings at their defaults are written too, because programs read and edit their lines. */
-export function formatShortSwarmFile(settings: SwarmSettings): string {
+/** Chooses the settings that a file shows although they have their defaults. */
+export type ShownSettings = (path: string) => boolean
+
+/** @param isShown by default all settings, because programs read and edit their lines */
+export function formatShortSwarmFile(settings: SwarmSettings, isShown?: ShownSettings): string {
   return [
     '# A swarm of medoid. Start the founder with: medoid up --swarm <this file>',
     '# The main settings have a comment. docs/reference/SETTINGS.md explains all, and so does init --all-settings.',
-    formatMainSettings(settings, builtInComments, () => true),
+    formatMainSettings(settings, builtInComments, () => true, isShown),
   ].join('\n')
 }
 
 /**
- * @param comments the settings that are always written, if only as a comment
+ * @param comments the settings that are written, if only as a comment, unless `isShown` leaves them out
  * @param isWanted whether to write another setting that has a value
  */
 export function formatMainSettings(
   settings: SwarmSettings,
   comments: Comments,
   isWanted: (path: string, isDefault: boolean) => boolean,
+  isShown: ShownSettings = () => true,
 ): string {
   const defaults = swarmSchema.parse({})
   const inline = (value: unknown) => stringify(value, { collectionStyle: 'flow', lineWidth: 0 }).trimEnd()
@@ -80,6 +84,7 @@ export function formatMainSettings(
     const names = path.split('.')
     const [value, comment] = [valueAt(settings, names), comments[path]]
     const isDefault = inline(value ?? null) === inline(valueAt(defaults, names) ?? null)
+    if (isDefault && !isShown(path)) continue
     if (allowed === undefined || !(comment || (value !== undefined && isWanted(path, isDefault)))) continue
     for (const [depth, name] of names.slice(0, -1).entries())
       if (open.slice(0, depth + 1).join() !== names.slice(0, depth + 1).join())

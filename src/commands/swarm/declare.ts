@@ -4,14 +4,18 @@ import { Argument, type Command, InvalidArgumentError, Option } from 'commander'
 import { logFormats, logLevels } from '../../util/log.ts'
 import { founderDirectory, learnRules, modelChoices, studyDirectory } from '../shared/choices.ts'
 import {
+  addressList,
   backendOption,
   type CommandContext,
   collectValues,
+  commaText,
   decimalNumber,
   examples,
+  joinText,
   kernelsOption,
   list,
   minCountOption,
+  trimmed,
   wholeNumber,
 } from '../shared/declaration.ts'
 import type { DeviceFlags } from '../shared/devices.ts'
@@ -100,9 +104,10 @@ export function declareInit(program: Command, { print }: CommandContext): void {
     .option('--script', 'write only the settings that apply to a training script (--trainer)')
     .addOption(
       new Option('--all-settings', 'explain every setting in the file, and not only the main ones').conflicts(
-        ['script', 'study'],
+        ['script', 'study', 'brief'],
       ),
     )
+    .option('--brief', 'leave out the settings that do not apply; the swarm is the same')
     .addOption(
       new Option(
         '--study',
@@ -118,7 +123,7 @@ export function declareInit(program: Command, { print }: CommandContext): void {
     .option(
       '--admit <peers>',
       'admit only these other members, and set n to their number plus 1; ids from medoid key, separated by commas; repeatable',
-      (text, before: string[] = []) => [...before, ...list(text)],
+      list,
     )
     .addOption(
       learnOption('use the protocol LEARN with this rule, and as many members as that needs', [
@@ -208,7 +213,8 @@ Most runs need only one of these commands, and perhaps a main option:
     .option('--swarm <file>', 'start a new swarm from this swarm file, as its founder')
     .option(
       '--join <invitation>',
-      'join a swarm by an invitation from medoid status, or by the addresses of members',
+      'join a swarm by an invitation from medoid status, or by the addresses of members; repeatable',
+      joinText,
     )
     .option(
       '--data <dir>',
@@ -222,7 +228,7 @@ Most runs need only one of these commands, and perhaps a main option:
     .option(
       '--listen <multiaddr>',
       'address to listen on; repeatable (default: /ip4/0.0.0.0/tcp/0, a free port)',
-      collectValues,
+      addressList,
       [],
     )
     .option(
@@ -233,7 +239,7 @@ Most runs need only one of these commands, and perhaps a main option:
     .option(
       '--announce <multiaddr>',
       'public address that other peers connect to, if it differs from --listen; repeatable',
-      collectValues,
+      addressList,
       [],
     )
     .option('--dial-only', 'make only outgoing connections; other members relay messages to this peer')
@@ -246,7 +252,7 @@ Most runs need only one of these commands, and perhaps a main option:
       '--mdns',
       'use multicast DNS in the local network to find the swarm of --swarm-id, and to be found',
     )
-    .option('--swarm-id <id>', 'join only the swarm with this id, which the founder prints')
+    .option('--swarm-id <id>', 'join only the swarm with this id, which the founder prints', trimmed)
     .optionsGroup('Options for results:')
     .option(
       '--best <metric>',
@@ -463,6 +469,7 @@ export function declareRehearse(program: Command, { screen, signal, setGraceMs }
       .option(
         '--attack <attacks>',
         'an attack or a script for each attacker, separated by commas; the last members attack',
+        commaText,
       )
       .option('--byzantine <b>', 'number of members that attack (default: one for each attack)', wholeNumber)
       .addOption(
@@ -516,6 +523,7 @@ export function declareDemo(program: Command, { screen, signal }: CommandContext
       .option(
         '--attack <attacks>',
         'an attack or a script for each attacker, separated by commas; the last one applies to the remaining attackers',
+        commaText,
         'ipm,equivocate',
       )
       .addOption(

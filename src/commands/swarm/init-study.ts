@@ -30,6 +30,7 @@ import {
   type InitFlags,
   newSwarm,
   repeatedAdmissions,
+  shownSettings,
   statedIdleWarnings,
   withLearnDefaults,
 } from './init.ts'
@@ -76,7 +77,7 @@ export async function initStudy(flags: InitStudyFlags, print: (line: string) => 
   const study = { founder, vary, ...(allowsEvaluations && { evaluations: true }) }
   const terms = completeTerms(applyAssignments(set.filter(isTerm), { study }).study)
   const stated = assignments.map((text) => parseAssignment(text, 'n=7').name)
-  const text = formatStudyFile(swarm.settings, terms, stated)
+  const text = formatStudyFile(swarm.settings, terms, stated, shownSettings(swarm, stated, flags.brief))
   const warnings = [...(await checkNewStudy(text, swarm, flags)), ...statedIdleWarnings(swarm, assignments)]
   await writeFileAtomic(file, text, { create: true })
 

@@ -13,6 +13,7 @@ import { newestEdition } from '../../settings/edition.ts'
 import { modelNames } from '../../settings/training.ts'
 import { keyPath, makeStateDirectory, writingDirectory } from '../../state/state-directory.ts'
 import { idleWaitWarning } from '../../swarm-file/absent-members.ts'
+import { applies } from '../../swarm-file/applicable-settings.ts'
 import { withDirectory } from '../../swarm-file/data-directory.ts'
 import { toleranceLines } from '../../swarm-file/describe-tolerance.ts'
 import { withFormat } from '../../swarm-file/file-format.ts'
@@ -26,7 +27,7 @@ import {
   resolveUncheckedSwarm,
 } from '../../swarm-file/resolve-swarm.ts'
 import { formatScriptSwarmFile } from '../../swarm-file/script-swarm-file.ts'
-import { formatShortSwarmFile } from '../../swarm-file/short-swarm-file.ts'
+import { formatShortSwarmFile, type ShownSettings } from '../../swarm-file/short-swarm-file.ts'
 import { formatSwarmDescription, formatSwarmFile, resolveOwnSwarm } from '../../swarm-file/swarm-file.ts'
 import { hasBehaviour } from '../../util/behaviours.ts'
 import type { CodedError } from '../../util/coded-error.ts'
@@ -84,6 +85,8 @@ export interface InitFlags {
   readonly script?: boolean
   /** Whether the file explains every setting. */
   readonly allSettings?: boolean
+  /** Whether the file leaves out the settings that do not apply. */
+  readonly brief?: boolean
   /** Selects the protocol LEARN with this rule. */
   readonly learn?: LearnRule | undefined
   /** The limit on training in one round, such as `3h`. */
@@ -226,16 +229,28 @@ export async function init({ file, set, ...flags }: InitFlags, print: (line: str
     print('             with your own script, add --trainer COMMAND; init --script writes a file for that')
 }
 
+type InitFileFlags = Pick<InitFlags, 'script' | 'allSettings' | 'brief'>
+
 function formatNewFile(
   swarm: ResolvedSwarm,
   assignments: readonly string[],
-  { script, allSettings }: Pick<InitFlags, 'script' | 'allSettings'>,
+  { script, allSettings, brief }: InitFileFlags,
 ): string {
   const settings = withDirectory(swarm)
   const stated = assignments.map((text) => text.split('=', 1)[0] ?? '')
-  if (script) return withFormat(formatScriptSwarmFile(settings, stated), 'script-1')
-  const isShort = !allSettings && hasBehaviour(settings, 'shortSwarmFile')
-  return withFormat(isShort ? formatShortSwarmFile(settings) : formatSwarmFile(settings), 'swarm-1')
+  const isShown = shownSettings(swarm, stated, brief)
+  if (script) return withFormat(formatScriptSwarmFile(settings, stated, isShown), 'script-1')
+  const isShort = brief || (!allSettings && hasBehaviour(settings, 'shortSwarmFile'))
+  return withFormat(isShort ? formatShortSwarmFile(settings, isShown) : formatSwarmFile(settings), 'swarm-1')
+}
+
+/** @param stated the paths of the settings that the user has chosen */
+export function shownSettings(
+  swarm: ResolvedSwarm,
+  stated: readonly string[],
+  isBrief = false,
+): ShownSettings {
+  return (path) => !isBrief || stated.includes(path) || applies(path, swarm)
 }
 
 /** Puts the assignments of `--learn`, if it is given, before the user's. */

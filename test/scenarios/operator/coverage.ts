@@ -49,7 +49,7 @@ export const harmless: Record<string, readonly string[]> = {
     'study up --min-count --announce --certificate --budget --epsilon --ledger --no-ledger --trainer-timeout --gpu --outside-proof',
     'study up --stream --no-stream',
   ],
-  'writes the same settings at greater length': ['init --all-settings'],
+  'writes the same settings at another length': ['init --all-settings --brief'],
   'changes only the format of a log': ['study up --log'],
   'chooses where the same numbers are computed': ['up --gpu --kernels', 'doctor --gpu'],
   'speaks to the local network; test/scenarios/hosts tries it in namespaces': [

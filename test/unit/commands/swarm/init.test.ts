@@ -6,7 +6,7 @@ import { after, before, test } from 'node:test'
 import { parse } from 'yaml'
 import { exitCodeOf, exitCodes } from '../../../../src/commands/shared/exit-codes.ts'
 import { check } from '../../../../src/commands/swarm/check.ts'
-import { init, newSwarm } from '../../../../src/commands/swarm/init.ts'
+import { type InitFlags, init, newSwarm } from '../../../../src/commands/swarm/init.ts'
 import { initStudy } from '../../../../src/commands/swarm/init-study.ts'
 import { key } from '../../../../src/commands/swarm/key.ts'
 import { requireGuarantee } from '../../../../src/daemon/start/preflight.ts'
@@ -33,7 +33,7 @@ test('without options it writes the smallest swarm that tolerates an attacker, a
   assert.deepEqual({ n, f, late: synchrony.late }, { n: 4, f: 1, late: 0 })
   assert.match(
     printed,
-    /^proof +n = 4, f = 1: these settings have proven guarantees\. medoid check lists them$/m,
+    /^proof +n = 4, f = 1: honest models provably move closer at the end\. .* learn .* not proven$/m,
   )
   assert.match(printed, /^swarm id +[0-9a-f]{64}$/m)
   assert.match(printed, /^next +medoid up --swarm \S*plain\.yaml --data \S+$/m)
@@ -76,7 +76,7 @@ test('a model file must exist beside the swarm file', async () => {
 test('outside the proof, the reason is not shortened', async () => {
   const { printed } = await run('late.yaml', ['synchrony.late=1'])
   assert.match(printed, /^no proof +.*n = 4, f = 1, u = 1: .* needs /m)
-  assert.doesNotMatch(printed, /proven guarantees/)
+  assert.doesNotMatch(printed, /^proof /m)
 })
 
 test('with an optimiser for which nothing is proven, it says so', async () => {
@@ -195,6 +195,35 @@ test('the short file has exactly the settings of the long one, which earlier edi
     assert.deepEqual(parse(shortText), parse(longText))
   }
   assert.match(await readFile((await run('second.yaml', ['edition=2'])).file, 'utf8'), /^ {2}missLimit: 2$/m)
+})
+
+/** Returns the file of `--brief`, after checking that it describes the same swarm as the usual file. */
+async function briefFile(flags: Partial<InitFlags>): Promise<string> {
+  const folder = await mkdtemp(join(directory, 'brief-'))
+  const write = async (brief: boolean) => {
+    const file = join(folder, `${brief}.yaml`)
+    await init({ set: [], ...flags, brief, file, data: join(directory, 'founder') }, () => {})
+    const text = await readFile(file, 'utf8')
+    const { settings, dataset, oldestMember } = parseSwarmFile(text)
+    return { text, swarm: { settings, dataset, oldestMember } }
+  }
+  const [usual, brief] = [await write(false), await write(true)]
+  assert.deepEqual(brief.swarm, usual.swarm)
+  return brief.text
+}
+
+test('--brief shows only the settings that apply, and describes the same swarm', async () => {
+  const learn = await briefFile({ learn: 'mda', set: ['task.split=dirichlet', 'training.steps=30'] })
+  assert.doesNotMatch(learn, /vocabulary|tokens|target|modelFile|beta1|commitReveal|lookupTables|halvings/)
+  assert.match(learn, /alpha: 0\.5.*profile: practical/s)
+  const text = await briefFile({ set: ['task.data=own', 'model=gpt', 'training.optimiser.kind=adam'] })
+  assert.match(text, /vocabulary.*beta1/s)
+  assert.doesNotMatch(text, /height|profile|alpha/)
+  assert.match(await briefFile({ set: ['data.vocabulary=1024'] }), /vocabulary: 1024/)
+  assert.doesNotMatch(await briefFile({ script: true, learn: 'median' }), /commitReveal|serverOptimiser/)
+  await briefFile({ private: true })
+  for (const set of [['edition=1'], ['edition=2'], ['task.data=./digits'], ['task.data=own', 'model=table']])
+    await briefFile({ set })
 })
 
 test('a new file is read alike without its comments, also by a program that parses it itself', async () => {
@@ -318,7 +347,7 @@ for (const protocol of ['local-steps', 'learn'])
     const atStart = requireGuarantee(await readSwarmFile(file), false).sentence
     for (const text of [printed, checked.join('\n'), atStart]) {
       assert.match(text, /no proof covers your own rule/i)
-      assert.doesNotMatch(text, /proven guarantees|arc>caf/)
+      assert.doesNotMatch(text, /^proof |arc>caf/m)
     }
     assert.match(printed, /^tolerates .*, if your own rule withstands that$/m)
   })
