@@ -109,7 +109,7 @@ function whyNoMultiaddr(word: string): string {
   const meant = multiaddrOfEndpoint(word)
   if (meant !== undefined) return `it is not a multiaddr. Write this host and port as ${printable(meant)}`
   const [, port = ''] = /\/tcp\/([^/]*)/.exec(word) ?? []
-  if (port !== '' && !isMultiaddr(`/tcp/${port}`)) return 'its port is not a number up to 65535'
+  if (port !== '' && !isMultiaddr(`/tcp/${port}`)) return 'its port is not a plain number up to 65535'
   return 'it is not a multiaddr'
 }
 
@@ -120,7 +120,6 @@ function withOneSpelling(address: Multiaddr): Multiaddr {
     const { code, name, value = '' } = component
     // TLS names the host anyway.
     if (name === 'sni' && value === host) return []
-    if (name === 'tcp') return [{ code, name, value: `${Number(value)}` }]
     return [name === 'p2p' ? { code, name, value: inBase58(value) } : component]
   })
   return multiaddr(components)

@@ -28,7 +28,7 @@ test('commas, spaces and line ends separate addresses', () => {
     swarmId,
     warnings: [],
   })
-  assert.deepEqual(readListenAddresses([`${local}, /ip6/::1/tcp/00/\r`, good]).addresses, [
+  assert.deepEqual(readListenAddresses([`${local}, /ip6/::1/tcp/0/\r`, good]).addresses, [
     local,
     '/ip6/::1/tcp/0',
   ])
