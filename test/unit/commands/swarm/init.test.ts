@@ -347,7 +347,7 @@ for (const protocol of ['local-steps', 'learn'])
     const atStart = requireGuarantee(await readSwarmFile(file), false).sentence
     for (const text of [printed, checked.join('\n'), atStart]) {
       assert.match(text, /no proof covers your own rule/i)
-      assert.doesNotMatch(text, /learn under attack is not proven|arc>caf/)
+      assert.doesNotMatch(text, /f = 1: honest models provably|arc>caf/)
     }
     assert.match(printed, /^tolerates .*, if your own rule withstands that$/m)
   })
