@@ -61,11 +61,6 @@ export function addressList(value: string, before: Values = []): Values {
   return [...before, ...splitWords(value)]
 }
 
-/** Collects a list that its command splits itself. */
-export function commaText(value: string, before?: string): string {
-  return before === undefined ? value : `${before},${value}`
-}
-
 /** The last `--join` is tried first, so that a script can still override an earlier one. */
 export function joinText(value: string, before?: string): string {
   return before === undefined ? value : `${value},${before}`
@@ -74,7 +69,7 @@ export function joinText(value: string, before?: string): string {
 /** Drops the line end of a pasted value. */
 export const trimmed = (value: string): string => value.trim()
 
-const listParsers: readonly unknown[] = [collectValues, list, addressList, commaText, joinText]
+const listParsers: readonly unknown[] = [collectValues, list, addressList, joinText]
 
 /**
  * Makes the commands of `program` warn of each value that a later option replaces. Call it after all declarations. A list

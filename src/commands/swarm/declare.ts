@@ -8,7 +8,6 @@ import {
   backendOption,
   type CommandContext,
   collectValues,
-  commaText,
   decimalNumber,
   examples,
   joinText,
@@ -469,7 +468,6 @@ export function declareRehearse(program: Command, { screen, signal, setGraceMs }
       .option(
         '--attack <attacks>',
         'an attack or a script for each attacker, separated by commas; the last members attack',
-        commaText,
       )
       .option('--byzantine <b>', 'number of members that attack (default: one for each attack)', wholeNumber)
       .addOption(
@@ -523,7 +521,6 @@ export function declareDemo(program: Command, { screen, signal }: CommandContext
       .option(
         '--attack <attacks>',
         'an attack or a script for each attacker, separated by commas; the last one applies to the remaining attackers',
-        commaText,
         'ipm,equivocate',
       )
       .addOption(
