@@ -8,6 +8,7 @@ import { describeCounts } from '../../../src/attack/attack-log.ts'
 import { parseAttack } from '../../../src/attack/parse-attack.ts'
 import { runArm } from '../../../src/research/runs/run-arm.ts'
 import { armSchema } from '../../../src/research/scenarios/scenario-schema.ts'
+import { seededRandom } from '../../../src/util/prng.ts'
 
 const directory = await mkdtemp(join(tmpdir(), 'medoid-poisoning-'))
 const table = join(directory, 'table.csv')
@@ -105,8 +106,16 @@ test('under averaging, the final model is linear in the boost of the last round'
 
 test('a boost scales an update, and the deviation of a model from the honest mean', () => {
   const forge = parseAttack('backdoor:boost=10').forge?.() ?? assert.fail()
-  const view = { own: Float32Array.of(3, -1), honest: [Float32Array.of(1, 0), Float32Array.of(3, 0)] }
-  const forged = (phase: string) => [...forge({ ...view, phase } as Parameters<typeof forge>[0])]
+  const view = {
+    own: Float32Array.of(3, -1),
+    honest: [Float32Array.of(1, 0), Float32Array.of(3, 0)],
+    colluding: [],
+    attackers: 1,
+    rank: 0,
+    aggregate: () => assert.fail('a boost tries no rule'),
+    random: seededRandom(1, 'boost'),
+  }
+  const forged = (phase: 'gradient' | 'model') => [...forge({ ...view, phase })]
   assert.deepEqual(forged('gradient'), [30, -10])
   assert.deepEqual(forged('model'), [12, -10])
 })
