@@ -8,4 +8,6 @@ export interface PageHistory {
   /** The id of the current run; absent until the run is recorded. */
   readonly current?: number | undefined
   readonly points: readonly PlottedPoint[]
+  /** Moments at which the peers did not train, in milliseconds since 1970. */
+  readonly pausesMs: readonly number[]
 }

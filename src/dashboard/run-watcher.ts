@@ -9,6 +9,8 @@ export interface RunSample extends RunContent {
   readonly run: NewRun
   /** Whether all steps of the run are done. */
   readonly isComplete: boolean
+  /** Whether no watched peer can train now, for example because too few members answer. */
+  readonly isPaused?: boolean
 }
 
 /** Supplies the page with the live state of a swarm, or of a sweep of simulations. */
@@ -42,6 +44,10 @@ export class RunWatcher implements Disposable {
   readonly #recordTimer = setInterval(() => this.#save(), recordMs).unref()
   #updateTimer: NodeJS.Timeout | undefined
   #unsaved: readonly PlottedPoint[] = []
+  /** The first pause ends with the start of this process. */
+  #unsavedPausesMs = [performance.timeOrigin]
+  /** Whether a pause has been noted since the latest point. One is enough to exclude the time until the next point. */
+  #hasNotedPause = false
   #run: number | undefined
   #hasFailed = false
 
@@ -90,6 +96,11 @@ export class RunWatcher implements Disposable {
     if (sample === undefined) return undefined
     const { state, points } = sample
     this.#unsaved = this.#unsaved.concat(points)
+    if (points.length > 0) this.#hasNotedPause = false
+    if (sample.isPaused && !this.#hasNotedPause) {
+      this.#unsavedPausesMs.push(Date.now())
+      this.#hasNotedPause = true
+    }
     for (const listener of this.#listeners) listener('update', { state, points })
     return sample
   }
@@ -101,7 +112,9 @@ export class RunWatcher implements Disposable {
       const isNew = this.#run === undefined
       this.#run ??= this.record.begin(sample.run, this.#options.isFresh)
       this.record.add(this.#run, { state: sample.state, points: this.#unsaved })
-      if (isNew) this.#sendHistory()
+      const pausesMs = this.#unsavedPausesMs.splice(0)
+      for (const ms of pausesMs) this.record.addPause(ms)
+      if (isNew || pausesMs.length > 0) this.#sendHistory()
     })
     this.#unsaved = []
     return sample
@@ -119,6 +132,7 @@ export class RunWatcher implements Disposable {
       isLive: this.#options.source !== undefined,
       current,
       points: content?.state.kind === 'swarm' ? thinHistory(content.points) : (content?.points ?? []),
+      pausesMs: this.#tryRecord(() => this.record.pausesMs()) ?? [],
     }
   }
 

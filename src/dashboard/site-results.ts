@@ -140,13 +140,21 @@ function columnsOf(rows: readonly Row[], leadMetric: string | undefined): string
   return [...uses.keys()].sort((a, b) => rank(b) - rank(a)).slice(0, maxColumns)
 }
 
-function cellsOf({ title, step, samples, figures }: Row, metrics: readonly string[]): string[] {
-  const shown = (value: number | undefined) => (value === undefined ? '-' : `${Number(value.toPrecision(4))}`)
+type FigureFormat = (metric: string, value: number | undefined) => string
+
+const withFourDigits: FigureFormat = (_, value) =>
+  value === undefined ? '-' : `${Number(value.toPrecision(4))}`
+
+function cellsOf(
+  { title, step, samples, figures }: Row,
+  metrics: readonly string[],
+  format: FigureFormat,
+): string[] {
   return [
     title,
     `${step ?? '-'}`,
     `${samples || '-'}`,
-    ...metrics.map((metric) => shown(figures.get(metric))),
+    ...metrics.map((metric) => format(metric, figures.get(metric))),
   ]
 }
 
@@ -171,6 +179,7 @@ export function resultsTable(
   sites: readonly SiteResult[],
   { step, leadMetric, swarm }: Progress,
   isBrief = false,
+  format = withFourDigits,
 ): { readonly table: string[][]; readonly sentences: string[] } | undefined {
   if (!sites.some((site) => !site.self && rowOf(site).figures.size > 0)) return undefined
   const groups = groupsOf(sites)
@@ -189,7 +198,7 @@ export function resultsTable(
   const planned = swarm?.steps ?? step
   const isRepeated = planned > 0 && step > planned && rows.some((row) => row.step === step)
   return {
-    table: [header, ...rows.map((row) => cellsOf(row, metrics))],
+    table: [header, ...rows.map((row) => cellsOf(row, metrics, format))],
     sentences: [
       ...(isBrief
         ? [`Of the other sites, those with the lowest and highest ${printable(lead)} are listed.`]

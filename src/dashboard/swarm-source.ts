@@ -19,6 +19,11 @@ export const ownCurve = 'this peer'
 /** How many of a member's measurements wait for the next `sample`, which comes within five seconds. It bounds a flood. */
 const maxWaitingMeasurements = 200
 
+function isTraining({ status, isStopped }: WatchedPeer): boolean {
+  if (status === undefined || isStopped || status.stalled) return false
+  return status.phase === 'learning' || status.phase === 'done'
+}
+
 export class SwarmSource implements RunSource {
   readonly #read: () => readonly WatchedPeer[]
   readonly #describe: (swarm: DaemonStatus['swarm']) => string
@@ -110,6 +115,7 @@ export class SwarmSource implements RunSource {
       state: { kind: 'swarm', peers, ...this.#notes },
       points: this.#points.splice(0),
       isComplete: peers.some(({ status }) => status?.phase === 'done'),
+      isPaused: !peers.some(isTraining),
     }
   }
 

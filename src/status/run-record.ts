@@ -38,6 +38,9 @@ const detailsSchema = `
     PRIMARY KEY (run, curve, step), FOREIGN KEY (run, curve, step) REFERENCES curves ON DELETE CASCADE
   ) STRICT, WITHOUT ROWID`
 
+/** Moments at which the watched peers did not train. The first write creates this table, so a stored file may lack it. */
+const pausesSchema = 'CREATE TABLE IF NOT EXISTS pauses (time_ms REAL NOT NULL) STRICT'
+
 /** A null in `$patch` removes that figure. */
 const mergeFigures = `
   INSERT INTO curves VALUES ($run, $curve, $step, $timeMs, json_patch('{}', $patch))
@@ -223,11 +226,24 @@ export class RunRecord implements Disposable {
         )
         .run(run, Number(old.id))
     copyRows('curves', 'time_ms, figures')
-    if (this.#hasDetails()) copyRows('details', 'not_finite, samples, training')
+    if (this.#hasTable('details')) copyRows('details', 'not_finite, samples, training')
   }
 
-  #hasDetails(): boolean {
-    return this.#database.prepare("SELECT 1 FROM sqlite_schema WHERE name = 'details'").get() !== undefined
+  #hasTable(name: string): boolean {
+    return this.#database.prepare('SELECT 1 FROM sqlite_schema WHERE name = ?').get(name) !== undefined
+  }
+
+  /** Notes a moment at which the watched peers did not train. */
+  addPause(timeMs: number): void {
+    this.#database.exec(pausesSchema)
+    this.#database.prepare('INSERT INTO pauses VALUES (?)').run(timeMs)
+  }
+
+  /** Returns the moments of `addPause`, and the start of each run, which follows a pause too. */
+  pausesMs(): number[] {
+    const noted = this.#hasTable('pauses') ? ' UNION SELECT time_ms FROM pauses' : ''
+    const rows = this.#database.prepare(`SELECT started_ms AS ms FROM runs${noted}`).all()
+    return rows.map(({ ms }) => Number(ms))
   }
 
   /** Returns the first of the runs whose curves `run` has carried over, or else `run` itself. */
@@ -275,7 +291,7 @@ export class RunRecord implements Disposable {
   read(run: number): RunContent | undefined {
     const state = this.stateOf(run)
     if (state === undefined) return undefined
-    const tables = this.#hasDetails() ? 'curves LEFT JOIN details USING (run, curve, step)' : 'curves'
+    const tables = this.#hasTable('details') ? 'curves LEFT JOIN details USING (run, curve, step)' : 'curves'
     const rows = this.#database.prepare(`SELECT * FROM ${tables} WHERE run = ? ORDER BY curve, step`).all(run)
     const points = rows.map(
       ({

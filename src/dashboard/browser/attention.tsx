@@ -1,5 +1,6 @@
 /** The members that need the operator's attention: the findings about them, and who was absent. */
 import { listMembers } from '../large-swarm.ts'
+import { splitWarning } from '../split-warning.ts'
 import type { SwarmView } from '../swarm-view.ts'
 import { Card, Disclosure } from './parts.tsx'
 
@@ -7,17 +8,15 @@ interface Props {
   readonly swarm: SwarmView
 }
 
-/** Stands for the findings and the attendance of a large swarm. */
-export function Attention({ swarm: { concerns, findings, attendance, nameOf, status } }: Props) {
-  const isOwn = (text: string) => text.startsWith(`${nameOf(status.peer)}:`)
-  const others = findings.filter((text) => !isOwn(text))
+const isOwn = (finding: string, { nameOf, status }: SwarmView) =>
+  finding.startsWith(`${nameOf(status.peer)}:`)
+
+/** Stands for the attendance of a large swarm, and for the findings about its other members. */
+export function Attention({ swarm }: Props) {
+  const { concerns, attendance } = swarm
+  const others = swarm.findings.filter((text) => !isOwn(text, swarm))
   return (
     <Card title="Who needs attention?">
-      {findings.filter(isOwn).map((text) => (
-        <p key={text} class="warning fault">
-          {text}
-        </p>
-      ))}
       {concerns.length === 0 && <p>Nobody.</p>}
       {concerns.map(({ reason, members }) => (
         <p key={reason} class="finding">
@@ -41,12 +40,28 @@ export function Attention({ swarm: { concerns, findings, attendance, nameOf, sta
   )
 }
 
-export function Findings({ swarm: { findings } }: Props) {
-  return findings.map((text) => (
-    <section key={text} class="warning finding">
-      {text}
+/** Shows each warning as one line, which unfolds to its details. */
+export function Findings({ swarm }: Props) {
+  const { findings, unchecked, isLarge, members } = swarm
+  const warnings = [...findings.filter((text) => !isLarge || isOwn(text, swarm)), ...unchecked]
+  if (warnings.length === 0) return null
+  const names = members.map(({ name }) => name)
+  return (
+    <section class="warnings" aria-label="Warnings">
+      {warnings.map((text) => {
+        // The counts in a warning change with every round, and must not fold it.
+        const key = text.replaceAll(/\d+ of (?:the first )?\d+|\d+ rounds/g, '')
+        const { headline, details } = splitWarning(text, names)
+        if (details === '') return <p key={key}>{headline}</p>
+        return (
+          <details key={key}>
+            <summary>{headline}</summary>
+            <p class="muted">{details}</p>
+          </details>
+        )
+      })}
     </section>
-  ))
+  )
 }
 
 export function Attendance({ swarm: { attendance } }: Props) {

@@ -2,11 +2,13 @@
 import type { ComponentChildren } from 'preact'
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import type { PlottedPoint, RunContent } from '../../status/run-content.ts'
+import { groupCoinciding } from '../coinciding-curves.ts'
 import { finiteFigures, formatCsv, inTraining, meanFigures, shownFigures } from '../figures.ts'
+import { listNames } from '../member-view.ts'
 import { rangeOfSites } from '../site-curves.ts'
 import { formatFigure, labelOf, metricsOf } from './format.ts'
 import { Card, Disclosure } from './parts.tsx'
-import { type Curve, drawPlot, type PlotContent, pictureOf, pixelSizeOf } from './plot.ts'
+import { type Curve, drawPlot, heightsIn, type PlotContent, pictureOf, pixelSizeOf } from './plot.ts'
 
 /** The number of curve colours in page.css. Further curves reuse the colours, and are drawn dotted. */
 const colours = 8
@@ -61,9 +63,15 @@ export function Curves(props: CurvesProps) {
     const ownCurves = all.flatMap((curve) =>
       curve.label === own ? { ...curve, colour: '--curve-1', dash: [] } : [],
     )
+    const separate = isSummary ? [...summaryCurves(named, metric, all.length), ...ownCurves] : all
+    // Members share one model, so their curves often coincide. The arms of a sweep keep their own entries.
+    const tested = own === undefined ? separate : mergeCoinciding(separate, metric)
+    const ownTested = tested
+      .flatMap((curve) => (curve.merged ?? [curve]).map((one) => ({ ...one, colour: curve.colour })))
+      .filter(({ label }) => label === own)
     const groups = [
-      isSummary ? [...summaryCurves(named, metric, all.length), ...ownCurves] : all,
-      trainingCurves(named, metric, isSummary ? ownCurves : all.filter(({ label }) => label === own)),
+      tested,
+      trainingCurves(named, metric, ownTested),
       compared ? comparedCurves(compared, comparedName, metric) : [],
     ]
     const curves = [
@@ -116,6 +124,7 @@ export function Curves(props: CurvesProps) {
             <button
               type="button"
               aria-pressed={isShown}
+              title={curve.merged?.map((one) => one.label).join(', ')}
               onClick={() => setSwitched(new Map(switched).set(label, !isShown))}
             >
               <svg class="mark" viewBox="0 0 14 14" aria-hidden="true">
@@ -126,7 +135,7 @@ export function Curves(props: CurvesProps) {
                   stroke-dasharray={dash.join(' ')}
                 />
               </svg>
-              {label} <span class="muted">{formatFigure(metric, latestValue(curve, metric, cursor))}</span>
+              {label} <span class="muted">{latestText(curve, metric, cursor)}</span>
             </button>
           </li>
         )
@@ -179,6 +188,26 @@ function usePlot(content: PlotContent, onCursor: (step: number | undefined) => v
     }
   }, [content, onCursor])
   return frame
+}
+
+/** Replaces curves that would hide each other by one, which has the points and the names of all. */
+function mergeCoinciding(curves: readonly Curve[], metric: string): Curve[] {
+  return groupCoinciding(curves, metric, heightsIn(curves, metric)).map((merged) => {
+    if (merged.length === 1) return merged[0]
+    const byStep = new Map(merged.toReversed().flatMap(({ points }) => points.map((one) => [one.step, one])))
+    const points = [...byStep.values()].sort((a, b) => a.step - b.step)
+    return { ...merged[0], label: listNames(merged.map(({ label }) => label)), points, merged }
+  })
+}
+
+/** Formats a curve's last value up to `lastStep`, or the range of these values if it stands for several curves. */
+function latestText(curve: Curve, metric: string, lastStep: number | undefined): string {
+  const step = curve.points.findLast((point) => point.step <= (lastStep ?? point.step))?.step
+  const current = (curve.merged ?? []).filter(({ points }) => points.some((point) => point.step === step))
+  const values = [curve, ...current].flatMap((one) => latestValue(one, metric, lastStep) ?? [])
+  if (values.length === 0) return formatFigure(metric, undefined)
+  const ends = [Math.min(...values), Math.max(...values)].map((value) => formatFigure(metric, value))
+  return [...new Set(ends)].join(' to ')
 }
 
 /** Returns a curve's last value up to `lastStep`. It is NaN if the metric has not been finite since. */

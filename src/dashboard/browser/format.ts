@@ -41,9 +41,10 @@ export const isShare = (name: string): boolean => /accuracy(?: in training)?$/i.
 
 export const percent = (share: number, digits = 0): string => `${(100 * share).toFixed(digits)}\u202f%`
 
-export function formatFigure(name: string, value: number | null | undefined, digits = 1): string {
+/** An accuracy is a fraction, as in the terminal and in the verdicts that the page quotes. */
+export function formatFigure(name: string, value: number | null | undefined, digits = 3): string {
   if (value === undefined || value === null) return '–'
-  if (isShare(name)) return percent(value, digits)
+  if (isShare(name)) return value.toFixed(digits)
   const size = Math.abs(value)
   return size >= 1e6 || (size > 0 && size < 1e-3) ? value.toExponential(1) : `${Number(value.toPrecision(3))}`
 }

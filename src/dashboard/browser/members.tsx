@@ -6,10 +6,20 @@ import { maxListedMembers } from '../large-swarm.ts'
 import { countTimes, hasLeft, type MemberView } from '../member-view.ts'
 import { adviceOn, inPlainWords, type SwarmView } from '../swarm-view.ts'
 import { formatFigure, labelOf, metricsOf, percent } from './format.ts'
-import { Card, type Column, Disclosure, Table } from './parts.tsx'
+import { Card, type Column, Disclosure, Table, usedColumns } from './parts.tsx'
 import { InlineMark } from './target.tsx'
 
 const treatments = { c: 'counted', i: 'ignored', m: 'missed' }
+
+const columnNotes = new Map([
+  [
+    'Samples',
+    'Members report their own sample counts. More samples count only up to a limit, so that a false claim gains little.',
+  ],
+  ['Ignored', 'The rule can also ignore honest members whose data are unusual.'],
+  ['Weight', "Weight is how much a member's last update counted; weights need not add up to 100 %."],
+  ['Distance', "Distance is how far a member's last update was from the combined one; 1 × is typical."],
+])
 
 export function Members({ swarm }: { readonly swarm: SwarmView }) {
   const { members, figures, nameOf, status, isLarge, concerns } = swarm
@@ -79,26 +89,23 @@ export function Members({ swarm }: { readonly swarm: SwarmView }) {
   const first = [...new Set([...members.filter(({ self }) => self), ...needy])]
   const legend = (
     <ul class="legend">
-      {Object.entries(treatments).map(([letter, text]) => (
-        <li key={letter}>
-          <Steps letters={letter} /> {text}
-        </li>
-      ))}
+      {Object.entries(treatments)
+        .filter(([letter]) => members.some(({ history }) => history?.recent.includes(letter)))
+        .map(([letter, text]) => (
+          <li key={letter}>
+            <Steps letters={letter} /> {text}
+          </li>
+        ))}
     </ul>
   )
+  const notes = usedColumns(columns, members).flatMap(({ title }) => columnNotes.get(title) ?? [])
+  if (members.some(({ published }) => published))
+    notes.push('Nobody can check the metrics that other members publish.')
   return (
     <Card title={`Members, as ${nameOf(status.peer)} sees them`} aside={legend}>
       {tableOf(isLarge ? first : members)}
       {isLarge && <Disclosure title={`All ${members.length} members`}>{tableOf(members)}</Disclosure>}
-      <p class="note">
-        Weight is how much a member's last update counted; weights need not add up to 100 %. Distance is how
-        far that update was from the combined one; 1 × is typical. The rule can also ignore honest members
-        whose data are unusual.
-        {members.some(({ size }) => size) &&
-          ' Members report their own sample counts. More samples raise a weight only up to a limit, so that a false claim gains little.'}
-        {members.some(({ published }) => published) &&
-          ' Nobody can check the metrics that other members publish.'}
-      </p>
+      {notes.length > 0 && <p class="note">{notes.join(' ')}</p>}
     </Card>
   )
 }

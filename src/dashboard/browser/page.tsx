@@ -73,7 +73,9 @@ function Page({ studyRun }: { readonly studyRun: string | undefined }) {
   return (
     <main>
       {state === undefined && <Header name="" summary={emptyText(live)} />}
-      {swarm !== undefined && <Swarm swarm={swarm} curves={curves} badge={badge} isRunning={isCurrent} />}
+      {swarm !== undefined && (
+        <Swarm swarm={swarm} curves={curves} badge={badge} isRunning={isCurrent} pausesMs={live.pausesMs} />
+      )}
       {state?.kind === 'sweep' && <Sweep sweep={state} curves={curves} badge={badge} />}
       {runs.length > 0 && !studyRun && (
         <Card

@@ -102,9 +102,14 @@ interface TableProps<Row> {
   readonly columns: readonly Column<Row>[]
 }
 
+/** Returns the columns that a table of `rows` shows. */
+export function usedColumns<Row>(columns: readonly Column<Row>[], rows: readonly Row[]): Column<Row>[] {
+  return columns.filter(({ cell }) => rows.some((row) => cell(row) !== undefined))
+}
+
 /** A table. On a phone each row becomes a block, in which each cell has its own title. */
 export function Table<Row>({ rows, keyOf, columns }: TableProps<Row>) {
-  const used = columns.filter(({ cell }) => rows.some((row) => cell(row) !== undefined))
+  const used = usedColumns(columns, rows)
   const [first, ...others] = used
   return (
     <table>

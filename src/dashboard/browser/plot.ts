@@ -13,6 +13,8 @@ export interface Curve {
   readonly dash: readonly number[]
   /** The steps at which the metric was NaN or infinite. They are not drawn. */
   readonly notFiniteSteps?: readonly number[] | undefined
+  /** The curves for which this one stands, because they lie on top of each other. */
+  readonly merged?: readonly Curve[]
 }
 
 export interface PlotContent {
@@ -79,7 +81,7 @@ export function drawPlot(
           size: isZoomed ? 64 : 52,
           space: 44,
           values: (_, ticks) =>
-            ticks.map((tick) => (tick === null ? '' : formatFigure(metric, tick, isZoomed ? 1 : 0))),
+            ticks.map((tick) => (tick === null ? '' : formatFigure(metric, tick, isZoomed ? 3 : 1))),
         },
       ],
       series: [
@@ -116,6 +118,15 @@ function scaleOf(metric: string, values: readonly number[], isZoomed = false): u
     return { range: [clamp(least) - margin, clamp(most) + margin] }
   }
   return { range: [clamp(Math.min(0, least)), clamp(Math.max(1e-9, 1.05 * most))] }
+}
+
+/** Returns a function that gives the height at which a plot of `curves` draws a value, from 0 to about 1. */
+export function heightsIn(curves: readonly Curve[], metric: string): (value: number) => number {
+  const values = curves.flatMap(({ points }) => points.map(({ figures }) => figures[metric] ?? 0))
+  const { range } = scaleOf(metric, values)
+  if (Array.isArray(range)) return (value) => value / (Number(range[1]) - Number(range[0]))
+  const [least, most] = [values.reduce((a, b) => Math.min(a, b)), values.reduce((a, b) => Math.max(a, b))]
+  return (value) => Math.log(value / least) / Math.log(most / least)
 }
 
 /** Returns a PNG of the plot with background, title and legend, as a data URL. */

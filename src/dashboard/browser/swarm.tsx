@@ -1,10 +1,11 @@
 /** Shows a swarm's activity, the quality of its model, and the influence of each member on the rule's result. */
 import type { ComponentChildren } from 'preact'
-import type { PlottedPoint, ShownVerdict } from '../../status/run-content.ts'
+import type { ShownVerdict } from '../../status/run-content.ts'
 import { describeModel, formatBytes, formatDuration, shownStep } from '../../util/format.ts'
 import { inTraining, withoutAliases } from '../figures.ts'
 import { listMembers, maxListedMembers } from '../large-swarm.ts'
 import { countTimes, hasLeft, listNames, vouchText } from '../member-view.ts'
+import { meanRoundMs } from '../round-time.ts'
 import { resultsTable } from '../site-results.ts'
 import type { SwarmView } from '../swarm-view.ts'
 import { Attendance, Attention, Findings } from './attention.tsx'
@@ -19,9 +20,10 @@ interface SwarmProps {
   readonly curves: CurvesProps
   readonly badge: ComponentChildren
   readonly isRunning: boolean
+  readonly pausesMs: readonly number[]
 }
 
-export function Swarm({ swarm, curves, badge, isRunning }: SwarmProps) {
+export function Swarm({ swarm, curves, badge, isRunning, pausesMs }: SwarmProps) {
   const { status, figures, members, summary, nameOf, isLarge } = swarm
   const { name, steps, n, servers } = status.swarm
   const [metric = 'accuracy'] = metricsOf([withoutAliases(figures)], status.leadMetric)
@@ -34,12 +36,7 @@ export function Swarm({ swarm, curves, badge, isRunning }: SwarmProps) {
   return (
     <>
       <Header name={name} summary={summary} badge={badge} />
-      {!isLarge && <Findings swarm={swarm} />}
-      {swarm.unchecked.map((text) => (
-        <section key={text} class="finding">
-          {text}
-        </section>
-      ))}
+      <Findings swarm={swarm} />
       <section class="figures">
         <KeyFigure
           label={labelOf(metric) + (metric.endsWith(inTraining) ? '' : ' on test data')}
@@ -51,10 +48,12 @@ export function Swarm({ swarm, curves, badge, isRunning }: SwarmProps) {
         {isRunning && status.phase !== 'done' ? (
           <KeyFigure
             label="Time left"
-            value={status.stalled ? '–' : timeFor(steps - shownStep(status), own.slice(-20))}
+            value={
+              status.stalled ? '–' : timeFor(steps - shownStep(status), meanRoundMs(own.slice(-20), pausesMs))
+            }
           />
         ) : (
-          <KeyFigure label="Training took about" value={timeFor(status.step, own)} />
+          <KeyFigure label="Training took about" value={timeFor(status.step, meanRoundMs(own, pausesMs))} />
         )}
         <KeyFigure label="Members present" value={present || '–'} of={n + servers.length}>
           {isRunning && awaited.length > 0 && (
@@ -73,13 +72,13 @@ export function Swarm({ swarm, curves, badge, isRunning }: SwarmProps) {
       {isRunning && members.length === 0 && awaited.length > 3 && (
         <section class="finding">Not here yet: {listMembers(awaited, awaited.length)}.</section>
       )}
-      <Verdicts swarm={swarm} />
-      <SignedRecord swarm={swarm} />
       <Curves {...curves} steps={steps} lead={status.leadMetric} own={nameOf(status.peer)} width="wide" />
       <Target members={members.filter(({ evaluatesOnly }) => !evaluatesOnly)} />
+      <Verdicts swarm={swarm} />
       {members.length > 0 && <Members swarm={swarm} />}
       <Faults swarm={swarm} />
       <Results swarm={swarm} />
+      <SignedRecord swarm={swarm} />
       <Resources swarm={swarm} />
       <Proof swarm={swarm} />
     </>
@@ -88,7 +87,7 @@ export function Swarm({ swarm, curves, badge, isRunning }: SwarmProps) {
 
 function Results({ swarm: { members, status, isLarge } }: Pick<SwarmProps, 'swarm'>) {
   const sites = members.filter((member) => !hasLeft(member))
-  const results = resultsTable(sites, status, isLarge)
+  const results = resultsTable(sites, status, isLarge, formatFigure)
   if (results === undefined) return null
   return (
     <Card title="How good is the model at each site?">
@@ -96,7 +95,7 @@ function Results({ swarm: { members, status, isLarge } }: Pick<SwarmProps, 'swar
       <p class="note">{results.sentences.join(' ')}</p>
       {isLarge && (
         <Disclosure title={`All ${sites.length} sites`}>
-          <ResultTable table={resultsTable(sites, status)?.table ?? []} />
+          <ResultTable table={resultsTable(sites, status, false, formatFigure)?.table ?? []} />
         </Disclosure>
       )}
     </Card>
@@ -170,11 +169,8 @@ function SignedRecord({ swarm: { status, isRehearsal, isLarge, nameOf } }: Pick<
   )
 }
 
-/** Estimates the time for a number of steps, from the speed between the first and the last of `points`. */
-function timeFor(steps: number, points: readonly PlottedPoint[]): string {
-  const [first, last] = [points.find(({ step }) => step > 0), points.at(-1)]
-  if (first === undefined || last === undefined || last.timeMs <= first.timeMs) return '–'
-  return formatDuration((Math.max(0, steps) * (last.timeMs - first.timeMs)) / (last.step - first.step))
+function timeFor(rounds: number, roundMs: number | undefined): string {
+  return roundMs === undefined ? '–' : formatDuration(Math.max(0, rounds) * roundMs)
 }
 
 const activities = [

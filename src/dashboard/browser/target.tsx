@@ -1,6 +1,7 @@
 /**
  * A target diagram with the aggregate at the centre. A member's distance from the centre shows how far its last vector
- * was from the aggregate. Attackers usually appear near the rim.
+ * was from the aggregate. Attackers usually appear near the rim. The aggregate is only a point of reference: with
+ * spokes and a hub, it would look like a server.
  */
 import { maxListedMembers } from '../large-swarm.ts'
 import { hasLeft, type MemberView } from '../member-view.ts'
@@ -36,6 +37,14 @@ const legend = [
   ['missing', { isMissing: true }],
 ] as const
 
+function stateOf({ hasFaults, isMissing, isIgnored }: MemberView): (typeof legend)[number][0] {
+  if (hasFaults) return 'broke the protocol'
+  if (isMissing) return 'missing'
+  return isIgnored ? 'ignored' : 'counts'
+}
+
+const Centre = () => <path class="centre" d="M-7,0H7M0,-7V7" />
+
 export function Target({ members: all }: { readonly members: readonly MemberView[] }) {
   const present = all.filter((member) => !hasLeft(member))
   const isCrowded = present.length > maxLabels
@@ -56,17 +65,8 @@ export function Target({ members: all }: { readonly members: readonly MemberView
           const angle = (2 * Math.PI * i) / members.length - Math.PI / 2
           const radius = isMissing ? outerRadius : radiusOf(influence?.distance ?? 1)
           const [x, y] = [radius * Math.cos(angle), radius * Math.sin(angle)]
-          const share = influence?.weight === undefined ? 1 : influence.weight * members.length
           return (
             <g key={peer}>
-              {influence && !isMissing && (isIgnored || !isLarge) && (
-                <line
-                  class={isIgnored ? 'cut' : ''}
-                  x2={x}
-                  y2={y}
-                  stroke-width={Math.min(8, 1 + 3 * share)}
-                />
-              )}
               <g transform={`translate(${x} ${y})`}>
                 <g transform={isLarge ? `scale(${isIgnored || member.hasFaults ? 0.8 : 0.5})` : undefined}>
                   <Mark member={member} />
@@ -81,18 +81,23 @@ export function Target({ members: all }: { readonly members: readonly MemberView
             </g>
           )
         })}
-        <circle r={24} fill="var(--text)" />
-        <text class="centre" y={4}>
-          model
-        </text>
+        <Centre />
       </svg>
       <ul class="legend">
-        {legend.map(([text, member]) => (
-          <li key={text}>
-            <InlineMark member={member} />
-            {text}
-          </li>
-        ))}
+        <li>
+          <svg class="mark" viewBox="-9 -9 18 18" aria-hidden="true">
+            <Centre />
+          </svg>
+          combined update
+        </li>
+        {legend
+          .filter(([text]) => members.some((member) => stateOf(member) === text))
+          .map(([text, member]) => (
+            <li key={text}>
+              <InlineMark member={member} />
+              {text}
+            </li>
+          ))}
       </ul>
     </Card>
   )
@@ -125,5 +130,5 @@ export function InlineMark({ member }: MarkProps) {
 
 function describe(members: readonly MemberView[]): string {
   const ignored = members.filter(({ isIgnored }) => isIgnored).map(({ name }) => name)
-  return `${members.length} members around the common model. Ignored: ${ignored.join(', ') || 'nobody'}.`
+  return `${members.length} members by the distance of their updates from the combined one. Ignored: ${ignored.join(', ') || 'nobody'}.`
 }

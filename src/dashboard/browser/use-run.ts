@@ -16,7 +16,13 @@ export interface LiveRun extends PageHistory {
 const renewMs = 600_000
 
 export function useLiveRun(): LiveRun {
-  const [run, setRun] = useState<LiveRun>({ points: [], runs: [], isLive: true, isConnected: false })
+  const [run, setRun] = useState<LiveRun>({
+    points: [],
+    runs: [],
+    pausesMs: [],
+    isLive: true,
+    isConnected: false,
+  })
   useEffect(() => {
     let events: EventSource | undefined
     const connect = () => {

@@ -138,6 +138,30 @@ test('a page outlasts its run, and medoid open compares and exports runs, on a p
   assert.ok(isOpaque && entropy > 0)
 })
 
+test('the page leads with one curve for equal results, folds a warning, and explains only its own columns', async (t) => {
+  const tab = await openTab(t, { viewport: { width: 400, height: 800 } })
+  const { peer, evaluation } = statusOf(5, 180)
+  const code = 'FINDING_LEFT_OUT'
+  const message = `${code}: The member ${peer} got little weight. This accuses nobody.`
+  const record = { path: 'agreed.json', digest: 'f4f76d55', signers: [peer], needed: 1 }
+  const source = new SwarmSource(
+    () => sampleSwarm(180, { evaluation, record, warnings: [{ code, message, about: peer }] }),
+    () => 'learn',
+  )
+  await using page = await watchRun(source, {
+    directory: await temporaryDirectory(),
+    page: true,
+    warn: assert.fail,
+  })
+  await tab.goto(`${page.url}`)
+  await tab.getByRole('button', { name: 'peer 1, peer 2, peer 3 and 2 more 0.941' }).waitFor()
+  const text = await tab.locator('main').innerText()
+  assert.match(text, /got little weight\..*Is the model getting better\?.*f4f76d55/s)
+  assert.doesNotMatch(text, /Weight|accuses|94\.1/)
+  await tab.getByText('peer 6 got little weight.').click()
+  await tab.getByText('This accuses nobody.').waitFor()
+})
+
 test('the first screen of a swarm with 71 members says who needs attention, and each member is one click away', async (t) => {
   const tab = await openTab(t, { viewport: { width: 1366, height: 768 } })
   const source = new SwarmSource(
