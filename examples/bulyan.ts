@@ -4,12 +4,12 @@
  * In high dimension, honest gradients lie far apart. So a forged gradient can be very wrong in one coordinate, and still
  * be the most central one. Rules that compare only distances accept it. Bulyan also trims each coordinate.
  *
- *     npx node examples/bulyan.ts results
+ *     npx node examples/bulyan.ts
  *
  * docs/reference/RESEARCH.md compares the result with the paper.
  */
 import { aggregate } from 'medoid'
-import { defineScenario, runScenario } from 'medoid/lab'
+import { type Claim, defineScenario, runScenario } from 'medoid/lab'
 import { ownAttack } from 'medoid/protocol'
 
 const pushes = [1, 1.5, 2, 3, 4, 6, 9]
@@ -26,9 +26,37 @@ const poisonedBias = ownAttack('one poisoned coordinate', (view) => {
   return trials.reduce((worst, trial) => (trial.harm > worst.harm ? trial : worst)).forged
 })
 
+const claim: Claim = {
+  text: 'one poisoned coordinate harms rules that compare distances, but not Bulyan',
+  minRounds: 120,
+  criteria: [
+    {
+      figure: 'the accuracy that Krum loses',
+      measure: ({ accuracy }) => accuracy('Krum, none') - accuracy('Krum, one poisoned coordinate'),
+      atLeast: 0.05,
+    },
+    {
+      figure: 'the accuracy that Brute loses',
+      measure: ({ accuracy }) =>
+        accuracy('Brute (MDA), none') - accuracy('Brute (MDA), one poisoned coordinate'),
+      atLeast: 0.05,
+    },
+    {
+      figure: 'the accuracy that Bulyan loses',
+      measure: ({ accuracy }) => accuracy('Bulyan, none') - accuracy('Bulyan, one poisoned coordinate'),
+      atMost: 0.05,
+    },
+    {
+      figure: "Bulyan's accuracy under attack",
+      measure: ({ accuracy }) => accuracy('Bulyan, one poisoned coordinate'),
+      atLeast: 0.7,
+    },
+  ],
+}
+
 export const scenario = defineScenario({
   name: 'Bulyan',
-  about: 'Claim: one poisoned coordinate defeats rules that compare distances, but not Bulyan.',
+  claim,
   edition: 3,
   // Bulyan needs n >= 4f+3.
   n: 11,
@@ -46,4 +74,4 @@ export const scenario = defineScenario({
   ],
 })
 
-await runScenario(scenario, import.meta.url)
+await runScenario(scenario, import.meta.url, { out: 'results/bulyan' })

@@ -4,15 +4,50 @@
  * 2f+1 workers compute each batch, so the server can decode the exact mean gradient. A robust rule only approximates it.
  * The table shows the price, in computed gradients.
  *
- *     npx node examples/draco.ts results
+ *     npx node examples/draco.ts
  *
  * docs/reference/RESEARCH.md compares the result with the paper.
  */
-import { defineScenario, runComparison } from 'medoid/lab'
+import { type Claim, defineScenario, runComparison } from 'medoid/lab'
+
+const claim: Claim = {
+  text: 'DRACO reaches the same accuracy under attack as without attackers',
+  minRounds: 50,
+  criteria: [
+    {
+      figure: 'the largest change by an attack under the repetition code',
+      measure: ({ accuracy }) =>
+        Math.max(
+          ...['reverse', 'constant'].map((attack) =>
+            Math.abs(
+              accuracy(`DRACO, repetition code, ${attack}`) - accuracy('DRACO, repetition code, none'),
+            ),
+          ),
+        ),
+      atMost: 0.001,
+    },
+    {
+      figure: 'the largest change by an attack under the cyclic code',
+      measure: ({ accuracy }) =>
+        Math.max(
+          ...['reverse', 'constant'].map((attack) =>
+            Math.abs(accuracy(`DRACO, cyclic code, ${attack}`) - accuracy('DRACO, cyclic code, none')),
+          ),
+        ),
+      atMost: 0.001,
+    },
+    {
+      figure: "DRACO's lowest accuracy without an attack",
+      measure: ({ accuracy }) =>
+        Math.min(accuracy('DRACO, repetition code, none'), accuracy('DRACO, cyclic code, none')),
+      atLeast: 0.7,
+    },
+  ],
+}
 
 export const scenario = defineScenario({
   name: 'DRACO',
-  about: 'Claim: under attack, DRACO trains the same model as without attackers.',
+  claim,
   edition: 3,
   n: 5,
   f: 2,
@@ -30,4 +65,4 @@ export const scenario = defineScenario({
   ],
 })
 
-await runComparison(scenario, import.meta.url)
+await runComparison(scenario, import.meta.url, { out: 'results/draco' })

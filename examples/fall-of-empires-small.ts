@@ -4,15 +4,34 @@
  * After a warm-up, the attackers send -tau times the honest mean. The rule's result stays near the honest gradients, but
  * points uphill. This version uses MNIST; fall-of-empires.ts uses CIFAR-10, as the paper does.
  *
- *     npx node examples/fall-of-empires-small.ts results
+ *     npx node examples/fall-of-empires-small.ts
  *
  * docs/reference/RESEARCH.md compares the result with the paper.
  */
-import { defineScenario, runScenario } from 'medoid/lab'
+import { type Claim, defineScenario, runScenario } from 'medoid/lab'
+
+const claim: Claim = {
+  text: 'a large tau defeats the median, and a small one defeats Krum',
+  minRounds: 60,
+  criteria: [
+    {
+      figure: 'the accuracy that the median loses at tau = 10',
+      measure: ({ accuracy }) =>
+        accuracy('median (f = 12), none') - accuracy('median (f = 12), ipm:tau=10,from=31'),
+      atLeast: 0.2,
+    },
+    {
+      figure: 'the accuracy that Krum loses at tau = 0.5',
+      measure: ({ accuracy }) =>
+        accuracy('Krum (f = 11), none') - accuracy('Krum (f = 11), ipm:tau=0.5,from=31'),
+      atLeast: 0.2,
+    },
+  ],
+}
 
 export const scenario = defineScenario({
   name: 'Fall of Empires on MNIST',
-  about: 'Claim: a large tau defeats the median, and a small one defeats Krum.',
+  claim,
   edition: 3,
   n: 25,
   attack: ['none', 'ipm:tau=10,from=31', 'ipm:tau=0.5,from=31'],
@@ -28,4 +47,4 @@ export const scenario = defineScenario({
   ],
 })
 
-await runScenario(scenario, import.meta.url)
+await runScenario(scenario, import.meta.url, { out: 'results/fall-of-empires-small' })

@@ -3,11 +3,11 @@
  *
  * The server applies gradients as they arrive. It filters out those that change implausibly fast, and dampens stale ones.
  *
- *     npx node examples/kardam.ts results
+ *     npx node examples/kardam.ts
  *
  * docs/reference/RESEARCH.md compares the result with the paper.
  */
-import { defineScenario, runScenario } from 'medoid/lab'
+import { type Claim, defineScenario, runScenario } from 'medoid/lab'
 import { ownAdversary } from 'medoid/protocol'
 
 /** Sends the attacker's gradient times `factor` at once. A built-in attack would wait for the honest ones, and be stale. */
@@ -21,9 +21,29 @@ const scaledBy = (factor: number) =>
       }
   })
 
+const claim: Claim = {
+  text: 'asynchronous SGD converges although almost a third of the workers attack',
+  minRounds: 240,
+  criteria: [
+    {
+      figure: "Kardam's lowest accuracy under attack",
+      measure: ({ accuracy }) =>
+        Math.min(...[-100, -10, -1].map((factor) => accuracy(`Kardam (f = 2), gradient times ${factor}`))),
+      atLeast: 0.7,
+    },
+    {
+      figure: "Kardam's lead over f = 0 at the factor -100",
+      measure: ({ accuracy }) =>
+        accuracy('Kardam (f = 2), gradient times -100') -
+        accuracy('trusting all workers (f = 0), gradient times -100'),
+      atLeast: 0.2,
+    },
+  ],
+}
+
 export const scenario = defineScenario({
   name: 'Kardam',
-  about: 'Claim: asynchronous SGD converges although almost a third of the workers attack.',
+  claim,
   edition: 3,
   n: 7,
   f: 2,
@@ -41,4 +61,4 @@ export const scenario = defineScenario({
   ],
 })
 
-await runScenario(scenario, import.meta.url)
+await runScenario(scenario, import.meta.url, { out: 'results/kardam' })

@@ -3,13 +3,39 @@
  * Tolerant Gradient Descent", NIPS 2017): with no attackers, and with a third of the members attacking.
  * docs/reference/RESEARCH.md says what to expect.
  *
- *     npx node examples/krum-paper.ts [directory for results]
+ *     npx node examples/krum-paper.ts
  */
-import { defineScenario, runScenario } from 'medoid/lab'
+import { type Claim, defineScenario, runScenario } from 'medoid/lab'
+
+const claim: Claim = {
+  text: 'Krum learns while a third of the members attack, and Multi-Krum learns faster',
+  minRounds: 60,
+  criteria: [
+    {
+      figure: "Krum's lowest accuracy under attack",
+      measure: ({ accuracy }) => Math.min(accuracy('Krum, random'), accuracy('Krum, omniscient')),
+      atLeast: 0.7,
+    },
+    {
+      figure: "the average's highest accuracy under attack",
+      measure: ({ accuracy }) => Math.max(accuracy('average, random'), accuracy('average, omniscient')),
+      atMost: 0.5,
+    },
+    {
+      figure: "Multi-Krum's smallest lead over Krum under attack",
+      measure: ({ accuracy }) =>
+        Math.min(
+          accuracy('Multi-Krum, random') - accuracy('Krum, random'),
+          accuracy('Multi-Krum, omniscient') - accuracy('Krum, omniscient'),
+        ),
+      atLeast: 0.05,
+    },
+  ],
+}
 
 export const scenario = defineScenario({
   name: 'Krum',
-  about: 'Claim: Krum learns while a third of the members attack, and Multi-Krum learns faster.',
+  claim,
   n: 15,
   f: 5,
   // Gaussian noise of standard deviation 200, and the opposite of the honest mean, scaled to a large length.
@@ -27,4 +53,4 @@ export const scenario = defineScenario({
   ],
 })
 
-await runScenario(scenario, import.meta.url)
+await runScenario(scenario, import.meta.url, { out: 'results/krum-paper' })

@@ -4,16 +4,37 @@
  * There is no server and no deadline. Each peer continues with the first n - f vectors that it receives, and repeated
  * exchanges bring the honest peers together. spread.svg shows how close they stay.
  *
- *     npx node examples/learn-mda.ts results
+ *     npx node examples/learn-mda.ts
  *
  * docs/reference/RESEARCH.md compares the result with the paper.
  */
-import { defineScenario, runScenario } from 'medoid/lab'
+import { type Claim, defineScenario, runScenario } from 'medoid/lab'
+
+const claim: Claim = {
+  text: 'peers with non-IID data agree on a good model, despite an attacker and an asynchronous network',
+  minRounds: 40,
+  criteria: [
+    {
+      figure: "LEARN's lowest accuracy under attack",
+      measure: ({ accuracy }) => Math.min(accuracy('LEARN with MDA, ipm'), accuracy('LEARN with MDA, alie')),
+      atLeast: 0.7,
+    },
+    {
+      figure: "LEARN's lead over the average under IPM",
+      measure: ({ accuracy }) => accuracy('LEARN with MDA, ipm') - accuracy('average, ipm'),
+      atLeast: 0.2,
+    },
+    {
+      figure: 'the largest distance between honest models under attack',
+      measure: ({ spread }) => Math.max(spread('LEARN with MDA, ipm'), spread('LEARN with MDA, alie')),
+      atMost: 0.001,
+    },
+  ],
+}
 
 export const scenario = defineScenario({
   name: 'LEARN with MDA',
-  about:
-    'Claim: peers with non-IID data agree on a good model, despite an attacker and an asynchronous network.',
+  claim,
   edition: 3,
   // Without deadlines, MDA needs n >= 6f+1.
   n: 7,
@@ -33,4 +54,4 @@ export const scenario = defineScenario({
   ],
 })
 
-await runScenario(scenario, import.meta.url)
+await runScenario(scenario, import.meta.url, { out: 'results/learn-mda' })

@@ -2,16 +2,42 @@
  * AggregaThor over lossy links: 8 of 19 workers lose one chunk in ten on the way to the server, and nobody attacks.
  * f = 8 covers the lossy workers. docs/reference/RESEARCH.md describes the results.
  *
- *     npx node examples/lossy-links.ts [directory for results]
+ *     npx node examples/lossy-links.ts
  */
-import { defineScenario, runScenario } from 'medoid/lab'
+import { type Claim, defineScenario, runScenario } from 'medoid/lab'
 
 const workers = 19
 const lossy = 8
+const fills = ['stale', 'nan', 'drop-vector']
+
+const claim: Claim = {
+  text: 'robust rules learn as well when parts of the gradients are lost',
+  minRounds: 40,
+  criteria: [
+    {
+      figure: "the median's lowest accuracy with losses",
+      measure: ({ accuracy }) => Math.min(...fills.map((fill) => accuracy(`fill=${fill}, median`))),
+      atLeast: 0.7,
+    },
+    {
+      figure: 'the most accuracy that the median loses',
+      measure: ({ accuracy }) =>
+        accuracy('no loss, median') - Math.min(...fills.map((fill) => accuracy(`fill=${fill}, median`))),
+      atMost: 0.05,
+    },
+    {
+      figure: 'the most accuracy that Multi-Krum loses',
+      measure: ({ accuracy }) =>
+        accuracy('no loss, multikrum') -
+        Math.min(...fills.map((fill) => accuracy(`fill=${fill}, multikrum`))),
+      atMost: 0.05,
+    },
+  ],
+}
 
 export const scenario = defineScenario({
   name: 'AggregaThor over lossy links',
-  about: 'Claim: training converges although parts of the gradients are lost.',
+  claim,
   edition: 3,
   n: workers,
   f: lossy,
@@ -24,7 +50,7 @@ export const scenario = defineScenario({
   arms: [
     { label: 'no loss', agreement: { protocol: 'aggregathor' } },
     // The fill policy decides what replaces a lost chunk.
-    ...['stale', 'nan', 'drop-vector'].map((fill) => ({
+    ...fills.map((fill) => ({
       label: `fill=${fill}`,
       network: { loss: 0.1, lossyMembers: lossy },
       agreement: { protocol: `aggregathor:lossy=yes,fill=${fill}` },
@@ -32,4 +58,4 @@ export const scenario = defineScenario({
   ],
 })
 
-await runScenario(scenario, import.meta.url)
+await runScenario(scenario, import.meta.url, { out: 'results/lossy-links' })

@@ -3,14 +3,32 @@
  * harm if it is one of several.
  * docs/reference/RESEARCH.md describes the results.
  *
- *     npx node examples/lying-server.ts [directory for results]
- *     npx medoid compare examples/lying-server.ts --out results   # also shows each protocol's traffic
+ *     npx node examples/lying-server.ts
+ *     npx medoid compare examples/lying-server.ts --out results/lying-server   # also shows each protocol's traffic
  */
-import { defineScenario, runScenario } from 'medoid/lab'
+import { type Claim, defineScenario, runScenario } from 'medoid/lab'
+
+const claim: Claim = {
+  text: 'replicated servers survive one that sends a false model',
+  minRounds: 60,
+  criteria: [
+    {
+      figure: 'the lowest accuracy with replicated servers under attack',
+      measure: ({ accuracy }) =>
+        Math.min(accuracy('guanyu, sign-flip'), accuracy('byzsgd, sign-flip'), accuracy('liubei, sign-flip')),
+      atLeast: 0.7,
+    },
+    {
+      figure: 'the accuracy with a single server under attack',
+      measure: ({ accuracy }) => accuracy('aggregathor, sign-flip'),
+      atMost: 0.5,
+    },
+  ],
+}
 
 export const scenario = defineScenario({
   name: 'A server that lies',
-  about: 'Claim: replicated servers survive one that sends a false model.',
+  claim,
   edition: 3,
   n: 9,
   f: 2,
@@ -29,4 +47,4 @@ export const scenario = defineScenario({
   },
 })
 
-await runScenario(scenario, import.meta.url)
+await runScenario(scenario, import.meta.url, { out: 'results/lying-server' })

@@ -2,9 +2,9 @@
  * LEARN on data that differ (El-Mhamdi et al., "Collaborative learning in the jungle", NeurIPS 2021), with and without
  * agreement on gradients. docs/reference/RESEARCH.md says what to expect.
  *
- *     npx node examples/non-iid.ts [directory for results]
+ *     npx node examples/non-iid.ts
  */
-import { defineScenario, runScenario } from 'medoid/lab'
+import { type Claim, defineScenario, runScenario } from 'medoid/lab'
 
 /** LEARN's theorem asks for ceil(log2 t) halvings where data differ, and for none where they are alike. */
 const forms = [
@@ -20,8 +20,27 @@ const splits = [
   { label: 'Dirichlet 5', task: { split: 'dirichlet', alpha: 5 } },
 ] as const
 
+const claim: Claim = {
+  text: 'agreement on gradients keeps honest models together on non-IID data',
+  minRounds: 50,
+  criteria: [
+    {
+      figure: 'the largest distance between honest models with that agreement',
+      measure: ({ spread }) =>
+        Math.max(...splits.map(({ label }) => spread(`${label}, with gradient agreement`))),
+      atMost: 0.001,
+    },
+    {
+      figure: 'the largest distance without it',
+      measure: ({ spread }) => Math.max(...splits.map(({ label }) => spread(`${label}, without`))),
+      atLeast: 0.1,
+    },
+  ],
+}
+
 export const scenario = defineScenario({
   name: 'LEARN on data that differ',
+  claim,
   n: 10,
   f: 2,
   // Each honest member receives a different vector, so only agreement keeps the models together.
@@ -34,4 +53,4 @@ export const scenario = defineScenario({
   ),
 })
 
-await runScenario(scenario, import.meta.url)
+await runScenario(scenario, import.meta.url, { out: 'results/non-iid' })

@@ -2,7 +2,7 @@
  * The settings of `medoid init` under twelve attacks, on uneven data, beside the plain average of all
  * members without an attack.
  *
- *     npx medoid simulate examples/robust-local-steps.ts --out results
+ *     npx medoid simulate examples/robust-local-steps.ts --out results/robust-local-steps
  */
 import { defineScenario, initSettings } from 'medoid/lab'
 

@@ -4,15 +4,47 @@
  * The median and the trimmed mean drop the extreme values of each coordinate. As in the paper, attackers replace each
  * label y by 9 - y. Reversed gradients are a stronger attack.
  *
- *     npx node examples/trimmed-mean.ts results
+ *     npx node examples/trimmed-mean.ts
  *
  * docs/reference/RESEARCH.md compares the result with the paper.
  */
-import { defineScenario, runScenario } from 'medoid/lab'
+import { type Claim, defineScenario, runScenario } from 'medoid/lab'
+
+const claim: Claim = {
+  text: 'the median and the trimmed mean beat the average under both attacks',
+  minRounds: 60,
+  criteria: [
+    {
+      figure: "the two rules' lowest accuracy under attack",
+      measure: ({ accuracy }) =>
+        Math.min(
+          accuracy('median, label-flip'),
+          accuracy('trimmed mean, label-flip'),
+          accuracy('median, reverse:scale=10'),
+          accuracy('trimmed mean, reverse:scale=10'),
+        ),
+      atLeast: 0.7,
+    },
+    {
+      figure: 'their lead under reversed gradients',
+      measure: ({ accuracy }) =>
+        Math.min(accuracy('median, reverse:scale=10'), accuracy('trimmed mean, reverse:scale=10')) -
+        accuracy('average, reverse:scale=10'),
+      atLeast: 0.05,
+    },
+    {
+      figure: 'their lead under flipped labels',
+      measure: ({ accuracy }) =>
+        Math.min(accuracy('median, label-flip'), accuracy('trimmed mean, label-flip')) -
+        accuracy('average, label-flip'),
+      atLeast: 0.05,
+    },
+  ],
+}
 
 export const scenario = defineScenario({
   name: 'Median and trimmed mean',
-  about: 'Claim: coordinate-wise rules keep learning under attacks that harm the average.',
+  claim,
   edition: 3,
   n: 10,
   f: 2,
@@ -30,4 +62,4 @@ export const scenario = defineScenario({
   ],
 })
 
-await runScenario(scenario, import.meta.url)
+await runScenario(scenario, import.meta.url, { out: 'results/trimmed-mean' })

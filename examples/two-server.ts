@@ -4,15 +4,37 @@
  * Each worker splits its gradient into two secret shares. Two servers run Multi-Krum on the shares, and neither sees a
  * gradient. The table shows the price, in bytes.
  *
- *     npx node examples/two-server.ts results
+ *     npx node examples/two-server.ts
  *
  * docs/reference/RESEARCH.md compares the result with the paper.
  */
-import { defineScenario, runComparison } from 'medoid/lab'
+import { type Claim, defineScenario, runComparison } from 'medoid/lab'
+
+const claim: Claim = {
+  text: 'a robust rule learns as well from secret shares as from plain gradients',
+  minRounds: 60,
+  criteria: [
+    {
+      figure: 'the accuracy on secret shares under attack',
+      measure: ({ accuracy }) => accuracy('Multi-Krum, two servers, reverse:scale=10'),
+      atLeast: 0.7,
+    },
+    {
+      figure: 'the most accuracy that secret shares cost',
+      measure: ({ accuracy }) =>
+        Math.max(
+          accuracy('Multi-Krum, one server, none') - accuracy('Multi-Krum, two servers, none'),
+          accuracy('Multi-Krum, one server, reverse:scale=10') -
+            accuracy('Multi-Krum, two servers, reverse:scale=10'),
+        ),
+      atMost: 0.01,
+    },
+  ],
+}
 
 export const scenario = defineScenario({
   name: 'Two-server aggregation',
-  about: 'Claim: a robust rule learns as well from secret shares as from plain gradients.',
+  claim,
   edition: 3,
   n: 7,
   f: 1,
@@ -28,4 +50,4 @@ export const scenario = defineScenario({
   ],
 })
 
-await runComparison(scenario, import.meta.url)
+await runComparison(scenario, import.meta.url, { out: 'results/two-server' })

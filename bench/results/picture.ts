@@ -1,5 +1,6 @@
 /** Draws the README's picture: a few learning curves, each with its name and result at its end. */
-import { pointsOf, render, seriesColours } from '../../src/research/report/charts.ts'
+import { pointsOf, render } from '../../src/research/report/charts.ts'
+import { stylesOf } from '../../src/research/report/series-styles.ts'
 import type { Measurements, Seeds } from './measurements.ts'
 import { signFlip } from './plan.ts'
 
@@ -47,7 +48,8 @@ export function drawPicture(measured: Measurements): Promise<string> {
     scale: { domain: [0, 1] },
     axis: { format: '%', values: [0, 0.5, 1], grid: false, labelFontSize: 13, titleFontSize: 13 },
   }
-  const colours = { domain: results.map(({ label }) => label), range: seriesColours.map(([light]) => light) }
+  const names = results.map(({ label }) => label)
+  const colours = { domain: names, range: stylesOf(names).map(({ colour }) => colour) }
   return render(
     { title: 'One of five peers attacks' },
     {

@@ -10,6 +10,7 @@ import {
 import { drawComparison } from '../../research/report/comparison-pictures.ts'
 import { curvesCsv, summarise, summaryCsv, tableNotes } from '../../research/report/summary.ts'
 import { alignColumns, formatBytes } from '../../util/format.ts'
+import { columnNotes } from './column-notes.ts'
 import { readScenarioFile } from './scenario-file.ts'
 import { type Presentation, type SimulateContext, type SimulateFlags, simulateScenario } from './simulate.ts'
 
@@ -26,10 +27,11 @@ export async function compare(flags: CompareFlags, surroundings: SimulateContext
 }
 
 export const comparisonPresentation: Presentation = {
-  lines: (scenario, results) => [
-    ...comparisonLines(compareSystems(scenario, results)),
-    ...tableNotes(scenario, results),
-  ],
+  lines(scenario, results) {
+    const tables = comparisonLines(compareSystems(scenario, results))
+    const headers = tables.filter((line) => line.startsWith('  system '))
+    return [...tables, ...columnNotes(headers), ...tableNotes(scenario, results)]
+  },
   async files(scenario, results) {
     const points = compareSystems(scenario, results)
     const notes = tableNotes(scenario, results).map((note) => `\n${note}\n`)

@@ -7,6 +7,11 @@ import { onStopRequest } from '../shared/stop-requests.ts'
 import { onOutputFailure, Screen } from '../shared/terminal.ts'
 import type { Presentation } from './simulate.ts'
 
+export interface RunScenarioOptions {
+  /** The directory for the results, unless the command line names one. @default no directory */
+  readonly out?: string
+}
+
 /**
  * Runs `scenario` as `medoid simulate` does, if the user started its file directly: `node my-scenario.ts [DIR]`. Writes
  * the results to DIR, if given. Does nothing if another module imported the file.
@@ -15,23 +20,32 @@ import type { Presentation } from './simulate.ts'
  *
  * @param url `import.meta.url` of the scenario's file
  */
-export function runScenario(scenario: Scenario, url: string): Promise<void> {
-  return runAs(scenario, url)
+export function runScenario(
+  scenario: Scenario,
+  url: string,
+  options: RunScenarioOptions = {},
+): Promise<void> {
+  return runAs(scenario, url, options)
 }
 
 /** Like `runScenario`, but with the output of `medoid compare`. */
-export function runComparison(scenario: Scenario, url: string): Promise<void> {
-  return runAs(scenario, url, async () => (await import('./compare.ts')).comparisonPresentation)
+export function runComparison(
+  scenario: Scenario,
+  url: string,
+  options: RunScenarioOptions = {},
+): Promise<void> {
+  return runAs(scenario, url, options, async () => (await import('./compare.ts')).comparisonPresentation)
 }
 
 /** Loads the commands only if the file runs as a program, so that importing `medoid/lab` stays quick. */
 async function runAs(
   scenario: Scenario,
   url: string,
+  options: RunScenarioOptions,
   loadPresentation?: () => Promise<Presentation>,
 ): Promise<void> {
   const path = fileURLToPath(url)
-  const [, program, out] = process.argv
+  const [, program, out = options.out] = process.argv
   if (program !== path) return
   const leaving = new AbortController()
   const leave = () => leaving.abort()

@@ -2,6 +2,7 @@
 
 import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
+import { judgeClaim } from '../../research/report/judge-claim.ts'
 import { sparseCurveNotes } from '../../research/report/pictures.ts'
 import {
   type JournalMatch,
@@ -20,6 +21,7 @@ import { commandError } from '../shared/errors.ts'
 import { checkOutputFile, writeOutputFile } from '../shared/output-file.ts'
 import { watchRun } from '../shared/page.ts'
 import type { Screen } from '../shared/terminal.ts'
+import { columnNotes } from './column-notes.ts'
 import { editionLines } from './edition-lines.ts'
 import { type RunEnding, runInProcesses } from './run-pool.ts'
 import { readScenarioFile, type ScenarioFile } from './scenario-file.ts'
@@ -78,10 +80,10 @@ export interface Presentation {
 }
 
 const asSweep: Presentation = {
-  lines: (scenario, results) => [
-    ...summaryTable(summarise(scenario, results)),
-    ...tableNotes(scenario, results),
-  ],
+  lines(scenario, results) {
+    const table = summaryTable(summarise(scenario, results))
+    return [...table, ...columnNotes(table.slice(0, 1)), ...tableNotes(scenario, results)]
+  },
   files: sweepFiles,
   json: (scenario, results) => ({ name: scenario.name, arms: summarise(scenario, results) }),
 }
@@ -118,9 +120,11 @@ export async function simulateScenario(
   const sweep = async () => {
     const { done, failures } = await runMissing(file, runs, { ...flags, jobs }, surroundings)
     // Tables and pictures of a part of the seeds would mislead.
-    if (flags.shard === undefined) await show(file, runs, done, flags, surroundings, presentation)
+    const shown =
+      flags.shard === undefined ? await show(file, runs, done, flags, surroundings, presentation) : undefined
     const traceHash = runs.length === 1 ? [...done.values()][0]?.traceHash : undefined
     if (traceHash) surroundings.screen.print(`trace hash: ${traceHash}`)
+    if (shown) for (const line of judgeClaim(file.scenario, shown)) surroundings.screen.print(line)
     if (failures.length > 0) throw failed(file, runs, failures)
   }
   if (out === undefined) return sweep()
@@ -201,7 +205,7 @@ async function runMissing(
   return { done, failures }
 }
 
-/** Prints and writes the results. If `out` is set, includes the scenario's earlier results from that directory. */
+/** Prints, writes and returns the results. If `out` is set, includes the scenario's earlier results from there. */
 async function show(
   file: ScenarioFile,
   runs: readonly Run[],
@@ -209,18 +213,19 @@ async function show(
   { out, json }: Pick<SimulateFlags, 'out' | 'json'>,
   { screen }: SimulateContext,
   presentation: Presentation,
-): Promise<void> {
+): Promise<readonly RunResult[]> {
   const { scenario } = file
   const matched = out === undefined ? undefined : await sortJournal(out, file)
   const results = matched?.results ?? runs.flatMap((run) => done.get(run) ?? [])
   for (const line of presentation.lines(scenario, results)) screen.print(line)
   if (json !== undefined)
     await writeOutputFile(json, `${JSON.stringify(presentation.json(scenario, results), undefined, 2)}\n`)
-  if (out === undefined || matched === undefined) return
+  if (out === undefined || matched === undefined) return results
   const written = await writeResults(out, await presentation.files(scenario, results))
   for (const line of sparseCurveNotes(scenario)) screen.print(line)
   screen.print(`written to ${out}: ${written.join(', ')}`)
   for (const line of besides(runs, matched)) screen.print(line)
+  return results
 }
 
 function failed({ path }: ScenarioFile, runs: readonly Run[], failures: readonly Run[]): Error {
@@ -247,7 +252,7 @@ function besides(runs: readonly Run[], { results, unmatched: others }: JournalMa
     ...(others.length === 0
       ? []
       : [
-          `${count(others.length, 'run')} of other settings, perhaps of an older version of the scenario, are kept in runs.jsonl and in no table or plot`,
+          `runs.jsonl also keeps ${count(others.length, 'run')} of other scenarios, settings or code, which no table or plot shows`,
         ]),
   ]
 }

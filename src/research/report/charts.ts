@@ -3,6 +3,7 @@
  * without a browser. The output is deterministic. Charts adapt to the viewer's light or dark colour scheme.
  */
 import type { TopLevelSpec } from 'vega-lite'
+import { type Colour, seriesColours, stylesOf } from './series-styles.ts'
 
 declare module 'vega' {
   /** Exported by Vega, but absent from its types. */
@@ -116,32 +117,10 @@ export interface ForestGroup extends Group {
   readonly remark: string
 }
 
-/** A colour in the light and in the dark scheme. */
-type Colour = readonly [light: string, dark: string]
-
 const surface: Colour = ['#ffffff', '#12161c']
 const ink: Colour = ['#1c2128', '#e6ebf1']
 const muted: Colour = ['#57606a', '#9ba6b2']
 const grid: Colour = ['#e6e9ed', '#262d36']
-
-/**
- * Colours that people with any kind of colour blindness can tell apart. Their contrast ratio to the background is at
- * least 3.
- */
-export const seriesColours: readonly Colour[] = [
-  ['#3e57af', '#5278ac'],
-  ['#cc551c', '#c78620'],
-  ['#368d88', '#9cd09f'],
-  ['#53146a', '#d199f8'],
-  ['#5f4801', '#e5ee77'],
-  ['#1c9ae0', '#79f4ff'],
-  ['#292929', '#9a9c9e'],
-  ['#893967', '#a36754'],
-]
-const dashes = [[], [7, 4], [2, 3], [9, 3, 2, 3]]
-
-/** Maximum number of series that a reader can tell apart by colours and dashes. */
-export const maxSeries = seriesColours.length * dashes.length
 
 const blues = [
   '#ffffd9',
@@ -181,15 +160,18 @@ export function drawLines({ x, y, panels, guides = [], ...heading }: LinesChart)
   )
   // A log axis cannot show 0. Such values are replaced by a value below the axis, so the line leaves the chart there.
   const floor = y.scale === 'log' ? (vertical.scale.domain?.[0] ?? 0) / 1000 : Number.NEGATIVE_INFINITY
-  const above = (value: number | null) => (value === null ? null : Math.max(value, floor))
+  const ceiling = y.range?.[1] ?? Number.POSITIVE_INFINITY
+  const drawn = (value: number | null) => (value === null ? null : Math.min(Math.max(value, floor), ceiling))
   const values = points.map((point) => {
     const { low, mean, high } = point
-    return { ...point, low: above(low), mean: above(mean), high: above(high) }
+    return { ...point, low: drawn(low), mean: drawn(mean), high: drawn(high) }
   })
   const columns = panels.length === 4 ? 2 : Math.min(panels.length, 3)
   const seeds = Math.max(...panels.flatMap(({ series }) => series.map((one) => one.seeds.length)))
   const band = seeds > 1 ? `Line: mean over ${seeds} seeds. Band: minimum to maximum.` : ''
-  return render(withSentence(heading, band), {
+  const isCut = points.some(({ high }) => high !== null && high > ceiling)
+  const cut = isCut ? `Values above ${ceiling} are drawn at the top edge.` : ''
+  return render(withSentence(withSentence(heading, band), cut), {
     data: { values },
     facet: { field: 'panel', type: 'nominal', title: null, sort: panels.map(({ title }) => title) },
     columns,
@@ -442,22 +424,28 @@ function groupEncoding(horizontal: object) {
 }
 
 function colourOf(names: readonly string[], symbolType: 'stroke' | 'square') {
-  const range = names.map((_, i) => seriesColours[i % seriesColours.length]?.[0])
+  const range = stylesOf(names).map(({ colour }) => colour)
   const columns = Math.max(1, Math.floor(640 / (7 * longest(names) + 40)))
   const legend = names.length < 2 ? null : { symbolType, columns }
   return { field: 'series', type: 'nominal', title: null, scale: { domain: names, range }, legend }
 }
 
 function dashOf(names: readonly string[]) {
-  const range = names.map((_, i) => dashes[Math.floor(i / seriesColours.length)])
+  const range = stylesOf(names).map(({ dash }) => dash)
   return { field: 'series', type: 'nominal', title: null, scale: { domain: names, range } }
 }
+
+/** An axis with larger values is labelled with powers of ten, such as 1e+20. */
+const maxPlainLabel = 1e7
 
 /** Returns the Vega-Lite description of a numeric axis for `values`. */
 function quantitative({ title, scale = 'linear', range }: Axis, values: readonly (number | null)[]) {
   const type = 'quantitative'
-  if (scale === 'linear')
-    return { type, title, scale: range === undefined ? { zero: true } : { domain: range } }
+  if (scale === 'linear') {
+    if (range !== undefined) return { type, title, scale: { domain: range } }
+    const isHuge = values.some((value) => value !== null && value > maxPlainLabel)
+    return { type, title, scale: { zero: true }, ...(isHuge && { axis: { format: '~e' } }) }
+  }
   const positive = values.flatMap((value) => (value !== null && value > 0 ? [value] : []))
   const [low, high] = range ?? [0.9 * Math.min(...positive), 1.1 * Math.max(...positive)]
   return { type, title, scale: { type: scale, domain: [low, high] }, axis: logAxis(low, high) }
@@ -477,7 +465,7 @@ function logAxis(low: number, high: number) {
   const values = powers.flatMap((power) =>
     (isWide ? [1] : [1, 2, 5]).map((digit) => Number(`${digit}e${power}`)),
   )
-  return { values, format: low < 1e-4 ? '.0e' : ',~r' }
+  return { values, format: low < 1e-4 || high > maxPlainLabel ? '.0e' : ',~r' }
 }
 
 function longest(texts: readonly string[]): number {

@@ -4,15 +4,8 @@ import type { RunResult } from '../results.ts'
 import { formatSetting } from '../scenarios/labels.ts'
 import type { Arm, Scenario } from '../scenarios/scenario.ts'
 import { type ArmSettings, defaultEverySteps } from '../scenarios/scenario-schema.ts'
-import {
-  type Axis,
-  drawHeatmap,
-  drawLines,
-  type HeatmapCell,
-  maxSeries,
-  type Panel,
-  type Series,
-} from './charts.ts'
+import { type Axis, drawHeatmap, drawLines, type HeatmapCell, type Panel, type Series } from './charts.ts'
+import { maxSeries } from './series-styles.ts'
 import { worstCases } from './worst-case.ts'
 
 export const pictureNames = ['accuracy', 'loss', 'spread', 'worst'] as const
@@ -89,13 +82,27 @@ function withoutPart(label: string, part: string): string {
  * than a factor of 100.
  */
 function axisOf(metric: Metric, panels: readonly Panel[]): Axis {
-  if (metric === 'loss') return { title: 'loss', scale: 'log' }
+  if (metric === 'loss') return lossAxis(panels)
   const values = panels.flatMap(({ series }) => series.flatMap(({ seeds }) => seeds.flat()))
   if (metric === 'accuracy')
     return { title: 'accuracy', range: tenthsAround(values.filter((value) => value !== null)) }
   const positive = values.filter((value) => value !== null && value > 0).map(Number)
   const isWide = positive.length > 0 && Math.max(...positive) > 100 * Math.min(...positive)
   return { title: 'distance', scale: isWide ? 'log' : 'linear' }
+}
+
+/** If a loss explodes, the axis ends at about ten times the usual first loss, so that the other curves do not lie flat. */
+function lossAxis(panels: readonly Panel[]): Axis {
+  const axis = { title: 'loss', scale: 'log' } as const
+  const curves = panels
+    .flatMap(({ series }) => series.flatMap(({ seeds }) => seeds))
+    .map((losses) => losses.filter((loss): loss is number => loss !== null && loss > 0))
+  const firsts = curves.flatMap((losses) => losses.slice(0, 1)).sort((a, b) => a - b)
+  const usual = firsts[Math.floor((firsts.length - 1) / 2)]
+  const losses = curves.flat()
+  if (usual === undefined || losses.every((loss) => loss <= 1000 * usual)) return axis
+  const least = losses.reduce((a, b) => Math.min(a, b))
+  return { ...axis, range: [0.9 * least, Number((10 * usual).toPrecision(1))] }
 }
 
 /** Returns the narrowest range of whole tenths, within 0 to 1, that holds all `shares`. */

@@ -9,6 +9,7 @@ import type { Attack } from '../../attack/parse-attack.ts'
 import { firstProblem } from '../../util/settings-table.ts'
 import { scenarioError } from '../errors.ts'
 import { checkArm } from './check-arm.ts'
+import { type Claim, checkClaim } from './claim.ts'
 import { labelArms } from './labels.ts'
 import { measureAtSameSites } from './same-sites.ts'
 import { type ArmInput, type ArmSettings, armSchema } from './scenario-schema.ts'
@@ -29,6 +30,8 @@ export interface ScenarioInput extends Sweepable<ArmInput> {
   readonly name: string
   /** A sentence for readers of the results. */
   readonly about?: string
+  /** If given, the output ends with a sentence that says whether the results support it. It is the default `about`. */
+  readonly claim?: Claim
   /**
    * Arms listed one by one. The settings of each entry override the scenario's top-level settings. An entry with lists
    * of values expands into several arms.
@@ -40,6 +43,7 @@ export interface ScenarioInput extends Sweepable<ArmInput> {
 export interface Scenario {
   readonly name: string
   readonly about: string
+  readonly claim?: Claim
   readonly arms: readonly Arm[]
 }
 
@@ -83,7 +87,9 @@ export function checkScenario(value: unknown, defaults: Section = {}): Scenario 
       value: JSON.stringify(value) ?? 'absent',
       allowed: 'a mapping of settings',
     })
-  const { name, about = '', arms = [{}], ...common } = value
+  const { claim: stated, ...described } = value
+  const claim = stated === undefined ? undefined : checkClaim(stated)
+  const { name, about = claim ? `Claim: ${claim.text}.` : '', arms = [{}], ...common } = described
   const listedArms = listOfArms(arms)
   const combinations = listedArms.flatMap((arm, position) =>
     expandCombinations(mergeSections(common, arm)).map((combination) => ({ position, arm, combination })),
@@ -102,6 +108,7 @@ export function checkScenario(value: unknown, defaults: Section = {}): Scenario 
   return {
     name: textOf('name', name, 64),
     about: about === '' ? '' : textOf('about', about, 1000),
+    ...(claim && { claim }),
     arms: parsed.map((arm, i) => ({
       number: i + 1,
       label: labels[i] as string,

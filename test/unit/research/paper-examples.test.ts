@@ -7,6 +7,8 @@ import { globSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { test } from 'node:test'
 import { readScenarioFile } from '../../../src/commands/research/scenario-file.ts'
+import { judgeClaim } from '../../../src/research/report/judge-claim.ts'
+import type { RunResult } from '../../../src/research/results.ts'
 import { runArm } from '../../../src/research/runs/run-arm.ts'
 
 const folder = join(import.meta.dirname, '../../../examples')
@@ -102,4 +104,13 @@ for (const [file, { rounds, beats, equals }] of Object.entries(claims))
     const ratioOf = ([first, second]: readonly [string, string]) => lossOf(first) / lossOf(second)
     if (beats) assert.ok(ratioOf(beats) < 0.5, `ratio ${ratioOf(beats)}`)
     if (equals) assert.ok(Math.abs(ratioOf(equals) - 1) < 1e-4, `ratio ${ratioOf(equals)}`)
+  })
+
+for (const file of [...Object.keys(claims), 'fall-of-empires.ts', 'non-iid.ts'])
+  test(`examples/${file} has a folder of its own, and its claim fails if no arm learns`, async () => {
+    assert.ok(read(file).includes(`{ out: 'results/${file.replace('.ts', '')}' }`))
+    const { scenario } = await readScenarioFile(join(folder, file))
+    const guessing = { outcome: 'done', final: { accuracy: 0.1, spread: 0 } }
+    const results = scenario.arms.map(({ number, seeds }) => ({ arm: number, seed: seeds[0], ...guessing }))
+    assert.match(`${judgeClaim(scenario, results as RunResult[]).at(-1)}`, /^This run does not support/)
   })

@@ -1,0 +1,29 @@
+/** Explains the columns of the tables that `medoid simulate` and `medoid compare` print. */
+import { alignColumns } from '../../util/format.ts'
+
+const meanings: Readonly<Record<string, string>> = {
+  'over seeds': 'the lowest and the highest result',
+  'backdoor success':
+    "the share of other classes' test samples that the trigger moves to the attacker's class",
+  epsilon: 'the most privacy budget that an honest member has spent',
+  members: 'those that train, plus any servers',
+  standing: 'whether a proof covers these settings',
+  gradients: 'how many the honest members computed',
+  'by the busiest': 'the bytes of the member that sent most',
+  'honest spread': 'the largest distance between two honest models at the end',
+  'left of gradients':
+    'the share of the distance between honest gradients that remains after agreeing on them',
+  'left of models': 'the share of the distance between honest models that remains after agreeing on them',
+  forged: "how many of the attackers' updates the attack replaced",
+  'honest seen': 'how many honest updates the attackers saw, summed over the rounds',
+  unproven: 'exchanges that missed too many vectors for the proof to apply',
+}
+
+/** Returns a line for each column of these tables whose title does not explain itself. */
+export function columnNotes(headerLines: readonly string[]): string[] {
+  const titles = new Set(headerLines.flatMap((line) => line.trim().split(/ {2,}/)))
+  const rows = [...titles].flatMap((title) =>
+    Object.hasOwn(meanings, title) ? [[`  ${title}:`, `${meanings[title]}`]] : [],
+  )
+  return alignColumns(rows)
+}
