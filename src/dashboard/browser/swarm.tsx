@@ -102,6 +102,8 @@ function Results({ swarm: { members, status, isLarge } }: Pick<SwarmProps, 'swar
   )
 }
 
+const samplesColumn = 2
+
 function ResultTable({ table: [header = [], ...rows] }: { readonly table: readonly string[][] }) {
   const titles = ['Member', 'Round', 'Measured samples', ...header.slice(3).map(labelOf)]
   return (
@@ -109,10 +111,17 @@ function ResultTable({ table: [header = [], ...rows] }: { readonly table: readon
       <Table<string[]>
         rows={rows}
         keyOf={(row) => rows.indexOf(row)}
-        columns={titles.map((title, i) => ({ title, cell: (row) => row[i] }))}
+        columns={titles.map((title, i) => ({ title, cell: (row) => resultCell(row, i) }))}
       />
     </div>
   )
+}
+
+/** Writes sample counts and missing values like the other tables of the page. */
+function resultCell(row: readonly string[], column: number): string | undefined {
+  const text = row[column]
+  if (text === '-') return '–'
+  return column === samplesColumn ? Number(text).toLocaleString('en') : text
 }
 
 function Verdicts({ swarm: { verdicts } }: Pick<SwarmProps, 'swarm'>) {
