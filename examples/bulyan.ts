@@ -9,7 +9,7 @@
  * docs/reference/RESEARCH.md compares the result with the paper.
  */
 import { aggregate } from 'medoid'
-import { type Claim, defineScenario, runScenario } from 'medoid/lab'
+import { defineScenario, runScenario, type ScenarioClaim } from 'medoid/lab'
 import { ownAttack } from 'medoid/protocol'
 
 const pushes = [1, 1.5, 2, 3, 4, 6, 9]
@@ -26,7 +26,7 @@ const poisonedBias = ownAttack('one poisoned coordinate', (view) => {
   return trials.reduce((worst, trial) => (trial.harm > worst.harm ? trial : worst)).forged
 })
 
-const claim: Claim = {
+const claim: ScenarioClaim = {
   text: 'one poisoned coordinate harms rules that compare distances, but not Bulyan',
   minRounds: 120,
   criteria: [

@@ -8,9 +8,9 @@
  *
  * docs/reference/RESEARCH.md compares the result with the paper.
  */
-import { type Claim, defineScenario, runComparison } from 'medoid/lab'
+import { defineScenario, runComparison, type ScenarioClaim } from 'medoid/lab'
 
-const claim: Claim = {
+const claim: ScenarioClaim = {
   text: 'DRACO reaches the same accuracy under attack as without attackers',
   minRounds: 50,
   criteria: [

@@ -11,7 +11,7 @@
 import { existsSync } from 'node:fs'
 import { relative } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { type Claim, defineScenario, initSettings, runScenario } from 'medoid/lab'
+import { defineScenario, initSettings, runScenario, type ScenarioClaim } from 'medoid/lab'
 import { lacks } from './command.ts'
 import { showToys } from './toy-examples.ts'
 
@@ -21,7 +21,7 @@ const attacks = (...epsilons: number[]) => ['none', ...epsilons.map((epsilon) =>
 const everyAttack = attacks(10, 1, 0.5, 0.1, 0, -10)
 const median = `median = ${rule} (f = 12)`
 
-const claim: Claim = {
+const claim: ScenarioClaim = {
   text: 'a large tau defeats the median, and a small one defeats Krum',
   minRounds: 40,
   criteria: [

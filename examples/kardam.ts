@@ -7,7 +7,7 @@
  *
  * docs/reference/RESEARCH.md compares the result with the paper.
  */
-import { type Claim, defineScenario, runScenario } from 'medoid/lab'
+import { defineScenario, runScenario, type ScenarioClaim } from 'medoid/lab'
 import { ownAdversary } from 'medoid/protocol'
 
 /** Sends the attacker's gradient times `factor` at once. A built-in attack would wait for the honest ones, and be stale. */
@@ -21,7 +21,7 @@ const scaledBy = (factor: number) =>
       }
   })
 
-const claim: Claim = {
+const claim: ScenarioClaim = {
   text: 'asynchronous SGD converges although almost a third of the workers attack',
   minRounds: 240,
   criteria: [

@@ -5,9 +5,9 @@
  *
  *     npx node examples/krum-paper.ts
  */
-import { type Claim, defineScenario, runScenario } from 'medoid/lab'
+import { defineScenario, runScenario, type ScenarioClaim } from 'medoid/lab'
 
-const claim: Claim = {
+const claim: ScenarioClaim = {
   text: 'Krum learns while a third of the members attack, and Multi-Krum learns faster',
   minRounds: 60,
   criteria: [

@@ -8,9 +8,9 @@
  *
  * docs/reference/RESEARCH.md compares the result with the paper.
  */
-import { type Claim, defineScenario, runScenario } from 'medoid/lab'
+import { defineScenario, runScenario, type ScenarioClaim } from 'medoid/lab'
 
-const claim: Claim = {
+const claim: ScenarioClaim = {
   text: 'peers with non-IID data agree on a good model, despite an attacker and an asynchronous network',
   minRounds: 40,
   criteria: [

@@ -4,13 +4,13 @@
  *
  *     npx node examples/lossy-links.ts
  */
-import { type Claim, defineScenario, runScenario } from 'medoid/lab'
+import { defineScenario, runScenario, type ScenarioClaim } from 'medoid/lab'
 
 const workers = 19
 const lossy = 8
 const fills = ['stale', 'nan', 'drop-vector']
 
-const claim: Claim = {
+const claim: ScenarioClaim = {
   text: 'robust rules learn as well when parts of the gradients are lost',
   minRounds: 40,
   criteria: [

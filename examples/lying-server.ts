@@ -6,9 +6,9 @@
  *     npx node examples/lying-server.ts
  *     npx medoid compare examples/lying-server.ts --out results/lying-server   # also shows each protocol's traffic
  */
-import { type Claim, defineScenario, runScenario } from 'medoid/lab'
+import { defineScenario, runScenario, type ScenarioClaim } from 'medoid/lab'
 
-const claim: Claim = {
+const claim: ScenarioClaim = {
   text: 'replicated servers survive one that sends a false model',
   minRounds: 60,
   criteria: [

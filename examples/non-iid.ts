@@ -4,7 +4,7 @@
  *
  *     npx node examples/non-iid.ts
  */
-import { type Claim, defineScenario, runScenario } from 'medoid/lab'
+import { defineScenario, runScenario, type ScenarioClaim } from 'medoid/lab'
 
 /** LEARN's theorem asks for ceil(log2 t) halvings where data differ, and for none where they are alike. */
 const forms = [
@@ -20,7 +20,7 @@ const splits = [
   { label: 'Dirichlet 5', task: { split: 'dirichlet', alpha: 5 } },
 ] as const
 
-const claim: Claim = {
+const claim: ScenarioClaim = {
   text: 'agreement on gradients keeps honest models together on non-IID data',
   minRounds: 50,
   criteria: [

@@ -8,9 +8,9 @@
  *
  * docs/reference/RESEARCH.md compares the result with the paper.
  */
-import { type Claim, defineScenario, runScenario } from 'medoid/lab'
+import { defineScenario, runScenario, type ScenarioClaim } from 'medoid/lab'
 
-const claim: Claim = {
+const claim: ScenarioClaim = {
   text: 'the median and the trimmed mean beat the average under both attacks',
   minRounds: 60,
   criteria: [

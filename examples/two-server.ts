@@ -8,9 +8,9 @@
  *
  * docs/reference/RESEARCH.md compares the result with the paper.
  */
-import { type Claim, defineScenario, runComparison } from 'medoid/lab'
+import { defineScenario, runComparison, type ScenarioClaim } from 'medoid/lab'
 
-const claim: Claim = {
+const claim: ScenarioClaim = {
   text: 'a robust rule learns as well from secret shares as from plain gradients',
   minRounds: 60,
   criteria: [

@@ -24,7 +24,7 @@ export {
   type SimulatedRun,
   type SimulatedSwarmOptions,
 } from './research/runs/simulated-swarm.ts'
-export type { Claim, Criterion, FinalFigures } from './research/scenarios/claim.ts'
+export type { Criterion, FinalFigures, ScenarioClaim } from './research/scenarios/claim.ts'
 export { type Arm, defineScenario, type Scenario, type ScenarioInput } from './research/scenarios/scenario.ts'
 export type { ArmSettings } from './research/scenarios/scenario-schema.ts'
 export {

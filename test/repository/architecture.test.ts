@@ -420,7 +420,7 @@ test('only the commands for scenarios and conformance load the simulations', () 
     [...loadedBy(file)].filter(
       (loaded) =>
         ['research', 'research/simulator'].includes(folderOf(loaded)) &&
-        loaded !== 'src/research/report/charts.ts',
+        !['src/research/report/charts.ts', 'src/research/report/series-styles.ts'].includes(loaded),
     )
   assert.notDeepEqual(simulationsIn('src/commands/research/simulate.ts'), [])
   const product = files.filter((file) =>

@@ -1,7 +1,7 @@
 /** Says whether the results of a scenario support its claim. */
 import { alignColumns } from '../../util/format.ts'
 import type { FinalMeasurement, RunResult } from '../results.ts'
-import type { Claim, Criterion, FinalFigures } from '../scenarios/claim.ts'
+import type { Criterion, FinalFigures, ScenarioClaim } from '../scenarios/claim.ts'
 import type { Arm, Scenario } from '../scenarios/scenario.ts'
 
 interface MeasuredCriterion extends Criterion {
@@ -28,7 +28,11 @@ export function judgeClaim({ arms, claim }: Scenario, results: readonly RunResul
 }
 
 /** Returns why the results say nothing about the claim, whatever their figures are. */
-function findObstacle(claim: Claim, arms: readonly Arm[], results: readonly RunResult[]): string | undefined {
+function findObstacle(
+  claim: ScenarioClaim,
+  arms: readonly Arm[],
+  results: readonly RunResult[],
+): string | undefined {
   const runs = arms.flatMap(({ number, seeds }) => seeds.map((seed) => ({ arm: number, seed })))
   const present = runs.filter(({ arm, seed }) => results.some((one) => one.arm === arm && one.seed === seed))
   if (present.length < runs.length)
@@ -79,7 +83,7 @@ function boundsOf({ atLeast, atMost }: Criterion): string {
   return atLeast === undefined ? `at most ${atMost}` : `${atLeast} to ${atMost}`
 }
 
-function conclusion({ text }: Claim, measured: readonly MeasuredCriterion[]): string {
+function conclusion({ text }: ScenarioClaim, measured: readonly MeasuredCriterion[]): string {
   const missed = measured.filter((one) => !isMet(one))
   if (missed.length === 0) return `This run supports the claim that ${text}: it meets every criterion above.`
   const reasons = missed.map((one) => `${one.figure} is ${formatValue(one)} (needed: ${boundsOf(one)})`)

@@ -2,7 +2,7 @@
 import * as z from 'zod'
 import { scenarioError } from '../errors.ts'
 
-export interface Claim {
+export interface ScenarioClaim {
   /** Completes the sentence "This run supports the claim that ...". */
   readonly text: string
   /** A run with fewer rounds is too short to test the claim. */
@@ -44,9 +44,9 @@ const claimSchema = z.strictObject({
 })
 
 /** @throws SCENARIO_BAD_VALUE */
-export function checkClaim(value: unknown): Claim {
+export function checkClaim(value: unknown): ScenarioClaim {
   const [problem] = claimSchema.safeParse(value).error?.issues ?? []
-  if (problem === undefined) return value as Claim
+  if (problem === undefined) return value as ScenarioClaim
   throw scenarioError({
     code: 'SCENARIO_BAD_VALUE',
     field: 'claim',

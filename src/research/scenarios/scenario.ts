@@ -9,7 +9,7 @@ import type { Attack } from '../../attack/parse-attack.ts'
 import { firstProblem } from '../../util/settings-table.ts'
 import { scenarioError } from '../errors.ts'
 import { checkArm } from './check-arm.ts'
-import { type Claim, checkClaim } from './claim.ts'
+import { checkClaim, type ScenarioClaim } from './claim.ts'
 import { labelArms } from './labels.ts'
 import { measureAtSameSites } from './same-sites.ts'
 import { type ArmInput, type ArmSettings, armSchema } from './scenario-schema.ts'
@@ -31,7 +31,7 @@ export interface ScenarioInput extends Sweepable<ArmInput> {
   /** A sentence for readers of the results. */
   readonly about?: string
   /** If given, the output ends with a sentence that says whether the results support it. It is the default `about`. */
-  readonly claim?: Claim
+  readonly claim?: ScenarioClaim
   /**
    * Arms listed one by one. The settings of each entry override the scenario's top-level settings. An entry with lists
    * of values expands into several arms.
@@ -43,7 +43,7 @@ export interface ScenarioInput extends Sweepable<ArmInput> {
 export interface Scenario {
   readonly name: string
   readonly about: string
-  readonly claim?: Claim
+  readonly claim?: ScenarioClaim
   readonly arms: readonly Arm[]
 }
 

@@ -140,7 +140,7 @@ test('a page outlasts its run, and medoid open compares and exports runs, on a p
 
 test('the page leads with one curve for equal results, folds a warning, and explains only its own columns', async (t) => {
   const tab = await openTab(t, { viewport: { width: 400, height: 800 } })
-  const { peer, evaluation } = statusOf(5, 180)
+  const { peer, evaluation } = statusOf(4, 180)
   const code = 'FINDING_LEFT_OUT'
   const message = `${code}: The member ${peer} got little weight. This accuses nobody.`
   const record = { path: 'agreed.json', digest: 'f4f76d55', signers: [peer], needed: 1 }
@@ -154,11 +154,11 @@ test('the page leads with one curve for equal results, folds a warning, and expl
     warn: assert.fail,
   })
   await tab.goto(`${page.url}`)
-  await tab.getByRole('button', { name: 'peer 1, peer 2, peer 3 and 2 more 0.941' }).waitFor()
+  await tab.getByRole('button', { name: 'peer 1, peer 2, peer 3 and 2 more 0.943' }).waitFor()
   const text = await tab.locator('main').innerText()
   assert.match(text, /got little weight\..*Is the model getting better\?.*f4f76d55/s)
-  assert.doesNotMatch(text, /Weight|accuses|94\.1/)
-  await tab.getByText('peer 6 got little weight.').click()
+  assert.doesNotMatch(text, /Weight|accuses|94\.3/)
+  await tab.getByText('peer 5 got little weight.').click()
   await tab.getByText('This accuses nobody.').waitFor()
 })
 

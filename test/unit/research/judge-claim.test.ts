@@ -2,10 +2,10 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { judgeClaim } from '../../../src/research/report/judge-claim.ts'
 import type { RunResult } from '../../../src/research/results.ts'
-import type { Claim } from '../../../src/research/scenarios/claim.ts'
+import type { ScenarioClaim } from '../../../src/research/scenarios/claim.ts'
 import { checkScenario, defineScenario } from '../../../src/research/scenarios/scenario.ts'
 
-const claim: Claim = {
+const claim: ScenarioClaim = {
   text: 'the median wins',
   minRounds: 10,
   criteria: [
