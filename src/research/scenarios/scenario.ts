@@ -10,6 +10,7 @@ import type { IdleValue } from '../../settings/effects.ts'
 import { firstProblem } from '../../util/settings-table.ts'
 import { scenarioError } from '../errors.ts'
 import { checkArm } from './check-arm.ts'
+import { checkClaim, type ScenarioClaim } from './claim.ts'
 import { findIdleValues } from './idle-values.ts'
 import { labelArms } from './labels.ts'
 import { numberNamesakes } from './namesakes.ts'
@@ -32,6 +33,8 @@ export interface ScenarioInput extends Sweepable<ArmInput> {
   readonly name: string
   /** A sentence for readers of the results. */
   readonly about?: string
+  /** If given, the output ends with a sentence that says whether the results support it. It is the default `about`. */
+  readonly claim?: ScenarioClaim
   /**
    * Arms listed one by one. The settings of each entry override the scenario's top-level settings. An entry with lists
    * of values expands into several arms.
@@ -43,6 +46,7 @@ export interface ScenarioInput extends Sweepable<ArmInput> {
 export interface Scenario {
   readonly name: string
   readonly about: string
+  readonly claim?: ScenarioClaim
   readonly arms: readonly Arm[]
 }
 
@@ -88,7 +92,9 @@ export function checkScenario(value: unknown, defaults: Section = {}): Scenario 
       value: JSON.stringify(value) ?? 'absent',
       allowed: 'a mapping of settings',
     })
-  const { name, about = '', arms = [{}], ...common } = value
+  const { claim: stated, ...described } = value
+  const claim = stated === undefined ? undefined : checkClaim(stated)
+  const { name, about = claim ? `Claim: ${claim.text}.` : '', arms = [{}], ...common } = described
   const listedArms = listOfArms(arms)
   const combinations = listedArms.flatMap((arm, position) =>
     expandCombinations(mergeSections(common, arm)).map((combination) => ({ position, arm, combination })),
@@ -108,6 +114,7 @@ export function checkScenario(value: unknown, defaults: Section = {}): Scenario 
   return {
     name: textOf('name', name, 64),
     about: about === '' ? '' : textOf('about', about, 1000),
+    ...(claim && { claim }),
     arms: parsed.map(({ seeds }, i) => {
       const settings = fair[i] as ArmSettings
       const idle = findIdleValues(settings, combinations[i]?.combination)
