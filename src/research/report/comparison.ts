@@ -3,6 +3,7 @@
 import { excludeCrashing } from '../crashes.ts'
 import type { RunResult } from '../results.ts'
 import { describeNetwork } from '../runs/arm-network.ts'
+import { isIdleSetting } from '../scenarios/idle-values.ts'
 import {
   differingPaths,
   formatLabelPart,
@@ -13,6 +14,7 @@ import {
 } from '../scenarios/labels.ts'
 import { planOfArm, type ResolvedArm, resolveArm } from '../scenarios/resolve-arm.ts'
 import type { Arm, Scenario } from '../scenarios/scenario.ts'
+import { isOfAttack } from './idle-notes.ts'
 import { type ArmSummary, type MeanMinMax, summarise } from './summary.ts'
 
 /** The result of a system under one attack. A system is a protocol with its rule and its other settings. */
@@ -27,6 +29,8 @@ export type ComparisonCell =
       readonly deviation?: number
       /** Mean success of the backdoor, if the attack plants one. */
       readonly backdoorSuccess?: number
+      /** Present if the attack did not act, so that the figures say nothing about it. */
+      readonly isAttackUnused?: true
       readonly spread: number | null
       /**
        * The number of steps in which a member refused to update its model. It is averaged over all seeds and over the
@@ -186,6 +190,7 @@ function cellOf(ran: Ran | undefined): ComparisonCell | undefined {
     kind: 'done',
     ...means,
     ...(deviation !== null && { deviation }),
+    ...(ran.summary.unused?.some(isOfAttack) && { isAttackUnused: true }),
     ...(backdoorSuccess && { backdoorSuccess: backdoorSuccess.mean }),
     refusedSteps: refusedSteps / (runs * ran.measured),
   }
@@ -260,7 +265,8 @@ function titleOf({ settings, protocol }: ResolvedArm): string {
   if (settings.label !== '') return settings.label
   const { agreement } = settings
   const [rule] = protocol.rules
-  return rule === undefined ? agreement.protocol : `${agreement.protocol}, ${formatSetting(agreement[rule])}`
+  if (rule === undefined) return agreement.protocol
+  return `${agreement.protocol}, ${formatSetting(agreement[rule])}${isIdleSetting(settings, `agreement.${rule}`) ? ' (unused)' : ''}`
 }
 
 /**

@@ -75,6 +75,19 @@ export function unusedOf({ idle = [] }: Arm, results: readonly Pick<RunResult, '
   ]
 }
 
+/** Returns a method's name in a legend, with what did not act in its arm unless the name says so already. */
+export function withUnused(name: string, arm: Arm, results: readonly RunResult[]): string {
+  const own = results.filter((result) => result.arm === arm.number)
+  const kinds = unusedOf(arm, own).map((subject) => (isOfAttack(subject) ? 'attack' : 'rule'))
+  // A generated name never credits a rule.
+  const credited = [...new Set(kinds)].filter((kind) => kind === 'attack' || arm.settings.label !== '')
+  return credited.length === 0 || name.includes('(unused)')
+    ? name
+    : `${name} (${credited.join(' and ')} unused)`
+}
+
+export const isOfAttack = (subject: string): boolean => subject.startsWith('the attack ')
+
 function nameArms(arms: readonly Arm[]): string {
   return `${arms.length === 1 ? 'arm' : 'arms'} ${arms.map(({ number }) => number).join(', ')}`
 }

@@ -1,10 +1,11 @@
 /** The pictures of a sweep: learning curves, distances between honest models, and the worst attack on each rule. */
 
 import type { RunResult } from '../results.ts'
-import { formatSetting } from '../scenarios/labels.ts'
+import { formatLabelPart, formatSetting } from '../scenarios/labels.ts'
 import type { Arm, Scenario } from '../scenarios/scenario.ts'
 import { type ArmSettings, defaultEverySteps } from '../scenarios/scenario-schema.ts'
 import { type Axis, drawHeatmap, drawLines, type HeatmapCell, type Panel, type Series } from './charts.ts'
+import { withUnused } from './idle-notes.ts'
 import { maxSeries } from './series-styles.ts'
 import { worstCases } from './worst-case.ts'
 
@@ -51,9 +52,10 @@ async function drawMetric(
   const byAttack = Map.groupBy(scenario.arms, ({ settings }) => formatSetting(settings.attack))
   const panels = [...byAttack].map(([attack, arms]): Panel => {
     const isOnly = byAttack.size === 1
-    const series = arms.flatMap(
-      (arm) => seriesOf(arm, isOnly ? arm.label : withoutPart(arm.label, attack), results, metric) ?? [],
-    )
+    const series = arms.flatMap((arm) => {
+      const name = isOnly ? arm.label : withoutPart(arm.label, formatLabelPart(arm.settings, 'attack'))
+      return seriesOf(arm, withUnused(name, arm, results), results, metric) ?? []
+    })
     return { title: isOnly ? '' : attack === 'none' ? 'nobody attacks' : attack, series }
   })
   const drawn = panels.filter(({ series }) => series.length > 0 && series.length <= maxSeries)

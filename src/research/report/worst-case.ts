@@ -4,6 +4,7 @@ import type { RunResult } from '../results.ts'
 import { differingPaths, formatLabelPart, formatSetting, nameOfMethod } from '../scenarios/labels.ts'
 import { attackerCount } from '../scenarios/resolve-arm.ts'
 import type { Arm, Scenario } from '../scenarios/scenario.ts'
+import { withUnused } from './idle-notes.ts'
 
 export type WorstCell =
   /**
@@ -54,7 +55,9 @@ function worstOf(arms: readonly Arm[], results: readonly RunResult[]): WorstCell
     const own = results.filter((result) => result.arm === arm.number && result.outcome !== 'refused')
     if (own.length === 0) return []
     const sum = own.reduce((total, { final }) => total + (final?.accuracy ?? 0), 0)
-    return [{ kind: 'measured' as const, accuracy: sum / own.length, attack: attackOf(arm) }]
+    return [
+      { kind: 'measured' as const, accuracy: sum / own.length, attack: withUnused(attackOf(arm), arm, own) },
+    ]
   })
   const [worst] = measured.sort((a, b) => a.accuracy - b.accuracy)
   if (worst !== undefined) return worst

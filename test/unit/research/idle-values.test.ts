@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { summaryTable } from '../../../src/commands/research/sweep-output.ts'
+import { drawPictures } from '../../../src/research/report/pictures.ts'
 import { relabelResult, selectRuns } from '../../../src/research/report/runs.ts'
 import { summarise, tableNotes } from '../../../src/research/report/summary.ts'
 import { runArm } from '../../../src/research/runs/run-arm.ts'
@@ -23,7 +24,12 @@ async function simulate(settings: object) {
   const scenario = checkScenario({ ...tiny, ...settings })
   const results = []
   for (const run of selectRuns(scenario, '')) results.push(relabelResult(run, await runArm(run.settings)))
-  return { results, table: summaryTable(summarise(scenario, results)), notes: tableNotes(scenario, results) }
+  return {
+    results,
+    table: summaryTable(summarise(scenario, results)),
+    notes: tableNotes(scenario, results),
+    legend: async () => (await drawPictures(scenario, results)).map(({ svg }) => svg).join(),
+  }
 }
 
 test('a label names a rule only as unused if the protocol does not run it', () => {
@@ -51,10 +57,15 @@ test('a label marks an attack that has no attacker, or begins after the last rou
 
 test("the user's own label stays, and the result and the row say what did not act", async () => {
   const agreement = { protocol: 'ps-average', rule: 'median' }
-  const { results, table, notes } = await simulate({ label: 'robust', attack: 'label-flip', agreement })
+  const { results, table, notes, legend } = await simulate({
+    label: 'robust',
+    attack: 'label-flip',
+    agreement,
+  })
   assert.equal(results[0]?.label, 'robust')
   assert.deepEqual(results[0]?.unused, ['agreement.rule', 'the attack label-flip'])
   assert.match(table[1] ?? '', /agreement\.rule did not act, the attack label-flip did not act/)
+  assert.match(await legend(), />robust \(rule and attack unused\)</)
   assert.match(notes[0] ?? '', /^warning: agreement\.rule has no effect, because the protocol ps-average/)
 })
 

@@ -58,7 +58,7 @@ test('every repeated option collects its values, or keeps the last and warns', (
     const label = `${path.join(' ')} ${flag}`
     const alone = parse(path, flag, second).values[name]
     const { values, warnings } = parse(path, flag, first, flag, second)
-    if (Array.isArray(alone) || /repeatable|commas/.test(option.description) || flag === '--join') {
+    if (Array.isArray(alone) || /repeatable/.test(option.description) || flag === '--join') {
       assert.deepEqual(`${values[name]}`.split(',').sort(), [first, second], label)
       assert.deepEqual(warnings, [], label)
     } else {
