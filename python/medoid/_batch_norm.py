@@ -8,12 +8,12 @@ from __future__ import annotations
 
 import contextlib
 import math
-from typing import Callable, Collection, Iterator
-from unittest.mock import patch
+from typing import Collection
 
-from torch import Tensor, nn
+from torch import nn
 
 from . import _environment
+from ._held_layers import HeldLayer, held_in_eval_mode
 from ._modules import entries_of
 
 
@@ -33,28 +33,46 @@ class BatchNormFreeze:
                 "The model has none, or they are local or frozen already. Remove the argument."
             )
         self._hold = contextlib.ExitStack()
-        #: The variances at the start of a frozen round.
-        self._received: dict[str, Tensor] = {}
-        self._is_pending = self._has_warned = False
+        #: The frozen layers, by the name of their variance.
+        self._held: dict[str, HeldLayer] = {}
+        self._is_pending = self._has_warned_of_change = self._has_warned_of_reset = False
 
     def begin_round(self, number: int, rounds: int, continues_after: int | None) -> None:
         self._is_pending = number <= self._last_unfrozen_round(rounds, continues_after)
         if self._is_pending:
             return
         layers = norm_layers(self._model)
-        self.release()
-        self._hold.enter_context(held_in_eval_mode([layers[name] for name in self._names]))
-        self._received = self._variances()
+        # A new hold makes torch.compile start over, so it is only for layers that the script has replaced.
+        if [held.layer for held in self._held.values()] != [layers[name] for name in self._names]:
+            self.release()
+            self._held = {name: HeldLayer(layers[name]) for name in self._names}
+            self._hold.enter_context(held_in_eval_mode(self._held.values()))
+
+    def note_received(self) -> None:
+        for held in self._held.values():
+            held.note_received()
 
     def end_round(self) -> None:
-        if not self._received or self._has_warned:
-            return
-        changed = [name for name, now in self._variances().items() if not now.equal(self._received[name].to(now))]
-        if changed:
-            self._has_warned = True
+        self.undo_resets()
+        changed = [name for name, held in self._held.items() if held.has_changed()]
+        if changed and not self._has_warned_of_change:
+            self._has_warned_of_change = True
             _environment.warn(
                 f"The script changes {_environment.some_of(changed)} despite freeze_batch_norm, so attackers can "
-                "still move the statistics. Train the module that medoid.join got, and not a copy or a trace of it."
+                "still move the statistics. Train the module that medoid.join got, and not a copy, a trace or an "
+                "export of it. Load no statistics into it, such as those of an AveragedModel after update_bn."
+            )
+
+    def undo_resets(self) -> None:
+        for held in self._held.values():
+            held.undo_reset()
+        reset = [name for name, held in self._held.items() if held.was_reset]
+        if reset and not self._has_warned_of_reset:
+            self._has_warned_of_reset = True
+            _environment.warn(
+                f"The script resets or re-estimates {_environment.some_of(reset)}, as update_bn does. "
+                "freeze_batch_norm keeps the frozen statistics instead, because the weights have adapted to them. "
+                "Remove that step."
             )
 
     def end_run(self) -> None:
@@ -66,6 +84,7 @@ class BatchNormFreeze:
 
     def release(self) -> None:
         self._hold.close()
+        self._held = {}
 
     def _last_unfrozen_round(self, rounds: int, continues_after: int | None) -> int:
         # A personalised model counts its rounds from 1, but begins with weights that fit the frozen statistics.
@@ -77,31 +96,7 @@ class BatchNormFreeze:
         # Added rounds must not thaw the statistics.
         return half if continues_after is None else min(half, continues_after)
 
-    def _variances(self) -> dict[str, Tensor]:
-        entries = dict(entries_of(self._model))
-        return {name: entries[name].value.clone() for name in self._names}
-
 
 def norm_layers(model: nn.Module) -> dict[str, nn.Module]:
     """The layers with running statistics, by the name of their variance."""
     return {name: entry.owner for name, entry in entries_of(model) if entry.key == "running_var"}
-
-
-@contextlib.contextmanager
-def held_in_eval_mode(layers: Collection[nn.Module]) -> Iterator[None]:
-    """Patches the layers' classes. A hook would end up in a saved model, and compiled code would not notice it."""
-    held = {id(layer) for layer in layers}
-
-    def holding(assign: Callable[..., None]) -> Callable[..., None]:
-        def assign_unless_held(layer: nn.Module, name: str, value: object) -> None:
-            if name != "training" or id(layer) not in held:
-                assign(layer, name, value)
-
-        return assign_unless_held
-
-    for layer in layers:
-        layer.training = False
-    with contextlib.ExitStack() as patches:
-        for kind in {type(layer) for layer in layers}:
-            patches.enter_context(patch.object(kind, "__setattr__", holding(kind.__setattr__)))
-        yield

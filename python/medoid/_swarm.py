@@ -365,6 +365,8 @@ class Swarm:
             if not self.__is_leader:
                 self.__connection.loaded()
             self.__model.begin()
+            if self.__freeze is not None:
+                self.__freeze.note_received()
             if request["kind"] == "train":
                 self.__begin_round(request)
                 return True
@@ -493,6 +495,8 @@ class Swarm:
     def __measure(self, kind: str) -> dict[str, SupportsFloat]:
         measure = self.__measures.get(kind)
         measured = {} if measure is None else measure()
+        if self.__freeze is not None:
+            self.__freeze.undo_resets()
         try:
             return dict(measured) if self.__is_leader else {}
         except (TypeError, ValueError) as error:

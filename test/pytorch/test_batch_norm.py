@@ -19,6 +19,7 @@ import transformers
 from test_lightning import DATA, QUIET, module_of
 from test_torchrun import TORCHRUN
 from torch import nn
+from torch.optim.swa_utils import AveragedModel, update_bn
 
 RECIPES = Path(__file__).parents[2] / "examples/batch-norm/README.md"
 KERAS_RECIPE, JAX_RECIPE = re.findall(r"```python\n(.*?)```", RECIPES.read_text(encoding="utf-8"), re.DOTALL)
@@ -87,6 +88,101 @@ def test_compiled_code_follows(play, wrap):
     model = wrap(network())
     mock = play(model, *rounds(2, 3, 4), train=lambda: step(model), freeze_batch_norm=True)
     assert changes(mock, "running_var") == [True, False, False]
+
+
+THAWS = {
+    "train": lambda model: model.train(),
+    "assignment": lambda model: setattr(model[1], "training", True),
+    "object": lambda model: object.__setattr__(model[1], "training", True),
+    "dict": lambda model: vars(model[1]).update(training=True),
+}
+
+
+@pytest.mark.parametrize(
+    ("thaw", "is_compiled"), [("train", True), ("assignment", True), ("object", False), ("dict", False)]
+)
+def test_no_way_to_set_training_thaws(play, capsys, thaw, is_compiled):
+    model, graphs = network(), []
+
+    def loss(x):
+        THAWS[thaw](model)
+        return model(x).square().mean()
+
+    def backend(graph, _):
+        graphs.append(graph)
+        return graph
+
+    run = torch.compile(loss, backend=backend, fullgraph=True) if is_compiled else loss
+    mock = play(model, *rounds(3, 4, 5, 6, of=6), train=lambda: run(torch.randn(8, 2)), freeze_batch_norm=True)
+    assert changes(mock, "running_var") == [True, False, False, False]
+    assert len(graphs) == (2 if is_compiled else 0) and "warning" not in capsys.readouterr().err
+    run(torch.randn(8, 2))
+    assert model[1].num_batches_tracked == 2
+
+
+def reset_by_hand(model):
+    model[1].running_mean.zero_()
+    model[1].running_var = torch.ones(2)
+    model.train()(torch.randn(8, 2))
+
+
+def average_cumulatively(model):
+    model[1].momentum = None
+    model.train()(torch.randn(8, 2))
+
+
+@pytest.mark.parametrize("place", ["round", "evaluate"])
+@pytest.mark.parametrize(
+    "reset",
+    [
+        lambda model: update_bn([torch.randn(8, 2)], model),
+        lambda model: model[1].reset_running_stats(),
+        lambda model: model[1].reset_parameters(),
+        reset_by_hand,
+        average_cumulatively,
+    ],
+)
+def test_a_reset_keeps_the_frozen_statistics_and_gets_one_warning(daemon, capsys, reset, place):
+    model, seen = step(network()), []
+    frozen = [model[1].running_mean.tolist(), model[1].running_var.tolist()]
+
+    def reset_and_look():
+        reset(model)
+        seen.append([model[1].running_mean.tolist(), model[1].running_var.tolist()])
+        return {}
+
+    *training, end = rounds(3, 4)
+    mock = daemon(*training, {"kind": "evaluate", "step": 4}, end)
+    with medoid.join(model, reset_and_look if place == "evaluate" else None, freeze_batch_norm=True) as swarm:
+        while swarm.receive():
+            if place == "round":
+                reset_and_look()
+            swarm.send()
+    assert seen and all(one == frozen for one in seen)
+    assert not any(changes(mock, ("running_mean", "running_var")))
+    warnings = capsys.readouterr().err
+    assert warnings.count("warning") == 1 and "resets or re-estimates 1.running_var" in warnings
+    update_bn([torch.randn(8, 2)], model)
+    assert model[1].running_mean.tolist() not in (frozen[0], [0, 0])
+
+
+def test_a_reset_of_the_raw_data_is_not_sent(play):
+    model = step(network())
+    mock = play(model, *rounds(3), train=lambda: model[1].running_mean.data.zero_(), freeze_batch_norm=True)
+    assert changes(mock, "running_mean") == [False]
+
+
+def test_copies_made_during_the_freeze_are_free(play, capsys):
+    model = step(network())
+
+    def average():
+        assert [node.target for node in torch.fx.symbolic_trace(model).graph.nodes][1:4] == ["0", "1", "2"]
+        averaged = AveragedModel(model)
+        update_bn([torch.randn(8, 2)], averaged)
+        model.load_state_dict(averaged.module.state_dict())
+
+    assert changes(play(model, *rounds(3), train=average, freeze_batch_norm=True), "running_var") == [True]
+    assert "AveragedModel" in capsys.readouterr().err
 
 
 def test_local_layers_and_saved_models_are_not_frozen(daemon, monkeypatch, tmp_path):

@@ -9,7 +9,8 @@ import medoid
 import numpy
 import torch
 from calibration import calibration_error, mean_auc
-from medoid._batch_norm import held_in_eval_mode, norm_layers
+from medoid._batch_norm import norm_layers
+from medoid._held_layers import HeldLayer, held_in_eval_mode
 from sites import TEMPERATURE, Run, Sites, deal
 from torch import Tensor, nn
 
@@ -74,7 +75,7 @@ class TorchSites(Sites):
     def train(self, site: int, model: numpy.ndarray) -> numpy.ndarray:
         self.rounds[site] += 1
         is_frozen = self.frozen_after is not None and self.rounds[site] > self.frozen_after
-        with held_in_eval_mode(norm_layers(self.models[site]).values() if is_frozen else ()):
+        with held_in_eval_mode(map(HeldLayer, norm_layers(self.models[site]).values()) if is_frozen else ()):
             return self.train_epoch(site, model)
 
     def batches(self, site: int) -> Sequence[Tensor]:
