@@ -8,8 +8,11 @@ const hidden = '***'
 /** A shorter value is hidden only in its place, because it may also be an ordinary word or number. */
 const minKnownLength = 8
 
-/** How the name of a credential ends. The tokens of a language model are none. */
-const name = String.raw`(?:pass(?:word|wd|phrase)|(?<=[_-])pass|(?<=;|--|sql_)pwd|secret|(?:api|access|secret|private|account|wandb)[_-]?key|(?<!(?:pad|[be]os|unk|sep|cls|mask|per|next)[ _-]|\w/)token)`
+/** These words name the tokens of a language model. Each must be a whole word, unlike in `splunk_token`. */
+const kindOfToken = '(?<![a-z])(?:pad|[bes]os|eo[dt]|unk|sep|cls|mask|start|stop|end|special|per|next)'
+
+/** How the name of a credential ends. */
+const name = String.raw`(?:pass(?:word|wd|phrase)|(?<=[_-])pass|(?<=;|--|sql_)pwd|secret|(?:api|access|secret|private|account|wandb)[_-]?key|(?<!${kindOfToken}[ _-]|\w/)token)`
 
 /** A word, or the inside of quotes. `quoteWord` writes a quote as `'\''`. */
 const value = String.raw`(?:'\\''|['"])?(?<secret>(?<=')[^'\n]+|(?<=")[^"\n]+|[^\s'"-][^\s'"]*)`

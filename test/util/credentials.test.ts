@@ -16,6 +16,9 @@ test('a credential is hidden in its place, and the text around it stays', () => 
     ['http://127.0.0.1:80/***/runs', 'ab'.repeat(16)],
     ["--dsn 'Uid=ann;Pwd=***'", 'abc'],
     ['HF_TOKEN=*** python train.py', 'hf_a'],
+    ['SPLUNK_TOKEN=*** train.py', 'abc'],
+    ['train.py --developer-token ***', 'abc'],
+    ['config.backend_token=***', 'abc'],
     ['train.py --db-password *** --epochs 3', 'a#b'],
     ['train.py --api-key="***" --epochs 3', "a b'c"],
     [quoteWord("train.py --token '***' --epochs 3"), 'a b'],
@@ -30,6 +33,7 @@ test('text without a credential stays as it is', () => {
   for (const text of [
     'train.py --max-tokens 512 --tokenizer bert --pad-token x --use-token --epochs 3',
     "eos_token='</s>' ms/token=3 tokens=9 pass=2 PWD=/home/site",
+    'config.stop_token=END config.decoder_start_token=<s> --end-token x ms_per_token=slow',
     'https://registry/@scope/name?page=2 ann@example.org',
     'docker://registry:5000/image@sha256:ab',
     '{"url":"http://host:5000","recall@5":0.9}',
