@@ -36,12 +36,12 @@ test('an adapter of PEFT fits the names of its model, unless that has two adapte
   const path = join(directory, 'adapter_model.safetensors')
   const named = (prefix: string, ...names: string[]) =>
     layoutOf(names.map((name) => ({ name: prefix + name, shape: [1] })))
-  const layout = named('base_model.model.', 'q.lora_A.weight', 'head.bias')
-  await writeModel(path, { name: 'adapter', layout, dimension: 2 }, Float32Array.of(1, 2), {})
+  const layout = named('base_model.model.', 'q.lora_A.weight', 'head.bias', 'k.ia3_l')
+  await writeModel(path, { name: 'adapter', layout, dimension: 3 }, Float32Array.of(1, 2, 3), {})
   for (const prefix of ['base_model.model.', '']) {
-    const into = new Float32Array(2)
-    const script = named(prefix, 'head.modules_to_save.mine.bias', 'q.lora_A.mine.weight')
-    assert.deepEqual([await readScriptWeights(path, script, into, 0), [...into]], [[], [2, 1]])
+    const into = new Float32Array(3)
+    const script = named(prefix, 'head.modules_to_save.mine.bias', 'q.lora_A.mine.weight', 'k.ia3_l.mine')
+    assert.deepEqual([await readScriptWeights(path, script, into, 0), [...into]], [[], [2, 1, 3]])
     const twice = named(prefix, 'q.lora_A.default.weight', 'q.lora_A.mine.weight')
     await assert.rejects(readScriptWeights(path, twice, into, 0), { code: 'MODEL_OTHER_WEIGHTS' })
   }

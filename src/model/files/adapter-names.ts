@@ -1,10 +1,20 @@
 /** Finds a model's tensors in an adapter file of PEFT, whose names lack the name of the adapter. */
 
+/** The attributes in which PEFT's methods keep a tensor or a layer for each adapter. */
+const adapterLayers = [
+  '(?:lora|ia3|boft|oft|hada|lokr|vera|vblora|randlora|delora|fourierft|waveft|shira|c3a|hra)_\\w+',
+  '(?:bone|miss)_block',
+  'road_(?:theta|alpha)',
+  'poly_(?:lora_[AB]|router)',
+  'ln_tuning_layers',
+  'trainable_tokens_delta',
+]
+
 /** The first pattern that matches applies. */
 const renamings: readonly (readonly [RegExp, string])[] = [
   [/\.modules_to_save\.[^.]+/, ''],
   [/(\.lora_magnitude_vector)\.[^.]+\.weight$/, '$1'],
-  [/(\.lora_\w+)\.[^.]+/, '$1'],
+  [new RegExp(String.raw`(\.(?:${adapterLayers.join('|')}))\.[^.]+`), '$1'],
   [/^prompt_encoder\.[^.]+\.embedding\.weight$/, 'prompt_embeddings'],
   [/\.default(\.[^.]+)?$/, '$1'],
 ]
