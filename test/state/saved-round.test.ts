@@ -19,6 +19,12 @@ test("removing a saved round leaves a script's files with similar names", async 
   assert.deepEqual((await readdir(data.path)).sort(), own)
 })
 
+test('positions are not saved if the next checkpoint would then not fit', async () => {
+  await using data = await makeTemporaryDirectory('medoid-saved-')
+  await assert.rejects(writePositions(data.path, 4, [], Number.MAX_SAFE_INTEGER), /less than .* is free/)
+  assert.deepEqual(await readdir(data.path), [])
+})
+
 test('large positions replace each other, stay private, and leave no spare file behind', async () => {
   await using data = await makeTemporaryDirectory('medoid-saved-')
   const reserve = () => new Uint8Array(4 * largeModelParameters)

@@ -39,17 +39,19 @@ export type PositionsFile = z.infer<typeof contentsSchema> & Pick<ResumedRound, 
 
 export const positionsPath = (data: string): string => statePath(data, 'medoid-round-positions.safetensors')
 
-/** Rejects unless the disk keeps room for one more model, because the run needs its other files more. */
+/** Rejects unless the disk keeps room for two models and for a checkpoint, because the run needs its other files more. */
 export async function writePositions(
   data: string,
   step: Step,
   saved: readonly SavedPosition[],
+  checkpointBytes = 0,
 ): Promise<void> {
   const path = positionsPath(data)
   const vectors = saved.map(({ bytes }) => bytes)
   const copyBytes = vectors[0]?.byteLength ?? 0
   const isLarge = copyBytes >= 4 * largeModelParameters
-  const neededBytes = (vectors.length + 1) * copyBytes - (isLarge ? await spareBytes(path) : 0)
+  const keptBytes = Math.max(2 * copyBytes, checkpointBytes)
+  const neededBytes = vectors.length * copyBytes + keptBytes - (isLarge ? await spareBytes(path) : 0)
   if (freeBytes(await statfs(data)) < neededBytes)
     throw new Error(`less than ${formatBytes(neededBytes)} is free`)
   const tensors = saved.map(({ peer, bytes }) => {

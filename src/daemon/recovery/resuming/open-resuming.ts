@@ -32,8 +32,6 @@ export interface Resuming extends RoundSaver {
 
 interface ResumingOptions extends EarlierRoundOptions, Omit<SavedRoundsOptions, 'bytes' | 'clock'> {
   readonly swarm: ResolvedSwarm
-  /** The size of the model with the server optimiser's state. */
-  readonly stateBytes: number
   readonly reserve: Resuming['reserve']
   readonly witnesses: Witnesses
   readonly greeter: Pick<Greeter, 'states'>

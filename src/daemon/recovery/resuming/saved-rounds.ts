@@ -36,6 +36,8 @@ export interface SavedRoundsOptions extends Pick<StoredRound, 'run' | 'changes'>
   readonly steps: Step
   /** The size of the checkpoint and the positions together. */
   readonly bytes: number
+  /** The size of the model with the server optimiser's state. */
+  readonly stateBytes: number
   /** Returns the last step that is reserved on disk. */
   readonly floor: () => Step
   /** Whether this member's model is exactly the result of `step`, and so worth going on from. */
@@ -175,7 +177,8 @@ export class SavedRounds implements RoundSaver {
 
   async #savePositions({ withPositions }: BegunRound, step: Step): Promise<void> {
     if (this.#positionsStep === step) return
-    await withPositions((positions) => writePositions(this.#options.data, step, positions))
+    const { data, stateBytes } = this.#options
+    await withPositions((positions) => writePositions(data, step, positions, stateBytes))
     this.#positionsStep = step
   }
 
