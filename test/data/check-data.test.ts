@@ -60,7 +60,7 @@ test('data that cannot be trained on are an error, whether the file, a column or
   assert.match(await levels({ target: 'salary' }), /^error: DATA_COLUMN_MISSING/)
   assert.match(await levels({ classes: ['x', 'y'] }), /^error: None of the swarm's classes/)
   assert.match(await levels({ target: 'note' }), /^error: "note" has too many/)
-  assert.match(await levels({ kind: 'images' }), /^error: DATA_MISSING/)
+  assert.match(await levels({ kind: 'images' }), /^error: DATA_MISSING.*has a table.*task.data: own/)
 })
 
 test('the first reading reports 12-bit scans in 16-bit files as nearly black', async () => {

@@ -62,6 +62,9 @@ interface Found extends LabelledPictures {
   readonly unreadable?: { readonly [Part in 'train' | 'test']: PartSurvey['unreadable'] }
 }
 
+const pictureRemedy = 'put .png or .jpg files there, in a folder for each class'
+const tableRemedy = `it has a table, but the settings ask for images. To train on the table, set data.kind: table, and in a swarm file also task.data: own, because mnist always means images. Otherwise ${pictureRemedy}`
+
 /**
  * Finds the pictures at `path`, and the class of each picture. Two layouts are understood:
  *
@@ -82,10 +85,7 @@ export async function findPictures(
   const usual = await findFiles(path, isPlainTable ? plainTablePattern : tablePatternOf(settings), settings)
   const root = usual.train[0] === path ? dirname(path) : path
   const files = await listFiles(root, picturePattern, settings)
-  if (files.length === 0) {
-    const remedy = 'put .png or .jpg files there, in a folder for each class'
-    throw await missingData(root, remedy)
-  }
+  if (files.length === 0) throw await missingData(root, usual.train.length > 0 ? tableRemedy : pictureRemedy)
   const found =
     usual.train.length > 0 || isFirstReading(settings) ? usual : await plainTables(root, settings, options)
   if (settings.isolated) {
