@@ -37,6 +37,10 @@ export function reportOfMetrics(
     throw clientError({ code: 'CLIENT_BAD_VALUE', subject: `${origin} is no object of metrics`, remedy })
   }
   const { samples = 0, ...others } = given
+  if ('samples' in given && given.samples === undefined)
+    warn(
+      `${origin} has samples: undefined, so medoid cannot weight this member by its data. For a tensor, pass xs.shape[0], not xs.length.`,
+    )
   const classSizes = classSizesOf(others.labels, sampleCount(samples))
   const numbers = new Map<string, number>()
   const lists: [name: string, value: unknown][] = []

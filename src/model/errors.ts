@@ -167,7 +167,7 @@ export const modelSentences: Sentences<ModelProblem> = {
   MODEL_TRAINER_WASTES_BUDGET: (p) =>
     `The trainer has failed in ${p.steps} steps that were charged to the privacy ledger, so this member stops and keeps the rest of its budget. Fix the script, try it with medoid rehearse, and start the member again. The last failure: ${printable(p.reason, 1024)}`,
   MODEL_TRAINER_UNCHANGED: (p) =>
-    `The trainer returned the parameters unchanged in ${(p.steps ?? 0) > p.rounds ? `${p.unchangedSteps} of ${p.steps} steps, in ` : ''}${p.unchanged} of ${p.rounds} rounds. Check that it trains the object that it passed to medoid.join, in every round, and that no callback such as EarlyStopping restores earlier weights. In Python, a Lightning Trainer fits only once. List a site that only evaluates in membership.evaluators.`,
+    `The trainer returned the parameters unchanged in ${(p.steps ?? 0) > p.rounds ? `${p.unchangedSteps} of ${p.steps} steps, in ` : ''}${p.unchanged} of ${p.rounds} rounds. Check that it trains the object that it passed to medoid.join, in every round, and that no callback such as EarlyStopping restores earlier weights. In JavaScript, put await before model.fit. In Python, a Lightning Trainer fits only once. List a site that only evaluates in membership.evaluators.`,
   MODEL_TRAINER_WARNING: (p) => `The trainer warns: ${printable(p.text, 1024)}`,
   MODEL_TRAINER_UNUSED_GPU: ({ gpu, device }) =>
     `The script's model is on ${printable(device)}, despite --gpu ${gpu}. That option only selects the GPU that CUDA sees. Move the model there in the script, and check that the NVIDIA driver supports your framework's CUDA version.`,

@@ -162,6 +162,14 @@ test('tensors are metrics, and values of single samples are never reported', (t)
   assert.equal(printed.mock.callCount(), 3)
 })
 
+test('samples that are undefined get a warning, and absent ones do not', (t) => {
+  const printed = t.mock.method(process.stderr, 'write', () => true)
+  reportOfMetrics({ loss: 1 }, 'It')
+  assert.equal(printed.mock.callCount(), 0)
+  assert.equal(reportOfMetrics({ samples: undefined }, 'It').samples, 0)
+  assert.match(`${printed.mock.calls[0]?.arguments}`, /warning: It has samples: undefined.*shape\[0\]/)
+})
+
 test('labels are counted only as one class number for each sample', (t) => {
   t.mock.method(process.stderr, 'write', () => true)
   const sizesOf = (labels: unknown) => reportOfMetrics({ samples: 3, labels }, 'it').classSizes
