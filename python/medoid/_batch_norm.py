@@ -60,7 +60,8 @@ class BatchNormFreeze:
             _environment.warn(
                 f"The script changes {_environment.some_of(changed)} despite freeze_batch_norm, so attackers can "
                 "still move the statistics. Train the module that medoid.join got, and not a copy, a trace or an "
-                "export of it. Load no statistics into it, such as those of an AveragedModel after update_bn."
+                "export of it. Load no statistics into it, such as those of an AveragedModel after update_bn. "
+                "In compiled code, set the mode with train(), and not past __setattr__."
             )
 
     def undo_resets(self) -> None:

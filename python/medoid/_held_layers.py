@@ -18,7 +18,7 @@ _INITIAL = {"running_mean": 0, "running_var": 1}
 
 
 class HeldLayer:
-    """A layer, with a copy of the swarm's statistics for it."""
+    """A layer in eval mode, with a copy of the swarm's statistics for it."""
 
     def __init__(self, layer: nn.Module) -> None:
         self.layer = layer
@@ -27,6 +27,7 @@ class HeldLayer:
         self.note_received()
 
     def note_received(self) -> None:
+        self.layer.training = False
         self._received = {key: value.clone() for key, value in self._statistics().items()}
         self._seen = self._versions()
 
@@ -60,8 +61,6 @@ class HeldLayer:
 def held_in_eval_mode(layers: Iterable[HeldLayer]) -> Iterator[None]:
     """Patches the layers' classes. A hook would end up in a saved model, and compiled code would not notice it."""
     held = {id(one.layer): one for one in layers}
-    for one in held.values():
-        one.layer.training = False
     with contextlib.ExitStack() as patches:
         for kind in {type(one.layer) for one in held.values()}:
             for name, method in _guarded_methods(kind, held).items():
@@ -78,8 +77,7 @@ def _guarded_methods(kind: Any, held: Mapping[int, HeldLayer]) -> dict[str, Call
     def assign_unless_held(layer: nn.Module, name: str, value: object) -> None:
         if name == "momentum" and value is None and id(layer) in held:
             held[id(layer)].was_reset = True
-        if name != "training" or id(layer) not in held:
-            assign(layer, name, value)
+        assign(layer, name, False if name == "training" and id(layer) in held else value)
 
     def reset_unless_held(layer: nn.Module) -> None:
         if id(layer) in held:
@@ -92,7 +90,7 @@ def _guarded_methods(kind: Any, held: Mapping[int, HeldLayer]) -> dict[str, Call
         if not _is_compiling() and id(layer) in held:
             held[id(layer)].undo_reset_if_written()
             if layer.training:
-                assign(layer, "training", False)
+                layer.training = False
         # The inherited method is looked up late, because torch.fx replaces it while it traces.
         return own_call(layer, *inputs, **named) if own_call else super(kind, layer).__call__(*inputs, **named)
 
