@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { summaryTable } from '../../../src/commands/research/sweep-output.ts'
-import { drawPictures } from '../../../src/research/report/pictures.ts'
+import { drawSweep } from '../../../src/research/report/pictures.ts'
 import { relabelResult, selectRuns } from '../../../src/research/report/runs.ts'
 import { summarise, tableNotes } from '../../../src/research/report/summary.ts'
 import { runArm } from '../../../src/research/runs/run-arm.ts'
@@ -28,7 +28,7 @@ async function simulate(settings: object) {
     results,
     table: summaryTable(summarise(scenario, results)),
     notes: tableNotes(scenario, results),
-    legend: async () => (await drawPictures(scenario, results)).map(({ svg }) => svg).join(),
+    legend: async () => (await drawSweep(scenario, results)).map(({ svg }) => svg).join(),
   }
 }
 
