@@ -13,6 +13,8 @@ import type { ServerOptimiserState, StepReport } from '../agreement/step-report.
 import type { TensorRange } from '../gar/leeway.ts'
 import type { RuleState, RuleTensor } from '../gar/rule-state.ts'
 import type { OptimisedRounds } from '../local-steps/optimiser/schedule.ts'
+import type { ReturnService } from '../local-steps/returning/return-service.ts'
+import type { ResumedRound, RoundSaver } from '../local-steps/saved/round-saver.ts'
 import type { Decoder } from '../messaging/codec.ts'
 import type { DescribeTag, Member, Mesh, PeerId, Step, Tag } from '../messaging/mesh.ts'
 import type { UpdateControl } from '../messaging/update-control.ts'
@@ -23,8 +25,6 @@ import type { ParameterInputs, ParameterSet, ParameterValues } from '../util/par
 import type { StoredBytes, Vector } from '../util/stored-data.ts'
 import type { WaitSettings, WaitTimes } from '../waiting/wait-times.ts'
 import type { ServerOptimiser } from './parse-optimiser.ts'
-import type { ReturnService } from './return-service.ts'
-import type { ResumedRound, RoundSaver } from './saved-round.ts'
 
 /** The settings of a swarm that determine a protocol's guarantee, messages and costs. */
 export interface ProtocolPlan extends AgreementPlan {

@@ -6,6 +6,7 @@
  */
 
 import type { StepReport } from '../../agreement/step-report.ts'
+import type { Resuming } from '../../local-steps/saved/open-resuming.ts'
 import type { Mesh, Milliseconds, PeerId, Step } from '../../messaging/mesh.ts'
 import { wrapMesh } from '../../messaging/wrap-mesh.ts'
 import type { Learner } from '../../model/learner.ts'
@@ -17,7 +18,6 @@ import { digestOfModel } from './model-digest.ts'
 import type { ModelSource, StepModel } from './model-source.ts'
 import { blockSteps, type RecoveryAction, type RecoveryRules, type WaitReason } from './recovery-rules.ts'
 import { type RejoinOptions, type RejoinRequest, rejoin, type Start } from './rejoin.ts'
-import type { Resuming } from './resuming/open-resuming.ts'
 
 export interface RecoveryOptions extends RejoinOptions {
   /** The mesh and the learner that the protocol uses. */

@@ -4,9 +4,9 @@
  * all members attest step 0.
  */
 
+import type { EntryRequest } from '../../local-steps/returning/entry-round.ts'
+import type { ResumedRound } from '../../local-steps/saved/round-saver.ts'
 import type { Step } from '../../messaging/mesh.ts'
-import type { ResumedRound } from '../../protocols/saved-round.ts'
-import type { EntryRequest } from './entry-round.ts'
 import type { Attestation, StepModel } from './model-source.ts'
 import type { ResumeOptions, Resumption } from './resume-model.ts'
 

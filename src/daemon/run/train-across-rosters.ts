@@ -4,6 +4,7 @@
  */
 
 import { minimumOf } from '../../data/common/minimum-count.ts'
+import { removeSavedRound } from '../../local-steps/saved/round-file.ts'
 import type { Mesh, PeerId, Step } from '../../messaging/mesh.ts'
 import { modelShape, readModel } from '../../model/files/model-file.ts'
 import { isExternal, type Learner, wrapLearner } from '../../model/learner.ts'
@@ -28,7 +29,6 @@ import { findDamagedCheckpoint } from '../../state/damage/damaged-files.ts'
 import { ModelFilePace } from '../../state/model-file-pace.ts'
 import { readRunState, type StoredRunState } from '../../state/run-state.ts'
 import { logFailedSave, tolerateFullDisk } from '../../state/save-model.ts'
-import { removeSavedRound } from '../../state/saved-round/round-file.ts'
 import {
   modelPath,
   ownFirstModelPath,
@@ -70,6 +70,7 @@ import { memberNumber } from '../membership/member-number.ts'
 import { type RosterService, rosterChanged } from '../membership/roster-service.ts'
 import { handoverFiles } from '../recovery/handover.ts'
 import { attestationOf } from '../recovery/model-digest.ts'
+import { type KeptState, openRecovery } from '../recovery/open-recovery.ts'
 import { ServedModels } from '../recovery/served-models.ts'
 import { recordStartBeforePublishing } from '../recovery/start-record.ts'
 import { openMesh } from '../start/open-mesh.ts'
@@ -80,7 +81,6 @@ import type { StatusTracker } from '../status/status-tracker.ts'
 import type { Ending } from './open-ending.ts'
 import { openMemory, type RunMemory } from './open-memory.ts'
 import type { Pace } from './open-pace.ts'
-import { type KeptState, openRecovery } from './open-recovery.ts'
 import { openRuleContext } from './open-rule-context.ts'
 import { RecordKeeper } from './record-keeper.ts'
 import { checkSourceRun } from './source-run.ts'

@@ -10,11 +10,11 @@ import type { Log } from '../../util/log.ts'
 import type { AttendanceKeeper } from '../attendance/attendance-keeper.ts'
 import type { OpenedAggregator } from '../learner/open-aggregator.ts'
 import type { GatheredSwarm } from '../membership/gather-members.ts'
+import type { Recovery } from '../recovery/open-recovery.ts'
 import type { StatusTracker } from '../status/status-tracker.ts'
 import type { Ending } from './open-ending.ts'
 import type { RunMemory } from './open-memory.ts'
 import type { Pace } from './open-pace.ts'
-import type { Recovery } from './open-recovery.ts'
 import type { RecordKeeper } from './record-keeper.ts'
 
 export interface TrainOptions {

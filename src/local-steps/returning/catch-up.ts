@@ -1,9 +1,9 @@
 /** Brings a member of robust local steps to the others' step and model, after an absence or a slow round. */
 
 import type { Step } from '../../messaging/mesh.ts'
-import type { ResumedRound } from '../../protocols/saved-round.ts'
 import { withChildSignal } from '../../util/signal.ts'
 import { agreeIfDue, approachOthers, type LocalStepsRun, loadModel } from '../round.ts'
+import type { ResumedRound } from '../saved/round-saver.ts'
 import { chooseModel, isCoarse } from '../updates/coarse-positions.ts'
 import type { MissedRounds } from './missed-rounds.ts'
 

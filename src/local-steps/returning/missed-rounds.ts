@@ -8,11 +8,11 @@
 import { waitingCallback } from '../../agreement/step-report.ts'
 import type { PeerId, Step } from '../../messaging/mesh.ts'
 import { usesCommitments } from '../../protocols/protocol.ts'
-import type { ReturnService, RoundInputs } from '../../protocols/return-service.ts'
 import { withChildSignal } from '../../util/signal.ts'
 import { agreeIfDue, approachOthers, type LocalStepsRun, loadModel } from '../round.ts'
 import { isCoarse } from '../updates/coarse-positions.ts'
 import { updateTags } from '../updates/positions.ts'
+import type { ReturnService, RoundInputs } from './return-service.ts'
 
 export class MissedRounds {
   readonly #run: LocalStepsRun

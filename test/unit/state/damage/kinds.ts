@@ -9,6 +9,7 @@ import { readRecordedRun } from '../../../../src/commands/shared/last-run.ts'
 import { recallFlags } from '../../../../src/commands/swarm/remembered-flags.ts'
 import { repeatPublished } from '../../../../src/daemon/recovery/repeat-published.ts'
 import { readStoredRecord } from '../../../../src/daemon/run/stored-record.ts'
+import { openPositions, writePositions } from '../../../../src/local-steps/saved/positions-file.ts'
 import type { Mesh } from '../../../../src/messaging/mesh.ts'
 import { readCalibration, writeCalibration } from '../../../../src/model/calibration.ts'
 import { modelShape, readModel, writeModel } from '../../../../src/model/files/model-file.ts'
@@ -24,7 +25,6 @@ import { readVerifiedRoster } from '../../../../src/state/damage/signed-files.ts
 import { checkStateFormat, recordStateFormat } from '../../../../src/state/format.ts'
 import { readRuleState, writeRuleState } from '../../../../src/state/rule-state-file.ts'
 import { readRunState } from '../../../../src/state/run-state.ts'
-import { openPositions, writePositions } from '../../../../src/state/saved-round/positions-file.ts'
 import {
   readMembership,
   readReservation,

@@ -3,13 +3,14 @@
  * - The others have completed the round before, so that the member downloads exactly the model that they train.
  * - They have learnt of its return before they fixed their updates (common-base.ts).
  */
+
+import { attestedStep, attestersOf, type Claim, newestFirst } from '../../daemon/recovery/claims.ts'
+import { pollMembers } from '../../daemon/recovery/poll-members.ts'
+import type { RecoveryRules } from '../../daemon/recovery/recovery-rules.ts'
 import type { Milliseconds, PeerId, Step } from '../../messaging/mesh.ts'
 import { callTimeoutMs } from '../../peer/limits.ts'
 import type { AttestationAnswer } from '../../peer/services/attestations.ts'
-import { attestedStep, attestersOf, type Claim, newestFirst } from './claims.ts'
-import { pollMembers } from './poll-members.ts'
 import type { Witnesses } from './recent-rounds.ts'
-import type { RecoveryRules } from './recovery-rules.ts'
 
 export interface EntryOptions extends Witnesses {
   readonly steps: Step

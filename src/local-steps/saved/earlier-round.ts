@@ -1,19 +1,13 @@
 /** Takes up the round that an earlier process has saved (saved-rounds.ts). */
-import type { Mesh, Step, Tag } from '../../../messaging/mesh.ts'
-import { formatTag } from '../../../messaging/tag.ts'
-import type { ResumedRound } from '../../../protocols/saved-round.ts'
-import { stateError } from '../../../state/errors.ts'
-import type { Reservation } from '../../../state/reservation.ts'
-import { restoreEarlierFile } from '../../../state/saved-round/earlier-files.ts'
-import { openPositions, type PositionsFile } from '../../../state/saved-round/positions-file.ts'
-import {
-  payloadPath,
-  readPayload,
-  roundFile,
-  type StoredMessage,
-  type StoredRound,
-} from '../../../state/saved-round/round-file.ts'
-import { logLineOf } from '../../../util/log.ts'
+import type { Mesh, Step, Tag } from '../../messaging/mesh.ts'
+import { formatTag } from '../../messaging/tag.ts'
+import { stateError } from '../../state/errors.ts'
+import type { Reservation } from '../../state/reservation.ts'
+import { logLineOf } from '../../util/log.ts'
+import { restoreEarlierFile } from './earlier-files.ts'
+import { openPositions, type PositionsFile } from './positions-file.ts'
+import { payloadPath, readPayload, roundFile, type StoredMessage, type StoredRound } from './round-file.ts'
+import type { ResumedRound } from './round-saver.ts'
 import { isUpdate, type SavedRoundsOptions } from './saved-rounds.ts'
 
 export interface EarlierRoundOptions

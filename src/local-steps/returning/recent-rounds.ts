@@ -1,4 +1,6 @@
 /** The inputs of the latest rounds of one roster: this member's own, and those that the others attest. */
+
+import { type Poll, pollMembers } from '../../daemon/recovery/poll-members.ts'
 import type { Clock, Milliseconds, PeerId, Step } from '../../messaging/mesh.ts'
 import { callTimeoutMs, maxMembers } from '../../peer/limits.ts'
 import type {
@@ -6,8 +8,7 @@ import type {
   AttestationAnswer,
   AttestedInputs,
 } from '../../peer/services/attestations.ts'
-import type { RoundInputs } from '../../protocols/return-service.ts'
-import { type Poll, pollMembers } from './poll-members.ts'
+import type { RoundInputs } from './return-service.ts'
 
 /** The other members, as those whom a member asks. */
 export interface Witnesses {

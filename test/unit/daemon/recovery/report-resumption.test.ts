@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { Claim } from '../../../src/daemon/recovery/claims.ts'
-import type { RecordKeeper } from '../../../src/daemon/run/record-keeper.ts'
-import { reportResumption } from '../../../src/daemon/run/report-resumption.ts'
-import { createLog } from '../../../src/util/log.ts'
-import { initSwarm } from '../../harness/init-swarm.ts'
+import type { Claim } from '../../../../src/daemon/recovery/claims.ts'
+import { reportResumption } from '../../../../src/daemon/recovery/report-resumption.ts'
+import type { RecordKeeper } from '../../../../src/daemon/run/record-keeper.ts'
+import { createLog } from '../../../../src/util/log.ts'
+import { initSwarm } from '../../../harness/init-swarm.ts'
 
 /** Returns the codes that a member logs when it resumes in round 11 from the model of round 10. */
 function warningsFor(f: number, others: readonly Omit<Claim, 'peer'>[]): string[] {

@@ -9,26 +9,21 @@
  * member skips what it may have signed (recovery-rules.ts). That is the price of a full disk, and of rounds that are too
  * short to be worth saving.
  */
-import type { Clock, Milliseconds, Step, Tag } from '../../../messaging/mesh.ts'
-import { matchesTag } from '../../../messaging/tag.ts'
-import type { WithheldRound } from '../../../privacy/withheld-round.ts'
-import type { BegunRound, RoundSaver } from '../../../protocols/saved-round.ts'
-import { updateTags } from '../../../protocols/tags.ts'
-import { stateError } from '../../../state/errors.ts'
-import { keepEarlierFiles } from '../../../state/saved-round/earlier-files.ts'
-import { writePositions } from '../../../state/saved-round/positions-file.ts'
-import {
-  maxInlineBytes,
-  removePayload,
-  removeSavedRound,
-  roundFile,
-  type StoredRound,
-} from '../../../state/saved-round/round-file.ts'
-import { reasonOf } from '../../../util/coded-error.ts'
-import { type Log, logLineOf } from '../../../util/log.ts'
-import { copyBytes } from '../../../util/typed-array.ts'
-import { daemonError } from '../../errors.ts'
-import type { MemberHistories } from '../../status/member-history.ts'
+
+import { daemonError } from '../../daemon/errors.ts'
+import type { MemberHistories } from '../../daemon/status/member-history.ts'
+import type { Clock, Milliseconds, Step, Tag } from '../../messaging/mesh.ts'
+import { matchesTag } from '../../messaging/tag.ts'
+import type { WithheldRound } from '../../privacy/withheld-round.ts'
+import { updateTags } from '../../protocols/tags.ts'
+import { stateError } from '../../state/errors.ts'
+import { reasonOf } from '../../util/coded-error.ts'
+import { type Log, logLineOf } from '../../util/log.ts'
+import { copyBytes } from '../../util/typed-array.ts'
+import { keepEarlierFiles } from './earlier-files.ts'
+import { writePositions } from './positions-file.ts'
+import { maxInlineBytes, removePayload, removeSavedRound, roundFile, type StoredRound } from './round-file.ts'
+import type { BegunRound, RoundSaver } from './round-saver.ts'
 import { type NewMessage, SentMessages } from './sent-messages.ts'
 
 export interface SavedRoundsOptions extends Pick<StoredRound, 'run' | 'changes'> {

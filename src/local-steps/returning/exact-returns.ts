@@ -1,16 +1,17 @@
 /** Connects the parts with which a member of local steps returns exactly, and helps others to. */
+
+import { fileTimeoutMs, modelBytes } from '../../daemon/recovery/handover.ts'
+import type { StepModel } from '../../daemon/recovery/model-source.ts'
+import type { RecoveryRules } from '../../daemon/recovery/recovery-rules.ts'
+import type { ServedModels } from '../../daemon/recovery/served-models.ts'
 import type { Mesh, PeerId, Step } from '../../messaging/mesh.ts'
 import { callTimeoutMs } from '../../peer/limits.ts'
 import type { Greeter } from '../../peer/messages/greeter.ts'
-import type { ReturnService } from '../../protocols/return-service.ts'
 import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
 import { CommonBase } from './common-base.ts'
 import { chooseEntryRound, type EntryRequest } from './entry-round.ts'
-import { fileTimeoutMs, modelBytes } from './handover.ts'
-import type { StepModel } from './model-source.ts'
 import { RecentRounds, type Witnesses } from './recent-rounds.ts'
-import type { RecoveryRules } from './recovery-rules.ts'
-import type { ServedModels } from './served-models.ts'
+import type { ReturnService } from './return-service.ts'
 
 export interface ExactReturns {
   readonly rounds: Pick<RecentRounds, 'attest'>

@@ -6,13 +6,14 @@
  * attacker could bring that about at will: it splits the models, and then pretends to return. So a member first asks all
  * that stay. Any one of them can object, and the returning member then downloads positions.
  */
+
+import { digestOfModel } from '../../daemon/recovery/model-digest.ts'
+import type { StepModel } from '../../daemon/recovery/model-source.ts'
+import { pollMembers } from '../../daemon/recovery/poll-members.ts'
 import type { PeerId, Step } from '../../messaging/mesh.ts'
 import type { AttestationAnswer } from '../../peer/services/attestations.ts'
-import type { BaseQuestion } from '../../protocols/return-service.ts'
-import { digestOfModel } from './model-digest.ts'
-import type { StepModel } from './model-source.ts'
-import { pollMembers } from './poll-members.ts'
 import type { RecentRounds, Witnesses } from './recent-rounds.ts'
+import type { BaseQuestion } from './return-service.ts'
 
 export interface CommonBaseOptions extends Witnesses {
   readonly members: readonly PeerId[]

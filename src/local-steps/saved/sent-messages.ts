@@ -1,7 +1,7 @@
 /** The messages that a member has signed in its latest rounds, and an update to which it has only committed. */
-import type { Step, Tag } from '../../../messaging/mesh.ts'
-import { formatTag } from '../../../messaging/tag.ts'
-import { type StoredMessage, type StoredRound, writePayload } from '../../../state/saved-round/round-file.ts'
+import type { Step, Tag } from '../../messaging/mesh.ts'
+import { formatTag } from '../../messaging/tag.ts'
+import { type StoredMessage, type StoredRound, writePayload } from './round-file.ts'
 
 export interface NewMessage {
   readonly tag: Tag

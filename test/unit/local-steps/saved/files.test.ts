@@ -2,10 +2,14 @@ import assert from 'node:assert/strict'
 import { readdir, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { largeModelParameters } from '../../../src/state/model-file-pace.ts'
-import { openPositions, writePositions } from '../../../src/state/saved-round/positions-file.ts'
-import { maxInlineBytes, removeSavedRound, writePayload } from '../../../src/state/saved-round/round-file.ts'
-import { makeTemporaryDirectory } from '../../../src/util/temporary-directory.ts'
+import { openPositions, writePositions } from '../../../../src/local-steps/saved/positions-file.ts'
+import {
+  maxInlineBytes,
+  removeSavedRound,
+  writePayload,
+} from '../../../../src/local-steps/saved/round-file.ts'
+import { largeModelParameters } from '../../../../src/state/model-file-pace.ts'
+import { makeTemporaryDirectory } from '../../../../src/util/temporary-directory.ts'
 
 test("removing a saved round leaves a script's files with similar names", async () => {
   await using data = await makeTemporaryDirectory('medoid-saved-')

@@ -1,12 +1,13 @@
 /** Decides whether a restarted member goes on from its saved round, or downloads the others' model instead. */
-import type { PeerId, Step } from '../../../messaging/mesh.ts'
-import type { AttestationAnswer } from '../../../peer/services/attestations.ts'
-import { attestedStep, attestersOf, type Claim, newestFirst } from '../claims.ts'
-import { attestationOf } from '../model-digest.ts'
-import type { Attestation, StepModel } from '../model-source.ts'
-import { pollMembers } from '../poll-members.ts'
-import type { Witnesses } from '../recent-rounds.ts'
-import type { Start } from '../rejoin.ts'
+
+import { attestedStep, attestersOf, type Claim, newestFirst } from '../../daemon/recovery/claims.ts'
+import { attestationOf } from '../../daemon/recovery/model-digest.ts'
+import type { Attestation, StepModel } from '../../daemon/recovery/model-source.ts'
+import { pollMembers } from '../../daemon/recovery/poll-members.ts'
+import type { Start } from '../../daemon/recovery/rejoin.ts'
+import type { PeerId, Step } from '../../messaging/mesh.ts'
+import type { AttestationAnswer } from '../../peer/services/attestations.ts'
+import type { Witnesses } from '../returning/recent-rounds.ts'
 import type { EarlierRound } from './earlier-round.ts'
 
 export interface ResumeRoundOptions {

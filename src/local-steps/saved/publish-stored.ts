@@ -1,10 +1,11 @@
 /** Lets a restarted member of local steps take a round again without contradicting itself. */
+
+import { isConstant } from '../../daemon/recovery/publish-reserved.ts'
 import type { Mesh, Tag } from '../../messaging/mesh.ts'
 import { wrapMesh } from '../../messaging/wrap-mesh.ts'
 import { updateTags } from '../../protocols/tags.ts'
 import { copyBytes } from '../../util/typed-array.ts'
-import { isConstant } from './publish-reserved.ts'
-import type { NewMessage } from './resuming/sent-messages.ts'
+import type { NewMessage } from './sent-messages.ts'
 
 export interface MessageStore {
   /** Resolves once `messages` may be signed. */

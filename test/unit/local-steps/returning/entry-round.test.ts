@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { chooseEntryRound, type EntryOptions } from '../../../../src/daemon/recovery/entry-round.ts'
+import { chooseEntryRound, type EntryOptions } from '../../../../src/local-steps/returning/entry-round.ts'
 import { answered, failed } from '../../../../src/peer/membership/json-call.ts'
 import { VirtualClock } from '../../../../src/research/simulator/virtual-clock.ts'
 

@@ -2,6 +2,10 @@
 
 import { fallbackRule, minVectors } from '../../agreement/guard.ts'
 import type { Combine } from '../../agreement/rule.ts'
+import { type ExactReturns, openExactReturns } from '../../local-steps/returning/exact-returns.ts'
+import { openResuming, type Resuming } from '../../local-steps/saved/open-resuming.ts'
+import { removeSavedRound } from '../../local-steps/saved/round-file.ts'
+import type { RoundStop } from '../../local-steps/saved/round-stop.ts'
 import { fixedDeadlineMs } from '../../messaging/deadlines/adaptive-deadline.ts'
 import type { Mesh, PeerId, Step } from '../../messaging/mesh.ts'
 import { quorumsOf, trainerCount } from '../../messaging/quorums.ts'
@@ -18,7 +22,6 @@ import { readCheckpoint, writeCheckpoint } from '../../state/checkpoint.ts'
 import { keepForeignModel } from '../../state/foreign-files.ts'
 import { mergeReservations, stepToResumeAfter } from '../../state/reservation.ts'
 import { tolerateFullDisk } from '../../state/save-model.ts'
-import { removeSavedRound } from '../../state/saved-round/round-file.ts'
 import {
   readReservation,
   type StoredMembership,
@@ -35,7 +38,6 @@ import { bytesOf, declareFrozen } from '../../util/typed-array.ts'
 import { savesRounds, stateBytes } from '../cost/predict-cost.ts'
 import { daemonError } from '../errors.ts'
 import type { KnownSwarm } from '../membership/find-swarm.ts'
-import { type ExactReturns, openExactReturns } from '../recovery/exact-returns.ts'
 import { ExchangedModels } from '../recovery/exchanged-models.ts'
 import { fileTimeoutMs, startTimeoutMs } from '../recovery/handover.ts'
 import type { ModelSource, StepModel } from '../recovery/model-source.ts'
@@ -44,15 +46,13 @@ import { RecoveryRules, type RecoverySettings, type SavedState } from '../recove
 import { type RejoinOptions, rejoin, type StateTransfer } from '../recovery/rejoin.ts'
 import { reportDisagreement } from '../recovery/report-disagreement.ts'
 import { RequestedModels } from '../recovery/requested-models.ts'
-import { openResuming, type Resuming } from '../recovery/resuming/open-resuming.ts'
-import type { RoundStop } from '../recovery/resuming/round-stop.ts'
 import type { ServedModels } from '../recovery/served-models.ts'
 import { StepPace } from '../recovery/step-pace.ts'
 import { VouchedModels } from '../recovery/vouched-models.ts'
+import type { RecordKeeper } from '../run/record-keeper.ts'
 import type { PeerContext } from '../start/open-peer.ts'
 import type { StatusTracker } from '../status/status-tracker.ts'
 import { openStateTransfer, witnessesOf } from './open-state-transfer.ts'
-import type { RecordKeeper } from './record-keeper.ts'
 
 /** Lets a peer save its progress while it trains, and rejoin the run after an interruption. */
 export interface Recovery {

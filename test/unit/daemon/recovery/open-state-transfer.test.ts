@@ -1,6 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { type StateTransferOptions, witnessesOf } from '../../../../src/daemon/run/open-state-transfer.ts'
+import {
+  type StateTransferOptions,
+  witnessesOf,
+} from '../../../../src/daemon/recovery/open-state-transfer.ts'
 import { initSwarm, likeScript } from '../../../harness/init-swarm.ts'
 
 test('a returning member gives each other one a quarter of the deadline, but 0.5 to 2.5 s', () => {

@@ -1,4 +1,6 @@
 /** Connects `resumeModel` to a member's connections and to the settings of its swarm. */
+
+import type { Witnesses } from '../../local-steps/returning/recent-rounds.ts'
 import { fixedDeadlineMs } from '../../messaging/deadlines/adaptive-deadline.ts'
 import type { Mesh, Milliseconds, PeerId } from '../../messaging/mesh.ts'
 import { Quorums } from '../../messaging/quorums.ts'
@@ -14,7 +16,6 @@ import { daemonError } from '../errors.ts'
 import type { KnownSwarm } from '../membership/find-swarm.ts'
 import { type ModelHoldersOptions, modelHolders } from '../recovery/model-holders.ts'
 import type { StepModel } from '../recovery/model-source.ts'
-import type { Witnesses } from '../recovery/recent-rounds.ts'
 import type { StateTransfer } from '../recovery/rejoin.ts'
 import { keeping, resumeModel } from '../recovery/resume-model.ts'
 

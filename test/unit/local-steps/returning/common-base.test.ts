@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { CommonBase } from '../../../../src/daemon/recovery/common-base.ts'
 import { attestationOf } from '../../../../src/daemon/recovery/model-digest.ts'
 import type { StepModel } from '../../../../src/daemon/recovery/model-source.ts'
+import { CommonBase } from '../../../../src/local-steps/returning/common-base.ts'
 import { answered, type CallResult, failed, unsupported } from '../../../../src/peer/membership/json-call.ts'
 import { VirtualClock } from '../../../../src/research/simulator/virtual-clock.ts'
 

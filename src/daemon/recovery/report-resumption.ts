@@ -5,7 +5,7 @@ import { confirmedRounds } from '../../record/rounds.ts'
 import { logLineOf } from '../../util/log.ts'
 import { daemonError } from '../errors.ts'
 import { attestedStep, type Claim, usualLead } from '../recovery/claims.ts'
-import type { TrainOptions } from './train-options.ts'
+import type { TrainOptions } from '../run/train-options.ts'
 
 export interface ResumeReport {
   /** The step in which this member trains next. */

@@ -1,6 +1,6 @@
 /** After a scheduler's warning, a member that is training stops only once its update is on disk, or delivered. */
-import type { Milliseconds } from '../../../messaging/mesh.ts'
-import { advanceWarning, expiredWarning, lastRoundMs } from '../../../util/signal.ts'
+import type { Milliseconds } from '../../messaging/mesh.ts'
+import { advanceWarning, expiredWarning, lastRoundMs } from '../../util/signal.ts'
 
 export class RoundStop {
   readonly #request: AbortSignal

@@ -5,10 +5,10 @@
 
 import { copyFile, link, open, rename, rm, stat } from 'node:fs/promises'
 import { isDamagedTensorFile } from '../../model/files/tensor-checksum.ts'
+import { findLocalTensors } from '../../state/local-tensors.ts'
+import { ruleStatePath } from '../../state/rule-state-file.ts'
+import { statePath } from '../../state/state-files.ts'
 import { syncDirectory, unlessAbsent } from '../../util/write-file.ts'
-import { findLocalTensors } from '../local-tensors.ts'
-import { ruleStatePath } from '../rule-state-file.ts'
-import { statePath } from '../state-files.ts'
 import type { StoredRound } from './round-file.ts'
 
 type Earlier = StoredRound['earlier']
