@@ -42,16 +42,16 @@ import { CommittedRounds } from './commitments/committed-rounds.ts'
 import { watchHeldTensors } from './held-tensors.ts'
 import { MemberOptimiser } from './optimiser/member-optimiser.ts'
 import { PlainRounds } from './plain-rounds.ts'
-import { catchUp, firstProgress } from './returning/catch-up.ts'
+import { type CatchUpProgress, catchUp, firstProgress, type RoundStart } from './returning/catch-up.ts'
 import { MissedRounds } from './returning/missed-rounds.ts'
 import { OwnBase } from './returning/own-base.ts'
 import {
   approachOthers,
-  exchangePositions,
-  exchangeUpdate,
+  encodeTraining,
   finishRound,
   type LocalStepsOptions,
   type LocalStepsRun,
+  type RoundMemory,
   takeLocalSteps,
 } from './round.ts'
 import { memoryStore, type RoundStore } from './round-store.ts'
@@ -68,11 +68,11 @@ export async function* localSteps(
   learner: Learner,
   options: RunOptions & LocalStepsOptions,
 ): AsyncGenerator<StepReport, void, undefined> {
-  const { steps, bits, saver, resumed } = options
+  const { steps, bits, resumed } = options
   const end = new AbortController()
   const signal = AbortSignal.any([options.signal, end.signal])
   const timer = new StepTimer(mesh.clock)
-  let w = options.streamed?.model ?? (await timer.compute(() => learner.parameters()))
+  const w = options.streamed?.model ?? (await timer.compute(() => learner.parameters()))
   const format = updateFormatOf(bits, options)
   const store = openStore(mesh, w, format, options)
   const first = await store.adopt(options.streamed?.firstModel ?? options.firstModel ?? w)
@@ -98,62 +98,77 @@ export async function* localSteps(
   const exchange = usesCommitments(options)
     ? new CommittedRounds(mesh, positions, { ...options, signal })
     : new PlainRounds(mesh, positions, options)
-  const run: LocalStepsRun = { mesh, learner, positions, exchange, optimiser, timer, first, store, options }
+  const run: LocalStepsRun = {
+    ...{ mesh, learner, positions, exchange, optimiser },
+    ...{ feedbackFor, timer, first, store, options },
+  }
   // If `follow` fails, the mesh is closed, and the next exchange fails too.
   positions.follow(signal).catch(() => {})
 
   try {
-    const missedRounds = new MissedRounds(run, signal)
-    const base = new OwnBase(run)
-    const exchangeTrained = async (step: Step, start: Float32Array, trained: Float32Array | undefined) => {
-      const rebases = await base.rebasesIn(step)
-      return exchangePositions(run, step, {
-        start,
-        trained,
-        rebases,
-        feedback: feedbackFor(step, start, rebases),
-      })
-    }
+    const state = { memory, missedRounds: new MissedRounds(run, signal), base: new OwnBase(run) }
     let progress = firstProgress(run, w)
     if (options.returns) positions.beginAt(options.firstStep ?? 1)
-    while (progress.next <= steps) {
-      const { step, w: start, isInHurry } = await catchUp(run, missedRounds, progress)
-      w = start
-      const begun: BegunRound = { step, isInHurry, withPositions: (use) => positions.withSaved(step, use) }
-      await saver?.beginRound(begun)
-
-      // 1. Train, unless an earlier process has.
-      const stored = step === resumed?.step ? resumed.update : undefined
-      const u = isInHurry || stored ? w : await takeLocalSteps(run, step, w)
-
-      // 2. and 3. Publish an update, and add those of the others to their positions.
-      const isComplete = await (stored
-        ? exchangeUpdate(run, step, start, async () => stored)
-        : exchangeTrained(step, start, u))
-      if (!isComplete) {
-        await saver?.endExchange(begun)
-        progress = { next: step + 1, w, missed: step }
-        continue
-      }
-
-      // 4. Move towards the positions.
-      const inputs = await missedRounds.inputsIfInDoubt(step, w)
-      const round = await approachOthers(run, step, w, { ...memory, inputs })
-      await saver?.endExchange(begun)
-      if (!round.missing.includes(mesh.self)) base.noteUsed(step)
-      // The result may have taken the place of `u`. The learner still has that model.
-      const trained = async () =>
-        u && u !== round.after ? u : learner.parameters(store.models.take(round.after))
-      // A member that is alone has nothing to combine, so it need not accept the rounding of its update.
-      if (mesh.members.length === 1 && !stored) w = yield* finishRound(run, step, round, await trained())
-      else if (isCoarse(run, step) && !stored) w = yield* finishCoarseRound(run, step, round, trained)
-      else w = yield* finishRound(run, step, round, round.after)
-      progress = { next: step + 1, w }
-    }
+    while (progress.next <= steps)
+      progress = yield* takeRound(run, state, await catchUp(run, state.missedRounds, progress))
   } finally {
     optimiser.close()
     end.abort(new DOMException('the protocol has ended', 'AbortError'))
   }
+}
+
+interface MemberState {
+  readonly memory: RoundMemory
+  readonly missedRounds: MissedRounds
+  readonly base: OwnBase
+}
+
+/** One round: train, save, commit, reveal, combine. */
+async function* takeRound(
+  run: LocalStepsRun,
+  { memory, missedRounds, base }: MemberState,
+  { step, w: start, isInHurry }: RoundStart,
+): AsyncGenerator<StepReport, CatchUpProgress, undefined> {
+  const { mesh, learner, positions, exchange, timer, store, options } = run
+  const { saver, resumed } = options
+  const begun: BegunRound = { step, isInHurry, withPositions: (use) => positions.withSaved(step, use) }
+  await saver?.beginRound(begun)
+
+  // Train, unless an earlier process has.
+  const stored = step === resumed?.step ? resumed.update : undefined
+  const trained = isInHurry || stored ? start : await takeLocalSteps(run, step, start)
+  const rebases = !stored && (await base.rebasesIn(step))
+  positions.setStartModel(start)
+  const update = stored ?? (await encodeTraining(run, { step, start, trained, rebases }))
+
+  // Save, commit, reveal. After a crash, this member signs the saved bytes again, and so cannot contradict itself.
+  const isComplete = await timer.exchange(async () => {
+    const sealed = await exchange.seal(step, update)
+    await saver?.store?.(sealed.messages)
+    await sealed.commit()
+    return sealed.reveal()
+  })
+  positions.setStartModel(undefined)
+  if (!isComplete) {
+    await saver?.endExchange(begun)
+    return { next: step + 1, w: start, missed: step }
+  }
+
+  // Combine: move towards the positions.
+  const inputs = await missedRounds.inputsIfInDoubt(step, start)
+  const round = await approachOthers(run, step, start, { ...memory, inputs })
+  await saver?.endExchange(begun)
+  if (!round.missing.includes(mesh.self)) base.noteUsed(step)
+  // The result may have taken the place of `trained`. The learner still has that model.
+  const ownModel = async () =>
+    trained && trained !== round.after ? trained : learner.parameters(store.models.take(round.after))
+  // A member that is alone has nothing to combine, so it need not accept the rounding of its update.
+  const isAlone = mesh.members.length === 1 && !stored
+  const w =
+    isCoarse(run, step) && !stored && !isAlone
+      ? yield* finishCoarseRound(run, step, round, ownModel)
+      : yield* finishRound(run, step, round, isAlone ? await ownModel() : round.after)
+  return { next: step + 1, w }
 }
 
 function openStore(mesh: Mesh, model: Float32Array, format: UpdateFormat, options: RunOptions): RoundStore {

@@ -6,7 +6,7 @@ import { type Quorums, quorumsOf } from '../messaging/quorums.ts'
 import { requireNotReliable } from '../protocols/guard.ts'
 import type { RunOptions } from '../protocols/protocol.ts'
 import { withChildSignal } from '../util/signal.ts'
-import type { Agree, RoundExchange } from './round-exchange.ts'
+import type { Agree, RoundExchange, SealedUpdate } from './round-exchange.ts'
 import { type PublishedPositions, updateTags } from './updates/positions.ts'
 
 export const catchUpMs: Milliseconds = 60_000
@@ -54,8 +54,12 @@ export class PlainRounds implements RoundExchange {
 
   endTraining(): void {}
 
-  async exchangeUpdates(step: Step, update: Uint8Array): Promise<boolean> {
-    return (await this.#collectUpdates(step, update)) && this.#waitUntilApplicable(step)
+  async seal(step: Step, update: Uint8Array): Promise<SealedUpdate> {
+    return {
+      messages: [{ tag: { ...updateTags, step }, bytes: update, isOffer: false }],
+      async commit() {},
+      reveal: async () => (await this.#collectUpdates(step, update)) && this.#waitUntilApplicable(step),
+    }
   }
 
   agreeAfter<T>(step: Step, agree: Agree<T>): Promise<T | undefined> {

@@ -1,9 +1,22 @@
 /** How the members of robust local steps exchange their vectors and wait for each other: with commitments or without. */
 import type { AgreementOptions } from '../agreement/averaging-agreement.ts'
 import type { Milliseconds, Step } from '../messaging/mesh.ts'
+import type { NewMessage } from './saved/round-saver.ts'
 
 export type AgreementWay = Pick<AgreementOptions, 'exchange' | 'signal'>
 export type Agree<T> = (way: AgreementWay) => Promise<T>
+
+export interface SealedUpdate {
+  /** What `commit` and `reveal` will sign. */
+  readonly messages: readonly NewMessage[]
+  /** Publishes the commitment, if the swarm has commitments. */
+  commit(): Promise<void>
+  /**
+   * Publishes the update when it is due, and waits until the rule can run on the positions. Returns false if the others
+   * have left this member behind.
+   */
+  reveal(): Promise<boolean>
+}
 
 export interface RoundExchange {
   /** The latest step for which an honest trainer has certainly trained. */
@@ -27,11 +40,8 @@ export interface RoundExchange {
    */
   beginTraining(step: Step, joined: Step | undefined): boolean
   endTraining(): void
-  /**
-   * Publishes this member's update, and waits until the rule can run on the positions. Returns false if the others have
-   * left this member behind.
-   */
-  exchangeUpdates(step: Step, update: Uint8Array): Promise<boolean>
+  /** Prepares the messages for this member's update. Signs nothing. */
+  seal(step: Step, update: Uint8Array): Promise<SealedUpdate>
   /** Runs the agreements after `step`. Returns undefined if the others have moved on, but never after the last step. */
   agreeAfter<T>(step: Step, agree: Agree<T>): Promise<T | undefined>
 }

@@ -1,4 +1,4 @@
-/** The parts of one round of robust local steps. The header of local-steps.ts explains them and their order. */
+/** The parts of one round of robust local steps. `takeRound` in local-steps.ts shows their order. */
 
 import { averagingAgreement } from '../agreement/averaging-agreement.ts'
 import { combineGathered, reportExchange } from '../agreement/combine-gathered.ts'
@@ -24,7 +24,7 @@ import type { AgreementWay, RoundExchange } from './round-exchange.ts'
 import { isOutage, type RoundRule, roundRule } from './round-rule.ts'
 import type { RoundStore } from './round-store.ts'
 import type { RuleMemory } from './rule-memory.ts'
-import type { Feedback } from './updates/encode-pass.ts'
+import type { ErrorFeedback } from './updates/error-feedback.ts'
 import { type PublishedPositions, updateTags } from './updates/positions.ts'
 import type { Bits } from './updates/quantisation.ts'
 import type { Position } from './updates/updates.ts'
@@ -43,6 +43,7 @@ export interface LocalStepsRun {
   readonly positions: PublishedPositions
   readonly exchange: RoundExchange
   readonly optimiser: MemberOptimiser
+  readonly feedbackFor: ErrorFeedback
   readonly timer: StepTimer
   /** The model with which all members started the run. */
   readonly first: Position
@@ -51,7 +52,7 @@ export interface LocalStepsRun {
 }
 
 /** What a member learns from the rounds in which it takes part. */
-interface RoundMemory {
+export interface RoundMemory {
   readonly rule?: RuleMemory | undefined
   readonly held?: ReturnType<typeof watchHeldTensors> | undefined
   /** What the others have used in this round. @default what this member has got in time */
@@ -107,50 +108,29 @@ export function loadModel(
 }
 
 /** What a member has done in a round. */
-export interface LocalTraining {
+interface LocalTraining {
+  readonly step: Step
   /** The model before the round. */
   readonly start: Float32Array
   /** Undefined if the model must be read in place. */
   readonly trained: Float32Array | undefined
   /** Whether the update must be relative to `start`, because a member has lost the positions (start-model.ts). */
   readonly rebases: boolean
-  readonly feedback: Feedback | undefined
 }
 
-/**
- * Publishes the move of this member's position towards its trained model, and applies the moves of the others.
- * Returns false if this member is left behind.
- *
- * @throws AGREEMENT_DIVERGED
- */
-export async function exchangePositions(
-  run: LocalStepsRun,
-  step: Step,
-  { start, trained, rebases, feedback }: LocalTraining,
-): Promise<boolean> {
-  const { learner, positions, optimiser } = run
+/** Returns the move of this member's position towards its trained model. @throws AGREEMENT_DIVERGED */
+export async function encodeTraining(
+  { learner, positions, optimiser, feedbackFor }: LocalStepsRun,
+  { step, start, trained, rebases }: LocalTraining,
+): Promise<Uint8Array> {
+  const feedback = feedbackFor(step, start, rebases)
   const encode = async (model: Float32Array | StoredBytes) => {
     const update = await positions.encodeMove(model, learnerSize(learner), feedback, rebases)
     return update && optimiser.addTrainedNorm(update, start, model)
   }
-  return exchangeUpdate(run, step, start, () => (trained ? encode(trained) : learner.readInPlace?.(encode)))
-}
-
-/** Like `exchangePositions`, for the update that `encode` returns. */
-export async function exchangeUpdate(
-  { positions, exchange, timer }: LocalStepsRun,
-  step: Step,
-  start: Float32Array,
-  encode: () => Promise<Uint8Array | undefined> | undefined,
-): Promise<boolean> {
-  positions.setStartModel(start)
-  try {
-    const update = await encode()
-    if (update === undefined) throw agreementError({ code: 'AGREEMENT_DIVERGED', step, phase: 'model' })
-    return await timer.exchange(() => exchange.exchangeUpdates(step, update))
-  } finally {
-    positions.setStartModel(undefined)
-  }
+  const update = await (trained ? encode(trained) : learner.readInPlace?.(encode))
+  if (update === undefined) throw agreementError({ code: 'AGREEMENT_DIVERGED', step, phase: 'model' })
+  return update
 }
 
 /**

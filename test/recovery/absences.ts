@@ -5,7 +5,7 @@
 import { parseAttack } from '../../src/attack/parse-attack.ts'
 import { wrapForAttack } from '../../src/daemon/learner/attacker.ts'
 import { ExchangedModels } from '../../src/daemon/recovery/exchanged-models.ts'
-import { publishReserved } from '../../src/daemon/recovery/publish-reserved.ts'
+import { publishReserved } from '../../src/daemon/recovery/write-then-sign.ts'
 import { learnWithRecovery } from '../../src/daemon/recovery/recover.ts'
 import { RecoveryRules } from '../../src/daemon/recovery/recovery-rules.ts'
 import { keeping } from '../../src/daemon/recovery/resume-model.ts'

@@ -41,7 +41,7 @@ import type { KnownSwarm } from '../membership/find-swarm.ts'
 import { ExchangedModels } from '../recovery/exchanged-models.ts'
 import { fileTimeoutMs, startTimeoutMs } from '../recovery/handover.ts'
 import type { ModelSource, StepModel } from '../recovery/model-source.ts'
-import { publishReserved } from '../recovery/publish-reserved.ts'
+import { publishReserved } from './write-then-sign.ts'
 import { RecoveryRules, type RecoverySettings, type SavedState } from '../recovery/recovery-rules.ts'
 import { type RejoinOptions, rejoin, type StateTransfer } from '../recovery/rejoin.ts'
 import { reportDisagreement } from '../recovery/report-disagreement.ts'
@@ -271,9 +271,8 @@ export async function openRecovery(
   cleanup.add(() => recording.catch(() => {}))
   const latestModel = () => latest
   kept.returns = openExactReturns({ ...options, witnesses, rules, latestModel })
-  const reserving = publishReserved(mesh, rules, (floor) => (recording = record(floor)))
   return {
-    mesh: resuming?.storing(reserving) ?? reserving,
+    mesh: publishReserved(mesh, rules, (floor) => (recording = record(floor)), resuming),
     resuming,
     greeter,
     rules,

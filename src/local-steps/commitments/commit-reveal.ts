@@ -22,7 +22,7 @@ import { type PublishedPositions, updateTags } from '../updates/positions.ts'
 import { ClosingLists } from './closing-lists.ts'
 import { Closings } from './closings.ts'
 import { closingFor, closingListTags, closingTags, commitTags } from './commitment-messages.ts'
-import { commitmentFor, RevealedUpdates } from './revealed-updates.ts'
+import { type OwnUpdate, RevealedUpdates } from './revealed-updates.ts'
 
 export interface RoundContext {
   readonly mesh: Mesh
@@ -100,29 +100,17 @@ export class CommitReveal {
   }
 
   /**
-   * Tells `positions` which updates the rule may use. Returns false if this member must rejoin the others instead.
+   * Call this after the commitment. Tells `positions` which updates the rule may use. Returns false if this member must
+   * rejoin the others instead.
    *
    * @param startedBy the time by which all honest members have begun to train
    */
-  async exchangeUpdates(update: Uint8Array, startedBy: Milliseconds): Promise<boolean> {
+  async reveal(own: OwnUpdate, startedBy: Milliseconds): Promise<boolean> {
     const { mesh, positions, rules, onChange, signal } = this.#context
-    const [step, wait] = [this.#step, this.wait]
-    const commitment = await commitmentFor(mesh, update, mesh.self, step)
-    signal.throwIfAborted()
-    await mesh.publish({ ...commitTags, step }, commitment, { commitsTo: update })
-
+    const [step, wait, closings] = [this.#step, this.wait, this.#closings]
     const { quorums } = rules
     const { decoder } = positions
-    const updates = new RevealedUpdates({
-      mesh,
-      step,
-      quorums,
-      decoder,
-      closings: this.#closings,
-      own: { update, commitment },
-      wait,
-      onChange,
-    })
+    const updates = new RevealedUpdates({ mesh, step, quorums, decoder, closings, own, wait, onChange })
     const tag = { ...updateTags, step }
     let revealed: Promise<void> | undefined
     this.#updates = updates
@@ -130,10 +118,10 @@ export class CommitReveal {
     const isComplete = await this.#waitWhile(
       tag,
       (signal) => Promise.all([updates.follow(signal), positions.applyOnArrival(step, signal)]),
-      () => (revealed = mesh.publish(tag, update)),
+      () => (revealed = mesh.publish(tag, own.update)),
     )
     this.#updates = undefined
-    // The next round reuses the memory of `update`.
+    // The next round reuses the memory of the update.
     await revealed
     if (!isComplete) return false
     for (const { peer, value } of updates.holding) positions.take(peer, step, value)

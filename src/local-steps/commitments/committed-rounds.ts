@@ -2,6 +2,7 @@
  * The rounds of a swarm with commitments. A member follows the commitments and closings of all rounds in the background,
  * because it must also close those in which it does not wait.
  */
+import { commitmentFor, type OwnUpdate } from './revealed-updates.ts'
 import type { ExchangeVectors } from '../../agreement/averaging-agreement.ts'
 import { fallbackRule } from '../../agreement/guard.ts'
 import { waitingCallback } from '../../agreement/step-report.ts'
@@ -15,8 +16,8 @@ import { RoundPace } from '../../waiting/round-pace.ts'
 import type { Wait } from '../../waiting/round-wait.ts'
 import type { RoundWaiting } from '../../waiting/round-waiting.ts'
 import { catchUpMs } from '../plain-rounds.ts'
-import type { Agree, RoundExchange } from '../round-exchange.ts'
-import { type PublishedPositions, updateWindow } from '../updates/positions.ts'
+import type { Agree, RoundExchange, SealedUpdate } from '../round-exchange.ts'
+import { type PublishedPositions, updateTags, updateWindow } from '../updates/positions.ts'
 import type { Bits } from '../updates/quantisation.ts'
 import { CommitReveal, type RoundContext } from './commit-reveal.ts'
 import { closingTags, commitTags } from './commitment-messages.ts'
@@ -141,11 +142,26 @@ export class CommittedRounds implements RoundExchange {
     this.#pace.work.finish(this.#context.mesh.clock.now())
   }
 
-  async exchangeUpdates(step: Step, update: Uint8Array): Promise<boolean> {
+  async seal(step: Step, update: Uint8Array): Promise<SealedUpdate> {
+    const { mesh, signal } = this.#context
+    const skipping = this.#waiting.skips?.of(step + 1) ?? []
+    const commitment = await commitmentFor(mesh, update, mesh.self, step)
+    signal.throwIfAborted()
+    return {
+      messages: [
+        { tag: { ...commitTags, step }, bytes: commitment, isOffer: false },
+        { tag: { ...updateTags, step }, bytes: update, isOffer: false },
+      ],
+      commit: () => mesh.publish({ ...commitTags, step }, commitment, { commitsTo: update }),
+      reveal: () => this.#reveal(step, { update, commitment }, skipping),
+    }
+  }
+
+  /** @param skipping the members that had said before this member's commitment that they skip the next round */
+  async #reveal(step: Step, own: OwnUpdate, skipping: readonly PeerId[]): Promise<boolean> {
     const { clock } = this.#context.mesh
     const startedBy = this.#startedBy ?? clock.now()
-    const skipping = this.#waiting.skips?.of(step + 1) ?? []
-    const isComplete = await this.#waitIn(step, (round) => round.exchangeUpdates(update, startedBy))
+    const isComplete = await this.#waitIn(step, (round) => round.reveal(own, startedBy))
     if (isComplete && this.#hasCommittedFirst(step)) this.#roundOf(step + 1).expectSkips(skipping)
     const now = clock.now()
     this.#members.forgetSilent(now)

@@ -25,6 +25,11 @@ export async function commitmentFor(
   return commitmentTo(digest, sender, step)
 }
 
+export interface OwnUpdate {
+  readonly update: Uint8Array
+  readonly commitment: Uint8Array
+}
+
 interface RevealedUpdatesOptions {
   readonly mesh: Mesh
   readonly step: Step
@@ -32,7 +37,7 @@ interface RevealedUpdatesOptions {
   readonly decoder: Decoder<Update>
   readonly closings: Closings
   /** This member's update and its commitment, which saves hashing it again. */
-  readonly own?: { readonly update: Uint8Array; readonly commitment: Uint8Array }
+  readonly own?: OwnUpdate
   /** Gets each verdict. */
   readonly wait: Pick<RoundWait, 'addUpdate' | 'accept' | 'refuse'>
   readonly onChange: () => void

@@ -4,25 +4,23 @@ import type { StepModel } from '../../daemon/recovery/model-source.ts'
 import type { SavedState } from '../../daemon/recovery/recovery-rules.ts'
 import type { Start } from '../../daemon/recovery/rejoin.ts'
 import type { MemberHistories } from '../../daemon/status/member-history.ts'
-import type { Mesh, Milliseconds, Step } from '../../messaging/mesh.ts'
+import type { Milliseconds, Step } from '../../messaging/mesh.ts'
 import type { Greeter } from '../../peer/messages/greeter.ts'
 import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
 import type { Lifetime } from '../../util/cleanup.ts'
 import type { Witnesses } from '../returning/recent-rounds.ts'
 import { type EarlierRoundOptions, findEarlierRound } from './earlier-round.ts'
-import { type MessageStore, publishStored } from './publish-stored.ts'
+import type { MessageStore } from '../../daemon/recovery/write-then-sign.ts'
 import { resumeRound } from './resume-round.ts'
 import { removeSavedRound } from './round-file.ts'
 import type { RoundSaver } from './round-saver.ts'
 import type { RoundStop } from './round-stop.ts'
 import { isUpdate, SavedRounds, type SavedRoundsOptions } from './saved-rounds.ts'
 
-export interface Resuming extends RoundSaver {
+export interface Resuming extends Omit<RoundSaver, 'store'>, MessageStore {
   /** The round of an earlier process in which this one may go on. */
   readonly resumable: SavedState['resumable']
   readonly isSaving: () => boolean
-  /** Returns the mesh that the protocol must use. */
-  readonly storing: (mesh: Mesh) => Mesh
   /** See `resumeRound`. */
   readonly resume: (own: StepModel, signal: AbortSignal) => Promise<Start | undefined>
   /** Writes to disk that this member may have signed in the steps up to `floor`. */
@@ -64,9 +62,10 @@ export async function openResuming(
     resumable: earlier && { step: earlier.step, since: earlier.stored.since },
     beginRound,
     endExchange,
+    store,
     reserve: options.reserve,
     isSaving: () => rounds.isSaving,
-    storing: (inner) => publishStored(inner, { store, isResent: (tag) => earlier?.isResent(tag) ?? false }),
+    isResent: (tag) => earlier?.isResent(tag) ?? false,
     resume: async (own, signal) =>
       earlier && resumeRound(own, { earlier, witnesses, steps, maxReplayed }, signal),
     discard() {

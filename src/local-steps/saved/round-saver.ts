@@ -1,5 +1,5 @@
 /** What local steps and a daemon tell each other, so that a restarted member goes on in the round that it was in. */
-import type { PeerId, Step } from '../../messaging/mesh.ts'
+import type { PeerId, Step, Tag } from '../../messaging/mesh.ts'
 import type { BytesOrFile, ReservedFile } from '../../util/stored-data.ts'
 
 /** All that a member knows of a position, apart from its values. */
@@ -26,9 +26,18 @@ export interface BegunRound {
   readonly withPositions: (use: (positions: readonly SavedPosition[]) => Promise<void>) => Promise<void>
 }
 
+export interface NewMessage {
+  readonly tag: Tag
+  readonly isOffer: boolean
+  /** Must stay unchanged until the message is written or forgotten. */
+  readonly bytes: Uint8Array
+}
+
 export interface RoundSaver {
   /** Call this before the training. The round's model and update must then stay unchanged until `endExchange`. */
   beginRound(round: BegunRound): Promise<void>
+  /** Resolves once `messages` may be signed. */
+  store?(messages: readonly NewMessage[]): Promise<void>
   /** Call this when the round's updates have moved the positions, and before the model changes. */
   endExchange(round: BegunRound): Promise<void>
 }

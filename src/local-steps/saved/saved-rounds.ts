@@ -23,8 +23,8 @@ import { copyBytes } from '../../util/typed-array.ts'
 import { keepEarlierFiles } from './earlier-files.ts'
 import { writePositions } from './positions-file.ts'
 import { maxInlineBytes, removePayload, removeSavedRound, roundFile, type StoredRound } from './round-file.ts'
-import type { BegunRound, RoundSaver } from './round-saver.ts'
-import { type NewMessage, SentMessages } from './sent-messages.ts'
+import type { BegunRound, NewMessage, RoundSaver } from './round-saver.ts'
+import { SentMessages } from './sent-messages.ts'
 
 export interface SavedRoundsOptions extends Pick<StoredRound, 'run' | 'changes'> {
   readonly data: string

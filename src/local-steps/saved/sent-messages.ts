@@ -1,14 +1,8 @@
 /** The messages that a member has signed in its latest rounds, and an update to which it has only committed. */
+import type { NewMessage } from './round-saver.ts'
 import type { Step, Tag } from '../../messaging/mesh.ts'
 import { formatTag } from '../../messaging/tag.ts'
 import { type StoredMessage, type StoredRound, writePayload } from './round-file.ts'
-
-export interface NewMessage {
-  readonly tag: Tag
-  readonly isOffer: boolean
-  /** Must stay unchanged until the message is written or forgotten. */
-  readonly bytes: Uint8Array
-}
 
 export class SentMessages {
   /** The first step of which no message is forgotten. */

@@ -1,4 +1,5 @@
 /** One member that runs `CommittedRounds`, among scripted ones. All members send the same update, which moves nothing. */
+import type { SealedUpdate } from '../../../../src/local-steps/round-exchange.ts'
 import assert from 'node:assert/strict'
 import type { Progress } from '../../../../src/agreement/step-report.ts'
 import { CommittedRounds } from '../../../../src/local-steps/commitments/committed-rounds.ts'
@@ -108,7 +109,8 @@ export async function scriptedRounds({ self = a, waiting, options }: Setup = {})
   const begin = async (step = 1, joined?: number) => {
     rounds.beginTraining(step, joined)
     rounds.endTraining()
-    const outcome = outcomeOf(rounds.exchangeUpdates(step, update))
+    const exchange = ({ commit, reveal }: SealedUpdate) => commit().then(reveal)
+    const outcome = outcomeOf(rounds.seal(step, update).then(exchange))
     await swarm.passUntil()
     return outcome
   }

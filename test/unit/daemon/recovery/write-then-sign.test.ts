@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { recordStartBeforePublishing } from '../../../../src/daemon/recovery/start-record.ts'
+import { recordStartBeforePublishing } from '../../../../src/daemon/recovery/write-then-sign.ts'
 import { bytes } from '../../../../src/messaging/codec.ts'
 import type { Mesh } from '../../../../src/messaging/mesh.ts'
 import { simulate } from '../../../../src/research/simulator/world.ts'
