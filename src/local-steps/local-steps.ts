@@ -32,7 +32,7 @@
 
 import type { StepReport } from '../agreement/step-report.ts'
 import { StepTimer } from '../agreement/step-timer.ts'
-import type { Mesh, Step } from '../messaging/mesh.ts'
+import type { Mesh } from '../messaging/mesh.ts'
 import type { Learner } from '../model/learner.ts'
 import { stateVectorCount } from '../protocols/parse-optimiser.ts'
 import type { RunOptions } from '../protocols/protocol.ts'

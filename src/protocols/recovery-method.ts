@@ -2,18 +2,23 @@
  * Reads how a protocol lets members return. This is the only file that knows the deprecated fields of `Protocol`, which
  * users' own protocols may set and their programs may read.
  */
+import type { Step, Tag } from '../messaging/mesh.ts'
 import type { Protocol, ProtocolPlan, RecoveryMethod } from './protocol.ts'
 
-/** Whether a member that was away can take part again. */
-export function canReturn({
-  protocol,
-  plan,
-}: {
+interface PlannedProtocol {
   readonly protocol: Protocol
   readonly plan: ProtocolPlan
-}): boolean {
+}
+
+/** Whether a member that was away can take part again. */
+export function canReturn(planned: PlannedProtocol): boolean {
+  return recoveryOf(planned.protocol)?.kind === 'handover' || modelTagsOf(planned) !== undefined
+}
+
+/** Returns the tags under which members publish their models; undefined if they publish none. */
+export function modelTagsOf({ protocol, plan }: PlannedProtocol): ((step: Step) => Tag) | undefined {
   const recovery = recoveryOf(protocol)
-  return recovery?.kind === 'handover' || recovery?.models(plan) !== undefined
+  return recovery?.kind === 'handover' ? undefined : recovery?.models(plan)
 }
 
 /**

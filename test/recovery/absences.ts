@@ -5,10 +5,10 @@
 import { parseAttack } from '../../src/attack/parse-attack.ts'
 import { wrapForAttack } from '../../src/daemon/learner/attacker.ts'
 import { ExchangedModels } from '../../src/daemon/recovery/exchanged-models.ts'
-import { publishReserved } from '../../src/daemon/recovery/write-then-sign.ts'
 import { learnWithRecovery } from '../../src/daemon/recovery/recover.ts'
 import { RecoveryRules } from '../../src/daemon/recovery/recovery-rules.ts'
 import { keeping } from '../../src/daemon/recovery/resume-model.ts'
+import { publishReserved } from '../../src/daemon/recovery/write-then-sign.ts'
 import { synchronousWait } from '../../src/messaging/exchange.ts'
 import type { Mesh } from '../../src/messaging/mesh.ts'
 import { withMomentum } from '../../src/model/training/momentum.ts'
@@ -114,8 +114,10 @@ export async function runWithAbsences({ n, steps, momentum, attack, period }: Ab
     }
     greeters[position] = greeter
     const wait = synchronousWait({ deadlineMs, missLimit: 2 }, { f: 1, canAdapt: false })
+    const first = { step: 0, parameters: await learner.parameters() }
     const reports = learnWithRecovery({
-      ...{ ...common, mesh, learner, rules, greeter, handsOver: false, role: 'peer', savedStep: 0 },
+      ...{ ...common, mesh, learner, rules, greeter, handsOver: false, role: 'peer' },
+      latestModel: () => first,
       source: new ExchangedModels({
         ...common,
         mesh,

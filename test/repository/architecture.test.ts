@@ -7,6 +7,13 @@ import { fileURLToPath } from 'node:url'
 
 const root = fileURLToPath(new URL('../..', import.meta.url))
 
+/**
+ * The files of local steps that only a daemon runs. They use its disk and its connections, so they count as a folder of
+ * their own. The protocol itself gets them through two interfaces, and cannot import them.
+ */
+const daemonSide =
+  /^src\/local-steps\/(?:saved\/(?!round-saver)|returning\/(?:common-base|entry-round|exact-returns|recent-rounds))/
+
 /** Every folder of `src` and the folders whose values it may import. A folder that is not here may not exist. */
 const mayImport: Readonly<Record<string, readonly string[]>> = {
   util: [],
@@ -21,6 +28,18 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
   agreement: ['gar', 'messaging', 'util'],
   protocols: ['agreement', 'gar', 'messaging', 'util', 'waiting'],
   'local-steps': ['agreement', 'gar', 'messaging', 'protocols', 'util', 'waiting'],
+  'local-steps in a daemon': [
+    'daemon',
+    'local-steps',
+    'messaging',
+    'model',
+    'peer',
+    'privacy',
+    'protocols',
+    'state',
+    'swarm-file',
+    'util',
+  ],
   gossip: ['messaging', 'util'],
   peer: ['gossip', 'messaging', 'util'],
   record: ['data', 'gossip', 'messaging', 'model', 'peer', 'util'],
@@ -89,6 +108,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
     'data',
     'gar',
     'gossip',
+    'local-steps in a daemon',
     'messaging',
     'model',
     'peer',
@@ -145,6 +165,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
     'gar',
     'gossip',
     'local-steps',
+    'local-steps in a daemon',
     'messaging',
     'model',
     'peer',
@@ -168,7 +189,7 @@ const protocolLists = ['src/protocols/protocol-table.ts', 'src/protocols/protoco
 
 /** The subfolders of a folder, from top to bottom. Each imports only those that follow it. */
 const subfolders: Readonly<Record<string, readonly string[]>> = {
-  daemon: ['run', 'waiting', 'start', 'cost', 'learner', 'attendance', 'membership', 'recovery', 'status'],
+  daemon: ['run', 'waiting', 'start', 'learner', 'attendance', 'membership', 'recovery', 'cost', 'status'],
   peer: ['messages', 'services', 'datagrams', 'membership', 'pull', 'host', 'network', 'base'],
   model: [
     'thread',
@@ -206,7 +227,14 @@ const sharedTypes: Readonly<Record<string, readonly string[]>> = {
   agreement: ['src/model/learner.ts'],
   attack: ['src/model/learner.ts', 'src/model/flatten.ts', 'src/data/sampling/poison.ts'],
   messaging: ['src/waiting/round-waiting.ts', 'src/waiting/wait-times.ts'],
-  protocols: ['src/model/learner.ts', 'src/model/flatten.ts', 'src/local-steps/optimiser/schedule.ts'],
+  protocols: [
+    'src/model/learner.ts',
+    'src/model/flatten.ts',
+    'src/local-steps/optimiser/schedule.ts',
+    'src/local-steps/returning/return-service.ts',
+    'src/local-steps/saved/round-saver.ts',
+  ],
+  daemon: ['src/local-steps/saved/round-saver.ts'],
   'local-steps': ['src/model/learner.ts', 'src/model/flatten.ts'],
   'research/protocols': ['src/model/learner.ts', 'src/model/flatten.ts'],
   status: ['src/model/trainer/script-usage.ts'],
@@ -232,7 +260,7 @@ const guarded: readonly { readonly what: RegExp; readonly only: RegExp; readonly
   },
   {
     what: /^node:|^[a-z@]/,
-    only: /^src\/(?!(?:agreement|gar(?!\/threads)|messaging|waiting|attack|protocols|local-steps|research\/(?:protocols|simulator))\/)/,
+    only: /^src\/(?!(?:agreement|gar(?!\/threads)|messaging|waiting|attack|protocols|local-steps(?!\/saved\/(?!round-saver))|research\/(?:protocols|simulator))\/)/,
     why: 'what a proof speaks about touches nothing but its arguments',
   },
 ]
@@ -265,7 +293,10 @@ function importsOf(file: string): Import[] {
 const imports = files.flatMap(importsOf)
 const isLocal = ({ target }: Import) => target.startsWith('.')
 const resolved = ({ file, target }: Import) => normalize(join(dirname(file), target)).replaceAll('\\', '/')
-const folderOf = (file: string) => /^src\/(research\/(?:protocols|simulator)|[^/]+)\//.exec(file)?.[1] ?? ''
+const folderOf = (file: string) =>
+  daemonSide.test(file)
+    ? 'local-steps in a daemon'
+    : (/^src\/(research\/(?:protocols|simulator)|[^/]+)\//.exec(file)?.[1] ?? '')
 
 test('the sources and their imports are found at all', () => {
   assert.ok(files.length > 60, `${files.length} files`)
@@ -298,6 +329,14 @@ test('a folder imports only the folders that the table allows', () => {
   })
   assert.deepEqual(
     broken.map(({ file, target }) => `${file} imports ${target}`),
+    [],
+  )
+})
+
+test("local steps use only the daemon's recovery, its status and its errors", () => {
+  const used = imports.filter((item) => isLocal(item) && daemonSide.test(item.file)).map(resolved)
+  assert.deepEqual(
+    used.filter((file) => /^src\/daemon\/(?!recovery\/|status\/|errors\.ts)/.test(file)),
     [],
   )
 })
@@ -354,8 +393,10 @@ for (const { what, only, why } of guarded)
   })
 
 test('time and chance come from the mesh and from seeds wherever a proof or a replay depends on them', () => {
-  const pure = files.filter((file) =>
-    /^src\/(agreement|gar|messaging|waiting|attack|protocols|local-steps|research)\//.test(file),
+  const pure = files.filter(
+    (file) =>
+      /^src\/(agreement|gar|messaging|waiting|attack|protocols|local-steps|research)\//.test(file) &&
+      !daemonSide.test(file),
   )
   const broken = pure.filter((file) =>
     /\bMath\.random\b|\bDate\.now\b|\bnew Date\b|\bperformance\.now\b|\bset(?:Timeout|Interval)\(/.test(

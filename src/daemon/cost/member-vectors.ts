@@ -1,6 +1,8 @@
 /** Counts the bytes of the members' vectors at one peer. They lie in memory, or on disk if the peer streams. */
+
 import { stateVectorCount } from '../../protocols/parse-optimiser.ts'
 import { modelTag } from '../../protocols/tags.ts'
+import { traitsOf } from '../../protocols/traits.ts'
 import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
 
 /** The size of one float32 copy of the trainable parameters. */
@@ -39,7 +41,7 @@ export function memberVectors(swarm: ResolvedSwarm): MemberVectors {
   const keptRounds = window + 2
   const ofRound = meanTraffic(swarm, 'bytes', keptRounds) / (roles.servers.length || Math.max(1, plan.n - 1))
   // A spare position, the quantisation error, and the optimiser's state. A return keeps an earlier state, and a base.
-  const ownCopies = protocol.localSteps ? 3 + 2 * stateVectorCount(plan.serverOptimiser) : 0
+  const ownCopies = traitsOf(protocol).keepsPositions ? 3 + 2 * stateVectorCount(plan.serverOptimiser) : 0
   const usual = Math.min(keptRounds, roundsOf(swarm)) * ofRound + (plan.n + ownCopies) * copy
   return {
     usual,

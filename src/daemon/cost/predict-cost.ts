@@ -2,9 +2,11 @@
  * Predicts a daemon's memory, disk and traffic, for `doctor`, `up` and the table in docs/guides/LARGE-MODELS.md.
  * bench/large/returns.ts compares the predictions with real daemons. All sizes are in bytes.
  */
+
 import { isLargeModel } from '../../agreement/model-buffers.ts'
 import { memberCount } from '../../peer/membership/roster.ts'
 import { stateVectorCount } from '../../protocols/parse-optimiser.ts'
+import { traitsOf } from '../../protocols/traits.ts'
 import { maxUncollectedBytes } from '../../state/collector.ts'
 import { isOwnRuleSetting } from '../../swarm-file/own-rule-setting.ts'
 import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
@@ -81,7 +83,7 @@ function trainingCopies(swarm: ResolvedSwarm, choice: CostChoice): number {
   const { localSteps } = swarm.protocol
   // Weights, gradient, and the two moments of an optimiser.
   const ofEngine = modelKind === 'own' ? 0 : 4
-  if (localSteps === undefined) {
+  if (!traitsOf(swarm.protocol).sendsModels) {
     const reusesVectors = canWorkInBlocks(swarm, choice) && isLargeModel(plan.dimension)
     // LEARN keeps the model with which it began, the gradient, and a script's result. Without reuse, garbage adds as much.
     return ofEngine + (reusesVectors ? 3 : 6) + (settings.training.scriptMomentum ? 1 : 0)
@@ -119,7 +121,7 @@ function storedBytes(swarm: ResolvedSwarm, { best }: CostChoice): number {
 
 /** Whether the members keep their round on disk, to go on with it after a restart. */
 export const savesRounds = ({ protocol, settings }: ResolvedSwarm): boolean =>
-  protocol.localSteps !== undefined && settings.saveEverySteps > 0
+  traitsOf(protocol).keepsPositions && settings.saveEverySteps > 0
 
 /** The positions and their replacement, the updates of two rounds, the vectors of two agreements, and a rule's earlier state. */
 function savedRoundBytes(swarm: ResolvedSwarm): number {
@@ -149,7 +151,7 @@ function predictTraffic(swarm: ResolvedSwarm): MemberTraffic {
     // The last round has smaller scales, which compress less.
     run: roundsOf(swarm) * round + saved,
     model: copyBytesOf(swarm),
-    comeback: swarm.protocol.localSteps ? stateBytes(swarm) : undefined,
+    comeback: traitsOf(swarm.protocol).needsSameModel ? stateBytes(swarm) : undefined,
   }
 }
 

@@ -1,14 +1,15 @@
 /** The one way to start a member's script: with all facts of its swarm, in every phase. */
+
 import { resolve } from 'node:path'
 import type { ScriptPhase, ScriptRunFacts } from '../../model/trainer/messages.ts'
 import { chosenIdentity } from '../../model/trainer/script-environment.ts'
 import { parseServerOptimiser } from '../../protocols/parse-optimiser.ts'
 import { parseProtocol, withTrainerDefaults } from '../../protocols/protocol-table.ts'
+import { traitsOf } from '../../protocols/traits.ts'
 import { replaceAutoOptimiser } from '../../settings/defences.ts'
 import { editionOf } from '../../settings/edition.ts'
 import type { StoredMembership } from '../../state/state-directory.ts'
 import type { SwarmSettings } from '../../swarm-file/swarm-schema.ts'
-import { splitName } from '../../util/parameter.ts'
 import { makeConfidentialDirectory } from '../../util/temporary-directory.ts'
 import { sharesVariable } from '../membership/member-number.ts'
 
@@ -49,9 +50,10 @@ export function scriptFacts(
 }
 
 /** Only the default protocol can reproduce a strategy of Flower. For a Flower app, `auto` means no server optimiser. */
-function aggregationOf({ n, f, agreement, membership }: SwarmSettings): Record<string, string | number> {
+function aggregationOf(settings: SwarmSettings): Record<string, string | number> {
+  const { n, f, agreement, membership } = settings
   const trainers = n - (membership.evaluators?.length ?? 0)
-  if (splitName(agreement.protocol).name !== 'local-steps') return { n: trainers }
+  if (!traitsOf(parseProtocol(scriptProtocol(settings))).sendsModels) return { n: trainers }
   const { serverOptimiser = 'none' } = replaceAutoOptimiser(agreement, 'none')
   return {
     n: trainers,

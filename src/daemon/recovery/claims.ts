@@ -1,6 +1,5 @@
 /** What the attestations of the training members prove, if at most f of them lie. */
 import type { PeerId, Step } from '../../messaging/mesh.ts'
-import type { Attestations } from './collect-attestations.ts'
 import type { Attestation } from './model-source.ts'
 
 /** An attestation that counts. */
@@ -11,11 +10,14 @@ export interface Claim extends Attestation {
 /** Members that stop together can be this many steps apart, which is one block. */
 export const usualLead: Step = 2
 
+/** The members' answers. One that is still loading attests no model. */
+export type Attestations = ReadonlyMap<PeerId, { readonly model?: Attestation | undefined }>
+
 /** Returns the claims in the order that the other functions need. It is the same at all members. */
 export function newestFirst(attestations: Attestations, trainers: readonly PeerId[]): Claim[] {
   const claims = trainers.flatMap((peer) => {
-    const attestation = attestations.get(peer)
-    return attestation ? { ...attestation, peer } : []
+    const { model } = attestations.get(peer) ?? {}
+    return model ? { ...model, peer } : []
   })
   return claims.sort((a, b) => b.step - a.step)
 }

@@ -1,25 +1,22 @@
-/** Asks the members which models they hold, until enough have answered. */
-import type { Clock, Milliseconds, PeerId } from '../../messaging/mesh.ts'
+/**
+ * Asks the members which models they hold, until enough have answered. Every connected member gets the grace period, so
+ * members that resume together choose from the same answers.
+ */
+
+import type { Milliseconds, PeerId } from '../../messaging/mesh.ts'
 import { withChildSignal } from '../../util/signal.ts'
+import type { Attestations } from './claims.ts'
 import type { ModelHolders } from './model-holders.ts'
 import type { Attestation } from './model-source.ts'
+import type { Witnesses } from './witnesses.ts'
 
-export interface AttestationOptions {
-  readonly self: PeerId
+export interface AttestationOptions
+  extends Pick<Witnesses, 'self' | 'trainers' | 'quorum' | 'graceMs' | 'clock'> {
   readonly holders: Pick<ModelHolders, 'connected' | 'attest'>
-  /** The members whose attestations count. An evaluator must not shape the model. */
-  readonly trainers: readonly PeerId[]
-  /** The number of `trainers` that must answer, this member included. Training cannot go on with fewer. */
-  readonly quorum: number
-  /** Every connected member gets this long to answer. So members that resume together choose from the same answers. */
-  readonly graceMs: Milliseconds
   /** Called repeatedly while this member waits for the answers of `missing`. It may throw to end the wait. */
   readonly onMissing: (missing: readonly PeerId[], lacksQuorum: boolean) => void
-  readonly clock: Clock
   readonly signal: AbortSignal
 }
-
-export type Attestations = ReadonlyMap<PeerId, Attestation>
 
 /** The numbers of training members that have not answered. */
 export interface Unanswered {
@@ -37,12 +34,12 @@ export function collectAttestations(
   options: AttestationOptions,
 ): Promise<Attestations> {
   const { self, holders, trainers, quorum, graceMs, onMissing, clock } = options
-  const answers = new Map([[self, own]])
+  const answers = new Map([[self, { model: own }]])
   const asking = new Map<PeerId, Promise<void>>()
   const ask = async (peer: PeerId, signal: AbortSignal) => {
     const answer = await holders.attest(peer, signal).catch(() => undefined)
     asking.delete(peer)
-    if (answer !== undefined) answers.set(peer, answer)
+    if (answer !== undefined) answers.set(peer, { model: answer })
   }
   return withChildSignal(options.signal, async (signal) => {
     let quorumSince: Milliseconds | undefined
@@ -50,7 +47,7 @@ export function collectAttestations(
       const pause = clock.sleep(graceMs, { signal })
       for (const peer of holders.connected()) {
         // A member of an earlier release begins to send its whole model for each answer, so it is asked once.
-        const isOlder = answers.has(peer) && answers.get(peer)?.digest === undefined
+        const isOlder = answers.has(peer) && answers.get(peer)?.model.digest === undefined
         if (!asking.has(peer) && !isOlder) asking.set(peer, ask(peer, signal))
       }
       await Promise.race([Promise.all(asking.values()), pause])

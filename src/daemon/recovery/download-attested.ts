@@ -6,6 +6,7 @@
  * twice as long as the one before. A sender is given up if it has sent nothing in a turn, or has had the time
  * that the slowest allowed link needs.
  */
+
 import type { Milliseconds, PeerId, Step } from '../../messaging/mesh.ts'
 import { callTimeoutMs } from '../../peer/limits.ts'
 import { withChildSignal } from '../../util/signal.ts'
@@ -14,10 +15,11 @@ import type { DownloadOptions } from './download-models.ts'
 import { modelBytes } from './handover.ts'
 import { digestOfModel } from './model-digest.ts'
 import { ModelDownload, type ModelRoomOptions } from './model-download.ts'
+import type { BegunDownload } from './model-holders.ts'
 import type { StepModel } from './model-source.ts'
 
 export interface AttestedDownloadOptions
-  extends Omit<DownloadOptions, 'patienceMs'>,
+  extends Omit<DownloadOptions, 'patienceMs' | 'limitMs'>,
     Pick<AttestationOptions, 'onMissing'>,
     ModelRoomOptions {
   /** @default 1 */
@@ -35,10 +37,14 @@ interface Sender {
 
 type TurnEnd = { readonly model: StepModel | undefined } | 'disconnected' | 'unsteady' | 'silent' | 'slow'
 
-/** Returns undefined if none of `peers` sends the model. */
+/**
+ * Returns undefined if none of `peers` sends the model.
+ *
+ * @param attested undefined for a final model, whose digest only the learner can compute (vouched-models.ts)
+ */
 export async function downloadAttested(
   peers: readonly PeerId[],
-  attested: { readonly step: Step; readonly digest: string },
+  attested: { readonly step: Step; readonly digest: string } | undefined,
   options: AttestedDownloadOptions,
 ): Promise<StepModel | undefined> {
   const { f, minMbitPerSecond = 1, clock } = options
@@ -62,7 +68,7 @@ export async function downloadAttested(
     if (sender === undefined) return undefined
     if (!mayMix && !authors.has(sender)) startOver()
     const before = download.length
-    const end = await takeTurn(sender, { ...attested, download, mbitPerSecond }, options)
+    const end = await takeTurn(sender, { digest: attested?.digest, download, mbitPerSecond }, options)
     const hasSent = download.length !== before
     if (hasSent) authors.add(sender)
     if (end === 'disconnected') continue
@@ -74,6 +80,7 @@ export async function downloadAttested(
       mbitPerSecond /= 2
     }
     if (typeof end === 'string' || end.model === undefined) continue
+    if (attested === undefined) return end.model
     if (end.model.step === attested.step && (await digestOfModel(end.model)) === attested.digest)
       return end.model
     // The sender has refused just where a model without the optimiser's state would end.
@@ -105,9 +112,7 @@ async function nextConnected(
   }
 }
 
-interface Turn {
-  readonly digest: string
-  readonly download: ModelDownload
+interface Turn extends BegunDownload {
   /** The speed for which the turn is long enough. */
   readonly mbitPerSecond: number
 }

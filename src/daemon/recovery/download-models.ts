@@ -1,18 +1,17 @@
 /** Downloads the models for a median. No member can hold it up for ever, and this member's link may be slow. */
-import type { Clock, Milliseconds, PeerId } from '../../messaging/mesh.ts'
+
+import type { Milliseconds, PeerId } from '../../messaging/mesh.ts'
 import { withChildSignal } from '../../util/signal.ts'
 import type { ModelHolders } from './model-holders.ts'
 import type { StepModel } from './model-source.ts'
+import type { Witnesses } from './witnesses.ts'
 
-export interface DownloadOptions {
+export interface DownloadOptions extends Pick<Witnesses, 'f' | 'graceMs' | 'clock'> {
   readonly holders: Pick<ModelHolders, 'connected' | 'fetch'>
-  /** The largest number of attackers among the members that are asked. */
-  readonly f: number
-  /** The least time that a member gets to send its model. */
-  readonly graceMs: Milliseconds
-  /** The further time that it gets if its model is needed. */
+  /** The time that a member gets beyond `graceMs`, if its model is needed. */
   readonly patienceMs: Milliseconds
-  readonly clock: Clock
+  /** Limits all downloads, however many are outstanding. @default no limit */
+  readonly limitMs?: Milliseconds
   readonly signal: AbortSignal
 }
 
@@ -29,10 +28,10 @@ export async function downloadAll(
   areEnough: (models: readonly StepModel[]) => boolean,
   options: DownloadOptions,
 ): Promise<StepModel[]> {
-  const { f, graceMs, patienceMs, clock } = options
+  const { f, graceMs, patienceMs, limitMs = Number.POSITIVE_INFINITY, clock } = options
   const startedAt = clock.now()
   const models: StepModel[] = []
-  let endsAt = Number.POSITIVE_INFINITY
+  let endsAt = startedAt + limitMs
   let outstanding = peers.length
   const limitTime = () => {
     if (outstanding === 0 || outstanding > f) return

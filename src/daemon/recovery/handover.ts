@@ -6,8 +6,7 @@
 import { createReadStream } from 'node:fs'
 import { fallbackRule } from '../../agreement/guard.ts'
 import { fixedOptimiserState } from '../../agreement/step-report.ts'
-import { f32 } from '../../messaging/codec.ts'
-import type { Mesh, Milliseconds, PeerId, Step } from '../../messaging/mesh.ts'
+import type { Mesh, Milliseconds, PeerId } from '../../messaging/mesh.ts'
 import type { FetchFile, FileRequest, ReadFile } from '../../peer/services/member-files.ts'
 import { dataFactsPath, firstModelPath } from '../../state/state-directory.ts'
 import type { SwarmSettings } from '../../swarm-file/swarm-schema.ts'
@@ -24,28 +23,6 @@ export const stepBytes = 4
 export const modelBytes = (dimension: number, stateVectors = 0): number =>
   stepBytes + (1 + stateVectors) * dimension * Float32Array.BYTES_PER_ELEMENT
 
-/**
- * Decodes a model from another member: its step number, its parameters, and either all vectors of the optimiser's state or
- * none. Undefined if `bytes` are invalid.
- */
-export function decodeModel(bytes: Uint8Array, dimension: number, stateVectors = 0): StepModel | undefined {
-  const count = bytes.length === modelBytes(dimension) ? 0 : stateVectors
-  const decoded = f32((1 + count) * dimension).decode(bytes.subarray(stepBytes))
-  if ('fault' in decoded) return undefined
-  const vector = (i: number) => decoded.value.subarray(i * dimension, (i + 1) * dimension)
-  const step = Buffer.from(bytes.subarray(0, stepBytes)).readUInt32LE()
-  return modelOf(
-    step,
-    vector(0),
-    Array.from({ length: count }, (_, i) => vector(i + 1)),
-  )
-}
-
-function modelOf(step: Step, parameters: Float32Array, state: readonly Float32Array[]): StepModel {
-  if (state.length === 0) return { step, parameters }
-  return { step, parameters, optimiserState: fixedOptimiserState(state.map(bytesOf)) }
-}
-
 /** Combines 2f + 1 models into one, with their median step and the coordinate-wise median of their parameters and states. */
 export function medianModel(models: readonly StepModel[], f: number): StepModel {
   const steps = models.map(({ step }) => step).sort((a, b) => a - b)
@@ -59,11 +36,9 @@ export function medianModel(models: readonly StepModel[], f: number): StepModel 
       f,
     )
   const length = states.map((state) => state.length).sort((a, b) => a - b)[f] ?? 0
-  return modelOf(
-    steps[f] ?? 0,
-    fallbackRule.aggregate(vectors, f),
-    Array.from({ length }, (_, i) => medianState(i)),
-  )
+  const model = { step: steps[f] ?? 0, parameters: fallbackRule.aggregate(vectors, f) }
+  const state = Array.from({ length }, (_, i) => bytesOf(medianState(i)))
+  return length === 0 ? model : { ...model, optimiserState: fixedOptimiserState(state) }
 }
 
 /** How long a member may take to send a file: 5 s, and 1 s for each MB. */

@@ -2,9 +2,11 @@
  * A model while it is being downloaded. Each piece goes straight to where training needs it, so a member that streams
  * takes one vector of memory for the whole transfer.
  */
+
 import { fixedOptimiserState } from '../../agreement/step-report.ts'
 import type { FileSink } from '../../peer/services/member-files.ts'
 import type { ReservedFile, ScratchSpace } from '../../util/stored-data.ts'
+import { allFinite } from '../../util/typed-array.ts'
 import { modelBytes, stepBytes } from './handover.ts'
 import type { StepModel } from './model-source.ts'
 
@@ -49,5 +51,14 @@ export class ModelDownload implements FileSink {
     if (this.length === modelBytes(parameters.length)) return model
     if (this.length !== modelBytes(parameters.length, this.#state.length)) return undefined
     return { ...model, optimiserState: fixedOptimiserState(this.#state) }
+  }
+
+  /** Like `model`, for a download into memory that no digest covers. Refuses values that are not finite. */
+  finiteModel(): StepModel | undefined {
+    const parts = [this.#parameters, ...this.#state]
+    const areFinite = parts.every(
+      (part) => part instanceof Uint8Array && allFinite(new Float32Array(part.buffer)),
+    )
+    return areFinite ? this.model() : undefined
   }
 }

@@ -1,13 +1,15 @@
 /** The other members as the sources of a state transfer: what they attest, and the models that they send. */
-import type { Clock, PeerId } from '../../messaging/mesh.ts'
+
+import type { PeerId } from '../../messaging/mesh.ts'
 import type { Greeter } from '../../peer/messages/greeter.ts'
-import type { AskForAttestation, AttestationAnswer } from '../../peer/services/attestations.ts'
+import type { AttestationAnswer } from '../../peer/services/attestations.ts'
 import type { FetchFile } from '../../peer/services/member-files.ts'
 import { withChildSignal } from '../../util/signal.ts'
-import { decodeModel, modelBytes, stepBytes } from './handover.ts'
-import type { ModelDownload } from './model-download.ts'
+import { modelBytes, stepBytes } from './handover.ts'
+import { ModelDownload, type ModelRoomOptions } from './model-download.ts'
 import type { Attestation, StepModel } from './model-source.ts'
 import { pollMembers } from './poll-members.ts'
+import type { Witnesses } from './witnesses.ts'
 
 export interface ModelHolders {
   /** Returns the other members that are connected. */
@@ -15,33 +17,30 @@ export interface ModelHolders {
   /** Returns undefined if the member disconnects, or is still loading. */
   attest(peer: PeerId, signal: AbortSignal): Promise<Attestation | undefined>
   /**
-   * Downloads the rest of an `attested` model, or else the model that the member holds by now. Returns undefined if the
-   * member refuses, or if the model is invalid.
+   * Continues a download that has `begun`, or else fetches the model that the member holds by now. Returns undefined if
+   * the member refuses, or if the model is invalid.
    */
-  fetch(
-    peer: PeerId,
-    signal: AbortSignal,
-    attested?: { readonly digest: string; readonly download: ModelDownload },
-  ): Promise<StepModel | undefined>
+  fetch(peer: PeerId, signal: AbortSignal, begun?: BegunDownload): Promise<StepModel | undefined>
 }
 
-export interface ModelHoldersOptions {
+export interface BegunDownload {
+  /** Undefined for a final model, which needs no name because it does not change. */
+  readonly digest: string | undefined
+  readonly download: ModelDownload
+}
+
+export interface ModelHoldersOptions
+  extends Pick<Witnesses, 'ask' | 'isConnected' | 'clock'>,
+    ModelRoomOptions {
   readonly peers: readonly PeerId[]
-  readonly connected: () => Pick<ReadonlySet<PeerId>, 'has'>
   readonly greeter: Pick<Greeter, 'states'>
-  readonly ask: AskForAttestation
   readonly fetchFile: FetchFile
-  /** The number of values in a model. */
-  readonly dimension: number
-  /** The number of vectors in the state of the server optimiser. @default 0 */
-  readonly stateVectors?: number
-  readonly clock: Clock
 }
 
 type Reply = AttestationAnswer & { readonly isRefused?: true }
 
 export function modelHolders(options: ModelHoldersOptions): ModelHolders {
-  const { peers, greeter, ask, fetchFile, dimension, stateVectors, clock } = options
+  const { peers, greeter, ask, isConnected, fetchFile, dimension, stateVectors, clock } = options
   const file = { name: 'latest-model', maxBytes: modelBytes(dimension, stateVectors) } as const
   /** The members that can continue a download. */
   const resuming = new Set<PeerId>()
@@ -52,7 +51,7 @@ export function modelHolders(options: ModelHoldersOptions): ModelHolders {
       ask,
       ifUnsupported,
       isFinal: () => true,
-      decide: (replies) => replies.get(peer) ?? (options.connected().has(peer) ? undefined : {}),
+      decide: (replies) => replies.get(peer) ?? (isConnected(peer) ? undefined : {}),
       clock,
       signal,
     })
@@ -68,10 +67,7 @@ export function modelHolders(options: ModelHoldersOptions): ModelHolders {
     return isRefused ? { step: Buffer.from(bytes).readUInt32LE(), digest: undefined } : model
   }
   return {
-    connected() {
-      const connected = options.connected()
-      return peers.filter((peer) => connected.has(peer))
-    },
+    connected: () => peers.filter(isConnected),
     async attest(peer, signal) {
       // Only a hello shows that a member without attestations takes part in this run.
       const isGreeted = greeter.states.get(peer)?.isGreeted
@@ -83,17 +79,17 @@ export function modelHolders(options: ModelHoldersOptions): ModelHolders {
         Promise.race([attestByFile(peer, signal), askUntilAnswered(peer, signal).then(({ model }) => model)]),
       )
     },
-    async fetch(peer, signal, attested) {
-      if (attested === undefined)
-        return decodeModel(await fetchFile(peer, { ...file, signal }), dimension, stateVectors)
-      const { digest, download } = attested
+    async fetch(peer, signal, begun) {
+      const { digest, download: sink = new ModelDownload({ dimension, stateVectors }) } = begun ?? {}
+      const isFinal = begun !== undefined && digest === undefined
       await fetchFile(peer, {
         ...file,
-        sink: download,
+        sink,
         digest: resuming.has(peer) ? digest : undefined,
+        isFinal,
         signal,
       })
-      return download.model()
+      return digest === undefined ? sink.finiteModel() : sink.model()
     },
   }
 }

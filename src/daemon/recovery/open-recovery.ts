@@ -7,17 +7,19 @@ import { openResuming, type Resuming } from '../../local-steps/saved/open-resumi
 import { removeSavedRound } from '../../local-steps/saved/round-file.ts'
 import type { RoundStop } from '../../local-steps/saved/round-stop.ts'
 import { fixedDeadlineMs } from '../../messaging/deadlines/adaptive-deadline.ts'
-import type { Mesh, PeerId, Step } from '../../messaging/mesh.ts'
+import type { PeerId, Step } from '../../messaging/mesh.ts'
 import { quorumsOf, trainerCount } from '../../messaging/quorums.ts'
 import type { Learner } from '../../model/learner.ts'
-import type { Greeter } from '../../peer/messages/greeter.ts'
-import type { PostponedPayloads } from '../../peer/pull/postponed-payloads.ts'
+import type { Libp2pMesh } from '../../peer/libp2p-mesh.ts'
 import type { AskForAttestation } from '../../peer/services/attestations.ts'
 import type { FetchFile } from '../../peer/services/member-files.ts'
 import type { WithheldRound } from '../../privacy/withheld-round.ts'
+import { stateVectorCount } from '../../protocols/parse-optimiser.ts'
 import { usesCommitments } from '../../protocols/protocol.ts'
-import { canReturn } from '../../protocols/recovery-method.ts'
+import { canReturn, modelTagsOf } from '../../protocols/recovery-method.ts'
 import { maxAttackersByRole, peersWithRole } from '../../protocols/roles.ts'
+import { traitsOf } from '../../protocols/traits.ts'
+import type { StatementExchange } from '../../record/exchange.ts'
 import { readCheckpoint, writeCheckpoint } from '../../state/checkpoint.ts'
 import { keepForeignModel } from '../../state/foreign-files.ts'
 import { mergeReservations, stepToResumeAfter } from '../../state/reservation.ts'
@@ -30,6 +32,7 @@ import {
 } from '../../state/state-directory.ts'
 import { isEvaluationRun } from '../../swarm-file/evaluation-run.ts'
 import { pausesInOutage } from '../../swarm-file/pausing.ts'
+import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
 import type { Lifetime } from '../../util/cleanup.ts'
 import { type Log, logLineOf } from '../../util/log.ts'
 import { withChildSignal } from '../../util/signal.ts'
@@ -37,36 +40,25 @@ import { type StoredBytes, storeWithPauses } from '../../util/stored-data.ts'
 import { bytesOf, declareFrozen } from '../../util/typed-array.ts'
 import { savesRounds, stateBytes } from '../cost/predict-cost.ts'
 import { daemonError } from '../errors.ts'
-import type { KnownSwarm } from '../membership/find-swarm.ts'
-import { ExchangedModels } from '../recovery/exchanged-models.ts'
-import { fileTimeoutMs, startTimeoutMs } from '../recovery/handover.ts'
-import type { ModelSource, StepModel } from '../recovery/model-source.ts'
-import { publishReserved } from './write-then-sign.ts'
-import { RecoveryRules, type RecoverySettings, type SavedState } from '../recovery/recovery-rules.ts'
-import { type RejoinOptions, rejoin, type StateTransfer } from '../recovery/rejoin.ts'
-import { reportDisagreement } from '../recovery/report-disagreement.ts'
-import { RequestedModels } from '../recovery/requested-models.ts'
-import type { ServedModels } from '../recovery/served-models.ts'
-import { StepPace } from '../recovery/step-pace.ts'
-import { VouchedModels } from '../recovery/vouched-models.ts'
-import type { RecordKeeper } from '../run/record-keeper.ts'
-import type { PeerContext } from '../start/open-peer.ts'
 import type { StatusTracker } from '../status/status-tracker.ts'
+import { ExchangedModels } from './exchanged-models.ts'
+import { fileTimeoutMs, startTimeoutMs } from './handover.ts'
+import { type ModelHolders, modelHolders } from './model-holders.ts'
+import type { ModelSource, StepModel } from './model-source.ts'
 import { openStateTransfer, witnessesOf } from './open-state-transfer.ts'
+import type { RecoveryParts } from './recover.ts'
+import { RecoveryRules, type RecoverySettings, type SavedState } from './recovery-rules.ts'
+import { reportDisagreement } from './report-disagreement.ts'
+import { RequestedModels } from './requested-models.ts'
+import type { StateTransfer } from './resume-model.ts'
+import type { ServedModels } from './served-models.ts'
+import { StepPace } from './step-pace.ts'
+import { VouchedModels, type VouchedModelsOptions } from './vouched-models.ts'
+import { publishReserved } from './write-then-sign.ts'
 
 /** Lets a peer save its progress while it trains, and rejoin the run after an interruption. */
-export interface Recovery {
-  /**
-   * The mesh that the protocol must use. It saves the step number to disk before it publishes a message. After a
-   * restart the peer repeats its stored messages or continues with a later step, and so cannot equivocate.
-   */
-  readonly mesh: Mesh
-  readonly greeter: Greeter
-  readonly rules: RecoveryRules
+export interface Recovery extends RecoveryParts {
   readonly source: VouchedModels
-  readonly postponed: PostponedPayloads
-  readonly transfer: StateTransfer
-  readonly chooseRound: RejoinOptions['chooseRound']
   readonly returns: ExactReturns['service'] | undefined
   /** Undefined if this member saves no rounds. */
   readonly resuming: Resuming | undefined
@@ -80,18 +72,10 @@ export interface Recovery {
    * returning member needs it to decode them. Undefined for other recovery methods than `catch-up`. A member that streams keeps it in a file.
    */
   readonly firstModel: Float32Array | StoredBytes | undefined
-  /** Returns the model of the last complete step. */
-  readonly latestModel: () => StepModel
   /** The step after which the loaded model was saved; 0 for the initial model. */
   readonly savedStep: Step
-  /** Call this after each complete step. Keeps the model in memory, so that `save` can write it to disk. */
-  readonly onModel: (model: StepModel) => void
   /** Saves the model of the last complete step, from which this peer continues after a restart. */
   readonly save: () => Promise<void>
-  /** Saves a model that a state transfer has brought. Until then, a power cut of all would find too few copies of it. */
-  readonly saveTransferred: () => Promise<void>
-  /** Saves the model of a step that has just ended, if the step was long. Undefined for other methods than `exchange`. */
-  readonly saveLongStep: (() => Promise<void>) | undefined
 }
 
 /** The state that a running peer carries over from one roster to the next. */
@@ -109,11 +93,9 @@ export interface KeptState {
 }
 
 export interface OpenRecoveryOptions {
-  readonly swarm: KnownSwarm
+  readonly swarm: ResolvedSwarm
   readonly membership: StoredMembership
-  readonly mesh: Mesh
-  readonly greeter: Greeter
-  readonly postponed: PostponedPayloads
+  readonly mesh: Libp2pMesh
   readonly served: ServedModels
   readonly learner: Learner
   readonly tracker: StatusTracker
@@ -121,7 +103,11 @@ export interface OpenRecoveryOptions {
   readonly fetchFile: FetchFile
   readonly askForAttestation: AskForAttestation
   readonly combine: Combine
-  readonly record: RecordKeeper
+  readonly record: {
+    readonly exchange: Pick<StatementExchange, 'connected' | 'fetch'>
+    readonly signers: Pick<VouchedModelsOptions, 'signers' | 'f'>
+    flush(): Promise<void>
+  }
   /** Returns the digest of the learner's weights, as statements name them. */
   readonly digest: () => Promise<string>
   /** The number of membership changes since the founder's roster. */
@@ -140,20 +126,20 @@ export interface OpenRecoveryOptions {
  * return, and in an evaluation, which a restarted member simply repeats.
  */
 export async function openRecovery(
-  { data, log, fail }: Pick<PeerContext, 'data' | 'log' | 'fail'>,
+  { data, log, fail }: { readonly data: string; readonly log: Log; fail(error: Error): void },
   options: OpenRecoveryOptions,
   { cleanup, signal }: Lifetime,
 ): Promise<Recovery | undefined> {
-  const { swarm, membership, mesh, greeter, learner, tracker, kept, changes } = options
+  const { swarm, membership, mesh, learner, tracker, kept, changes } = options
   if (!canReturn(swarm) || isEvaluationRun(swarm.settings)) return undefined
-  const { settings } = swarm
+  const { settings, protocol, plan, window } = swarm
   const { run } = membership.signed.roster
-  const kind = swarm.protocol.recovery?.kind
-  const { scratch } = mesh
-  const bytes = 4 * swarm.plan.dimension
+  const { keepsPositions, needsSameModel, exchangesModels, handsOver } = traitsOf(protocol)
+  const { scratch, greeter, postponed } = mesh
+  const bytes = 4 * plan.dimension
   const buffer =
     kept.latest?.parameters ?? new Float32Array(scratch?.allocate(bytes) ?? new ArrayBuffer(bytes))
-  if (kind === 'catch-up')
+  if (needsSameModel)
     kept.firstModel ??= await (scratch
       ? storeWithPauses(scratch, bytesOf(await learner.parameters(buffer)))
       : learner.parameters())
@@ -171,9 +157,12 @@ export async function openRecovery(
     const last = await readCheckpoint(data, continues.run, buffer)
     if (last !== undefined && last.step >= start) saved = { parameters: last.parameters, step: start }
   }
-  const others = { ...options, connected: () => options.record.exchange.connected() }
-  const witnesses = witnessesOf(others)
-  const download = openStateTransfer(others, log)
+  const isConnected = (peer: PeerId) => options.record.exchange.connected().has(peer)
+  const witnesses = witnessesOf({ ...options, greeter, isConnected })
+  const size = { dimension: plan.dimension, stateVectors: stateVectorCount(plan.serverOptimiser) }
+  const peers = peersWithRole(mesh.members, protocol.resultRole).filter((peer) => peer !== mesh.self)
+  const holders = modelHolders({ ...witnesses, ...size, peers, greeter, fetchFile: options.fetchFile })
+  const download = openStateTransfer(options, witnesses, holders, log)
   let writtenStep = isNewProcess ? (saved?.step ?? 0) : undefined
   let written: StepModel | undefined
   let writing = Promise.resolve()
@@ -187,11 +176,11 @@ export async function openRecovery(
     writing = writing.then(inTurn, inTurn)
     return writing
   }
-  const pace = kind === 'exchange' ? new StepPace(mesh.clock, bytes) : undefined
+  const pace = exchangesModels ? new StepPace(mesh.clock, bytes) : undefined
   const transfer: StateTransfer = async (own, request) => {
     const resumption = await download(own, request)
     // Under the other protocols, honest members' models usually differ.
-    if (kind === 'catch-up')
+    if (needsSameModel)
       await reportDisagreement(resumption.claims, witnesses, { data, log, saveOwn: () => write(own) })
     kept.isUnsaved ||= resumption.model !== own && resumption.model.step >= own.step
     pace?.beginStep()
@@ -200,7 +189,7 @@ export async function openRecovery(
   let latest: StepModel = saved ?? { step: 0, parameters: await learner.parameters(buffer) }
   kept.latest = latest
   // A new member needs a model at once: it evaluates it, and must know whether the others have finished.
-  if (latest.step === 0 && (start > 0 || membership.changes !== undefined) && kind !== 'handover') {
+  if (latest.step === 0 && (start > 0 || membership.changes !== undefined) && !handsOver) {
     latest = await receiveModel(latest, transfer, options, signal)
     if (options.isEnded) latest = { ...latest, step: Math.min(latest.step, steps - 1) }
     kept.latest = latest
@@ -231,7 +220,7 @@ export async function openRecovery(
     savesRounds(swarm) && isTraining
       ? await openResuming(
           {
-            ...{ ...options, data, run, steps, witnesses, modelStep, log },
+            ...{ ...options, data, run, steps, greeter, witnesses, modelStep, log },
             reserved: writtenStep === modelStep ? reserved : undefined,
             stateBytes: stateBytes(swarm),
             reserve: (floor) => (recording = record(floor)),
@@ -270,18 +259,18 @@ export async function openRecovery(
   let recording = Promise.resolve()
   cleanup.add(() => recording.catch(() => {}))
   const latestModel = () => latest
-  kept.returns = openExactReturns({ ...options, witnesses, rules, latestModel })
+  if (keepsPositions) kept.returns = openExactReturns({ ...options, greeter, witnesses, rules, latestModel })
   return {
     mesh: publishReserved(mesh, rules, (floor) => (recording = record(floor)), resuming),
-    resuming,
-    greeter,
-    rules,
-    source: withVouchedModels(createSource(options, rules, log), options, {
+    ...{ resuming, greeter, rules, postponed, transfer, steps, window, exchangesModels, handsOver },
+    source: new VouchedModels({
+      ...{ mesh, greeter, steps, isConnected, log, ...size, ...options.record.signers },
+      usual: createSource(options, rules, holders, log),
+      statements: options.record.exchange,
+      fetch: holders.fetch,
       isWaiting: () => (rules.mode === 'WAIT' || rules.isStranded) && result === undefined,
-      log,
+      digestOf: (parameters) => digestOfWeights(parameters, options),
     }),
-    postponed: options.postponed,
-    transfer,
     chooseRound: kept.returns?.chooseRound,
     returns: kept.returns?.service,
     result,
@@ -291,7 +280,7 @@ export async function openRecovery(
     onModel(model) {
       latest = model
       kept.latest = model
-      options.served.release((_, step) => step < model.step - swarm.window)
+      options.served.release((_, step) => step < model.step - window)
     },
     save,
     async saveTransferred() {
@@ -320,10 +309,9 @@ async function receiveModel(
   parent: AbortSignal,
 ): Promise<StepModel> {
   const { continues, training } = swarm.settings
-  const earliest = Math.max(1, continues?.step ?? 0) + 1
   const request = {
+    wantedStep: Math.min(Math.max(1, continues?.step ?? 0), training.steps - 1),
     isPatient: () => true,
-    hasMissedRound: false,
     onMissing: (missing: readonly PeerId[]) => tracker.setWaitingFor(missing),
   }
   const giveUp = async (signal: AbortSignal) => {
@@ -333,9 +321,7 @@ async function receiveModel(
   }
   tracker.enterPhase('loading', 'receiving the latest model')
   return withChildSignal(parent, (signal) => {
-    const entry = { earliest, yielded: 0, enter() {}, signal }
-    const rejoining = rejoin(first, { ...request, entry, signal }, { steps: training.steps, transfer })
-    const received = rejoining.then((start) => start?.model ?? first)
+    const received = transfer(first, { ...request, signal }).then(({ model }) => model)
     return membership.changes === undefined ? received : Promise.race([received, giveUp(signal)])
   })
 }
@@ -346,7 +332,7 @@ function createRules(
   saved: SavedState,
 ): RecoveryRules {
   const { settings, window, protocol, plan } = swarm
-  const { recovery } = protocol
+  const { catchUp, needsSameModel, handsOver } = traitsOf(protocol)
   const { f, training, synchrony } = settings
   const servers = { members: peersWithRole(mesh.members, 'server'), f: protocol.serverF }
   const deadlineMs = fixedDeadlineMs(synchrony.deadlineMs)
@@ -358,55 +344,46 @@ function createRules(
     {
       ...{ self: mesh.self, members: mesh.members.map(({ peer }) => peer), servers, f, window, deadlineMs },
       ...{ quorum, steps: training.steps, firstStep: (settings.continues?.step ?? 0) + 1 },
-      hasClosingStep: recovery?.kind === 'catch-up' || servers.members.length > 0,
-      entersInAnyStep: recovery?.kind !== 'handover',
+      hasClosingStep: needsSameModel || servers.members.length > 0,
+      entersInAnyStep: !handsOver,
       areStepsLong: pace && (() => pace.areStepsLong),
       evaluators: plan.evaluators,
       isAbsent: attendance?.isAbsent,
       isLatecomer: attendance?.isLatecomer,
       readyTimeoutMs: startTimeoutMs(settings, mesh.members.length),
-      ...(recovery?.kind === 'catch-up' && { blockSteps: isEveryoneNeeded ? 1 : recovery.blockSteps }),
+      ...(catchUp && { blockSteps: isEveryoneNeeded ? 1 : catchUp.blockSteps }),
     },
     saved,
   )
 }
 
-function withVouchedModels(
-  usual: ModelSource,
-  { swarm, mesh, greeter, fetchFile, record, learner, kept, digest }: OpenRecoveryOptions,
-  { isWaiting, log }: { readonly isWaiting: () => boolean; readonly log: Log },
-): VouchedModels {
-  return new VouchedModels({
-    ...{ usual, mesh, greeter, fetchFile, isWaiting, log, ...record.signers },
-    statements: record.exchange,
-    steps: swarm.settings.training.steps,
-    dimension: swarm.plan.dimension,
-    isConnected: (peer) => record.exchange.connected().has(peer),
-    // Only the learner knows the file that a vector gives, with its frozen tensors. It must not keep an unchecked model.
-    async digestOf(parameters) {
-      try {
-        await learner.load(parameters)
-        return await digest()
-      } finally {
-        if (kept.latest !== undefined) await learner.load(kept.latest.parameters, { isLent: true })
-      }
-    },
-  })
+/** Only the learner knows the file that a vector gives, with its frozen tensors. It must not keep an unchecked model. */
+async function digestOfWeights(
+  parameters: Float32Array,
+  { learner, kept, digest }: OpenRecoveryOptions,
+): Promise<string> {
+  try {
+    await learner.load(parameters)
+    return await digest()
+  } finally {
+    if (kept.latest !== undefined) await learner.load(kept.latest.parameters, { isLent: true })
+  }
 }
 
 function createSource(
-  { swarm, mesh, greeter, fetchFile, combine, postponed }: OpenRecoveryOptions,
+  { swarm, mesh, combine }: OpenRecoveryOptions,
   rules: RecoveryRules,
+  downloads: ModelHolders,
   log: Log,
 ): ModelSource {
   const { protocol, plan, settings } = swarm
-  const { resultRole, recovery } = protocol
-  const catchUp = recovery?.kind === 'catch-up' ? recovery : undefined
+  const { resultRole } = protocol
+  const { catchUp, keepsPositions } = traitsOf(protocol)
   const common = { mesh, steps: settings.training.steps, f: maxAttackersByRole(protocol, plan.f)(resultRole) }
-  const models = recovery?.kind === 'handover' ? undefined : recovery?.models(plan)
+  const models = modelTagsOf(swarm)
   if (models === undefined)
     return new RequestedModels({
-      ...{ ...common, greeter, fetchFile, holders: peersWithRole(mesh.members, resultRole) },
+      ...{ ...common, greeter: mesh.greeter, downloads, holders: peersWithRole(mesh.members, resultRole) },
       deadlineMs: fixedDeadlineMs(settings.synchrony.deadlineMs),
       onFewFinalModels: (received) =>
         log.warn(...logLineOf(daemonError({ code: 'DAEMON_FEW_FINAL_MODELS', received }))),
@@ -421,7 +398,7 @@ function createSource(
     ...{ ...common, models, catchUp, combine, dimension: plan.dimension, quorum },
     evaluators: plan.evaluators,
     isResuming: () => rules.isResuming,
-    postponed: protocol.localSteps ? postponed : undefined,
+    postponed: keepsPositions ? mesh.postponed : undefined,
     // The guard has checked the setting only if the protocol uses it.
     rule: protocol.rules.includes('modelRule') ? plan.modelRule : fallbackRule,
   })

@@ -1,57 +1,51 @@
 /** Connects `resumeModel` to a member's connections and to the settings of its swarm. */
 
-import type { Witnesses } from '../../local-steps/returning/recent-rounds.ts'
 import { fixedDeadlineMs } from '../../messaging/deadlines/adaptive-deadline.ts'
 import type { Mesh, Milliseconds, PeerId } from '../../messaging/mesh.ts'
 import { Quorums } from '../../messaging/quorums.ts'
 import { lastPauseMs, maxAttestationGraceMs, minAttestationGraceMs } from '../../peer/limits.ts'
 import type { Greeter } from '../../peer/messages/greeter.ts'
 import type { AskForAttestation } from '../../peer/services/attestations.ts'
-import type { FetchFile } from '../../peer/services/member-files.ts'
 import { stateVectorCount } from '../../protocols/parse-optimiser.ts'
 import { maxAttackersByRole, peersWithRole } from '../../protocols/roles.ts'
+import { traitsOf } from '../../protocols/traits.ts'
 import { pausesInOutage } from '../../swarm-file/pausing.ts'
+import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
 import { type Log, logLineOf } from '../../util/log.ts'
 import { daemonError } from '../errors.ts'
-import type { KnownSwarm } from '../membership/find-swarm.ts'
-import { type ModelHoldersOptions, modelHolders } from '../recovery/model-holders.ts'
-import type { StepModel } from '../recovery/model-source.ts'
-import type { StateTransfer } from '../recovery/rejoin.ts'
-import { keeping, resumeModel } from '../recovery/resume-model.ts'
+import type { ModelHolders } from './model-holders.ts'
+import type { StepModel } from './model-source.ts'
+import { keeping, resumeModel, type StateTransfer } from './resume-model.ts'
+import type { Witnesses } from './witnesses.ts'
 
 export interface StateTransferOptions {
-  readonly swarm: KnownSwarm
+  readonly swarm: ResolvedSwarm
   readonly mesh: Mesh
-  readonly greeter: Greeter
-  readonly fetchFile: FetchFile
+  readonly greeter: Pick<Greeter, 'states'>
   readonly askForAttestation: AskForAttestation
-  readonly connected: ModelHoldersOptions['connected']
+  readonly isConnected: Witnesses['isConnected']
 }
 
-export function openStateTransfer(options: StateTransferOptions, log: Log): StateTransfer {
-  const { swarm, mesh, askForAttestation: ask } = options
+export function openStateTransfer(
+  { swarm, mesh }: Pick<StateTransferOptions, 'swarm' | 'mesh'>,
+  witnesses: Witnesses,
+  holders: ModelHolders,
+  log: Log,
+): StateTransfer {
   const { protocol, plan, settings } = swarm
-  const { self, scratch } = mesh
-  const holding = peersWithRole(mesh.members, protocol.resultRole)
+  const { self, trainers, f, clock } = witnesses
   // A worker gets the model from its servers in every step.
-  if (!holding.includes(self)) return async (own) => keeping(own)
+  if (!peersWithRole(mesh.members, protocol.resultRole).includes(self)) return async (own) => keeping(own)
 
-  const witnesses = witnessesOf(options)
-  const { trainers, f, clock } = witnesses
-  const peers = holding.filter((peer) => peer !== self)
+  const { handsOver, needsSameModel } = traitsOf(protocol)
   // Under a `handover`, a lone server may have nobody to ask for the earlier run's model.
-  const oldestStep = protocol.recovery?.kind === 'handover' ? 0 : (settings.continues?.step ?? 0)
-  const stateVectors = stateVectorCount(plan.serverOptimiser)
+  const oldestStep = handsOver ? 0 : (settings.continues?.step ?? 0)
   const common = {
-    ...witnesses,
-    stateVectors,
-    scratch,
+    ...{ ...witnesses, holders, needsSameModel, oldestStep },
+    stateVectors: stateVectorCount(plan.serverOptimiser),
+    scratch: mesh.scratch,
     minMbitPerSecond: settings.synchrony.minMbitPerSecond,
-    holders: modelHolders({ ...options, peers, ask, dimension: plan.dimension, stateVectors, clock }),
     patienceMs: settings.limits.readyTimeoutMs,
-    // Only local steps send updates that are relative to a common model.
-    needsSameModel: protocol.recovery?.kind === 'catch-up',
-    oldestStep,
   }
   return async (own, request) => {
     for (let attempt = 0; ; attempt++) {
@@ -74,7 +68,7 @@ export function openStateTransfer(options: StateTransferOptions, log: Log): Stat
 }
 
 export function witnessesOf(options: StateTransferOptions): Witnesses {
-  const { swarm, mesh, greeter, connected } = options
+  const { swarm, mesh, greeter, isConnected } = options
   const { protocol, plan, settings } = swarm
   const holding = peersWithRole(mesh.members, protocol.resultRole)
   const f = maxAttackersByRole(protocol, plan.f)(protocol.resultRole)
@@ -85,7 +79,7 @@ export function witnessesOf(options: StateTransferOptions): Witnesses {
     f,
     quorum: Math.min(quorumOf(swarm, holding), allButF),
     ask: options.askForAttestation,
-    isConnected: (peer) => connected().has(peer),
+    isConnected,
     firstStepOf: (peer) => greeter.states.get(peer)?.from ?? 0,
     graceMs: graceOf(settings.synchrony.deadlineMs),
     clock: mesh.clock,
@@ -98,8 +92,8 @@ function graceOf(deadlineMs: Milliseconds | 'auto'): Milliseconds {
 }
 
 /** Returns how many members a step needs. Under the protocols with a `handover`, some members go on alone. */
-function quorumOf({ protocol, plan, settings }: KnownSwarm, members: readonly PeerId[]): number {
-  if (protocol.recovery?.kind === 'handover') return 1
+function quorumOf({ protocol, plan, settings }: ResolvedSwarm, members: readonly PeerId[]): number {
+  if (traitsOf(protocol).handsOver) return 1
   const wait = { policy: settings.synchrony.policy, pauses: pausesInOutage(settings) }
   return new Quorums(members, plan).forRound(wait, 2 * plan.f + 1).quorum
 }

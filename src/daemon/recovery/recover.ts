@@ -14,44 +14,50 @@ import type { Greeter } from '../../peer/messages/greeter.ts'
 import type { PostponedPayloads } from '../../peer/pull/postponed-payloads.ts'
 import { withChildSignal } from '../../util/signal.ts'
 import { AwaitedMembers } from './awaited-members.ts'
+import {
+  chooseModel,
+  type ModelReason,
+  type Start,
+  type StartOptions,
+  type StartRequest,
+} from './choose-model.ts'
 import { digestOfModel } from './model-digest.ts'
 import type { ModelSource, StepModel } from './model-source.ts'
 import { blockSteps, type RecoveryAction, type RecoveryRules, type WaitReason } from './recovery-rules.ts'
-import { type RejoinOptions, type RejoinRequest, rejoin, type Start } from './rejoin.ts'
 
-export interface RecoveryOptions extends RejoinOptions {
-  /** The mesh and the learner that the protocol uses. */
+/** The parts that a member opens for each roster (open-recovery.ts). */
+export interface RecoveryParts extends StartOptions {
+  /** The mesh that the protocol must use. A restarted peer cannot equivocate on it (write-then-sign.ts). */
   readonly mesh: Mesh
-  readonly learner: Learner
   readonly greeter: Pick<Greeter, 'states' | 'onChange' | 'greetAll' | 'completed'>
   readonly rules: RecoveryRules
   readonly source: ModelSource
   /** @default this member saves no rounds */
-  readonly resuming?: Pick<Resuming, 'resume' | 'discard' | 'reserve'> | undefined
+  readonly resuming?: Pick<Resuming, 'saved' | 'discard' | 'reserve'> | undefined
   readonly postponed: Pick<PostponedPayloads, 'fetchFrom' | 'pause'>
-  /** Called after each state transfer, once `onModel` has its result. */
+  /** Returns the model of the last complete step. The learner must hold it at the start. */
+  readonly latestModel: () => StepModel
+  /** Called with the model after each complete step. */
+  readonly onModel: (model: StepModel) => void
+  /** Saves a model that a state transfer has brought. Until then, a power cut of all would find too few copies of it. */
   readonly saveTransferred?: () => Promise<void>
-  /** Called after each step of the protocol, once `onModel` has its result. */
+  /** Saves the model of a step that has just ended, if the step was long. */
   readonly saveLongStep?: (() => Promise<void>) | undefined
-  /** Whether every step ends with an exchange of models (recovery by `exchange`). @default false */
-  readonly exchangesModels?: boolean
   /** Whether a member that returns after an absence requests the current model from others (recovery by `handover`). */
   readonly handsOver: boolean
-  readonly role: 'peer' | 'server' | 'worker'
-  /** The step at which the checkpoint was saved. `learner` must already hold the checkpoint's model. */
-  readonly savedStep: Step
-  /** Returns the model that `learner` holds at the start. @default a copy from `learner` */
-  readonly savedModel?: () => Omit<StepModel, 'step'>
   /** The mesh keeps the messages of the current step and of this many steps before it. */
   readonly window: number
+}
+
+export interface RecoveryOptions extends RecoveryParts {
+  readonly learner: Learner
+  readonly role: 'peer' | 'server' | 'worker'
   /** Starts the protocol. */
   readonly run: (mesh: Mesh, options: RunFrom) => AsyncIterable<StepReport>
   /** Called when another member takes part again. */
   readonly onReturn: (peer: PeerId) => void
   /** Called when this peer has loaded the model that the other members had after `step`. */
   readonly onAdopt: (step: Step) => void
-  /** Called with the model after each complete step. */
-  readonly onModel: (model: StepModel) => void
   /** Called after each state transfer, unless this member is a worker or has finished. */
   readonly onResume: (start: Start) => void
   readonly onWait: (from: Step, why: WaitReason) => void
@@ -60,9 +66,8 @@ export interface RecoveryOptions extends RejoinOptions {
    *
    * @param catchUps the number of times that this peer had to catch up with the others while it waited. 0 means that
    *   the peer continues with its own model
-   * @param isOutdated whether its model lacks rounds that the others have completed
    */
-  readonly onLearn: (step: Step, catchUps: number, isOutdated: boolean) => void
+  readonly onLearn: (step: Step, catchUps: number, reason: ModelReason) => void
   /**
    * Called while this peer waits to train. `members` are the absent members. `isStalled` is true if too few members are
    * present to continue.
@@ -127,9 +132,9 @@ class Recovery {
   }
 
   async *run(): AsyncGenerator<StepReport, void, undefined> {
-    const { learner, rules, mesh, greeter, source, savedStep, savedModel } = this.#options
-    const { parameters, optimiserState } = savedModel?.() ?? { parameters: await learner.parameters() }
-    this.#setModel({ step: savedStep, parameters, optimiserState })
+    const { learner, rules, mesh, greeter, source, latestModel } = this.#options
+    const { step, parameters, optimiserState } = latestModel()
+    this.#setModel({ step, parameters, optimiserState })
     greeter.onChange = () => this.#notify()
     if (rules.isDone) return
     this.#watchPresence().catch(() => {})
@@ -191,9 +196,7 @@ class Recovery {
       interruption.abort(interrupted)
     }
     try {
-      const start = await (rules.isResuming
-        ? this.#resume(signal)
-        : this.#rejoin(firstStep, interruption.signal))
+      const start = await this.#chooseStart(firstStep, interruption.signal)
       if (start === undefined) return rules.isResuming ? rules.skipReserved() : rules.yieldStep()
       const { expected } = start
       const complete = async (model: StepModel) => {
@@ -251,28 +254,16 @@ class Recovery {
     if (!signal.aborted && rules.announceSkippedSteps()) greeter.greetAll(rules.from)
   }
 
-  /** Returns undefined if this member cannot go on from its saved round. */
-  async #resume(signal: AbortSignal): Promise<Start | undefined> {
-    const { resuming, postponed, onMissing, onLearn } = this.#options
-    const start = await resuming?.resume(this.#model, signal)
-    signal.throwIfAborted()
-    if (start === undefined) return undefined
-    postponed.fetchFrom(start.step)
-    onMissing([], false)
-    onLearn((start.resumed?.missedUntil ?? start.model.step) + 1, 0, false)
-    return start
-  }
-
   /**
-   * Gives the learner the model from which this member trains next. Returns undefined if it must let a round pass.
+   * Gives the learner the model from which this member trains next. Returns undefined if it must skip a round.
    *
    * @param interruption ends the transfer only while it lacks a quorum. Otherwise attackers could prevent every long one
    */
-  async #rejoin(earliest: Step, interruption: AbortSignal): Promise<Start | undefined> {
-    const { learner, mesh, rules, postponed, role, steps, onAdopt, onResume, onLearn, onMissing } =
-      this.#options
+  async #chooseStart(earliest: Step, interruption: AbortSignal): Promise<Start | undefined> {
+    const { mesh, rules, resuming, postponed, onLearn, onMissing } = this.#options
     const stalledAt = mesh.clock.now() + rules.stallMs
-    const request: RejoinRequest = {
+    const request: StartRequest = {
+      saved: rules.isResuming ? resuming?.saved : undefined,
       entry: {
         earliest,
         yielded: this.#yielded,
@@ -280,8 +271,7 @@ class Recovery {
         signal: AbortSignal.any([this.#signal, interruption]),
       },
       hasMissedRound: this.#lastMissedStep === earliest - 1,
-      // The others' updates may leave their window while the model is on its way.
-      onRound: (step) => postponed.fetchFrom(step),
+      fetchUpdatesFrom: (step) => postponed.fetchFrom(step),
       // Members that give up a step lose its round.
       isPatient: () => !interruption.aborted && !this.#hasJustResumed,
       onMissing(members, lacksQuorum) {
@@ -290,17 +280,21 @@ class Recovery {
       },
       signal: this.#signal,
     }
-    const found = await rejoin(this.#model, request, this.#options)
-    if (found === undefined) {
-      this.#yielded += 1
-      return void interruption.throwIfAborted()
+    const start = await chooseModel(this.#model, request, this.#options)
+    if (start === undefined) {
+      if (request.saved === undefined) this.#yielded += 1
+      return void request.entry.signal.throwIfAborted()
     }
+    if (start.resumed) onMissing([], false)
+    else await this.#load(start, interruption)
+    onLearn((start.resumed?.missedUntil ?? start.step - 1) + 1, this.#catchUps, start.reason)
+    this.#catchUps = 0
+    return start
+  }
 
-    // Only the end of the protocol makes a model final.
-    const model = found.model.step < steps ? found.model : { ...found.model, step: steps - 1 }
-    // The others may have ended the step during the transfer. Training for it would make this member late for the next.
-    const step = this.#options.exchangesModels ? Math.max(found.step, model.step + 1) : found.step
-    const start = { ...found, step, model }
+  async #load(start: Start, interruption: AbortSignal): Promise<void> {
+    const { learner, rules, role, steps, onAdopt, onResume } = this.#options
+    const { step, model } = start
     if (start.isTransferred) {
       this.#setModel(model)
       this.#catchUps += 1
@@ -310,15 +304,9 @@ class Recovery {
     await this.#options.saveTransferred?.()
     this.#hasJustResumed = interruption.aborted
     interruption.throwIfAborted()
-    if (step > found.step) this.#enter(step, interruption)
-    const isOlder = start.isBehind && model.step < start.step - 1
-    // With an older model, the protocol must catch up from the others' updates.
-    if (isOlder) postponed.fetchFrom(1)
+    if (step > rules.at) this.#enter(step, interruption)
     // The age of a worker's model says nothing about that of the servers.
     if (role !== 'worker' && this.#model.step < steps) onResume(start)
-    onLearn(start.step, this.#catchUps, isOlder || start.isOutdated === true)
-    this.#catchUps = 0
-    return start
   }
 
   #enter(step: Step, interruption: AbortSignal): void {

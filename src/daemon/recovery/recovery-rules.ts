@@ -17,7 +17,7 @@
  * the block by writing the block's last step to disk. For example, a member that crashes in step 11 finds 16 on disk,
  * and publishes nothing before step 17.
  *
- * A member of local steps reserves single rounds. If it has also stored their messages, it skips nothing (resuming/).
+ * A member of local steps reserves single rounds. If it has also stored their messages, it skips nothing (local-steps/saved).
  * A member of LEARN reserves single steps while they are long.
  */
 import type { Milliseconds, PeerId, Step } from '../../messaging/mesh.ts'
@@ -114,7 +114,7 @@ export type RecoveryAction =
   | { readonly is: 'wait'; readonly from: Step; readonly why: WaitReason }
   /** The member must load the model that the others had after `step`, and then call `completed`. */
   | { readonly is: 'adopt'; readonly step: Step }
-  /** The member must get its round and model (`rejoin.ts`), and train from `step` on at the earliest. */
+  /** The member must get its round and model (`choose-model.ts`), and train from `step` on at the earliest. */
   | { readonly is: 'learn'; readonly step: Step }
   /** The member has nothing new to do. It must call `decide` again when something changes, or at the time `until`. */
   | { readonly is: 'pause'; readonly until: Milliseconds | undefined }

@@ -1,31 +1,34 @@
 /** Tells the log and the record which rounds the swarm's model lacks, whenever this member resumes training. */
+
 import type { Step } from '../../messaging/mesh.ts'
 import { maxAttackersByRole } from '../../protocols/roles.ts'
-import { confirmedRounds } from '../../record/rounds.ts'
-import { logLineOf } from '../../util/log.ts'
+import { traitsOf } from '../../protocols/traits.ts'
+import { confirmedRounds, type Rounds } from '../../record/rounds.ts'
+import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
+import { type Log, logLineOf } from '../../util/log.ts'
 import { daemonError } from '../errors.ts'
-import { attestedStep, type Claim, usualLead } from '../recovery/claims.ts'
-import type { TrainOptions } from '../run/train-options.ts'
+import type { Start } from './choose-model.ts'
+import { attestedStep, usualLead } from './claims.ts'
 
-export interface ResumeReport {
-  /** The step in which this member trains next. */
-  readonly step: Step
-  readonly modelStep: Step
-  readonly isBehind: boolean
-  readonly claims: readonly Claim[]
+export interface ResumingMember {
+  readonly swarm: ResolvedSwarm
+  readonly record: {
+    noteLacking(rounds: Rounds): void
+    noteResumption(modelStep: Step, gap: Rounds[number] | undefined): void
+  }
+  readonly log: Log
+  /** Whether the members have ended the run early. */
+  readonly isEnded: boolean
+  /** The path of the checkpoint that was set aside, if this member has no other. */
+  readonly damagedCheckpoint?: string | undefined
 }
 
 /** @throws DAEMON_NO_SOUND_MODEL if a damaged checkpoint would make this member train the initial model again */
 export function reportResumption(
-  {
-    swarm,
-    record,
-    log,
-    isEnded,
-    damagedCheckpoint,
-  }: Pick<TrainOptions, 'swarm' | 'record' | 'log' | 'isEnded' | 'damagedCheckpoint'>,
-  { step, modelStep, isBehind, claims }: ResumeReport,
+  { swarm, record, log, isEnded, damagedCheckpoint }: ResumingMember,
+  { step, model, isBehind, claims }: Pick<Start, 'step' | 'model' | 'isBehind' | 'claims'>,
 ): void {
+  const modelStep = model.step
   const { protocol, plan, settings } = swarm
   const { steps } = settings.training
   const f = maxAttackersByRole(protocol, plan.f)(protocol.resultRole)
@@ -37,7 +40,7 @@ export function reportResumption(
 
   const last = Math.min(step, steps) - 1
   // Under local steps, the rule pulls a newer model that too few members hold back to that of the others.
-  const isOutvoted = protocol.recovery?.kind === 'catch-up' && modelStep < last
+  const isOutvoted = traitsOf(protocol).needsSameModel && modelStep < last
   const swarmStep = isOutvoted ? Math.min(modelStep, attestedStep(claims, f)) : modelStep
   const first = Math.max(settings.continues?.step ?? 0, swarmStep) + 1
   if (damagedCheckpoint !== undefined && modelStep === 0)

@@ -2,17 +2,17 @@
  * Lets a member that returns after an absence request the current model from the others. This is for protocols in which
  * members do not regularly broadcast their models, such as protocols with servers.
  */
+
 import type { Mesh, Milliseconds, PeerId, Step } from '../../messaging/mesh.ts'
 import type { Greeter } from '../../peer/messages/greeter.ts'
-import type { FetchFile } from '../../peer/services/member-files.ts'
-import { withChildSignal } from '../../util/signal.ts'
-import { decodeModel, fileTimeoutMs, medianModel, modelBytes } from './handover.ts'
+import { type DownloadOptions, downloadAll } from './download-models.ts'
+import { fileTimeoutMs, medianModel, modelBytes } from './handover.ts'
 import type { ModelSource, StepModel } from './model-source.ts'
 
 export interface RequestedModelsOptions {
   readonly mesh: Pick<Mesh, 'self' | 'clock'>
   readonly greeter: Pick<Greeter, 'states'>
-  readonly fetchFile: FetchFile
+  readonly downloads: DownloadOptions['holders']
   /** The members that hold the model: the servers, or all peers. */
   readonly holders: readonly PeerId[]
   /** The largest number of attackers among `holders`. */
@@ -120,12 +120,7 @@ export class RequestedModels implements ModelSource {
       return own
     }
     if (received <= 2 * f) onFewFinalModels(received)
-    return this.#medianIfNewer(newest, own)
-  }
-
-  #medianIfNewer(models: readonly StepModel[], own: StepModel): StepModel {
-    const { f } = this.#options
-    const median = models.length > 2 * f ? medianModel(models, f) : own
+    const median = newest.length > 2 * f ? medianModel(newest, f) : own
     return median.step > own.step ? median : own
   }
 
@@ -135,32 +130,17 @@ export class RequestedModels implements ModelSource {
    *
    * @param own this member's model. It counts as one of the answers if this member is among `holders`
    */
-  async #request(own: StepModel, parent: AbortSignal): Promise<StepModel[]> {
-    const { mesh, greeter, fetchFile, holders, f, steps, deadlineMs } = this.#options
-    const { length: dimension } = own.parameters
-    const maxBytes = modelBytes(dimension)
+  async #request(own: StepModel, signal: AbortSignal): Promise<StepModel[]> {
+    const { mesh, greeter, downloads, holders, f, steps, deadlineMs } = this.#options
     const asked = holders.filter((peer) => greeter.states.get(peer)?.isGreeted)
-    let newest = holders.includes(mesh.self) ? [own] : []
-    await withChildSignal(parent, (signal) => {
-      const enough = Promise.withResolvers<void>()
-      let answers = 0
-      const ask = async (peer: PeerId) => {
-        const model = decodeModel(
-          await fetchFile(peer, { name: 'latest-model', maxBytes, signal }),
-          dimension,
-        )
-        if (model !== undefined)
-          newest = [...newest, model].sort((a, b) => b.step - a.step).slice(0, 2 * f + 1)
-        if (++answers >= asked.length - f && (newest[2 * f]?.step ?? -1) >= steps) enough.resolve()
-      }
-      return Promise.race([
-        Promise.all(asked.map(ask)),
-        // The last f members may never answer, and the others wait for this member only until their deadline.
-        enough.promise.then(() => mesh.clock.sleep(deadlineMs / 4, { signal })),
-        mesh.clock.sleep(asked.length * fileTimeoutMs(maxBytes), { signal }),
-      ])
-    })
-    parent.throwIfAborted()
-    return newest
+    const limitMs = asked.length * fileTimeoutMs(modelBytes(own.parameters.length))
+    const newestOf = (models: readonly StepModel[]) =>
+      [...(holders.includes(mesh.self) ? [own] : []), ...models]
+        .sort((a, b) => b.step - a.step)
+        .slice(0, 2 * f + 1)
+    const areEnough = (models: readonly StepModel[]) => (newestOf(models)[2 * f]?.step ?? -1) >= steps
+    // The last f members may never answer, and the others wait for this member only until their deadline.
+    const times = { graceMs: deadlineMs / 4, patienceMs: limitMs, limitMs, clock: mesh.clock }
+    return newestOf(await downloadAll(asked, areEnough, { holders: downloads, f, ...times, signal }))
   }
 }

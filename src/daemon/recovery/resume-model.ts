@@ -32,12 +32,8 @@ import { attestationOf, digestOfModel } from './model-digest.ts'
 import type { ModelHolders } from './model-holders.ts'
 import type { StepModel } from './model-source.ts'
 
-export interface ResumeOptions
-  extends AttestationOptions,
-    Pick<AttestedDownloadOptions, 'scratch' | 'minMbitPerSecond'> {
+export interface ResumeOptions extends AttestationOptions, Omit<AttestedDownloadOptions, 'dimension'> {
   readonly holders: ModelHolders
-  /** The largest number of attackers among `trainers`. */
-  readonly f: number
   /** How long to wait for an answer or a download that could lead to a newer model. */
   readonly patienceMs: Milliseconds
   /** Whether this member may still wait so long. */
@@ -53,8 +49,6 @@ export interface ResumeOptions
   readonly needsSameModel: boolean
   /** The step with which the run began. No older model replaces a member's own, or shapes its new one. */
   readonly oldestStep: Step
-  /** The number of vectors that the state of the server optimiser adds to a download. @default 0 */
-  readonly stateVectors?: number
 }
 
 export interface Resumption {
@@ -69,6 +63,14 @@ export interface Resumption {
   /** Whether the caller must ask again (`mayAskAgain`). @default false */
   readonly isSuperseded?: boolean
 }
+
+export type TransferRequest = Pick<
+  ResumeOptions,
+  'wantedStep' | 'mayAskAgain' | 'isPatient' | 'onMissing' | 'signal'
+>
+
+/** Returns the model from which this member trains next, given its `own`. */
+export type StateTransfer = (own: StepModel, request: TransferRequest) => Promise<Resumption>
 
 /** The result for a member that need not ask anybody. */
 export const keeping = (model: StepModel): Resumption => ({ model, hasOlderMembers: false, claims: [] })
@@ -91,7 +93,7 @@ export async function resumeModel(own: StepModel, options: ResumeOptions): Promi
       })
     const attestation = await attestationOf(own)
     const attestations = await collectAttestations(attestation, waitMs, { ...options, onMissing })
-    const older = [...attestations.values()].filter(({ digest }) => digest === undefined)
+    const older = [...attestations.values()].filter(({ model }) => model?.digest === undefined)
     return { claims: newestFirst(attestations, trainers), hasOlderMembers: older.length > f }
   }
 

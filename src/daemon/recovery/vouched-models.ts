@@ -4,32 +4,31 @@
  * That member may be an attacker. So it must also pass on the signed statements of more than f members that vouch for its
  * weights, as `medoid verify` demands. One of these is honest, and has saved the same weights or has found them near its own.
  */
+
 import type { Member, Mesh, Milliseconds, PeerId, Step } from '../../messaging/mesh.ts'
-import { callTimeoutMs } from '../../peer/limits.ts'
 import type { Greeter } from '../../peer/messages/greeter.ts'
-import type { FetchFile } from '../../peer/services/member-files.ts'
 import type { StatementExchange } from '../../record/exchange.ts'
 import { findVouchers, type Statement, weightsOf } from '../../record/statement.ts'
 import type { Log } from '../../util/log.ts'
-import { withChildSignal } from '../../util/signal.ts'
-import { decodeModel, modelBytes } from './handover.ts'
+import { downloadAttested } from './download-attested.ts'
+import type { ModelRoomOptions } from './model-download.ts'
+import type { ModelHolders } from './model-holders.ts'
 import type { ModelSource, StepModel } from './model-source.ts'
 
 /** How often a waiting member asks whether another one has finished. */
 const pollMs: Milliseconds = 2_000
 
-export interface VouchedModelsOptions {
+export interface VouchedModelsOptions extends Omit<ModelRoomOptions, 'scratch'> {
   /** The protocol's own source. It takes precedence. */
   readonly usual: ModelSource
   readonly mesh: Pick<Mesh, 'clock'>
   readonly greeter: Pick<Greeter, 'states'>
   readonly statements: Pick<StatementExchange, 'fetch'>
-  readonly fetchFile: FetchFile
+  readonly fetch: ModelHolders['fetch']
   /** The members whose model is the run's result, and how many of them may lie. */
   readonly signers: readonly Member[]
   readonly f: number
   readonly steps: Step
-  readonly dimension: number
   readonly isConnected: (peer: PeerId) => boolean
   /** Whether this member waits to take part again. */
   readonly isWaiting: () => boolean
@@ -42,7 +41,7 @@ export interface VouchedModelsOptions {
 interface Offer {
   readonly holder: PeerId
   readonly digest: string
-  readonly bytes: Uint8Array
+  readonly parameters: Float32Array
 }
 
 export class VouchedModels implements ModelSource {
@@ -72,12 +71,11 @@ export class VouchedModels implements ModelSource {
   }
 
   async adopt(step: Step, own: StepModel, signal: AbortSignal): Promise<StepModel> {
-    const { usual, steps, dimension, greeter, digestOf, log } = this.#options
+    const { usual, steps, greeter, digestOf, log } = this.#options
     const offer = step >= steps ? this.#offers.shift() : undefined
     if (offer === undefined) return this.#whileUsualRuns(usual.adopt(step, own, signal))
-    const { holder, digest, bytes } = offer
-    const { parameters } = decodeModel(bytes, dimension) ?? {}
-    if (parameters === undefined || (await digestOf(parameters)) !== digest) {
+    const { holder, digest, parameters } = offer
+    if ((await digestOf(parameters)) !== digest) {
       log.warn('a member has sent a final model that the signed statements do not cover; it is ignored', {
         member: holder,
       })
@@ -106,7 +104,7 @@ export class VouchedModels implements ModelSource {
     return !isGreeted || (reached >= steps && !this.#isUsualBusy)
   }
 
-  /** Each member gets one offer, so a liar costs one download. */
+  /** Each member gets one offer, so a liar gets one model loaded. */
   async #awaitOffer(holder: PeerId, signal: AbortSignal): Promise<Offer> {
     const { mesh, f } = this.#options
     // Among f + 1 holders, one is honest. More downloads would only take memory.
@@ -116,8 +114,10 @@ export class VouchedModels implements ModelSource {
       signal.throwIfAborted()
       const digest = this.#mayAsk(holder) && hasRoom() ? await this.#vouchedDigest(holder) : undefined
       if (digest === undefined || !hasRoom()) continue
-      const bytes = await this.#download(holder, signal)
-      if (bytes !== undefined) return { holder, digest, bytes }
+      this.#downloads += 1
+      const model = await this.#download(holder, signal)
+      this.#downloads -= 1
+      if (model !== undefined) return { holder, digest, parameters: model.parameters }
     }
   }
 
@@ -136,28 +136,15 @@ export class VouchedModels implements ModelSource {
     return findVouchers(digest, final, signers).length > f ? digest : undefined
   }
 
-  /** Has no time limit, because the link may be slow. Returns undefined if the holder may no longer be asked. */
-  async #download(holder: PeerId, parent: AbortSignal): Promise<Uint8Array | undefined> {
-    const { mesh, greeter, fetchFile, dimension, isConnected, isWaiting } = this.#options
-    const maxBytes = modelBytes(dimension)
-    // A final model does not change, so its download goes on after a broken connection.
-    const part = { bytes: new Uint8Array(maxBytes), length: 0, end: maxBytes }
-    const untilUnwanted = async (signal: AbortSignal): Promise<undefined> => {
-      for (let awayMs = 0; !signal.aborted; await mesh.clock.sleep(pollMs, { signal })) {
-        if (this.#mayAsk(holder)) continue
-        // While nobody is connected, this member's own link may be down.
-        if (greeter.states.keys().some(isConnected)) awayMs += pollMs
-        if (isConnected(holder) || !isWaiting() || part.length === 0 || awayMs >= callTimeoutMs) return
-      }
-    }
-    const file = { name: 'latest-model', maxBytes, part } as const
-    this.#downloads += 1
-    try {
-      return await withChildSignal(parent, (signal) =>
-        Promise.race([fetchFile(holder, { ...file, signal }), untilUnwanted(signal)]),
-      )
-    } finally {
-      this.#downloads -= 1
-    }
+  /** Returns undefined if the model is invalid, or if the holder may no longer be asked. */
+  #download(holder: PeerId, signal: AbortSignal): Promise<StepModel | undefined> {
+    const { mesh, greeter, fetch, dimension, stateVectors, isConnected } = this.#options
+    const isAvailable = (peer: PeerId) => (peer === holder ? this.#mayAsk(peer) : isConnected(peer))
+    return downloadAttested([holder], undefined, {
+      ...{ dimension, stateVectors, graceMs: pollMs, onMissing() {}, clock: mesh.clock, signal },
+      holders: { fetch, connected: () => [...greeter.states.keys()].filter(isAvailable) },
+      // The link may be slow, so the holder has no time limit.
+      f: 0,
+    })
   }
 }

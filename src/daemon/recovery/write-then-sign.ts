@@ -57,7 +57,9 @@ export function publishReserved(
 export function recordStartBeforePublishing(mesh: Mesh, record: () => Promise<void>): Mesh {
   let recorded: Promise<void> | undefined
   return writeThenSign(mesh, undefined, async ({ step }) => {
-    if (step > 0) await (recorded ??= record())
+    if (step === 0) return true
+    recorded ??= record()
+    await recorded
     return true
   })
 }

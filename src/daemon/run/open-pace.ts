@@ -9,6 +9,7 @@ import { peerError } from '../../peer/errors.ts'
 import type { Note } from '../../peer/services/member-notes.ts'
 import type { Sharing } from '../../peer/services/share-with-members.ts'
 import { learnerSize } from '../../protocols/learner-size.ts'
+import { areModelsEqual } from '../../protocols/traits.ts'
 import { hasTimetable } from '../../settings/defences.ts'
 import { readPatience, type WaitVotes, writePatience } from '../../state/state-directory.ts'
 import { isLeftOut } from '../../swarm-file/fold.ts'
@@ -135,13 +136,8 @@ export async function openPace(
       log,
     }),
   })
-  const hasCommonModel =
-    protocol.recovery?.kind === 'catch-up' &&
-    settings.synchrony.policy === 'synchronous' &&
-    plan.rule.sameForAll === 'always' &&
-    plan.rule.withRound === undefined
   const models =
-    hasCommonModel && options.attack === undefined
+    areModelsEqual({ protocol, plan }) && options.attack === undefined
       ? new SplitModels({ roster, warn: (one) => log.warn(...logLineOf(one)) })
       : undefined
   tracker.setWaitStatus(new WaitStatus(patience, rounds))

@@ -9,16 +9,17 @@ import { type GradientOptions, type Learner, wrapLearner } from '../../model/lea
 import { memberCount } from '../../peer/membership/roster.ts'
 import type { ReturnOptions, RunOptions } from '../../protocols/protocol.ts'
 import { type MemberRunOptions, runOptions, scheduleOf } from '../../protocols/run-options.ts'
+import { traitsOf } from '../../protocols/traits.ts'
 import { pausesInOutage } from '../../swarm-file/pausing.ts'
 import { logLineOf, silentLog } from '../../util/log.ts'
 import type { Wait } from '../../waiting/round-wait.ts'
 import type { RoundWaiting } from '../../waiting/round-waiting.ts'
 import { daemonError } from '../errors.ts'
+import type { ModelReason, Start } from '../recovery/choose-model.ts'
 import { startTimeoutMs } from '../recovery/handover.ts'
 import type { Recovery } from '../recovery/open-recovery.ts'
 import { learnWithRecovery, type RunFrom } from '../recovery/recover.ts'
 import type { WaitReason } from '../recovery/recovery-rules.ts'
-import type { Start } from '../recovery/rejoin.ts'
 import { reportResumption } from '../recovery/report-resumption.ts'
 import { stallLogger } from '../status/stall-log.ts'
 import { announcedSkips } from '../waiting/announced-skips.ts'
@@ -27,7 +28,7 @@ import type { TrainOptions } from './train-options.ts'
 
 export function startProtocol(options: TrainOptions, signal: AbortSignal): AsyncIterable<StepReport> {
   const { mesh, learner, swarm, recovery } = options
-  const { protocol, settings, window } = swarm
+  const { protocol, settings } = swarm
   const { steps } = settings.training
   const round = roundOptions(options)
   const { wait } = round
@@ -35,31 +36,14 @@ export function startProtocol(options: TrainOptions, signal: AbortSignal): Async
   const run = protocolRunner(options, round, heldTensorsWatch(options), stallAdvice)
   if (recovery === undefined)
     return run(mesh, { lastStep: steps, onAwaiting() {}, onReplayed() {}, onDiverged() {}, signal })
-  const { greeter, rules, source, postponed, transfer, chooseRound, saveTransferred, savedStep, onModel } =
-    recovery
   return learnWithRecovery({
+    ...recovery,
     mesh,
     learner,
-    greeter,
-    rules,
-    source,
-    postponed,
-    transfer,
-    chooseRound,
-    resuming: recovery.resuming,
-    saveTransferred,
-    saveLongStep: recovery.saveLongStep,
-    exchangesModels: protocol.recovery?.kind === 'exchange',
-    savedStep,
-    savedModel: recovery.latestModel,
-    onModel,
     run,
-    window,
-    steps,
-    handsOver: protocol.recovery?.kind === 'handover',
     role: options.role === protocol.trainer ? protocol.trainer : 'server',
     ...recoveryReports(options, wait, stallAdvice),
-    onResume: (start) => reportResumption(options, { ...start, modelStep: start.model.step }),
+    onResume: (start) => reportResumption(options, start),
     signal,
   })
 }
@@ -114,7 +98,7 @@ function protocolRunner(
         if (progress.doing === 'compute') trainedStep = progress.step
         // Under local steps, a member that catches up publishes the model that it has taken over.
         else if (
-          protocol.localSteps &&
+          traitsOf(protocol).keepsPositions &&
           !plan.evaluators?.has(mesh.self) &&
           progress.phase === 'gradient' &&
           progress.step > trainedStep &&
@@ -221,12 +205,13 @@ function recoveryReports(
         from === first ? 'waiting for all to be ready' : `waiting for step ${shown(from)}`,
       )
     },
-    onLearn(step: Step, catchUps: number, isOutdated: boolean) {
+    onLearn(step: Step, catchUps: number, reason: ModelReason) {
       if (wait.policy === 'synchronous') wait.adaptive?.resume(mesh.clock.now())
       pace.patience.resume()
       // A slow state transfer can bring a later model. Under local steps, this peer then goes on from there.
-      const next = swarm.protocol.localSteps ? Math.max(step, tracker.step + 1) : step
-      const isEstimate = isOutdated && swarm.protocol.localSteps !== undefined
+      const { keepsPositions } = traitsOf(swarm.protocol)
+      const next = keepsPositions ? Math.max(step, tracker.step + 1) : step
+      const isEstimate = reason === 'estimated' && keepsPositions
       const returned = { step: shown(next), missed: catchUps, ...(isEstimate && { isEstimate }) }
       if (step > first) log.info(...logLineOf(daemonError({ code: 'DAEMON_RETURNED', ...returned })))
       tracker.enterPhase('learning', 'starting')

@@ -427,8 +427,6 @@ async function trainAndSave(
       swarm,
       membership,
       mesh,
-      greeter: mesh.greeter,
-      postponed: mesh.postponed,
       served: run.served,
       learner,
       tracker,

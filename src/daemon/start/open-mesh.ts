@@ -14,6 +14,7 @@ import type { PayloadMemory } from '../../peer/pull/payload.ts'
 import { onDemand, type RoundOfTag } from '../../peer/pull/postponed-payloads.ts'
 import { maxRendezvousBytes } from '../../protocols/rendezvous.ts'
 import { maxAttackersByRole } from '../../protocols/roles.ts'
+import { traitsOf } from '../../protocols/traits.ts'
 import { canChangeRoster } from '../../swarm-file/resize-swarm.ts'
 import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
 import type { Cleanup } from '../../util/cleanup.ts'
@@ -92,10 +93,10 @@ function describeTags(swarm: ResolvedSwarm, members: readonly Member[]): Describ
 
 /** Under local steps, a member that is out of the run needs only the final models. */
 function roundOfTag({ protocol, settings }: ResolvedSwarm): RoundOfTag | undefined {
-  const { localSteps, recovery } = protocol
-  if (!localSteps || recovery?.kind !== 'catch-up') return undefined
+  const { keepsPositions, catchUp } = traitsOf(protocol)
+  if (!keepsPositions || catchUp === undefined) return undefined
   return (tag) => {
-    if (matchesTag(recovery.update(tag.step), tag)) return tag.step
+    if (matchesTag(catchUp.update(tag.step), tag)) return tag.step
     // A member that has not yet computed its own value of an agreement would download equal ones.
     const isAgreement = tag.kind === 'value' && tag.step > 1 && tag.step <= settings.training.steps
     return isAgreement ? onDemand : undefined

@@ -1,9 +1,11 @@
 /** Finds scripts that would run in a swarm without an error, but whose result would not be a model trained together. */
+
 import type { PeerId } from '../../messaging/mesh.ts'
 import { modelError } from '../../model/errors.ts'
 import { untrainedLength } from '../../model/learner.ts'
 import { digestOfColumns } from '../../model/trainer/feature-statistics.ts'
 import type { Trainer } from '../../model/trainer/trainer.ts'
+import { traitsOf } from '../../protocols/traits.ts'
 import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
 import { hasBehaviour } from '../../util/behaviours.ts'
 import { printable } from '../../util/coded-error.ts'
@@ -30,7 +32,7 @@ function warnOfExactTables({ layout, dimension, script, tables, warnings }: Trai
 
 /** Whether `exact=` could help. Otherwise a tensor loses a constraint only because the sites disagree. */
 export function canBreakConstraints({ protocol, plan, settings }: ResolvedSwarm): boolean {
-  if (protocol.localSteps === undefined)
+  if (!traitsOf(protocol).sendsModels)
     return (settings.training.scriptMomentum ?? settings.training.momentum) > 0
   return !protocol.describeUpdates?.(plan).isExact || plan.serverOptimiser?.kind === 'adam'
 }

@@ -2,7 +2,7 @@
  * The rounds of a swarm with commitments. A member follows the commitments and closings of all rounds in the background,
  * because it must also close those in which it does not wait.
  */
-import { commitmentFor, type OwnUpdate } from './revealed-updates.ts'
+
 import type { ExchangeVectors } from '../../agreement/averaging-agreement.ts'
 import { fallbackRule } from '../../agreement/guard.ts'
 import { waitingCallback } from '../../agreement/step-report.ts'
@@ -21,6 +21,7 @@ import { type PublishedPositions, updateTags, updateWindow } from '../updates/po
 import type { Bits } from '../updates/quantisation.ts'
 import { CommitReveal, type RoundContext } from './commit-reveal.ts'
 import { closingTags, commitTags } from './commitment-messages.ts'
+import { commitmentFor, type OwnUpdate } from './revealed-updates.ts'
 import { roundTimes, waitingOf } from './round-times.ts'
 
 const leftBehind = new DOMException('the others have moved on', 'AbortError')

@@ -4,7 +4,7 @@ import type { Step } from '../../messaging/mesh.ts'
 import { withChildSignal } from '../../util/signal.ts'
 import { agreeIfDue, approachOthers, type LocalStepsRun, loadModel } from '../round.ts'
 import type { ResumedRound } from '../saved/round-saver.ts'
-import { chooseModel, isCoarse } from '../updates/coarse-positions.ts'
+import { chooseCoarseModel, isCoarse } from '../updates/coarse-positions.ts'
 import type { MissedRounds } from './missed-rounds.ts'
 
 export interface RoundStart {
@@ -97,7 +97,7 @@ async function estimateModel(run: LocalStepsRun, from: Place): Promise<Place> {
   }
   const round = await approachOthers(run, step - 1, from.w)
   const w = isCoarse(run, step - 1)
-    ? optimiser.skip(step - 1, await chooseModel(run, from.w, round.after))
+    ? optimiser.skip(step - 1, await chooseCoarseModel(run, from.w, round.after))
     : await optimiser.catchUp(step - 1, round)
   await loadModel(run, w)
   return { step, w, joined }

@@ -9,10 +9,9 @@
 
 import { digestOfModel } from '../../daemon/recovery/model-digest.ts'
 import type { StepModel } from '../../daemon/recovery/model-source.ts'
-import { pollMembers } from '../../daemon/recovery/poll-members.ts'
+import { pollWitnesses, type Witnesses } from '../../daemon/recovery/witnesses.ts'
 import type { PeerId, Step } from '../../messaging/mesh.ts'
-import type { AttestationAnswer } from '../../peer/services/attestations.ts'
-import type { RecentRounds, Witnesses } from './recent-rounds.ts'
+import type { RecentRounds } from './recent-rounds.ts'
 import type { BaseQuestion } from './return-service.ts'
 
 export interface CommonBaseOptions extends Witnesses {
@@ -51,7 +50,7 @@ export class CommonBase {
   }
 
   async #isModelCommon({ step, until, signal }: BaseQuestion): Promise<boolean> {
-    const { self, members, trainers, rounds, ask, isConnected, firstStepOf, graceMs, clock } = this.#options
+    const { self, members, trainers, rounds, isConnected, firstStepOf, graceMs, clock } = this.#options
     const own = this.#options.latestModel()
     const { senders = trainers } = rounds.own(step - 1) ?? {}
     if (own.step !== step - 1) return false
@@ -59,9 +58,8 @@ export class CommonBase {
       isConnected(peer) && Math.max(firstStepOf(peer), this.#entries.get(peer) ?? 0) < step
     const peers = members.filter((peer) => peer !== self)
     const digest = await digestOfModel(own)
-    return pollMembers<AttestationAnswer, boolean>({
+    return pollWitnesses<boolean>(this.#options, {
       peers,
-      ask,
       // A member of 0.5.0 or earlier cannot read such updates, so it objects as one with another model does.
       ifUnsupported: { model: { step, digest: '' } },
       isFinal: ({ model }) => model?.digest === digest,
@@ -74,7 +72,6 @@ export class CommonBase {
           return waitedMs < graceMs || clock.now() < until ? undefined : false
         return open.every(modelOf) || waitedMs >= graceMs ? true : undefined
       },
-      clock,
       signal,
     })
   }

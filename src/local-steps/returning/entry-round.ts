@@ -4,13 +4,12 @@
  * - They have learnt of its return before they fixed their updates (common-base.ts).
  */
 
-import { attestedStep, attestersOf, type Claim, newestFirst } from '../../daemon/recovery/claims.ts'
-import { pollMembers } from '../../daemon/recovery/poll-members.ts'
+import { attestedStep, attestersOf, newestFirst } from '../../daemon/recovery/claims.ts'
 import type { RecoveryRules } from '../../daemon/recovery/recovery-rules.ts'
+import { otherTrainers, pollWitnesses, type Witnesses } from '../../daemon/recovery/witnesses.ts'
 import type { Milliseconds, PeerId, Step } from '../../messaging/mesh.ts'
 import { callTimeoutMs } from '../../peer/limits.ts'
 import type { AttestationAnswer } from '../../peer/services/attestations.ts'
-import type { Witnesses } from './recent-rounds.ts'
 
 export interface EntryOptions extends Witnesses {
   readonly steps: Step
@@ -38,11 +37,11 @@ export async function chooseEntryRound(
   { earliest, yielded, enter, signal }: EntryRequest,
   options: EntryOptions,
 ): Promise<Step | undefined> {
-  const { f, steps, quorum, rules } = options
+  const { trainers, f, steps, quorum, rules } = options
   if (earliest > steps) return earliest
   enter(earliest)
   let answers = await awaitModelOf(earliest - 1, options, signal)
-  const completed = attestedStep(claimsIn(answers, options), f)
+  const completed = attestedStep(newestFirst(answers, trainers), f)
   const step = Math.min(Math.max(earliest, completed + 1), steps)
   if (step > earliest) {
     enter(step)
@@ -60,22 +59,20 @@ export async function chooseEntryRound(
 
 /** Waits until the others attest the model after `step`, unless they cannot complete that round. */
 function awaitModelOf(step: Step, options: EntryOptions, signal: AbortSignal): Promise<Answers> {
-  const { self, trainers, f, quorum, ask, isConnected, rules, graceMs, settlingMs, clock } = options
-  const peers = trainers.filter((peer) => peer !== self)
+  const { trainers, f, quorum, isConnected, rules, graceMs, settlingMs, clock } = options
+  const peers = otherTrainers(options)
   let settlesBy = Number.POSITIVE_INFINITY
   /** The last time at which enough members were seen to work on that round. */
   let workingAt = Number.NEGATIVE_INFINITY
-  return pollMembers<AttestationAnswer, Answers>({
-    peers,
-    ask: (peer) => ask(peer, { entering: step + 1 }),
-    ifUnsupported: {},
+  return pollWitnesses<Answers>(options, {
+    question: { entering: step + 1 },
     isFinal: ({ model }) => model !== undefined && model.step >= step,
     decide(answers, waitedMs) {
       const unanswered = peers.filter((peer) => isConnected(peer) && !answers.has(peer)).length
       if (unanswered > f || (unanswered > 0 && waitedMs < graceMs)) return undefined
       const isUnknown = (peer: PeerId) => !answers.has(peer) || options.firstStepOf(peer) === 0
       if (peers.filter(options.isActive).some(isUnknown) && waitedMs < 2 * graceMs) return undefined
-      const current = claimsIn(answers, options).filter((claim) => claim.step >= step)
+      const current = newestFirst(answers, trainers).filter((claim) => claim.step >= step)
       if (attestersOf(current, f).length > 0 || current.length > 2 * f) return answers
       // The others may need this member for the agreement that follows the round.
       if (rules.reached > step || current.length > f)
@@ -89,17 +86,11 @@ function awaitModelOf(step: Step, options: EntryOptions, signal: AbortSignal): P
       const mayWork = working.length + presumed + cutOff.length >= quorum
       return mayWork && clock.now() < Math.min(settlesBy, workingAt + callTimeoutMs) ? undefined : answers
     },
-    clock,
     signal,
   })
 }
 
-function takingPartIn(step: Step, { self, trainers, isConnected, firstStepOf }: Witnesses): PeerId[] {
-  const others = trainers.filter((peer) => peer !== self && isConnected(peer))
-  return others.filter((peer) => firstStepOf(peer) <= step)
-}
-
-function claimsIn(answers: Answers, { trainers }: Witnesses): Claim[] {
-  const models = [...answers].flatMap(([peer, { model }]) => (model ? [[peer, model] as const] : []))
-  return newestFirst(new Map(models), trainers)
+function takingPartIn(step: Step, witnesses: Witnesses): PeerId[] {
+  const { isConnected, firstStepOf } = witnesses
+  return otherTrainers(witnesses).filter((peer) => isConnected(peer) && firstStepOf(peer) <= step)
 }

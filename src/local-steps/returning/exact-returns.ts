@@ -4,13 +4,14 @@ import { fileTimeoutMs, modelBytes } from '../../daemon/recovery/handover.ts'
 import type { StepModel } from '../../daemon/recovery/model-source.ts'
 import type { RecoveryRules } from '../../daemon/recovery/recovery-rules.ts'
 import type { ServedModels } from '../../daemon/recovery/served-models.ts'
+import type { Witnesses } from '../../daemon/recovery/witnesses.ts'
 import type { Mesh, PeerId, Step } from '../../messaging/mesh.ts'
 import { callTimeoutMs } from '../../peer/limits.ts'
 import type { Greeter } from '../../peer/messages/greeter.ts'
 import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
 import { CommonBase } from './common-base.ts'
 import { chooseEntryRound, type EntryRequest } from './entry-round.ts'
-import { RecentRounds, type Witnesses } from './recent-rounds.ts'
+import { RecentRounds } from './recent-rounds.ts'
 import type { ReturnService } from './return-service.ts'
 
 export interface ExactReturns {
@@ -32,10 +33,8 @@ interface ExactReturnsOptions {
   readonly latestModel: () => StepModel
 }
 
-/** Returns undefined under the other protocols. */
-export function openExactReturns(options: ExactReturnsOptions): ExactReturns | undefined {
+export function openExactReturns(options: ExactReturnsOptions): ExactReturns {
   const { swarm, mesh, changes, witnesses, rules, served, latestModel } = options
-  if (!swarm.protocol.localSteps) return undefined
   const { steps } = swarm.settings.training
   const members = mesh.members.map(({ peer }) => peer)
   const rounds = new RecentRounds(witnesses, changes, swarm.window)

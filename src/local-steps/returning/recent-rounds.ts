@@ -1,31 +1,10 @@
 /** The inputs of the latest rounds of one roster: this member's own, and those that the others attest. */
 
-import { type Poll, pollMembers } from '../../daemon/recovery/poll-members.ts'
-import type { Clock, Milliseconds, PeerId, Step } from '../../messaging/mesh.ts'
+import { otherTrainers, pollWitnesses, type Witnesses } from '../../daemon/recovery/witnesses.ts'
+import type { Milliseconds, PeerId, Step } from '../../messaging/mesh.ts'
 import { callTimeoutMs, maxMembers } from '../../peer/limits.ts'
-import type {
-  AskForAttestation,
-  AttestationAnswer,
-  AttestedInputs,
-} from '../../peer/services/attestations.ts'
+import type { AttestationAnswer, AttestedInputs } from '../../peer/services/attestations.ts'
 import type { RoundInputs } from './return-service.ts'
-
-/** The other members, as those whom a member asks. */
-export interface Witnesses {
-  readonly self: PeerId
-  /** In the order of the roster. */
-  readonly trainers: readonly PeerId[]
-  readonly f: number
-  /** The number of trainers that a round needs. */
-  readonly quorum: number
-  readonly ask: AskForAttestation
-  readonly isConnected: (peer: PeerId) => boolean
-  /** Returns the first round in which a member takes part, according to its hello; 0 without one. */
-  readonly firstStepOf: (peer: PeerId) => Step
-  /** The time that a connected member gets to answer, if it may be an attacker. */
-  readonly graceMs: Milliseconds
-  readonly clock: Clock
-}
 
 type Answers = ReadonlyMap<PeerId, AttestationAnswer>
 
@@ -36,6 +15,7 @@ const lastTurn = maxMembers
 
 export class RecentRounds {
   readonly #witnesses: Witnesses
+  readonly #peers: readonly PeerId[]
   readonly #changes: number
   readonly #window: number
   readonly #inputs = new Map<Step, RoundInputs>()
@@ -48,6 +28,7 @@ export class RecentRounds {
    */
   constructor(witnesses: Witnesses, changes: number, window: number) {
     this.#witnesses = witnesses
+    this.#peers = otherTrainers(witnesses)
     this.#changes = changes
     this.#window = window
   }
@@ -76,15 +57,14 @@ export class RecentRounds {
     onCutOff: (silent: readonly PeerId[]) => void,
   ): Promise<void> {
     const { quorum, graceMs } = this.#witnesses
-    await this.#poll(step, signal, {
-      isFinal: () => true,
-      decide: (answers, waitedMs) => {
-        const silent = this.#peers.filter((peer) => !answers.has(peer))
-        if (silent.length < quorum) return true
-        if (waitedMs >= graceMs) onCutOff(silent)
-        return undefined
-      },
-    })
+    const decide = (answers: Answers, waitedMs: Milliseconds) => {
+      const silent = this.#peers.filter((peer) => !answers.has(peer))
+      if (silent.length < quorum) return true
+      if (waitedMs >= graceMs) onCutOff(silent)
+      return undefined
+    }
+    const question = { round: { step, changes: this.#changes } }
+    await pollWitnesses(this.#witnesses, { question, isFinal: () => true, decide, signal })
   }
 
   /** See `ReturnService.hasDivergedIn`. */
@@ -128,33 +108,14 @@ export class RecentRounds {
       if (turns.some((turn) => turn !== undefined && turn < ownTurn)) limitMs = 3 * graceMs
       return (isLate || attested.length > 0) && waitedMs < limitMs ? undefined : 'none'
     }
+    const question = { round: { step, changes: this.#changes } }
+    const isFinal = ({ inputs }: AttestationAnswer) => inputs !== undefined
     this.#turns.set(step, ownTurn)
     try {
-      return await this.#poll(step, signal, { isFinal: ({ inputs }) => inputs !== undefined, decide })
+      return await pollWitnesses(this.#witnesses, { question, isFinal, decide, signal })
     } finally {
       this.#turns.delete(step)
     }
-  }
-
-  get #peers(): PeerId[] {
-    const { self, trainers } = this.#witnesses
-    return trainers.filter((peer) => peer !== self)
-  }
-
-  #poll<Result>(
-    step: Step,
-    signal: AbortSignal,
-    rules: Pick<Poll<AttestationAnswer, Result>, 'isFinal' | 'decide'>,
-  ): Promise<Result> {
-    const { ask, clock } = this.#witnesses
-    return pollMembers<AttestationAnswer, Result>({
-      ...rules,
-      peers: this.#peers,
-      ask: (peer) => ask(peer, { round: { step, changes: this.#changes } }),
-      ifUnsupported: {},
-      clock,
-      signal,
-    })
   }
 }
 

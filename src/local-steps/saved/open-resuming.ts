@@ -1,17 +1,16 @@
 /** Connects the parts with which a member of local steps goes on in its round after a restart. */
 
-import type { StepModel } from '../../daemon/recovery/model-source.ts'
+import type { SavedStart } from '../../daemon/recovery/choose-model.ts'
 import type { SavedState } from '../../daemon/recovery/recovery-rules.ts'
-import type { Start } from '../../daemon/recovery/rejoin.ts'
+import type { Witnesses } from '../../daemon/recovery/witnesses.ts'
+import type { MessageStore } from '../../daemon/recovery/write-then-sign.ts'
 import type { MemberHistories } from '../../daemon/status/member-history.ts'
 import type { Milliseconds, Step } from '../../messaging/mesh.ts'
 import type { Greeter } from '../../peer/messages/greeter.ts'
+import { areModelsEqual } from '../../protocols/traits.ts'
 import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
 import type { Lifetime } from '../../util/cleanup.ts'
-import type { Witnesses } from '../returning/recent-rounds.ts'
 import { type EarlierRoundOptions, findEarlierRound } from './earlier-round.ts'
-import type { MessageStore } from '../../daemon/recovery/write-then-sign.ts'
-import { resumeRound } from './resume-round.ts'
 import { removeSavedRound } from './round-file.ts'
 import type { RoundSaver } from './round-saver.ts'
 import type { RoundStop } from './round-stop.ts'
@@ -21,8 +20,7 @@ export interface Resuming extends Omit<RoundSaver, 'store'>, MessageStore {
   /** The round of an earlier process in which this one may go on. */
   readonly resumable: SavedState['resumable']
   readonly isSaving: () => boolean
-  /** See `resumeRound`. */
-  readonly resume: (own: StepModel, signal: AbortSignal) => Promise<Start | undefined>
+  readonly saved: SavedStart | undefined
   /** Writes to disk that this member may have signed in the steps up to `floor`. */
   readonly reserve: (floor: Step) => Promise<void>
   /** See `SavedRounds.discard`. */
@@ -44,7 +42,7 @@ export async function openResuming(
   options: ResumingOptions,
   { cleanup, signal }: Lifetime,
 ): Promise<Resuming> {
-  const { data, swarm, mesh, steps, witnesses, histories, withheld, stop } = options
+  const { data, swarm, mesh, witnesses, histories, withheld, stop } = options
   const earlier = await findEarlierRound(options)
   if (earlier === undefined) {
     await removeSavedRound(data)
@@ -66,8 +64,7 @@ export async function openResuming(
     reserve: options.reserve,
     isSaving: () => rounds.isSaving,
     isResent: (tag) => earlier?.isResent(tag) ?? false,
-    resume: async (own, signal) =>
-      earlier && resumeRound(own, { earlier, witnesses, steps, maxReplayed }, signal),
+    saved: earlier && { earlier, witnesses, areModelsEqual: areModelsEqual(swarm), maxReplayed },
     discard() {
       stop?.release()
       return rounds.discard()

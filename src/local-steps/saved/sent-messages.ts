@@ -1,8 +1,9 @@
 /** The messages that a member has signed in its latest rounds, and an update to which it has only committed. */
-import type { NewMessage } from './round-saver.ts'
+
 import type { Step, Tag } from '../../messaging/mesh.ts'
 import { formatTag } from '../../messaging/tag.ts'
 import { type StoredMessage, type StoredRound, writePayload } from './round-file.ts'
+import type { NewMessage } from './round-saver.ts'
 
 export class SentMessages {
   /** The first step of which no message is forgotten. */

@@ -34,7 +34,7 @@ export async function* finishCoarseRound(
   trained: () => Promise<Float32Array>,
 ): AsyncGenerator<StepReport, Float32Array, undefined> {
   const checkpoint = await chooseCheckpoint(run, step, round.before, round.after)
-  const chosen = run.optimiser.skip(step, await chooseModel(run, await trained(), round.after))
+  const chosen = run.optimiser.skip(step, await chooseCoarseModel(run, await trained(), round.after))
   const model = await agreeIfDue(run, step, chosen)
   const evaluated = model?.after ?? round.after
   const reported = model?.after ?? checkpoint
@@ -54,7 +54,7 @@ export async function* finishCoarseRound(
 }
 
 /** Returns the model with which this member continues after a coarse round: its `own`, or the `aggregate`. */
-export async function chooseModel(
+export async function chooseCoarseModel(
   { first, store, options: { bits } }: LocalStepsRun,
   own: Float32Array,
   aggregate: Float32Array,

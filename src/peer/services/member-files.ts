@@ -80,6 +80,8 @@ export interface FileRequest {
    * Members of 0.6.0 and earlier do not know this field.
    */
   readonly digest?: string | undefined
+  /** Whether `latest-model` no longer changes, so that its transfer can continue without a digest. @default false */
+  readonly isFinal?: boolean
   /** Called with the size of each piece that arrives. */
   readonly onBytes?: (bytes: number) => void
   readonly signal: AbortSignal
@@ -153,7 +155,7 @@ export function fileFetcher({ node, work }: Host): FetchFile {
     const download = request.sink ?? memory
     for (let pauseMs = firstPauseMs; ; pauseMs = Math.min(2 * pauseMs, lastPauseMs)) {
       // The other files never change, so their transfer continues where it broke off.
-      if (name === 'latest-model' && digest === undefined) download.length = 0
+      if (name === 'latest-model' && digest === undefined && !request.isFinal) download.length = 0
       const connection = openConnection(node, peerIdFromString(peer))
       const read = (stream: Stream) => {
         lineOf(stream).addDownload(stream)

@@ -1,7 +1,7 @@
 /** The binary frames of members and strangers. An accepted frame must have only one encoding. */
 import assert from 'node:assert/strict'
 import { createSecretKey } from 'node:crypto'
-import { decodeModel } from '../../../../src/daemon/recovery/handover.ts'
+import { ModelDownload } from '../../../../src/daemon/recovery/model-download.ts'
 import {
   decodeAnnouncement,
   encodeAnnouncement,
@@ -73,5 +73,9 @@ export const fuzz = oneOf(
   (bytes) => new FrameUsage().add(bytes, strangerAllowance, 0) === undefined,
   controlMessage,
   (bytes) => datagram.decodeDatagramKey(bytes) !== undefined,
-  (bytes) => decodeModel(Uint8Array.from(bytes), 2, 2) !== undefined,
+  (bytes) => {
+    const download = new ModelDownload({ dimension: 2, stateVectors: 2 })
+    download.append(Uint8Array.from(bytes))
+    return download.finiteModel() !== undefined
+  },
 )

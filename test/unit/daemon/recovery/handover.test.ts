@@ -1,11 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { fixedOptimiserState } from '../../../../src/agreement/step-report.ts'
-import {
-  decodeModel,
-  fetchConfirmed,
-  type HandoverOptions,
-} from '../../../../src/daemon/recovery/handover.ts'
+import { fetchConfirmed, type HandoverOptions } from '../../../../src/daemon/recovery/handover.ts'
+import { ModelDownload } from '../../../../src/daemon/recovery/model-download.ts'
 import type { StepModel } from '../../../../src/daemon/recovery/model-source.ts'
 import { ServedModels } from '../../../../src/daemon/recovery/served-models.ts'
 import { simulate } from '../../../../src/research/simulator/world.ts'
@@ -25,6 +22,12 @@ function fetchFrom<T>(
     return copies[position] ?? new Uint8Array()
   }
   return world.clock.until(fetch({ mesh, fetchFile, f: 1, signal: new AbortController().signal }))
+}
+
+function decodeModel(bytes: Uint8Array, dimension: number, stateVectors = 0) {
+  const download = new ModelDownload({ dimension, stateVectors })
+  download.append(bytes)
+  return download.finiteModel()
 }
 
 const fileOf = (model: StepModel) =>

@@ -27,7 +27,7 @@ async function attest({ answer, fileAtMs, otherwise = unsupported }: Holder) {
     peers: ['b'],
     dimension: 1,
     clock,
-    connected: () => new Set(['b']),
+    isConnected: () => true,
     greeter: { states: new Map([['b', { isGreeted: true }]]) } as unknown as ModelHoldersOptions['greeter'],
     ask: async () => (clock.now() < 10_000 || !answer ? otherwise : answered(answer)),
     async fetchFile(_, request) {

@@ -2,7 +2,6 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Claim } from '../../../../src/daemon/recovery/claims.ts'
 import { reportResumption } from '../../../../src/daemon/recovery/report-resumption.ts'
-import type { RecordKeeper } from '../../../../src/daemon/run/record-keeper.ts'
 import { createLog } from '../../../../src/util/log.ts'
 import { initSwarm } from '../../../harness/init-swarm.ts'
 
@@ -10,12 +9,12 @@ import { initSwarm } from '../../../harness/init-swarm.ts'
 function warningsFor(f: number, others: readonly Omit<Claim, 'peer'>[]): string[] {
   const lines: string[] = []
   const log = createLog({ level: 'warn', format: 'text', write: (line) => lines.push(line) })
-  const record = { noteLacking() {}, noteResumption() {} } as Partial<RecordKeeper> as RecordKeeper
+  const record = { noteLacking() {}, noteResumption() {} }
   const claims = [{ step: 10, digest: 'a' }, ...others].map((claim, i) => ({ ...claim, peer: `m${i}` }))
   const swarm = initSwarm({ n: claims.length, f })
   reportResumption(
     { swarm, record, log, isEnded: false },
-    { step: 11, modelStep: 10, isBehind: false, claims },
+    { step: 11, model: { step: 10, parameters: new Float32Array() }, isBehind: false, claims },
   )
   return lines.flatMap((line) => line.match(/DAEMON_\w+/) ?? [])
 }

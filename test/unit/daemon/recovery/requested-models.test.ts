@@ -15,12 +15,13 @@ function finalModel(answers: readonly (readonly [step: number, value: number, af
   const source = new RequestedModels({
     ...{ mesh, greeter: { states }, holders: ['self', ...states.keys()], f: 1, steps, deadlineMs: 100 },
     onFewFinalModels() {},
-    async fetchFile(peer) {
-      const [step, value, afterMs] = answers[Number(peer)] ?? assert.fail()
-      await mesh.clock.sleep(afterMs)
-      const { buffer } = Float32Array.of(0, value)
-      new DataView(buffer).setUint32(0, step, true)
-      return new Uint8Array(buffer)
+    downloads: {
+      connected: () => [...states.keys()],
+      async fetch(peer) {
+        const [step, value, afterMs] = answers[Number(peer)] ?? assert.fail()
+        await mesh.clock.sleep(afterMs)
+        return { step, parameters: Float32Array.of(value) }
+      },
     },
   })
   return clock.until(source.adopt(steps, own, new AbortController().signal))

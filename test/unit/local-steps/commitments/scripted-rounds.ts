@@ -1,9 +1,10 @@
 /** One member that runs `CommittedRounds`, among scripted ones. All members send the same update, which moves nothing. */
-import type { SealedUpdate } from '../../../../src/local-steps/round-exchange.ts'
+
 import assert from 'node:assert/strict'
 import type { Progress } from '../../../../src/agreement/step-report.ts'
 import { CommittedRounds } from '../../../../src/local-steps/commitments/committed-rounds.ts'
 import { roundTimes } from '../../../../src/local-steps/commitments/round-times.ts'
+import type { SealedUpdate } from '../../../../src/local-steps/round-exchange.ts'
 import { memoryStore } from '../../../../src/local-steps/round-store.ts'
 import { PublishedPositions } from '../../../../src/local-steps/updates/positions.ts'
 import { updateFormatOf } from '../../../../src/local-steps/updates/updates.ts'

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { RecentRounds, type Witnesses } from '../../../../src/local-steps/returning/recent-rounds.ts'
+import type { Witnesses } from '../../../../src/daemon/recovery/witnesses.ts'
+import { RecentRounds } from '../../../../src/local-steps/returning/recent-rounds.ts'
 import { answered, failed, unsupported } from '../../../../src/peer/membership/json-call.ts'
 import { VirtualClock } from '../../../../src/research/simulator/virtual-clock.ts'
 

@@ -61,7 +61,8 @@ test('a round is refused if its file lacks some of its messages', async (t) => {
 
 test('a round of another run or roster is refused', async (t) => {
   const member = await crashed(t, 'with update')
-  for (const other of [{ run: 'next' }, { changes: 1 }]) assert.equal(await member.restart(4, 5, other), undefined)
+  for (const other of [{ run: 'next' }, { changes: 1 }])
+    assert.equal(await member.restart(4, 5, other), undefined)
 })
 
 test('a round needs the checkpoint from just before or after it, and the positions of that checkpoint', async (t) => {

@@ -8,7 +8,8 @@ import { payloadPath, roundFile } from '../../../../src/local-steps/saved/round-
 import type { SavedRounds } from '../../../../src/local-steps/saved/saved-rounds.ts'
 import { begun, commitOf, openStateDirectory, updateOf } from './state-directory.ts'
 
-const savedFiles = async (data: string) => (await readdir(data)).filter((name) => name.startsWith('medoid-round'))
+const savedFiles = async (data: string) =>
+  (await readdir(data)).filter((name) => name.startsWith('medoid-round'))
 
 async function storedTags(data: string): Promise<string[] | undefined> {
   return (await roundFile(data).read())?.messages.map(({ tag }) => `${tag.kind} ${tag.step}`)
@@ -70,7 +71,10 @@ test("a private member's training stays prepaid until its update is on disk, and
   const withheld = member.withheld()
   const release = withheld.release.bind(withheld)
   const storedAtRelease: unknown[] = []
-  withheld.release = async () => storedAtRelease.push(await storedTags(member.data)) && release()
+  withheld.release = async () => {
+    storedAtRelease.push(await storedTags(member.data))
+    await release()
+  }
   const rounds = member.start({ withheld })
   await rounds.beginRound(begun(5))
   member.chargeStep()

@@ -3,7 +3,10 @@ import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { TestContext } from 'node:test'
 import { commitTags } from '../../../../src/local-steps/commitments/commitment-messages.ts'
-import { type EarlierRoundOptions, findEarlierRound } from '../../../../src/local-steps/saved/earlier-round.ts'
+import {
+  type EarlierRoundOptions,
+  findEarlierRound,
+} from '../../../../src/local-steps/saved/earlier-round.ts'
 import { maxInlineBytes } from '../../../../src/local-steps/saved/round-file.ts'
 import type { BegunRound } from '../../../../src/local-steps/saved/round-saver.ts'
 import { SavedRounds, type SavedRoundsOptions } from '../../../../src/local-steps/saved/saved-rounds.ts'
@@ -109,7 +112,10 @@ export async function openLocalTensors(data: string) {
   const founder = await newIdentity()
   const document = await signDocument(founder, formatSwarmDescription(initSwarm({ n: 1, f: 0 }).settings))
   const swarm = swarmIdOf(document)
-  const { signature, roster } = await signRoster(founder, rosterOf(swarm, [{ peer: founder.peer, role: 'peer' }]))
+  const { signature, roster } = await signRoster(
+    founder,
+    rosterOf(swarm, [{ peer: founder.peer, role: 'peer' }]),
+  )
   const signed = { signature, roster: { ...roster, members: [...roster.members] } }
   await writeMembership(data, { document, signed, addresses: {}, hasBegun: true })
   const path = join(data, 'medoid-local.safetensors')
