@@ -7,7 +7,7 @@
  *
  * The round's file either lists every message signed since the round before, or does not exist. Without it, a restarted
  * member skips what it may have signed (recovery-rules.ts). That is the price of a full disk, and of rounds that are too
- * short to be worth saving.
+ * short to be worth saving (saving-cost.ts).
  */
 
 import { daemonError } from '../../daemon/errors.ts'
@@ -24,6 +24,7 @@ import { keepEarlierFiles } from './earlier-files.ts'
 import { writePositions } from './positions-file.ts'
 import { maxInlineBytes, removePayload, removeSavedRound, roundFile, type StoredRound } from './round-file.ts'
 import type { BegunRound, RoundSaver } from './round-saver.ts'
+import { SavingCost } from './saving-cost.ts'
 import { type NewMessage, SentMessages } from './sent-messages.ts'
 
 export interface SavedRoundsOptions extends Pick<StoredRound, 'run' | 'changes'> {
@@ -43,9 +44,6 @@ export interface SavedRoundsOptions extends Pick<StoredRound, 'run' | 'changes'>
   readonly log: Log
 }
 
-/** Saving takes about 10 ms plus 2 ms for each MB, and may add a twentieth to a round. */
-export const shortestSavedMs = (bytes: number): Milliseconds => 20 * (10 + (2 * bytes) / 1e6)
-
 /** This many rounds after a long one are saved from their start. Any other is saved once it has become long. */
 const roundsAfterLong = 2
 
@@ -54,6 +52,7 @@ export const isUpdate = (tag: Tag): boolean => matchesTag(updateTags, tag)
 export class SavedRounds implements RoundSaver {
   readonly #options: SavedRoundsOptions
   readonly #messages: SentMessages
+  readonly #cost: SavingCost
   /** Undefined while no round is on disk. */
   #saved: Pick<StoredRound, 'step' | 'earlier' | 'untrained'> | undefined
   #positionsStep: Step | undefined
@@ -70,6 +69,7 @@ export class SavedRounds implements RoundSaver {
   constructor(options: SavedRoundsOptions, stored?: StoredRound) {
     this.#options = options
     this.#messages = new SentMessages(stored)
+    this.#cost = new SavingCost(options.clock, options.bytes)
     this.#saved = stored
     this.#savesUntil = stored && stored.step + roundsAfterLong
   }
@@ -97,9 +97,9 @@ export class SavedRounds implements RoundSaver {
   }
 
   endExchange(round: BegunRound): Promise<void> {
-    const { steps, bytes, clock } = this.#options
+    const { steps, clock } = this.#options
     const roundMs = clock.now() - (this.#roundSince ?? 0) - this.#savingMs
-    if (roundMs >= shortestSavedMs(bytes)) this.#savesUntil = round.step + roundsAfterLong
+    if (roundMs >= this.#cost.shortestSavedMs) this.#savesUntil = round.step + roundsAfterLong
     this.#roundSince = clock.now()
     this.#savingMs = 0
     this.#timer?.abort()
@@ -142,11 +142,11 @@ export class SavedRounds implements RoundSaver {
   }
 
   #saveOnceLong(round: BegunRound): void {
-    const { bytes, clock } = this.#options
+    const { clock } = this.#options
     this.#timer = new AbortController()
     const { signal } = this.#timer
     const save = async () => {
-      await clock.sleep(shortestSavedMs(bytes), { signal })
+      await clock.sleep(this.#cost.shortestSavedMs, { signal })
       if (!signal.aborted) await this.#inTurn(() => this.#saveRound(round))
     }
     // If the files can be neither written nor removed, the next message fails too.
@@ -170,7 +170,10 @@ export class SavedRounds implements RoundSaver {
 
   async #savePositions({ withPositions }: BegunRound, step: Step): Promise<void> {
     if (this.#positionsStep === step) return
-    await withPositions((positions) => writePositions(this.#options.data, step, positions))
+    await withPositions((positions) => {
+      const bytes = positions.reduce((sum, position) => sum + position.bytes.byteLength, 0)
+      return this.#cost.measure(bytes, () => writePositions(this.#options.data, step, positions))
+    })
     this.#positionsStep = step
   }
 

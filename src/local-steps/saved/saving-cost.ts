@@ -1,0 +1,51 @@
+/** Decides how long a round must last to be worth saving, from the time that this member's disk has taken. */
+import type { Clock, Milliseconds } from '../../messaging/mesh.ts'
+
+/** Saving may add a twentieth to a round. */
+const roundPerSaving = 20
+
+/** The syncs of a saved round, whatever its size. */
+const fixedMs: Milliseconds = 10
+
+/** A faster disk gains little, because the checksum and the copy into the kernel take CPU time. */
+const minMsPerMegabyte = 2
+
+/** The disk counts as no slower than this, so that a long round is saved on any disk. */
+const maxMsPerMegabyte = 20
+
+/** Only saving measures the disk. So a measurement expires after this multiple of its duration. */
+const lifetimePerDuration = 100
+
+/** Returns the length from which a round is worth saving `bytes`. The default is a fast disk. */
+export function shortestSavedMs(bytes: number, msPerMegabyte = minMsPerMegabyte): Milliseconds {
+  return roundPerSaving * (fixedMs + (msPerMegabyte * bytes) / 1e6)
+}
+
+export class SavingCost {
+  readonly #clock: Pick<Clock, 'now'>
+  readonly #roundBytes: number
+  #measured: { readonly msPerMegabyte: number; readonly expiresAt: Milliseconds } | undefined
+
+  constructor(clock: Pick<Clock, 'now'>, roundBytes: number) {
+    this.#clock = clock
+    this.#roundBytes = roundBytes
+  }
+
+  get shortestSavedMs(): Milliseconds {
+    const isCurrent = this.#measured !== undefined && this.#clock.now() < this.#measured.expiresAt
+    return shortestSavedMs(this.#roundBytes, isCurrent ? this.#measured?.msPerMegabyte : undefined)
+  }
+
+  /** Runs `write`, which writes and syncs `bytes`, and takes its pace for that of the disk. */
+  async measure(bytes: number, write: () => Promise<void>): Promise<void> {
+    const startedAt = this.#clock.now()
+    await write()
+    if (bytes === 0) return
+    const ms = this.#clock.now() - startedAt
+    const pace = (ms - fixedMs) / (bytes / 1e6)
+    this.#measured = {
+      msPerMegabyte: Math.min(maxMsPerMegabyte, Math.max(minMsPerMegabyte, pace)),
+      expiresAt: this.#clock.now() + lifetimePerDuration * ms,
+    }
+  }
+}
