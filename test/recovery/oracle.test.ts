@@ -2,7 +2,14 @@
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { shortOrFull } from './length.ts'
-import { type Accident, crashInEachRound, crashOnce, failCall, failRead } from './oracle/accidents.ts'
+import {
+  type Accident,
+  crashInEachRound,
+  crashOnce,
+  failCall,
+  failRead,
+  warnInRoundTwo,
+} from './oracle/accidents.ts'
 import { assertCostsOneRound, assertUnchanged, type Outcome, play } from './oracle/oracle.ts'
 import type { Setup } from './oracle/sites.ts'
 
@@ -12,16 +19,35 @@ interface Case extends Setup {
   readonly sample: readonly number[]
 }
 
+/** Longer than the others wait for an update, or for a member without a connection. */
+const slowScript = { scriptStartMs: 25_000 }
+/** Within the shortest wait for a member without a connection. */
+const late = { ...slowScript, absenceMs: 5_000 }
+/** Beyond that wait, and within two rounds' time. */
+const veryLate = { ...slowScript, absenceMs: 13_000, slowestMs: 9_000 }
+
 const large = { isQuantised: true, streams: true, bytesPerMs: 150 }
 
 const cases: Record<string, Case> = {
-  'one of two, with local tensors': { sites: 2, victims: [1], hasLocalTensors: true, sample: [2, 8, 20] },
-  'both of two lose power': { sites: 2, victims: [1, 0], crash: 'cutPower', sample: [7, 12] },
+  'one of two, with local tensors': {
+    sites: 2,
+    victims: [1],
+    hasLocalTensors: true,
+    ...late,
+    sample: [8, 20],
+  },
+  'both of two lose power': { sites: 2, victims: [1, 0], crash: 'cutPower', ...late, sample: [7, 12] },
   'one of three, quantised': { sites: 3, victims: [1], isQuantised: true, sample: [0, 9] },
-  'one of four, private': { sites: 4, victims: [1], isPrivate: true, sample: [0, 22, 36] },
-  'one of four starts slowly': { sites: 4, victims: [1], loadMs: 2_000, sample: [0, 12] },
-  'two of four, streaming on slow links': { sites: 4, victims: [1, 2], ...large, sample: [8, 16] },
-  'all of four, with an agreement in each round': { sites: 4, victims: [1, 0, 2, 3], every: 1, sample: [20] },
+  'one of four, private': { sites: 4, victims: [1], isPrivate: true, ...late, sample: [0, 22] },
+  'one of four starts slowly': { sites: 4, victims: [1], loadMs: 2_000, ...slowScript, sample: [1, 13] },
+  'two of four, streaming on slow links': { sites: 4, victims: [1, 2], ...large, ...late, sample: [8] },
+  'all of four, with an agreement in each round': {
+    sites: 4,
+    victims: [1, 0, 2, 3],
+    every: 1,
+    ...veryLate,
+    sample: [11],
+  },
   'three of seven': { sites: 7, victims: [1, 2, 3], sample: [7] },
   'a call fails': { sites: 4, victims: [1], isQuantised: true, accident: failCall, sample: [12] },
   'a read fails': { sites: 3, victims: [1], isQuantised: true, accident: failRead, sample: [20] },
@@ -34,7 +60,7 @@ const all = [1, 0, 2, 3]
 /** Nine rounds cross the end of a block. */
 const learnCases: Record<string, Case> = {
   'one of four': { sites: 4, victims: [1], rounds: 9, set: learn, sample: [14] },
-  'the slowest of four, with a limit': { sites: 4, victims: [2], set: limited, sample: [8] },
+  'the slowest of four, with a limit': { sites: 4, victims: [2], set: limited, ...late, sample: [1] },
   'two of four': { sites: 4, victims: [1, 0], set: learn, sample: [8, 40] },
   'all of four lose power': {
     sites: 4,
@@ -44,7 +70,7 @@ const learnCases: Record<string, Case> = {
     set: learn,
     sample: [20],
   },
-  'all of four, with a limit': { sites: 4, victims: all, set: limited, sample: [20] },
+  'all of four, with a limit': { sites: 4, victims: all, rounds: 5, set: limited, ...veryLate, sample: [23] },
   'one of three, with f = 0': { sites: 3, victims: [1], set: learn, sample: [8, 39] },
   'two of seven, with several exchanges': {
     sites: 7,
@@ -58,6 +84,11 @@ function* everyPoint(): Generator<number> {
   for (let point = 0; ; point++) yield point
 }
 
+/** Of three points in a row, one has a prompt restart, one a slow script, and one a long absence. */
+function drawReturn({ scriptStartMs, absenceMs, ...setup }: Setup, point: number): Setup {
+  return { ...setup, ...[{}, { scriptStartMs }, { absenceMs }][point % 3] }
+}
+
 /** Plays `accident` at each chosen point, and passes the outcome to `check`. */
 async function tryPoints(
   t: TestContext,
@@ -69,7 +100,7 @@ async function tryPoints(
   let accidents = 0
   for (const point of chosen ?? shortOrFull<Iterable<number>>(sample, everyPoint())) {
     const happened: string[] = []
-    await play(setup, (stage) => accident(stage, setup, point, happened))
+    await play(drawReturn(setup, point), (stage) => accident(stage, setup, point, happened))
       .then(check)
       .catch((error) => violations.push(`point ${point} (${happened.join('; ')}): ${error.message}`))
     if (happened.length === 0) break
@@ -94,5 +125,23 @@ for (const [name, setup] of Object.entries(learnCases))
   test(`a restart costs at most one round of LEARN: ${name}`, { skip: isLeftOut(`LEARN: ${name}`) }, (t) =>
     tryPoints(t, { accident: crashOnce, countsRounds: true, ...setup }, (outcome) =>
       assertCostsOneRound(setup, outcome),
+    ),
+  )
+
+const warnedCases: Record<string, Case> = {
+  'the fastest of four': { sites: 4, victims: [0], isQuantised: true, sample: [0] },
+  'the slowest of four, under LEARN': {
+    sites: 4,
+    victims: [2],
+    set: limited,
+    countsRounds: true,
+    sample: [0],
+  },
+}
+
+for (const [name, setup] of Object.entries(warnedCases))
+  test(`a warned site delivers its update: ${name}`, { skip: isLeftOut(`warned: ${name}`) }, (t) =>
+    tryPoints(t, { accident: warnInRoundTwo, ...setup }, ({ missing }) =>
+      assert.equal(missing.get(2), undefined),
     ),
   )

@@ -1,5 +1,7 @@
 /** The accidents that the oracle enumerates. Each adds what it has done to `happened`, which stays empty after the last point. */
 import { setTimeout } from 'node:timers/promises'
+import { RoundStop } from '../../../src/local-steps/saved/round-stop.ts'
+import { advanceWarning } from '../../../src/util/signal.ts'
 import { systemError } from '../../virtual/process.ts'
 import type { Stage } from './oracle.ts'
 import { watchCalls, watchMessages, watchReads, watchWrites } from './points.ts'
@@ -36,6 +38,32 @@ function crashAtPoint(
   }
   watchWrites(swarm.at(first), onPoint)
   patches.use(watchMessages(swarm.at(first), onPoint))
+}
+
+/** A scheduler warns the first victim in round 2, and runs it again only when the others have begun round 3. */
+export const warnInRoundTwo: Accident = (stage, { victims: [victim = 0] }, point, happened) => {
+  const machine = stage.swarm.at(victim)
+  const { optionsFor } = machine
+  const request = new AbortController()
+  const roundStop = new RoundStop(request.signal, () => {})
+  machine.optionsFor = (learner) => ({
+    ...optionsFor(learner),
+    ...(machine.lives.length === 1 && { roundStop, signal: roundStop.signal }),
+  })
+  const rounds = stage.swarm.machines.map(() => 0)
+  let passed = 0
+  const onPoint = (description: string) => {
+    if (rounds[victim] !== 2 || passed++ !== point) return
+    happened.push(description)
+    request.abort(advanceWarning)
+  }
+  stage.onTraining = (site, round) => {
+    rounds[site] = round
+    if (site === victim) void setTimeout(100).then(() => onPoint('in the training'))
+  }
+  stage.patches.use(watchMessages(machine, onPoint))
+  stage.mayEndWith = (outcome) => outcome.includes('AbortError')
+  stage.isHeld = () => Math.max(...rounds) < 3
 }
 
 export const failCall: Accident = (stage, setup, point, happened) => {

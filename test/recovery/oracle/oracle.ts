@@ -2,12 +2,14 @@
  * The oracle for restarts. Nobody attacks, the disks stay intact, and each accident ends while the others wait. Then:
  * - every round of every site counts, also in each signed record;
  * - all members train from equal models in every round, and end with equal models;
+ * - no site reports another result for a round that it has evaluated before;
  * - without quantisation, the final model has the bits of the undisturbed run.
  *
  * LEARN saves no messages, so a restart may cost a round (`assertCostsOneRound`).
  */
 import assert from 'node:assert/strict'
 import { setTimeout } from 'node:timers/promises'
+import type { DaemonOptions } from '../../../src/daemon/start/options.ts'
 import { StatusTracker } from '../../../src/daemon/status/status-tracker.ts'
 import type { Learner } from '../../../src/model/learner.ts'
 import { sha256, toHex } from '../../../src/util/digest.ts'
@@ -59,7 +61,7 @@ export async function play(setup: Setup, prepare: (stage: Stage) => void = () =>
       machine.start(site === 0 ? { kind: 'found', swarm: swarmOf(setup, peers) } : swarm.at(0).invitation)
       await setTimeout(100)
     }
-    await restartUntilDone(stage)
+    await restartUntilDone(setup, stage, completed)
 
     const models = await Promise.all(learners.map((one) => one.parameters()))
     const records = await Promise.all(swarm.machines.map(recordOf))
@@ -113,10 +115,21 @@ async function addSites(setup: Setup, stage: Stage): Promise<Learner[]> {
         swarm.violations.push(`${machine.name} trains round ${round} from another model`)
       stage.onTraining(site, round)
     }
+    const losses = new Map<number, number | null>()
+    const onEvaluation: DaemonOptions['onEvaluation'] = ({ step, loss }) => {
+      if (!losses.has(step)) losses.set(step, loss)
+      if (losses.get(step) !== loss && !setup.countsRounds)
+        swarm.violations.push(`${machine.name} rewrites its result of round ${step}`)
+    }
     machine.optionsFor = () => {
-      learners[site] = startScript(setup, site, machine, onTraining)
+      const learner = startScript(setup, site, machine, onTraining)
+      learners[site] = learner
       const ledger = setup.isPrivate ? `${machine.disk.directory}/ledger` : undefined
-      return { learner: learners[site], stream: setup.streams, ledger }
+      const startsSlowly = setup.scriptStartMs && machine.lives.length > 1
+      const script = startsSlowly
+        ? { learnerFor: () => setTimeout(setup.scriptStartMs, learner) }
+        : { learner }
+      return { ...script, stream: setup.streams, ledger, onEvaluation }
     }
   }
   return learners
@@ -138,10 +151,19 @@ function watchRounds({ swarm, patches }: Stage): Pick<Outcome, 'missing' | 'comp
   return { missing, completed }
 }
 
-async function restartUntilDone(stage: Stage): Promise<void> {
+async function restartUntilDone(
+  { victims, absenceMs = 0 }: Setup,
+  stage: Stage,
+  completed: Outcome['completed'],
+): Promise<void> {
   const { swarm } = stage
-  const findStopped = () =>
-    swarm.machines.find(({ life }, site) => (life.outcome ?? 'done') !== 'done' && !stage.isHeld(site))
+  const last = swarm.machines[victims.at(-1) ?? -1]
+  const findStopped = () => {
+    const stopped = swarm.machines.filter(
+      ({ life }, site) => (life.outcome ?? 'done') !== 'done' && !stage.isHeld(site),
+    )
+    return stopped.find((machine) => machine !== last || absenceMs === 0) ?? stopped[0]
+  }
   for (;;) {
     await swarm.until(() => findStopped() ?? swarm.machines.every(({ life }) => life.outcome === 'done'))
     const machine = findStopped()
@@ -151,7 +173,8 @@ async function restartUntilDone(stage: Stage): Promise<void> {
       outcome === 'killed' || stage.mayEndWith(outcome, log),
       `${machine.name} has ended with ${outcome}`,
     )
-    await setTimeout(restartMs)
+    // Before the first round has ended, nobody knows how long a round takes.
+    await setTimeout(restartMs + (machine === last && completed.size > 0 ? absenceMs : 0))
     machine.start()
   }
 }

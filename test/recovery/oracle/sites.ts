@@ -34,6 +34,10 @@ export interface Setup {
   readonly slowestMs?: number
   /** How long a victim takes to load a model. After a restart, it is connected meanwhile, but not yet in the round. */
   readonly loadMs?: number
+  /** How long a victim's script runs after a restart before it joins. @default it joins at once */
+  readonly scriptStartMs?: number | undefined
+  /** How much later than the others the last victim is started again, once a round has ended. @default 0 */
+  readonly absenceMs?: number | undefined
   /** Further settings, as for `--set`. */
   readonly set?: readonly string[]
   /** Whether the first weight grows by 1 in each round that is in the model. */
@@ -92,6 +96,11 @@ export function startScript(
       if (setup.loadMs && setup.victims.includes(site)) await setTimeout(setup.loadMs)
       return learner.load(parameters, options)
     },
+    async evaluate(options) {
+      const evaluation = await learner.evaluate(options)
+      const trainings = setup.hasLocalTensors ? await readLocalTensor(disk.directory) : 0
+      return { ...evaluation, loss: evaluation.loss + trainings }
+    },
     size: () => Number(consortium.sites[site]?.size),
     async gradient(options) {
       onTraining(options.step, await learner.parameters())
@@ -111,11 +120,15 @@ export function startScript(
   }
 }
 
+async function readLocalTensor(data: string): Promise<number> {
+  return Number((await readIfExists(`${data}/local.safetensors`))?.match(/"count": "(\d+)"/)?.[1] ?? 0)
+}
+
 /** Counts the trainings in a file that begins like a client's, and saves it before the answer, as a client does. */
 async function trainLocalTensor(data: string): Promise<number> {
   const path = `${data}/local.safetensors`
   const [swarm] = await storedSwarms(data)
-  const count = Number((await readIfExists(path))?.match(/"count": "(\d+)"/)?.[1] ?? 0) + 1
+  const count = (await readLocalTensor(data)) + 1
   const header = Buffer.from(`{"__metadata__": {"swarm": "${swarm}", "count": "${count}"}}`)
   await writeFileAtomic(path, [new Uint8Array(BigUint64Array.of(BigInt(header.length)).buffer), header])
   return count
