@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setTimeout } from 'node:timers/promises'
-import { RoundStop } from '../../src/local-steps/saved/round-stop.ts'
+import { RoundStop } from '../../src/daemon/run/round-stop.ts'
 import { advanceWarning } from '../../src/util/signal.ts'
 import type { Machine } from '../virtual/machine.ts'
 import { systemError } from '../virtual/process.ts'

@@ -1,7 +1,7 @@
 /** The options of `runDaemon`, with their defaults. */
 
 import type { AggregatorOptions } from '../../gar/threads/aggregator.ts'
-import type { RoundStop } from '../../local-steps/saved/round-stop.ts'
+import type { RoundStop } from '../run/round-stop.ts'
 import type { Learner } from '../../model/learner.ts'
 import type { BackendChoice } from '../../model/learner-options.ts'
 import type { Certificate } from '../../peer/network/certificate.ts'

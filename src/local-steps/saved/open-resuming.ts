@@ -14,7 +14,7 @@ import type { MessageStore } from '../../daemon/recovery/write-then-sign.ts'
 import { resumeRound } from './resume-round.ts'
 import { removeSavedRound } from './round-file.ts'
 import type { RoundSaver } from './round-saver.ts'
-import type { RoundStop } from './round-stop.ts'
+import type { RoundStop } from '../../daemon/run/round-stop.ts'
 import { isUpdate, SavedRounds, type SavedRoundsOptions } from './saved-rounds.ts'
 
 export interface Resuming extends Omit<RoundSaver, 'store'>, MessageStore {
