@@ -156,6 +156,29 @@ export interface ExchangeResult<T> {
   readonly invalid: readonly PeerId[]
 }
 
+/** Holds the values of one exchange, however it waits. */
+export function gatherValues<T>(mesh: Pick<Mesh, 'blame'>, codec: Decoder<T>) {
+  const received = new Map<PeerId, T>()
+  const invalid = new Set<PeerId>()
+  /** Returns whether the value is valid. Otherwise its sender is blamed. */
+  const add = (delivery: Delivery): boolean => {
+    const { from, tag } = delivery
+    const decoded = decodeDelivery(codec, delivery)
+    if ('value' in decoded) received.set(from, decoded.value)
+    else {
+      invalid.add(from)
+      mesh.blame({ peer: from, kind: decoded.fault, tag })
+    }
+    return 'value' in decoded
+  }
+  const resultOf = (senders: readonly PeerId[]): ExchangeResult<T> => ({
+    received: senders.flatMap((peer) => (received.has(peer) ? { peer, value: received.get(peer) as T } : [])),
+    missing: senders.filter((peer) => !received.has(peer)),
+    invalid: senders.filter((peer) => invalid.has(peer)),
+  })
+  return { received, invalid, add, resultOf }
+}
+
 /** Publishes `mine` under `tag` and gathers the values of all members. Rejects when `signal` aborts. */
 export async function exchange<T>(
   mesh: Mesh,
@@ -184,8 +207,7 @@ export async function collect<T>(
     onWaiting,
     signal: parent,
   } = options
-  const received = new Map<PeerId, T>()
-  const invalid = new Set<PeerId>()
+  const { received, invalid, add, resultOf } = gatherValues(mesh, codec)
   const ahead = new Set<PeerId>()
   const excused = new Set<PeerId>()
   let present: ReadonlySet<PeerId> | undefined
@@ -248,15 +270,10 @@ export async function collect<T>(
     if (!isSender(from)) return mesh.blame({ peer: from, kind: 'AGREEMENT_WRONG_ROLE', tag })
     adaptive?.arrived(from, mesh.clock.now())
     paced?.arrived(from)
-    const decoded = decodeDelivery(codec, delivery)
-    if ('value' in decoded) {
-      if (counts(from) && !received.has(from)) counted += 1
-      received.set(from, decoded.value)
-      patient?.arrived(from, wasAway.has(from))
-    } else {
-      invalid.add(from)
-      mesh.blame({ peer: from, kind: decoded.fault, tag })
-    }
+    const isNew = !received.has(from)
+    if (!add(delivery)) return
+    if (counts(from) && isNew) counted += 1
+    patient?.arrived(from, wasAway.has(from))
   }
 
   await withChildSignal(parent, async (signal) => {
@@ -372,14 +389,7 @@ export async function collect<T>(
       else if (!invalid.has(peer) && !excused.has(peer) && wasPresent.has(peer))
         wait.attendance.recordMissed(peer)
     }
-  return {
-    received: senders.flatMap((peer) => {
-      const value = received.get(peer)
-      return value === undefined ? [] : [{ peer, value }]
-    }),
-    missing: senders.filter((peer) => !received.has(peer)),
-    invalid: senders.filter((peer) => invalid.has(peer)),
-  }
+  return resultOf(senders)
 }
 
 /** A quorum overtakes the members that attackers hold up. These then need time to finish and to send. */

@@ -12,6 +12,7 @@
  * 3. For each sender, the inbox holds at most `maxPendingPerPeer` messages and `maxPendingBytesPerPeer` bytes.
  *    The byte limit is waived while the inbox holds just one message of the sender.
  */
+import { getOrCreate } from '../util/get-or-create.ts'
 import { Channel, untilAborted } from '../util/channel.ts'
 import type { FaultKind } from './fault.ts'
 import type { Delivery, DescribeTag, PeerId, Step, Tag, TagDescription, TagPattern } from './mesh.ts'
@@ -210,12 +211,4 @@ export function sizeFault({ maxBytes, codec }: TagDescription, byteLength: numbe
 
 function noUsage(): PeerUsage {
   return { claims: 0, bytes: 0 }
-}
-
-function getOrCreate<K, V>(map: Map<K, V>, key: K, create: () => V): V {
-  const present = map.get(key)
-  if (present !== undefined) return present
-  const created = create()
-  map.set(key, created)
-  return created
 }

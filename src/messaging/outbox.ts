@@ -11,6 +11,7 @@
  * 2. A stored payload never changes: it is a copy, unless the caller promises not to change the original.
  */
 
+import { getOrCreate } from '../util/get-or-create.ts'
 import { abortable } from '../util/signal.ts'
 import type { BytesOrFile } from '../util/stored-data.ts'
 import { copyBytes } from '../util/typed-array.ts'
@@ -45,15 +46,11 @@ export class Outbox {
 
   /** Stores a message for its recipients. Returns the stored payload, aligned to 8 bytes. */
   publish(tag: Tag, payload: Uint8Array, recipients: readonly PeerId[]): Uint8Array {
-    return this.#add(tag, this.#store(payload), recipients)
+    return this.publishStored(tag, this.#store(payload), recipients)
   }
 
   /** Like `publish`, for a payload that needs no copy: a file, or memory that nobody changes. */
-  publishStored<T extends BytesOrFile>(tag: Tag, payload: T, recipients: readonly PeerId[]): T {
-    return this.#add(tag, payload, recipients)
-  }
-
-  #add<T extends BytesOrFile>(tag: Tag, stored: T, recipients: readonly PeerId[]): T {
+  publishStored<T extends BytesOrFile>(tag: Tag, stored: T, recipients: readonly PeerId[]): T {
     this.#assertUnpublished(tag, recipients)
     const entry = this.#entry(tag)
     for (const peer of recipients) entry.payloads.set(peer, stored)
@@ -89,8 +86,7 @@ export class Outbox {
   ): Uint8Array {
     this.#assertUnpublished(tag, [...recipients, ...reliable])
     const stored = reliable.length > 0 ? this.publish(tag, payload, reliable) : this.#store(payload)
-    const ofStep = this.#lossyRecipients.get(tag.step) ?? new Map<string, readonly PeerId[]>()
-    this.#lossyRecipients.set(tag.step, ofStep)
+    const ofStep = getOrCreate(this.#lossyRecipients, tag.step, () => new Map())
     ofStep.set(formatTag(tag), [...this.#lossyRecipientsOf(tag), ...recipients])
     return stored
   }
@@ -172,17 +168,13 @@ export class Outbox {
   }
 
   #entry(tag: Tag): OutboxEntry {
-    const entries = this.#entries.get(tag.step) ?? new Map<string, OutboxEntry>()
-    this.#entries.set(tag.step, entries)
-    const key = formatTag(tag)
-    const entry = entries.get(key) ?? {
+    const entries = getOrCreate(this.#entries, tag.step, () => new Map())
+    return getOrCreate(entries, formatTag(tag), () => ({
       payloads: new Map(),
       payloadForAll: undefined,
       offer: undefined,
       waiting: new Set(),
-    }
-    entries.set(key, entry)
-    return entry
+    }))
   }
 }
 

@@ -6,8 +6,7 @@
  * n - f closings on, the second and all later exchanges follow the timetable for models.
  */
 
-import { decodeDelivery } from '../messaging/codec.ts'
-import { askDirectly, type ExchangeOptions, type ExchangeResult } from '../messaging/exchange.ts'
+import { askDirectly, type ExchangeOptions, type ExchangeResult, gatherValues } from '../messaging/exchange.ts'
 import type { Mesh, Milliseconds, PeerId, Step, Tag } from '../messaging/mesh.ts'
 import { quorumsOf } from '../messaging/quorums.ts'
 import { abortable, withChildSignal } from '../util/signal.ts'
@@ -103,24 +102,17 @@ export class TimedExchanges {
     const mesh = this.#mesh
     await mesh.publish(tag, codec.encode(own))
     const round = this.#beginExchange(tag.step)
-    const received = new Map<PeerId, T>()
-    const invalid = new Set<PeerId>()
+    const { received, invalid, add, resultOf } = gatherValues(mesh, codec)
     await withChildSignal(this.#signal, (signal) => {
       const { promise, resolve, reject } = Promise.withResolvers<void>()
       const receive = async () => {
         for await (const delivery of mesh.listen(tag, { signal })) {
           if (this.#open !== open) return
-          const { from } = delivery
-          const decoded = decodeDelivery(codec, delivery)
-          if ('value' in decoded) {
-            received.set(from, decoded.value)
-            this.#addVector(round, from)
+          if (add(delivery)) {
+            this.#addVector(round, delivery.from)
             // Without a quorum, this member could not follow the others.
             if (round.stage === 'commitments' && received.size === this.#rules.updateQuorum)
               this.#followClosings(round, tag, signal).catch(reject)
-          } else {
-            invalid.add(from)
-            mesh.blame({ peer: from, kind: decoded.fault, tag })
           }
           this.#alarm.ringSoon()
         }
@@ -135,14 +127,7 @@ export class TimedExchanges {
       this.#waiting.onWait?.(undefined)
     })
     this.#endExchange(round)
-    const { members } = this.#rules.quorums
-    return {
-      received: members.flatMap((peer) =>
-        received.has(peer) ? { peer, value: received.get(peer) as T } : [],
-      ),
-      missing: members.filter((peer) => !received.has(peer)),
-      invalid: members.filter((peer) => invalid.has(peer)),
-    }
+    return resultOf(this.#rules.quorums.members)
   }
 
   #beginExchange(step: Step): Round {

@@ -1,5 +1,7 @@
 /** Reads the state that an earlier process of this peer saved, and prepares the peer to return to its run. */
 
+import { takingTurns } from '../../util/in-turn.ts'
+import { reasonOf } from '../../util/coded-error.ts'
 import { fallbackRule, minVectors } from '../../agreement/guard.ts'
 import type { Combine } from '../../agreement/rule.ts'
 import { type ExactReturns, openExactReturns } from '../../local-steps/returning/exact-returns.ts'
@@ -165,17 +167,14 @@ export async function openRecovery(
   const download = openStateTransfer(options, witnesses, holders, log)
   let writtenStep = isNewProcess ? (saved?.step ?? 0) : undefined
   let written: StepModel | undefined
-  let writing = Promise.resolve()
-  const write = (model: StepModel) => {
-    const inTurn = async () => {
+  const inTurn = takingTurns()
+  const write = (model: StepModel) =>
+    inTurn(async () => {
       await keepForeignModel(data, 'checkpoint.safetensors')
       await writeCheckpoint(data, model, { run, steps })
       writtenStep = model.step
       written = model
-    }
-    writing = writing.then(inTurn, inTurn)
-    return writing
-  }
+    })
   const pace = exchangesModels ? new StepPace(mesh.clock, bytes) : undefined
   const transfer: StateTransfer = async (own, request) => {
     const resumption = await download(own, request)
@@ -249,8 +248,7 @@ export async function openRecovery(
       if (!hasBegun) await writeMembership(data, { ...membership, hasBegun: true })
       hasBegun = true
     } catch (cause) {
-      const reason = cause instanceof Error ? cause.message : String(cause)
-      const error = daemonError({ code: 'DAEMON_CANNOT_RECORD', data, reason }, { cause })
+      const error = daemonError({ code: 'DAEMON_CANNOT_RECORD', data, reason: reasonOf(cause) }, { cause })
       fail(error)
       throw error
     }

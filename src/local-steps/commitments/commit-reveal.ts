@@ -13,8 +13,8 @@
  *
  * `RoundWait` decides when each step happens. This file tells it what has arrived, and carries out its decisions.
  */
-import { type Codec, decodeDelivery } from '../../messaging/codec.ts'
-import { askDirectly, type ExchangeResult } from '../../messaging/exchange.ts'
+import type { Codec } from '../../messaging/codec.ts'
+import { askDirectly, type ExchangeResult, gatherValues } from '../../messaging/exchange.ts'
 import type { Delivery, Mesh, Milliseconds, PeerId, Step, Tag } from '../../messaging/mesh.ts'
 import { abortable, withChildSignal } from '../../util/signal.ts'
 import { type Action, type RoundRules, RoundWait, type Wait } from '../../waiting/round-wait.ts'
@@ -151,31 +151,16 @@ export class CommitReveal {
     isLast: boolean,
   ): Promise<ExchangeResult<T> | undefined> {
     const { rules, onChange } = this.#context
-    const values = new Map<PeerId, T>()
-    const invalid = new Set<PeerId>()
+    const models = gatherValues(mesh, codec)
     const receive = async (signal: AbortSignal) => {
       for await (const delivery of mesh.listen(tag, { signal })) {
-        const { from } = delivery
-        const decoded = decodeDelivery(codec, delivery)
-        if ('value' in decoded) {
-          values.set(from, decoded.value)
-          this.wait.accept(from)
-        } else {
-          invalid.add(from)
-          this.wait.refuse(from)
-          mesh.blame({ peer: from, kind: decoded.fault, tag })
-        }
+        if (models.add(delivery)) this.wait.accept(delivery.from)
+        else this.wait.refuse(delivery.from)
         onChange()
       }
     }
     this.wait.awaitModels(isLast, mesh.clock.now())
-    if (!(await this.#waitWhile(tag, receive))) return undefined
-    const { trainers } = rules.quorums
-    return {
-      received: trainers.flatMap((peer) => (values.has(peer) ? { peer, value: values.get(peer) as T } : [])),
-      missing: trainers.filter((peer) => !values.has(peer)),
-      invalid: trainers.filter((peer) => invalid.has(peer)),
-    }
+    return (await this.#waitWhile(tag, receive)) ? models.resultOf(rules.quorums.trainers) : undefined
   }
 
   /** Runs `work` until it ends, or until the decision is to aggregate. Returns false if it is to rejoin. */

@@ -15,8 +15,7 @@ import { fixedBytes } from '../../messaging/codec.ts'
 import type { PeerId, Step, Tag, TagDescription, TagPattern } from '../../messaging/mesh.ts'
 import { trainerCount } from '../../messaging/quorums.ts'
 import { matchesTag } from '../../messaging/tag.ts'
-import type { ProtocolPlan } from '../../protocols/protocol.ts'
-import { usesCommitments } from '../../protocols/protocol.ts'
+import { type ProtocolPlan, usesCommitments } from '../../protocols/protocol.ts'
 import { sha256, sha256Bytes, toHex } from '../../util/digest.ts'
 
 export const commitTags = { phase: 'gradient', kind: 'commit', round: 0 } as const satisfies TagPattern

@@ -11,6 +11,7 @@
  * or earlier starts from the initial model (coarse-positions.ts).
  */
 
+import { takingTurns } from '../../util/in-turn.ts'
 import { type Decoder, decodeDelivery } from '../../messaging/codec.ts'
 import type { FaultKind } from '../../messaging/fault.ts'
 import type { Mesh, PeerId, Step } from '../../messaging/mesh.ts'
@@ -93,8 +94,8 @@ export class PublishedPositions {
   /** This member gets no updates of earlier steps. */
   #firstStep: Step = 1
   #arrival = Promise.withResolvers<void>()
-  /** Settles when the latest work of the store has ended. */
-  #lastWork: Promise<unknown> = Promise.resolve()
+  /** The store does one piece of work at a time. */
+  readonly #inTurn = takingTurns()
   /** The number of running calls of `keepUnchanged`. */
   #readers = 0
   /** Outdated positions, which wait until no such call runs. */
@@ -396,12 +397,6 @@ export class PublishedPositions {
 
   #releaseUnused(): void {
     if (this.#readers === 0) for (const position of this.#unused.splice(0)) this.#store.release(position)
-  }
-
-  #inTurn<T>(work: () => Promise<T>): Promise<T> {
-    const result = this.#lastWork.then(work)
-    this.#lastWork = result.catch(() => {})
-    return result
   }
 
   /**

@@ -10,6 +10,7 @@
  * docs/reference/PROOFS.md 6 has the argument.
  */
 
+import { getOrCreate } from '../../util/get-or-create.ts'
 import type { Mesh, Milliseconds, PeerId, Tag, TagPattern } from '../mesh.ts'
 import { formatTag } from '../tag.ts'
 import { delayBudgetMs, exchangeKind, fixedDeadlineMs } from './adaptive-deadline.ts'
@@ -58,7 +59,7 @@ export class Pacemaker {
     for (const [peer, ms] of owed) owed.set(peer, Math.max(0, ms - refillMs / this.#f))
     let overtaken: { readonly graceEnd: Milliseconds; readonly used: Map<PeerId, Milliseconds> } | undefined
     const waitedFor = new Set<PeerId>()
-    const overtakers = this.#waitsForSlow ? new Overtakers(this.#f + 1) : undefined
+    const overtakers = new Overtakers(this.#f + 1)
     const charge = (peer: PeerId) => {
       if (overtaken === undefined || !waitedFor.delete(peer)) return
       const ms = (overtaken.used.get(peer) ?? 0) + Math.max(0, mesh.clock.now() - overtaken.graceEnd)
@@ -66,17 +67,12 @@ export class Pacemaker {
     }
     return {
       watch: async (signal) => {
-        const next = await Promise.race(
-          followingTags(tag).map(
-            (pattern) =>
-              overtakers?.watch(mesh, pattern, signal) ?? sharedTag(mesh, pattern, this.#f + 1, signal),
-          ),
-        )
+        const next = await Promise.race(followingTags(tag).map((one) => overtakers.watch(mesh, one, signal)))
         if (next !== undefined)
           overtaken = { graceEnd: mesh.clock.now() + graceMs, used: this.#usedBefore(next) }
       },
       endsAt: (awaited) => {
-        overtakers?.ignore(awaited)
+        if (this.#waitsForSlow) overtakers.ignore(awaited)
         if (overtaken === undefined) return Number.POSITIVE_INFINITY
         const { graceEnd, used } = overtaken
         for (const peer of awaited) waitedFor.add(peer)
@@ -91,9 +87,7 @@ export class Pacemaker {
   }
 
   #usedBefore(tag: Tag): Map<PeerId, Milliseconds> {
-    const used = this.#used.get(exchangeKind(tag)) ?? new Map<PeerId, Milliseconds>()
-    this.#used.set(exchangeKind(tag), used)
-    return used
+    return getOrCreate(this.#used, exchangeKind(tag), () => new Map())
   }
 }
 
@@ -111,7 +105,7 @@ function followingTags({ step, phase, round }: Tag): readonly TagPattern[] {
   ]
 }
 
-/** Like `sharedTag`, but leaves out senders for as long as the current exchange waits for them. */
+/** Finds the first tag under which `count` members have published, apart from those that are ignored for now. */
 class Overtakers {
   readonly #count: number
   readonly #senders = new Map<string, { readonly tag: Tag; readonly peers: PeerId[] }>()
@@ -122,13 +116,13 @@ class Overtakers {
     this.#count = count
   }
 
+  /** Returns undefined if `signal` aborts. */
   watch(mesh: Mesh, pattern: TagPattern, signal: AbortSignal): Promise<Tag | undefined> {
     const listen = async () => {
       for await (const { tag, from } of mesh.listen(pattern, { signal })) {
-        const senders = this.#senders.get(formatTag(tag)) ?? { tag, peers: [] }
-        this.#senders.set(formatTag(tag), senders)
-        senders.peers.push(from)
-        this.#check()
+        const { peers } = getOrCreate(this.#senders, formatTag(tag), () => ({ tag, peers: [] }))
+        peers.push(from)
+        if (this.#areEnough(peers)) return tag
       }
       return undefined
     }
@@ -137,27 +131,10 @@ class Overtakers {
 
   ignore(peers: readonly PeerId[]): void {
     this.#ignored = new Set(peers)
-    this.#check()
+    for (const senders of this.#senders.values()) if (this.#areEnough(senders.peers)) this.#shared.resolve(senders.tag)
   }
 
-  #check(): void {
-    for (const { tag, peers } of this.#senders.values())
-      if (peers.filter((peer) => !this.#ignored.has(peer)).length >= this.#count) this.#shared.resolve(tag)
+  #areEnough(peers: readonly PeerId[]): boolean {
+    return peers.length >= this.#count && peers.filter((peer) => !this.#ignored.has(peer)).length >= this.#count
   }
-}
-
-/** Returns the first tag of `pattern` under which `count` members have published; undefined if `signal` aborts. */
-async function sharedTag(
-  mesh: Mesh,
-  pattern: TagPattern,
-  count: number,
-  signal: AbortSignal,
-): Promise<Tag | undefined> {
-  const senders = new Map<string, number>()
-  for await (const { tag } of mesh.listen(pattern, { signal })) {
-    const text = formatTag(tag)
-    senders.set(text, (senders.get(text) ?? 0) + 1)
-    if (senders.get(text) === count) return tag
-  }
-  return undefined
 }

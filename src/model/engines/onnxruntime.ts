@@ -3,6 +3,7 @@
  *
  * The runtime blocks the event loop while it compiles or runs a graph, so use it in a worker thread.
  */
+import { takingTurns } from '../../util/in-turn.ts'
 import type { Graph } from '../graph/graph.ts'
 import { writeGraph } from '../graph/write.ts'
 import { turnTelemetryOff } from '../telemetry.ts'
@@ -102,21 +103,11 @@ export function onnxruntimeEngine({
   }
 }
 
-/** The last queued call to the WebAssembly runtime. The next call waits for it, so that calls never overlap. */
-let lastWasmCall: Promise<unknown> = Promise.resolve()
-
 /**
- * Runs `call` after all earlier calls. All sessions of the WebAssembly runtime share one stack, and calls that overlap
+ * Runs a call after all earlier calls. All sessions of the WebAssembly runtime share one stack, and calls that overlap
  * corrupt it.
  */
-function oneAtATime<Result>(call: () => Promise<Result>): Promise<Result> {
-  const result = lastWasmCall.then(call)
-  lastWasmCall = result.then(
-    () => {},
-    () => {},
-  )
-  return result
-}
+const oneAtATime = takingTurns()
 
 /**
  * Wraps a program of the WebAssembly runtime. This runtime can only write to its own memory, so outputs are copied into

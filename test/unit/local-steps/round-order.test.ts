@@ -1,3 +1,4 @@
+import type { Attacker } from '../protocols/protocol-swarm.ts'
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { RoundSaver } from '../../../src/local-steps/saved/round-saver.ts'
@@ -5,6 +6,8 @@ import type { Mesh } from '../../../src/messaging/mesh.ts'
 import { wrapMesh } from '../../../src/messaging/wrap-mesh.ts'
 import { wrapLearner } from '../../../src/model/learner.ts'
 import { runCommitted } from './commitments/committed-swarm.ts'
+
+const unobserved: Attacker = { mesh: (same) => same, learner: (same) => same }
 
 /** Returns what the only honest member does in round 1. The others run the same code unobserved. */
 async function firstRound(commitReveal: boolean): Promise<string[]> {
@@ -19,7 +22,7 @@ async function firstRound(commitReveal: boolean): Promise<string[]> {
   await runCommitted(
     {
       ...{ n: 4, f: 1, steps: 2, honestOptions: { saver } },
-      attackers: new Map([1, 2, 3].map((member) => [member, { mesh: (same: Mesh) => same }])),
+      attackers: new Map([1, 2, 3].map((member) => [member, unobserved])),
       honestLearner: (learner) =>
         wrapLearner(learner, {
           takeSteps: async () => void events.push('train'),

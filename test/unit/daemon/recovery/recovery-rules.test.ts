@@ -225,3 +225,42 @@ test('a server that has not ended a round skips two blocks after 40 s each, and 
     assert.deepEqual(rules.decide(now, 0), { is: 'wait', from: step + 8, why: 'stalled' })
   }
 })
+
+/** The member has signed in step 5, and has stored its messages from step 4 on. */
+function resumingRules(): RecoveryRules {
+  const rules = new RecoveryRules(
+    {
+      ...{ self: 'a', members, f: 1, quorum: 3, window: 4, steps: 100 },
+      ...{ deadlineMs: 100, readyTimeoutMs: 1000, entersInAnyStep: true },
+    },
+    { floor: 5, modelStep: 4, resumable: { step: 5, since: 4 } },
+  )
+  rules.start()
+  return rules
+}
+
+test('a member with a saved round publishes in it once a quorum has said hello, and in no earlier step', () => {
+  const rules = resumingRules()
+  rules.heardHello('b', 1, 5)
+  assert.deepEqual([decisions(rules, 0), rules.mayPublish(5)], [[], false])
+  rules.heardHello('c', 1, 5)
+  assert.deepEqual(decisions(rules, 0), [{ is: 'learn', step: 5 }])
+  assert.deepEqual([rules.mayPublish(4), rules.mayPublish(5), rules.announceSkippedSteps()], [false, true, false])
+})
+
+test('a member that has given up its saved round never returns to a step that it had reserved', () => {
+  const rules = resumingRules()
+  for (const peer of ['b', 'c']) rules.heardHello(peer, 1, 5)
+  decisions(rules, 0)
+  assert.deepEqual(rules.skipReserved(), { is: 'wait', from: 6, why: 'start' })
+  assert.deepEqual([rules.isResuming, rules.mayPublish(5)], [false, false])
+})
+
+test('repeating a saved step does not hide that the state directory is a backup', () => {
+  const rules = resumingRules()
+  for (const peer of ['b', 'c']) rules.heardHello(peer, 1, 5)
+  decisions(rules, 0)
+  rules.published(5)
+  rules.heardHello('d', 1, 7)
+  assert.deepEqual(decisions(rules, 0), [{ is: 'wait', from: 9, why: 'old-state' }])
+})
