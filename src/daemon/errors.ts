@@ -142,6 +142,7 @@ export type DaemonProblem =
   | { readonly code: 'DAEMON_SCRIPT_MOMENTUM'; readonly momentum: number }
   | { readonly code: 'DAEMON_OVERTAKEN'; readonly step: number; readonly hasRoundLimit?: boolean }
   | { readonly code: 'DAEMON_MODELS_SPLIT'; readonly rounds: number; readonly others: readonly string[] }
+  | { readonly code: 'DAEMON_ROUND_UNFINISHED'; readonly step: number }
   | { readonly code: 'DAEMON_OVERDUE'; readonly ms: number }
   | {
       readonly code: 'DAEMON_TOO_FAR_BEHIND'
@@ -295,6 +296,8 @@ export const daemonSentences: Sentences<DaemonProblem> = {
     `${member === undefined ? 'This peer' : `The member ${member}`} missed ${missed} of ${steps} rounds: ${describeMisses(missedBy)}.${advice ? ` ${advice}` : ''}`,
   DAEMON_SCRIPT_MOMENTUM: ({ momentum }) =>
     `The swarm adds a momentum of ${momentum} to the optimiser of a training script, which can ruin the model. Set training.scriptMomentum to 0 in the swarm file and start a new run, or set it to ${momentum} if that is intended.`,
+  DAEMON_ROUND_UNFINISHED: ({ step }) =>
+    `This peer stops before round ${step} has ended, so the others may go on without its update. Start it again soon.`,
   DAEMON_OVERDUE: ({ ms }) =>
     `This member has trained or evaluated for more than ${formatDuration(ms)} in one round, so the others wait for it only if they lack a quorum. Check whether the training hangs. If it needs that long, members can vote to wait longer: ${voteToWaitLonger(true)}`,
   DAEMON_OVERTAKEN: ({ step, hasRoundLimit = false }) =>

@@ -2,8 +2,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setTimeout } from 'node:timers/promises'
-import { RoundStop } from '../../src/daemon/run/round-stop.ts'
-import { advanceWarning } from '../../src/util/signal.ts'
 import type { Machine } from '../virtual/machine.ts'
 import { systemError } from '../virtual/process.ts'
 import { simulateDaemons } from '../virtual/swarm.ts'
@@ -97,31 +95,6 @@ test('a member that cannot store its update sends it, warns once, and skips that
   assert.equal(victim?.lives[0]?.log.match(/DAEMON_ROUND_NOT_SAVED/g)?.length, 1)
   assert.deepEqual(begun[1], [1, 2, 3, 4])
 })
-
-for (const [who, site] of [
-  ['the fastest', 0],
-  ['the slowest', 2],
-] as const)
-  test(`after a scheduler's warning, ${who} site keeps the round that it is training`, async () => {
-    let begun: number[][] = []
-    let lives: Machine['lives'] = []
-    const { missing } = await play({ ...four, rounds: 5 }, (stage) => {
-      const machine = stage.swarm.at(site)
-      const { optionsFor } = machine
-      const request = new AbortController()
-      const roundStop = new RoundStop(request.signal, () => {})
-      lives = machine.lives
-      machine.optionsFor = (learner) => ({
-        ...optionsFor(learner),
-        ...(lives.length === 1 && { roundStop, signal: roundStop.signal }),
-      })
-      stage.mayEndWith = (outcome) => outcome.includes('AbortError')
-      begun = inRoundTwo(stage, site, 100, () => request.abort(advanceWarning))
-    })
-    assert.equal(lives.length, 2)
-    assert.equal(begun[site]?.filter((round) => round === 2).length, 1)
-    assert.equal(missing.get(2), undefined)
-  })
 
 test('short rounds are not saved, but one that becomes long is', () =>
   simulateDaemons(1, async (swarm) => {

@@ -131,6 +131,7 @@ export async function up(words: UpFlags, context: UpContext): Promise<DaemonRepo
     log.info(`this peer has ${ms / 1000} s to finish its round`)
     for (const name of ['SIGINT', 'SIGTERM']) process.once(name, () => roundStop.release())
   })
+  roundStop.onUnfinished = (step) => log.warn(...logLineOf(daemonError({ code: 'DAEMON_ROUND_UNFINISHED', step })))
   const { signal } = roundStop
   await using watch = new PeerWatch(output, screen)
   const runsScript = typed.trainer !== undefined && phase === undefined

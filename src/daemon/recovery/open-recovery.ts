@@ -5,7 +5,6 @@ import type { Combine } from '../../agreement/rule.ts'
 import { type ExactReturns, openExactReturns } from '../../local-steps/returning/exact-returns.ts'
 import { openResuming, type Resuming } from '../../local-steps/saved/open-resuming.ts'
 import { removeSavedRound } from '../../local-steps/saved/round-file.ts'
-import type { RoundStop } from '../run/round-stop.ts'
 import { fixedDeadlineMs } from '../../messaging/deadlines/adaptive-deadline.ts'
 import type { Mesh, PeerId, Step } from '../../messaging/mesh.ts'
 import { quorumsOf, trainerCount } from '../../messaging/quorums.ts'
@@ -130,7 +129,6 @@ export interface OpenRecoveryOptions {
   readonly isEnded: boolean
   readonly isHonest: boolean
   readonly withheld: WithheldRound | undefined
-  readonly stop: RoundStop | undefined
   readonly attendance?: Pick<RecoverySettings, 'isAbsent' | 'isLatecomer'> | undefined
 }
 

@@ -1,10 +1,14 @@
-/** After a scheduler's warning, a member that is training stops only once its update is on disk, or delivered. */
-import type { Milliseconds } from '../../messaging/mesh.ts'
+/** After a scheduler's warning, a member stops only once its round has ended, so that its update counts. */
+import type { Progress } from '../../agreement/step-report.ts'
+import type { Milliseconds, Step } from '../../messaging/mesh.ts'
 import { advanceWarning, expiredWarning, lastRoundMs } from '../../util/signal.ts'
 
 export class RoundStop {
+  /** Called if a warned member stops before its round has ended. */
+  onUnfinished: (round: Step) => void = () => {}
   readonly #request: AbortSignal
   readonly #stop = new AbortController()
+  #round: Step | undefined
   #isHeld = false
   #timer: NodeJS.Timeout | undefined
 
@@ -12,8 +16,8 @@ export class RoundStop {
   constructor(request: AbortSignal, onDelay: (ms: Milliseconds) => void) {
     this.#request = request
     const onRequest = () => {
-      if (request.reason !== advanceWarning || !this.#isHeld) return this.#stop.abort(request.reason)
-      this.#timer = setTimeout(() => this.#stop.abort(expiredWarning), lastRoundMs).unref()
+      if (request.reason !== advanceWarning || !this.#isHeld) return this.release()
+      this.#timer = setTimeout(() => this.#abort(expiredWarning), lastRoundMs).unref()
       onDelay(lastRoundMs)
     }
     if (request.aborted) onRequest()
@@ -29,13 +33,32 @@ export class RoundStop {
     return this.#request.aborted
   }
 
-  hold(): void {
-    this.#isHeld = true
+  /** Holds the stop during a round, unless that is stalled. A warned member begins no further round. */
+  follow({ step, phase, stalled }: Progress): void {
+    const isNew = phase === 'gradient' && step !== this.#round
+    if (isNew && this.isRequested) this.release()
+    else if (isNew) this.#round = step
+    this.#isHeld = this.#round !== undefined && !stalled
+    if (!this.#isHeld && this.isRequested) this.release()
   }
 
+  /** After the last round, a warned member may use the rest of its time to finish the run. */
+  endRound(isLast: boolean): void {
+    this.#round = undefined
+    if (!(isLast && this.isRequested)) this.release()
+  }
+
+  /** Gives up the round. */
   release(): void {
-    this.#isHeld = false
     clearTimeout(this.#timer)
-    if (this.isRequested) this.#stop.abort(this.#request.reason)
+    if (this.isRequested) this.#abort(this.#request.reason)
+    this.#round = undefined
+    this.#isHeld = false
+  }
+
+  #abort(reason: unknown): void {
+    const isWarned = this.#request.reason === advanceWarning && !this.signal.aborted
+    if (isWarned && this.#round !== undefined) this.onUnfinished(this.#round)
+    this.#stop.abort(reason)
   }
 }

@@ -79,6 +79,7 @@ function protocolRunner(
     ruleContext,
     blockwise,
     onStart,
+    stop,
   }: TrainOptions,
   round: MemberRunOptions,
   heldTensors: RunOptions['heldTensors'],
@@ -123,6 +124,7 @@ function protocolRunner(
         )
           tracker.histories.addUntrained(progress.step, 'behind')
         tracker.updateProgress(progress)
+        if (!signal.aborted) stop?.follow(progress)
         // An exchange that recovery has just given up still reports the returning member as missing.
         if (!signal.aborted) logStall({ ...progress, step: Math.min(progress.step, settings.training.steps) })
       },
@@ -191,7 +193,7 @@ export function withoutOldMomentum(learner: Learner): Learner {
 
 /** Returns callbacks that update the log and the status while this peer waits for others or rejoins the run. */
 function recoveryReports(
-  { mesh, tracker, log, swarm, data, pace, isEnded, unreached }: TrainOptions,
+  { mesh, tracker, log, swarm, data, pace, isEnded, unreached, stop }: TrainOptions,
   wait: AgreementWait,
   stallAdvice: () => string | undefined,
 ) {
@@ -210,6 +212,7 @@ function recoveryReports(
     onReturn: (peer: PeerId) => 'attendance' in wait && wait.attendance.forgive(peer),
     onAdopt: (step: Step) => tracker.setStep(step),
     onWait(next: Step, why: WaitReason) {
+      stop?.release()
       from = next
       const step = tracker.step + 1
       if ((why === 'joined' || why === 'stalled') && from > step)

@@ -42,8 +42,11 @@ export async function takeStepsIfNeeded(options: TrainOptions, signal: AbortSign
  */
 const maxUnsavedMs = 10 * 60_000
 
+/** A member that stops after a round stays this much longer, so that its last messages arrive. */
+const lastMessagesMs = 2_000
+
 async function takeSteps(options: TrainOptions, signal: AbortSignal): Promise<undefined> {
-  const { mesh, learner, swarm, tracker, log, save, transferMs, onStep } = options
+  const { mesh, learner, swarm, tracker, log, save, transferMs, onStep, stop } = options
   const { protocol, settings } = swarm
   const { training, evaluation, saveEverySteps } = settings
   const saves = options.role === protocol.resultRole
@@ -74,6 +77,10 @@ async function takeSteps(options: TrainOptions, signal: AbortSignal): Promise<un
     onStep(performance.now() - startedAt)
     options.pace.models?.addRound(report)
     logStep(log, report, unprovenRounds)
+    // The others' downloads get twice the time of this member's own.
+    if (stop?.isRequested) await mesh.clock.sleep(lastMessagesMs + transferMs() - transferredMs, { signal })
+    stop?.endRound(step >= training.steps)
+    if (stop?.signal.aborted) throw stop.signal.reason
     if (holdsResult && isDue(evaluation.everySteps, step)) await measure(step)
     const isOverdue = saveEverySteps > 0 && mesh.clock.now() - savedAt >= maxUnsavedMs
     if (saves && isDue(isOverdue ? 1 : saveEverySteps, step)) {

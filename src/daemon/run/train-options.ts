@@ -16,6 +16,7 @@ import type { Ending } from './open-ending.ts'
 import type { RunMemory } from './open-memory.ts'
 import type { Pace } from './open-pace.ts'
 import type { RecordKeeper } from './record-keeper.ts'
+import type { RoundStop } from './round-stop.ts'
 
 export interface TrainOptions {
   /** The mesh and the learner for the protocol. For an attacker, they come from `wrapForAttack`. */
@@ -28,6 +29,8 @@ export interface TrainOptions {
    */
   readonly recovery: Recovery | undefined
   readonly pace: Pace
+  /** Undefined if this member has no update that is worth a delay. */
+  readonly stop?: RoundStop | undefined
   readonly unreached: GatheredSwarm['unreached']
   readonly record: RecordKeeper
   /** Undefined if the run needs all members to start. */

@@ -165,7 +165,7 @@ export interface DaemonOptions {
    */
   readonly answerPoll?: ((poll: string, caller: string) => Promise<string | undefined>) | undefined
   /**
-   * For `medoid up`: delays `signal` after a scheduler's warning, until the round's update is safe.
+   * For `medoid up`: delays `signal` after a scheduler's warning, until the round has ended.
    * @default no delay
    */
   readonly roundStop?: RoundStop | undefined

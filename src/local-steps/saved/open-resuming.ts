@@ -4,8 +4,7 @@ import type { StepModel } from '../../daemon/recovery/model-source.ts'
 import type { SavedState } from '../../daemon/recovery/recovery-rules.ts'
 import type { Start } from '../../daemon/recovery/rejoin.ts'
 import type { MemberHistories } from '../../daemon/status/member-history.ts'
-import type { Milliseconds, Step } from '../../messaging/mesh.ts'
-import type { Greeter } from '../../peer/messages/greeter.ts'
+import type { Step } from '../../messaging/mesh.ts'
 import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
 import type { Lifetime } from '../../util/cleanup.ts'
 import type { Witnesses } from '../returning/recent-rounds.ts'
@@ -14,8 +13,7 @@ import type { MessageStore } from '../../daemon/recovery/write-then-sign.ts'
 import { resumeRound } from './resume-round.ts'
 import { removeSavedRound } from './round-file.ts'
 import type { RoundSaver } from './round-saver.ts'
-import type { RoundStop } from '../../daemon/run/round-stop.ts'
-import { isUpdate, SavedRounds, type SavedRoundsOptions } from './saved-rounds.ts'
+import { SavedRounds, type SavedRoundsOptions } from './saved-rounds.ts'
 
 export interface Resuming extends Omit<RoundSaver, 'store'>, MessageStore {
   /** The round of an earlier process in which this one may go on. */
@@ -35,16 +33,14 @@ interface ResumingOptions extends EarlierRoundOptions, Omit<SavedRoundsOptions, 
   readonly stateBytes: number
   readonly reserve: Resuming['reserve']
   readonly witnesses: Witnesses
-  readonly greeter: Pick<Greeter, 'states'>
   readonly histories: MemberHistories
-  readonly stop: RoundStop | undefined
 }
 
 export async function openResuming(
   options: ResumingOptions,
-  { cleanup, signal }: Lifetime,
+  { cleanup }: Lifetime,
 ): Promise<Resuming> {
-  const { data, swarm, mesh, steps, witnesses, histories, withheld, stop } = options
+  const { data, swarm, mesh, steps, witnesses, histories, withheld } = options
   const earlier = await findEarlierRound(options)
   if (earlier === undefined) {
     await removeSavedRound(data)
@@ -54,24 +50,19 @@ export async function openResuming(
 
   const bytes = options.stateBytes + mesh.members.length * 4 * swarm.plan.dimension
   const rounds = new SavedRounds({ ...options, bytes, clock: mesh.clock }, earlier?.stored)
-  const { beginRound, endExchange, store } = delayingStop(rounds, options, signal)
   cleanup.add(() => rounds.close())
-  cleanup.add(() => stop?.release())
   const maxReplayed = replayableRounds(options)
   return {
     resumable: earlier && { step: earlier.step, since: earlier.stored.since },
-    beginRound,
-    endExchange,
-    store,
+    beginRound: (round) => rounds.beginRound(round),
+    endExchange: (round) => rounds.endExchange(round),
+    store: (messages) => rounds.store(messages),
     reserve: options.reserve,
     isSaving: () => rounds.isSaving,
     isResent: (tag) => earlier?.isResent(tag) ?? false,
     resume: async (own, signal) =>
       earlier && resumeRound(own, { earlier, witnesses, steps, maxReplayed }, signal),
-    discard() {
-      stop?.release()
-      return rounds.discard()
-    },
+    discard: () => rounds.discard(),
   }
 }
 
@@ -80,38 +71,4 @@ function replayableRounds({ swarm, stateBytes }: ResumingOptions): number {
   const { protocol, plan, window } = swarm
   const updateBytes = protocol.describeUpdates?.(plan).bytes ?? stateBytes
   return Math.min(window / 2, stateBytes / ((plan.n - 1) * updateBytes))
-}
-
-/** Holds `stop` from the start of each training until the update is safe. */
-function delayingStop(
-  rounds: SavedRounds,
-  { witnesses, greeter, stop }: ResumingOptions,
-  signal: AbortSignal,
-): RoundSaver & Pick<MessageStore, 'store'> {
-  const { self, trainers, quorum, isConnected, graceMs, clock } = witnesses
-  let storedAt: Milliseconds = 0
-  /** Such a round would go on without a member that left now. */
-  const isAboutToEnd = (step: Step) => {
-    const others = trainers.filter((peer) => peer !== self && isConnected(peer))
-    return others.length >= quorum && others.every((peer) => (greeter.states.get(peer)?.reached ?? 0) >= step)
-  }
-  return {
-    async beginRound(round) {
-      await rounds.beginRound(round)
-      if (trainers.includes(self) && !rounds.hasUpdateOf(round.step)) stop?.hold()
-    },
-    async store(messages) {
-      await rounds.store(messages)
-      const update = messages.find(({ tag }) => isUpdate(tag))
-      if (update === undefined) return
-      storedAt = clock.now()
-      if (rounds.isSaving && !isAboutToEnd(update.tag.step)) stop?.release()
-    },
-    async endExchange(round) {
-      await rounds.endExchange(round)
-      // The others' downloads get twice the time of this member's own.
-      if (stop?.isRequested) await clock.sleep(graceMs + clock.now() - storedAt, { signal })
-      stop?.release()
-    },
-  }
 }
