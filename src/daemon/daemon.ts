@@ -46,6 +46,7 @@ import { openFindings } from './run/open-findings.ts'
 import { hasLargeModel } from './run/open-memory.ts'
 import { openNotes } from './run/open-notes.ts'
 import { trainAcrossRosters } from './run/train-across-rosters.ts'
+import { announceReturn } from './start/announce-return.ts'
 import { findMembersNearby, openLocalNetwork } from './start/local-network.ts'
 import { admissionFault, openPeer, type PeerContext } from './start/open-peer.ts'
 import { openPrivacy } from './start/open-privacy.ts'
@@ -110,6 +111,8 @@ async function prepare(given: CompleteOptions, cleanup: Cleanup, { isDry = false
   for (const entry of Object.entries(found.settings.membership.names ?? {})) names.set(...entry)
   const name = await ownName(data, found.settings, opened.identity.peer, given.name)
   if (name !== undefined) names.set(opened.identity.peer, name)
+  const loadsScript = given.learner === undefined && given.learnerFor !== undefined && !isDry
+  const endAnnouncing = loadsScript ? await announceReturn(opened, found) : undefined
   const options = { ...opened.options, name, learner: given.learner ?? (await given.learnerFor?.(found)) }
   // Other columns also change the facts and the model's size, whose errors would hide the cause.
   if (options.learner instanceof Trainer) checkScriptStatistics(found, options.learner)
@@ -145,12 +148,12 @@ async function prepare(given: CompleteOptions, cleanup: Cleanup, { isDry = false
   const dataWarnings = await checkMachineBeforeStart(swarm, options, isEvaluator)
   const unusedCard = options.learner === undefined && (await requireEngine(options.backend))
   if (unusedCard) log.warn(unusedCard)
-  return { peer: { ...opened, options }, swarm, facts, best, dataWarnings }
+  return { peer: { ...opened, options }, swarm, facts, best, dataWarnings, endAnnouncing }
 }
 
 async function run(options: CompleteOptions, cleanup: Cleanup): Promise<DaemonReport> {
   const startedAt = performance.now()
-  const { peer, swarm, facts, best, dataWarnings } = await prepare(options, cleanup)
+  const { peer, swarm, facts, best, dataWarnings, endAnnouncing } = await prepare(options, cleanup)
   let votes: RosterControl | undefined
   const { tracker, privacy } = await startStatus(peer, swarm, facts, () => votes)
   const isFounding = options.origin.kind === 'found' && swarm.membership === undefined && swarm.settings.n > 1
@@ -163,6 +166,7 @@ async function run(options: CompleteOptions, cleanup: Cleanup): Promise<DaemonRe
   await compareStatedFacts(await peer.openHost(), swarm.settings, peer.options.learner)
   const ending = await openEnding(peer, swarm, rosters, gathered)
   tracker.ending = ending.status
+  await endAnnouncing?.()
   const { pace, voteEnd } = await openNotes(peer, swarm, gathered, tracker, ending)
   votes = {
     request: (one) => rosters.request(one),

@@ -24,6 +24,8 @@ export class SwarmSource implements RunSource {
   readonly #describe: (swarm: DaemonStatus['swarm']) => string
   /** The step of each curve's latest point, so that no point is added twice. The key is "<kind> <curve>". */
   readonly #lastSteps = new Map<string, number>()
+  /** The last steps that an earlier process has recorded, by the same keys. */
+  readonly #recordedSteps = new Map<string, number>()
   readonly #points: PlottedPoint[] = []
   readonly #waiting = new Map<string, StepEvaluation[]>()
   /** The highest step of each member's published results so far. */
@@ -49,6 +51,12 @@ export class SwarmSource implements RunSource {
   addMeasurement(curve: string, measurement: StepEvaluation): void {
     // A script that was busy at the end is tested later, in the same step.
     this.#add(measurement.fromScript ?? 'evaluation', pointOf(curve, measurement))
+  }
+
+  /** Keeps the points of `curve` as they are, up to the last status of an earlier process. */
+  continueAfter(curve: string, { step, evaluation }: DaemonStatus): void {
+    this.#recordedSteps.set(`step ${curve}`, step)
+    if (evaluation) this.#recordedSteps.set(`${evaluation.fromScript ?? 'evaluation'} ${curve}`, evaluation.step)
   }
 
   /** Adds the metrics that this peer's script has passed to `send`. Of several in one round, the last ones count. */
@@ -141,7 +149,7 @@ export class SwarmSource implements RunSource {
 
   #add(kind: 'evaluation' | 'training' | 'step', point: PlottedPoint): void {
     const key = `${kind} ${point.curve}`
-    if (this.#lastSteps.get(key) === point.step) return
+    if (this.#lastSteps.get(key) === point.step || point.step <= (this.#recordedSteps.get(key) ?? -1)) return
     this.#lastSteps.set(key, point.step)
     this.#points.push(point)
   }

@@ -32,6 +32,7 @@ export type StateProblem =
     }
   | { readonly code: 'DAEMON_CANNOT_STREAM'; readonly data: string; readonly reason: string }
   | { readonly code: 'DAEMON_ROUND_NOT_SAVED'; readonly data: string; readonly reason: string }
+  | { readonly code: 'DAEMON_LOCAL_TENSORS_STALE'; readonly data: string }
   | { readonly code: 'DAEMON_ROUND_NOT_RESUMED'; readonly path: string }
   | { readonly code: 'DAEMON_MODEL_NOT_SAVED'; readonly step: number; readonly reason: string }
 
@@ -61,6 +62,8 @@ export const stateSentences: Sentences<StateProblem> = {
     `Cannot keep the vectors of members in ${data}: ${printable(reason)}. Make room on the disk and start the peer again, or start it with --no-stream.`,
   DAEMON_ROUND_NOT_SAVED: ({ data, reason }) =>
     `Cannot save the current round in ${data}: ${printable(reason, 400)}. The peer goes on, but a restart could cost a round. Make room on the disk.`,
+  DAEMON_LOCAL_TENSORS_STALE: ({ data }) =>
+    `The script could not save its local tensors in ${data}, so they lack its last rounds, and may not fit the model. Make room on the disk if it is full, and train more rounds.`,
   DAEMON_ROUND_NOT_RESUMED: ({ path }) =>
     `${path} is missing or damaged, so this peer skips any round in which it has sent. Check the disk.`,
   DAEMON_MODEL_NOT_SAVED: ({ step, reason }) =>

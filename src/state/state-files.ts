@@ -60,6 +60,7 @@ export const stateFiles = {
   'medoid-local-from.json': {
     about: 'the swarm whose local tensors `--from` has taken over, or `--rounds` after a missed run',
   },
+  'medoid-local-stale': { about: 'empty; marks local tensors that lack a training', copiedBy: ['from'] },
   'medoid-source.json': { about: 'in a study: the run that `--from` names' },
   'medoid-past-runs.json': { about: 'in a study: what this site signs about the earlier runs' },
   'medoid-unfinished.safetensors': { about: 'in a study: the model that a fetched final model has replaced' },
@@ -126,6 +127,7 @@ export const stateFiles = {
     about:
       'how long this peer has waited for [absent members](../guides/SWARMS.md#absent-members), and who they were',
   },
+  'medoid-pace.json': { about: 'the time of a round, for waiting after a restart' },
   'findings.json': { about: 'the [findings](../guides/FINDINGS.md) of the run' },
   'medoid-findings.json': { about: 'alternative name, used if you have a `findings.json` of your own' },
   'end.json': { about: 'the vote to [end the run early](../guides/MEMBERS.md#end-a-run-early)' },

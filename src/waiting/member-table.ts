@@ -19,6 +19,8 @@ export interface MemberTableOptions {
   readonly graceMs: Milliseconds
   /** Returns how long a member without a connection stays present. */
   readonly silenceMs: () => Milliseconds
+  /** Whether a connected member says that it is still starting. @default false */
+  readonly isStarting?: (peer: PeerId) => boolean
 }
 
 interface Row {
@@ -129,9 +131,10 @@ export class MemberTable {
     return committed >= round ? never : idleSince + graceMs
   }
 
-  /** Returns the time until which a broken connection to `peer` is worth a wait. */
+  /** Returns the time until which a broken connection to `peer`, or its restart, is worth a wait. */
   reconnectsUntil(peer: PeerId, round: Step): Milliseconds {
     const { isConnected, lostAt } = this.#rowOf(peer)
+    if (this.#options.isStarting?.(peer)) return this.awaitedUntil(peer, round)
     return isConnected
       ? longAgo
       : Math.min(lostAt + this.#options.silenceMs(), this.awaitedUntil(peer, round))

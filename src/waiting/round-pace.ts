@@ -25,8 +25,9 @@ export class RoundPace {
 
   /** T: attackers can make it neither shorter than this member's training, nor longer than the slowest honest one. */
   get trainingMs(): Milliseconds {
-    const { trainingMsOf } = this.#waiting
-    return Math.max(this.work.longestMs ?? 0, trainingMsOf ? this.#quorums.vouched(trainingMsOf) : 0)
+    const { trainingMsOf, earlier } = this.#waiting
+    const statedMs = trainingMsOf ? this.#quorums.vouched(trainingMsOf) : 0
+    return Math.max(this.work.longestMs ?? 0, statedMs, earlier?.()?.trainingMs ?? 0)
   }
 
   get limitMs(): Milliseconds {
@@ -36,15 +37,16 @@ export class RoundPace {
 
   /** How long a member without a connection stays present. */
   get silenceMs(): Milliseconds {
-    const { settings, wishes } = this.#waiting
+    const { settings, wishes, earlier } = this.#waiting
     const { graceMs, updatesMs } = this.#times
     const roundMs =
-      this.#roundsMs.length > 0 ? Math.min(...this.#roundsMs) : (agreedLimitMs(settings, wishes?.()) ?? 0)
+      this.#roundsMs.length > 0 ? Math.min(...this.#roundsMs) : (agreedLimitMs(settings, wishes?.()) ?? earlier?.()?.roundMs ?? 0)
     const wantedMs = Math.max(graceMs, silentRounds * Math.max(roundMs, this.trainingMs))
     return Math.min(wantedMs, updatesMs + this.limitMs)
   }
 
   addRound(ms: Milliseconds): void {
     this.#roundsMs = [...this.#roundsMs.slice(-1), ms]
+    this.#waiting.onRoundTime?.(Math.min(...this.#roundsMs))
   }
 }

@@ -13,6 +13,13 @@ export interface AnnouncedSkips {
   refute(peer: PeerId, tag: Tag): void
 }
 
+/** The times of round-pace.ts, and the members that were connected when they were measured. */
+export interface KnownPace {
+  readonly roundMs: Milliseconds
+  readonly trainingMs: Milliseconds
+  readonly members: readonly PeerId[]
+}
+
 export interface RoundWaiting {
   readonly settings: WaitSettings
   /** Returns what another member has said about a step. @default every member is working */
@@ -23,7 +30,7 @@ export interface RoundWaiting {
   readonly wishes?: () => LimitWishes
   /** Calls `onChange` whenever one of these three may have another result, until `signal` aborts. */
   readonly watch?: (onChange: () => void, signal: AbortSignal) => void
-  /** Returns the members that evaluate before their first round. They are present without a hello. @default none */
+  /** Returns the members that load or evaluate before their first round. They are present without a hello. @default none */
   readonly measuring?: () => readonly PeerId[]
   /** @default no member sends hellos */
   readonly skips?: AnnouncedSkips | undefined
@@ -31,6 +38,10 @@ export interface RoundWaiting {
   readonly startSpreadMs?: Milliseconds
   /** @default a timer that ends with this call of the protocol */
   readonly work?: WorkTimer
+  /** Returns the pace of an earlier process, until this one has timed a round. */
+  readonly earlier?: () => KnownPace | undefined
+  /** Gets the time of a round, after each one. */
+  readonly onRoundTime?: (ms: Milliseconds) => void
   /** Gets each round for which this member has the model. */
   readonly onRound?: (round: Pick<RoundWait, 'isClosing'>) => void
   /** Gets each decision to wait, and undefined when the wait is over. */

@@ -71,6 +71,8 @@ export class TimedExchanges {
       graceMs: times.graceMs,
       silenceMs: () => pace.silenceMs,
     })
+    // After a power cut of all, the first members that are back must not go on without the rest.
+    members.setConnected(new Set(waiting.earlier?.()?.members), mesh.clock.now())
     this.#mesh = mesh
     this.#waiting = waiting
     this.#pace = pace

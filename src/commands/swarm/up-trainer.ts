@@ -2,6 +2,7 @@
 import { basename, resolve } from 'node:path'
 import { settleAbandonedBackups } from '../../baseline/file-backup.ts'
 import { noteFirstStart } from '../../baseline/script-notes.ts'
+import { daemonError } from '../../daemon/errors.ts'
 import {
   type ScriptSwarm,
   scriptFacts,
@@ -16,9 +17,11 @@ import type { DaemonOptions } from '../../daemon/start/options.ts'
 import { turnTf32Off } from '../../model/engines/tf32.ts'
 import { exampleTrainer } from '../../model/trainer/script-language.ts'
 import { startTrainer, type Trainer, type TrainerOptions } from '../../model/trainer/trainer.ts'
+import { swarmIdOf } from '../../peer/membership/swarm-document.ts'
 import { replaceAutoOptimiser } from '../../settings/defences.ts'
 import { openKey } from '../../state/key.ts'
 import { storedSwarms } from '../../state/local-tensors.ts'
+import { readRunState } from '../../state/run-state.ts'
 import { readMembership, type StoredMembership, writingDirectory } from '../../state/state-directory.ts'
 import { storedTables } from '../../swarm-file/choose-tables.ts'
 import { oldestAdmitted } from '../../swarm-file/features.ts'
@@ -50,13 +53,13 @@ type ScriptRun = Pick<DaemonOptions, 'origin' | 'learner' | 'learnerFor'>
 
 /**
  * Returns the options with which the daemon trains by the script. A founder starts its script now, because it signs the
- * script's model. Any other peer starts it once it knows the swarm's settings.
+ * script's model. Any other peer starts it once it knows the swarm's settings, and so does a founder that returns.
  *
  * @throws MODEL_TRAINER_*
  */
 export async function prepareScript(origin: SwarmOrigin, options: TrainerFlags): Promise<ScriptRun> {
   if (origin.kind === 'found' && origin.swarm.settings.continues === undefined)
-    return found(origin.swarm, options)
+    return (await returnAsFounder(origin.swarm, options)) ?? found(origin.swarm, options)
   return {
     origin,
     learnerFor: ({ settings, membership, document: { founder } }) =>
@@ -71,7 +74,25 @@ export function requireScript({ isForScript, settings }: ResolvedSwarm, trainer:
   throw commandError({ code: 'COMMAND_BAD_OPTION', option: '--trainer', allowed })
 }
 
-async function found(given: ResolvedSwarm, options: TrainerFlags): Promise<ScriptRun> {
+/** Returns undefined unless `data` has a begun run of this swarm file. Its daemon must not wait for the script. */
+async function returnAsFounder(given: ResolvedSwarm, options: TrainerFlags): Promise<ScriptRun | undefined> {
+  const { data } = options
+  const { kind, run } = await readRunState(data)
+  const stored = kind === 'training' ? storedSettings(run.membership) : undefined
+  const swarm = stored && asStoredRun(given, stored)
+  if (swarm === undefined) return undefined
+  return {
+    origin: { kind: 'found', swarm },
+    async learnerFor({ id, document: { founder } }) {
+      const { origin, learner } = await found(given, options)
+      if (isRunOf(origin.swarm, swarm.settings)) return learner
+      const description = formatSwarmDescription(origin.swarm.settings)
+      throw daemonError({ code: 'DAEMON_ANOTHER_SWARM', data, stored: id, given: swarmIdOf({ description, founder }) })
+    },
+  }
+}
+
+async function found(given: ResolvedSwarm, options: TrainerFlags) {
   const { settings } = given
   const oldestMember = oldestAdmitted(given)
   // Without --script, `medoid init` itself writes settings for a built-in model.
@@ -103,7 +124,7 @@ async function found(given: ResolvedSwarm, options: TrainerFlags): Promise<Scrip
   const model = await foundingModel(learner, given, { stored, founder, log: options.log })
   if (model.inherited !== undefined && membership === undefined)
     await keepInheritedStatistics(options.data, model.inherited)
-  return { origin: { kind: 'found', swarm: withModelOf(model, given) }, learner }
+  return { origin: { kind: 'found', swarm: withModelOf(model, given) } as const, learner }
 }
 
 /**
@@ -117,15 +138,7 @@ export async function chooseDirectory(
 ): Promise<string> {
   const places = (await readFoundedRuns()).flatMap(({ data, membership }) => {
     const stored = storedSettings(membership)
-    if (typeof stored?.model !== 'number') return []
-    const model = {
-      ...stored,
-      dimension: stored.model,
-      script: stored.scriptModel,
-      lookupTables: storedTables(given, stored),
-      expectsFedAvg: stored.agreement.serverOptimiser === 'none',
-    }
-    return isRunOf(withModelOf(model, given), stored) ? [{ data, stored }] : []
+    return stored && asStoredRun(given, stored) ? [{ data, stored }] : []
   })
   const runs = places.map(({ stored }) => stored)
   const { command, timeoutMs, log, signal, name = 'probe', dataset } = options
@@ -155,6 +168,20 @@ export async function chooseDirectory(
       }
   }
   return chooseStateDirectory({ kind: 'found', swarm: given }, { ...options, belongs: () => false })
+}
+
+/** Completes the swarm file with the model of a stored run. Returns undefined if that run has another file. */
+function asStoredRun(given: ResolvedSwarm, stored: SwarmSettings): ResolvedSwarm | undefined {
+  if (typeof stored.model !== 'number') return undefined
+  const model = {
+    ...stored,
+    dimension: stored.model,
+    script: stored.scriptModel,
+    lookupTables: storedTables(given, stored),
+    expectsFedAvg: stored.agreement.serverOptimiser === 'none',
+  }
+  const swarm = withModelOf(model, given)
+  return isRunOf(swarm, stored) ? swarm : undefined
 }
 
 /** Whether the settings name a first model whose buffers count as parameters. */

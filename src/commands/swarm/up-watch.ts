@@ -68,6 +68,7 @@ export class PeerWatch implements AsyncDisposable {
     const isReturn = kind !== 'admitted' && run?.swarmId === status.swarm.id
     if (isReturn && !(lastStart instanceof Error)) this.#earlier = lastStart?.peer
     this.#outcome = this.#earlier?.outcome
+    if (this.#earlier?.status) this.#source.continueAfter(ownCurve, this.#earlier.status)
     const lines = startupLines(data, status, joinWords(flags))
     // The `join` line has the id and the addresses too.
     const isShort = isTerminal && status.addresses.length > 0
@@ -96,9 +97,10 @@ export class PeerWatch implements AsyncDisposable {
     const { evaluation } = this.#earlier?.status ?? {}
     const isBlank =
       status.evaluation?.fromScript === 'training' && status.evaluation.step === evaluation?.step
+    const isUnmeasured = status.evaluation === undefined && status.phase !== 'done'
     return {
       ...status,
-      ...(isBlank && { evaluation }),
+      ...((isBlank || isUnmeasured) && evaluation && { evaluation }),
       ...(warnings.length > 0 && { warnings }),
       ...(this.#failure && { failure: this.#failure }),
     }

@@ -20,6 +20,7 @@ import { digestOfFile } from '../../record/weights.ts'
 import { isScriptPath, readScriptFile } from '../../settings/script-file.ts'
 import { isForeignModel, keptForeignFiles } from '../../state/foreign-files.ts'
 import { readRunState, type StoredRunState } from '../../state/run-state.ts'
+import { StaleLocalTensors } from '../../state/stale-local-tensors.ts'
 import { makeStateDirectory } from '../../state/state-directory.ts'
 import { hasUncalibratedModel } from '../../state/stored-model.ts'
 import type { DaemonReport, DaemonStatus } from '../../status/status.ts'
@@ -137,6 +138,7 @@ export async function up(words: UpFlags, context: UpContext): Promise<DaemonRepo
   const runsScript = typed.trainer !== undefined && phase === undefined
   await using folderUse = runsScript ? await useFolder(process.cwd(), 'swarm') : undefined
   let directory: string | undefined
+  let localTensors: StaleLocalTensors | undefined
   try {
     const data = await findDirectory(origin, { flags: typed, output, signal })
     await makeStateDirectory(data)
@@ -150,9 +152,13 @@ export async function up(words: UpFlags, context: UpContext): Promise<DaemonRepo
       log.warn(...logLineOf(origin.swarm.weakenedRule))
     const options = await readDaemonOptions(flags)
     const { trainer: command, dataset, name } = flags
+    if (command !== undefined) localTensors = new StaleLocalTensors(data, log)
     const onStart = (started: Trainer) => {
       trainer = started
-      trainer.onTrained = watch.addTraining
+      trainer.onTrained = (round, metrics) => {
+        watch.addTraining(round, metrics)
+        if (started.trainsLocal) localTensors?.afterTraining(true)
+      }
     }
     const script = { timeoutMs: timeoutOf(flags), log, signal, data, dataset, name, phase, onStart }
     const run =
@@ -160,9 +166,13 @@ export async function up(words: UpFlags, context: UpContext): Promise<DaemonRepo
         ? { origin }
         : await prepareScript(origin, { ...script, command, gpu: flags.gpu, onWarning: watch.warn })
     // The report's folder may be the state directory, or one that a founder's script creates.
-    await checkOutputFile(flags.report)
+    const { learnerFor }: Pick<DaemonOptions, 'origin' | 'learnerFor'> = run
+    const checkReport = () => checkOutputFile(flags.report)
+    const isFounderLoading = learnerFor !== undefined && run.origin !== origin
+    if (!isFounderLoading) await checkReport()
     return await daemon({
       ...{ ...run, ...options, ...programs, data, log, signal, roundStop },
+      ...(isFounderLoading && { learnerFor: (swarm) => learnerFor(swarm).then((learner) => checkReport().then(() => learner)) }),
       answerPoll: foundsStudyRun(origin) ? relayPollsToSupervisor() : undefined,
       onEvaluation: watch.addMeasurement,
       onPublished: watch.addPublished,
@@ -186,6 +196,7 @@ export async function up(words: UpFlags, context: UpContext): Promise<DaemonRepo
     throw error
   } finally {
     await trainer?.close()
+    localTensors?.afterLoop()
   }
 }
 

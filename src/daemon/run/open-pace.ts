@@ -23,6 +23,7 @@ import type { PeerContext } from '../start/open-peer.ts'
 import type { StatusTracker } from '../status/status-tracker.ts'
 import { WaitStatus } from '../status/wait-status.ts'
 import { DaemonWaiting } from '../waiting/daemon-waiting.ts'
+import { openPaceFile } from '../waiting/pace-file.ts'
 import { SplitModels } from '../waiting/split-models.ts'
 import { WaitWarnings } from '../waiting/wait-warnings.ts'
 
@@ -63,7 +64,9 @@ export async function openPace(
   const tellsSize =
     followsSizes && !isPrivate && !plan.sizes?.has(identity.peer) && !plan.evaluators?.has(identity.peer)
   let hasLeft = false
-  let votes = await readPatience(data, settings.continues || settings.studyRun ? undefined : run)
+  let votes = await readVotes(data, settings, run)
+  const paceFile = await openPaceFile(data, run)
+  peer.cleanup.add(paceFile.settle)
   let answeredStep: Step = 0
   let trainedStep: Step = 0
   let hadSkipped = false
@@ -126,6 +129,8 @@ export async function openPace(
     roster,
     isRestarting,
     patience,
+    paceFile,
+    onMeasured: () => notes.changed(),
     faults: peer.faults,
     tracker,
     warnings: new WaitWarnings({
@@ -206,6 +211,11 @@ export async function openPace(
       notes.changed()
     },
   }
+}
+
+/** Votes also hold for more rounds, and for the next runs of a study. */
+export function readVotes(data: string, settings: KnownSwarm['settings'], run: string): Promise<WaitVotes> {
+  return readPatience(data, settings.continues || settings.studyRun ? undefined : run)
 }
 
 /** Rounds up to two significant digits and at least 0.1 s, because each change costs a note to every member. */

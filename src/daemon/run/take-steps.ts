@@ -64,7 +64,7 @@ async function takeSteps(options: TrainOptions, signal: AbortSignal): Promise<un
   // After a change of the roster, it has one already, and a script may be busy with the next round.
   const needsEvaluation = holdsResult && evaluation.everySteps > 0 && !options.isEnded && !tracker.hasMeasured
   // Without its checkpoint, this peer would measure the initial model with trained local tensors, and call that round 0.
-  if (needsEvaluation && options.damagedCheckpoint === undefined)
+  if (needsEvaluation && options.damagedCheckpoint === undefined && !options.isPastMeasuring)
     await options.pace.rounds.whileMeasuring(() => measure(options.recovery?.savedStep ?? 0))
 
   const unprovenRounds = new UnprovenRoundLog(log)

@@ -78,6 +78,7 @@ import type { PeerContext } from '../start/open-peer.ts'
 import { checkBeforeStart, modelMetadata } from '../start/preflight.ts'
 import { QuorumMonitor } from '../status/quorum.ts'
 import type { StatusTracker } from '../status/status-tracker.ts'
+import { isPastMeasuring } from './earlier-result.ts'
 import type { Ending } from './open-ending.ts'
 import { openMemory, type RunMemory } from './open-memory.ts'
 import type { Pace } from './open-pace.ts'
@@ -498,6 +499,7 @@ async function trainAndSave(
       ending: run.ending,
       isEnded,
       isRepeated,
+      isPastMeasuring: await isPastMeasuring(run.stored, savedStep),
       damagedCheckpoint: mayHaveTrained ? await findDamagedCheckpoint(data) : undefined,
       layout: run.opened?.layout,
       ruleContext: await openRuleContext(peer, {

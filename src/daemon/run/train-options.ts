@@ -40,6 +40,8 @@ export interface TrainOptions {
   readonly isEnded: boolean
   /** Whether an earlier process has taken all steps under this roster. */
   readonly isRepeated: boolean
+  /** Whether measuring the saved model would replace or falsify the result of its step. */
+  readonly isPastMeasuring?: boolean
   /** The path of the checkpoint that was set aside, if this member has no other. */
   readonly damagedCheckpoint?: string | undefined
   /** The user's script behind `learner`, if there is one. */

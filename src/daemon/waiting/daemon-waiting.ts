@@ -24,6 +24,7 @@ import type { StatusTracker } from '../status/status-tracker.ts'
 import type { FaultCounter } from '../status/throttled-warnings.ts'
 import type { WaitSource } from '../status/wait-status.ts'
 import { overdueAfterMs } from './overdue.ts'
+import type { PaceFile } from './pace-file.ts'
 import type { WaitWarnings } from './wait-warnings.ts'
 
 /** The faults that only the signer of a message can cause, and after which its vector may never count. */
@@ -45,6 +46,9 @@ export interface DaemonWaitingOptions {
   readonly isRestarting: () => boolean
   /** Has the members' claims, sizes and votes. */
   readonly patience: Patience
+  readonly paceFile: Pick<PaceFile, 'earlier' | 'keep'>
+  /** Called at the end of `whileMeasuring`. The others do not close a round while this member says that it measures. */
+  readonly onMeasured: () => void
   readonly faults: Pick<FaultCounter, 'has'>
   readonly tracker: Pick<StatusTracker, 'isConnected' | 'isStalled' | 'isTakingPart'>
   readonly warnings: WaitWarnings
@@ -74,6 +78,7 @@ export class DaemonWaiting implements WaitSource {
   /** For how long each member may have been down since the end of the previous wait. */
   readonly #downMs = new Map<PeerId, Milliseconds>()
   #isMeasuring = false
+  #hasTimedRound = false
   #updatedAt = systemClock.now()
   #reviewedAt: Milliseconds = 0
   #overdueAfterMs = Number.POSITIVE_INFINITY
@@ -131,6 +136,7 @@ export class DaemonWaiting implements WaitSource {
       // An evaluation alone does not say how long the first training may take.
       if (this.work.longestMs === undefined) this.work.cancel()
       else this.work.finish(systemClock.now())
+      this.#options.onMeasured()
     }
   }
 
@@ -150,7 +156,7 @@ export class DaemonWaiting implements WaitSource {
 
   /** Returns the options for the rounds of a roster. */
   begin(term: WaitingTerm): RoundWaiting {
-    const { settings, patience } = this.#options
+    const { settings, patience, paceFile } = this.#options
     const isPatient =
       settings.roundLimitMs !== undefined || (settings.deadlineMs === 'auto' && settings.waitForSlow)
     const waiting: RoundWaiting = {
@@ -167,10 +173,17 @@ export class DaemonWaiting implements WaitSource {
       // An attacker that withholds its hello or its attestation delays a member's start by this time.
       startSpreadMs: isPatient ? term.readyTimeoutMs : 0,
       work: this.work,
+      earlier: () => (this.#hasTimedRound ? undefined : paceFile.earlier),
+      onRoundTime: (ms) => {
+        this.#hasTimedRound = true
+        this.#keepPace(ms)
+      },
       onRound: (round) => {
         this.#round = round
       },
       onWait: (wait) => {
+        // In the run's first round, only training times are known.
+        if (this.#lastWait === undefined && paceFile.earlier === undefined) this.#keepPace(0)
         this.#review()
         if (wait === undefined) this.#downMs.clear()
         this.#wait = wait
@@ -219,6 +232,12 @@ export class DaemonWaiting implements WaitSource {
       else if (patience.claimOf(peer)?.isAgreeing) this.#agreeingAt.set(peer, now)
       if (this.#measures(peer)) this.#measuringAt.set(peer, now)
     }
+  }
+
+  #keepPace(roundMs: Milliseconds): void {
+    const { paceFile, roster, tracker } = this.#options
+    const members = roster().members.filter((peer) => tracker.isConnected(peer))
+    paceFile.keep({ roundMs, trainingMs: this.#term?.pace.trainingMs ?? 0, members })
   }
 
   #measures(peer: PeerId): boolean {

@@ -16,7 +16,7 @@ import {
 import type { WorkTimer } from '../../waiting/work-timer.ts'
 
 /** A script with short rounds may pause for this long, for example to compile a kernel or to fill a cache. */
-const minOverdueMs: Milliseconds = 120_000
+export const minOverdueMs: Milliseconds = 120_000
 
 export interface OwnTraining {
   readonly settings: WaitSettings

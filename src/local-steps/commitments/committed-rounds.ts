@@ -60,6 +60,7 @@ export class CommittedRounds implements RoundExchange {
       statementOf: (peer, step) => (peer !== mesh.self && waiting.statementOf?.(peer, step)) || 'working',
       graceMs: times.graceMs,
       silenceMs: () => pace.silenceMs,
+      isStarting: (peer) => peer !== mesh.self && waiting.measuring?.().includes(peer) === true,
     })
     if (options.resumed) {
       // After a power cut of all, the first members that are back must not go on without the rest.

@@ -26,7 +26,7 @@ export const noteSchema = z.object({
   trainingMs: z.int().min(0).optional(),
   /** Whether the sender is in an agreement on models. */
   isAgreeing: z.boolean().optional(),
-  /** Whether the sender evaluates or saves the model before its first round, or after the last one. */
+  /** Whether the sender loads, evaluates or saves the model before its first round, or after the last one. */
   isMeasuring: z.boolean().optional(),
   /** Whether the sender wants to end the run early. */
   wantsEnd: z.boolean().optional(),

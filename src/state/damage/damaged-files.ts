@@ -59,6 +59,7 @@ const checks = {
   'medoid-attendance.json': isDamagedJson,
   'medoid-findings.json': isDamagedJson,
   'medoid-local-from.json': isDamagedJson,
+  'medoid-pace.json': isDamagedJson,
   'medoid-past-runs.json': isDamagedJson,
   'medoid-round.json': isDamagedJson,
   'medoid-samples.json': isDamagedJson,

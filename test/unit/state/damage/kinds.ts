@@ -245,6 +245,7 @@ export const stateKinds: Record<keyof typeof stateFiles, Kind | Kind[] | Exempti
   'medoid-attendance.json': json,
   'medoid-findings.json': json,
   'medoid-local-from.json': json,
+  'medoid-pace.json': json,
   'medoid-past-runs.json': json,
   'medoid-round.json': json,
   'medoid-round-positions.safetensors': atStart({
@@ -282,6 +283,7 @@ export const stateKinds: Record<keyof typeof stateFiles, Kind | Kind[] | Exempti
   'medoid.log*': forTheUser,
   'privacy.ledger.lock': empty,
   'isolated-records': empty,
+  'medoid-local-stale': empty,
   'script-left': empty,
   '.in-use': empty,
   'control.sock': empty,

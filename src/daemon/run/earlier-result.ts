@@ -1,0 +1,17 @@
+/** Keeps a restart from measuring a round again, which would replace its result in curves, trackers and other members' pages. */
+import { roundFile } from '../../local-steps/saved/round-file.ts'
+import type { Step } from '../../messaging/mesh.ts'
+import { findLocalTensors } from '../../state/local-tensors.ts'
+import type { StoredRunState } from '../../state/run-state.ts'
+import { readReservation } from '../../state/state-directory.ts'
+
+/** Whether an earlier process has recorded its result of `step`, or has trained the local tensors beyond that step. */
+export async function isPastMeasuring({ directory, kind, run, lastStart }: StoredRunState, step: Step): Promise<boolean> {
+  if (kind !== 'training') return false
+  const status = lastStart instanceof Error ? undefined : lastStart?.peer.status
+  if (status?.swarm.id === run.swarmId && (status.evaluation?.step ?? -1) >= step) return true
+  if ((await findLocalTensors(directory)) === undefined) return false
+  const reserved = await readReservation(directory, run.membership.signed.roster.run)
+  const saved = await roundFile(directory).read()
+  return Math.max(reserved?.floor ?? 0, saved?.floor ?? 0) > step
+}

@@ -1,0 +1,79 @@
+/**
+ * Tells the others that a restarted member is back while its script still loads. They then wait for it as for a member
+ * that trains, and so for at most the round limit.
+ */
+import { tolerance } from '../../messaging/deadlines/patience.ts'
+import { timeoutSignal } from '../../peer/base/own-time.ts'
+import { keepConnected } from '../../peer/host/connections.ts'
+import { notePauseMs } from '../../peer/limits.ts'
+import { attestationProtocol, exchangeAttestations } from '../../peer/services/attestations.ts'
+import { type Note, noteProtocol } from '../../peer/services/member-notes.ts'
+import { shareWithMembers } from '../../peer/services/share-with-members.ts'
+import { protocolId } from '../../gossip/wire.ts'
+import { hasTimetable } from '../../settings/defences.ts'
+import { readRoster, readRunState } from '../../state/run-state.ts'
+import { readEndVote } from '../../state/state-directory.ts'
+import { ownFeatures } from '../../swarm-file/features.ts'
+import type { KnownSwarm } from '../membership/find-swarm.ts'
+import { readVotes } from '../run/open-pace.ts'
+import { minOverdueMs } from '../waiting/overdue.ts'
+import type { PeerContext } from './open-peer.ts'
+
+/** Returns the function that ends this, once the member can speak for itself. Undefined if nobody would wait. */
+export async function announceReturn(
+  { data, openHost, cleanup, log }: PeerContext,
+  { membership, settings }: KnownSwarm,
+): Promise<(() => Promise<void>) | undefined> {
+  if (membership === undefined || (await readRunState(data)).kind !== 'training') return undefined
+  const { members, f } = (await readRoster(data, membership)).history.current
+  if (!hasTimetable({ ...settings, f })) return undefined
+  const { run } = membership.signed.roster
+  const note: Note = {
+    ...{ size: 0, isWorking: true, isMeasuring: true, untrained: [], yours: [], missedYou: 0 },
+    ...(await readVotes(data, settings, run)),
+    wantsEnd: await readEndVote(data, run),
+    features: ownFeatures,
+  }
+  const host = await openHost()
+  const addresses = Object.fromEntries(members.map(({ peer }) => [peer, membership.addresses[peer] ?? []]))
+  host.setMembers((peer) => Object.hasOwn(addresses, peer))
+  let longestMs = 0
+  const notes = shareWithMembers(host, noteProtocol, {
+    valueFor: () => note,
+    onValue(_, { trainingMs = 0 }) {
+      longestMs = Math.max(longestMs, trainingMs)
+    },
+  })
+  await notes.serve()
+  // Without an answer, a member that has just restarted too would take this one for an earlier release.
+  await exchangeAttestations(host, run, async () => ({ unawareStep: 0 }))
+  notes.changed()
+  const connections = keepConnected(host, addresses)
+
+  const giveUp = () => {
+    note.isWorking = false
+    notes.changed()
+  }
+  const startedAt = performance.now()
+  const timer = setInterval(() => {
+    const overdueMs = settings.synchrony.roundLimitMs ?? Math.max(minOverdueMs, tolerance * longestMs)
+    if (!note.isWorking || performance.now() - startedAt < overdueMs) return
+    log.warn('the trainer has still not joined, so the others no longer wait for this member')
+    giveUp()
+  }, notePauseMs).unref()
+  const close = () => {
+    clearInterval(timer)
+    connections.close()
+    notes.close()
+  }
+  // If the start fails, the others go on at once.
+  cleanup.add(async () => {
+    giveUp()
+    await notes.settled(timeoutSignal(notePauseMs))
+    close()
+  })
+  return () => {
+    close()
+    return host.node.unhandle([noteProtocol.name, attestationProtocol.name].map((name) => protocolId(name)))
+  }
+}
