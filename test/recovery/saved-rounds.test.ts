@@ -111,3 +111,28 @@ test('short rounds are not saved, but one that becomes long is', () =>
     assert.equal(slow.life.signed.filter((tag) => tag.step === step).length, 1)
     assert.doesNotMatch(slow.life.log + fast.life.log, /SKIPPED|ROUNDS_LOST/)
   }))
+
+test('a restarted member whose script fails or never joins costs the others one wait', () =>
+  simulateDaemons(1, async (swarm) => {
+    await swarm.gather({ n: 4, f: 1, synchrony: { roundLimitMs: 5_000 } })
+    const [other, victim] = [swarm.at(0), swarm.at(1)]
+    const restartWith = (learnerFor: () => Promise<never>) => {
+      victim.kill()
+      victim.optionsFor = () => ({ learnerFor })
+      victim.start()
+    }
+    const threeRoundsWithin = (ms: number) => {
+      const { step } = other
+      return swarm.until(() => other.step >= step + 3, ms)
+    }
+    await swarm.until(() => other.step >= 2)
+    restartWith(() => setTimeout(3_000).then(() => Promise.reject(new Error('out of memory'))))
+    await swarm.until(() => victim.life.outcome)
+    // A member that is only disconnected would be awaited for 8 s.
+    await threeRoundsWithin(4_000)
+
+    restartWith(() => new Promise(() => {}))
+    await swarm.until(() => other.status?.wait?.why === 'commitments' && victim.life.log.includes('still not joined'))
+    // Each round could otherwise take 25 s.
+    await threeRoundsWithin(15_000)
+  }))

@@ -5,6 +5,7 @@ import { stretchFactor } from '../../peer/base/stretch-factor.ts'
 import { notePauseMs } from '../../peer/limits.ts'
 import { type Note, noteProtocol } from '../../peer/services/member-notes.ts'
 import { shareWithMembers } from '../../peer/services/share-with-members.ts'
+import { hasTimetable } from '../../settings/defences.ts'
 import { ownFeatures } from '../../swarm-file/features.ts'
 import { pausesInOutage } from '../../swarm-file/pausing.ts'
 import { hasBehaviour } from '../../util/behaviours.ts'
@@ -63,7 +64,9 @@ export async function openNotes(
   cleanup.add(async () => {
     isClosed = true
     clearInterval(timer)
-    if (pace.rounds.isInUse && !tracker.isDone) {
+    // The others also wait for a member that has restarted, and is not yet in its round.
+    const isAwaited = pace.rounds.isInUse || (gathered.membership.hasBegun && hasTimetable(swarm.settings))
+    if (isAwaited && !tracker.isDone) {
       pace.leave()
       await notes.settled(timeoutSignal(notePauseMs))
     }

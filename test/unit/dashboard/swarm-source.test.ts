@@ -69,3 +69,20 @@ test('a training whose update a restart will send is plotted before its round en
   status = { ...statusOf(0, 2), doing: 'exchanging gradients' }
   assert.deepEqual(plottedRounds(), [3])
 })
+
+test('after a restart, only later rounds get points', () => {
+  const after = (step: number) => ({
+    ...statusOf(0, step),
+    evaluation: { step, accuracy: null, loss: 1, samples: 9 },
+  })
+  let status = after(2)
+  const source = new SwarmSource(
+    () => [{ name: 'this peer', status }],
+    () => '',
+  )
+  source.continueAfter('this peer', after(3))
+  const newSteps = () => source.sample()?.points.flatMap((one) => (one.curve === 'this peer' ? one.step : []))
+  assert.deepEqual(newSteps(), [])
+  status = after(4)
+  assert.deepEqual(newSteps(), [4, 4])
+})

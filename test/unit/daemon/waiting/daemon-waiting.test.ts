@@ -29,6 +29,8 @@ function daemonIn({ claims = {}, tracker, rules, ...options }: Situation = {}) {
     roster: () => ({ members, f: 1 }),
     isRestarting: () => false,
     patience,
+    paceFile: { earlier: undefined, keep() {} },
+    onMeasured() {},
     faults: { has: () => false },
     tracker: { isConnected: () => true, isStalled: false, isTakingPart: true, ...tracker },
     warnings,
