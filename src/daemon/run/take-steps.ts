@@ -42,8 +42,11 @@ export async function takeStepsIfNeeded(options: TrainOptions, signal: AbortSign
  */
 const maxUnsavedMs = 10 * 60_000
 
+/** A member that stops after a round stays this much longer, so that its last messages arrive. */
+const lastMessagesMs = 2_000
+
 async function takeSteps(options: TrainOptions, signal: AbortSignal): Promise<undefined> {
-  const { mesh, learner, swarm, tracker, log, save, transferMs, onStep } = options
+  const { mesh, learner, swarm, tracker, log, save, transferMs, onStep, stop } = options
   const { protocol, settings } = swarm
   const { training, evaluation, saveEverySteps } = settings
   const saves = options.role === protocol.resultRole
@@ -61,7 +64,7 @@ async function takeSteps(options: TrainOptions, signal: AbortSignal): Promise<un
   // After a change of the roster, it has one already, and a script may be busy with the next round.
   const needsEvaluation = holdsResult && evaluation.everySteps > 0 && !options.isEnded && !tracker.hasMeasured
   // Without its checkpoint, this peer would measure the initial model with trained local tensors, and call that round 0.
-  if (needsEvaluation && options.damagedCheckpoint === undefined)
+  if (needsEvaluation && options.damagedCheckpoint === undefined && !options.isPastMeasuring)
     await options.pace.rounds.whileMeasuring(() => measure(options.recovery?.savedStep ?? 0))
 
   const unprovenRounds = new UnprovenRoundLog(log)
@@ -74,6 +77,10 @@ async function takeSteps(options: TrainOptions, signal: AbortSignal): Promise<un
     onStep(performance.now() - startedAt)
     options.pace.models?.addRound(report)
     logStep(log, report, unprovenRounds)
+    // The others' downloads get twice the time of this member's own.
+    if (stop?.isRequested) await mesh.clock.sleep(lastMessagesMs + transferMs() - transferredMs, { signal })
+    stop?.endRound(step >= training.steps)
+    if (stop?.signal.aborted) throw stop.signal.reason
     if (holdsResult && isDue(evaluation.everySteps, step)) await measure(step)
     const isOverdue = saveEverySteps > 0 && mesh.clock.now() - savedAt >= maxUnsavedMs
     if (saves && isDue(isOverdue ? 1 : saveEverySteps, step)) {

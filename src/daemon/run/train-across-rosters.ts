@@ -78,6 +78,7 @@ import type { PeerContext } from '../start/open-peer.ts'
 import { checkBeforeStart, modelMetadata } from '../start/preflight.ts'
 import { QuorumMonitor } from '../status/quorum.ts'
 import type { StatusTracker } from '../status/status-tracker.ts'
+import { isPastMeasuring } from './earlier-result.ts'
 import type { Ending } from './open-ending.ts'
 import { openMemory, type RunMemory } from './open-memory.ts'
 import type { Pace } from './open-pace.ts'
@@ -440,7 +441,6 @@ async function trainAndSave(
       isEnded,
       isHonest: attack === undefined,
       withheld: run.privacy?.withheld,
-      stop: options.roundStop,
       attendance: run.attendance,
     },
     lifetime,
@@ -490,12 +490,14 @@ async function trainAndSave(
           })),
       recovery,
       pace: run.pace,
+      stop: swarm.plan.evaluators?.has(mesh.self) || attack ? undefined : options.roundStop,
       unreached: run.unreached,
       record: run.record,
       attendance: run.attendance,
       ending: run.ending,
       isEnded,
       isRepeated,
+      isPastMeasuring: await isPastMeasuring(run.stored, savedStep),
       damagedCheckpoint: mayHaveTrained ? await findDamagedCheckpoint(data) : undefined,
       layout: run.opened?.layout,
       ruleContext: await openRuleContext(peer, {
