@@ -8,16 +8,19 @@ const roundPerSaving = 20
 const fixedMs: Milliseconds = 10
 
 /** A faster disk gains little, because the checksum and the copy into the kernel take CPU time. */
-const minMsPerMegabyte = 2
+const fastMsPerMegabyte = 2
 
-/** The disk counts as no slower than this, so that a long round is saved on any disk. */
+/** The disk counts as no slower than this. Otherwise one slow sync would decide for a small model. */
 const maxMsPerMegabyte = 20
+
+/** A round of this length is too valuable to lose, so a slow disk does not keep it from being saved. */
+const valuableRoundMs: Milliseconds = 30_000
 
 /** Only saving measures the disk. So a measurement expires after this multiple of its duration. */
 const lifetimePerDuration = 100
 
 /** Returns the length from which a round is worth saving `bytes`. The default is a fast disk. */
-export function shortestSavedMs(bytes: number, msPerMegabyte = minMsPerMegabyte): Milliseconds {
+export function shortestSavedMs(bytes: number, msPerMegabyte = fastMsPerMegabyte): Milliseconds {
   return roundPerSaving * (fixedMs + (msPerMegabyte * bytes) / 1e6)
 }
 
@@ -32,8 +35,10 @@ export class SavingCost {
   }
 
   get shortestSavedMs(): Milliseconds {
-    const isCurrent = this.#measured !== undefined && this.#clock.now() < this.#measured.expiresAt
-    return shortestSavedMs(this.#roundBytes, isCurrent ? this.#measured?.msPerMegabyte : undefined)
+    const onFastDisk = shortestSavedMs(this.#roundBytes)
+    if (this.#measured === undefined || this.#clock.now() >= this.#measured.expiresAt) return onFastDisk
+    const onThisDisk = shortestSavedMs(this.#roundBytes, this.#measured.msPerMegabyte)
+    return Math.max(onFastDisk, Math.min(onThisDisk, valuableRoundMs))
   }
 
   /** Runs `write`, which writes and syncs `bytes`, and takes its pace for that of the disk. */
@@ -42,9 +47,9 @@ export class SavingCost {
     await write()
     if (bytes === 0) return
     const ms = this.#clock.now() - startedAt
-    const pace = (ms - fixedMs) / (bytes / 1e6)
+    const msPerMegabyte = (ms - fixedMs) / (bytes / 1e6)
     this.#measured = {
-      msPerMegabyte: Math.min(maxMsPerMegabyte, Math.max(minMsPerMegabyte, pace)),
+      msPerMegabyte: Math.min(maxMsPerMegabyte, msPerMegabyte),
       expiresAt: this.#clock.now() + lifetimePerDuration * ms,
     }
   }

@@ -6,7 +6,7 @@ import type { BegunRound } from '../../../../src/local-steps/saved/round-saver.t
 import { begun, openStateDirectory } from './state-directory.ts'
 
 /** The positions take 200 kB and the whole round 250 kB. On a fast disk, a round is saved from 210 ms on. */
-const [positionBytes, bytes] = [100_000, 250_000]
+const [positionBytes, smallRoundBytes] = [100_000, 250_000]
 
 function withLargePositions(round: BegunRound): BegunRound {
   return {
@@ -17,7 +17,7 @@ function withLargePositions(round: BegunRound): BegunRound {
 }
 
 /** Returns a member whose clock moves only while it trains or writes its positions. */
-async function startMember(t: TestContext, writeMs: number) {
+async function startMember(t: TestContext, writeMs: number, bytes = smallRoundBytes) {
   const { data, start } = await openStateDirectory(t)
   const disk = { writeMs }
   let [now, step] = [0, 0]
@@ -55,6 +55,17 @@ for (const [claim, writeMs, trainingMs, expected] of [
     const { play } = await startMember(t, writeMs)
     assert.equal(await play(5, trainingMs), expected)
   })
+
+test('a slow disk saves rounds of 30 s, unless a fast one would not', async (t) => {
+  const play = async (bytes: number, trainingMs: number) => {
+    const saved = await (await startMember(t, 60_000, bytes)).play(3, trainingMs)
+    t.mock.restoreAll()
+    return saved
+  }
+  assert.equal(await play(200e6, 29_000), 'S--')
+  assert.equal(await play(200e6, 30_000), 'SSS')
+  assert.equal(await play(800e6, 30_000), 'S--')
+})
 
 test('one slow write does not interrupt the saving', async (t) => {
   const { disk, play } = await startMember(t, 10)
