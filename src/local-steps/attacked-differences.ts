@@ -14,7 +14,12 @@ import { matchesTag } from '../messaging/tag.ts'
 import type { UpdateControl } from '../messaging/update-control.ts'
 import { wrapMesh } from '../messaging/wrap-mesh.ts'
 import type { Learner } from '../model/learner.ts'
-import { type AttackedVectors, type ProtocolPlan, type ProtocolStart, usesCommitments } from '../protocols/protocol.ts'
+import {
+  type AttackedVectors,
+  type ProtocolPlan,
+  type ProtocolStart,
+  usesCommitments,
+} from '../protocols/protocol.ts'
 import { subtract } from '../protocols/vectors.ts'
 import { loadVector } from '../util/stored-data.ts'
 import { allFinite, bytesOf, copyBytes } from '../util/typed-array.ts'

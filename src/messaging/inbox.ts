@@ -12,8 +12,9 @@
  * 3. For each sender, the inbox holds at most `maxPendingPerPeer` messages and `maxPendingBytesPerPeer` bytes.
  *    The byte limit is waived while the inbox holds just one message of the sender.
  */
-import { getOrCreate } from '../util/get-or-create.ts'
+
 import { Channel, untilAborted } from '../util/channel.ts'
+import { getOrCreate } from '../util/get-or-create.ts'
 import type { FaultKind } from './fault.ts'
 import type { Delivery, DescribeTag, PeerId, Step, Tag, TagDescription, TagPattern } from './mesh.ts'
 import { formatTag, matchesTag } from './tag.ts'

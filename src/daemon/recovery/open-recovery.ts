@@ -1,7 +1,5 @@
 /** Reads the state that an earlier process of this peer saved, and prepares the peer to return to its run. */
 
-import { takingTurns } from '../../util/in-turn.ts'
-import { reasonOf } from '../../util/coded-error.ts'
 import { fallbackRule, minVectors } from '../../agreement/guard.ts'
 import type { Combine } from '../../agreement/rule.ts'
 import { type ExactReturns, openExactReturns } from '../../local-steps/returning/exact-returns.ts'
@@ -35,6 +33,8 @@ import { isEvaluationRun } from '../../swarm-file/evaluation-run.ts'
 import { pausesInOutage } from '../../swarm-file/pausing.ts'
 import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
 import type { Lifetime } from '../../util/cleanup.ts'
+import { reasonOf } from '../../util/coded-error.ts'
+import { takingTurns } from '../../util/in-turn.ts'
 import { type Log, logLineOf } from '../../util/log.ts'
 import { withChildSignal } from '../../util/signal.ts'
 import { type StoredBytes, storeWithPauses } from '../../util/stored-data.ts'

@@ -11,12 +11,12 @@
  * or earlier starts from the initial model (coarse-positions.ts).
  */
 
-import { takingTurns } from '../../util/in-turn.ts'
 import { type Decoder, decodeDelivery } from '../../messaging/codec.ts'
 import type { FaultKind } from '../../messaging/fault.ts'
 import type { Mesh, PeerId, Step } from '../../messaging/mesh.ts'
 import { updateTags } from '../../protocols/tags.ts'
 import { sha256, toHex } from '../../util/digest.ts'
+import { takingTurns } from '../../util/in-turn.ts'
 import { lazy } from '../../util/lazy.ts'
 import { abortable } from '../../util/signal.ts'
 import { type StoredBytes, storedVector, type Vector } from '../../util/stored-data.ts'

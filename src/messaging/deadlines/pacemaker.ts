@@ -131,10 +131,13 @@ class Overtakers {
 
   ignore(peers: readonly PeerId[]): void {
     this.#ignored = new Set(peers)
-    for (const senders of this.#senders.values()) if (this.#areEnough(senders.peers)) this.#shared.resolve(senders.tag)
+    for (const senders of this.#senders.values())
+      if (this.#areEnough(senders.peers)) this.#shared.resolve(senders.tag)
   }
 
   #areEnough(peers: readonly PeerId[]): boolean {
-    return peers.length >= this.#count && peers.filter((peer) => !this.#ignored.has(peer)).length >= this.#count
+    return (
+      peers.length >= this.#count && peers.filter((peer) => !this.#ignored.has(peer)).length >= this.#count
+    )
   }
 }

@@ -1,10 +1,10 @@
-import type { Attacker } from '../protocols/protocol-swarm.ts'
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { RoundSaver } from '../../../src/local-steps/saved/round-saver.ts'
 import type { Mesh } from '../../../src/messaging/mesh.ts'
 import { wrapMesh } from '../../../src/messaging/wrap-mesh.ts'
 import { wrapLearner } from '../../../src/model/learner.ts'
+import type { Attacker } from '../protocols/protocol-swarm.ts'
 import { runCommitted } from './commitments/committed-swarm.ts'
 
 const unobserved: Attacker = { mesh: (same) => same, learner: (same) => same }

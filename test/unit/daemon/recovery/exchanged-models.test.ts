@@ -14,7 +14,9 @@ test('a returning member follows 2f + 1 updates, but takes over only n - f model
     describe: () => () => ({ maxBytes: 4, codec: bytes, audience: 'all' }),
   })
   const [mesh = assert.fail(), ...others] = world.meshes
+  let isResuming = false
   const source = new ExchangedModels({
+    isResuming: () => isResuming,
     ...{ mesh, models: tagOf('model'), steps: 10, dimension: 1, f: 1, quorum: 7 },
     ...{ rule: parseAgreementRule('trmean'), combine: undefined },
     catchUp: { update: tagOf('gradient'), blockSteps: 2, decodeModels: (same) => same },
@@ -31,6 +33,8 @@ test('a returning member follows 2f + 1 updates, but takes over only n - f model
   }
   assert.equal(await world.clock.until(sendersNeeded('gradient', 1)), 3)
   assert.equal(await world.clock.until(sendersNeeded('model', 2)), 7)
+  isResuming = true
+  assert.equal(source.latest(0), 0, 'a member with a saved round adopts nothing')
 })
 
 test("a returning member leaves an evaluator's model out", async (t) => {

@@ -70,3 +70,26 @@ test('a failed call is repeated, and does not pass for a release without attesta
   const { attestation, downloads } = await attest({ answer: { model }, fileAtMs: 0, otherwise: failed })
   assert.deepEqual([attestation, downloads], [model, []])
 })
+
+test('a final model continues without a digest, and any model that no digest covers must be finite', async () => {
+  const requests: FileRequest[] = []
+  const fetch = (value: number, download?: ModelDownload) =>
+    modelHolders({
+      dimension: 1,
+      async fetchFile(_: string, request: FileRequest) {
+        requests.push(request)
+        request.sink?.append(new Uint8Array(Float32Array.of(0, value).buffer))
+      },
+    } as unknown as ModelHoldersOptions).fetch(
+      'b',
+      new AbortController().signal,
+      download && { digest: undefined, download },
+    )
+  assert.deepEqual(await fetch(1), { step: 0, parameters: Float32Array.of(1) })
+  assert.equal(await fetch(Number.NaN), undefined)
+  assert.equal(await fetch(Number.NaN, new ModelDownload({ dimension: 1 })), undefined)
+  assert.deepEqual(
+    requests.map(({ isFinal }) => isFinal),
+    [false, false, true],
+  )
+})

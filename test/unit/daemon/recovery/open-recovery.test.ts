@@ -79,7 +79,10 @@ for (const [who, changes] of [
   test(`a process ${who} removes the saved round, and cannot train it for free`, async (t) => {
     const { data, open, isPrepaid } = await stopped(t)
     const { rules } = await open(changes())
-    assert.deepEqual([rules.isResuming, await roundFile(data).read(), await isPrepaid(5)], [false, undefined, false])
+    assert.deepEqual(
+      [rules.isResuming, await roundFile(data).read(), await isPrepaid(5)],
+      [false, undefined, false],
+    )
   })
 
 test('a process whose floor is beyond its saved round skips all that it has reserved', async (t) => {

@@ -245,7 +245,10 @@ test('a member with a saved round publishes in it once a quorum has said hello, 
   assert.deepEqual([decisions(rules, 0), rules.mayPublish(5)], [[], false])
   rules.heardHello('c', 1, 5)
   assert.deepEqual(decisions(rules, 0), [{ is: 'learn', step: 5 }])
-  assert.deepEqual([rules.mayPublish(4), rules.mayPublish(5), rules.announceSkippedSteps()], [false, true, false])
+  assert.deepEqual(
+    [rules.mayPublish(4), rules.mayPublish(5), rules.announceSkippedSteps()],
+    [false, true, false],
+  )
 })
 
 test('a member that has given up its saved round never returns to a step that it had reserved', () => {

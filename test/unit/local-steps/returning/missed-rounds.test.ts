@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { setImmediate } from 'node:timers/promises'
 import { StepTimer } from '../../../../src/agreement/step-timer.ts'
 import { MissedRounds } from '../../../../src/local-steps/returning/missed-rounds.ts'
 import type { LocalStepsRun } from '../../../../src/local-steps/round.ts'
@@ -53,4 +54,49 @@ test('a late member computes a round as the others did, if it has their updates'
 test('a late member notices that a sender has given it another update than the others, or none', async () => {
   assert.equal(await usesInputsOfOthers([1, 2, 100]), false)
   assert.equal(await usesInputsOfOthers([1, 2]), false)
+})
+
+/** Returns what a member asks when it replays from round 3 on, after its connections to `broken` others have ended. */
+async function questionsOfReplay(changes: object, broken = 0): Promise<string[]> {
+  const events: string[] = []
+  const leaving = new AbortController()
+  const peers = ['self', 'a', 'b', 'c']
+  const returns = {
+    async inputsOf(step: number) {
+      events.push(`inputs ${step}`)
+      return { senders: [], digest: '', isOutage: false }
+    },
+    hasDivergedIn: async (step: number) => events.push(`diverged in ${step}?`) > 0,
+    onDiverged: () => leaving.abort('left'),
+  }
+  const mesh = {
+    members: peers.map((peer) => ({ peer })),
+    async *presence() {
+      yield* [new Set(peers), new Set(peers.slice(0, peers.length - broken))]
+    },
+  }
+  const run = {
+    mesh,
+    positions: {
+      setStartModel() {
+        throw 'gathers'
+      },
+    },
+    timer: { exchange: (work: () => unknown) => work() },
+    options: { f: 1, steps: 9, rule: {}, returns, signal: leaving.signal, ...changes },
+  } as unknown as LocalStepsRun
+  const rounds = new MissedRounds(run, leaving.signal)
+  await setImmediate()
+  await rounds.replay(3, firstModel(), true).catch((end) => events.push(end))
+  return events
+}
+
+test('a member that was cut off from more than f others leaves if it has ended the round before differently', async () => {
+  assert.deepEqual(await questionsOfReplay({}, 1), ['inputs 3', 'gathers'])
+  assert.deepEqual(await questionsOfReplay({}, 2), ['inputs 3', 'diverged in 2?', 'left'])
+})
+
+test('a member replays neither the last round, nor any under a rule with a memory', async () => {
+  assert.deepEqual(await questionsOfReplay({ steps: 3 }), [])
+  assert.deepEqual(await questionsOfReplay({ rule: { withRound() {} } }), [])
 })

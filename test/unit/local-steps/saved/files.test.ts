@@ -1,8 +1,12 @@
 import assert from 'node:assert/strict'
-import { readdir, stat, writeFile } from 'node:fs/promises'
+import { mkdir, readdir, stat, truncate, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { openPositions, writePositions } from '../../../../src/local-steps/saved/positions-file.ts'
+import {
+  openPositions,
+  positionsPath,
+  writePositions,
+} from '../../../../src/local-steps/saved/positions-file.ts'
 import {
   maxInlineBytes,
   removeSavedRound,
@@ -10,6 +14,7 @@ import {
 } from '../../../../src/local-steps/saved/round-file.ts'
 import { largeModelParameters } from '../../../../src/state/model-file-pace.ts'
 import { makeTemporaryDirectory } from '../../../../src/util/temporary-directory.ts'
+import { begun } from './state-directory.ts'
 
 test("removing a saved round leaves a script's files with similar names", async () => {
   await using data = await makeTemporaryDirectory('medoid-saved-')
@@ -47,4 +52,24 @@ test('large positions replace each other, stay private, and leave no spare file 
   )
   await removeSavedRound(data.path)
   assert.deepEqual(await readdir(data.path), [])
+})
+
+test("the round's file goes first, so that an interrupted removal leaves no round without its parts", async () => {
+  await using data = await makeTemporaryDirectory('medoid-saved-')
+  await writeFile(join(data.path, 'medoid-round.json'), '')
+  await mkdir(join(data.path, 'medoid-round-local.safetensors'))
+  await assert.rejects(removeSavedRound(data.path))
+  assert.deepEqual(await readdir(data.path), ['medoid-round-local.safetensors'])
+})
+
+test('positions that end too early are refused', async () => {
+  await using data = await makeTemporaryDirectory('medoid-saved-')
+  await begun(5).withPositions((positions) => writePositions(data.path, 4, positions))
+  const { readPositions } = (await openPositions(data.path)) ?? assert.fail()
+  const path = positionsPath(data.path)
+  await truncate(path, (await stat(path)).size - 1)
+  await assert.rejects(
+    readPositions(() => new Uint8Array(4)),
+    { code: 'DAEMON_FILE_DAMAGED' },
+  )
 })
