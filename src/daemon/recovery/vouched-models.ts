@@ -138,13 +138,13 @@ export class VouchedModels implements ModelSource {
 
   /** Returns undefined if the model is invalid, or if the holder may no longer be asked. */
   #download(holder: PeerId, signal: AbortSignal): Promise<StepModel | undefined> {
-    const { mesh, greeter, fetch, dimension, stateVectors, isConnected } = this.#options
+    const { mesh, greeter, fetch, f, dimension, stateVectors, isConnected } = this.#options
     const isAvailable = (peer: PeerId) => (peer === holder ? this.#mayAsk(peer) : isConnected(peer))
     return downloadAttested([holder], undefined, {
-      ...{ dimension, stateVectors, graceMs: pollMs, onMissing() {}, clock: mesh.clock, signal },
+      ...{ f, dimension, stateVectors, graceMs: pollMs, onMissing() {}, clock: mesh.clock, signal },
       holders: { fetch, connected: () => [...greeter.states.keys()].filter(isAvailable) },
-      // The link may be slow, so the holder has no time limit.
-      f: 0,
+      // The link may be slow, so a holder that keeps sending has no time limit.
+      minMbitPerSecond: 0,
     })
   }
 }
