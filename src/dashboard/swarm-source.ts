@@ -56,7 +56,8 @@ export class SwarmSource implements RunSource {
   /** Keeps the points of `curve` as they are, up to the last status of an earlier process. */
   continueAfter(curve: string, { step, evaluation }: DaemonStatus): void {
     this.#recordedSteps.set(`step ${curve}`, step)
-    if (evaluation) this.#recordedSteps.set(`${evaluation.fromScript ?? 'evaluation'} ${curve}`, evaluation.step)
+    if (evaluation)
+      this.#recordedSteps.set(`${evaluation.fromScript ?? 'evaluation'} ${curve}`, evaluation.step)
   }
 
   /** Adds the metrics that this peer's script has passed to `send`. Of several in one round, the last ones count. */

@@ -14,7 +14,8 @@ export class StaleLocalTensors {
   constructor(data: string, log: Log) {
     this.#data = data
     this.#mark = statePath(data, 'medoid-local-stale')
-    if (existsSync(this.#mark)) log.warn(...logLineOf(stateError({ code: 'DAEMON_LOCAL_TENSORS_STALE', data })))
+    if (existsSync(this.#mark))
+      log.warn(...logLineOf(stateError({ code: 'DAEMON_LOCAL_TENSORS_STALE', data })))
     this.afterTraining(false)
   }
 

@@ -40,7 +40,9 @@ export class RoundPace {
     const { settings, wishes, earlier } = this.#waiting
     const { graceMs, updatesMs } = this.#times
     const roundMs =
-      this.#roundsMs.length > 0 ? Math.min(...this.#roundsMs) : (agreedLimitMs(settings, wishes?.()) ?? earlier?.()?.roundMs ?? 0)
+      this.#roundsMs.length > 0
+        ? Math.min(...this.#roundsMs)
+        : (agreedLimitMs(settings, wishes?.()) ?? earlier?.()?.roundMs ?? 0)
     const wantedMs = Math.max(graceMs, silentRounds * Math.max(roundMs, this.trainingMs))
     return Math.min(wantedMs, updatesMs + this.limitMs)
   }

@@ -132,7 +132,9 @@ test('a restarted member whose script fails or never joins costs the others one 
     await threeRoundsWithin(4_000)
 
     restartWith(() => new Promise(() => {}))
-    await swarm.until(() => other.status?.wait?.why === 'commitments' && victim.life.log.includes('still not joined'))
+    await swarm.until(
+      () => other.status?.wait?.why === 'commitments' && victim.life.log.includes('still not joined'),
+    )
     // Each round could otherwise take 25 s.
     await threeRoundsWithin(15_000)
   }))

@@ -87,7 +87,12 @@ async function returnAsFounder(given: ResolvedSwarm, options: TrainerFlags): Pro
       const { origin, learner } = await found(given, options)
       if (isRunOf(origin.swarm, swarm.settings)) return learner
       const description = formatSwarmDescription(origin.swarm.settings)
-      throw daemonError({ code: 'DAEMON_ANOTHER_SWARM', data, stored: id, given: swarmIdOf({ description, founder }) })
+      throw daemonError({
+        code: 'DAEMON_ANOTHER_SWARM',
+        data,
+        stored: id,
+        given: swarmIdOf({ description, founder }),
+      })
     },
   }
 }

@@ -10,10 +10,10 @@ import { runDaemon } from '../../daemon/daemon.ts'
 import { daemonError } from '../../daemon/errors.ts'
 import type { AttackChoice } from '../../daemon/learner/attacker.ts'
 import type { SwarmOrigin } from '../../daemon/membership/find-swarm.ts'
+import { RoundStop } from '../../daemon/run/round-stop.ts'
 import type { DaemonOptions } from '../../daemon/start/options.ts'
 import { pool, sitesIn } from '../../dashboard/site-results.ts'
 import type { Kernels } from '../../gar/kernels/kernels.ts'
-import { RoundStop } from '../../daemon/run/round-stop.ts'
 import type { BackendChoice } from '../../model/learner-options.ts'
 import type { Trainer } from '../../model/trainer/trainer.ts'
 import { digestOfFile } from '../../record/weights.ts'
@@ -132,7 +132,8 @@ export async function up(words: UpFlags, context: UpContext): Promise<DaemonRepo
     log.info(`this peer has ${ms / 1000} s to finish its round`)
     for (const name of ['SIGINT', 'SIGTERM']) process.once(name, () => roundStop.release())
   })
-  roundStop.onUnfinished = (step) => log.warn(...logLineOf(daemonError({ code: 'DAEMON_ROUND_UNFINISHED', step })))
+  roundStop.onUnfinished = (step) =>
+    log.warn(...logLineOf(daemonError({ code: 'DAEMON_ROUND_UNFINISHED', step })))
   const { signal } = roundStop
   await using watch = new PeerWatch(output, screen)
   const runsScript = typed.trainer !== undefined && phase === undefined
@@ -172,7 +173,9 @@ export async function up(words: UpFlags, context: UpContext): Promise<DaemonRepo
     if (!isFounderLoading) await checkReport()
     return await daemon({
       ...{ ...run, ...options, ...programs, data, log, signal, roundStop },
-      ...(isFounderLoading && { learnerFor: (swarm) => learnerFor(swarm).then((learner) => checkReport().then(() => learner)) }),
+      ...(isFounderLoading && {
+        learnerFor: (swarm) => learnerFor(swarm).then((learner) => checkReport().then(() => learner)),
+      }),
       answerPoll: foundsStudyRun(origin) ? relayPollsToSupervisor() : undefined,
       onEvaluation: watch.addMeasurement,
       onPublished: watch.addPublished,

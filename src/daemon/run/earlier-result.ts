@@ -6,7 +6,10 @@ import type { StoredRunState } from '../../state/run-state.ts'
 import { readReservation } from '../../state/state-directory.ts'
 
 /** Whether an earlier process has recorded its result of `step`, or has trained the local tensors beyond that step. */
-export async function isPastMeasuring({ directory, kind, run, lastStart }: StoredRunState, step: Step): Promise<boolean> {
+export async function isPastMeasuring(
+  { directory, kind, run, lastStart }: StoredRunState,
+  step: Step,
+): Promise<boolean> {
   if (kind !== 'training') return false
   const status = lastStart instanceof Error ? undefined : lastStart?.peer.status
   if (status?.swarm.id === run.swarmId && (status.evaluation?.step ?? -1) >= step) return true

@@ -2,6 +2,8 @@
  * Tells the others that a restarted member is back while its script still loads. They then wait for it as for a member
  * that trains, and so for at most the round limit.
  */
+
+import { protocolId } from '../../gossip/wire.ts'
 import { tolerance } from '../../messaging/deadlines/patience.ts'
 import { timeoutSignal } from '../../peer/base/own-time.ts'
 import { keepConnected } from '../../peer/host/connections.ts'
@@ -9,7 +11,6 @@ import { notePauseMs } from '../../peer/limits.ts'
 import { attestationProtocol, exchangeAttestations } from '../../peer/services/attestations.ts'
 import { type Note, noteProtocol } from '../../peer/services/member-notes.ts'
 import { shareWithMembers } from '../../peer/services/share-with-members.ts'
-import { protocolId } from '../../gossip/wire.ts'
 import { hasTimetable } from '../../settings/defences.ts'
 import { readRoster, readRunState } from '../../state/run-state.ts'
 import { readEndVote } from '../../state/state-directory.ts'

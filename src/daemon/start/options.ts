@@ -1,7 +1,6 @@
 /** The options of `runDaemon`, with their defaults. */
 
 import type { AggregatorOptions } from '../../gar/threads/aggregator.ts'
-import type { RoundStop } from '../run/round-stop.ts'
 import type { Learner } from '../../model/learner.ts'
 import type { BackendChoice } from '../../model/learner-options.ts'
 import type { Certificate } from '../../peer/network/certificate.ts'
@@ -11,6 +10,7 @@ import type { SwarmSettings } from '../../swarm-file/swarm-schema.ts'
 import { type Log, silentLog } from '../../util/log.ts'
 import type { AttackChoice } from '../learner/attacker.ts'
 import type { KnownSwarm, SwarmOrigin } from '../membership/find-swarm.ts'
+import type { RoundStop } from '../run/round-stop.ts'
 
 export interface DaemonOptions {
   /**

@@ -34,10 +34,7 @@ interface ResumingOptions extends EarlierRoundOptions, Omit<SavedRoundsOptions, 
   readonly histories: MemberHistories
 }
 
-export async function openResuming(
-  options: ResumingOptions,
-  { cleanup }: Lifetime,
-): Promise<Resuming> {
+export async function openResuming(options: ResumingOptions, { cleanup }: Lifetime): Promise<Resuming> {
   const { data, swarm, mesh, witnesses, histories, withheld } = options
   const earlier = await findEarlierRound(options)
   if (earlier === undefined) {
