@@ -33,6 +33,8 @@ import { isEvaluationRun } from '../../swarm-file/evaluation-run.ts'
 import { pausesInOutage } from '../../swarm-file/pausing.ts'
 import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
 import type { Lifetime } from '../../util/cleanup.ts'
+import { reasonOf } from '../../util/coded-error.ts'
+import { takingTurns } from '../../util/in-turn.ts'
 import { type Log, logLineOf } from '../../util/log.ts'
 import { withChildSignal } from '../../util/signal.ts'
 import { type StoredBytes, storeWithPauses } from '../../util/stored-data.ts'
@@ -163,17 +165,14 @@ export async function openRecovery(
   const download = openStateTransfer(options, witnesses, holders, log)
   let writtenStep = isNewProcess ? (saved?.step ?? 0) : undefined
   let written: StepModel | undefined
-  let writing = Promise.resolve()
-  const write = (model: StepModel) => {
-    const inTurn = async () => {
+  const inTurn = takingTurns()
+  const write = (model: StepModel) =>
+    inTurn(async () => {
       await keepForeignModel(data, 'checkpoint.safetensors')
       await writeCheckpoint(data, model, { run, steps })
       writtenStep = model.step
       written = model
-    }
-    writing = writing.then(inTurn, inTurn)
-    return writing
-  }
+    })
   const pace = exchangesModels ? new StepPace(mesh.clock, bytes) : undefined
   const transfer: StateTransfer = async (own, request) => {
     const resumption = await download(own, request)
@@ -247,8 +246,7 @@ export async function openRecovery(
       if (!hasBegun) await writeMembership(data, { ...membership, hasBegun: true })
       hasBegun = true
     } catch (cause) {
-      const reason = cause instanceof Error ? cause.message : String(cause)
-      const error = daemonError({ code: 'DAEMON_CANNOT_RECORD', data, reason }, { cause })
+      const error = daemonError({ code: 'DAEMON_CANNOT_RECORD', data, reason: reasonOf(cause) }, { cause })
       fail(error)
       throw error
     }
