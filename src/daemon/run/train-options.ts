@@ -16,7 +16,7 @@ import type { Ending } from './open-ending.ts'
 import type { RunMemory } from './open-memory.ts'
 import type { Pace } from './open-pace.ts'
 import type { RecordKeeper } from './record-keeper.ts'
-import type { RoundStop } from './round-stop.ts'
+import type { RoundStop } from '../recovery/round-stop.ts'
 
 export interface TrainOptions {
   /** The mesh and the learner for the protocol. For an attacker, they come from `wrapForAttack`. */

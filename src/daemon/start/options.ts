@@ -10,7 +10,7 @@ import type { SwarmSettings } from '../../swarm-file/swarm-schema.ts'
 import { type Log, silentLog } from '../../util/log.ts'
 import type { AttackChoice } from '../learner/attacker.ts'
 import type { KnownSwarm, SwarmOrigin } from '../membership/find-swarm.ts'
-import type { RoundStop } from '../run/round-stop.ts'
+import type { RoundStop } from '../recovery/round-stop.ts'
 
 export interface DaemonOptions {
   /**

@@ -1,6 +1,6 @@
 /** The accidents that the oracle enumerates. Each adds what it has done to `happened`, which stays empty after the last point. */
 import { setTimeout } from 'node:timers/promises'
-import { RoundStop } from '../../../src/daemon/run/round-stop.ts'
+import { RoundStop } from '../../../src/daemon/recovery/round-stop.ts'
 import { advanceWarning } from '../../../src/util/signal.ts'
 import { systemError } from '../../virtual/process.ts'
 import type { Stage } from './oracle.ts'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { RoundStop } from '../../../src/daemon/run/round-stop.ts'
-import { advanceWarning, expiredWarning, lastRoundMs } from '../../../src/util/signal.ts'
+import { RoundStop } from '../../../../src/daemon/recovery/round-stop.ts'
+import { advanceWarning, expiredWarning, lastRoundMs } from '../../../../src/util/signal.ts'
 
 const waiting = { step: 2, phase: 'gradient', doing: 'exchange', waitingFor: [], stalled: false } as const
 
