@@ -15,6 +15,7 @@ import { hasTimetable } from '../../settings/defences.ts'
 import { readRoster, readRunState } from '../../state/run-state.ts'
 import { readEndVote } from '../../state/state-directory.ts'
 import { ownFeatures } from '../../swarm-file/features.ts'
+import { canChangeRoster } from '../../swarm-file/resize-swarm.ts'
 import type { KnownSwarm } from '../membership/find-swarm.ts'
 import { readVotes } from '../run/open-pace.ts'
 import { minOverdueMs } from '../waiting/overdue.ts'
@@ -22,21 +23,24 @@ import type { PeerContext } from '../start/open-peer.ts'
 
 /** Returns the function that ends this, once the member can speak for itself. Undefined if nobody would wait. */
 export async function announceReturn(
-  { data, openHost, cleanup, log }: PeerContext,
-  { membership, settings }: KnownSwarm,
+  { data, openHost, cleanup, log, expectRosterChanges }: PeerContext,
+  swarm: KnownSwarm,
 ): Promise<(() => Promise<void>) | undefined> {
+  const { membership, settings } = swarm
   if (membership === undefined || (await readRunState(data)).kind !== 'training') return undefined
   const { members, f } = (await readRoster(data, membership)).history.current
   if (!hasTimetable({ ...settings, f })) return undefined
   const { run } = membership.signed.roster
   const note: Note = {
-    ...{ size: 0, isWorking: true, isMeasuring: true, untrained: [], yours: [], missedYou: 0 },
+    size: settings.privacy === undefined ? null : 0,
+    ...{ isWorking: true, isMeasuring: true, untrained: [], yours: [], missedYou: 0 },
     ...(await readVotes(data, settings, run)),
     wantsEnd: await readEndVote(data, run),
     features: ownFeatures,
   }
   const host = await openHost()
   const addresses = Object.fromEntries(members.map(({ peer }) => [peer, membership.addresses[peer] ?? []]))
+  if (canChangeRoster(swarm)) expectRosterChanges()
   host.setMembers((peer) => Object.hasOwn(addresses, peer))
   let longestMs = 0
   const notes = shareWithMembers(host, noteProtocol, {

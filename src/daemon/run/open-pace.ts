@@ -65,6 +65,7 @@ export async function openPace(
   const tellsSize =
     followsSizes && !isPrivate && !plan.sizes?.has(identity.peer) && !plan.evaluators?.has(identity.peer)
   let hasLeft = false
+  let hasToldMeasuring = false
   let votes = await readVotes(data, settings, run)
   const paceFile = await openPaceFile(data, run)
   peer.cleanup.add(paceFile.settle)
@@ -131,7 +132,7 @@ export async function openPace(
     isRestarting,
     patience,
     paceFile,
-    onMeasured: () => notes.changed(),
+    onMeasured: () => hasToldMeasuring && notes.changed(),
     faults: peer.faults,
     tracker,
     warnings: new WaitWarnings({
@@ -177,6 +178,7 @@ export async function openPace(
       notes.changed()
     },
     noteFor(member) {
+      hasToldMeasuring ||= rounds.isMeasuring
       const { untrained, ...missed } = tracker.histories.noteFor(member)
       return {
         ...ownClaim(),
