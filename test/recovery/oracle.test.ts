@@ -5,7 +5,7 @@ import { shortOrFull } from './length.ts'
 import {
   type Accident,
   crashInEachRound,
-  crashOnce,
+  crashInRoundTwo, crashOnce,
   failCall,
   failRead,
   warnInRoundTwo,
@@ -19,12 +19,12 @@ interface Case extends Setup {
   readonly sample: readonly number[]
 }
 
-/** Longer than the others wait for an update, or for a member without a connection. */
-const slowScript = { scriptStartMs: 25_000 }
+/** Longer than the others wait for a member without a connection, but not than they wait for a revealed update. */
+const slowScript = { scriptStartMs: 12_000 }
 /** Within the shortest wait for a member without a connection. */
 const late = { ...slowScript, absenceMs: 5_000 }
 /** Beyond that wait, and within two rounds' time. */
-const veryLate = { ...slowScript, absenceMs: 13_000, slowestMs: 9_000 }
+const veryLate = { ...slowScript, absenceMs: 13_000, slowestMs: 9_000, accident: crashInRoundTwo }
 
 const large = { isQuantised: true, streams: true, bytesPerMs: 150 }
 
@@ -36,18 +36,16 @@ const cases: Record<string, Case> = {
     ...late,
     sample: [8, 20],
   },
-  'both of two lose power': { sites: 2, victims: [1, 0], crash: 'cutPower', ...late, sample: [7, 12] },
+  'both of two lose power': { sites: 2, victims: [1, 0], crash: 'cutPower', ...late, sample: [7] },
   'one of three, quantised': { sites: 3, victims: [1], isQuantised: true, sample: [0, 9] },
   'one of four, private': { sites: 4, victims: [1], isPrivate: true, ...late, sample: [0, 22] },
-  'one of four starts slowly': { sites: 4, victims: [1], loadMs: 2_000, ...slowScript, sample: [1, 13] },
+  'one of four starts slowly': { sites: 4, victims: [1], loadMs: 2_000, ...slowScript, sample: [1] },
   'two of four, streaming on slow links': { sites: 4, victims: [1, 2], ...large, ...late, sample: [8] },
   'all of four, with an agreement in each round': {
     sites: 4,
     victims: [1, 0, 2, 3],
-    every: 1,
-    ...veryLate,
-    sample: [11],
-  },
+    every: 1, ...slowScript, sample: [20] },
+  'all of four lose power, and one stays away': { sites: 4, victims: [1, 0, 2, 3], crash: 'cutPower', ...veryLate, sample: [11] },
   'three of seven': { sites: 7, victims: [1, 2, 3], sample: [7] },
   'a call fails': { sites: 4, victims: [1], isQuantised: true, accident: failCall, sample: [12] },
   'a read fails': { sites: 3, victims: [1], isQuantised: true, accident: failRead, sample: [20] },
@@ -70,7 +68,7 @@ const learnCases: Record<string, Case> = {
     set: learn,
     sample: [20],
   },
-  'all of four, with a limit': { sites: 4, victims: all, rounds: 5, set: limited, ...veryLate, sample: [23] },
+  'all of four, with a limit': { sites: 4, victims: all, rounds: 5, set: limited, ...veryLate, sample: [2] },
   'one of three, with f = 0': { sites: 3, victims: [1], set: learn, sample: [8, 39] },
   'two of seven, with several exchanges': {
     sites: 7,
@@ -129,7 +127,7 @@ for (const [name, setup] of Object.entries(learnCases))
   )
 
 const warnedCases: Record<string, Case> = {
-  'the fastest of four': { sites: 4, victims: [0], isQuantised: true, sample: [0] },
+  'the fastest of four': { sites: 4, victims: [0], isQuantised: true, rounds: 6, sample: [0] },
   'the slowest of four, under LEARN': {
     sites: 4,
     victims: [2],

@@ -112,6 +112,13 @@ test('short rounds are not saved, but one that becomes long is', () =>
     assert.doesNotMatch(slow.life.log + fast.life.log, /SKIPPED|ROUNDS_LOST/)
   }))
 
+test('the others do not close a round while the script of a member that has committed loads', async () => {
+  const { missing } = await play({ sites: 4, victims: [1], scriptStartMs: 25_000 }, (stage) =>
+    inRoundTwo(stage, 1, 900, (machine) => machine.kill()),
+  )
+  assert.deepEqual([...missing], [])
+})
+
 test('a restarted member whose script fails or never joins costs the others one wait', () =>
   simulateDaemons(1, async (swarm) => {
     await swarm.gather({ n: 4, f: 1, synchrony: { roundLimitMs: 5_000 } })

@@ -74,11 +74,11 @@ export function requireScript({ isForScript, settings }: ResolvedSwarm, trainer:
   throw commandError({ code: 'COMMAND_BAD_OPTION', option: '--trainer', allowed })
 }
 
-/** Returns undefined unless `data` has a begun run of this swarm file. Its daemon must not wait for the script. */
+/** Returns undefined unless `data` has an unfinished run of this swarm file. Its daemon must not wait for the script. */
 async function returnAsFounder(given: ResolvedSwarm, options: TrainerFlags): Promise<ScriptRun | undefined> {
   const { data } = options
   const { kind, run } = await readRunState(data)
-  const stored = kind === 'training' ? storedSettings(run.membership) : undefined
+  const stored = run && kind !== 'finished' ? storedSettings(run.membership) : undefined
   const swarm = stored && asStoredRun(given, stored)
   if (swarm === undefined) return undefined
   return {

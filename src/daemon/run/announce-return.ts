@@ -27,7 +27,7 @@ export async function announceReturn(
   swarm: KnownSwarm,
 ): Promise<(() => Promise<void>) | undefined> {
   const { membership, settings } = swarm
-  if (membership === undefined || (await readRunState(data)).kind !== 'training') return undefined
+  if (membership === undefined || (await readRunState(data)).kind === 'finished') return undefined
   const { members, f } = (await readRoster(data, membership)).history.current
   if (!hasTimetable({ ...settings, f })) return undefined
   const { run } = membership.signed.roster

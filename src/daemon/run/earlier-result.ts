@@ -10,8 +10,8 @@ export async function isPastMeasuring(
   { directory, kind, run, lastStart }: StoredRunState,
   step: Step,
 ): Promise<boolean> {
-  if (kind !== 'training') return false
-  const status = lastStart instanceof Error ? undefined : lastStart?.peer.status
+  if (run === undefined || kind === 'finished') return false
+  const status = lastStart instanceof Error || kind === 'admitted' ? undefined : lastStart?.peer.status
   if (status?.swarm.id === run.swarmId && (status.evaluation?.step ?? -1) >= step) return true
   if ((await findLocalTensors(directory)) === undefined) return false
   const reserved = await readReservation(directory, run.membership.signed.roster.run)

@@ -65,7 +65,7 @@ export async function openNotes(
     isClosed = true
     clearInterval(timer)
     // The others also wait for a member that has restarted, and is not yet in its round.
-    const isAwaited = pace.rounds.isInUse || (gathered.membership.hasBegun && hasTimetable(swarm.settings))
+    const isAwaited = pace.rounds.isInUse || (swarm.membership !== undefined && hasTimetable(swarm.settings))
     if (isAwaited && !tracker.isDone) {
       pace.leave()
       await notes.settled(timeoutSignal(notePauseMs))

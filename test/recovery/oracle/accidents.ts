@@ -10,14 +10,17 @@ import type { Setup } from './sites.ts'
 export type Accident = (stage: Stage, setup: Setup, point: number, happened: string[]) => void
 
 /** Crashes the victims once in every round. The points end when a member says that it is done, and is no longer awaited. */
-export const crashInEachRound: Accident = (...call) => crashAtPoint(() => true, ...call)
+export const crashInEachRound: Accident = (...call) => crashAtPoint(() => 'anew', ...call)
 
 /** Crashes the victims once. The points run through all rounds. */
-export const crashOnce: Accident = (...call) => crashAtPoint((round) => round === 1, ...call)
+export const crashOnce: Accident = (...call) => crashAtPoint((round) => (round === 1 ? 'anew' : 'on'), ...call)
 
-/** @param countsAnew whether the points count from 0 again in a round */
+/** Crashes the victims once, after an undisturbed round. */
+export const crashInRoundTwo: Accident = (...call) => crashAtPoint((round) => (round === 2 ? 'anew' : 'none'), ...call)
+
+/** @param pointsOf whether the points of a round count from 0 again, or on, or not at all */
 function crashAtPoint(
-  countsAnew: (round: number) => boolean,
+  pointsOf: (round: number) => 'anew' | 'on' | 'none',
   ...[stage, { victims, crash = 'kill' }, point, happened]: Parameters<Accident>
 ): void {
   const { swarm, patches } = stage
@@ -26,14 +29,14 @@ function crashAtPoint(
   let round = 0
   let passed = 0
   const onPoint = (description: string) => {
-    if (round === 0 || victims.some(isDone) || passed++ !== point) return
+    if (round === 0 || pointsOf(round) === 'none' || victims.some(isDone) || passed++ !== point) return
     happened.push(`round ${round} ${description}`)
     for (const site of victims) swarm.at(site)[crash]()
   }
   stage.onTraining = (site, begun) => {
     if (site !== first || begun === round) return
     round = begun
-    if (countsAnew(round)) passed = 0
+    if (pointsOf(round) === 'anew') passed = 0
     void setTimeout(100).then(() => onPoint('in the training'))
   }
   watchWrites(swarm.at(first), onPoint)
