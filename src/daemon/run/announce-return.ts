@@ -18,8 +18,8 @@ import { ownFeatures } from '../../swarm-file/features.ts'
 import { canChangeRoster } from '../../swarm-file/resize-swarm.ts'
 import type { KnownSwarm } from '../membership/find-swarm.ts'
 import { readVotes } from '../run/open-pace.ts'
-import { minOverdueMs } from '../waiting/overdue.ts'
 import type { PeerContext } from '../start/open-peer.ts'
+import { minOverdueMs } from '../waiting/overdue.ts'
 
 /** Returns the function that ends this, once the member can speak for itself. Undefined if nobody would wait. */
 export async function announceReturn(

@@ -11,12 +11,12 @@ import type { AttendanceKeeper } from '../attendance/attendance-keeper.ts'
 import type { OpenedAggregator } from '../learner/open-aggregator.ts'
 import type { GatheredSwarm } from '../membership/gather-members.ts'
 import type { Recovery } from '../recovery/open-recovery.ts'
+import type { RoundStop } from '../recovery/round-stop.ts'
 import type { StatusTracker } from '../status/status-tracker.ts'
 import type { Ending } from './open-ending.ts'
 import type { RunMemory } from './open-memory.ts'
 import type { Pace } from './open-pace.ts'
 import type { RecordKeeper } from './record-keeper.ts'
-import type { RoundStop } from '../recovery/round-stop.ts'
 
 export interface TrainOptions {
   /** The mesh and the learner for the protocol. For an attacker, they come from `wrapForAttack`. */

@@ -13,10 +13,12 @@ export type Accident = (stage: Stage, setup: Setup, point: number, happened: str
 export const crashInEachRound: Accident = (...call) => crashAtPoint(() => 'anew', ...call)
 
 /** Crashes the victims once. The points run through all rounds. */
-export const crashOnce: Accident = (...call) => crashAtPoint((round) => (round === 1 ? 'anew' : 'on'), ...call)
+export const crashOnce: Accident = (...call) =>
+  crashAtPoint((round) => (round === 1 ? 'anew' : 'on'), ...call)
 
 /** Crashes the victims once, after an undisturbed round. */
-export const crashInRoundTwo: Accident = (...call) => crashAtPoint((round) => (round === 2 ? 'anew' : 'none'), ...call)
+export const crashInRoundTwo: Accident = (...call) =>
+  crashAtPoint((round) => (round === 2 ? 'anew' : 'none'), ...call)
 
 /** @param pointsOf whether the points of a round count from 0 again, or on, or not at all */
 function crashAtPoint(
