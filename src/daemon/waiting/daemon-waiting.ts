@@ -157,6 +157,7 @@ export class DaemonWaiting implements WaitSource {
   /** Returns the options for the rounds of a roster. */
   begin(term: WaitingTerm): RoundWaiting {
     const { settings, patience, paceFile } = this.#options
+    const begunAt = systemClock.now()
     const isPatient =
       settings.roundLimitMs !== undefined || (settings.deadlineMs === 'auto' && settings.waitForSlow)
     const waiting: RoundWaiting = {
@@ -182,8 +183,10 @@ export class DaemonWaiting implements WaitSource {
         this.#round = round
       },
       onWait: (wait) => {
-        // In the run's first round, only training times are known.
-        if (this.#lastWait === undefined && paceFile.earlier === undefined) this.#keepPace(0)
+        // In the run's first round, its time so far stands in.
+        const isUntimed = !this.#hasTimedRound && paceFile.earlier === undefined
+        const beginsOrEnds = wait === undefined || this.#lastWait === undefined
+        if (isUntimed && beginsOrEnds) this.#keepPace(systemClock.now() - begunAt)
         this.#review()
         if (wait === undefined) this.#downMs.clear()
         this.#wait = wait
