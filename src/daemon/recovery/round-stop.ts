@@ -38,8 +38,13 @@ export class RoundStop {
     const isNew = phase === 'gradient' && step !== this.#round
     if (isNew && this.isRequested) this.release()
     else if (isNew) this.#round = step
-    this.#isHeld = this.#round !== undefined && !stalled
-    if (!this.#isHeld && this.isRequested) this.release()
+    if (this.#round !== undefined && !stalled) this.hold()
+    else if (this.isRequested) this.release()
+    else this.#isHeld = false
+  }
+
+  hold(): void {
+    this.#isHeld = true
   }
 
   /** After the last round, a warned member may use the rest of its time to finish the run. */
