@@ -78,7 +78,7 @@ const learnCases: Record<string, Case> = {
     set: learn,
     sample: [20],
   },
-  'all of four, with a limit': { sites: 4, victims: all, rounds: 5, set: limited, ...veryLate, sample: [23] },
+  'all of four, with a limit': { sites: 4, victims: all, rounds: 5, set: limited, ...veryLate, sample: [5] },
   'one of three, with f = 0': { sites: 3, victims: [1], set: learn, sample: [8, 39] },
   'two of seven, with several exchanges': {
     sites: 7,
