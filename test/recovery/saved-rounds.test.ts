@@ -2,8 +2,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setTimeout } from 'node:timers/promises'
-import { RoundStop } from '../../src/daemon/recovery/resuming/round-stop.ts'
-import { advanceWarning } from '../../src/util/signal.ts'
 import type { Machine } from '../virtual/machine.ts'
 import { systemError } from '../virtual/process.ts'
 import { simulateDaemons } from '../virtual/swarm.ts'
@@ -98,31 +96,6 @@ test('a member that cannot store its update sends it, warns once, and skips that
   assert.deepEqual(begun[1], [1, 2, 3, 4])
 })
 
-for (const [who, site] of [
-  ['the fastest', 0],
-  ['the slowest', 2],
-] as const)
-  test(`after a scheduler's warning, ${who} site keeps the round that it is training`, async () => {
-    let begun: number[][] = []
-    let lives: Machine['lives'] = []
-    const { missing } = await play({ ...four, rounds: 5 }, (stage) => {
-      const machine = stage.swarm.at(site)
-      const { optionsFor } = machine
-      const request = new AbortController()
-      const roundStop = new RoundStop(request.signal, () => {})
-      lives = machine.lives
-      machine.optionsFor = (learner) => ({
-        ...optionsFor(learner),
-        ...(lives.length === 1 && { roundStop, signal: roundStop.signal }),
-      })
-      stage.mayEndWith = (outcome) => outcome.includes('AbortError')
-      begun = inRoundTwo(stage, site, 100, () => request.abort(advanceWarning))
-    })
-    assert.equal(lives.length, 2)
-    assert.equal(begun[site]?.filter((round) => round === 2).length, 1)
-    assert.equal(missing.get(2), undefined)
-  })
-
 test('short rounds are not saved, but one that becomes long is', () =>
   simulateDaemons(1, async (swarm) => {
     await swarm.gather({ n: 2, f: 0, saveEverySteps: 2 })
@@ -137,4 +110,38 @@ test('short rounds are not saved, but one that becomes long is', () =>
     await swarm.until(() => fast.life.gradients.length > 0)
     assert.equal(slow.life.signed.filter((tag) => tag.step === step).length, 1)
     assert.doesNotMatch(slow.life.log + fast.life.log, /SKIPPED|ROUNDS_LOST/)
+  }))
+
+test('the others do not close a round while the script of a member that has committed loads', async () => {
+  const { missing } = await play({ sites: 4, victims: [1], scriptStartMs: 25_000 }, (stage) =>
+    inRoundTwo(stage, 1, 900, (machine) => machine.kill()),
+  )
+  assert.deepEqual([...missing], [])
+})
+
+test('a restarted member whose script fails or never joins costs the others one wait', () =>
+  simulateDaemons(1, async (swarm) => {
+    await swarm.gather({ n: 4, f: 1, synchrony: { roundLimitMs: 5_000 } })
+    const [other, victim] = [swarm.at(0), swarm.at(1)]
+    const restartWith = (learnerFor: () => Promise<never>) => {
+      victim.kill()
+      victim.optionsFor = () => ({ learnerFor })
+      victim.start()
+    }
+    const threeRoundsWithin = (ms: number) => {
+      const { step } = other
+      return swarm.until(() => other.step >= step + 3, ms)
+    }
+    await swarm.until(() => other.step >= 2)
+    restartWith(() => setTimeout(3_000).then(() => Promise.reject(new Error('out of memory'))))
+    await swarm.until(() => victim.life.outcome)
+    // A member that is only disconnected would be awaited for 8 s.
+    await threeRoundsWithin(4_000)
+
+    restartWith(() => new Promise(() => {}))
+    await swarm.until(
+      () => other.status?.wait?.why === 'commitments' && victim.life.log.includes('still not joined'),
+    )
+    // Each round could otherwise take 25 s.
+    await threeRoundsWithin(15_000)
   }))

@@ -5,7 +5,7 @@ import { checkpointPath } from '../../state/state-directory.ts'
 import { type Log, logLineOf } from '../../util/log.ts'
 import { daemonError } from '../errors.ts'
 import { attestedStep, attestingGroups, type Claim } from './claims.ts'
-import type { Witnesses } from './recent-rounds.ts'
+import type { Witnesses } from './witnesses.ts'
 
 interface OwnFiles {
   readonly data: string

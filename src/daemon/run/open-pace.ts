@@ -9,6 +9,7 @@ import { peerError } from '../../peer/errors.ts'
 import type { Note } from '../../peer/services/member-notes.ts'
 import type { Sharing } from '../../peer/services/share-with-members.ts'
 import { learnerSize } from '../../protocols/learner-size.ts'
+import { areModelsEqual } from '../../protocols/traits.ts'
 import { hasTimetable } from '../../settings/defences.ts'
 import { readPatience, type WaitVotes, writePatience } from '../../state/state-directory.ts'
 import { isLeftOut } from '../../swarm-file/fold.ts'
@@ -23,6 +24,7 @@ import type { PeerContext } from '../start/open-peer.ts'
 import type { StatusTracker } from '../status/status-tracker.ts'
 import { WaitStatus } from '../status/wait-status.ts'
 import { DaemonWaiting } from '../waiting/daemon-waiting.ts'
+import { openPaceFile } from '../waiting/pace-file.ts'
 import { SplitModels } from '../waiting/split-models.ts'
 import { WaitWarnings } from '../waiting/wait-warnings.ts'
 
@@ -63,7 +65,10 @@ export async function openPace(
   const tellsSize =
     followsSizes && !isPrivate && !plan.sizes?.has(identity.peer) && !plan.evaluators?.has(identity.peer)
   let hasLeft = false
-  let votes = await readPatience(data, settings.continues || settings.studyRun ? undefined : run)
+  let hasToldMeasuring = false
+  let votes = await readVotes(data, settings, run)
+  const paceFile = await openPaceFile(data, run)
+  peer.cleanup.add(paceFile.settle)
   let answeredStep: Step = 0
   let trainedStep: Step = 0
   let hadSkipped = false
@@ -126,6 +131,8 @@ export async function openPace(
     roster,
     isRestarting,
     patience,
+    paceFile,
+    onMeasured: () => hasToldMeasuring && notes.changed(),
     faults: peer.faults,
     tracker,
     warnings: new WaitWarnings({
@@ -135,13 +142,8 @@ export async function openPace(
       log,
     }),
   })
-  const hasCommonModel =
-    protocol.recovery?.kind === 'catch-up' &&
-    settings.synchrony.policy === 'synchronous' &&
-    plan.rule.sameForAll === 'always' &&
-    plan.rule.withRound === undefined
   const models =
-    hasCommonModel && options.attack === undefined
+    areModelsEqual({ protocol, plan }) && options.attack === undefined
       ? new SplitModels({ roster, warn: (one) => log.warn(...logLineOf(one)) })
       : undefined
   tracker.setWaitStatus(new WaitStatus(patience, rounds))
@@ -176,6 +178,7 @@ export async function openPace(
       notes.changed()
     },
     noteFor(member) {
+      hasToldMeasuring ||= rounds.isMeasuring
       const { untrained, ...missed } = tracker.histories.noteFor(member)
       return {
         ...ownClaim(),
@@ -206,6 +209,11 @@ export async function openPace(
       notes.changed()
     },
   }
+}
+
+/** Votes also hold for more rounds, and for the next runs of a study. */
+export function readVotes(data: string, settings: KnownSwarm['settings'], run: string): Promise<WaitVotes> {
+  return readPatience(data, settings.continues || settings.studyRun ? undefined : run)
 }
 
 /** Rounds up to two significant digits and at least 0.1 s, because each change costs a note to every member. */

@@ -4,6 +4,7 @@
  */
 
 import { minimumOf } from '../../data/common/minimum-count.ts'
+import { removeSavedRound } from '../../local-steps/saved/round-file.ts'
 import type { Mesh, PeerId, Step } from '../../messaging/mesh.ts'
 import { modelShape, readModel } from '../../model/files/model-file.ts'
 import { isExternal, type Learner, wrapLearner } from '../../model/learner.ts'
@@ -28,7 +29,6 @@ import { findDamagedCheckpoint } from '../../state/damage/damaged-files.ts'
 import { ModelFilePace } from '../../state/model-file-pace.ts'
 import { readRunState, type StoredRunState } from '../../state/run-state.ts'
 import { logFailedSave, tolerateFullDisk } from '../../state/save-model.ts'
-import { removeSavedRound } from '../../state/saved-round/round-file.ts'
 import {
   modelPath,
   ownFirstModelPath,
@@ -70,17 +70,18 @@ import { memberNumber } from '../membership/member-number.ts'
 import { type RosterService, rosterChanged } from '../membership/roster-service.ts'
 import { handoverFiles } from '../recovery/handover.ts'
 import { attestationOf } from '../recovery/model-digest.ts'
+import { type KeptState, openRecovery } from '../recovery/open-recovery.ts'
 import { ServedModels } from '../recovery/served-models.ts'
-import { recordStartBeforePublishing } from '../recovery/start-record.ts'
+import { recordStartBeforePublishing } from '../recovery/write-then-sign.ts'
 import { openMesh } from '../start/open-mesh.ts'
 import type { PeerContext } from '../start/open-peer.ts'
 import { checkBeforeStart, modelMetadata } from '../start/preflight.ts'
 import { QuorumMonitor } from '../status/quorum.ts'
 import type { StatusTracker } from '../status/status-tracker.ts'
+import { isPastMeasuring } from './earlier-result.ts'
 import type { Ending } from './open-ending.ts'
 import { openMemory, type RunMemory } from './open-memory.ts'
 import type { Pace } from './open-pace.ts'
-import { type KeptState, openRecovery } from './open-recovery.ts'
 import { openRuleContext } from './open-rule-context.ts'
 import { RecordKeeper } from './record-keeper.ts'
 import { checkSourceRun } from './source-run.ts'
@@ -427,8 +428,6 @@ async function trainAndSave(
       swarm,
       membership,
       mesh,
-      greeter: mesh.greeter,
-      postponed: mesh.postponed,
       served: run.served,
       learner,
       tracker,
@@ -442,7 +441,6 @@ async function trainAndSave(
       isEnded,
       isHonest: attack === undefined,
       withheld: run.privacy?.withheld,
-      stop: options.roundStop,
       attendance: run.attendance,
     },
     lifetime,
@@ -492,12 +490,14 @@ async function trainAndSave(
           })),
       recovery,
       pace: run.pace,
+      stop: swarm.plan.evaluators?.has(mesh.self) || attack ? undefined : options.roundStop,
       unreached: run.unreached,
       record: run.record,
       attendance: run.attendance,
       ending: run.ending,
       isEnded,
       isRepeated,
+      isPastMeasuring: await isPastMeasuring(run.stored, savedStep),
       damagedCheckpoint: mayHaveTrained ? await findDamagedCheckpoint(data) : undefined,
       layout: run.opened?.layout,
       ruleContext: await openRuleContext(peer, {

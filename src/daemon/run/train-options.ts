@@ -10,11 +10,12 @@ import type { Log } from '../../util/log.ts'
 import type { AttendanceKeeper } from '../attendance/attendance-keeper.ts'
 import type { OpenedAggregator } from '../learner/open-aggregator.ts'
 import type { GatheredSwarm } from '../membership/gather-members.ts'
+import type { Recovery } from '../recovery/open-recovery.ts'
+import type { RoundStop } from '../recovery/round-stop.ts'
 import type { StatusTracker } from '../status/status-tracker.ts'
 import type { Ending } from './open-ending.ts'
 import type { RunMemory } from './open-memory.ts'
 import type { Pace } from './open-pace.ts'
-import type { Recovery } from './open-recovery.ts'
 import type { RecordKeeper } from './record-keeper.ts'
 
 export interface TrainOptions {
@@ -28,6 +29,8 @@ export interface TrainOptions {
    */
   readonly recovery: Recovery | undefined
   readonly pace: Pace
+  /** Undefined if this member has no update that is worth a delay. */
+  readonly stop?: RoundStop | undefined
   readonly unreached: GatheredSwarm['unreached']
   readonly record: RecordKeeper
   /** Undefined if the run needs all members to start. */
@@ -37,6 +40,8 @@ export interface TrainOptions {
   readonly isEnded: boolean
   /** Whether an earlier process has taken all steps under this roster. */
   readonly isRepeated: boolean
+  /** Whether measuring the saved model would replace or falsify the result of its step. */
+  readonly isPastMeasuring?: boolean
   /** The path of the checkpoint that was set aside, if this member has no other. */
   readonly damagedCheckpoint?: string | undefined
   /** The user's script behind `learner`, if there is one. */

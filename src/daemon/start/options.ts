@@ -14,7 +14,7 @@ import type { CodedError } from '../../util/coded-error.ts'
 import { type Log, logLineOf, silentLog } from '../../util/log.ts'
 import type { AttackChoice } from '../learner/attacker.ts'
 import type { KnownSwarm, SwarmOrigin } from '../membership/find-swarm.ts'
-import type { RoundStop } from '../recovery/resuming/round-stop.ts'
+import type { RoundStop } from '../recovery/round-stop.ts'
 
 export interface DaemonOptions {
   /**
@@ -169,7 +169,7 @@ export interface DaemonOptions {
    */
   readonly answerPoll?: ((poll: string, caller: string) => Promise<string | undefined>) | undefined
   /**
-   * For `medoid up`: delays `signal` after a scheduler's warning, until the round's update is safe.
+   * For `medoid up`: delays `signal` after a scheduler's warning, until the round has ended.
    * @default no delay
    */
   readonly roundStop?: RoundStop | undefined

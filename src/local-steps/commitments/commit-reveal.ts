@@ -13,8 +13,8 @@
  *
  * `RoundWait` decides when each step happens. This file tells it what has arrived, and carries out its decisions.
  */
-import { type Codec, decodeDelivery } from '../../messaging/codec.ts'
-import { askDirectly, type ExchangeResult } from '../../messaging/exchange.ts'
+import type { Codec } from '../../messaging/codec.ts'
+import { askDirectly, type ExchangeResult, gatherValues } from '../../messaging/exchange.ts'
 import type { Delivery, Mesh, Milliseconds, PeerId, Step, Tag } from '../../messaging/mesh.ts'
 import { abortable, withChildSignal } from '../../util/signal.ts'
 import { type Action, type RoundRules, RoundWait, type Wait } from '../../waiting/round-wait.ts'
@@ -22,7 +22,7 @@ import { type PublishedPositions, updateTags } from '../updates/positions.ts'
 import { ClosingLists } from './closing-lists.ts'
 import { Closings } from './closings.ts'
 import { closingFor, closingListTags, closingTags, commitTags } from './commitment-messages.ts'
-import { commitmentFor, RevealedUpdates } from './revealed-updates.ts'
+import { type OwnUpdate, RevealedUpdates } from './revealed-updates.ts'
 
 export interface RoundContext {
   readonly mesh: Mesh
@@ -100,29 +100,17 @@ export class CommitReveal {
   }
 
   /**
-   * Tells `positions` which updates the rule may use. Returns false if this member must rejoin the others instead.
+   * Call this after the commitment. Tells `positions` which updates the rule may use. Returns false if this member must
+   * rejoin the others instead.
    *
    * @param startedBy the time by which all honest members have begun to train
    */
-  async exchangeUpdates(update: Uint8Array, startedBy: Milliseconds): Promise<boolean> {
+  async reveal(own: OwnUpdate, startedBy: Milliseconds): Promise<boolean> {
     const { mesh, positions, rules, onChange, signal } = this.#context
-    const [step, wait] = [this.#step, this.wait]
-    const commitment = await commitmentFor(mesh, update, mesh.self, step)
-    signal.throwIfAborted()
-    await mesh.publish({ ...commitTags, step }, commitment, { commitsTo: update })
-
+    const [step, wait, closings] = [this.#step, this.wait, this.#closings]
     const { quorums } = rules
     const { decoder } = positions
-    const updates = new RevealedUpdates({
-      mesh,
-      step,
-      quorums,
-      decoder,
-      closings: this.#closings,
-      own: { update, commitment },
-      wait,
-      onChange,
-    })
+    const updates = new RevealedUpdates({ mesh, step, quorums, decoder, closings, own, wait, onChange })
     const tag = { ...updateTags, step }
     let revealed: Promise<void> | undefined
     this.#updates = updates
@@ -130,10 +118,10 @@ export class CommitReveal {
     const isComplete = await this.#waitWhile(
       tag,
       (signal) => Promise.all([updates.follow(signal), positions.applyOnArrival(step, signal)]),
-      () => (revealed = mesh.publish(tag, update)),
+      () => (revealed = mesh.publish(tag, own.update)),
     )
     this.#updates = undefined
-    // The next round reuses the memory of `update`.
+    // The next round reuses the memory of the update.
     await revealed
     if (!isComplete) return false
     for (const { peer, value } of updates.holding) positions.take(peer, step, value)
@@ -163,31 +151,16 @@ export class CommitReveal {
     isLast: boolean,
   ): Promise<ExchangeResult<T> | undefined> {
     const { rules, onChange } = this.#context
-    const values = new Map<PeerId, T>()
-    const invalid = new Set<PeerId>()
+    const models = gatherValues(mesh, codec)
     const receive = async (signal: AbortSignal) => {
       for await (const delivery of mesh.listen(tag, { signal })) {
-        const { from } = delivery
-        const decoded = decodeDelivery(codec, delivery)
-        if ('value' in decoded) {
-          values.set(from, decoded.value)
-          this.wait.accept(from)
-        } else {
-          invalid.add(from)
-          this.wait.refuse(from)
-          mesh.blame({ peer: from, kind: decoded.fault, tag })
-        }
+        if (models.add(delivery)) this.wait.accept(delivery.from)
+        else this.wait.refuse(delivery.from)
         onChange()
       }
     }
     this.wait.awaitModels(isLast, mesh.clock.now())
-    if (!(await this.#waitWhile(tag, receive))) return undefined
-    const { trainers } = rules.quorums
-    return {
-      received: trainers.flatMap((peer) => (values.has(peer) ? { peer, value: values.get(peer) as T } : [])),
-      missing: trainers.filter((peer) => !values.has(peer)),
-      invalid: trainers.filter((peer) => invalid.has(peer)),
-    }
+    return (await this.#waitWhile(tag, receive)) ? models.resultOf(rules.quorums.trainers) : undefined
   }
 
   /** Runs `work` until it ends, or until the decision is to aggregate. Returns false if it is to rejoin. */

@@ -14,9 +14,9 @@
 import { type Decoder, decodeDelivery } from '../../messaging/codec.ts'
 import type { FaultKind } from '../../messaging/fault.ts'
 import type { Mesh, PeerId, Step } from '../../messaging/mesh.ts'
-import type { SavedPosition } from '../../protocols/saved-round.ts'
 import { updateTags } from '../../protocols/tags.ts'
 import { sha256, toHex } from '../../util/digest.ts'
+import { takingTurns } from '../../util/in-turn.ts'
 import { lazy } from '../../util/lazy.ts'
 import { abortable } from '../../util/signal.ts'
 import { type StoredBytes, storedVector, type Vector } from '../../util/stored-data.ts'
@@ -24,6 +24,7 @@ import { CommittedUpdates } from '../commitments/committed-updates.ts'
 import { IdleRounds } from '../optimiser/idle-rounds.ts'
 import { baseAt, isRebased } from '../returning/start-model.ts'
 import type { RoundStore } from '../round-store.ts'
+import type { SavedPosition } from '../saved/round-saver.ts'
 import type { Feedback } from './encode-pass.ts'
 import { fetchPosition, positionTags } from './fetch-position.ts'
 import { PositionRequests } from './position-requests.ts'
@@ -93,8 +94,8 @@ export class PublishedPositions {
   /** This member gets no updates of earlier steps. */
   #firstStep: Step = 1
   #arrival = Promise.withResolvers<void>()
-  /** Settles when the latest work of the store has ended. */
-  #lastWork: Promise<unknown> = Promise.resolve()
+  /** The store does one piece of work at a time. */
+  readonly #inTurn = takingTurns()
   /** The number of running calls of `keepUnchanged`. */
   #readers = 0
   /** Outdated positions, which wait until no such call runs. */
@@ -396,12 +397,6 @@ export class PublishedPositions {
 
   #releaseUnused(): void {
     if (this.#readers === 0) for (const position of this.#unused.splice(0)) this.#store.release(position)
-  }
-
-  #inTurn<T>(work: () => Promise<T>): Promise<T> {
-    const result = this.#lastWork.then(work)
-    this.#lastWork = result.catch(() => {})
-    return result
   }
 
   /**

@@ -9,6 +9,7 @@ import { readRecordedRun } from '../../../../src/commands/shared/last-run.ts'
 import { recallFlags } from '../../../../src/commands/swarm/remembered-flags.ts'
 import { repeatPublished } from '../../../../src/daemon/recovery/repeat-published.ts'
 import { readStoredRecord } from '../../../../src/daemon/run/stored-record.ts'
+import { openPositions, writePositions } from '../../../../src/local-steps/saved/positions-file.ts'
 import type { Mesh } from '../../../../src/messaging/mesh.ts'
 import { readCalibration, writeCalibration } from '../../../../src/model/calibration.ts'
 import { modelShape, readModel, writeModel } from '../../../../src/model/files/model-file.ts'
@@ -24,7 +25,6 @@ import { readVerifiedRoster } from '../../../../src/state/damage/signed-files.ts
 import { checkStateFormat, recordStateFormat } from '../../../../src/state/format.ts'
 import { readRuleState, writeRuleState } from '../../../../src/state/rule-state-file.ts'
 import { readRunState } from '../../../../src/state/run-state.ts'
-import { openPositions, writePositions } from '../../../../src/state/saved-round/positions-file.ts'
 import {
   readMembership,
   readReservation,
@@ -245,6 +245,7 @@ export const stateKinds: Record<keyof typeof stateFiles, Kind | Kind[] | Exempti
   'medoid-attendance.json': json,
   'medoid-findings.json': json,
   'medoid-local-from.json': json,
+  'medoid-pace.json': json,
   'medoid-past-runs.json': json,
   'medoid-round.json': json,
   'medoid-round-positions.safetensors': atStart({
@@ -282,6 +283,7 @@ export const stateKinds: Record<keyof typeof stateFiles, Kind | Kind[] | Exempti
   'medoid.log*': forTheUser,
   'privacy.ledger.lock': empty,
   'isolated-records': empty,
+  'medoid-local-stale': empty,
   'script-left': empty,
   '.in-use': empty,
   'control.sock': empty,

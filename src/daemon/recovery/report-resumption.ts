@@ -1,0 +1,61 @@
+/** Tells the log and the record which rounds the swarm's model lacks, whenever this member resumes training. */
+
+import type { Step } from '../../messaging/mesh.ts'
+import { maxAttackersByRole } from '../../protocols/roles.ts'
+import { traitsOf } from '../../protocols/traits.ts'
+import { confirmedRounds, type Rounds } from '../../record/rounds.ts'
+import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
+import { type Log, logLineOf } from '../../util/log.ts'
+import { daemonError } from '../errors.ts'
+import type { Start } from './choose-model.ts'
+import { attestedStep, usualLead } from './claims.ts'
+
+export interface ResumingMember {
+  readonly swarm: ResolvedSwarm
+  readonly record: {
+    noteLacking(rounds: Rounds): void
+    noteResumption(modelStep: Step, gap: Rounds[number] | undefined): void
+  }
+  readonly log: Log
+  /** Whether the members have ended the run early. */
+  readonly isEnded: boolean
+  /** The path of the checkpoint that was set aside, if this member has no other. */
+  readonly damagedCheckpoint?: string | undefined
+}
+
+/** @throws DAEMON_NO_SOUND_MODEL if a damaged checkpoint would make this member train the initial model again */
+export function reportResumption(
+  { swarm, record, log, isEnded, damagedCheckpoint }: ResumingMember,
+  { step, model, isBehind, claims }: Pick<Start, 'step' | 'model' | 'isBehind' | 'claims'>,
+): void {
+  const modelStep = model.step
+  const { protocol, plan, settings } = swarm
+  const { steps } = settings.training
+  const f = maxAttackersByRole(protocol, plan.f)(protocol.resultRole)
+  // This member may have been away during an earlier loss, or may have lost its journal since.
+  const attestedGaps = claims.map(({ lacking = [] }) => lacking)
+  record.noteLacking(confirmedRounds(attestedGaps, f))
+  // After an early end, the model of the last step counts as that of the step before.
+  if (isBehind || (isEnded && modelStep + 1 === steps)) return
+
+  const last = Math.min(step, steps) - 1
+  // Under local steps, the rule pulls a newer model that too few members hold back to that of the others.
+  const isOutvoted = traitsOf(protocol).needsSameModel && modelStep < last
+  const swarmStep = isOutvoted ? Math.min(modelStep, attestedStep(claims, f)) : modelStep
+  const first = Math.max(settings.continues?.step ?? 0, swarmStep) + 1
+  if (damagedCheckpoint !== undefined && modelStep === 0)
+    throw daemonError({ code: 'DAEMON_NO_SOUND_MODEL', path: damagedCheckpoint })
+  record.noteResumption(swarmStep, first <= last ? [first, last] : undefined)
+  if (first <= last) log.warn(...logLineOf(daemonError({ code: 'DAEMON_ROUNDS_LOST', first, last })))
+
+  const outdated = claims.filter((claim) => claim.digest === undefined && claim.step < swarmStep)
+  if (outdated.length > f) {
+    const members = outdated.map(({ peer }) => peer)
+    log.warn(...logLineOf(daemonError({ code: 'DAEMON_OUTDATED_MEMBERS', members, modelStep: swarmStep })))
+  }
+
+  const [newest] = claims
+  if (newest === undefined || newest.step <= swarmStep + usualLead) return
+  const unused = { member: newest.peer, theirStep: Math.min(newest.step, steps), modelStep: swarmStep }
+  log.warn(...logLineOf(daemonError({ code: 'DAEMON_NEWER_MODEL_UNUSED', ...unused })))
+}

@@ -1,0 +1,60 @@
+/** Connects the parts with which a member of local steps returns exactly, and helps others to. */
+
+import { fileTimeoutMs, modelBytes } from '../../daemon/recovery/handover.ts'
+import type { StepModel } from '../../daemon/recovery/model-source.ts'
+import type { RecoveryRules } from '../../daemon/recovery/recovery-rules.ts'
+import type { ServedModels } from '../../daemon/recovery/served-models.ts'
+import type { Witnesses } from '../../daemon/recovery/witnesses.ts'
+import type { Mesh, PeerId, Step } from '../../messaging/mesh.ts'
+import { callTimeoutMs } from '../../peer/limits.ts'
+import type { Greeter } from '../../peer/messages/greeter.ts'
+import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
+import { CommonBase } from './common-base.ts'
+import { chooseEntryRound, type EntryRequest } from './entry-round.ts'
+import { RecentRounds } from './recent-rounds.ts'
+import type { ReturnService } from './return-service.ts'
+
+export interface ExactReturns {
+  readonly rounds: Pick<RecentRounds, 'attest'>
+  readonly base: Pick<CommonBase, 'unawareStep' | 'noteReturn'>
+  readonly chooseRound: (request: EntryRequest) => Promise<Step | undefined>
+  readonly service: Omit<ReturnService, 'onReplayed' | 'onDiverged'>
+}
+
+interface ExactReturnsOptions {
+  readonly swarm: ResolvedSwarm
+  readonly mesh: Pick<Mesh, 'members'>
+  /** The number of changes of the roster so far. */
+  readonly changes: number
+  readonly witnesses: Witnesses
+  readonly rules: RecoveryRules
+  readonly greeter: Pick<Greeter, 'states'>
+  readonly served: Pick<ServedModels, 'release'>
+  readonly latestModel: () => StepModel
+}
+
+export function openExactReturns(options: ExactReturnsOptions): ExactReturns {
+  const { swarm, mesh, changes, witnesses, rules, served, latestModel } = options
+  const { steps } = swarm.settings.training
+  const members = mesh.members.map(({ peer }) => peer)
+  const rounds = new RecentRounds(witnesses, changes, swarm.window)
+  const base = new CommonBase({ ...witnesses, members, rounds, latestModel })
+  const settlingMs = callTimeoutMs + fileTimeoutMs(modelBytes(swarm.plan.dimension))
+  const isActive = (peer: PeerId) =>
+    (options.greeter.states.get(peer)?.reached ?? 0) >= Math.max(1, rules.reached - 1)
+  return {
+    rounds,
+    base,
+    chooseRound: (request) => chooseEntryRound(request, { ...witnesses, steps, rules, settlingMs, isActive }),
+    service: {
+      noteInputs(step, inputs) {
+        rounds.add(step, inputs)
+        served.release((peer) => inputs.senders.includes(peer))
+      },
+      inputsOf: (step, signal, isEnding) => rounds.ofOthers(step, signal, isEnding),
+      awaitContact: (step, signal, onCutOff) => rounds.awaitContact(step, signal, onCutOff),
+      hasDivergedIn: (step, signal) => rounds.hasDivergedIn(step, signal),
+      shouldRebase: (question) => base.shouldRebase(question),
+    },
+  }
+}
