@@ -242,8 +242,8 @@ export function attackWarnings(
 ): CodedError[] {
   const { updates, forged, withheld, poisoned, blind } = counts
   const warnings: CodedError[] = []
-  if (forged + withheld === 0 && (!keepsUpdates || poisoned === 0))
-    warnings.push(attackError({ code: 'ATTACK_DID_NOTHING', attack, updates }))
+  if (forged + withheld === 0 && (!keepsUpdates || (poisoned === 0 && !cannotPoison)))
+    warnings.push(attackError({ code: 'ATTACK_DID_NOTHING', attack, updates, isOwn }))
   if (cannotPoison) warnings.push(attackError({ code: 'ATTACK_CANNOT_POISON', attack }))
   const isMeantToSend = isOwn || !(keepsUpdates || splitName(attack).name === 'silent')
   if (isMeantToSend && updates > 0 && withheld === updates)
@@ -258,8 +258,12 @@ export function attackWarnings(
   return warnings
 }
 
-/** Whether a message of `attackWarnings` says that the attacker behaved like an honest member. */
-export const didNothing = (warning: string): boolean => warning.startsWith('ATTACK_DID_NOTHING')
+/** Whether an attacker behaved like an honest member. @param warnings the codes or messages of `attackWarnings` */
+export function didNothing({ forged, withheld }: AttackCounts, warnings: readonly string[]): boolean {
+  return (
+    forged + withheld === 0 && warnings.some((text) => /^ATTACK_(?:DID_NOTHING|CANNOT_POISON)/.test(text))
+  )
+}
 
 /** Returns the counts in words: `forged 10 of 10 updates, and saw 30 honest ones`. */
 export function describeCounts(counts: AttackCounts): string {

@@ -64,7 +64,12 @@ export type AttackProblem =
       readonly updates: number
     }
   | { readonly code: 'ATTACK_CANNOT_POISON'; readonly attack: string }
-  | { readonly code: 'ATTACK_DID_NOTHING'; readonly attack: string; readonly updates: number }
+  | {
+      readonly code: 'ATTACK_DID_NOTHING'
+      readonly attack: string
+      readonly updates: number
+      readonly isOwn?: boolean | undefined
+    }
   | {
       readonly code: 'ATTACK_BLIND'
       readonly attack: string
@@ -88,8 +93,8 @@ export const attackSentences: Sentences<AttackProblem> = {
     `Cannot load the adversary's script ${printable(path)}: ${withFullStop(reason, 200)} ${moduleRemedy(reason)}`,
   ATTACK_NO_SCRIPT: ({ path }) =>
     `${printable(path)} exports no adversary. Add "export const script: Script = async (world) => { ... }" to it, or "export const attack: AttackFactory = () => (view) => vector".`,
-  ATTACK_DID_NOTHING: ({ attack, updates }) =>
-    `${printable(attack, 80)} changed none of its ${updates} training updates, so this run does not show that the rule withstands forged ones. Check when the attack starts, and whether it needs fellow attackers. Under local-steps, a script gets vectors only with "export const decoded = true".`,
+  ATTACK_DID_NOTHING: ({ attack, updates, isOwn }) =>
+    `${printable(attack, 80)} changed none of its ${updates} training updates, so this run does not show that the rule withstands forged ones. Check when the attack starts, and whether it needs fellow attackers.${isOwn ? ' Under local-steps, a script gets vectors only with "export const decoded = true".' : ''}`,
   ATTACK_CANNOT_POISON: ({ attack }) =>
     `${printable(attack, 80)} poisoned no data, so this run does not show that the rule withstands poisoning. medoid poisons only labelled samples that it reads itself: not those of a training script or your own learner, and the task quadratic has none. Use a built-in or ONNX model with a data set, and a share above 0.`,
   ATTACK_SENT_NOTHING: ({ attack, updates }) =>

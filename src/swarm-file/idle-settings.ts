@@ -51,12 +51,21 @@ export function idleSettingWarnings(
   ]
 }
 
-/** Returns the warnings for a swarm whose members train a built-in model or an ONNX file. */
-export function idleModelWarnings(swarm: ResolvedSwarm): CodedError[] {
+/** `medoid init` writes a schedule of steps for MNIST, whatever else the user chooses. So a file does not show who chose these. */
+const chosenByInit = /^training\.learningRate\.(?:kind|factor|everySteps)$/
+
+/**
+ * Returns the warnings for a swarm whose members train a built-in model or an ONNX file.
+ *
+ * @param stated the settings that the user is known to have chosen
+ */
+export function idleModelWarnings(swarm: ResolvedSwarm, stated?: unknown): CodedError[] {
   const idle = settingRows().flatMap(({ path, allowed, fallback }) => {
     const value = valueAt(swarm.settings, path.split('.'))
+    if (allowed === undefined || neutralValues.includes(value)) return []
     const isChosen =
-      allowed !== undefined && !neutralValues.includes(value) && !isDeepStrictEqual(value, fallback)
+      valueAt(stated, path.split('.')) !== undefined ||
+      !(isDeepStrictEqual(value, fallback) || chosenByInit.test(path))
     const reason = isChosen ? findIdleReason(modelEffects, path, swarm) : undefined
     return reason === undefined ? [] : { path, subject: path, reason }
   })

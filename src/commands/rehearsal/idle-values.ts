@@ -1,42 +1,37 @@
-/** Says before a rehearsal which of its settings and attacks have no effect. The members say so only in their logs. */
+/** Says before a rehearsal which of its settings and attacks have no effect. */
 import { parseAttack, splitAttacks } from '../../attack/parse-attack.ts'
 import { whyRuleIsIdle } from '../../settings/effects.ts'
 import { isScriptPath, readScriptFile } from '../../settings/script-file.ts'
 import { idleAttackWarnings, idleModelWarnings, idleSettingWarnings } from '../../swarm-file/idle-settings.ts'
 import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
+import type { AttackFlags } from './members.ts'
 
-interface Staging {
-  readonly trainer?: string | undefined
-  /** The option `--attack`. */
-  readonly attack?: string | undefined
-  readonly byzantine?: number | undefined
+const namedIn = (attacks = '') =>
+  splitAttacks(attacks)
+    .map((text) => text.trim())
+    .filter(Boolean)
+
+/** Returns a warning for each attack of `--attack` that `--byzantine` leaves without an attacker. */
+export function unassignedAttackLines({ attack, byzantine }: AttackFlags): string[] {
+  return namedIn(attack)
+    .slice(byzantine ?? Number.POSITIVE_INFINITY)
+    .map(
+      (text) =>
+        `warning: the attack ${text} has no effect, because --byzantine ${byzantine} leaves no attacker for it`,
+    )
 }
 
+/** Returns the warnings that members would log at their start. A stress test keeps those logs in files. */
 export async function idleValueLines(
   swarm: ResolvedSwarm,
-  { trainer, attack, byzantine }: Staging,
+  { trainer, attack }: AttackFlags & { readonly trainer?: string | undefined },
 ): Promise<string[]> {
-  const named =
-    attack === undefined
-      ? []
-      : splitAttacks(attack)
-          .map((text) => text.trim())
-          .filter(Boolean)
-  const staged = named.slice(0, byzantine)
   const warnings = trainer === undefined ? idleModelWarnings(swarm) : scriptWarnings(swarm)
-  for (const text of new Set(staged)) {
+  for (const text of new Set(namedIn(attack))) {
     const parsed = isScriptPath(text) ? (await readScriptFile(text)).attack : parseAttack(text)
     warnings.push(...idleAttackWarnings(parsed, swarm))
   }
-  return [
-    ...warnings.map(({ message }) => `warning: ${message}`),
-    ...named
-      .slice(staged.length)
-      .map(
-        (text) =>
-          `warning: the attack ${text} has no effect, because --byzantine ${byzantine} leaves no attacker for it`,
-      ),
-  ]
+  return warnings.map(({ message }) => `warning: ${message}`)
 }
 
 /** Without `--script`, `medoid init` itself writes settings for a built-in model. */

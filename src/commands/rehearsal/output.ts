@@ -7,7 +7,7 @@ import { asStaged } from '../../status/finding-advice.ts'
 import { printable } from '../../util/coded-error.ts'
 import { alignColumns, formatEpsilon } from '../../util/format.ts'
 import type { MemberReport, RehearsalReport } from './report.ts'
-import { clearHonest, reportAttacks } from './staged-attack.ts'
+import { clearHonest, hasAttacked, reportAttacks } from './staged-attack.ts'
 
 /** @param training what is trained, such as `mlp for 28 steps` */
 export function introduction(members: number, attacks: readonly string[], training: string): string {
@@ -100,10 +100,11 @@ export function resultTable({ peers }: RehearsalReport): string[] {
 
 /** Says who attacked and whether the honest members agree, and then how good their model is. */
 function conclusion({ peers, seconds, spread }: RehearsalReport, samples: string): string[] {
-  const attacks = peers.flatMap(({ attack }) => attack ?? [])
+  const attacks = peers.filter(hasAttacked).flatMap(({ attack }) => attack ?? [])
+  const isStaged = peers.some(({ honest }) => !honest)
   const who =
     attacks.length === 0
-      ? `All ${peers.length} peers were honest`
+      ? `${isStaged ? 'The attack never acted, so all' : 'All'} ${peers.length} peers were honest`
       : `${attacks.length} of ${peers.length} peers attacked (${listAttacks(attacks, peers.length)})`
   const steps = Math.max(...peers.map(({ honest, steps }) => (honest ? steps : 0)))
   const took = `${steps} rounds in ${seconds.toFixed(0)} s`

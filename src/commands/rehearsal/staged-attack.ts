@@ -2,7 +2,7 @@
  * Reports a staged attack. The user has asked for it, so its detection is a result and not a warning.
  * Every other warning remains one, also if it concerns an attacker: its script may fail like anyone's.
  */
-import { describeCounts } from '../../attack/attack-log.ts'
+import { describeCounts, didNothing } from '../../attack/attack-log.ts'
 import { faultKinds, isViolation } from '../../messaging/fault.ts'
 import { printable } from '../../util/coded-error.ts'
 import type { MemberReport } from './report.ts'
@@ -17,6 +17,12 @@ export const isDetection = (code: string): boolean => findingsOfAttacks.includes
 
 /** Replaces DAEMON_MODELS_SPLIT, whose advice is for a real swarm. */
 export const stagedSplit = "the peers' models differ for now, probably because of the staged attack"
+
+/** False for an honest member, and for an attacker whose attack never acted. */
+export function hasAttacked({ honest, attackCounts, warnings }: MemberReport): boolean {
+  const codes = warnings.map(({ code }) => code)
+  return !honest && !(attackCounts && didNothing(attackCounts, codes))
+}
 
 /** Returns the lines on each attacker, and the warnings that these lines replace. */
 export function reportAttacks(peers: readonly MemberReport[]): { lines: string[]; explained: Set<Warning> } {
@@ -48,7 +54,8 @@ export function reportAttacks(peers: readonly MemberReport[]): { lines: string[]
 
     lines.push(`Peer ${i + 1} ${attackCounts ? describeCounts(attackCounts) : 'attacked'}.`)
     for (const text of evidence.values()) lines.push(`  Caught: it ${text}.`)
-    if (evidence.size === 0) lines.push('  Not caught: no honest peer reports it at the end of the run.')
+    if (evidence.size === 0 && hasAttacked(attacker))
+      lines.push('  Not caught: no honest peer reports it at the end of the run.')
   }
   return { lines, explained }
 }

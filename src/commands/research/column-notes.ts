@@ -14,6 +14,7 @@ const meanings: Readonly<Record<string, string>> = {
   'left of gradients':
     'the share of the distance between honest gradients that remains after agreeing on them',
   'left of models': 'the share of the distance between honest models that remains after agreeing on them',
+  poisoned: 'the rounds in which attackers trained on poisoned data',
   forged: "how many of the attackers' updates the attack replaced",
   'honest seen': 'how many honest updates the attackers saw, summed over the rounds',
   unproven: 'exchanges that missed too many vectors for the proof to apply',

@@ -140,7 +140,7 @@ function cellText(cell: ComparisonCell | undefined): string {
     format(figure),
     deviation === undefined ? '' : ` ± ${format(deviation)}`,
     backdoorSuccess === undefined ? '' : `, backdoor ${backdoorSuccess.toFixed(3)}`,
-    cell.isAttackUnused ? ', attack unused' : '',
+    cell.unusedAttacks === undefined ? '' : `, ${cell.unusedAttacks.join(' and ')} unused`,
   ].join('')
 }
 

@@ -206,7 +206,7 @@ export function declareUp(program: Command, { signal, setGraceMs, outliveOutput 
 Most runs need only one of these commands, and perhaps a main option:
   medoid up --swarm swarm.yaml   # found a swarm
   medoid up --join INVITATION    # join it; the founder prints this command
-  medoid up --data DIR           # resume after a stop or a crash`,
+  medoid up --data DIR           # resume after a stop or a crash; repeat --trainer`,
     )
     .optionsGroup('Main options:')
     .option('--swarm <file>', 'start a new swarm from this swarm file, as its founder')

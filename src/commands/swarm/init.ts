@@ -187,7 +187,9 @@ export async function init({ file, set, ...flags }: InitFlags, print: (line: str
       'note         fewer than 4 members cannot outvote an attacker. If all trust each other, write f: 0 in the file, or pass --set f=0',
     )
   const isForScript = flags.script || continuesScript
-  const idle = isForScript ? statedIdleWarnings(swarm, assignments) : idleModelWarnings(swarm)
+  const idle = isForScript
+    ? statedIdleWarnings(swarm, assignments)
+    : idleModelWarnings(swarm, applyAssignments(flags.set ?? []))
   const plainMda = flags.learn && plainMdaWarning(swarm, assignments)
   for (const { message } of plainMda ? [...idle, plainMda] : idle) print(`warning      ${message}`)
   for (const note of [...fedAdamNote(swarm), ...equalWeightsNote(swarm)]) print(`note         ${note}`)

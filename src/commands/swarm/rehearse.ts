@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { memberCount } from '../../peer/membership/roster.ts'
 import { type ResolvedSwarm, withOwnRule } from '../../swarm-file/resolve-swarm.ts'
 import { readSwarmFile } from '../../swarm-file/swarm-file.ts'
-import { idleValueLines } from '../rehearsal/idle-values.ts'
+import { idleValueLines, unassignedAttackLines } from '../rehearsal/idle-values.ts'
 import { type AttackFlags, attacksOfMembers } from '../rehearsal/members.ts'
 import { nextAfterRehearsal } from '../rehearsal/next-commands.ts'
 import type { RehearsalReport } from '../rehearsal/report.ts'
@@ -87,7 +87,8 @@ async function prepare(flags: RehearseFlags, context: RehearsalContext): Promise
   checkDatasets(swarm, flags)
   const { n, f } = swarm.settings
   const attacks = flags.stress ? [] : attacksOfMembers(flags, n)
-  for (const line of await idleValueLines(swarm, flags)) context.screen.print(line)
+  const idle = flags.stress ? await idleValueLines(swarm, flags) : unassignedAttackLines(flags)
+  for (const line of idle) context.screen.print(line)
   if (attacks.length > f)
     context.screen.print(
       `warning: the swarm is set to withstand f = ${f} attackers, and has ${attacks.length}. It may learn nothing, or wait for ever.`,

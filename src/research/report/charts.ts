@@ -184,7 +184,7 @@ export function drawLines({ x, y, panels, guides = [], ...heading }: LinesChart)
           type: 'quantitative',
           title: x.title,
           scale: { zero: false, nice: false },
-          axis: { grid: false, tickCount: 6 },
+          axis: { grid: false, tickCount: 6, format: ',~r' },
           ...(x.scale === 'log' &&
             quantitative(
               x,

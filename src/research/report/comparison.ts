@@ -8,13 +8,14 @@ import {
   differingPaths,
   formatLabelPart,
   formatSetting,
+  isWorthNaming,
   makeUnique,
   settingAt,
   settingPaths,
 } from '../scenarios/labels.ts'
 import { planOfArm, type ResolvedArm, resolveArm } from '../scenarios/resolve-arm.ts'
 import type { Arm, Scenario } from '../scenarios/scenario.ts'
-import { isOfAttack } from './idle-notes.ts'
+import { attacksAmong } from './idle-notes.ts'
 import { type ArmSummary, type MeanMinMax, summarise } from './summary.ts'
 
 /** The result of a system under one attack. A system is a protocol with its rule and its other settings. */
@@ -29,8 +30,8 @@ export type ComparisonCell =
       readonly deviation?: number
       /** Mean success of the backdoor, if the attack plants one. */
       readonly backdoorSuccess?: number
-      /** Present if the attack did not act, so that the figures say nothing about it. */
-      readonly isAttackUnused?: true
+      /** The attacks of the column that did not act. Absent if all did. */
+      readonly unusedAttacks?: readonly string[]
       readonly spread: number | null
       /**
        * The number of steps in which a member refused to update its model. It is averaged over all seeds and over the
@@ -185,12 +186,13 @@ function cellOf(ran: Ran | undefined): ComparisonCell | undefined {
   }
   const means = { accuracy: mean(accuracy), loss: mean(loss), spread: mean(spread) }
   const { backdoorSuccess } = ran.summary
+  const unusedAttacks = attacksAmong(ran.summary.unused)
   const deviation = ran.summary.deviation?.accuracy ?? ran.summary.deviation?.loss ?? null
   return {
     kind: 'done',
     ...means,
     ...(deviation !== null && { deviation }),
-    ...(ran.summary.unused?.some(isOfAttack) && { isAttackUnused: true }),
+    ...(unusedAttacks.length > 0 && { unusedAttacks }),
     ...(backdoorSuccess && { backdoorSuccess: backdoorSuccess.mean }),
     refusedSteps: refusedSteps / (runs * ran.measured),
   }
@@ -254,7 +256,7 @@ function namesOf(rows: readonly ResolvedArm[]): string[] {
     const inTitle =
       row.settings.label === '' ? ['agreement.protocol', `agreement.${row.protocol.rules[0]}`] : []
     const parts = differingPaths(alike, new Set([...settingsOmittedFromNames, ...inTitle])).filter((path) =>
-      isUsed(row, path),
+      isWorthNaming(row.settings, path, alike),
     )
     return [title, ...parts.map((path) => formatLabelPart(row.settings, path))].join(', ')
   })
@@ -267,13 +269,4 @@ function titleOf({ settings, protocol }: ResolvedArm): string {
   const [rule] = protocol.rules
   if (rule === undefined) return agreement.protocol
   return `${agreement.protocol}, ${formatSetting(agreement[rule])}${isIdleSetting(settings, `agreement.${rule}`) ? ' (unused)' : ''}`
-}
-
-/**
- * Whether the setting at `path` has an effect. Only `agreement.rule` and `agreement.modelRule` can give false, because
- * some protocols ignore them.
- */
-function isUsed({ protocol }: ResolvedArm, path: string): boolean {
-  if (path !== 'agreement.rule' && path !== 'agreement.modelRule') return true
-  return protocol.rules.some((rule) => path === `agreement.${rule}`)
 }

@@ -8,8 +8,8 @@ import type { Arm } from '../scenarios/scenario.ts'
 /** A baseline without attackers, or with f = 0, may well ignore these settings of the whole scenario. */
 const forOtherArms = /^(?:byzantine|synchrony\.)/
 
-/** Returns one warning for each reason, with the arms that it concerns. */
-export function idleValueNotes(arms: readonly Arm[]): string[] {
+/** Returns one warning for each reason, with the arms that it concerns. @param shown the arms of the table */
+export function idleValueNotes(arms: readonly Arm[], shown: readonly Arm[]): string[] {
   const usedValues = new Map<string, Set<string>>()
   const isUsedElsewhere = ({ settings }: Arm, path: string) => {
     if (!usedValues.has(path)) {
@@ -18,7 +18,7 @@ export function idleValueNotes(arms: readonly Arm[]): string[] {
     }
     return usedValues.get(path)?.has(settingAt(settings, path))
   }
-  const sentences = arms.flatMap((arm) => {
+  const sentences = shown.flatMap((arm) => {
     const idle =
       arm.idle?.filter(({ path }) => !(forOtherArms.test(path) && isUsedElsewhere(arm, path))) ?? []
     return Array.from(
@@ -33,7 +33,7 @@ export function idleValueNotes(arms: readonly Arm[]): string[] {
   return Array.from(
     Map.groupBy(sentences, ({ text }) => text),
     ([text, found]) =>
-      `warning: ${found.length === arms.length ? '' : `${nameArms(found.map(({ arm }) => arm))}: `}${text}`,
+      `warning: ${found.length === shown.length ? '' : `${nameArms(found.map(({ arm }) => arm))}: `}${text}`,
   )
 }
 
@@ -65,7 +65,7 @@ export function unusedOf({ idle = [] }: Arm, results: readonly Pick<RunResult, '
     ({ attack }) => attack,
   )
   const passive = [...byAttack].filter(([, attackers]) =>
-    attackers.every(({ warnings }) => warnings.some(didNothing)),
+    attackers.every((one) => didNothing(one, one.warnings)),
   )
   return [
     ...new Set([
@@ -75,18 +75,25 @@ export function unusedOf({ idle = [] }: Arm, results: readonly Pick<RunResult, '
   ]
 }
 
-/** Returns a method's name in a legend, with what did not act in its arm unless the name says so already. */
+/** Returns a name in a legend, with what did not act in its arm unless the name says so already. */
 export function withUnused(name: string, arm: Arm, results: readonly RunResult[]): string {
-  const own = results.filter((result) => result.arm === arm.number)
-  const kinds = unusedOf(arm, own).map((subject) => (isOfAttack(subject) ? 'attack' : 'rule'))
-  // A generated name never credits a rule.
-  const credited = [...new Set(kinds)].filter((kind) => kind === 'attack' || arm.settings.label !== '')
-  return credited.length === 0 || name.includes('(unused)')
+  const unused = unusedOf(
+    arm,
+    results.filter((result) => result.arm === arm.number),
+  )
+  // A generated label never credits a rule.
+  const isRuleCredited =
+    arm.settings.label !== '' && unused.some((subject) => subject.startsWith('agreement.'))
+  const credited = [...(isRuleCredited ? ['rule'] : []), ...attacksAmong(unused)]
+  return credited.length === 0 || name.includes('unused)')
     ? name
     : `${name} (${credited.join(' and ')} unused)`
 }
 
-export const isOfAttack = (subject: string): boolean => subject.startsWith('the attack ')
+/** Returns the names of the attacks among the results of `unusedOf`, without their parameters. */
+export function attacksAmong(unused: readonly string[] = []): string[] {
+  return unused.flatMap((subject) => /^the attack ([^:]*)/.exec(subject)?.[1] ?? [])
+}
 
 function nameArms(arms: readonly Arm[]): string {
   return `${arms.length === 1 ? 'arm' : 'arms'} ${arms.map(({ number }) => number).join(', ')}`

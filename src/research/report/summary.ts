@@ -144,6 +144,8 @@ function sumOfCounts(all: readonly AttackCounts[]): AttackCounts | undefined {
 
 /** Returns the notes under a table: where it was measured, what had no effect, and which attacks were blind. */
 export function tableNotes({ arms }: Scenario, results: readonly RunResult[]): string[] {
+  const ran = new Set(results.map(({ arm }) => arm))
+  const shown = arms.filter(({ number }) => ran.has(number))
   const lines = results
     .filter(({ outcome }) => outcome === 'done')
     .flatMap(({ arm, attackers = [] }) =>
@@ -151,7 +153,7 @@ export function tableNotes({ arms }: Scenario, results: readonly RunResult[]): s
     )
   return [
     ...describeSites(arms.map(({ settings }) => settings)),
-    ...idleValueNotes(arms),
+    ...idleValueNotes(arms, shown.length > 0 ? shown : arms),
     ...equalArmNotes(arms, results),
     ...earlierRoundsNote(results),
     ...new Set(lines),

@@ -33,10 +33,13 @@ export function labelArms(arms: readonly ArmSettings[]): string[] {
   return makeUnique(labels)
 }
 
-/** A rule that does not run is named only to tell its arm from another one in which it does not run either. */
-function isWorthNaming(arm: ArmSettings, path: string, alike: readonly ArmSettings[]): boolean {
+/** A rule that does not run is named only to tell its arm from another one of the same protocol. */
+export function isWorthNaming(arm: ArmSettings, path: string, alike: readonly ArmSettings[]): boolean {
   if (!rulePaths.includes(path) || !isIdleSetting(arm, path)) return true
-  return alike.some((other) => isIdleSetting(other, path) && settingAt(other, path) !== settingAt(arm, path))
+  return alike.some(
+    (other) =>
+      other.agreement.protocol === arm.agreement.protocol && settingAt(other, path) !== settingAt(arm, path),
+  )
 }
 
 /** Returns the rule on gradients, or the protocol if that rule does not run. */
@@ -82,7 +85,11 @@ export function formatLabelPart(arm: ArmSettings, path: string): string {
 function nameOfAttacks(arm: ArmSettings): string {
   const attacks = namedAttacks(arm)
   const texts = typeof arm.attack === 'string' ? splitAttacks(arm.attack) : [arm.attack.text]
-  return texts.map((text, i) => marked(text, attacks[i]?.whyIdle !== undefined)).join()
+  const { acting = [], idle = [] } = Object.groupBy(texts, (_, i) =>
+    attacks[i]?.whyIdle ? 'idle' : 'acting',
+  )
+  if (acting.length > 0 && idle.length > 0) return `${acting.join()} (${idle.join()} unused)`
+  return marked(texts.join(), idle.length > 0)
 }
 
 const marked = (name: string, isIdle: boolean) => (isIdle ? `${name} (unused)` : name)

@@ -50,7 +50,7 @@ test('a label marks an attack that has no attacker, or begins after the last rou
   assert.deepEqual(labelsOf({ attack: ['ipm', 'ipm:from=4', 'ipm,alie,zero'] }), [
     'ipm',
     'ipm:from=4 (unused)',
-    'ipm,alie,zero (unused)',
+    'ipm,alie (zero unused)',
   ])
   assert.deepEqual(labelsOf({ f: 0, attack: ['none', 'ipm'] }), ['none', 'ipm (unused)'])
 })
@@ -65,7 +65,7 @@ test("the user's own label stays, and the result and the row say what did not ac
   assert.equal(results[0]?.label, 'robust')
   assert.deepEqual(results[0]?.unused, ['agreement.rule', 'the attack label-flip'])
   assert.match(table[1] ?? '', /agreement\.rule did not act, the attack label-flip did not act/)
-  assert.match(await legend(), />robust \(rule and attack unused\)</)
+  assert.match(await legend(), />robust \(rule and label-flip unused\)</)
   assert.match(notes[0] ?? '', /^warning: agreement\.rule has no effect, because the protocol ps-average/)
 })
 

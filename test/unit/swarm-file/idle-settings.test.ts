@@ -1,7 +1,11 @@
 /** Daemons and rehearsals say which settings and attacks have no effect. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { describeRules, idleValueLines } from '../../../src/commands/rehearsal/idle-values.ts'
+import {
+  describeRules,
+  idleValueLines,
+  unassignedAttackLines,
+} from '../../../src/commands/rehearsal/idle-values.ts'
 import { newSwarm } from '../../../src/commands/swarm/init.ts'
 import { protocolTable } from '../../../src/protocols/protocol-table.ts'
 import { idleModelWarnings } from '../../../src/swarm-file/idle-settings.ts'
@@ -19,6 +23,8 @@ test('the settings that init chooses cause no warning', () => {
     ['training.batches=uniform'],
     ['synchrony.policy=quorum'],
     ['synchrony.deadlineMs=5000'],
+    ['training.learningRate.kind=cosine'],
+    ['training.steps=1'],
     ['f=0'],
     ['edition=1'],
     ['edition=2'],
@@ -50,7 +56,8 @@ test('a rehearsal names only the rules that run, and the attacks that cannot act
     'ps-average',
   )
   const swarm = newSwarm(['agreement.protocol=learn', 'training.steps=10'])
-  const lines = await idleValueLines(swarm, { attack: 'ipm:from=11,zero:claim=huge,alie', byzantine: 2 })
+  const flags = { attack: 'ipm:from=11,zero:claim=huge,alie', byzantine: 2 }
+  const lines = [...(await idleValueLines(swarm, flags)), ...unassignedAttackLines(flags)]
   assert.deepEqual(
     lines.map((line) => /the (.*) has no effect/.exec(line)?.[1]),
     ['attack ipm:tau=10,from=11', 'parameter claim of zero', 'attack alie'],

@@ -81,7 +81,7 @@ async function judgeOnce(trial: Trial): Promise<Verdict> {
 }
 
 function saysNoEffect(note: string, { subject, words }: Trial): boolean {
-  if (note.includes('ATTACK_DID_NOTHING')) return words === 'attack'
+  if (/ATTACK_(?:DID_NOTHING|CANNOT_POISON)/.test(note)) return words === 'attack'
   const [, subjects = ''] = /^warning: (?:arm \d+: )?(.*?) ha(?:s|ve) no effect/.exec(note) ?? []
   // If a whole attack has no effect, neither have its parameters.
   if (subjects.startsWith('the attack ')) return subject.startsWith('attack')
