@@ -5,6 +5,7 @@ import { summaryTable } from '../../../src/commands/research/sweep-output.ts'
 import { drawSweep } from '../../../src/research/report/pictures.ts'
 import { relabelResult, selectRuns } from '../../../src/research/report/runs.ts'
 import { summarise, tableNotes } from '../../../src/research/report/summary.ts'
+import type { RunResult } from '../../../src/research/results.ts'
 import { runArm } from '../../../src/research/runs/run-arm.ts'
 import { checkScenario } from '../../../src/research/scenarios/scenario.ts'
 
@@ -22,7 +23,7 @@ const labelsOf = (settings: object) => checkScenario({ ...tiny, ...settings }).a
 
 async function simulate(settings: object) {
   const scenario = checkScenario({ ...tiny, ...settings })
-  const results = []
+  const results: RunResult[] = []
   for (const run of selectRuns(scenario, '')) results.push(relabelResult(run, await runArm(run.settings)))
   return {
     results,

@@ -73,6 +73,7 @@ export async function openStateDirectory(t: TestContext) {
     start: (changes: Partial<SavedRoundsOptions> = {}) =>
       new SavedRounds({
         ...{ ...common, bytes: 0, withheld: withheld(), histories: { whyUntrained: () => undefined } },
+        stateBytes: 0,
         floor: () => 0,
         hasModelOf: () => true,
         async saveModel() {},
