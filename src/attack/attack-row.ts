@@ -142,7 +142,7 @@ export function vectorPerRecipient<P extends ParameterSet>(
     about,
     parameters,
     (mesh, values, context) => perRecipientForgingMesh(mesh, make(values), context),
-    { noEffectReason: () => noEffectReason },
+    { noEffectReason: () => noEffectReason, readsOthers: true },
   )
 }
 

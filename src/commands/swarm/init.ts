@@ -189,7 +189,7 @@ export async function init({ file, set, ...flags }: InitFlags, print: (line: str
   const isForScript = flags.script || continuesScript
   const idle = isForScript
     ? statedIdleWarnings(swarm, assignments)
-    : idleModelWarnings(swarm, applyAssignments(set ?? []))
+    : idleModelWarnings(swarm, applyAssignments(set))
   const plainMda = flags.learn && plainMdaWarning(swarm, assignments)
   for (const { message } of plainMda ? [...idle, plainMda] : idle) print(`warning      ${message}`)
   for (const note of [...fedAdamNote(swarm), ...equalWeightsNote(swarm)]) print(`note         ${note}`)

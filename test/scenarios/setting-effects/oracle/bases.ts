@@ -62,6 +62,12 @@ export function withDefences({ name, settings }: Base): Base {
   return { name: `${name} with defences`, settings: mergeSections(settings, { agreement }) }
 }
 
+/** A robust rule may drop a poisoner in every round, whatever its parameters are. */
+export function withoutDefence({ name, settings }: Base): Base {
+  const agreement = { rule: 'average', modelRule: 'average' }
+  return { name, settings: mergeSections(settings, { f: 0, byzantine: 1, agreement }) }
+}
+
 /** Bulyan needs seven members. The attacker splits the honest ones, so that each exchange matters. */
 export function withSplittingAttacker({ name, settings }: Base): Base {
   return { name, settings: { ...settings, n: 7, attack: 'equivocate:scale=0.9' } }

@@ -41,6 +41,14 @@ export const exceptions: readonly Exception[] = [
     reason: 'the stage changes only coordinates that a member leaves at 0, and the task has none',
   },
   {
+    trials: /^agreement\.commitReveal=true \| local-steps with defences/,
+    reason: 'the base has auto, which chooses this value',
+  },
+  {
+    trials: /^attack (?:inf|nan):claim=/,
+    reason: 'receivers reject the update, and the size that it claims with it',
+  },
+  {
     trials: /^edition=/,
     reason: 'an edition is a set of behaviours, of which a run may meet none',
   },

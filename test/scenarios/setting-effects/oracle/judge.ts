@@ -71,19 +71,19 @@ async function judgeOnce(trial: Trial): Promise<Verdict> {
   for (const settings of changed) {
     const after = await observe(settings)
     if (after === undefined) continue
-    const isSaid = after.notes.some((note) => saysNoEffect(note, trial))
-    // An attacker that does nothing still waits for the honest vectors, which changes the times of its messages.
-    if (after.run !== before.run) return isSaid && trial.words !== 'attack' ? 'false warning' : 'effect'
-    if (isSaid) return 'said'
+    const isNamed = after.notes.some((note) => namesAsIdle(note, trial.words))
+    if (after.run !== before.run) return isNamed ? 'false warning' : 'effect'
+    if (isNamed || (trial.subject.startsWith('attack') && after.notes.some(saysAttackIsIdle))) return 'said'
     verdict = 'silent'
   }
   return verdict
 }
 
-function saysNoEffect(note: string, { subject, words }: Trial): boolean {
-  if (/ATTACK_(?:DID_NOTHING|CANNOT_POISON)/.test(note)) return words === 'attack'
-  const [, subjects = ''] = /^warning: (?:arm \d+: )?(.*?) ha(?:s|ve) no effect/.exec(note) ?? []
-  // If a whole attack has no effect, neither have its parameters.
-  if (subjects.startsWith('the attack ')) return subject.startsWith('attack')
+function namesAsIdle(note: string, words: string): boolean {
+  const [, subjects = ''] = /^warning: (.*?) ha(?:s|ve) no effect/.exec(note) ?? []
   return subjects.split(', ').some((named) => named.replace(/^the | of \S+$/g, '') === words)
 }
+
+/** If a whole attack has no effect, neither have its parameters. */
+const saysAttackIsIdle = (note: string) =>
+  /^warning: the attack .* no effect|ATTACK_(?:DID_NOTHING|CANNOT_POISON)/.test(note)

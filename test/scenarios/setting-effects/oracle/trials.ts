@@ -11,7 +11,7 @@ import {
   type Base,
   dataBases,
   underProtocol,
-  withDefences,
+  withDefences, withoutDefence,
   withSplittingAttacker,
   withStraggler,
 } from './bases.ts'
@@ -148,7 +148,7 @@ export function allTrials(folder: string): Trial[] {
   const main = [learn, withDefences(underProtocol('local-steps'))]
   const data = dataBases(folder)
   const [table = learn] = data
-  const images = data.filter(({ name }) => name.endsWith('images'))
+  const images = data.filter(({ name }) => name.endsWith('images')).map(withoutDefence)
   const attacks = Object.keys(attackTable)
   return [
     ...protocols.flatMap((base) => [
