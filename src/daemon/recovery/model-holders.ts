@@ -87,6 +87,8 @@ export function modelHolders(options: ModelHoldersOptions): ModelHolders {
         sink,
         digest: resuming.has(peer) ? digest : undefined,
         isFinal,
+        // Nobody trains on from a final model, so the optimiser's state behind it is not needed.
+        end: isFinal ? modelBytes(dimension) : undefined,
         signal,
       })
       return digest === undefined ? sink.finiteModel() : sink.model()

@@ -47,6 +47,11 @@ export class RoundStop {
     this.#isHeld = true
   }
 
+  /** The update has counted, so a stop from now on needs no warning. */
+  noteDelivered(): void {
+    this.#round = undefined
+  }
+
   /** After the last round, a warned member may use the rest of its time to finish the run. */
   endRound(isLast: boolean): void {
     this.#round = undefined

@@ -18,7 +18,7 @@ import type { ModelSource, StepModel } from './model-source.ts'
 /** How often a waiting member asks whether another one has finished. */
 const pollMs: Milliseconds = 2_000
 
-export interface VouchedModelsOptions extends Omit<ModelRoomOptions, 'scratch'> {
+export interface VouchedModelsOptions extends Pick<ModelRoomOptions, 'dimension'> {
   /** The protocol's own source. It takes precedence. */
   readonly usual: ModelSource
   readonly mesh: Pick<Mesh, 'clock'>
@@ -138,10 +138,10 @@ export class VouchedModels implements ModelSource {
 
   /** Returns undefined if the model is invalid, or if the holder may no longer be asked. */
   #download(holder: PeerId, signal: AbortSignal): Promise<StepModel | undefined> {
-    const { mesh, greeter, fetch, f, dimension, stateVectors, isConnected } = this.#options
+    const { mesh, greeter, fetch, f, dimension, isConnected } = this.#options
     const isAvailable = (peer: PeerId) => (peer === holder ? this.#mayAsk(peer) : isConnected(peer))
     return downloadAttested([holder], undefined, {
-      ...{ f, dimension, stateVectors, graceMs: pollMs, onMissing() {}, clock: mesh.clock, signal },
+      ...{ f, dimension, graceMs: pollMs, onMissing() {}, clock: mesh.clock, signal },
       holders: { fetch, connected: () => [...greeter.states.keys()].filter(isAvailable) },
       // The link may be slow, so a holder that keeps sending has no time limit.
       minMbitPerSecond: 0,

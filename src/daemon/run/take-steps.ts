@@ -77,11 +77,13 @@ async function takeSteps(options: TrainOptions, signal: AbortSignal): Promise<un
     onStep(performance.now() - startedAt)
     options.pace.models?.addRound(report)
     logStep(log, report, unprovenRounds)
+    stop?.noteDelivered()
     // The others' downloads get twice the time of this member's own.
     if (stop?.isRequested) await mesh.clock.sleep(lastMessagesMs + transferMs() - transferredMs, { signal })
+    // A restart does not measure a round that its local tensors may have passed.
+    if (holdsResult && isDue(evaluation.everySteps, step) && !stop?.signal.aborted) await measure(step)
     stop?.endRound(step >= training.steps)
     if (stop?.signal.aborted) throw stop.signal.reason
-    if (holdsResult && isDue(evaluation.everySteps, step)) await measure(step)
     const isOverdue = saveEverySteps > 0 && mesh.clock.now() - savedAt >= maxUnsavedMs
     if (saves && isDue(isOverdue ? 1 : saveEverySteps, step)) {
       await save(step)

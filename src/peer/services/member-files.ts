@@ -73,6 +73,8 @@ export interface FileRequest {
   readonly part?: FilePart
   /** A 1 for each block to download. Only a member that serves their digests knows this field. */
   readonly blocks?: string
+  /** The offset at which the download into `sink` stops. @default the end of the file */
+  readonly end?: number | undefined
   /** Gets the file instead of the result, and may hold its beginning already. */
   readonly sink?: FileSink | undefined
   /**
@@ -180,7 +182,7 @@ export function fileFetcher({ node, work }: Host): FetchFile {
 async function receive(
   stream: Stream,
   download: FileSink,
-  { maxBytes, signal }: FileRequest,
+  { maxBytes, end = Number.POSITIVE_INFINITY, signal }: FileRequest,
   onBytes: (bytes: number) => void,
 ): Promise<boolean> {
   const timer = new IdleTimer(callTimeoutMs, () => stream.abort(new Error('the file does not arrive')))
@@ -190,8 +192,9 @@ async function receive(
       // After an abort, another request may be filling the sink.
       if (signal.aborted || download.length + frame.byteLength > maxBytes) break
       if (frame.byteLength === 0) return true
-      download.append(frame.subarray())
+      download.append(frame.subarray(0, Math.min(frame.byteLength, end - download.length)))
       onBytes(frame.byteLength)
+      if (download.length === end) return true
     }
     return false
   } finally {
