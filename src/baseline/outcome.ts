@@ -1,11 +1,11 @@
 /** What a member does after the swarm's last round: it trains alone, makes a model of its own, and compares. */
 import type { DaemonReport } from '../status/status.ts'
 import { type CodedError, isCodedError } from '../util/coded-error.ts'
-import { type BaselineOptions, measureBaseline } from './baseline.ts'
+import { compareWithBaseline, type MemberVerdict, verdictLines } from './compare-with-swarm.ts'
 import { describeOwnModel, type OwnModel } from './personalised-model.ts'
 import { type LoneScriptOptions, measureScript } from './script-baseline.ts'
 import type { TrainedMember } from './stored-learner.ts'
-import { compareWithBaseline, type MemberVerdict, verdictLines } from './verdict.ts'
+import { type BaselineOptions, measureBaseline } from './train-alone.ts'
 
 export interface Outcome {
   /** Absent if the member has no test samples. */

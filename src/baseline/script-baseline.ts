@@ -31,7 +31,7 @@ import type { SwarmSettings } from '../swarm-file/swarm-schema.ts'
 import { hasBehaviour } from '../util/behaviours.ts'
 import { isCodedError } from '../util/coded-error.ts'
 import { bytesOf } from '../util/typed-array.ts'
-import type { BaselineOptions, BaselineResult } from './baseline.ts'
+import type { Measured } from './compare-with-swarm.ts'
 import { verdictError } from './errors.ts'
 import type { Warn } from './file-backup.ts'
 import {
@@ -45,7 +45,7 @@ import {
 import type { KeptFiles } from './script-files.ts'
 import { firstStartMs, readSamples } from './script-notes.ts'
 import type { TrainedMember } from './stored-learner.ts'
-import type { Measured } from './verdict.ts'
+import type { BaselineOptions, BaselineResult } from './train-alone.ts'
 import { copyInputs } from './written-files.ts'
 
 export interface LoneScriptOptions {

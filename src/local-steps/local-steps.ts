@@ -44,6 +44,9 @@ import { PlainRounds } from './plain-rounds.ts'
 import { type CatchUpProgress, catchUp, firstProgress, type RoundStart } from './returning/catch-up.ts'
 import { MissedRounds } from './returning/missed-rounds.ts'
 import { OwnBase } from './returning/own-base.ts'
+import { memoryStore, type RoundStore } from './round-store.ts'
+import { RuleMemory } from './rule-memory.ts'
+import type { BegunRound } from './saved/interfaces.ts'
 import {
   approachOthers,
   encodeTraining,
@@ -52,10 +55,7 @@ import {
   type LocalStepsRun,
   type RoundMemory,
   takeLocalSteps,
-} from './round.ts'
-import { memoryStore, type RoundStore } from './round-store.ts'
-import { RuleMemory } from './rule-memory.ts'
-import type { BegunRound } from './saved/round-saver.ts'
+} from './stages.ts'
 import { finishCoarseRound, isCoarse } from './updates/coarse-positions.ts'
 import { errorFeedback } from './updates/error-feedback.ts'
 import { PublishedPositions } from './updates/positions.ts'

@@ -23,7 +23,7 @@
  *   the next deadline (pacemaker.ts, docs/reference/PROOFS.md 6).
  */
 import { abortable, withChildSignal } from '../util/signal.ts'
-import type { RoundWaiting } from '../waiting/round-waiting.ts'
+import type { RoundWaiting } from '../waiting/interfaces.ts'
 import type { WaitSettings } from '../waiting/wait-times.ts'
 import { type Codec, type Decoder, decodeDelivery } from './codec.ts'
 import {

@@ -10,7 +10,7 @@ import type { Patience } from '../messaging/deadlines/patience.ts'
 import { type Synchrony, synchronousWait } from '../messaging/exchange.ts'
 import type { Step } from '../messaging/mesh.ts'
 import { hasBehaviour } from '../util/behaviours.ts'
-import type { RoundWaiting } from '../waiting/round-waiting.ts'
+import type { RoundWaiting } from '../waiting/interfaces.ts'
 import type { Protocol, ProtocolPlan, RunOptions } from './protocol.ts'
 import { canReturn } from './recovery-method.ts'
 

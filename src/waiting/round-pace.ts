@@ -1,7 +1,7 @@
 /** The times that one member carries from round to round. */
 import type { Milliseconds } from '../messaging/mesh.ts'
 import type { Quorums } from '../messaging/quorums.ts'
-import type { RoundWaiting } from './round-waiting.ts'
+import type { RoundWaiting } from './interfaces.ts'
 import { agreedLimitMs, trainingLimitMs, type WaitTimes } from './wait-times.ts'
 import { WorkTimer } from './work-timer.ts'
 

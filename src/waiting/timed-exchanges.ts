@@ -16,10 +16,10 @@ import type { Mesh, Milliseconds, PeerId, Step, Tag } from '../messaging/mesh.ts
 import { quorumsOf } from '../messaging/quorums.ts'
 import { abortable, withChildSignal } from '../util/signal.ts'
 import { Alarm } from './alarm.ts'
+import type { RoundWaiting } from './interfaces.ts'
 import { MemberTable, never } from './member-table.ts'
 import { RoundPace } from './round-pace.ts'
 import { type RoundRules, RoundWait, type Wait } from './round-wait.ts'
-import type { RoundWaiting } from './round-waiting.ts'
 import { lagDelays, type WaitTimes } from './wait-times.ts'
 
 export interface TimedExchangesOptions {

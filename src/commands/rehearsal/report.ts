@@ -1,7 +1,7 @@
 /** The result of a rehearsal, which `--report` writes to a file. */
 
+import type { MemberVerdict } from '../../baseline/compare-with-swarm.ts'
 import type { OwnModel } from '../../baseline/personalised-model.ts'
-import type { MemberVerdict } from '../../baseline/verdict.ts'
 import type { DaemonReport, DaemonStatus, TestResult } from '../../status/status.ts'
 import type { RehearsalMember } from './members.ts'
 

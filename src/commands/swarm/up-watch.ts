@@ -1,8 +1,8 @@
 /** Shows the peer of `medoid up` on the terminal and the page, and records it for `medoid status`. */
 import { spawn } from 'node:child_process'
 import { lstatSync } from 'node:fs'
+import { showVerdict } from '../../baseline/compare-with-swarm.ts'
 import type { Outcome } from '../../baseline/outcome.ts'
-import { showVerdict } from '../../baseline/verdict.ts'
 import type { StepEvaluation } from '../../dashboard/figures.ts'
 import { ownCurve, SwarmSource } from '../../dashboard/swarm-source.ts'
 import type { StoredRunState } from '../../state/run-state.ts'

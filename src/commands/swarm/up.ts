@@ -2,9 +2,9 @@
 
 import { flushCompileCache } from 'node:module'
 import { parseAttack } from '../../attack/parse-attack.ts'
+import { findOwnVerdict } from '../../baseline/after-up.ts'
 import { type FolderUse, useFolder } from '../../baseline/folder-users.ts'
 import { notPrivate, outcomeLines } from '../../baseline/outcome.ts'
-import { findOwnVerdict } from '../../baseline/own-verdict.ts'
 import { noteSamples } from '../../baseline/script-notes.ts'
 import { runDaemon } from '../../daemon/daemon.ts'
 import { daemonError } from '../../daemon/errors.ts'

@@ -4,12 +4,12 @@
  */
 import type { EntryRequest } from '../../local-steps/returning/entry-round.ts'
 import type { EarlierRound } from '../../local-steps/saved/earlier-round.ts'
-import type { ResumedRound } from '../../local-steps/saved/round-saver.ts'
+import type { ResumedRound } from '../../local-steps/saved/interfaces.ts'
 import type { Step } from '../../messaging/mesh.ts'
 import { type Attestations, attestedStep, attestersOf, type Claim, newestFirst } from './claims.ts'
 import { attestationOf } from './model-digest.ts'
 import type { Attestation, StepModel } from './model-source.ts'
-import { keeping, type Resumption, type StateTransfer, type TransferRequest } from './resume-model.ts'
+import { keeping, type Resumption, type StateTransfer, type TransferRequest } from './state-transfer.ts'
 import { otherTrainers, pollWitnesses, type Witnesses } from './witnesses.ts'
 
 /**

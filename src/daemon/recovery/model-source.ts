@@ -41,7 +41,7 @@ export interface ModelSource {
    * Returns the model that the other members had after `step`. If that model is not available yet, returns an older
    * one, such as `own`.
    *
-   * An implementation may leave the download to the state transfer before training (`resume-model.ts`).
+   * An implementation may leave the download to the state transfer before training (`state-transfer.ts`).
    *
    * @param own this member's current model
    */

@@ -15,7 +15,7 @@ import { type Log, logLineOf } from '../../util/log.ts'
 import { daemonError } from '../errors.ts'
 import type { ModelHolders } from './model-holders.ts'
 import type { StepModel } from './model-source.ts'
-import { keeping, resumeModel, type StateTransfer } from './resume-model.ts'
+import { keeping, resumeModel, type StateTransfer } from './state-transfer.ts'
 import type { Witnesses } from './witnesses.ts'
 
 export interface StateTransferOptions {

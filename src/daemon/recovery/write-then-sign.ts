@@ -8,7 +8,7 @@
  *
  * An offer reserves its step too. So a protocol must never publish or offer under a step that f members can choose.
  */
-import type { NewMessage } from '../../local-steps/saved/round-saver.ts'
+import type { NewMessage } from '../../local-steps/saved/interfaces.ts'
 import type { Mesh, Step, Tag } from '../../messaging/mesh.ts'
 import { wrapMesh } from '../../messaging/wrap-mesh.ts'
 import { copyBytes } from '../../util/typed-array.ts'

@@ -59,9 +59,9 @@ import type { RosterService } from '../membership/roster-service.ts'
 import type { PeerContext } from '../start/open-peer.ts'
 import { isIgnored, isMiss } from '../status/member-history.ts'
 import type { StatusTracker } from '../status/status-tracker.ts'
-import { signAgreedModel, vouchForNearModels } from './compare-models.ts'
 import { readEarlierRuns } from './earlier-runs.ts'
 import { pastRunsFile } from './past-runs.ts'
+import { signAgreedModel, vouchForNearModels } from './vouch-for-one-model.ts'
 
 interface RecordingPeer extends Pick<GatheredSwarm, 'membership' | 'history'> {
   readonly peer: PeerContext

@@ -4,7 +4,7 @@
  */
 import type { Mesh } from '../../messaging/mesh.ts'
 import type { Greeter } from '../../peer/messages/greeter.ts'
-import type { AnnouncedSkips } from '../../waiting/round-waiting.ts'
+import type { AnnouncedSkips } from '../../waiting/interfaces.ts'
 import type { RecoveryRules } from '../recovery/recovery-rules.ts'
 
 interface Hellos {

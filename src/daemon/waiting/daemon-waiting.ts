@@ -8,10 +8,10 @@ import type { FaultKind } from '../../messaging/fault.ts'
 import type { Milliseconds, PeerId, Step } from '../../messaging/mesh.ts'
 import type { Quorums } from '../../messaging/quorums.ts'
 import { systemClock } from '../../peer/base/system.ts'
+import type { RoundWaiting } from '../../waiting/interfaces.ts'
 import type { WorkStatement } from '../../waiting/member-table.ts'
 import { RoundPace } from '../../waiting/round-pace.ts'
 import type { RoundWait, Wait } from '../../waiting/round-wait.ts'
-import type { RoundWaiting } from '../../waiting/round-waiting.ts'
 import {
   agreedLimitMs,
   type LimitWishes,

@@ -1,6 +1,6 @@
 import type { AgreementWait } from '../../agreement/averaging-agreement.ts'
 import type { ProtocolPlan } from '../../protocols/protocol.ts'
-import type { RoundWaiting } from '../../waiting/round-waiting.ts'
+import type { RoundWaiting } from '../../waiting/interfaces.ts'
 import { type WaitSettings, type WaitTimes, waitTimes } from '../../waiting/wait-times.ts'
 import type { Bits } from '../updates/quantisation.ts'
 import { updateBytes, updateFormatOf } from '../updates/updates.ts'

@@ -2,8 +2,8 @@
 
 import type { Step } from '../../messaging/mesh.ts'
 import { withChildSignal } from '../../util/signal.ts'
-import { agreeIfDue, approachOthers, type LocalStepsRun, loadModel } from '../round.ts'
-import type { ResumedRound } from '../saved/round-saver.ts'
+import type { ResumedRound } from '../saved/interfaces.ts'
+import { agreeIfDue, approachOthers, type LocalStepsRun, loadModel } from '../stages.ts'
 import { chooseCoarseModel, isCoarse } from '../updates/coarse-positions.ts'
 import type { MissedRounds } from './missed-rounds.ts'
 

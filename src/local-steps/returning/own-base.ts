@@ -1,6 +1,6 @@
-/** Decides whether a member's update is relative to its position, or to the model of the round (start-model.ts). */
+/** Decides whether a member's update is relative to its position, or to the model of the round (rebased-update.ts). */
 import type { Step } from '../../messaging/mesh.ts'
-import type { LocalStepsRun } from '../round.ts'
+import type { LocalStepsRun } from '../stages.ts'
 
 export class OwnBase {
   readonly #run: LocalStepsRun

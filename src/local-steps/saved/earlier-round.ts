@@ -5,9 +5,9 @@ import { stateError } from '../../state/errors.ts'
 import type { Reservation } from '../../state/reservation.ts'
 import { logLineOf } from '../../util/log.ts'
 import { restoreEarlierFile } from './earlier-files.ts'
+import type { ResumedRound } from './interfaces.ts'
 import { openPositions, type PositionsFile } from './positions-file.ts'
 import { payloadPath, readPayload, roundFile, type StoredMessage, type StoredRound } from './round-file.ts'
-import type { ResumedRound } from './round-saver.ts'
 import { isUpdate, type SavedRoundsOptions } from './saved-rounds.ts'
 
 export interface EarlierRoundOptions

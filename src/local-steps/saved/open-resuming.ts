@@ -10,8 +10,8 @@ import { areModelsEqual } from '../../protocols/traits.ts'
 import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
 import type { Lifetime } from '../../util/cleanup.ts'
 import { type EarlierRoundOptions, findEarlierRound } from './earlier-round.ts'
+import type { RoundSaver } from './interfaces.ts'
 import { removeSavedRound } from './round-file.ts'
-import type { RoundSaver } from './round-saver.ts'
 import { SavedRounds, type SavedRoundsOptions } from './saved-rounds.ts'
 
 export interface Resuming extends Omit<RoundSaver, 'store'>, MessageStore {

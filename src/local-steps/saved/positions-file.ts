@@ -15,7 +15,7 @@ import { formatBytes } from '../../util/format.ts'
 import { freeBytes } from '../../util/machine/disk-space.ts'
 import { piecesOf, type ReservedFile, storedPieceBytes } from '../../util/stored-data.ts'
 import { unlessAbsent, writeFileAtomic } from '../../util/write-file.ts'
-import type { ResumedRound, SavedPosition } from './round-saver.ts'
+import type { ResumedRound, SavedPosition } from './interfaces.ts'
 
 const contentsSchema = z.object({
   /** The last round whose exchange has ended. */

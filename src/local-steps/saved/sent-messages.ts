@@ -2,8 +2,8 @@
 
 import type { Step, Tag } from '../../messaging/mesh.ts'
 import { formatTag } from '../../messaging/tag.ts'
+import type { NewMessage } from './interfaces.ts'
 import { type StoredMessage, type StoredRound, writePayload } from './round-file.ts'
-import type { NewMessage } from './round-saver.ts'
 
 export class SentMessages {
   /** The first step of which no message is forgotten. */

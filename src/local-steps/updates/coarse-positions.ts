@@ -16,7 +16,7 @@ import { hasBehaviour } from '../../util/behaviours.ts'
 import type { BlockPass } from '../../util/block-pass.ts'
 import { type BytesOrFile, readInto, readLength } from '../../util/stored-data.ts'
 import { bytesOf } from '../../util/typed-array.ts'
-import { agreeIfDue, type LocalStepsRun, loadModel } from '../round.ts'
+import { agreeIfDue, type LocalStepsRun, loadModel } from '../stages.ts'
 import { type Bits, dequantise, quantise } from './quantisation.ts'
 
 /** The rule withstands f coarse positions, and f attackers could fake a restart. So only more than f count. */

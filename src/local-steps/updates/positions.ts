@@ -7,7 +7,7 @@
  * - The missing update arrives within `updateWindow` steps. The receiver applies all updates in order.
  * - The receiver fetches the whole position from other members, and checks it against the sender's digests.
  *
- * A process that has lost its position starts again from the model that it trains from (start-model.ts). One of 0.5.0
+ * A process that has lost its position starts again from the model that it trains from (returning/rebased-update.ts). One of 0.5.0
  * or earlier starts from the initial model (coarse-positions.ts).
  */
 
@@ -22,9 +22,9 @@ import { abortable } from '../../util/signal.ts'
 import { type StoredBytes, storedVector, type Vector } from '../../util/stored-data.ts'
 import { CommittedUpdates } from '../commitments/committed-updates.ts'
 import { IdleRounds } from '../optimiser/idle-rounds.ts'
-import { baseAt, isRebased } from '../returning/start-model.ts'
+import { baseAt, isRebased } from '../returning/rebased-update.ts'
 import type { RoundStore } from '../round-store.ts'
-import type { SavedPosition } from '../saved/round-saver.ts'
+import type { SavedPosition } from '../saved/interfaces.ts'
 import type { Feedback } from './encode-pass.ts'
 import { fetchPosition, positionTags } from './fetch-position.ts'
 import { PositionRequests } from './position-requests.ts'

@@ -1,8 +1,12 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { isBaselineCheap } from '../../../src/baseline/own-verdict.ts'
+import { isBaselineCheap } from '../../../src/baseline/after-up.ts'
+import {
+  compareWithBaseline,
+  verdictLines,
+  wilsonInterval,
+} from '../../../src/baseline/compare-with-swarm.ts'
 import { chooseCandidate, type MeasuredCandidate } from '../../../src/baseline/personalised-model.ts'
-import { compareWithBaseline, verdictLines, wilsonInterval } from '../../../src/baseline/verdict.ts'
 import { holdOutForValidation } from '../../../src/data/parts/held-out.ts'
 import { type Dataset, memoryDataset } from '../../../src/data/samples.ts'
 import { statusOf } from '../dashboard/sample-swarm.ts'

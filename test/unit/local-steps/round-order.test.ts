@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { RoundSaver } from '../../../src/local-steps/saved/round-saver.ts'
+import type { RoundSaver } from '../../../src/local-steps/saved/interfaces.ts'
 import type { Mesh } from '../../../src/messaging/mesh.ts'
 import { wrapMesh } from '../../../src/messaging/wrap-mesh.ts'
 import { wrapLearner } from '../../../src/model/learner.ts'

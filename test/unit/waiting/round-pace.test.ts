@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Quorums } from '../../../src/messaging/quorums.ts'
+import type { RoundWaiting } from '../../../src/waiting/interfaces.ts'
 import { RoundPace } from '../../../src/waiting/round-pace.ts'
-import type { RoundWaiting } from '../../../src/waiting/round-waiting.ts'
 import { grace, L, limited, times, unlimited, wishing, X } from './example-times.ts'
 
 function paceOf(waiting: Partial<RoundWaiting>, ownMs?: number): RoundPace {

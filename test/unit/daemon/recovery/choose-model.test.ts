@@ -7,7 +7,11 @@ import {
 } from '../../../../src/daemon/recovery/choose-model.ts'
 import { attestationOf } from '../../../../src/daemon/recovery/model-digest.ts'
 import type { StepModel } from '../../../../src/daemon/recovery/model-source.ts'
-import { keeping, type Resumption, type StateTransfer } from '../../../../src/daemon/recovery/resume-model.ts'
+import {
+  keeping,
+  type Resumption,
+  type StateTransfer,
+} from '../../../../src/daemon/recovery/state-transfer.ts'
 import { VirtualClock } from '../../../../src/research/simulator/virtual-clock.ts'
 import { modelOf, type SavedScene, savedStart } from './saved-start.ts'
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { catchUp, firstProgress } from '../../../../src/local-steps/returning/catch-up.ts'
 import type { MissedRounds } from '../../../../src/local-steps/returning/missed-rounds.ts'
-import type { LocalStepsRun } from '../../../../src/local-steps/round.ts'
+import type { LocalStepsRun } from '../../../../src/local-steps/stages.ts'
 
 const w = Float32Array.of(4)
 

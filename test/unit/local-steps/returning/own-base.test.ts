@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { OwnBase } from '../../../../src/local-steps/returning/own-base.ts'
-import type { LocalStepsRun } from '../../../../src/local-steps/round.ts'
+import type { LocalStepsRun } from '../../../../src/local-steps/stages.ts'
 
 /** A process that begins in round 5, while no other member returns. */
 function baseOf(options: object, isExact = false): OwnBase {

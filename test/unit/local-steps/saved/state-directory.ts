@@ -7,8 +7,8 @@ import {
   type EarlierRoundOptions,
   findEarlierRound,
 } from '../../../../src/local-steps/saved/earlier-round.ts'
+import type { BegunRound } from '../../../../src/local-steps/saved/interfaces.ts'
 import { maxInlineBytes } from '../../../../src/local-steps/saved/round-file.ts'
-import type { BegunRound } from '../../../../src/local-steps/saved/round-saver.ts'
 import { SavedRounds, type SavedRoundsOptions } from '../../../../src/local-steps/saved/saved-rounds.ts'
 import type { Mesh, Tag } from '../../../../src/messaging/mesh.ts'
 import { newIdentity } from '../../../../src/peer/identity.ts'

@@ -113,7 +113,7 @@ interface LocalTraining {
   readonly start: Float32Array
   /** Undefined if the model must be read in place. */
   readonly trained: Float32Array | undefined
-  /** Whether the update must be relative to `start`, because a member has lost the positions (start-model.ts). */
+  /** Whether the update must be relative to `start`, because a member has lost the positions (returning/rebased-update.ts). */
   readonly rebases: boolean
 }
 

@@ -1,7 +1,7 @@
 /** The first update after a restart, at a receiver that began the round with the same model or with another one. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { baseAt } from '../../../../src/local-steps/returning/start-model.ts'
+import { baseAt } from '../../../../src/local-steps/returning/rebased-update.ts'
 import { memoryStore } from '../../../../src/local-steps/round-store.ts'
 import { PublishedPositions } from '../../../../src/local-steps/updates/positions.ts'
 import { encodeUpdate, maxExactParameters, positionAt } from '../../../../src/local-steps/updates/updates.ts'

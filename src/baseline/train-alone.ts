@@ -9,6 +9,7 @@ import { keepForeignModel } from '../state/foreign-files.ts'
 import { makeWorkFolder, modelPath } from '../state/state-directory.ts'
 import type { ResolvedSwarm } from '../swarm-file/resolve-swarm.ts'
 import { abortable } from '../util/signal.ts'
+import type { Baseline, Measured } from './compare-with-swarm.ts'
 import {
   type Candidate,
   chooseCandidate,
@@ -21,7 +22,6 @@ import {
   ownRounds,
 } from './personalised-model.ts'
 import { readStoredLearner, type TrainedMember } from './stored-learner.ts'
-import type { Baseline, Measured } from './verdict.ts'
 
 export interface BaselineOptions {
   readonly backend: BackendChoice

@@ -2,10 +2,10 @@
 import type { DaemonReport } from '../status/status.ts'
 import { reasonOf } from '../util/coded-error.ts'
 import type { Log } from '../util/log.ts'
+import type { MemberVerdict } from './compare-with-swarm.ts'
 import { canTrainAlone, findOutcome, isWithheld, type Outcome, type OutcomeOptions } from './outcome.ts'
 import { withResultsProtected } from './second-run.ts'
 import { isOwnModelStale, readOwnModel, retireOwnModel } from './stored-personalised-model.ts'
-import type { MemberVerdict } from './verdict.ts'
 
 export interface OwnVerdictOptions extends OutcomeOptions {
   /** The state directory. */
