@@ -41,22 +41,13 @@ import { CommittedRounds } from './commitments/committed-rounds.ts'
 import { watchHeldTensors } from './held-tensors.ts'
 import { MemberOptimiser } from './optimiser/member-optimiser.ts'
 import { PlainRounds } from './plain-rounds.ts'
-import { type CatchUpProgress, catchUp, firstProgress, type RoundStart } from './returning/catch-up.ts'
+import { catchUp, firstProgress } from './returning/catch-up.ts'
 import { MissedRounds } from './returning/missed-rounds.ts'
 import { OwnBase } from './returning/own-base.ts'
+import { takeRound } from './round.ts'
 import { memoryStore, type RoundStore } from './round-store.ts'
 import { RuleMemory } from './rule-memory.ts'
-import type { BegunRound } from './saved/interfaces.ts'
-import {
-  approachOthers,
-  encodeTraining,
-  finishRound,
-  type LocalStepsOptions,
-  type LocalStepsRun,
-  type RoundMemory,
-  takeLocalSteps,
-} from './stages.ts'
-import { finishCoarseRound, isCoarse } from './updates/coarse-positions.ts'
+import type { LocalStepsOptions, LocalStepsRun } from './stages.ts'
 import { errorFeedback } from './updates/error-feedback.ts'
 import { PublishedPositions } from './updates/positions.ts'
 import type { UpdateFormat } from './updates/update-passes.ts'
@@ -114,60 +105,6 @@ export async function* localSteps(
     optimiser.close()
     end.abort(new DOMException('the protocol has ended', 'AbortError'))
   }
-}
-
-interface MemberState {
-  readonly memory: RoundMemory
-  readonly missedRounds: MissedRounds
-  readonly base: OwnBase
-}
-
-/** One round: train, save, commit, reveal, combine. */
-async function* takeRound(
-  run: LocalStepsRun,
-  { memory, missedRounds, base }: MemberState,
-  { step, w: start, isInHurry }: RoundStart,
-): AsyncGenerator<StepReport, CatchUpProgress, undefined> {
-  const { mesh, learner, positions, exchange, timer, store, options } = run
-  const { saver, resumed } = options
-  const begun: BegunRound = { step, isInHurry, withPositions: (use) => positions.withSaved(step, use) }
-  await saver?.beginRound(begun)
-
-  // Train, unless an earlier process has.
-  const stored = step === resumed?.step ? resumed.update : undefined
-  const trained = isInHurry || stored ? start : await takeLocalSteps(run, step, start)
-  const rebases = !stored && (await base.rebasesIn(step))
-  positions.setStartModel(start)
-  const update = stored ?? (await encodeTraining(run, { step, start, trained, rebases }))
-
-  // Save, commit, reveal. After a crash, this member signs the saved bytes again, and so cannot contradict itself.
-  const isComplete = await timer.exchange(async () => {
-    const sealed = await exchange.seal(step, update)
-    await saver?.store?.(sealed.messages)
-    await sealed.commit()
-    return sealed.reveal()
-  })
-  positions.setStartModel(undefined)
-  if (!isComplete) {
-    await saver?.endExchange(begun)
-    return { next: step + 1, w: start, missed: step }
-  }
-
-  // Combine: move towards the positions.
-  const inputs = await missedRounds.inputsIfInDoubt(step, start)
-  const round = await approachOthers(run, step, start, { ...memory, inputs })
-  await saver?.endExchange(begun)
-  if (!round.missing.includes(mesh.self)) base.noteUsed(step)
-  // The result may have taken the place of `trained`. The learner still has that model.
-  const ownModel = async () =>
-    trained && trained !== round.after ? trained : learner.parameters(store.models.take(round.after))
-  // A member that is alone has nothing to combine, so it need not accept the rounding of its update.
-  const isAlone = mesh.members.length === 1 && !stored
-  const w =
-    isCoarse(run, step) && !stored && !isAlone
-      ? yield* finishCoarseRound(run, step, round, ownModel)
-      : yield* finishRound(run, step, round, isAlone ? await ownModel() : round.after)
-  return { next: step + 1, w }
 }
 
 function openStore(mesh: Mesh, model: Float32Array, format: UpdateFormat, options: RunOptions): RoundStore {

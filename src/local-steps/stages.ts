@@ -1,4 +1,4 @@
-/** The parts of one round of robust local steps. `takeRound` in local-steps.ts shows their order. */
+/** The parts of one round of robust local steps. round.ts shows their order. */
 
 import { averagingAgreement } from '../agreement/averaging-agreement.ts'
 import { combineGathered, reportExchange } from '../agreement/combine-gathered.ts'
