@@ -12,7 +12,7 @@ const root = fileURLToPath(new URL('../..', import.meta.url))
  * their own. The protocol itself gets them through two interfaces, and cannot import them.
  */
 const daemonSide =
-  /^src\/local-steps\/(?:saved\/(?!round-saver)|returning\/(?:common-base|entry-round|exact-returns|recent-rounds))/
+  /^src\/local-steps\/(?:saved\/(?!interfaces)|returning\/(?:common-base|entry-round|exact-returns|recent-rounds))/
 
 /** Every folder of `src` and the folders whose values it may import. A folder that is not here may not exist. */
 const mayImport: Readonly<Record<string, readonly string[]>> = {
@@ -261,7 +261,7 @@ const guarded: readonly { readonly what: RegExp; readonly only: RegExp; readonly
   },
   {
     what: /^node:|^[a-z@]/,
-    only: /^src\/(?!(?:agreement|gar(?!\/threads)|messaging|waiting|attack|protocols|local-steps(?!\/saved\/(?!round-saver))|research\/(?:protocols|simulator))\/)/,
+    only: /^src\/(?!(?:agreement|gar(?!\/threads)|messaging|waiting|attack|protocols|local-steps(?!\/saved\/(?!interfaces))|research\/(?:protocols|simulator))\/)/,
     why: 'what a proof speaks about touches nothing but its arguments',
   },
 ]

@@ -113,7 +113,7 @@ export const table: readonly Row[] = [
     'test/unit/peer/host/host.test.ts': 15,
     'test/unit/peer/messages/{gossip-equivocation,gossip-topic}.test.ts': 4,
     'test/unit/peer/messages/{large-swarm,withheld}.test.ts': 40,
-    'test/unit/peer/network/{local-discovery,probes,upnp,websocket}.test.ts': 4,
+    'test/unit/peer/network/{given-addresses,local-discovery,probes,upnp,websocket}.test.ts': 4,
     'test/unit/peer/network/{addresses,many-circuits,relay}.test.ts': 15,
     'test/unit/peer/pull/{equal-payloads,mirrors}.test.ts': 15,
     'test/unit/peer/pull/{learn-payloads,packed-pull,upload-window}.test.ts': 4,

@@ -61,7 +61,7 @@ test('the tables of a graph are those whose rows the data choose', async () => {
   assert.match(`${await tablesOf('gpt:layers=1,width=4')}`, /^token[^,]*$/)
   for (const form of ['defaults', 'older', 'recipe'])
     assert.match(
-      `${await tablesOf(`${import.meta.dirname}/../exports/files/tokens-${form}.onnx`)}`,
+      `${await tablesOf(`${import.meta.dirname}/../../scenarios/exports/files/tokens-${form}.onnx`)}`,
       /^embedding\.weight$/,
     )
 })
