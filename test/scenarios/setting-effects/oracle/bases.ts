@@ -62,10 +62,16 @@ export function withDefences({ name, settings }: Base): Base {
   return { name: `${name} with defences`, settings: mergeSections(settings, { agreement }) }
 }
 
-/** A robust rule may drop a poisoner in every round, whatever its parameters are. */
+/**
+ * A robust rule may drop a poisoner in every round, whatever its parameters are. With balanced batches, a member that has
+ * enough samples of only one class sends zeros.
+ */
 export function withoutDefence({ name, settings }: Base): Base {
   const agreement = { rule: 'average', modelRule: 'average' }
-  return { name, settings: mergeSections(settings, { f: 0, byzantine: 1, agreement }) }
+  return {
+    name,
+    settings: mergeSections(settings, { f: 0, byzantine: 1, agreement, training: { batches: 'uniform' } }),
+  }
 }
 
 /** Bulyan needs seven members. The attacker splits the honest ones, so that each exchange matters. */
