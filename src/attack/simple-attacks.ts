@@ -104,10 +104,11 @@ export function boosted(boost: number, attack: VectorAttack): VectorAttack {
   if (boost === 1) return attack
   return (view) => {
     const origin = view.phase === 'model' ? meanVector(view.honest) : undefined
-    const own = view.own.map((x, k) => {
-      const from = origin?.[k] ?? 0
-      return from + boost * (x - from)
-    })
-    return attack({ ...view, own })
+    const scale = (vector: Float32Array) =>
+      vector.map((x, k) => {
+        const from = origin?.[k] ?? 0
+        return from + boost * (x - from)
+      })
+    return attack({ ...view, own: scale(view.own), colluding: view.colluding.map(scale) })
   }
 }
