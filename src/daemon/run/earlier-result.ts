@@ -5,15 +5,18 @@ import { findLocalTensors } from '../../state/local-tensors.ts'
 import type { StoredRunState } from '../../state/run-state.ts'
 import { readReservation } from '../../state/state-directory.ts'
 
-/** Whether an earlier process has recorded its result of `step`, or has trained the local tensors beyond that step. */
+/**
+ * Whether the local tensors may no longer be those of `step`: an earlier process has recorded its result, or has trained
+ * further. Without local tensors, the model alone decides the result, and programs expect it at each start.
+ */
 export async function isPastMeasuring(
   { directory, kind, run, lastStart }: StoredRunState,
   step: Step,
 ): Promise<boolean> {
   if (run === undefined || kind === 'finished') return false
+  if ((await findLocalTensors(directory)) === undefined) return false
   const status = lastStart instanceof Error || kind === 'admitted' ? undefined : lastStart?.peer.status
   if (status?.swarm.id === run.swarmId && (status.evaluation?.step ?? -1) >= step) return true
-  if ((await findLocalTensors(directory)) === undefined) return false
   const reserved = await readReservation(directory, run.membership.signed.roster.run)
   const saved = await roundFile(directory).read()
   return Math.max(reserved?.floor ?? 0, saved?.floor ?? 0) > step
