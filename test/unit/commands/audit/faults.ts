@@ -26,7 +26,7 @@ const faults: Readonly<Record<string, readonly Change[]>> = {
   ],
   'seeded-learner': [
     ['create-learner.ts', 'async function learnerOn', `${seeded}async function learnerOn`],
-    ['create-learner.ts', 'train, privacy)', 'train, { ...privacy, randomFor: () => seededRandom(seed) })'],
+    ['create-learner.ts', 'train, privacy,', 'train, { ...privacy, randomFor: () => seededRandom(seed) },'],
   ],
   'wrong-accountant': [
     ['accountant.ts', 'return { noise, countNoise }', 'return { noise: noise / 2, countNoise }'],
