@@ -124,7 +124,9 @@ export async function simulateScenario(
     const { done, failures } = await runMissing({ ...file, inputs }, runs, { ...flags, jobs }, surroundings)
     // Tables and pictures of a part of the seeds would mislead.
     const shown =
-      flags.shard === undefined ? await show({ ...file, inputs }, runs, done, flags, surroundings, presentation) : undefined
+      flags.shard === undefined
+        ? await show({ ...file, inputs }, runs, done, flags, surroundings, presentation)
+        : undefined
     const traceHash = runs.length === 1 ? [...done.values()][0]?.traceHash : undefined
     if (traceHash) surroundings.screen.print(`trace hash: ${traceHash}`)
     if (shown) for (const line of judgeClaim(file.scenario, shown)) surroundings.screen.print(line)

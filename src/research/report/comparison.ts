@@ -8,7 +8,6 @@ import {
   differingPaths,
   formatLabelPart,
   formatSetting,
-  isWorthNaming,
   makeUnique,
   settingAt,
   settingPaths,
@@ -256,7 +255,7 @@ function namesOf(rows: readonly ResolvedArm[]): string[] {
     const inTitle =
       row.settings.label === '' ? ['agreement.protocol', `agreement.${row.protocol.rules[0]}`] : []
     const parts = differingPaths(alike, new Set([...settingsOmittedFromNames, ...inTitle])).filter((path) =>
-      isWorthNaming(row.settings, path, alike),
+      isUsed(row, path),
     )
     return [title, ...parts.map((path) => formatLabelPart(row.settings, path))].join(', ')
   })
@@ -269,4 +268,13 @@ function titleOf({ settings, protocol }: ResolvedArm): string {
   const [rule] = protocol.rules
   if (rule === undefined) return agreement.protocol
   return `${agreement.protocol}, ${formatSetting(agreement[rule])}${isIdleSetting(settings, `agreement.${rule}`) ? ' (unused)' : ''}`
+}
+
+/**
+ * Whether the setting at `path` has an effect. Only `agreement.rule` and `agreement.modelRule` can give false, because
+ * some protocols ignore them.
+ */
+function isUsed({ protocol }: ResolvedArm, path: string): boolean {
+  if (path !== 'agreement.rule' && path !== 'agreement.modelRule') return true
+  return protocol.rules.some((rule) => path === `agreement.${rule}`)
 }

@@ -34,7 +34,7 @@ export function labelArms(arms: readonly ArmSettings[]): string[] {
 }
 
 /** A rule that does not run is named only to tell its arm from another one of the same protocol. */
-export function isWorthNaming(arm: ArmSettings, path: string, alike: readonly ArmSettings[]): boolean {
+function isWorthNaming(arm: ArmSettings, path: string, alike: readonly ArmSettings[]): boolean {
   if (!rulePaths.includes(path) || !isIdleSetting(arm, path)) return true
   return alike.some(
     (other) =>

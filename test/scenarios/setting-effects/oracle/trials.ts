@@ -11,7 +11,8 @@ import {
   type Base,
   dataBases,
   underProtocol,
-  withDefences, withoutDefence,
+  withDefences,
+  withoutDefence,
   withSplittingAttacker,
   withStraggler,
 } from './bases.ts'
