@@ -50,7 +50,7 @@ test('after a run, status, check, curves and pack work, and the pack has no key 
   assert.match(await asBefore('break-restarts,status'), /^2 COMMAND_BAD_OPTION.*"status".*status-fails/)
   const checked = await printed((print) => check({ file: data, json: false, outsideProof: false }, print))
   const paragraphs = [first, up.output, up.errors, shown, checked].map(
-    (text) => text.split('honest models').length - 1,
+    (text) => text.split('distance between honest models').length - 1,
   )
   assert.deepEqual(paragraphs, [0, 0, 0, 0, 1])
   const csv = await printed((print) => curves({ data }, print))
