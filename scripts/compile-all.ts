@@ -56,7 +56,7 @@ async function bundleDashboard(out: string): Promise<string[]> {
 async function writeKernels(out: string): Promise<void> {
   const binaries = {
     'gar/kernels/simd/kernels.wasm': await compileKernels(),
-    'protocols/published/two-server/ring/ring.wasm': await compileRing(),
+    'research/protocols/two-server/ring/ring.wasm': await compileRing(),
   }
   for (const [name, binary] of Object.entries(binaries)) {
     mkdirSync(dirname(join(out, name)), { recursive: true })

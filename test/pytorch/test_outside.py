@@ -1,4 +1,4 @@
-"""Weights that the joined model does not list. test/unit/client/outside-variables.test.ts has the cases in JavaScript."""
+"""Weights that the joined model does not list. outside-variables.test.ts has the cases in JavaScript."""
 
 import copy
 
