@@ -1,5 +1,5 @@
 /**
- * Shows what docs/reference/PROOFS.md claims, or finds it wrong: `npx node bench/agreement.ts [what] [--schedules N] [--seed N]`.
+ * Shows what src/agreement/PROOFS.md claims, or finds it wrong: `npx node bench/agreement.ts [what] [--schedules N] [--seed N]`.
  *
  *     contraction   the worst factor that a search finds in each row, beside the proven one
  *     broadcast     reliable broadcast under every adversary: does anybody deliver anything else?

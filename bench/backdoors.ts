@@ -1,6 +1,6 @@
 /**
  * Measures backdoors on Fashion-MNIST. Seven members train with the settings of `medoid init` for own pictures, and two
- * of them attack. docs/reference/RESULTS.md has results for smaller images.
+ * of them attack. docs/results.md has results for smaller images.
  *
  *     npx node bench/backdoors.ts [--data DIRECTORY] [--model NAME]... [--seed N]... [--trigger corner|centre]...
  *       [--attack ATTACK]... [--set SETTING=VALUE]...

@@ -23,7 +23,7 @@ if (major < 22 || (major === 22 && minor < 18)) {
     process.env.UV_THREADPOOL_SIZE = String(Math.min(cores, 32))
   // Only a clone has sources. An installed package does not.
   const { existsSync } = await import('node:fs')
-  if (existsSync(new URL('../src', import.meta.url))) {
+  if (existsSync(new URL('../src/cli.ts', import.meta.url))) {
     const { isBuildCurrent } = await import('../scripts/source-digest.js')
     if (!isBuildCurrent())
       console.error(

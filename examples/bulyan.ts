@@ -6,7 +6,7 @@
  *
  *     npx node examples/bulyan.ts
  *
- * docs/reference/RESEARCH.md compares the result with the paper.
+ * examples/README.md compares the result with the paper.
  */
 import { aggregate } from 'medoid'
 import { defineScenario, runScenario, type ScenarioClaim } from 'medoid/lab'

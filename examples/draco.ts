@@ -6,7 +6,7 @@
  *
  *     npx node examples/draco.ts
  *
- * docs/reference/RESEARCH.md compares the result with the paper.
+ * examples/README.md compares the result with the paper.
  */
 import { defineScenario, runComparison, type ScenarioClaim } from 'medoid/lab'
 

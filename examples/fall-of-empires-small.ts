@@ -6,7 +6,7 @@
  *
  *     npx node examples/fall-of-empires-small.ts
  *
- * docs/reference/RESEARCH.md compares the result with the paper.
+ * examples/README.md compares the result with the paper.
  */
 import { defineScenario, runScenario, type ScenarioClaim } from 'medoid/lab'
 

@@ -1,6 +1,6 @@
 /**
  * Fall of Empires (Xie, Koyejo, Gupta, "Fall of Empires: Breaking Byzantine-tolerant SGD by Inner Product Manipulation", UAI
- * 2019): first its two toy examples on single numbers (toy-examples.ts), then its case study on CIFAR-10. docs/reference/RESEARCH.md says
+ * 2019): first its two toy examples on single numbers (toy-examples.ts), then its case study on CIFAR-10. examples/README.md says
  * what to expect.
  *
  *     CIFAR=FOLDER npx node examples/fall-of-empires.ts

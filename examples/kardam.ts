@@ -5,7 +5,7 @@
  *
  *     npx node examples/kardam.ts
  *
- * docs/reference/RESEARCH.md compares the result with the paper.
+ * examples/README.md compares the result with the paper.
  */
 import { defineScenario, runScenario, type ScenarioClaim } from 'medoid/lab'
 import { ownAdversary } from 'medoid/protocol'

@@ -1,7 +1,7 @@
 /**
  * The experiment of the Krum paper (Blanchard, El Mhamdi, Guerraoui, Stainer, "Machine Learning with Adversaries: Byzantine
  * Tolerant Gradient Descent", NIPS 2017): with no attackers, and with a third of the members attacking.
- * docs/reference/RESEARCH.md says what to expect.
+ * examples/README.md says what to expect.
  *
  *     npx node examples/krum-paper.ts
  */

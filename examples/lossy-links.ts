@@ -1,6 +1,6 @@
 /**
  * AggregaThor over lossy links: 8 of 19 workers lose one chunk in ten on the way to the server, and nobody attacks.
- * f = 8 covers the lossy workers. docs/reference/RESEARCH.md describes the results.
+ * f = 8 covers the lossy workers. examples/README.md describes the results.
  *
  *     npx node examples/lossy-links.ts
  */

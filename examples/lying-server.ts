@@ -1,7 +1,7 @@
 /**
  * A server that sends its model with the opposite sign. This ruins training if it is the only server, but does no
  * harm if it is one of several.
- * docs/reference/RESEARCH.md describes the results.
+ * examples/README.md describes the results.
  *
  *     npx node examples/lying-server.ts
  *     npx medoid compare examples/lying-server.ts --out results/lying-server   # also shows each protocol's traffic

@@ -1,6 +1,6 @@
 /**
  * LEARN on data that differ (El-Mhamdi et al., "Collaborative learning in the jungle", NeurIPS 2021), with and without
- * agreement on gradients. docs/reference/RESEARCH.md says what to expect.
+ * agreement on gradients. examples/README.md says what to expect.
  *
  *     npx node examples/non-iid.ts
  */

@@ -1,6 +1,6 @@
 /**
  * Attackers that send half of the members the opposite of what the other half gets: how far do honest models drift
- * apart? docs/reference/RESEARCH.md describes the results.
+ * apart? examples/README.md describes the results.
  *
  *     npx node examples/split-brain.ts [directory for results]
  */

@@ -1,4 +1,4 @@
-/** The table of docs/guides/LARGE-MODELS.md. `scripts/settings.ts` writes it. */
+/** The table of docs/guides/large-models.md. `scripts/settings.ts` writes it. */
 import { newSwarm } from '../src/commands/swarm/init.ts'
 import { predictCost } from '../src/daemon/cost/predict-cost.ts'
 import { formatBytes } from '../src/util/format.ts'

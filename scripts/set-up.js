@@ -16,7 +16,7 @@ const logName = 'set-up.log'
 const interruption = new AbortController()
 
 // An installed package has no sources, and lacks nothing.
-if (existsSync(join(root, 'src'))) {
+if (existsSync(join(root, 'src/cli.ts'))) {
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => interruption.abort())
   await setUp().catch((error) => {
     console.error(`SETUP_FAILED: ${error.message}`)

@@ -1,5 +1,5 @@
 /**
- * Writes the tables of docs/reference/SETTINGS.md, CLI.md, FILES.md and docs/guides/LARGE-MODELS.md from the code that they describe: `npx node scripts/settings.ts`. What stands between
+ * Writes the tables of docs/reference/SETTINGS.md, CLI.md, FILES.md and docs/guides/large-models.md from the code that they describe: `npx node scripts/settings.ts`. What stands between
  * them is written by hand. test/repository/docs.test.ts fails while the page differs from what this would write.
  */
 import { readFileSync, writeFileSync } from 'node:fs'
@@ -26,7 +26,7 @@ export function renewedPages(usage: readonly Command[]): [path: string, text: st
     },
     'docs/reference/CLI.md': { commands: commandsText(usage) },
     'docs/reference/FILES.md': { files: stateFilesTable() },
-    'docs/guides/LARGE-MODELS.md': { cost: table(costHead, costRows()) },
+    'docs/guides/large-models.md': { cost: table(costHead, costRows()) },
   }
   return Object.entries(tablesByPage).map(([path, tables]) => [
     path,

@@ -1,5 +1,5 @@
 /**
- * `medoid/client` trains your own TensorFlow.js model in a swarm. docs/guides/TENSORFLOW.md is its guide.
+ * `medoid/client` trains your own TensorFlow.js model in a swarm. docs/start/typescript.md is its guide.
  *
  * ```js
  * import * as medoid from 'medoid/client'

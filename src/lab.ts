@@ -2,7 +2,7 @@
 /**
  * `medoid/lab`: simulate whole swarms in virtual time, with attackers in them, from one seed.
  *
- * docs/reference/SCENARIOS.md explains scenarios, sweeps and their results.
+ * docs/guides/simulate.md explains scenarios, sweeps and their results.
  *
  * @module medoid/lab
  */

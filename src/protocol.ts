@@ -3,7 +3,7 @@
  * `medoid/protocol`: the functions and types for writing a protocol, an aggregation rule or an attack.
  *
  * A protocol is one async generator over a `Mesh` (the other members) and a `Learner` (the model and the local data).
- * docs/reference/ARCHITECTURE.md explains `Mesh` and `Learner`. CONTRIBUTING.md lists the files that a new protocol, rule or
+ * src/README.md explains `Mesh` and `Learner`. CONTRIBUTING.md lists the files that a new protocol, rule or
  * attack touches.
  *
  * @module medoid/protocol

@@ -1,6 +1,6 @@
 """Runs Flower's quickstarts in swarms of daemons, on small local data.
 
-docs/reference/FRAMEWORK-REFERENCE.md has the results.
+docs/guides/frameworks.md has the results.
 
 python bench/flower/quickstarts.py FLOWER_CHECKOUT pytorch sklearn jax
 """

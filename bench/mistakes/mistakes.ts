@@ -1,5 +1,5 @@
 /**
- * Counts how often a site's mistake is found, and how often a sound site is warned. docs/reference/MONITORING-REFERENCE.md names the data.
+ * Counts how often a site's mistake is found, and how often a sound site is warned. docs/guides/monitoring.md names the data.
  *
  *     npx node bench/mistakes/mistakes.ts TASK PATH... --out FILE [--seeds 11,12,13] [--only PATTERN] [--one-site]
  *

@@ -4,7 +4,7 @@
  *     npx node bench/results/measure.ts DATA [--tasks TASK,...] [--journal FILE]
  *
  * A line with outdated settings is measured again. After a change of the code that alters results, delete their lines.
- * docs/reference/RESULTS.md describes the folder DATA.
+ * docs/results.md describes the folder DATA.
  */
 import { execFileSync } from 'node:child_process'
 import { join } from 'node:path'

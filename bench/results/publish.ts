@@ -33,7 +33,7 @@ export async function publishedFiles(lines: readonly Line[]): Promise<Map<string
     ...quotesOfWorseRuns(new Measurements(lines, worseRuns)),
   }
   const files = new Map([['docs/pictures/one-attacker.svg', await drawPicture(measured)]])
-  for (const path of ['README.md', 'docs/reference/RESULTS.md']) {
+  for (const path of ['README.md', 'docs/results.md']) {
     const text = (await readFile(join(root, path), 'utf8'))
       .replace(generatedTable, (_, name) => `\n\n${named(tables, name)}\n\n`)
       .replace(generatedQuote, (_, name) => named(quotes, name))

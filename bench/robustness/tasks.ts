@@ -1,4 +1,4 @@
-/** The tasks. docs/reference/RESULTS.md says where the data of the published ones come from. */
+/** The tasks. docs/results.md says where the data of the published ones come from. */
 import { join } from 'node:path'
 import { heartRows, writeLetters, writeSite } from '../real-data/rows.ts'
 import { writeScannerSites } from '../real-data/scanners.ts'

@@ -1,4 +1,4 @@
-// Trains a small CNN on MNIST with TensorFlow's native binding. docs/guides/TENSORFLOW.md says how to run it.
+// Trains a small CNN on MNIST with TensorFlow's native binding. docs/start/typescript.md says how to run it.
 import * as tf from '@tensorflow/tfjs-node-gpu'
 import * as medoid from 'medoid/client'
 import { loadDigits } from './digits.mjs'

@@ -14,7 +14,7 @@ Start the script with medoid, or without it for a local baseline:
 medoid hands every script the founder's first model.
 After the block, training is over, and `model` is the final one.
 
-This package needs nothing but Python 3.8, and the libraries of your model. docs/guides/TRAINER.md is its manual.
+This package needs nothing but Python 3.8, and the libraries of your model. docs/guides/scripts.md is its manual.
 """
 
 from typing import TYPE_CHECKING as _TYPE_CHECKING

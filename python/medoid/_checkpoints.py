@@ -88,7 +88,7 @@ class CheckpointWatch:
             _environment.warn(
                 f"The script saved {_environment.some_of(names)} inside its loop. A checkpoint saved there holds one "
                 "member's local model, and not the swarm's. Save the model to ship after the loop, or within evaluate "
-                "for the best round. See docs/guides/TRAINER.md#save-the-global-model."
+                "for the best round. See docs/guides/scripts.md#save-the-global-model."
             )
 
     def _is_local(self, path: Path, saved: _Saved) -> bool:

@@ -1,4 +1,4 @@
-"""The other side of docs/reference/TRAINER-PROTOCOL.md: medoid, or its replacement for a script that runs alone."""
+"""The other side of src/model/trainer/README.md: medoid, or its replacement for a script that runs alone."""
 
 from __future__ import annotations
 

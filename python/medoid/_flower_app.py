@@ -106,7 +106,7 @@ def _partition(members: int) -> dict[str, Any]:
 
 def _parse(arguments: Sequence[str]) -> argparse.Namespace:
     parser = argparse.ArgumentParser(
-        "python -m medoid.flower", description="Runs a Flower app. See docs/guides/FLOWER.md."
+        "python -m medoid.flower", description="Runs a Flower app. See docs/guides/frameworks.md."
     )
     parser.add_argument("app", type=Path, help="the folder with the app's pyproject.toml")
     parser.add_argument("--run-config", "-c", action="append", help="as for flwr run")

@@ -146,7 +146,7 @@ def _check_aggregation(strategy: object, training: str, *functions: str) -> None
     if any(kind.__name__.startswith(("DifferentialPrivacy", "DPFedAvg")) for kind in type(strategy).__mro__):
         raise ValueError(
             f"{name} adds its noise at a server, and a swarm has none. Write a private script: see "
-            "docs/guides/PRIVACY.md."
+            "docs/guides/privacy.md."
         )
     if warning := aggregation_warning(strategy, training):
         warn(warning)

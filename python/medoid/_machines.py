@@ -38,7 +38,7 @@ _WRONG_MACHINE = (
 )
 NEEDS_TORCHRUN = (
     "This rank runs on another machine than rank 0, or has another TMPDIR. Start the script with torchrun --nnodes "
-    "and --node-rank, also under srun. docs/guides/FRAMEWORKS.md has the commands."
+    "and --node-rank, also under srun. docs/guides/frameworks.md has the commands."
 )
 
 

@@ -1,4 +1,4 @@
-"""A PyTorch module that trains by DP-SGD. docs/guides/PRIVACY.md explains the mechanism."""
+"""A PyTorch module that trains by DP-SGD. docs/guides/privacy.md explains the mechanism."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Means and standard deviations that are equal at all members. docs/reference/TRAINER-PROTOCOL.md has the exchange."""
+"""Means and standard deviations that are equal at all members. src/model/trainer/README.md has the exchange."""
 
 from __future__ import annotations
 

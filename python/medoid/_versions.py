@@ -1,4 +1,4 @@
-"""The versions of PyTorch that the package needs. docs/reference/SCRIPT-REFERENCE.md#supported-versions lists them."""
+"""The versions of PyTorch that the package needs. docs/guides/scripts.md#supported-versions lists them."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Runs code that was written for Flower in a swarm, without a change. docs/guides/FLOWER.md is the manual.
+"""Runs code that was written for Flower in a swarm, without a change. docs/guides/frameworks.md is the manual.
 
 An app with a `pyproject.toml`:
 

@@ -1,4 +1,4 @@
-/** Decides what is proven for an exchange that ended without some vectors (docs/reference/PROOFS.md 5). */
+/** Decides what is proven for an exchange that ended without some vectors (src/agreement/PROOFS.md 5). */
 import type { ExchangeResult } from '../messaging/exchange.ts'
 import type { PeerId, Step } from '../messaging/mesh.ts'
 import { type FaultModel, trimmedMeanFactor } from './contraction.ts'
@@ -25,7 +25,7 @@ export function assessExchange(
   { n, f, policy, step, isAbsent, knownFaults }: AssessmentOptions,
 ): ExchangeReport {
   const withLate = (late: number) => ({ late, factor: trimmedMeanFactor(n, f, late) })
-  // Reliable broadcast has its own proof, in which missing members do not matter (docs/reference/PROOFS.md 10).
+  // Reliable broadcast has its own proof, in which missing members do not matter (src/agreement/PROOFS.md 10).
   if (policy === 'reliable') return withLate(0)
 
   const senders = [...received.map(({ peer }) => peer), ...missing]

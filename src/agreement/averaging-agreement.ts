@@ -11,7 +11,7 @@
  * Guarantees: each round shrinks the differences between honest vectors by a factor that depends on the rule
  *   (contraction.ts). With a rule such as trimmed mean, each coordinate also stays within the range of honest values.
  * Source: the algorithms MDA and RB-TM of LEARN (El-Mhamdi et al., NeurIPS 2021).
- * Proofs: docs/reference/PROOFS.md 2 to 4, 10, 11.
+ * Proofs: src/agreement/PROOFS.md 2 to 4, 10, 11.
  */
 
 import { allFiniteBySimd } from '../gar/kernels/block-memory.ts'

@@ -40,7 +40,7 @@ export function combineGathered(
   { rule, f, own, sizes, worksInBlocks, into, combine = combineOnThisThread }: CombineOptions,
 ): CombinedVector | Promise<CombinedVector> {
   const vectors = gathered.received.map(({ value }) => value)
-  // The rule discards f of the m vectors that arrived, and keeps m - f, not n - f (docs/reference/PROOFS.md 5).
+  // The rule discards f of the m vectors that arrived, and keeps m - f, not n - f (src/agreement/PROOFS.md 5).
   const isFallback = vectors.length < rule.minimum(f)
   const used = isFallback ? fallbackRule : rule
   const extra = { ...extraInputs(mesh, gathered, own), sizes }

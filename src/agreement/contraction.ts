@@ -1,7 +1,7 @@
 /**
  * The contraction factor of a rule says how fast honest members converge: 0.5 means that each exchange at least halves
  * the differences between their vectors. The factor decides how many members and exchanges a swarm needs.
- * docs/reference/PROOFS.md proves the formulas.
+ * src/agreement/PROOFS.md proves the formulas.
  */
 import { proofsOf, type ReadyRule } from '../gar/pipeline.ts'
 
@@ -52,7 +52,7 @@ export function effectiveLate({ f, late, policy }: FaultModel): number {
 
 /**
  * Returns the largest fraction of the honest vectors' range that remains after one exchange with the trimmed mean. `u`
- * is the number of late honest vectors (docs/reference/PROOFS.md 2).
+ * is the number of late honest vectors (src/agreement/PROOFS.md 2).
  */
 export function trimmedMeanFactor(n: number, f: number, u: number): number {
   return ratioUpToOne(f + u, n - 2 * f - u)
@@ -107,7 +107,7 @@ function contractionOfMda(faults: FaultModel): Contraction {
  * between two honest vectors.
  *
  * For example, three halvings take three exchanges if each exchange halves the diameter. A rule whose proof covers only
- * single coordinates needs a few exchanges more (docs/reference/PROOFS.md 4).
+ * single coordinates needs a few exchanges more (src/agreement/PROOFS.md 4).
  */
 export function roundsForHalvings(
   halvings: number,

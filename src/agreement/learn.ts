@@ -17,7 +17,7 @@
  *   Without an agreement on models, these differences would add up from step to step.
  * Why a member continues with n - f vectors: f members may stay silent forever, so it cannot wait for more. This is
  *   safe because n is large enough: among any n - f vectors, the honest vectors outweigh the forged vectors.
- * What differs from the paper: docs/reference/protocols/learn.md.
+ * What differs from the paper: src/agreement/README.md.
  */
 import { defaultWindow, type Mesh, type Step } from '../messaging/mesh.ts'
 import type { Learner } from '../model/learner.ts'

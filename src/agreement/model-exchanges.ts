@@ -4,7 +4,7 @@
  * The trimmed mean contracts slowly if f is near n / 3: 71 members need 32 exchanges. The trimmed midpoint halves the
  * range whatever n is, but lets attackers pull the result towards one outlying honest model. So the midpoint only
  * follows a first exchange with the trimmed mean. It then stays among the results of that exchange, each of which
- * attackers can force on everybody anyway (docs/reference/PROOFS.md 11).
+ * attackers can force on everybody anyway (src/agreement/PROOFS.md 11).
  */
 import { proofsOf } from '../gar/pipeline.ts'
 import type { FaultModel } from './contraction.ts'

@@ -3,8 +3,8 @@
  * honest members' vectors are, and t is the number of the step.
  *
  * - `practical`: one exchange of gradients and one of models. LEARN's theorem does not apply, but honest models stay
- *   close. Their spread settles near f/(n-3f) * learning rate * spread of the gradients (docs/reference/PROOFS.md 7).
- * - `proven`: as many exchanges as LEARN's theorem needs with the chosen rule (docs/reference/PROOFS.md 8). Each step shrinks the
+ *   close. Their spread settles near f/(n-3f) * learning rate * spread of the gradients (src/agreement/PROOFS.md 7).
+ * - `proven`: as many exchanges as LEARN's theorem needs with the chosen rule (src/agreement/PROOFS.md 8). Each step shrinks the
  *   spread of models to 1/2, and the spread of gradients to 1/2^h. The setting `halvings` selects h.
  * - `garfield`: 1 + ceil(log2 t) exchanges of gradients and one of models, for every rule. LEARN's authors implemented
  *   this (Guerraoui et al., "Garfield: system support for Byzantine machine learning", DSN 2021).

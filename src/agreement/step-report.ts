@@ -86,7 +86,7 @@ export interface AgreementReport {
   readonly exchanges: readonly ExchangeReport[]
   /**
    * Number of exchanges in which so many vectors were missing that the honest vectors are not guaranteed to come closer
-   * together (docs/reference/PROOFS.md 2).
+   * together (src/agreement/PROOFS.md 2).
    */
   readonly unprovenRounds: number
   /** Number of exchanges that used trimmed mean, because too few vectors arrived for the rule. */
@@ -96,7 +96,7 @@ export interface AgreementReport {
 /** The proven guarantee of one exchange, which depends on how many vectors were missing. */
 export interface ExchangeReport {
   /**
-   * The number of members from which no vector arrived in time (u_i in docs/reference/PROOFS.md). Known attackers
+   * The number of members from which no vector arrived in time (u_i in src/agreement/PROOFS.md). Known attackers
    * and the members in `absent` are faulty, not late.
    */
   readonly late: number
@@ -104,7 +104,7 @@ export interface ExchangeReport {
   readonly absent?: number
   /**
    * Under trimmed mean, this exchange multiplies the range of the honest values by at most this factor (k_i in
-   * docs/reference/PROOFS.md). For example, 0.5 means that the range is at least halved. 1 means that nothing is proven.
+   * src/agreement/PROOFS.md). For example, 0.5 means that the range is at least halved. 1 means that nothing is proven.
    */
   readonly factor: number
 }

@@ -3,7 +3,7 @@
  * smallest and the largest of the rest (Dolev, Lynch, Pinter, Stark, Weihl, "Reaching approximate agreement in the
  * presence of faults", JACM 1986).
  *
- * Each exchange halves the range of the honest values, whatever n is (docs/reference/PROOFS.md 11). On gradients, the rule is
+ * Each exchange halves the range of the honest values, whatever n is (src/agreement/PROOFS.md 11). On gradients, the rule is
  * noisier than trimmed mean, because it averages only two values.
  */
 import { atLeast } from '../gar/bound.ts'

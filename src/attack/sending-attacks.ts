@@ -60,7 +60,7 @@ export interface GossipWithholding {
 /**
  * Sends the attacker's vector by gossip to all but the victims, who get it from other members a second or more later.
  * The aim is to make the victims late for the next exchange. The attackers take turns, so that each looks punctual most
- * of the time. Members defend against this with the pacemaker (docs/reference/PROOFS.md, section 6).
+ * of the time. Members defend against this with the pacemaker (src/agreement/PROOFS.md, section 6).
  */
 export function gossipWithholdingMesh(
   mesh: Mesh,

@@ -60,7 +60,7 @@ export class CheckpointWatch {
     const names = [...files].filter((file) => isSavedWithAny(file, samples)).map((file) => this.#nameOf(file))
     if (names.length === 0) return
     warn(
-      `The script saved ${someOf(names.sort())} inside its loop. A checkpoint saved there holds one member's local model, and not the swarm's. Save the model to ship after the loop, or within evaluate for the best round. See docs/guides/TRAINER.md#save-the-global-model.`,
+      `The script saved ${someOf(names.sort())} inside its loop. A checkpoint saved there holds one member's local model, and not the swarm's. Save the model to ship after the loop, or within evaluate for the best round. See docs/guides/scripts.md#save-the-global-model.`,
     )
   }
 

@@ -1,4 +1,4 @@
-/** The script's side of docs/reference/TRAINER-PROTOCOL.md. */
+/** The script's side of src/model/trainer/README.md. */
 import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
 import { createInterface } from 'node:readline'

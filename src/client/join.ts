@@ -20,7 +20,7 @@ const unsupported = [
   {
     option: /priva/i,
     feature: 'differential privacy',
-    remedy: 'Use a PyTorch script, or let medoid train the model as an ONNX file (docs/guides/PRIVACY.md)',
+    remedy: 'Use a PyTorch script, or let medoid train the model as an ONNX file (docs/guides/privacy.md)',
   },
   {
     option: /^facts$/,

@@ -279,7 +279,7 @@ export const daemonSentences: Sentences<DaemonProblem> = {
       ? 'This member only evaluates, but its script cannot. Pass a function evaluate to medoid.join.'
       : `This swarm would train on this peer's data. Ask the founder for a swarm without privacy that counts this peer in n, and has membership.evaluators: [${peer}]`,
   DAEMON_OTHER_FACT: ({ facts, member }) =>
-    `This peer's script and ${member ? `that of ${member}` : 'the one that founded the swarm'} differ in the ${facts.length > 1 ? 'facts' : 'fact'} ${printable(facts.join(', '), 1024)}. So the same weights may mean different things. Either script may be the wrong one: agree on the values and their order.${facts.some((fact) => fact.startsWith('"pipeline step')) ? " Fit a Pipeline's preprocessing once, and give every member that file (docs/guides/FRAMEWORKS.md)." : ''}${member ? '' : " If the founder's must change, it founds a new swarm, with another --data."}`,
+    `This peer's script and ${member ? `that of ${member}` : 'the one that founded the swarm'} differ in the ${facts.length > 1 ? 'facts' : 'fact'} ${printable(facts.join(', '), 1024)}. So the same weights may mean different things. Either script may be the wrong one: agree on the values and their order.${facts.some((fact) => fact.startsWith('"pipeline step')) ? " Fit a Pipeline's preprocessing once, and give every member that file (docs/guides/frameworks.md)." : ''}${member ? '' : " If the founder's must change, it founds a new swarm, with another --data."}`,
   DAEMON_OTHER_FREEZE: ({ here, isSigned }) => {
     const own = here === undefined ? 'no freeze_batch_norm' : `freeze_batch_norm=${printable(here, 40)}`
     return isSigned

@@ -7,7 +7,7 @@ const texts: Record<LabelCheckState, string> = {
   'not-run':
     'not checked: that needs an evaluation after round 3 or later, and so an evaluate function if a Python script trains. JavaScript has no label check',
   'no-labels':
-    'not checked: the evaluation has no class labels and scores (docs/guides/FINDINGS.md). JavaScript has no label check',
+    'not checked: the evaluation has no class labels and scores (docs/guides/monitoring.md). JavaScript has no label check',
   'one-class':
     'not checked: all evaluated samples have the same label. If that is not intended, check how the labels are read',
   'few-samples': 'not checked: that needs at least 30 samples, and two classes with at least 5 each',

@@ -86,6 +86,6 @@ export async function guessKind(path: string): Promise<DataSettings['kind']> {
   if (plain !== undefined && (await (await import('./tables/csv.ts')).looksLikeTable(plain))) return 'table'
   if (await holds(textPattern)) return 'text'
   const remedy =
-    'no file has a known extension. Convert the data to a format of docs/reference/DATA.md, such as .csv, .png or .npy'
+    'no file has a known extension. Convert the data to a format of docs/guides/data.md, such as .csv, .png or .npy'
   throw await missingData(path, remedy)
 }

@@ -5,12 +5,12 @@
  * - Formula: in each table, widen the clamp's interval at both ends by M / n. M is the (f+1)-th largest of the inputs'
  *   largest absolute values in that table. This equals moving the clamped result towards the unclamped one by at most M / n.
  * - Cost: two more passes over the tables.
- * - Bound: f attackers cannot raise M above every honest input's largest value (docs/reference/PROOFS.md 14).
+ * - Bound: f attackers cannot raise M above every honest input's largest value (src/agreement/PROOFS.md 14).
  *
  * During an outage the clamp's interval shrinks, and among 2f+1 inputs it holds only their median.
  * - Formula: in each coordinate, widen the interval at both ends by three times the (f+1)-th largest absolute value.
  * - Cost: one more pass over the parameters.
- * - Bound: in each coordinate, the result is at most four times as large as an honest input (docs/reference/PROOFS.md 15).
+ * - Bound: in each coordinate, the result is at most four times as large as an honest input (src/agreement/PROOFS.md 15).
  */
 import { type BlockPass, finishPass } from '../util/block-pass.ts'
 import type { Vector } from '../util/stored-data.ts'

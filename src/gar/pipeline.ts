@@ -56,7 +56,7 @@ export interface ReadyRule {
   readonly isReplacedInOutage?: boolean
   /** True if the rule is made for vectors that carry the noise of differential privacy. */
   readonly suitsNoise?: boolean
-  /** The name under which docs/reference/RESULTS.md measures training with the rule's last stage, if it does. */
+  /** The name under which docs/results.md measures training with the rule's last stage, if it does. */
   readonly measuredAs?: string | undefined
   /** The smallest n that the rule accepts for f; Infinity if there is none. */
   minimum(f: number): number

@@ -58,7 +58,7 @@ export interface ConfiguredRule {
   readonly isReplacedInOutage?: true
   /** True if the rule is made for vectors that carry the noise of differential privacy. */
   readonly suitsNoise?: true
-  /** The name under which docs/reference/RESULTS.md measures training with this rule, if it does. */
+  /** The name under which docs/results.md measures training with this rule, if it does. */
   readonly measuredAs?: string
   /** Present if the rule remembers rounds. `run` alone treats any vectors as a first round. */
   readonly memory?: Required<Remembering<ConfiguredRule>>

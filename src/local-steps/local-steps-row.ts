@@ -165,7 +165,7 @@ function describeEvidence({ text, measuredAs, isInHonestRange }: ProtocolPlan['r
   return `is not proven, and was measured with the rule ${isInHonestRange ? clampedText(measured) : measured}`
 }
 
-/** Returns what is known about the training rounds. docs/reference/PROOFS.md has the proof of the honest range. */
+/** Returns what is known about the training rounds. src/agreement/PROOFS.md has the proof of the honest range. */
 function describeRounds(plan: ProtocolPlan): string {
   const { f, rule, tables, serverOptimiser } = plan
   const outage = isOutage(plan, rule.minimum(f))

@@ -27,7 +27,7 @@
  *   - Peers may have different models w, but all know the same position of an honest member.
  *   - An attacker that sends different updates to different peers cannot keep their models apart. In every step, all
  *     peers move towards the honest positions, and those are the same for all.
- * Figures and limits: docs/reference/protocols/local-steps.md.
+ * Figures and limits: src/local-steps/README.md.
  */
 
 import type { StepReport } from '../agreement/step-report.ts'

@@ -20,7 +20,7 @@
  * - Under `synchronous`, all honest values arrive if the deadline is long enough. It must cover the gap between the
  *   members' start times, plus the time to compute a value and send it.
  * - Attackers can make some members wait longer than others. If all members send, the pacemaker keeps that gap within
- *   the next deadline (pacemaker.ts, docs/reference/PROOFS.md 6).
+ *   the next deadline (pacemaker.ts, src/agreement/PROOFS.md 6).
  */
 import { abortable, withChildSignal } from '../util/signal.ts'
 import type { RoundWaiting } from '../waiting/interfaces.ts'

@@ -140,7 +140,7 @@ const pythonHint = ({ lastLine, pythonFolder }: TrainerExit) =>
 
 function javaScriptHint({ lastLine }: TrainerExit): string {
   if (/Cannot find \w+ 'medoid/.test(lastLine))
-    return "Install medoid's npm package in the script's project (docs/guides/TENSORFLOW.md)."
+    return "Install medoid's npm package in the script's project (docs/start/typescript.md)."
   if (lastLine.includes('isNullOrUndefined'))
     return 'tfjs-node needs a function that Node.js 23 has removed. medoid/client restores it, so import that before any module that computes with tensors.'
   return `${/Received undefined|ENOENT.*undefined/.test(lastLine) ? 'Without --dataset, medoid.dataset is undefined. ' : ''}To see more, run its command alone.`
@@ -157,7 +157,7 @@ export const modelSentences: Sentences<ModelProblem> = {
   MODEL_TRAINER_TOO_SLOW: (p) =>
     `The trainer has not sent "${p.awaited}" within ${p.seconds} s. If it needs longer, set --trainer-timeout.`,
   MODEL_TRAINER_BAD_MESSAGE: (p) =>
-    `medoid cannot work with this trainer: ${printable(p.reason)}. docs/reference/TRAINER-PROTOCOL.md has the protocol and its limits.`,
+    `medoid cannot work with this trainer: ${printable(p.reason)}. src/model/trainer/README.md has the protocol and its limits.`,
   MODEL_TRAINER_NOT_FINITE: (p) =>
     `The trainer's model has a number that is not finite, in ${printable(p.tensor)}. Lower its learning rate, or clip its gradients.`,
   MODEL_TRAINER_EXCHANGES_STATISTICS: ({ tensor }) =>

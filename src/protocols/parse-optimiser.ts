@@ -64,7 +64,7 @@ export function stateVectorCount(optimiser: ServerOptimiser | undefined): number
 /**
  * Returns a phase for each vector of the state on which members must agree, whenever they agree on models.
  *
- * Under Nesterov momentum, differences between members fade by themselves (docs/reference/PROOFS.md 13). Adam divides by
+ * Under Nesterov momentum, differences between members fade by themselves (src/agreement/PROOFS.md 13). Adam divides by
  * the size of the updates, so it can amplify a difference for ever.
  */
 export function agreedStatePhases(optimiser: ServerOptimiser | undefined): readonly string[] {

@@ -1,6 +1,6 @@
 /**
  * What a member signs at the end of a run, as an in-toto statement, and the record that holds the statements of all
- * members. docs/reference/RECORD-REFERENCE.md explains each field. Readers ignore unknown fields, so a later release may add some.
+ * members. src/record/README.md explains each field. Readers ignore unknown fields, so a later release may add some.
  */
 import * as z from 'zod'
 import type { Member, PeerId } from '../messaging/mesh.ts'

@@ -1,4 +1,4 @@
-/** The digests of model files. docs/reference/RECORD-REFERENCE.md defines them. */
+/** The digests of model files. src/record/README.md defines them. */
 import { open, readFile, stat } from 'node:fs/promises'
 import { buffer } from 'node:stream/consumers'
 import { reader } from 'protons-runtime'

@@ -98,7 +98,7 @@ export function synchronySchema({ maxMembers, late, deadlineMs }: SynchronyDefau
       ).default(late),
     ),
     deadlineMs: setting(
-      'How long members wait for missing ones, in milliseconds (docs/guides/WAITING.md). With commitments, or under LEARN with roundLimitMs, it is the time for one exchange of vectors; without roundLimitMs, a member may also train this much longer than the others. auto derives the time from minMbitPerSecond. In other swarms, it counts from the start of an exchange, and must cover the lag between members. Against attackers it must be four times the time to compute once and send twice. auto then follows the pace of the swarm: a peer may take about four times as long as the others, and a worker one and a half times. A script with more samples gets more time. Protocols under which a member cannot return (liubei, two-server, btard, allreduce, the profile single) wait 10 s.',
+      'How long members wait for missing ones, in milliseconds (docs/guides/outages.md). With commitments, or under LEARN with roundLimitMs, it is the time for one exchange of vectors; without roundLimitMs, a member may also train this much longer than the others. auto derives the time from minMbitPerSecond. In other swarms, it counts from the start of an exchange, and must cover the lag between members. Against attackers it must be four times the time to compute once and send twice. auto then follows the pace of the swarm: a peer may take about four times as long as the others, and a worker one and a half times. A script with more samples gets more time. Protocols under which a member cannot return (liubei, two-server, btard, allreduce, the profile single) wait 10 s.',
       describeAllowed(
         `auto or a whole number from 10 to ${day}`,
         z.union([z.literal('auto'), z.int().min(10).max(day)]),
@@ -109,7 +109,7 @@ export function synchronySchema({ maxMembers, late, deadlineMs }: SynchronyDefau
       wholeSetting(1, 1000).default(2),
     ),
     waitForSlow: setting(
-      'For deadlineMs: auto and f > 0: whether a working member may take up to 128 times as long as the others. Otherwise it gets about four times as long, and more if its script has more samples. roundLimitMs replaces both limits. Without commitments, a slow member must also keep its usual speed (docs/guides/WAITING.md).',
+      'For deadlineMs: auto and f > 0: whether a working member may take up to 128 times as long as the others. Otherwise it gets about four times as long, and more if its script has more samples. roundLimitMs replaces both limits. Without commitments, a slow member must also keep its usual speed (docs/guides/outages.md).',
       describeAllowed('true or false', z.boolean()).optional(),
       '0.6.0',
     ),

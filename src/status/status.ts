@@ -182,7 +182,7 @@ const currentStatus = z.object({
       evaluatesOnly: z.boolean().optional(),
       connected: z.boolean(),
       /**
-       * How this peer reaches the member, or last reached it. `punched` means by NAT hole punching (docs/guides/NETWORKS.md).
+       * How this peer reaches the member, or last reached it. `punched` means by NAT hole punching (docs/guides/deploy.md).
        */
       route: z.enum(['direct', 'punched', 'relayed']).optional(),
       /** The member that relays the connection. */
@@ -199,7 +199,7 @@ const currentStatus = z.object({
       lastHeardStep: z.number(),
       /** The number of steps in which the member's vector was missing, or contained no training. */
       missed: z.number(),
-      /** The same steps by their cause (docs/guides/WAITING.md). Absent if there are none. */
+      /** The same steps by their cause (docs/guides/outages.md). Absent if there are none. */
       missedBy: z.partialRecord(z.enum(missCauses), z.number()).optional(),
       /** Present while this peer waits for the member because it is still working: how much longer at most. */
       patienceLeftMs: z.number().optional(),
@@ -349,7 +349,7 @@ const currentStatus = z.object({
 })
 
 const problem = z.object({ code: z.string(), message: z.string() })
-/** A warning with `about` is a finding about that member (docs/guides/FINDINGS.md). */
+/** A warning with `about` is a finding about that member (docs/guides/monitoring.md). */
 const warning = problem.extend({ about: z.string().optional() }).readonly()
 
 export const statusSchema = currentStatus.extend({
@@ -357,7 +357,7 @@ export const statusSchema = currentStatus.extend({
   failure: problem.readonly().exactOptional(),
   /** What seemed wrong with this peer's training, with a member's attendance, or with the script. Absent if nothing did. */
   warnings: z.array(warning).readonly().exactOptional(),
-  /** Whether this peer's labels were checked, or why not (docs/guides/FINDINGS.md). Absent until the check is due. */
+  /** Whether this peer's labels were checked, or why not (docs/guides/monitoring.md). Absent until the check is due. */
   labelCheck: z
     .enum(['checked', 'not-run', 'no-labels', 'one-class', 'few-samples', 'inconclusive'])
     .optional(),
@@ -378,7 +378,7 @@ export const statusSchema = currentStatus.extend({
     })
     .optional(),
   /**
-   * The record of the finished run (docs/guides/RECORD.md): its file, the digest of this peer's final weights, the members that
+   * The record of the finished run (docs/guides/models.md): its file, the digest of this peer's final weights, the members that
    * vouch for them, and how many `medoid verify` needs.
    */
   record: z

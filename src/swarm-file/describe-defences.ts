@@ -22,5 +22,5 @@ export function describeDefences(swarm: ResolvedSwarm): string[] {
       ...(warning ? [`warning    ${warning.message}`] : []),
     ]
   if (plan.f === 0 || !hasDefences(settings)) return noMask
-  return ['defences   only the rule; docs/reference/UPGRADING.md shows how to add more', ...noMask]
+  return ['defences   only the rule; docs/upgrading.md shows how to add more', ...noMask]
 }

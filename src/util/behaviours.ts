@@ -1,6 +1,6 @@
 /**
  * The behaviours that depend on a swarm's edition. A stricter check or a safer default could break a program that works
- * today, so it applies only from the edition that introduces it. docs/reference/UPGRADING.md describes each one, and
+ * today, so it applies only from the edition that introduces it. docs/upgrading.md describes each one, and
  * python/medoid/_edition.py repeats those that the Python package implements.
  */
 

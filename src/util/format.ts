@@ -37,7 +37,7 @@ const missTexts = {
   behind: 'it skipped its training to catch up',
 }
 
-/** Why a member added nothing to a step. docs/guides/WAITING.md explains each. */
+/** Why a member added nothing to a step. docs/guides/outages.md explains each. */
 export type MissCause = keyof typeof missTexts
 export const missCauses = Object.keys(missTexts) as readonly MissCause[]
 

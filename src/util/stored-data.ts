@@ -1,5 +1,5 @@
 /**
- * Bytes and vectors that are kept out of memory and read block by block. docs/guides/LARGE-MODELS.md explains when they are
+ * Bytes and vectors that are kept out of memory and read block by block. docs/guides/large-models.md explains when they are
  * used.
  */
 import type { BlockPass } from './block-pass.ts'

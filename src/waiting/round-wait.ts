@@ -10,7 +10,7 @@
  *   5. Rejoin if the others have moved on, and this member cannot aggregate.
  *
  * All deadlines count from a reveal, and none depends on an earlier wait. So a member that attackers hold until one
- * deadline is still in time for the next. docs/reference/WAITING-REFERENCE.md has the proof.
+ * deadline is still in time for the next. src/waiting/README.md has the proof.
  */
 import type { Milliseconds, PeerId, Step } from '../messaging/mesh.ts'
 import type { Quorums } from '../messaging/quorums.ts'

@@ -1,6 +1,6 @@
 /**
  * The times of a round that waits by round-wait.ts. They are upper bounds: if all members answer, nobody waits for any.
- * docs/reference/WAITING-REFERENCE.md calls them delta, X, Y and L.
+ * src/waiting/README.md calls them delta, X, Y and L.
  */
 
 import { maxStretch, tolerance } from '../messaging/deadlines/patience.ts'

@@ -77,7 +77,7 @@ def test_an_adapter_of_peft_starts_a_swarm_and_the_guide_turns_the_result_into_o
     first, final = train_one_round("new_adapted", "weights=start/adapter_model.safetensors")
     assert_close(first, script["outputs"](model))
 
-    blocks = re.findall(r"```python\n(.*?)```", (ROOT / "docs/guides/TRAINED-MODELS.md").read_text(), re.S)
+    blocks = re.findall(r"```python\n(.*?)```", (ROOT / "docs/guides/models.md").read_text(), re.S)
     (step,) = (block for block in blocks if "save_pretrained" in block)
     exec(step, {"model": script["new_adapted"]()})
     assert_close(script["outputs"](PeftModel.from_pretrained(script["new_base"](), "adapter")), final)

@@ -26,7 +26,7 @@ def train_one_epoch(model, data):
     return loss
 
 
-@pytest.mark.parametrize("page", ["README.md", "docs/guides/TRAINER.md"])
+@pytest.mark.parametrize("page", ["README.md", "docs/guides/scripts.md"])
 def test_the_three_lines_train_a_model(daemon, page):
     mock = daemon(*["train"] * 5, "end")
     model, data = nn.Linear(1, 1), torch.tensor([[-1.0, -1.0], [1.0, 5.0]])
@@ -40,5 +40,5 @@ def test_the_script_of_the_tutorial_learns(daemon, monkeypatch, tmp_path):
     numpy.savez(tmp_path / "site.npz", x=numpy.eye(64, dtype="float32")[labels], y=labels)
     monkeypatch.setattr("medoid.dataset", tmp_path / "site.npz")
     mock = daemon("evaluate", "train", "train", "train", "evaluate", "end")
-    exec(script_in("docs/tutorial/TUTORIAL.md"), {})
+    exec(script_in("docs/start/python.md"), {})
     assert mock.reports[0]["metrics"]["accuracy"] < 0.5 < 0.9 < mock.reports[-1]["metrics"]["accuracy"]

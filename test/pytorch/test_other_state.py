@@ -1,4 +1,4 @@
-"""State beside the weights. Each test pins a row of the table in docs/reference/SCRIPT-REFERENCE.md#models."""
+"""State beside the weights. Each test pins a row of the table in docs/guides/scripts.md#models."""
 
 import copy
 import json

@@ -54,7 +54,7 @@ def test_pytorch_1_trains_unless_the_script_names_a_scheduler(daemon, monkeypatc
 
 
 def test_the_manual_names_the_versions_of_the_code():
-    reference = (ROOT / "docs/reference/SCRIPT-REFERENCE.md").read_text(encoding="utf-8")
+    reference = (ROOT / "docs/guides/scripts.md").read_text(encoding="utf-8")
     section = reference.split("## Supported versions")[1].split("\n## ")[0]
     features = [one for one in vars(_versions).values() if isinstance(one, _versions.Feature)]
     assert re.findall(r"PyTorch\s(\d+\.\d+)", section) == [_versions.OLDEST_PYTORCH, *(one.since for one in features)]

@@ -1,4 +1,4 @@
-/** The limits that docs/reference/RECOVERY-REFERENCE.md states for old backups, and their remedy. */
+/** The limits that src/daemon/recovery/README.md states for old backups, and their remedy. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setTimeout } from 'node:timers/promises'

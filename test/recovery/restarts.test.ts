@@ -8,7 +8,7 @@ import { systemError } from '../virtual/process.ts'
 import { deadlineMs, simulateDaemons, underLearn, type VirtualSwarm } from '../virtual/swarm.ts'
 import { shortOrFull } from './length.ts'
 
-/** The steps of a block (docs/reference/RECOVERY-REFERENCE.md): by default, and under LEARN. */
+/** The steps of a block (src/daemon/recovery/README.md): by default, and under LEARN. */
 const [block, learnBlock] = [2, 8]
 
 /** Waits until `machine` logs its return and publishes. This may take two blocks from when it hears the others. */

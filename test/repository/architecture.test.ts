@@ -1,4 +1,4 @@
-/** Who may import whom: the table of docs/reference/ARCHITECTURE.md, held. */
+/** Who may import whom: the table of src/README.md, held. */
 import assert from 'node:assert/strict'
 import { globSync, readFileSync } from 'node:fs'
 import { dirname, join, normalize } from 'node:path'
@@ -309,7 +309,7 @@ test('every folder of src is in the table', () => {
   assert.deepEqual(
     [...folders].filter((folder) => !(folder in mayImport)),
     [],
-    'add each of these folders to `mayImport` in this file and to the table in docs/reference/ARCHITECTURE.md',
+    'add each of these folders to `mayImport` in this file and to the table in src/README.md',
   )
 })
 

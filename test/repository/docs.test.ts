@@ -222,7 +222,7 @@ test('every command in the documents can be run: npm scripts, commands, options,
 })
 
 test('ARCHITECTURE.md has a row for every folder of src', () => {
-  const rows = tableRows(section(pageOf('docs/reference/ARCHITECTURE.md'), 'Who may import whom'))
+  const rows = tableRows(section(pageOf('src/README.md'), 'Who may import whom'))
   const folders = new Set(globSync('src/*/**/*.ts', { cwd: root }).map((file) => file.split(/[\\/]/)[1]))
   assert.deepEqual(new Set(rows.map(([folder = '']) => unquoted(folder))), folders)
 })

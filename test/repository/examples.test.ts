@@ -134,7 +134,7 @@ for (const [name, { settings, writeData }, parameters] of ownData)
 
 test('every script behind a figure of the defaults gets its settings from medoid init', async () => {
   const root = fileURLToPath(new URL('../..', import.meta.url))
-  const ofDefaults = await readFile(join(root, 'docs/reference/RESULTS.md'), 'utf8')
+  const ofDefaults = await readFile(join(root, 'docs/results.md'), 'utf8')
   const scripts = new Set(
     ofDefaults.match(/(?<=^(?:npx|python) .*)(?:bench|scripts|examples)\/\S+\.(?:ts|py)/gm),
   )

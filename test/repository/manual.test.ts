@@ -16,7 +16,7 @@ test('the manual has at most 136,000 words, as wc counts them', () => {
   assert.ok(words <= maxWords, `docs/ has ${words} words. Remove ${words - maxWords} that repeat others`)
 })
 
-const historyPages = ['docs/reference/UPGRADING.md', 'docs/reference/SETTINGS.md']
+const historyPages = ['docs/upgrading.md', 'docs/reference/SETTINGS.md']
 
 /** The meaning of these options depends on a release or an edition. */
 const rowOfHistoryOption = /^\| `--(?:oldest-member|await-vote|min-count)\b/

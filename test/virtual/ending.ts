@@ -38,7 +38,7 @@ export async function playEnding(
   }
   const isLosing = settings.f !== 0 && attack === undefined
   const [isInTime] = await Promise.all([restart(), isLosing && lose(swarm.at(-1))])
-  // Also not covered (docs/reference/RECOVERY-REFERENCE.md): the victim's own message may be one of only n - f in the last exchange.
+  // Also not covered (src/daemon/recovery/README.md): the victim's own message may be one of only n - f in the last exchange.
   const overhears = /^(learn|monna|local-steps)/.test(founding(settings).swarm.protocol.text)
   const lacksOwn =
     overhears && victim.lives[0]?.signed.some(({ step, phase }) => phase === 'model' && step >= steps)

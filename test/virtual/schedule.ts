@@ -134,7 +134,7 @@ const slowestMs = 1_000
 const hugeSize = 3_000
 
 /**
- * The most that a silent attacker's claimed size may add to `exchanges` exchanges (docs/reference/PROOFS.md 6). It is waited for
+ * The most that a silent attacker's claimed size may add to `exchanges` exchanges (src/agreement/PROOFS.md 6). It is waited for
  * twice, and then in one exchange of nine.
  */
 function provenDelayMs({ machines }: VirtualSwarm, exchanges: number): number {
@@ -219,7 +219,7 @@ async function play(
     } else if (kind === 1 && victim.status?.roster?.shares[victim.id] !== undefined) {
       count('replacements', victim)
       members = await replace(swarm, victim, members)
-      // A backup must know one of today's honest members (docs/reference/RECOVERY-REFERENCE.md).
+      // A backup must know one of today's honest members (src/daemon/recovery/README.md).
       if (swarm.machines.length > members.length + 1) backups.clear()
     } else if (kind < 4 && backup && countingSwarms.includes(name)) {
       const [loss, filesLeft] = pick(Object.entries(losses))

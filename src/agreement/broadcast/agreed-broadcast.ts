@@ -5,7 +5,7 @@
  * Assumes: n >= 4f+1 members, at most f of them attackers. Messages between honest members arrive within a round.
  * Guarantees: all honest members end with the same payloads, and no honest sender's payload is missing. They finish at
  *   nearly the same time, at most 2f+4 rounds after the deadline for sending payloads.
- * Steps and proofs: docs/reference/protocols/btard.md#agreed-broadcast. The code below numbers the steps in the same way.
+ * Steps and proofs: src/research/protocols/btard/README.md#agreed-broadcast. The code below numbers the steps in the same way.
  */
 import type { Delivery, Mesh, Milliseconds, PeerId, Tag } from '../../messaging/mesh.ts'
 import { fromHex, sha256, toHex } from '../../util/digest.ts'

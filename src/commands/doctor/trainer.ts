@@ -124,7 +124,7 @@ export function reportRound(
 const waits = 'the swarm waits that long'
 
 /**
- * Says whether the other members wait for one whose round takes `ms` (docs/guides/WAITING.md).
+ * Says whether the other members wait for one whose round takes `ms` (docs/guides/outages.md).
  *
  * @param size the number of records by which they wait for it; 0 if they know none
  */

@@ -2,7 +2,7 @@
 import type { FinalStatus } from './report.ts'
 
 export const batchNormAdvice =
-  "advice: attackers can shift this model's BatchNorm statistics. Freeze them, in PyTorch with medoid.join(..., freeze_batch_norm=True): docs/guides/TRAINER.md#batchnorm"
+  "advice: attackers can shift this model's BatchNorm statistics. Freeze them, in PyTorch with medoid.join(..., freeze_batch_norm=True): docs/guides/scripts.md#batchnorm"
 
 export function needsFrozenBatchNorm(
   f: number,

@@ -5,7 +5,7 @@ import type { FinalStatus } from './report.ts'
 const minSkew = 0.2
 
 export const labelSkewAdvice =
-  "advice: the sites' class frequencies differ, which gives attackers room. Try the balanced loss: docs/guides/TRAINER.md#unequal-class-frequencies"
+  "advice: the sites' class frequencies differ, which gives attackers room. Try the balanced loss: docs/guides/scripts.md#unequal-class-frequencies"
 
 /** A script reports no counts if it uses the balanced loss. A private swarm would refuse that loss. */
 export function needsBalancedLoss(endings: readonly Pick<FinalStatus, 'labelCounts' | 'privacy'>[]): boolean {

@@ -114,7 +114,7 @@ export function declareSimulate(program: Command, { screen, signal }: CommandCon
     .description(
       'simulate the swarms and attacks of a scenario file, and show the results as tables and plots',
     )
-    .argument('<file>', 'scenario file (.ts, .js or .yaml); see docs/reference/SCENARIOS.md')
+    .argument('<file>', 'scenario file (.ts, .js or .yaml); see docs/guides/simulate.md')
     .addOption(scenarioOptions.seed)
     .addOption(scenarioOptions.arm)
     .addOption(scenarioOptions.out)
@@ -141,7 +141,7 @@ export function declareCompare(program: Command, { screen, signal }: CommandCont
   program
     .command('compare')
     .description('simulate a scenario file, and compare its protocols by accuracy under attack and by cost')
-    .argument('<file>', 'scenario file (.ts, .js or .yaml); see docs/reference/SCENARIOS.md')
+    .argument('<file>', 'scenario file (.ts, .js or .yaml); see docs/guides/simulate.md')
     .addOption(scenarioOptions.seed)
     .addOption(scenarioOptions.arm)
     .addOption(scenarioOptions.out)

@@ -42,7 +42,7 @@ export function objectiveOfAttack(behaviour: string): 'loss' | 'margin' | undefi
 export const searches = (behaviour: string): boolean =>
   attackTable[nameOf(behaviour)]?.sharesView !== undefined
 
-/** Returns the attacks of `--attack`, or else those that do the most harm in docs/reference/RESULTS.md. */
+/** Returns the attacks of `--attack`, or else those that do the most harm in docs/results.md. */
 export function attacksToTry(
   { settings }: ResolvedSwarm,
   { attack, trainer }: { readonly attack?: string; readonly trainer?: string },

@@ -230,7 +230,7 @@ export interface CheckReport {
   /** The number of members that train. Servers are not counted. */
   readonly n: number
   readonly f: number
-  /** The number of honest vectors that may be missing in a round (u in docs/reference/PROOFS.md). */
+  /** The number of honest vectors that may be missing in a round (u in src/agreement/PROOFS.md). */
   readonly late: number
   readonly policy: string
   readonly profile: string

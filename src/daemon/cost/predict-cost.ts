@@ -1,5 +1,5 @@
 /**
- * Predicts a daemon's memory, disk and traffic, for `doctor`, `up` and the table in docs/guides/LARGE-MODELS.md.
+ * Predicts a daemon's memory, disk and traffic, for `doctor`, `up` and the table in docs/guides/large-models.md.
  * bench/large/returns.ts compares the predictions with real daemons. All sizes are in bytes.
  */
 
@@ -77,7 +77,7 @@ function ownRuleCopies({ settings, plan }: ResolvedSwarm): number {
   return isFunction ? 2 * plan.n : 0
 }
 
-/** Counts the further copies in the table of docs/reference/STREAMING.md, as far as the settings tell them. */
+/** Counts the further copies in the table of docs/guides/large-models.md, as far as the settings tell them. */
 function trainingCopies(swarm: ResolvedSwarm, choice: CostChoice): number {
   const { modelKind, settings, plan } = swarm
   const { localSteps } = swarm.protocol

@@ -110,7 +110,7 @@ export function statisticsToSend(own: FeatureStatistics, minimum: Minimum): Data
   if (count === undefined && minimum.count > 1) {
     const outcome = minimum.isChosen ? 'withholds them' : 'sends them, unless you pass --min-count'
     minimum.warn(
-      `The script's statistics lack the field count, so medoid cannot check that each comes from at least ${minimum.count} values. This member ${outcome}. Upgrade the script's Python package, or see docs/reference/TRAINER-PROTOCOL.md.`,
+      `The script's statistics lack the field count, so medoid cannot check that each comes from at least ${minimum.count} values. This member ${outcome}. Upgrade the script's Python package, or see src/model/trainer/README.md.`,
     )
   }
   const ofColumn = (position: string) => count?.[Number(position)] ?? presumedCount

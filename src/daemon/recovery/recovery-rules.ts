@@ -1,6 +1,6 @@
 /**
  * The rules by which a member returns to its run after a restart, sleep, a partition or a power cut. The member
- * publishes nothing for a while, loads the model of the others, and continues. docs/reference/ARCHITECTURE.md explains and
+ * publishes nothing for a while, loads the model of the others, and continues. src/README.md explains and
  * proves the rules.
  *
  * This is a state machine without sockets, files and clock. `recover.ts` runs it in a daemon. A test runs it through
@@ -173,7 +173,7 @@ export class RecoveryRules {
   /**
    * The time since which the current step has looked stuck; undefined if it does not look stuck. The sign of a stuck
    * step is that another member is already waiting for a later one. After a timeout, this member gives up the step
-   * (rule LEAVE in docs/reference/ARCHITECTURE.md).
+   * (rule LEAVE in src/README.md).
    */
   #stalledSince: Milliseconds | undefined
   /** The time at which enough members were ready to resume training. This member waits a little longer for the rest. */
@@ -500,7 +500,7 @@ export class RecoveryRules {
   }
 
   /**
-   * Decides whether this waiting member resumes training (rule BEGIN in docs/reference/ARCHITECTURE.md). It may resume if n - f
+   * Decides whether this waiting member resumes training (rule BEGIN in src/README.md). It may resume if n - f
    * members wait for the same step as it does, or if the others have reached that step.
    */
   #begin(now: Milliseconds, leaveAt: Milliseconds | undefined): RecoveryAction {
@@ -526,7 +526,7 @@ export class RecoveryRules {
 
   /**
    * A step can get stuck because other members have skipped ahead. Returns the time at which this member will give up
-   * such a step (rule LEAVE in docs/reference/ARCHITECTURE.md), or undefined if the step is not stuck in this way.
+   * such a step (rule LEAVE in src/README.md), or undefined if the step is not stuck in this way.
    */
   #leaveAt(now: Milliseconds): Milliseconds | undefined {
     const { members, readyTimeoutMs } = this.#settings

@@ -328,7 +328,7 @@ async function loadLearner(run: Run, term: Term): Promise<OpenedLearner> {
   const own = options.learner
   if (own && isExternal(own)) await own.setMember?.(memberNumber(run.membership, identity.peer))
   const maxAttackers = swarm.settings.f + swarm.protocol.serverF
-  // With this few members, attackers can make the facts about the data differ between members (docs/reference/DATA.md).
+  // With this few members, attackers can make the facts about the data differ between members (docs/guides/data.md).
   const mayAgree = own === undefined && swarm.modelKind === 'file' && swarm.settings.privacy === undefined
   if ((mayAgree || hasScriptStatistics(swarm.settings)) && members.length <= 4 * maxAttackers)
     log.info('fewer than 4f+1 members: it is not proven that all agree on the same facts about the data')

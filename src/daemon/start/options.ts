@@ -25,7 +25,7 @@ export interface DaemonOptions {
   /** Where the peer gets the description of its swarm. */
   readonly origin: SwarmOrigin
   /**
-   * The name by which the other members know this one (docs/guides/MEMBERS.md).
+   * The name by which the other members know this one (docs/guides/swarms.md).
    * @default the name in `membership.names`, or else that of the last start in `data`, or else none
    */
   readonly name?: string | undefined
@@ -83,7 +83,7 @@ export interface DaemonOptions {
    */
   readonly rules?: AggregatorOptions | undefined
   /**
-   * Whether to keep the vectors of members on disk, and to stream them into the rules (docs/guides/LARGE-MODELS.md).
+   * Whether to keep the vectors of members on disk, and to stream them into the rules (docs/guides/large-models.md).
    * @default true if the model is large and the protocol can stream
    */
   readonly stream?: boolean | undefined
@@ -100,7 +100,7 @@ export interface DaemonOptions {
    */
   readonly calibration?: boolean | undefined
   /**
-   * The most that a run may cost this member (docs/guides/PRIVACY.md). With it, the peer refuses a swarm that is not private.
+   * The most that a run may cost this member (docs/guides/privacy.md). With it, the peer refuses a swarm that is not private.
    * @default that of the last start in `data`, or else the swarm's
    */
   readonly epsilon?: number | undefined

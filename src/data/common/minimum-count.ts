@@ -1,6 +1,6 @@
 /**
  * The minimum count: a member sends no statistic that comes from fewer values, because it would reveal single records.
- * The mean and the deviation of two values give both. docs/concepts/DATA-FLOWS.md#the-minimum-count has the scope.
+ * The mean and the deviation of two values give both. docs/guides/privacy.md#the-minimum-count has the scope.
  */
 import { hasBehaviour } from '../../util/behaviours.ts'
 import { inQuotes, listSome } from '../findings.ts'

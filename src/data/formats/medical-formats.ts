@@ -26,7 +26,7 @@ async function hasDicomSignature(file: string): Promise<boolean> {
 /** Returns what to do with medical volumes among `files`, without a full stop; undefined if there are none. */
 export async function medicalRemedy(files: readonly string[]): Promise<string | undefined> {
   const remedy = (format: string, file: string) =>
-    `${printable(file)} has the format ${format}, which medoid does not read. Read such files in your own training script, for example with MONAI, and run it with --trainer (docs/guides/TRAINER.md)`
+    `${printable(file)} has the format ${format}, which medoid does not read. Read such files in your own training script, for example with MONAI, and run it with --trainer (docs/guides/scripts.md)`
   for (const [format, pattern] of formats) {
     const file = files.find((name) => pattern.test(name))
     if (file !== undefined) return remedy(format, file)

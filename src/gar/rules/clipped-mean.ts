@@ -6,7 +6,7 @@
  * - Formula: sum q_j min(1, R / |x_j|) x_j. R is the (f+1)-th largest norm. q_j is the share of input j by size, after
  *   the sizes have been capped so that no input has more than a third.
  * - Cost: O(n d), in two passes: the norms, and the result.
- * - Bound: n >= 2f+1. The result's norm is then at most that of an honest input (docs/reference/PROOFS.md 15).
+ * - Bound: n >= 2f+1. The result's norm is then at most that of an honest input (src/agreement/PROOFS.md 15).
  */
 import type { Rule } from '../gar.ts'
 import { belowLargest, cappedShares, completeSizes } from './lenient.ts'

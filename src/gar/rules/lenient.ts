@@ -12,7 +12,7 @@
  *       result = r + sum e_j (x_j - min(0, <x_j, r>) / |r|^2 r)
  *   With f = 0 it is the mean by size.
  * - Cost: O(n^2 d), in two passes: the inner products, and the result.
- * - Bound: n >= 2f+1. Use it with the clamp; docs/reference/PROOFS.md says what is then proven.
+ * - Bound: n >= 2f+1. Use it with the clamp; src/agreement/PROOFS.md says what is then proven.
  */
 import type { Rule } from '../gar.ts'
 import { distancesFrom, dot, type Matrix, multiply } from '../matrix.ts'

@@ -93,7 +93,7 @@ const largestSafeNorm = 3.4e38
  * - Formula: input x_i becomes x_i r / |x_i|, where r is the lower median of the norms. A zero vector stays zero.
  * - Cost: O(n d).
  * - Bound: n >= 2f+1, so that r lies between two honest norms. Use it for gradients only, because no contraction is
- *   proven (docs/reference/PROOFS.md 16).
+ *   proven (src/agreement/PROOFS.md 16).
  */
 export const normalise: PreAggregator = function* ({ n }) {
   const norms = (yield { kind: 'squared-distances-to', point: { kind: 'zero' } }).map(Math.sqrt)

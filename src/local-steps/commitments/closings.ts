@@ -4,7 +4,7 @@
  * No honest member reveals before n - f trainers have closed, and a commitment holds only with more than (n + f) / 2
  * witnesses. These two groups share an honest member. So a commitment that holds was made before any honest update
  * was revealed. Any two groups of witnesses share an honest member too, so at most one commitment of each sender holds.
- * docs/reference/PROOFS.md has the proof.
+ * src/agreement/PROOFS.md has the proof.
  */
 import type { Delivery, PeerId } from '../../messaging/mesh.ts'
 import type { Quorums } from '../../messaging/quorums.ts'

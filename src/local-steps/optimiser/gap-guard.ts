@@ -4,7 +4,7 @@
  * Attackers can give two groups of members different results, and then pull each group towards the other. With momentum,
  * the groups overshoot, so the gap would grow exponentially. A member sees such a gap in the rule's result, which is then
  * longer than training can explain. So each update states the norm of its sender's training in that round.
- * docs/reference/PROOFS.md 13 has the bound that follows.
+ * src/agreement/PROOFS.md 13 has the bound that follows.
  */
 import { type BlockMemory, blockMemory, rowLength } from '../../gar/kernels/block-memory.ts'
 import type { BlockPass } from '../../util/block-pass.ts'

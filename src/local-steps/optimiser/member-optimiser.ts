@@ -1,6 +1,6 @@
 /**
  * The server optimiser of one member. There is no server: every member applies the same optimiser to the rule's result.
- * docs/reference/protocols/local-steps.md has the formulas.
+ * src/local-steps/README.md has the formulas.
  */
 import type { AgreementReport } from '../../agreement/step-report.ts'
 import type { Step } from '../../messaging/mesh.ts'

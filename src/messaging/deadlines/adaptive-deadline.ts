@@ -11,7 +11,7 @@
  *   its reserve. A member that needs less refills its reserve.
  *
  * So a busy machine may pause for seconds now and then, while a member that is always slow gets only the allowance.
- * docs/reference/PROOFS.md 6 has the bounds.
+ * src/agreement/PROOFS.md 6 has the bounds.
  */
 import type { Clock, Milliseconds, PeerId, Tag } from '../mesh.ts'
 

@@ -7,7 +7,7 @@
  *
  * So a member stops waiting soon after it is *overtaken*: f + 1 members have published for the next exchange. One of
  * them is honest, and has already waited for all honest values. Those are therefore on their way to this member too.
- * docs/reference/PROOFS.md 6 has the argument.
+ * src/agreement/PROOFS.md 6 has the argument.
  */
 
 import { getOrCreate } from '../../util/get-or-create.ts'

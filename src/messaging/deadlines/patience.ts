@@ -4,7 +4,7 @@
  * A member gets this *extension* only while it keeps saying that it works. So a dead member gets none, and an attacker
  * gets at most that of the largest honest site. Sizes set the extension, unless more than f members vote for a duration.
  * With `synchrony.waitForSlow`, a member's usual time counts like a size (usual-times.ts).
- * The pacemaker still ends the wait of a peer that the others have overtaken. docs/reference/PROOFS.md 6 has the bounds.
+ * The pacemaker still ends the wait of a peer that the others have overtaken. src/agreement/PROOFS.md 6 has the bounds.
  */
 
 import type { Clock, Milliseconds, PeerId, Tag } from '../mesh.ts'

@@ -38,7 +38,7 @@ export type GraphProblem =
   | { readonly code: 'MODEL_WEIGHTS_MISSING'; readonly file: string; readonly reason: string }
 
 const waysOut =
-  'Export it with one of the recipes in docs/reference/EXPORTS.md. If both fail, train it with your own script (--trainer).'
+  'Export it with one of the recipes in docs/guides/data.md. If both fail, train it with your own script (--trainer).'
 
 export const graphSentences: Sentences<GraphProblem> = {
   MODEL_ONNX_DAMAGED: ({ reason }) =>

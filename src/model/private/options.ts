@@ -1,4 +1,4 @@
-/** The options of a private learner. docs/guides/PRIVACY.md explains the mechanism. */
+/** The options of a private learner. docs/guides/privacy.md explains the mechanism. */
 import type { Random } from '../../util/prng.ts'
 
 export interface MechanismSettings {

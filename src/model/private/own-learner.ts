@@ -10,7 +10,7 @@ import { recordsOf } from './records.ts'
 export interface PrivateLearner extends Learner {
   /**
    * Called once, before the first gradient. From then on, each `gradient` must be one step of the mechanism in
-   * docs/guides/PRIVACY.md, and nothing else about the records may reach the parameters.
+   * docs/guides/privacy.md, and nothing else about the records may reach the parameters.
    *
    * @returns `settings.counts` if they are given, and otherwise the noised number of records in each class
    */

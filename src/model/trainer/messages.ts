@@ -1,5 +1,5 @@
 /**
- * The messages between medoid and a user's training script. Each message is a line of JSON. docs/reference/TRAINER-PROTOCOL.md
+ * The messages between medoid and a user's training script. Each message is a line of JSON. src/model/trainer/README.md
  * describes them.
  */
 import * as z from 'zod'
@@ -167,7 +167,7 @@ export interface ScriptRunFacts {
   readonly dataset: string | undefined
 }
 
-/** How a private script must train until its next answer. docs/reference/TRAINER-PROTOCOL.md has the formula. */
+/** How a private script must train until its next answer. src/model/trainer/README.md has the formula. */
 export interface ScriptPrivacy {
   readonly sampling: number
   readonly noise: number

@@ -1,4 +1,4 @@
-/** The environment variables of a training script. docs/reference/SCRIPT-REFERENCE.md lists them. */
+/** The environment variables of a training script. docs/guides/scripts.md lists them. */
 import { delimiter } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { asciiJson } from '../../util/digest.ts'

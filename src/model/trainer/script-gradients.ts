@@ -1,4 +1,4 @@
-/** The raw gradients that a script records for a staged attack. docs/reference/TRAINER-PROTOCOL.md describes them. */
+/** The raw gradients that a script records for a staged attack. src/model/trainer/README.md describes them. */
 import { modelError } from '../errors.ts'
 import type { Probe, ProbeOptions } from '../learner.ts'
 import type { ScriptWarnings } from './script-warnings.ts'

@@ -32,7 +32,7 @@ export function exportWarnings(model: Graph, parameters: readonly ModelParameter
       .filter((node) => hasStoredStatistics(node, model) && trained.has(node.inputs[1] ?? ''))
       .map(({ layer }) => layer),
     (list) =>
-      `Batch normalisation was exported in evaluation mode (${list}), so it keeps its stored statistics. To estimate them from the data, export with the recipe in docs/reference/EXPORTS.md.`,
+      `Batch normalisation was exported in evaluation mode (${list}), so it keeps its stored statistics. To estimate them from the data, export with the recipe in docs/guides/data.md.`,
   )
   const isOfLostLayer = (name: string) => lost.includes(ownerOf(name))
   warn(
@@ -52,7 +52,7 @@ export function exportWarnings(model: Graph, parameters: readonly ModelParameter
   warn(
     record === undefined ? [] : [...initializers].filter(isLoneNumber).map(([name]) => name),
     (list) =>
-      `These single numbers will not be trained: ${list}. If they are parameters, export with the recipe in docs/reference/EXPORTS.md.`,
+      `These single numbers will not be trained: ${list}. If they are parameters, export with the recipe in docs/guides/data.md.`,
   )
   const fixed = inputs.find(({ shape }) => typeof shape?.[0] === 'number')
   if (fixed !== undefined)
@@ -68,7 +68,7 @@ export function warningsOfFile(file: Graph, selection?: ParameterSelection): str
   return exportWarnings(model, parametersOf(model, selection))
 }
 
-const exportAgain = 'Export with the recipe in docs/reference/EXPORTS.md.'
+const exportAgain = 'Export with the recipe in docs/guides/data.md.'
 
 /** Returns the layer of a tensor: `stem.1` for `stem.1.weight`. */
 const ownerOf = (name: string) => name.slice(0, Math.max(0, name.lastIndexOf('.')))

@@ -3,7 +3,7 @@
  *
  * Each change carries its own proof, such as members' signatures, so all peers judge it alike. The order in which
  * changes arrive does not affect the roster. So members need no consensus: they only send each other the changes that
- * they have. See docs/reference/ARCHITECTURE.md.
+ * they have. See src/README.md.
  */
 import { decodeAnnouncement, encodeAnnouncement, signatureOf } from '../../gossip/announcement.ts'
 import { sameBytes } from '../../gossip/chunks.ts'

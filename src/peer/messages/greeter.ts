@@ -1,6 +1,6 @@
 /**
  * Hellos: frames in which members tell each other which steps they work on and what they have received.
- * Members send hellos when they connect and after an interruption. Recovery (docs/reference/ARCHITECTURE.md) relies on
+ * Members send hellos when they connect and after an interruption. Recovery (src/README.md) relies on
  * them.
  *
  * A hello is one frame of JSON on a stream of its own. It needs no signature, because the connection authenticates the

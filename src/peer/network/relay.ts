@@ -9,7 +9,7 @@
  * Source and target encrypt the circuit with Noise, so the relay can only delay or end it.
  *
  * Unlike in the specification, a target need not reserve a slot: every member relays between the members to which it is
- * directly connected. docs/reference/ARCHITECTURE.md says why `@libp2p/circuit-relay-v2` is not used.
+ * directly connected. src/README.md says why `@libp2p/circuit-relay-v2` is not used.
  */
 import type { Connection, Libp2p, Stream } from '@libp2p/interface'
 import { peerIdFromMultihash, peerIdFromString } from '@libp2p/peer-id'

@@ -30,7 +30,7 @@ def test_the_device_is_apart_from_the_cpu(device):
 
 
 def test_the_script_of_the_tutorial_learns_on_the_device(daemon, device, model_devices, monkeypatch, tmp_path):
-    page = (ROOT / "docs/tutorial/TUTORIAL.md").read_text(encoding="utf-8")
+    page = (ROOT / "docs/start/python.md").read_text(encoding="utf-8")
     scripts = dict(re.findall(r"```python\n# (\S+)\n(.*?)```", page, re.DOTALL))
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr("medoid.dataset", "site1.npz")

@@ -1,4 +1,4 @@
-/** `npm run chaos`: daemons under real faults. docs/reference/TESTING.md explains it. Exits with 1 if an invariant is violated. */
+/** `npm run chaos`: daemons under real faults. test/README.md explains it. Exits with 1 if an invariant is violated. */
 
 import { glob, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'

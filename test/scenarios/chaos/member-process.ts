@@ -47,7 +47,7 @@ const print = (event: MemberEvent) => console.log(JSON.stringify(event))
 const { publish } = Publisher.prototype
 Publisher.prototype.publish = async function (tag, payload) {
   const publication = await publish.call(this, tag, payload)
-  // A request for a position gets the newest one, whatever its tag. Such private answers prove nothing (docs/reference/ARCHITECTURE.md).
+  // A request for a position gets the newest one, whatever its tag. Such private answers prove nothing (src/README.md).
   if (tag.kind === 'position' && publication.readers !== 'all') return publication
   const { rosterDigest, digest } = publication.envelope
   print({ is: 'signed', tag: `${toHex(rosterDigest).slice(0, 8)} ${formatTag(tag)}`, digest: toHex(digest) })

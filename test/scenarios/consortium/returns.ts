@@ -1,4 +1,4 @@
-/** Checks what whole daemons promise a site that returns, and what its return may cost (docs/reference/TESTING.md). */
+/** Checks what whole daemons promise a site that returns, and what its return may cost (test/README.md). */
 import assert from 'node:assert/strict'
 import type { Milliseconds, Step } from '../../../src/messaging/mesh.ts'
 import { fileFrameBytes } from '../../../src/peer/limits.ts'

@@ -1,4 +1,4 @@
-"""Builds the table of docs/reference/EXPORTS.md, and fails if an entry is worse than documented.
+"""Builds the table of docs/guides/data.md, and fails if an entry is worse than documented.
 
     python test/scenarios/exports/table.py [ARCHITECTURE...]
 

@@ -1,5 +1,5 @@
 /**
- * A training script (docs/guides/TRAINER.md) that a test can hold. Each step moves all parameters halfway to a target.
+ * A training script (docs/guides/scripts.md) that a test can hold. Each step moves all parameters halfway to a target.
  * It reports its last parameter as the loss.
  * Arguments: the target, and a directory. Step k waits while the directory has a file `hold-k`.
  */

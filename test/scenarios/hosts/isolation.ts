@@ -1,5 +1,5 @@
 /**
- * `npm run test:isolation`: the built medoid reaches only its members, and writes only where docs/concepts/DATA-FLOWS.md says. It
+ * `npm run test:isolation`: the built medoid reaches only its members, and writes only where docs/guides/privacy.md says. It
  * needs strace, and what namespaces.ts needs. The namespace has no route, so no packet leaves it.
  *
  * ONNX Runtime is silent if it sees a variable of a CI system. So the programs get only the variables below.
@@ -94,7 +94,7 @@ const rehearse = (TELEMETRY: string) =>
   })
 
 test('the manual names the places that this test allows', async () => {
-  const manual = await readFile(join(clone, 'docs/concepts/DATA-FLOWS.md'), 'utf8')
+  const manual = await readFile(join(clone, 'docs/guides/privacy.md'), 'utf8')
   for (const words of Object.keys(places)) assert.ok(manual.includes(words), words)
 })
 

@@ -1,5 +1,5 @@
 /**
- * Plays schedules of failures with whole daemons in virtual time (docs/reference/TESTING.md). Exits with 1 if a schedule
+ * Plays schedules of failures with whole daemons in virtual time (test/README.md). Exits with 1 if a schedule
  * violates an invariant. Without `--protocol`, half of the seeds play a `consortium`, with the file of
  * `medoid init --script`. `--protocol simulated-consortium` plays those in the simulator, which is much faster.
  * A third of the consortia on daemons have a large model, and `--protocol returns` plays only such ones.

@@ -1,5 +1,5 @@
 /**
- * Plays schedules of failures in the simulation of members' life cycles (docs/reference/TESTING.md). Exits with 1 if a schedule
+ * Plays schedules of failures in the simulation of members' life cycles (test/README.md). Exits with 1 if a schedule
  * violates an invariant.
  *
  *     npm run life-cycle -- [--schedules 1000] [--seed 1] [--without PRECAUTION]

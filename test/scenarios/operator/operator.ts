@@ -1,4 +1,4 @@
-/** `npm run operator`: a search over an operator's life. docs/reference/TESTING.md describes it. */
+/** `npm run operator`: a search over an operator's life. test/README.md describes it. */
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { resolve } from 'node:path'

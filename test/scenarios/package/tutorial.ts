@@ -1,5 +1,5 @@
 /**
- * Builds the wheel, and runs docs/tutorial/TUTORIAL.md from it without Node.js on the PATH.
+ * Builds the wheel, and runs docs/start/python.md from it without Node.js on the PATH.
  * PYTHON needs pip, uv, PyTorch, scikit-learn and safetensors.
  */
 import assert from 'node:assert/strict'
@@ -58,7 +58,7 @@ async function freePort(): Promise<number> {
 }
 
 test('the commands of the tutorial end with a verified model that has learned', async () => {
-  const page = readFileSync(join(clone, 'docs/tutorial/TUTORIAL.md'), 'utf8').replaceAll(
+  const page = readFileSync(join(clone, 'docs/start/python.md'), 'utf8').replaceAll(
     '/4001',
     `/${await freePort()}`,
   )

@@ -82,8 +82,8 @@ const interfaces = `${preamble}import * as medoid from 'medoid/client'
 for (const [version, compiler] of Object.entries(compilers))
   test(`TypeScript ${version} accepts the snippets, and models and metrics that an interface describes`, async () => {
     const pages = {
-      guide: await programsOf('docs/guides/TENSORFLOW.md'),
-      reference: await programsOf('docs/reference/CLIENT.md'),
+      guide: await programsOf('docs/start/typescript.md'),
+      reference: await programsOf('docs/guides/library.md'),
       readme: (await programsOf('README.md')).filter((program) => program.includes('medoid.join')),
     }
     const files: Record<string, string> = { 'interfaces.mts': interfaces }

@@ -6,7 +6,7 @@ import { test } from 'node:test'
 import { root } from '../../harness/markdown.ts'
 import { blocksOf, figuresIn, fileNameOf, follow, makeReaderFolder, readLogs } from './follow-page.ts'
 
-const tutorial = blocksOf('docs/tutorial/TYPESCRIPT.md')
+const tutorial = blocksOf('docs/start/typescript.md')
 
 test('the tutorial shows the files of examples/tutorial as they are', () => {
   const shown = tutorial.filter(({ language }) => language === 'ts')
@@ -39,7 +39,7 @@ test('the programs of LIBRARY.md aggregate vectors, and found a swarm', async (t
   const code = `node median.ts
     npx medoid init swarm.yaml --set n=1 --set f=0 --set training.steps=3
     node found.ts`
-  const blocks = [...blocksOf('docs/reference/LIBRARY.md'), { language: 'sh', code }]
+  const blocks = [...blocksOf('docs/guides/library.md'), { language: 'sh', code }]
   const printed = await follow(blocks, await makeReaderFolder(), t.signal)
   assert.match(printed, /\[ 2, 2 \].*join at \[\s+'\/ip4\/127.*\naccuracy 0\.[5-9]/s)
 })

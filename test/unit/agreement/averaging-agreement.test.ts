@@ -1,5 +1,5 @@
 /**
- * Averaging agreement contracts each coordinate as proven in docs/reference/PROOFS.md 2, even if attackers see all honest
+ * Averaging agreement contracts each coordinate as proven in src/agreement/PROOFS.md 2, even if attackers see all honest
  * vectors and send each member another one.
  */
 import assert from 'node:assert/strict'

@@ -35,7 +35,7 @@ test('the table has every policy, with u from 0 to f', () => {
       )
 })
 
-// For any honest values, any attackers, and any u honest values missing at each of two members: docs/reference/PROOFS.md 2.
+// For any honest values, any attackers, and any u honest values missing at each of two members: src/agreement/PROOFS.md 2.
 test('trimmed mean contracts by k(u) for any vectors, attacks and missing members', () => {
   const trmean = parseAgreementRule('trmean')
   const schedule = fc.integer({ min: 1, max: 3 }).chain((f) =>

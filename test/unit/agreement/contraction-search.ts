@@ -61,7 +61,7 @@ function rowsOf(
   })
 }
 
-/** MDA with any quorum: (h + 4f - q) / (q - f), docs/reference/PROOFS.md 3. */
+/** MDA with any quorum: (h + 4f - q) / (q - f), src/agreement/PROOFS.md 3. */
 function mdaQuorum(n: number, f: number, quorum: number): Row {
   const proven = (n - f + 4 * f - quorum) / (quorum - f)
   return { rule: parseAgreementRule('mda'), n, f, late: f, policy: 'quorum', quorum, proven, of: 'diameter' }
@@ -292,7 +292,7 @@ function corners(row: Row): Schedule[] {
 }
 
 /**
- * The worst case of docs/reference/PROOFS.md 2. In each coordinate the honest values are 0 or 1. One member lacks the
+ * The worst case of src/agreement/PROOFS.md 2. In each coordinate the honest values are 0 or 1. One member lacks the
  * smallest honest values and receives high forged ones; the other lacks the greatest and receives low ones.
  */
 function steps({ n, f, late, policy }: Row): Schedule[] {
@@ -315,7 +315,7 @@ function steps({ n, f, late, policy }: Row): Schedule[] {
 }
 
 /**
- * The worst case of docs/reference/PROOFS.md 10 and 11. Of the common core of n - f vectors, f are high. One member also
+ * The worst case of src/agreement/PROOFS.md 10 and 11. Of the common core of n - f vectors, f are high. One member also
  * receives the f others, which are high too.
  */
 function outsideTheCore({ n, f }: Row): Schedule {

@@ -27,7 +27,7 @@ function factor(rule: typeof trmean, where: FaultModel): number {
   return contraction.factor
 }
 
-// Expected values: the closed forms of docs/reference/PROOFS.md 2 and 3, computed by hand.
+// Expected values: the closed forms of src/agreement/PROOFS.md 2 and 3, computed by hand.
 const table: readonly [
   n: number,
   f: number,
@@ -76,7 +76,7 @@ test('with n = 4 and f = 1, one late honest vector prevents contraction', () => 
   assert.equal(trimmedMeanFactor(4, 1, 1), 1)
 })
 
-// docs/reference/PROOFS.md 4: with sqrt(h - 1) one halving of the diameter takes 2, 4 and 8 exchanges.
+// src/agreement/PROOFS.md 4: with sqrt(h - 1) one halving of the diameter takes 2, 4 and 8 exchanges.
 for (const [n, f, rounds] of [
   [4, 1, 2],
   [7, 2, 4],
@@ -89,7 +89,7 @@ for (const [n, f, rounds] of [
     assert.equal(roundsForHalvings(1, contraction, where), rounds)
   })
 
-// docs/reference/PROOFS.md 3: no sqrt factor, so rounds = ceil(ln 2 / ln(1/rho)).
+// src/agreement/PROOFS.md 3: no sqrt factor, so rounds = ceil(ln 2 / ln(1/rho)).
 for (const [n, f, rounds] of [
   [7, 1, 4],
   [10, 1, 1],
@@ -103,7 +103,7 @@ for (const [n, f, rounds] of [
     assert.equal(roundsForHalvings(1, contraction, where), rounds)
   })
 
-// docs/reference/PROOFS.md 8: T ceil(log2 T) - 2^ceil(log2 T) + 1.
+// src/agreement/PROOFS.md 8: T ceil(log2 T) - 2^ceil(log2 T) + 1.
 for (const [steps, halvings] of [
   [1, 0],
   [100, 573],

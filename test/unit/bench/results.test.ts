@@ -32,7 +32,7 @@ test('the journal has exactly the planned runs, and no attacker warned that its 
 })
 
 test('RESULTS.md has no typed score before the figures that it marks as outside the journal', () => {
-  const [journalled = ''] = read('docs/reference/RESULTS.md').split('\n## Outside the journal\n')
+  const [journalled = ''] = read('docs/results.md').split('\n## Outside the journal\n')
   const typed = journalled.replace(generatedTable, '').replace(generatedQuote, '')
   assert.equal(typed.match(/\b0\.\d{2,}/g), null)
   assert.doesNotMatch(typed + read('README.md'), /^[\s-]*<!--\w/m, 'a quoted figure starts a line')

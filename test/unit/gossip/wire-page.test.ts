@@ -1,4 +1,4 @@
-/** docs/reference/WIRE-PROTOCOLS.md lists exactly the protocol ids and the gossip topic of the sources. */
+/** src/peer/README.md lists exactly the protocol ids and the gossip topic of the sources. */
 import assert from 'node:assert/strict'
 import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -6,7 +6,7 @@ import { test } from 'node:test'
 import { type ProtocolName, protocolId, topicOf } from '../../../src/gossip/wire.ts'
 import { inlineCode, pageOf, root, tableRows } from '../../harness/markdown.ts'
 
-const page = pageOf('docs/reference/WIRE-PROTOCOLS.md')
+const page = pageOf('src/peer/README.md')
 const read = (file: string) => readFileSync(join(root, file), 'utf8')
 
 /** The compiler makes every caller of `protocolId` use a member of the type `ProtocolName`. */

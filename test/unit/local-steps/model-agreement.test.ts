@@ -13,7 +13,7 @@ import { swarm } from '../research/simulator/small-swarm.ts'
 const base = { n: 7, f: 2, steps: 5, rate: 0.2, apart: 1, rule: 'arc>caf', latency: constant(5) }
 
 test('every agreement halves the distance of honest models as often as asked, under equivocation', async () => {
-  // docs/reference/PROOFS.md 4: the least k with 2 (2/3)^k <= 2^-halvings.
+  // src/agreement/PROOFS.md 4: the least k with 2 (2/3)^k <= 2^-halvings.
   for (const { halvings, exchanges } of [
     { halvings: 1, exchanges: 4 },
     { halvings: 6, exchanges: 12 },

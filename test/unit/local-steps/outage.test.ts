@@ -1,4 +1,4 @@
-/** Rounds from which f members are absent. docs/reference/PROOFS.md 15 has the bounds. */
+/** Rounds from which f members are absent. src/agreement/PROOFS.md 15 has the bounds. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import fc from 'fast-check'

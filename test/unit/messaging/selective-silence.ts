@@ -1,5 +1,5 @@
 /**
- * The attack of docs/reference/PROOFS.md 6. In every round an attacker sends to the same honest member only. That member has all n
+ * The attack of src/agreement/PROOFS.md 6. In every round an attacker sends to the same honest member only. That member has all n
  * values and ends its exchange early. The others wait for the attacker until the deadline, and are then too late for the
  * next deadline of the first.
  */

@@ -60,7 +60,7 @@ for (const [page, column] of [
   })
 
 test('WIRE-PROTOCOLS.md has the largest frame of each protocol without a named constant', () => {
-  const rows = tableRows(pageOf('docs/reference/WIRE-PROTOCOLS.md')).filter(
+  const rows = tableRows(pageOf('src/peer/README.md')).filter(
     ([, , constant, frame = '']) => constant === '' && /^\d/.test(frame),
   )
   assert.ok(rows.length > 0)

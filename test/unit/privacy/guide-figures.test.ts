@@ -1,10 +1,10 @@
-/** The figures of docs/guides/PRIVACY.md follow from the noise that the accountant chooses. */
+/** The figures of docs/guides/privacy.md follow from the noise that the accountant chooses. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { calibrateNoise, type GaussianSteps, releasesOf } from '../../../src/privacy/accountant.ts'
 import { pageOf, section, tableRows } from '../../harness/markdown.ts'
 
-const promised = section(pageOf('docs/guides/PRIVACY.md'), 'What is promised')
+const promised = section(pageOf('docs/guides/privacy.md'), 'What is promised')
 const delta = 1e-5
 const falsePositives = 0.01
 
@@ -111,7 +111,7 @@ test('so are the epsilons of a patient with several rows', () => {
 })
 
 test('the accountant errs on the safe side, by the share of noise that the reference states', () => {
-  const [, percent] = /(\d+) % less noise/.exec(pageOf('docs/reference/PRIVACY-REFERENCE.md').text) ?? []
+  const [, percent] = /(\d+) % less noise/.exec(pageOf('src/privacy/README.md').text) ?? []
   const epsilonWithout = (percent: number) => epsilonOfPatient(1, 1 - percent / 100)
   assert.ok(epsilonWithout(Number(percent) - 0.5) < 3 && epsilonWithout(Number(percent) + 0.5) > 3)
 })

@@ -92,8 +92,7 @@ test('protocols that compare or recompute gradients apply momentum to the step',
 })
 
 test('the documents say correctly under which protocols a member can return', () => {
-  const rows =
-    readFileSync(new URL('docs/reference/RECOVERY-REFERENCE.md', root), 'utf8').match(/^\| `.*/gm) ?? []
+  const rows = readFileSync(new URL('src/daemon/recovery/README.md', root), 'utf8').match(/^\| `.*/gm) ?? []
   const deadline = settingRows().find(({ path }) => path === 'synchrony.deadlineMs')?.about ?? ''
   const crashes = scenarioRows().find(({ path }) => path === 'crashes')?.about ?? ''
   const mentions = (text: string, name: string) => text.split(/[^\w-]+/).includes(name)
@@ -104,7 +103,7 @@ test('the documents say correctly under which protocols a member can return', ()
       rows.some(
         (row) => row.split('|')[1]?.includes(`\`${name}\``) && row.includes('not at all') !== returns,
       ),
-      `add ${name} to the table of protocols in docs/reference/RECOVERY-REFERENCE.md, ${returns ? 'with its way to return' : 'under "not at all"'}`,
+      `add ${name} to the table of protocols in src/daemon/recovery/README.md, ${returns ? 'with its way to return' : 'under "not at all"'}`,
     )
     assert.equal(
       mentions(deadline, name),

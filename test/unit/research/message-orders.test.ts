@@ -80,7 +80,7 @@ seeded(
     assert.ok(timely.mean < 0.8 * f, `${timely.mean} of ${f} under timely links`)
     for (const { unprovenRounds, factors, spreads } of [timely, adversarial]) {
       assert.equal(unprovenRounds, 0)
-      // For trimmed mean at n = 11 and f = u = 2, docs/reference/PROOFS.md gives k(u) = (f + u) / (n - 2f - u) = 4 / 5.
+      // For trimmed mean at n = 11 and f = u = 2, src/agreement/PROOFS.md gives k(u) = (f + u) / (n - 2f - u) = 4 / 5.
       for (const factor of factors) assert.ok(factor <= 4 / 5 + 1e-9, `${factor}`)
       for (const { step, phase, before, after } of spreads)
         assert.ok(after.boxDiagonal <= (4 / 5) * before.boxDiagonal + 1e-5, `step ${step}, ${phase}`)

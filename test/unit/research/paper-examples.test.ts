@@ -94,7 +94,7 @@ const claims: Readonly<Record<string, Claim>> = {
 test('every experiment in the table of papers is tested here, and has its results in RESEARCH.md', () => {
   const listed = matchesOf(index.slice(index.indexOf('## By paper')), /\]\((\S+)\) \|/g)
   assert.deepEqual(listed, Object.keys(claims))
-  const headings = matchesOf(read('../docs/reference/RESEARCH.md'), /^### (.+)/gm)
+  const headings = matchesOf(read('../examples/README.md'), /^### (.+)/gm)
   for (const file of listed) assert.ok(headings.includes(file.replace('.ts', '')), file)
 })
 

@@ -69,7 +69,7 @@ test('the code asks for every behaviour', () => {
 })
 
 test('UPGRADING.md lists each behaviour once, under the edition that introduces it', () => {
-  const { text } = pageOf('docs/reference/UPGRADING.md')
+  const { text } = pageOf('docs/upgrading.md')
   const lists = text.matchAll(/Edition (\d+) introduces these behaviours:\n\n(.*?)\n\n/gs)
   const listed = [...lists].flatMap(([, edition, list = '']) =>
     [...list.matchAll(/^- (?:`(\w+)`: )?/gm)].map(([, name]) => [name, Number(edition)]),

@@ -1,4 +1,4 @@
-/** Example values for the times of docs/reference/WAITING-REFERENCE.md, under their names there. */
+/** Example values for the times of src/waiting/README.md, under their names there. */
 import { type LimitWishes, noWishes, type WaitTimes } from '../../../src/waiting/wait-times.ts'
 
 export const delta = 4_000

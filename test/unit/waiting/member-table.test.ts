@@ -1,4 +1,4 @@
-/** The table of docs/reference/WAITING-REFERENCE.md, "Who is awaited". Each letter is a member. */
+/** The table of src/waiting/README.md, "Who is awaited". Each letter is a member. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Quorums } from '../../../src/messaging/quorums.ts'

@@ -1,4 +1,4 @@
-/** The thresholds of docs/reference/WAITING-REFERENCE.md. Each letter is a member. */
+/** The thresholds of src/waiting/README.md. Each letter is a member. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Quorums, trainerCount } from '../../../src/messaging/quorums.ts'

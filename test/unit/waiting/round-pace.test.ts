@@ -1,4 +1,4 @@
-/** The expected values are those of docs/reference/WAITING-REFERENCE.md, "Times" and "Who is awaited". */
+/** The expected values are those of src/waiting/README.md, "Times" and "Who is awaited". */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Quorums } from '../../../src/messaging/quorums.ts'

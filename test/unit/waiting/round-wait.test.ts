@@ -1,5 +1,5 @@
 /**
- * The rules of docs/reference/WAITING-REFERENCE.md. The members a to g train, and z evaluates. With f = 2, f + 1 is three,
+ * The rules of src/waiting/README.md. The members a to g train, and z evaluates. With f = 2, f + 1 is three,
  * and n - f is five.
  */
 import assert from 'node:assert/strict'

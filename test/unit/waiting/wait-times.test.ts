@@ -1,4 +1,4 @@
-/** The expected values are those of docs/reference/WAITING-REFERENCE.md, "Times". */
+/** The expected values are those of src/waiting/README.md, "Times". */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import {

@@ -1,4 +1,4 @@
-/** Chooses the defences that `medoid init` writes. docs/reference/RESULTS.md has the measurements. */
+/** Chooses the defences that `medoid init` writes. docs/results.md has the measurements. */
 
 import { canWaitForSlow, hasDefences } from '../../../settings/defences.ts'
 import { masksClasses } from '../../../swarm-file/class-mask.ts'

@@ -1,4 +1,4 @@
-/** Chooses the defences that `medoid init --learn` adds. docs/reference/RESULTS.md has the measurements. */
+/** Chooses the defences that `medoid init --learn` adds. docs/results.md has the measurements. */
 import { canWaitForSlow } from '../../../settings/defences.ts'
 import { masksClasses } from '../../../swarm-file/class-mask.ts'
 import { swarmError } from '../../../swarm-file/errors.ts'

@@ -1,7 +1,7 @@
 /** The defaults of `medoid init` for the members' own data. */
 import type { GivenValue } from './given-value.ts'
 
-/** Returns the assignments that were chosen on real tables and pictures. docs/reference/RESULTS.md has the measurements. */
+/** Returns the assignments that were chosen on real tables and pictures. docs/results.md has the measurements. */
 export function ownDataDefaults(given: GivenValue, isSgd: boolean): string[] {
   const kind = given('data.kind') ?? 'images'
   // A user's own model or weights expect the pixels that they were made for.

@@ -18,7 +18,7 @@
  *   4. take the step: theta = theta - learning rate * rule(gradients). If too much was lost, keep theta
  *   After the last step, publish the trained model.
  * Why n - f gradients are enough: f workers may be silent forever, so the server cannot wait for more.
- * Changes from the paper: docs/reference/protocols/aggregathor.md.
+ * Changes from the paper: src/research/protocols/aggregathor/README.md.
  */
 import { agreementError } from '../../../agreement/errors.ts'
 import { reportWork, type StepReport, waitingCallback } from '../../../agreement/step-report.ts'

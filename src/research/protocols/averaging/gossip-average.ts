@@ -14,7 +14,7 @@
  *   2. send theta to the neighbours, and gather their models
  *   3. theta = sum of W_ij theta_j over the neighbours j and this peer i itself, with Metropolis weights W_ij
  * Why the weights are symmetric: rows and columns of W then sum to 1, so averaging keeps the mean of all models.
- * Changes from the paper: docs/reference/protocols/averaging.md.
+ * Changes from the paper: src/research/protocols/averaging/README.md.
  */
 import { reportExchange } from '../../../agreement/combine-gathered.ts'
 import type { StepReport } from '../../../agreement/step-report.ts'

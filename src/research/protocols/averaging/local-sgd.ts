@@ -11,7 +11,7 @@
  * How, at each step t:
  *   1. compute a gradient g at the model theta, and take the step: theta = theta - eta(t) g
  *   2. if H divides t, or t is the last step: send theta to all, gather their models, and set theta to the mean
- * Changes from the paper: docs/reference/protocols/averaging.md.
+ * Changes from the paper: src/research/protocols/averaging/README.md.
  */
 import { combineGathered, reportExchange } from '../../../agreement/combine-gathered.ts'
 import { parseAgreementRule } from '../../../agreement/rule.ts'

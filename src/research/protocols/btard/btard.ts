@@ -39,7 +39,7 @@
  *   bans only from these messages.
  * Why no honest peer is banned: its messages are complete and in time; everybody who recomputes its values gets the
  *   same bits; and it accuses only after such a recomputation.
- * Changes from the paper: docs/reference/protocols/btard.md.
+ * Changes from the paper: src/research/protocols/btard/README.md.
  */
 import { agreementError } from '../../../agreement/errors.ts'
 import { reportWork } from '../../../agreement/step-report.ts'

@@ -132,7 +132,7 @@ export interface BroadcastRequest {
 /**
  * Runs broadcasts one after the other. The timer of each broadcast starts when the previous broadcast ends.
  *
- * All honest members see a broadcast end at nearly the same time (docs/reference/protocols/btard.md, "Agreed broadcast"). So
+ * All honest members see a broadcast end at nearly the same time (src/research/protocols/btard/README.md, "Agreed broadcast"). So
  * their timers stay in step, even if an attacker delays one member.
  */
 export class BroadcastSchedule {

@@ -93,7 +93,7 @@ function assess(plan: ProtocolPlan, group: ServerGroup, paper: ByzsgdSettings['p
   const promise = [
     contraction === undefined
       ? "by the paper's theorem, which was not derived here, servers that take medians come together if deliveries are random; an adversary that schedules them can keep servers apart (contract=trmean prevents this, from 5 f_s+1 servers on)"
-      : `each exchange among servers leaves at most ${contraction.factor.toFixed(3)} of the range of a coordinate of their models, in any order of delivery (docs/reference/PROOFS.md 2)`,
+      : `each exchange among servers leaves at most ${contraction.factor.toFixed(3)} of the range of a coordinate of their models, in any order of delivery (src/agreement/PROOFS.md 2)`,
     ...(isBounded
       ? []
       : [`no bound is known here on how far f attackers move ${plan.rule.text} on gradients`]),

@@ -9,7 +9,7 @@
  * Guarantees: every model that an honest member loads lies within the range of the honest servers' models, coordinate
  *   by coordinate. Whether the honest servers' models converge to each other depends on the rule:
  *   - With the median, they converge in expectation if messages arrive in random order. An adversary that chooses the
- *     order can keep them apart (docs/reference/protocols/byzsgd.md).
+ *     order can keep them apart (src/research/protocols/byzsgd/README.md).
  *   - With trimmed mean and 5 f_s + 1 servers, they converge for any order.
  * How, at each step t:
  *   1. wait for models from all but f_s servers, combine them (for example by the median), and load the

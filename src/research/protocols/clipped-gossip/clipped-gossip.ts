@@ -19,7 +19,7 @@
  *   derives `clip` from the most similar models, and leaves out the most distant ones. So attackers gain
  *   nothing by sending a model that is much farther away than the honest models.
  * Silent neighbours are skipped. The peer still assumes that `maxAttackers` of the remaining neighbours may attack.
- * Changes from the papers: docs/reference/protocols/clipped-gossip.md.
+ * Changes from the papers: src/research/protocols/clipped-gossip/README.md.
  */
 import { combineGathered, reportExchange } from '../../../agreement/combine-gathered.ts'
 import { reportWork, type StepReport } from '../../../agreement/step-report.ts'

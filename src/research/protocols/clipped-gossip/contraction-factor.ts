@@ -2,7 +2,7 @@
  * Computes how much closer one exchange is guaranteed to bring the honest models. Attackers may send anything, but
  * their total weight in a peer's average must not exceed `WeightBounds.attackers`.
  *
- * The bound is medoid's own, modelled on published ones. docs/reference/protocols/clipped-gossip.md has the proof.
+ * The bound is medoid's own, modelled on published ones. src/research/protocols/clipped-gossip/README.md has the proof.
  */
 import { largestEigenpair } from '../../../gar/matrix.ts'
 import type { NodeWeights } from '../topology/metropolis-weights.ts'
@@ -33,7 +33,7 @@ export const clippedGossipError: ErrorBound = ({ attackers, heaviest }) =>
   (1.25 * Math.sqrt(attackers) + Math.sqrt(attackers + heaviest)) ** 2
 
 /**
- * Returns a bound on the term "excess" of the proof in docs/reference/protocols/clipped-gossip.md: the largest averaging weight
+ * Returns a bound on the term "excess" of the proof in src/research/protocols/clipped-gossip/README.md: the largest averaging weight
  * in the graph. If all weights are equal, the proof needs no such term, and the result is 0.
  */
 function excessWeight({ heaviest, areEqual }: WeightBounds): number {
@@ -100,7 +100,7 @@ export function contractionFactor({ min, max }: Spectrum, weights: WeightBounds,
 }
 
 /**
- * The formula in `contractionFactor` has a free parameter t > 0 (docs/reference/protocols/clipped-gossip.md). The function tries
+ * The formula in `contractionFactor` has a free parameter t > 0 (src/research/protocols/clipped-gossip/README.md). The function tries
  * these values, from 1/64 to 64, and keeps the tightest bound.
  */
 const candidates = Array.from({ length: 49 }, (_, k) => 2 ** ((k - 24) / 4))

@@ -3,7 +3,7 @@
  * server gathers the rows and decodes the mean gradient. At most s workers are attackers.
  *
  * The server leaves out rows that are missing, have a huge norm, or contradict the others:
- * - If it leaves out at most s rows, the decoded mean is correct (proof: docs/reference/protocols/draco.md).
+ * - If it leaves out at most s rows, the decoded mean is correct (proof: src/research/protocols/draco/README.md).
  * - If it must leave out more, it refuses the step.
  *
  * So late workers can make the server skip an update, but cannot make it apply a wrong one.

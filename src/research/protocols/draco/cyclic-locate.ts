@@ -12,7 +12,7 @@
  * Assumes: attackers do not know the random vectors when they send their rows.
  * Guarantees: with at most s wrong rows, `locateErrors` finds every error that is larger than rounding errors, or
  *   returns undefined.
- * Proof: docs/reference/protocols/draco.md#the-cyclic-code.
+ * Proof: src/research/protocols/draco/README.md#the-cyclic-code.
  */
 import {
   addComplex,

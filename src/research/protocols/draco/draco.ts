@@ -24,7 +24,7 @@
  *   with the repetition code, and equal up to float64 rounding with the cyclic code.
  * With more than f attackers: recovery usually fails, and the server skips the step. But f+1 attackers that are
  *   assigned the same batches can make the server accept a wrong gradient.
- * Changes from the paper: docs/reference/protocols/draco.md.
+ * Changes from the paper: src/research/protocols/draco/README.md.
  */
 
 import { agreementError } from '../../../agreement/errors.ts'

@@ -7,7 +7,7 @@
  *   gradients in an update. No assumption about timing.
  * Guarantees: at least f + 1 of any 2f+1 consecutive accepted gradients are honest, and f silent workers cannot stop
  *   the run (filters.ts). medoid does not guarantee convergence, although the paper claims it. In a test, attackers
- *   passed the filters and kept the model away from the optimum (docs/reference/protocols/kardam.md).
+ *   passed the filters and kept the model away from the optimum (src/research/protocols/kardam/README.md).
  * How, from t = 1 until the last step:
  *   1. publish the model of step t
  *   2. filter the workers' gradients in turn (gradient-queue.ts). A gradient may belong to an older model; its weight
@@ -16,7 +16,7 @@
  *   After the last update, publish the trained model.
  * Why n >= 3f + M: f workers may stay silent, and the server ignores the 2f workers that it accepted last. The
  *   remaining n - 3f workers must supply the M gradients of an update, one each.
- * Changes from the paper: docs/reference/protocols/kardam.md.
+ * Changes from the paper: src/research/protocols/kardam/README.md.
  */
 import type { StepReport } from '../../../agreement/step-report.ts'
 import { StepTimer } from '../../../agreement/step-timer.ts'

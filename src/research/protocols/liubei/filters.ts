@@ -111,7 +111,7 @@ export interface LipschitzFilterOptions {
  * rejected if its score is among the highest, for example in the top 20 %.
  *
  * The filter remembers the scores of rejected models too. Otherwise only low scores would remain, and the threshold
- * would fall until hardly any model passes (docs/reference/protocols/liubei.md).
+ * would fall until hardly any model passes (src/research/protocols/liubei/README.md).
  */
 export class LipschitzFilter {
   readonly #options: LipschitzFilterOptions

@@ -21,7 +21,7 @@
  *   3. Compute a gradient at the new model, on the next batch.
  * Why a worker rotates among the servers: a Byzantine server can then mislead it only in some steps.
  * Source: El-Mhamdi, Guerraoui, Guirguis, "Fast machine learning with Byzantine workers and servers", 2019.
- * Changes from the paper: docs/reference/protocols/liubei.md.
+ * Changes from the paper: src/research/protocols/liubei/README.md.
  */
 import { agreementError } from '../../../agreement/errors.ts'
 import { reportWork, type StepReport } from '../../../agreement/step-report.ts'

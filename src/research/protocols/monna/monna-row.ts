@@ -66,7 +66,7 @@ export interface MonnaSizes {
  *
  * The factor also limits how far the mean of the honest models moves: |shift|^2 <= factor * old variance.
  *
- * Proven in docs/reference/protocols/monna.md.
+ * Proven in src/research/protocols/monna/README.md.
  */
 export function varianceFactor({ n, f, u }: MonnaSizes): number {
   const h = n - f
@@ -81,7 +81,7 @@ export function varianceFactor({ n, f, u }: MonnaSizes): number {
 }
 
 /**
- * Returns the free parameter w of the variance bound in docs/reference/protocols/monna.md. Any w > 0 gives a valid bound, and
+ * Returns the free parameter w of the variance bound in src/research/protocols/monna/README.md. Any w > 0 gives a valid bound, and
  * this choice makes the bound small.
  */
 function pairWeight(f: number, u: number): number {

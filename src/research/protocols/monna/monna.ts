@@ -12,8 +12,8 @@
  *   3. drop the f models farthest from this peer's own model, and average the rest, including its own
  * Why distances are measured from the peer's own model: no attacker can forge that model, and n distances suffice.
  * Why f models are dropped even if some are missing: the missing models may be honest, so all f forged ones may have
- *   arrived (docs/reference/PROOFS.md 5).
- * Changes from the paper: docs/reference/protocols/monna.md.
+ *   arrived (src/agreement/PROOFS.md 5).
+ * Changes from the paper: src/research/protocols/monna/README.md.
  */
 import { minVectors } from '../../../agreement/guard.ts'
 import type { AgreementRule } from '../../../agreement/rule.ts'

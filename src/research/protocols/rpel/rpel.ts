@@ -20,7 +20,7 @@
  *   other peer.
  * Why the draw is secret: attackers learn that they were drawn only from the request. So they cannot adapt earlier
  *   messages to the draw.
- * Changes from the paper: docs/reference/protocols/rpel.md.
+ * Changes from the paper: src/research/protocols/rpel/README.md.
  */
 import { fallbackRule } from '../../../agreement/guard.ts'
 import { type StepReport, waitingCallback } from '../../../agreement/step-report.ts'

@@ -1,5 +1,5 @@
 /**
- * The messages of two-server aggregation, in the order of a step. docs/reference/protocols/two-server.md explains the method.
+ * The messages of two-server aggregation, in the order of a step. src/research/protocols/two-server/README.md explains the method.
  *
  * A secret is split into two shares: random-looking values that add up to the secret. Each server holds one share. To
  * compute on a secret, the servers subtract a random mask from it, and show each other only the difference. For

@@ -13,7 +13,7 @@
  *   masks. Workers learn the random signs only after they have shared their vectors.
  * Guarantees: an accepted vector has an L2 norm of at most sqrt(32) B, except with probability 2^-40. Distances between
  *   accepted vectors do not overflow. An honest vector fails with probability below 1e-13.
- * Proofs: docs/reference/protocols/two-server.md#the-range-check.
+ * Proofs: src/research/protocols/two-server/README.md#the-range-check.
  */
 import { sha256 } from '../../../util/digest.ts'
 import { bytesOf } from '../../../util/typed-array.ts'
@@ -79,7 +79,7 @@ export interface VectorRange {
 
 /**
  * The upper limit on `VectorRange.bits`. With a larger value, the squared distance between two accepted vectors could
- * overflow (proof: docs/reference/protocols/two-server.md, "The range check").
+ * overflow (proof: src/research/protocols/two-server/README.md, "The range check").
  */
 const maxBits = 28
 /**
@@ -109,7 +109,7 @@ export function proofLength(bits: number): number {
 }
 
 /**
- * Returns a worker's proof that the norm of `vector` is small (docs/reference/protocols/two-server.md, "The range check").
+ * Returns a worker's proof that the norm of `vector` is small (src/research/protocols/two-server/README.md, "The range check").
  *
  * The function adds up the coordinates 80 times, each time with new random signs. The proof consists of the binary
  * digits of these sums. A long vector gives sums that do not fit into `bits` digits, so its proof fails.

@@ -87,7 +87,7 @@ function describeGuarantee({ n, f, rule, fixedPoint = defaultFixedPoint }: TwoSe
   return provenStanding(
     { n, f, role: 'workers' },
     `each step uses the result of ${rule.text} on the workers' vectors, to ${precision} per coordinate, ` +
-      'and each server and the dealer only learns what docs/reference/protocols/two-server.md lists, unless two of them cooperate',
+      'and each server and the dealer only learns what src/research/protocols/two-server/README.md lists, unless two of them cooperate',
   )
 }
 

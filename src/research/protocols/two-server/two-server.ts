@@ -20,7 +20,7 @@
  * Why nothing else is revealed: each share of a vector is uniformly random by itself. The values that the servers show
  *   each other look random too, because they are masked with random numbers that the dealer drew for this step only
  *   (correlated-randomness.ts).
- * Changes from the paper: docs/reference/protocols/two-server.md.
+ * Changes from the paper: src/research/protocols/two-server/README.md.
  */
 import { computeGradient } from '../../../agreement/compute-gradient.ts'
 import { decodeMemberSet } from '../../../agreement/member-set.ts'

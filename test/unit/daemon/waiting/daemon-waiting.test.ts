@@ -1,4 +1,4 @@
-/** What a daemon tells its rounds about the members, by docs/reference/WAITING-REFERENCE.md. */
+/** What a daemon tells its rounds about the members, by src/waiting/README.md. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import {

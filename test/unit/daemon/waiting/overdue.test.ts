@@ -1,4 +1,4 @@
-/** The expected values are those of docs/reference/WAITING-REFERENCE.md, "Who is awaited". f is 1. */
+/** The expected values are those of src/waiting/README.md, "Who is awaited". f is 1. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { type OwnTraining, overdueAfterMs } from '../../../../src/daemon/waiting/overdue.ts'

@@ -1,4 +1,4 @@
-/** The thresholds are those of docs/guides/WAITING.md, "What an attacker can cost", and of docs/reference/ERRORS.md. */
+/** The thresholds are those of docs/guides/outages.md, "What an attacker can cost", and of docs/reference/ERRORS.md. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { WorkClaim } from '../../../../src/messaging/deadlines/patience.ts'

@@ -1,4 +1,4 @@
-/** The pre-aggregator `normalise`, and the claims of docs/reference/PROOFS.md 16. */
+/** The pre-aggregator `normalise`, and the claims of src/agreement/PROOFS.md 16. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { meanVector, norm, squaredDistance } from '../../../../src/attack/vector-attack.ts'

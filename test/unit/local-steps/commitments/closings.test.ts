@@ -1,4 +1,4 @@
-/** A commitment holds if more than (n + f)/2 closings list it: docs/reference/protocols/local-steps.md. */
+/** A commitment holds if more than (n + f)/2 closings list it: src/local-steps/README.md. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Closings } from '../../../../src/local-steps/commitments/closings.ts'

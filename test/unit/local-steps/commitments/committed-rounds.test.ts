@@ -1,4 +1,4 @@
-/** A member carries out the rules of docs/reference/WAITING-REFERENCE.md on a mesh. Four members train, and f is 1. */
+/** A member carries out the rules of src/waiting/README.md on a mesh. Four members train, and f is 1. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { parseAgreementRule } from '../../../../src/agreement/rule.ts'

@@ -1,4 +1,4 @@
-/** The verdicts of docs/reference/protocols/local-steps.md, "Commit, then reveal", at member a. */
+/** The verdicts of src/local-steps/README.md, "Commit, then reveal", at member a. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Closings } from '../../../../src/local-steps/commitments/closings.ts'

@@ -1,4 +1,4 @@
-/** The premise of the bound on momentum in docs/reference/PROOFS.md, "With a server optimiser". */
+/** The premise of the bound on momentum in src/agreement/PROOFS.md, "With a server optimiser". */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { maxResultNorm } from '../../../../src/local-steps/optimiser/gap-guard.ts'

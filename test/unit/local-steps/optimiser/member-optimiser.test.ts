@@ -20,7 +20,7 @@ for (const text of ['nesterov', 'adam'])
   })
 
 test('momentum leads by at most 2 S b / (1 - b), whatever the results of the rule are', async () => {
-  // docs/reference/PROOFS.md, "With a server optimiser": S = 1 and b = 0.5 give 2.
+  // src/agreement/PROOFS.md, "With a server optimiser": S = 1 and b = 0.5 give 2.
   const largestLead = async (result: number) => {
     const optimiser = new MemberOptimiser(
       memoryStore(1, { bits: 4, hasTrainedNorm: true }),

@@ -38,7 +38,7 @@ function assertClose(actual: readonly number[][], expected: readonly number[][])
     assert.ok(Math.abs(value / Number(wanted[i]) - 1) < 1e-5, `value ${i} is ${value}, not ${wanted[i]}`)
 }
 
-/** The formulas of docs/reference/protocols/local-steps.md. */
+/** The formulas of src/local-steps/README.md. */
 function nesterovByHand(momentum: number, rounds: number): number[][] {
   let [w, a] = [0, 0]
   return Array.from({ length: rounds }, (_, t) => {

@@ -1,4 +1,4 @@
-/** Attackers try to make honest, punctual members late (docs/reference/PROOFS.md 6). */
+/** Attackers try to make honest, punctual members late (src/agreement/PROOFS.md 6). */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { parseAttack } from '../../../../src/attack/parse-attack.ts'

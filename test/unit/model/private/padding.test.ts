@@ -1,4 +1,4 @@
-/** The work of a private step does not show the size of its batch: docs/reference/PRIVACY-REFERENCE.md, "Side channels". */
+/** The work of a private step does not show the size of its batch: src/privacy/README.md, "Side channels". */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Dataset } from '../../../../src/data/samples.ts'

@@ -1,5 +1,5 @@
 /**
- * `line.py` in TypeScript, over the plain protocol of docs/reference/TRAINER-PROTOCOL.md. Arguments: an error of the measurements, a file, and what
+ * `line.py` in TypeScript, over the plain protocol of src/model/trainer/README.md. Arguments: an error of the measurements, a file, and what
  * the script does wrong in its third step if that file is absent.
  */
 import { existsSync, ftruncateSync, openSync, readSync, writeFileSync, writeSync } from 'node:fs'

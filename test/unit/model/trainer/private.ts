@@ -1,5 +1,5 @@
 /**
- * A script that declares itself private, over the plain protocol of docs/reference/TRAINER-PROTOCOL.md. It appends each request to train to
+ * A script that declares itself private, over the plain protocol of src/model/trainer/README.md. It appends each request to train to
  * the file `requests` in its state directory, dies at the third, and hangs at the fifth. With the argument `buffer`, it
  * lists a buffer. With `broken`, it dies at every request.
  */

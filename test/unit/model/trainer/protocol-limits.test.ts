@@ -1,4 +1,4 @@
-/** The limits that docs/reference/TRAINER-PROTOCOL.md states. */
+/** The limits that src/model/trainer/README.md states. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { maxMessageLength, parseScriptMessage, splitLines } from '../../../../src/model/trainer/messages.ts'

@@ -1,4 +1,4 @@
-/** docs/concepts/DATA-FLOWS.md, "Connections and files", names these variables. */
+/** docs/guides/privacy.md, "Connections and files", names these variables. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { scriptEnvironment } from '../../../../src/model/trainer/script-environment.ts'

@@ -1,4 +1,4 @@
-/** The known weaknesses of BTARD (docs/reference/protocols/btard.md), and what happens if an assumption does not hold. */
+/** The known weaknesses of BTARD (src/research/protocols/btard/README.md), and what happens if an assumption does not hold. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { wrapMesh } from '../../../../../src/messaging/wrap-mesh.ts'

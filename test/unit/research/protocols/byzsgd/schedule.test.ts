@@ -1,6 +1,6 @@
 /**
  * The median has no guaranteed contraction. A schedule of deliveries, and one attacker that sends each server its
- * own model, keep the servers apart for ever (docs/reference/protocols/byzsgd.md). The same schedule fails against trimmed
+ * own model, keep the servers apart for ever (src/research/protocols/byzsgd/README.md). The same schedule fails against trimmed
  * mean with one more server.
  */
 
@@ -91,7 +91,7 @@ seeded(
   },
 )
 
-// With 6 servers and f_s = 1, each exchange has the factor k(1) = 2/3 (docs/reference/PROOFS.md 2).
+// With 6 servers and f_s = 1, each exchange has the factor k(1) = 2/3 (src/agreement/PROOFS.md 2).
 seeded('six servers with trimmed mean converge under the same schedule', async ({ seed, watch }) => {
   const protocol = 'byzsgd:servers=6,contract=trmean'
   const { world, spread } = await spreadAfter(protocol, { sides: six, seed })

@@ -79,7 +79,7 @@ test('on random graphs of 40 with one attacker per neighbourhood, CS+ is proven 
   assert.ok(factor(20, gtsError) < 1)
 })
 
-test('the smallest proven degrees are those in docs/reference/protocols/clipped-gossip.md', () => {
+test('the smallest proven degrees are those in src/research/protocols/clipped-gossip/README.md', () => {
   for (const [n, errorBound, smallest] of [
     [40, csPlusError, 12],
     [40, gtsError, 19],

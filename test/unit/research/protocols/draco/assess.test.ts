@@ -31,7 +31,7 @@ test('the repetition code needs a multiple of 2f+1, and the error names the near
 })
 
 test('the cyclic code is rejected if it is ill conditioned, and the error names the conditioning', () => {
-  // The largest n for each f, as in docs/reference/protocols/draco.md.
+  // The largest n for each f, as in src/research/protocols/draco/README.md.
   const largest = [
     [2, 39],
     [3, 24],
