@@ -1,5 +1,5 @@
 /**
- * An adversary script of your own, in a scenario and at a daemon. docs/guides/simulate.md explains such scripts.
+ * An adversary script of your own, in a scenario and at a daemon. docs/guides/attacks.md explains such scripts.
  *
  *     npx node examples/own-adversary.ts [directory for results]
  *     medoid up --join MULTIADDR --attack ./examples/own-adversary.ts

@@ -1,10 +1,19 @@
 /**
- * Counts how often a site's mistake is found, and how often a sound site is warned. docs/guides/monitoring.md names the data.
+ * Counts how often a site's mistake is found, and how often a sound site is warned. README.md has the results.
  *
  *     npx node bench/mistakes/mistakes.ts TASK PATH... --out FILE [--seeds 11,12,13] [--only PATTERN] [--one-site]
  *
  * Each site makes each mistake in turn; with `--one-site`, the seed chooses one. FILE gets a line for each run. Runs
  * that it has already are only judged again, with the present thresholds.
+ *
+ * The daemon's protocol, rule and findings run in the simulator, and a built-in model stands in for a script with
+ * labels. Each honest split runs twice, with balanced and with uniform batches, so those runs are not independent.
+ *
+ * PATH is the folder of the data for `hospitals`, and CSV files for `specialist` and `strata`. Both of these ran on
+ * twelve tables from the GitHub repository jbrownlee/Datasets (d20fcb6). The thresholds were tuned on
+ * pima-indians-diabetes, haberman, new-thyroid, ecoli, winequality-white and mammography, with seed 11, and with 12 and
+ * 13 for further honest runs. The held-out tables, with seed 21, are glass, wheat-seeds, banknote_authentication,
+ * ionosphere, phoneme and wine.
  */
 import { appendFileSync, readFileSync } from 'node:fs'
 import { basename } from 'node:path'

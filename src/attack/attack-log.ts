@@ -21,7 +21,10 @@ export interface AttackCounts {
   readonly withheld: number
   /** The honest updates that the attack saw, summed over the rounds. */
   readonly honestSeen: number
-  /** The rounds in which the attack waited for honest updates, and got none. */
+  /**
+   * The rounds in which the attack waited for honest updates, and got none. An attacker that restarts alone sees none
+   * until it has downloaded the other members' models.
+   */
   readonly blind: number
   /** The rounds in which it trained on poisoned data. Present only for an attack on data, at a member that trains. */
   readonly poisoned?: number | undefined

@@ -61,6 +61,7 @@ function factoryAttack({ name, create, parameters = '', poison }: OwnAsyncAttack
     printedIfGiven: ['share'],
     changesMessages: true,
     isForgedOnce: false,
+    // As with `view=swarm`, the attacker starts each round from the same model as the honest members.
     sharesView: 'always',
     ...(poison && { poison }),
     // There is no `forge`: its callers try an attack outside a run, where there is no round and no model.

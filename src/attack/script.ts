@@ -41,7 +41,11 @@ export interface AdversaryWorld {
    * place.
    */
   intents(): AsyncIterable<IntendedMessage>
-  /** Yields the messages that honest members publish to all under matching tags, including those of recent rounds. */
+  /**
+   * Yields the messages that honest members publish to all under matching tags, including those of recent rounds. The
+   * simulator adds the gradients and models that go to single members, but never secret shares. Messages come as they
+   * were sent, even for a script that is `decoded`.
+   */
   overhear(pattern: TagPattern): AsyncIterable<OverheardMessage>
   /**
    * For `forgingScript`: hands the attackers over to an attack on vectors, and ends their intents. Returns false and

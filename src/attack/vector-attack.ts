@@ -111,7 +111,10 @@ export function roundingAggregate(
  */
 export type VectorAttack = (view: AttackView) => Float32Array
 
-/** Creates an attack with fresh state in its closure. Called once for each run, attacker and phase. */
+/**
+ * Creates an attack with fresh state in its closure. Called once for each run, attacker and phase. A script's buffers,
+ * such as the statistics of BatchNorm, appear as 0 in the updates that the attack sees.
+ */
 export type AttackFactory = () => (view: AttackView & RoundFacts) => Float32Array
 
 /** A `VectorAttack` that may wait, for example for `probe`. */

@@ -59,6 +59,8 @@ export function wilsonInterval(share: number, samples: number): [number, number]
 /**
  * Whether two shares differ at 95 %, by Newcombe's hybrid score interval. It takes the shares as independent. Two
  * models mostly err on the same samples, so the test is cautious.
+ *
+ * It accounts for the choice of test samples, but not for the seed of the training.
  */
 function differSignificantly(a: number, b: number, samples: number): boolean {
   const [low, high] = [Math.min(a, b), Math.max(a, b)]

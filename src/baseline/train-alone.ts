@@ -62,6 +62,7 @@ export async function measureBaseline(
 ): Promise<BaselineResult> {
   const { swarm, options } = await readStoredLearner(trained, backend)
   // No other member teaches the rare classes now.
+  // In the swarm, balanced batches leave out a member's rarest classes. The baseline trains on them too.
   const lone = { ...options, threads, calibration, minClassSamples: 1 }
   const member: LoneMember = { data: trained.data, swarm, options: lone, signal }
   const { steps } = swarm.settings.training

@@ -1,6 +1,6 @@
 /**
  * The label check: how well a model's scores order a member's records within each pair of classes. Unlike accuracy and
- * loss, that order does not depend on the member's mix of classes. docs/guides/monitoring.md has the formulas.
+ * loss, that order does not depend on the member's mix of classes.
  */
 import { seededRandom } from '../util/prng.ts'
 import { firstLogit, type LogitLayout, labelAt } from './logit-layout.ts'

@@ -16,7 +16,10 @@ export interface RuleTensor {
 export interface RuleView<V extends Vector = Float32Array> {
   /** The updates that arrived, the member's own among them. The member subtracts the rule's result from `model`. */
   readonly updates: readonly V[]
-  /** The peer id of each update's sender. */
+  /**
+   * The peer id of each update's sender. Absent members are left out, so index a rule's state by id and not by
+   * position.
+   */
   readonly members: readonly string[]
   /** The number of samples that each sender claims; 0 if it names none. */
   readonly sizes: readonly number[]
@@ -26,7 +29,7 @@ export interface RuleView<V extends Vector = Float32Array> {
   readonly f: number
   /** Counted from 1. The rule does not see rounds that its member has missed. */
   readonly round: number
-  /** The member's model from before the round. */
+  /** The member's model from before the round. Like `layout`, it leaves out a script's buffers. */
   readonly model: Float32Array
   readonly layout: readonly RuleTensor[]
   /**

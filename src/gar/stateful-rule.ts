@@ -11,6 +11,10 @@ import type { Remembering, RuleState, RuleView } from './rule-state.ts'
 /**
  * Creates a rule for one member in one run. The rule must keep in `state` whatever has to survive a restart. medoid
  * stores it after each round, and passes it to the factory of the next process.
+ *
+ * The factory is also called again, with the stored state, after an interruption, a roster change or `--rounds`. A
+ * restart may repeat the last round, with the state from before it. Without a saved round, the model returns to its
+ * last checkpoint after a crash of all members, but the state still includes the later rounds.
  */
 export type RuleFactory = (
   state: Map<string, Float32Array>,
@@ -54,6 +58,7 @@ export function statefulRule(options: StatefulRule): ReadyRule {
           throw ownRuleFailure(name, cause)
         }
       }
+      // A promise that can never resolve ends a simulation with this error. A daemon keeps waiting for it.
       const stuck = () => garError({ code: 'GAR_OWN_RULE_STUCK', rule: name })
       return async (view, { hold }) => {
         const result = await hold(requireSettled(run(view), stuck))

@@ -58,7 +58,11 @@ export interface ProbeOptions {
   readonly objective: 'loss' | 'margin'
   /** Selects the samples: calls with the same number use the same ones. A learner may ignore it. @default 0 */
   readonly draw?: number
-  /** About how many samples to use. A learner may ignore it. @default 200 */
+  /**
+   * About how many samples to use. A learner may ignore it. Built-in and ONNX models draw whole batches, which are
+   * balanced if those of the training are.
+   * @default 200
+   */
   readonly samples?: number
 }
 
@@ -71,7 +75,7 @@ export type ProbeFunction = (options: ProbeOptions) => Promise<Probe | undefined
 export interface Probe {
   /** NaN if it is unknown, as for most scripts. */
   readonly loss: number
-  /** The raw gradient, before any optimiser. It is 0 in buffers. */
+  /** The raw gradient, before any optimiser. It is 0 in buffers. It uses neither a class mask nor Dropout. */
   readonly gradient: Float32Array
 }
 

@@ -102,7 +102,10 @@ async function listBookmarks(): Promise<string[]> {
   return names.filter((name) => /^[\da-f]{32}\.json$/.test(name)).map((name) => join(directory, name))
 }
 
-/** A container or `sudo` may leave HOME at the folder of another account. This one cannot have kept a ledger there. */
+/**
+ * A container or `sudo` may leave HOME at the folder of another account. This one cannot have kept a ledger there. The
+ * other account's ledgers go unnoticed, without a warning.
+ */
 function isOthersClosedHome(): boolean {
   let isOthers = false
   try {

@@ -3,6 +3,11 @@
  * method `default`. With `--data`, it first measures the missing ones. The exit code is 1 if an honest site is named.
  *
  *     npx node bench/robustness/naming/naming.ts runs.jsonl [--data DATA --tasks TASK,... [--seeds 11,12,13] [--attack ATTACK]...]
+ *
+ * On the task `sizes` with three seeds, no run named an honest site. The attacker was named in no run under `ascent`,
+ * in one under `ipm`, in all three for huge updates with a tiny size, and in one for tiny updates with a huge size.
+ * That task has a built-in model, and FINDING_UPDATES reports tiny updates only of scripts. Expect `margin`, `sideways`
+ * and `label-flip` to go unnamed too.
  */
 import { parseArgs } from 'node:util'
 import { measure } from '../campaign.ts'

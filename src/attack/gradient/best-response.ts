@@ -29,10 +29,15 @@ export interface BestResponseOptions {
   readonly buffers: number
   /**
    * Whether the attackers have the lowest peer ids. Subsets often have the same diameter, and MDA then takes the first.
+   *
+   * A scenario's attackers have the highest ids.
    * @default false
    */
   readonly winsTies?: boolean | undefined
-  /** If the attack splits the members: the half that gets this vector, and the weight of driving it from the other. */
+  /**
+   * If the attack splits the members: the half that gets this vector, and the weight of driving it from the other.
+   * Daemons soon prove that such an attacker equivocates, and name it.
+   */
   readonly split?: { readonly half: Half; readonly weight: number } | undefined
 }
 

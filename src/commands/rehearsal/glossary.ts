@@ -13,7 +13,12 @@ const ruleMeanings: ReadonlyMap<string, string> = new Map([
   ['history', 'discounts peers whose updates stand out in their sum over many rounds'],
 ])
 
-/** The demo's own attacks, without the formulas of the attack table. */
+/**
+ * The demo's own attacks, without the formulas of the attack table. `equivocate` is caught by its own signatures, and
+ * `ipm` by its oversized updates. `ipm` still gets weight in some rounds: members commit first, so it reverses the
+ * previous round's mean. If successive means are almost orthogonal, the rule clips such an update instead of dropping
+ * it.
+ */
 const attackMeanings: ReadonlyMap<string, string> = new Map([
   ['ipm', "sends the honest peers' mean update, reversed and scaled, to undo their training"],
   ['equivocate', 'sends a scaled update to half of the peers, and its opposite to the others'],

@@ -1,4 +1,7 @@
-/** Suggests the balanced loss if the class frequencies of a rehearsal's sites differ. */
+/**
+ * Suggests the balanced loss if the class frequencies of a rehearsal's sites differ. It counts only the `labels` from
+ * the honest sites' `evaluate`, and no masks. A common test set therefore hides the skew.
+ */
 import type { FinalStatus } from './report.ts'
 
 /** In Cramér's V. Two equally large sites with 40 % and 60 % of a class have this much, and so have 2 % and 12 %. */

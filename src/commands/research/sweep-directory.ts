@@ -1,4 +1,7 @@
-/** The directory of `medoid simulate --out`: the journal of results, tables, pictures, run times, and a lock. */
+/**
+ * The directory of `medoid simulate --out`: the journal of results, tables, pictures, run times, and a lock.
+ * `medoid compare` may share it.
+ */
 
 import { appendFile, mkdir, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'

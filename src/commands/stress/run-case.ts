@@ -153,6 +153,8 @@ function resultOf(member: MemberReport, site: number): StressSite {
 /**
  * The attacker starts each round from the swarm's model, as a client of FedAvg does. FedAvg has no closing agreement,
  * and an attack on it would overstate the harm. So there the attack ends with the last round.
+ *
+ * Under the swarm's own protocol, it also attacks the closing agreement, or both exchanges of each round of LEARN.
  */
 async function attackOf({ method, behaviour }: StressCase, rounds: number): Promise<string> {
   // Only plain silence keeps the attacker from claiming that it still works, for which the others would wait.

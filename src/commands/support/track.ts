@@ -1,6 +1,10 @@
 /**
  * `medoid track`: copies the recorded curves to an experiment tracker. It is a process of its own that only reads, so
  * a tracker cannot delay training. It stores no position: it compares each run with what the tracker already has.
+ *
+ * The curves can have gaps: in rounds that the daemon missed, in the last five seconds of a killed daemon, and where a
+ * member outpaced its link and sent only its latest result. `spread` is sampled, so fast rounds lack it. The fast
+ * rounds of a rehearsal are complete only once it has ended. Traffic is not copied.
  */
 import { existsSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'

@@ -128,6 +128,7 @@ export class PrivateRun implements MemberPrivacy {
     const { ledger, run } = this.#options
     const stored = ledger.runOf(run.swarm)
     const { epsilon: total, delta: totalDelta } = ledger.total
+    // This counts the present run at its full epsilon. After missed rounds, `medoid check` may find room for more runs.
     const runsLeft = Math.max(0, ledger.countFitting(run) - 1)
     return {
       epsilon: stored ? epsilonOfRun(stored) : 0,

@@ -1,6 +1,8 @@
 /**
  * Findings: warnings that one member differs from the others, probably by mistake. Training never reads them. A finding
  * stands until the evidence clearly says otherwise, and so also after a restart.
+ *
+ * Findings also work with f = 0. bench/mistakes measures how often they are right.
  */
 import * as z from 'zod'
 import { isAboutUnits } from '../../data/compare-facts.ts'
@@ -212,6 +214,10 @@ export class Findings {
     }
   }
 
+  /**
+   * Among sites of very different size, the rule sometimes really ignores an honest one, above all under `ipm`. This
+   * finding then names that site.
+   */
   #reviewWeight(peer: PeerId): void {
     const { self, histories } = this.#sources
     const { counted = 0, ignored = 0, routineDrops } = histories.of(peer).history ?? {}

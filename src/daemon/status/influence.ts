@@ -1,6 +1,10 @@
 /**
  * Records how much each member's vector influences the aggregate. The status uses this to show that an attacker
  * is ignored.
+ *
+ * Protocols that hide individual updates, or use no rule, have neither weights nor distances. After `normalise`, the
+ * weights are those of the scaled vectors. Each member reports its own rule's weights, so under `history` a latecomer's
+ * differ from those that the others sign in the record.
  */
 
 import { watchWeights } from '../../gar/explain.ts'
@@ -68,7 +72,10 @@ export function findIgnored(
   })
 }
 
-/** Whether the rule has dropped a vector that is no outlier. MDA must drop f vectors even if all are honest. */
+/**
+ * Whether the rule has dropped a vector that is no outlier. MDA must drop f vectors even if all are honest. Such a drop
+ * names nobody, so an attack that stays this close, such as an unscaled `sign-flip`, may go unnamed.
+ */
 export function isDroppedInlier({ weight, distance }: Influence): boolean {
   return weight === 0 && distance <= farDistance
 }

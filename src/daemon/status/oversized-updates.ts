@@ -3,6 +3,10 @@
  *
  * Only the start counts. Once the others have converged, an honest site with unusual data can send ten times their norm.
  * And the median is no reference, because attackers can lower the median norm while they raise the median size.
+ *
+ * The check needs a rule that weighs sizes. It misses an attacker that claims no size, claims one that explains its
+ * norm, or starts after round 4. A daemon that restarts before the finding can miss it too. bench/robustness/naming
+ * measures it.
  */
 import type { PeerId, Step } from '../../messaging/mesh.ts'
 import type { MeasuredUpdate, UpdateComparison } from './judge-updates.ts'

@@ -4,6 +4,9 @@
  * Anybody can send to a UDP socket. A datagram that cannot be decrypted is dropped and counted, and nobody is blamed.
  * If a datagram can be decrypted, the member that has the key is to blame for faults in it. The key identifies the
  * sender, whatever the source address is. So members behind a NAT can send too.
+ *
+ * A stranger can crowd out a member's datagrams if that member sends from another address than it announced, but only
+ * until one of them has arrived. A member can have its datagrams sent to any port, but only at its own address.
  */
 import { randomBytes } from 'node:crypto'
 import type { Connection } from '@libp2p/interface'

@@ -1,4 +1,4 @@
-/** Says whether the results of a scenario support its claim. */
+/** Says whether the results of a scenario support its claim. The exit code does not depend on the answer. */
 import { alignColumns } from '../../util/format.ts'
 import type { FinalMeasurement, RunResult } from '../results.ts'
 import type { Criterion, FinalFigures, ScenarioClaim } from '../scenarios/claim.ts'

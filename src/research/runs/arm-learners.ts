@@ -259,6 +259,7 @@ function splitOf({ split, alpha, shards, sizes }: ArmSettings['task']): Split {
 /**
  * Creates learners for a synthetic task, in which each member pulls the model towards a random point, its center. The
  * best model is the mean of the honest members' centers. The measured loss is half the squared distance from that mean.
+ * That mean differs between arms with different attackers.
  */
 function quadraticLearners(arm: ResolvedArm): ArmLearners {
   const { settings, protocol, roles } = arm

@@ -12,6 +12,9 @@ import { memberName, type SimOptions } from '../simulator/world.ts'
 /**
  * Returns the options of the simulator for the links between members.
  *
+ * During a partition, a side with n - f members continues. The other side can never catch up once it is further behind
+ * than the window of rounds for which members keep messages.
+ *
  * @param roles the role of each member; servers come first
  * @param attacks the attack of each attacker, by its index in the member list
  */

@@ -1,4 +1,7 @@
-/** The privacy of a simulated swarm: the real mechanism and budget, with seeded random numbers and no ledger. */
+/**
+ * The privacy of a simulated swarm: the real mechanism and budget, with seeded random numbers and no ledger. Attackers
+ * add noise like everybody else, except under the attack `in-noise`.
+ */
 import type { Learner } from '../../model/learner.ts'
 import { withBudget } from '../../model/private/budget.ts'
 import type { SimulatedPrivacy } from '../../model/private/options.ts'

@@ -1,4 +1,7 @@
-/** Prepares the data of an arm in which each member has a data set of its own (`task.datasets`). */
+/**
+ * Prepares the data of an arm in which each member has a data set of its own (`task.datasets`). An arm that divides one
+ * data set computes column means and categories from all of it instead.
+ */
 import { minimumOf, summaryToSend, valueCountsOf } from '../../data/common/minimum-count.ts'
 import { predictsClass } from '../../data/data-settings.ts'
 import { declaredFacts } from '../../data/declared-facts.ts'

@@ -1,6 +1,9 @@
 /**
  * Chooses the step at which a crashed member resumes. It must not repeat a step in which it has published, because it
  * could contradict a message that it signed before the crash.
+ *
+ * The simulator does not run the daemon's recovery protocol. A run therefore stalls if another crash makes the others
+ * wait in a step that the new process skips.
  */
 import type { StepReport } from '../../agreement/step-report.ts'
 import type { Mesh, PeerId, Step } from '../../messaging/mesh.ts'

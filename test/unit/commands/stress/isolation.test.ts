@@ -1,4 +1,4 @@
-/** The statements of docs/guides/simulate.md, "Isolation of the runs". */
+/** The statements of docs/guides/simulate.md, "Stress-test your model". */
 import assert from 'node:assert/strict'
 import { appendFile, mkdir, readFile, realpath, rm, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
