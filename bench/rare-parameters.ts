@@ -1,6 +1,6 @@
 /**
  * Measures what the clamp costs where few members move a parameter. Four daemons train with and without the clamp, with
- * and without an attacker. Member 0 also trains alone. docs/results.md has the results.
+ * and without an attacker. Member 0 also trains alone.
  *
  *     npx node bench/rare-parameters.ts [--task text|category]... [--seed N]... [--rule default|RULE]... [--attack none|ATTACK]...
  *

@@ -1,7 +1,7 @@
 /**
  * What a round costs with medoid, Flower, NVFlare and hivemind. bench/README.md has the method.
  *
- *     npm run bench:peers -- --tables     # the comparison of BENCHMARKS.md
+ *     npm run bench:peers -- --tables     # the comparison of bench/README.md
  *     npm run bench:peers -- [--sites 4,8] [--parameters 2e6,10e6] [--lines 50@30,400@150] [--all-settings]
  *
  * --lines MBIT@MS  bandwidth and round-trip time of each site's link. Without it: loopback. `--tcp bbr` replaces CUBIC

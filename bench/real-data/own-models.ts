@@ -1,6 +1,6 @@
 /**
  * Rehearses unlike sites with real daemons and the settings of `medoid init`, and prints each site's verdict: alone,
- * together, and its own model. docs/results.md has the figures. It runs `dist/`, so build first.
+ * together, and its own model. It runs `dist/`, so build first.
  *
  *     npx node bench/real-data/own-models.ts office|scanners FOLDER [--seeds 11,12,13] [--attack ATTACK] [--set SETTING=VALUE]...
  *

@@ -1,7 +1,7 @@
 /**
  * Confirms the task `satellite` of robustness.ts with seven real daemons, a PyTorch script and the settings of
  * `medoid init --script`. Three honest daemons are killed after round 8, and started again.
- * docs/results.md has the figures. Needs a build, and the variable PYTHON.
+ * Needs a build, and the variable PYTHON.
  *
  *     npx node bench/robustness/daemons.ts DATA [--seeds 11,12,13] [--attack ATTACK]... [--set SETTING=VALUE]...
  *

@@ -1,7 +1,7 @@
 /**
  * Trains the task `letters-71` of bench/robustness with 71 real daemons and the settings of `medoid init --script`. Three
  * members are reachable, and all others only dial out. Five start only after a quarter of the rounds, and five attack.
- * The founder, which is one of the three relays, is killed halfway. bench/README.md has the figures.
+ * The founder, which is one of the three relays, is killed halfway.
  *
  *     npx node bench/scale/consortium.ts DATA [--n 71] [--seed 11] [--attack ATTACK]... [--set SETTING=VALUE]... [--keep DIR]
  *

@@ -26,7 +26,7 @@ def train_one_epoch(model, data):
     return loss
 
 
-@pytest.mark.parametrize("page", ["README.md", "docs/guides/scripts.md"])
+@pytest.mark.parametrize("page", ["docs/guides/scripts.md"])
 def test_the_three_lines_train_a_model(daemon, page):
     mock = daemon(*["train"] * 5, "end")
     model, data = nn.Linear(1, 1), torch.tensor([[-1.0, -1.0], [1.0, 5.0]])

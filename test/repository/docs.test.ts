@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { existsSync, globSync, readFileSync } from 'node:fs'
-import { basename, dirname, join, normalize } from 'node:path'
+import { dirname, join, normalize } from 'node:path'
 import { test } from 'node:test'
 import { headingOf } from '../../scripts/reference/commands.ts'
 import { renewedPages } from '../../scripts/settings.ts'
@@ -172,7 +172,7 @@ test('every path of the manual that the product names exists, with its heading',
   })
   const mentions = files.flatMap((file) => {
     const found = readFileSync(join(root, file), 'utf8').matchAll(
-      /(?<![\w-])(docs\/[\w/-]+\.md)(?:#([\w-]+))?/g,
+      /(?<![\w-])((?:docs|src|bench|examples|python)\/[\w/-]+\.md)(?:#([\w-]+))?/g,
     )
     return [...found].map(([, path = '', anchor]) => ({ file, path, anchor }))
   })
@@ -186,8 +186,8 @@ test('every path of the manual that the product names exists, with its heading',
 
 test('every heading that the product cites in quotes exists', () => {
   const files = globSync(['src/**/*.ts', 'python/**/*.py', 'examples/**/*.{ts,py}'], { cwd: root })
-  const headingFirst = /"(?<heading>[A-Z][^"\n]+?)\\?" (?:in|of) (?<path>docs\/[\w/-]+\.md)/g
-  const pathFirst = /(?<path>docs\/[\w/-]+\.md),? (?:under )?\\?"(?<heading>[A-Z][^"\n]+?)\\?"/g
+  const headingFirst = /"(?<heading>[A-Z][^"\n]+?)\\?" (?:in|of) (?<path>(?:docs|src)\/[\w/-]+\.md)/g
+  const pathFirst = /(?<path>(?:docs|src)\/[\w/-]+\.md),? (?:under )?\\?"(?<heading>[A-Z][^"\n]+?)\\?"/g
   const cited = files.flatMap((file) => {
     const text = readFileSync(join(root, file), 'utf8')
     return [...text.matchAll(headingFirst), ...text.matchAll(pathFirst)].map(({ groups }) => ({
@@ -206,10 +206,10 @@ test('every heading that the product cites in quotes exists', () => {
   }
 })
 
-test('docs/README.md lists every page of the manual by its file name', () => {
-  const { text } = pageOf('docs/README.md')
-  for (const path of globSync('*/**/*.md', { cwd: join(root, 'docs') }))
-    assert.ok(text.includes(`[${basename(path)}](${path})`), `add ${path} to docs/README.md`)
+test('docs/README.md links every page of the manual', () => {
+  const links = linksIn(pageOf('docs/README.md'))
+  for (const path of globSync('**/*.md', { cwd: join(root, 'docs'), exclude: ['README.md'] }))
+    assert.ok(links.includes(path), `add ${path} to docs/README.md`)
 })
 
 test('every command in the documents can be run: npm scripts, commands, options, attacks, rules and files exist', () => {
@@ -221,7 +221,7 @@ test('every command in the documents can be run: npm scripts, commands, options,
   }
 })
 
-test('ARCHITECTURE.md has a row for every folder of src', () => {
+test('src/README.md has a row for every folder of src', () => {
   const rows = tableRows(section(pageOf('src/README.md'), 'Who may import whom'))
   const folders = new Set(globSync('src/*/**/*.ts', { cwd: root }).map((file) => file.split(/[\\/]/)[1]))
   assert.deepEqual(new Set(rows.map(([folder = '']) => unquoted(folder))), folders)

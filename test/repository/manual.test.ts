@@ -7,13 +7,54 @@ import { editions } from '../../src/util/behaviours.ts'
 import { releases } from '../../src/util/settings-table.ts'
 import { pages, root } from '../harness/markdown.ts'
 
-const manual = pages.filter(({ path }) => path.startsWith('docs/'))
-const maxWords = 136_000
+const guides = [
+  'attacks',
+  'data',
+  'deploy',
+  'frameworks',
+  'large-models',
+  'library',
+  'models',
+  'monitoring',
+  'outages',
+  'privacy',
+  'protocols',
+  'scripts',
+  'simulate',
+  'studies',
+  'swarms',
+]
 
-test('the manual has at most 136,000 words, as wc counts them', () => {
-  const words = manual.reduce((sum, { text }) => sum + (text.match(/\S+/g)?.length ?? 0), 0)
-  assert.ok(manual.length > 50, `only ${manual.length} pages were found`)
-  assert.ok(words <= maxWords, `docs/ has ${words} words. Remove ${words - maxWords} that repeat others`)
+/** A new fact belongs on one of these pages, in the README beside its code, or in a comment. */
+const writtenPages = [
+  'README',
+  'PROOFS',
+  'install',
+  'start/typescript',
+  'start/python',
+  ...guides.map((name) => `guides/${name}`),
+  'concepts',
+  'threat-model',
+  'results',
+  'upgrading',
+]
+
+const generatedPages = ['CLI', 'ERRORS', 'FILES', 'LIMITS', 'PYTHON', 'RULES', 'SETTINGS']
+
+test('the manual has exactly these pages', () => {
+  const expected = [...writtenPages, ...generatedPages.map((name) => `reference/${name}`)]
+  assert.deepEqual(
+    pages.flatMap(({ path }) => (path.startsWith('docs/') ? [path] : [])).sort(),
+    expected.map((name) => `docs/${name}.md`).sort(),
+  )
+})
+
+/** The manual, and the specifications and benchmarks that it links. */
+const manual = pages.filter(({ path }) => /^(?:docs|src|bench|python)\//.test(path))
+
+test('no page reports figures of earlier code', () => {
+  const diaries = manual.filter(({ text }) => /earlier\s+code/i.test(text)).map(({ path }) => path)
+  assert.deepEqual(diaries, [], 'measure the figure again, or state its weakness without a number')
 })
 
 const historyPages = ['docs/upgrading.md', 'docs/reference/SETTINGS.md']
@@ -52,7 +93,7 @@ test('releases and editions are recognised, and addresses are not', () => {
     assert.ok(!namesHistory(line), line)
 })
 
-test('earlier releases and editions appear only in UPGRADING.md and SETTINGS.md', () => {
+test('earlier releases and editions appear only in upgrading.md and SETTINGS.md', () => {
   const mentions = manual
     .filter(({ path }) => !historyPages.includes(path))
     .flatMap(({ path, text }) =>
@@ -62,5 +103,5 @@ test('earlier releases and editions appear only in UPGRADING.md and SETTINGS.md'
           namesHistory(line) && !rowOfHistoryOption.test(line) ? `${path}:${i + 1}` : [],
         ),
     )
-  assert.deepEqual(mentions, [], `move these to UPGRADING.md: ${mentions.join(', ')}`)
+  assert.deepEqual(mentions, [], `move these to upgrading.md: ${mentions.join(', ')}`)
 })

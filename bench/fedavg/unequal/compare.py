@@ -3,7 +3,7 @@
     python bench/fedavg/unequal/compare.py cifar DATA [--methods strict default] [--attacks none alie] [--seeds 1]
 
 Prints each run's accuracy; for medoid, that of the honest founder.
-docs/results.md has the figures and the setup.
+The file of each task describes its folder DATA.
 """
 
 from __future__ import annotations

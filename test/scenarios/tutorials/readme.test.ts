@@ -20,7 +20,6 @@ const runElsewhere = [
     runner: 'test/scenarios/tensorflow/client.ts',
     evidence: /blocksOf\('README\.md'\)/,
   },
-  { block: /^python\n.*medoid\.join\(/s, runner: 'test/pytorch/test_manual.py', evidence: /"README\.md"/ },
 ]
 
 const blocksLike = (pattern: RegExp): Block[] =>
@@ -41,7 +40,7 @@ test('a block that nothing runs, a failure in the background and an invented out
   await assert.rejects(followOne('text', 'Result\n'), /No command printed/)
 })
 
-test('in the other blocks, daemons and an embedded peer withstand an adversary that ruins averaging', async (t) => {
+test('in the other blocks, four daemons withstand an adversary that ruins averaging', async (t) => {
   const folder = await makeReaderFolder()
   const skipped = runElsewhere.flatMap(({ block }) => blocksLike(block))
   const printed = await follow(
@@ -52,16 +51,13 @@ test('in the other blocks, daemons and an embedded peer withstand an adversary t
   const output = [printed, ...readLogs(folder)].join('\n')
 
   const daemons = figuresIn(readLogs(folder).join('\n'), /^done +30 steps, .*?accuracy ([\d.]+)/gm)
-  const embedded = figuresIn(printed, /^Accuracy (\d\.\d+)/gm)
-  assert.deepEqual([daemons.length, embedded.length], [3, 1], output)
-  assert.ok(Math.min(...daemons, ...embedded) > 0.75, output)
+  assert.equal(daemons.length, 4, output)
+  assert.ok(Math.min(...daemons) > 0.75, output)
   assert.match(output, /^attack +forged [1-9]/m)
   assert.match(printed, /^warning +FINDING_LEFT_OUT/m)
 
   const [robust = 0, averaged = 1] = figuresIn(printed, /^\d +(?:LEARN with MDA|averaging) +([\d.]+)/gm)
   assert.ok(robust > 0.75 && averaged < 0.5, printed)
-  t.diagnostic(
-    `accuracy ${embedded} on daemons; simulated, ${robust} with MDA and ${averaged} with averaging`,
-  )
+  t.diagnostic(`accuracy ${daemons} on daemons; simulated, ${robust} with MDA and ${averaged} with averaging`)
   assert.ok(existsSync(join(folder, 'results/accuracy.svg')))
 })
