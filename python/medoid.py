@@ -16,7 +16,7 @@ Start the script with medoid:
 Every member must start from the same model, so seed the script before it creates the model, for example by
 `torch.manual_seed(0)`. When `receive` returns False, training is over, and `model` is the final one.
 
-This file needs nothing but Python 3.8. It uses NumPy and PyTorch if your model does. docs/guides/scripts.md describes the protocol.
+This file needs nothing but Python 3.8. It uses NumPy and PyTorch if your model does. src/model/trainer/README.md describes the protocol.
 """
 
 import json

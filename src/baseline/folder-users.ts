@@ -1,6 +1,7 @@
 /**
  * Lets the members that share a working directory on one machine see each other. A changed file does not show who wrote
  * it, so a member may put files back only while no other member's script runs there.
+ * Members see each other only if they have the same TMPDIR.
  */
 import { createHash, randomInt } from 'node:crypto'
 import { readdirSync } from 'node:fs'

@@ -1,4 +1,4 @@
-/** What medoid tells a script in its environment. docs/guides/scripts.md lists the variables. */
+/** What medoid tells a script in its environment. src/model/trainer/script-environment.ts lists the variables. */
 
 const { env } = process
 

@@ -12,7 +12,13 @@ export const runAttendanceSchema = z.object({
   absentAtStart: absentMembersSchema,
   /** Those of them that were there for no round. */
   absentThroughout: absentMembersSchema,
-  /** f, minus the largest number of members whose update was missing in one round. */
+  /**
+   * f, minus the largest number of members whose update was missing in one round.
+   *
+   * An update is missing if it was late or invalid, or if its member was disconnected or reported a failed script. One that
+   * arrives in time without training is not missing. A signer also counts itself in the rounds that it did not complete.
+   * Lateness counts only under the policy `synchronous`, because the other policies do not wait for all members.
+   */
   toleratedAttackers: z.int().min(0).max(maxMembers),
 })
 export type RunAttendance = z.infer<typeof runAttendanceSchema>

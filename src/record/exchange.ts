@@ -30,6 +30,11 @@ export const recordProtocol = {
   maxBytes: maxStatementBytes,
 } as const
 
+/**
+ * A member that withholds its statement delays the end by 2 s, or by 30 s if fewer than n - f statements have arrived.
+ * If models must be compared, attackers can add 7 s and the time to transfer all members' models at 1 MB/s. If members
+ * must sign a second time, as for batch normalisation, attackers can also make a few requests time out.
+ */
 export class StatementExchange {
   /** The latest valid statement of each signer, this peer included. */
   readonly statements = new Map<PeerId, Statement>()

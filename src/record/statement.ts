@@ -84,6 +84,7 @@ const statementSchema = z.object({
     /** The digests of those that are like the agreed statistics. */
     typicalStatistics: z.array(digestSchema).max(maxMembers).optional(),
     firstWeights: digestSchema.optional(),
+    /** After `--rounds`: the SHA-256 of the earlier run's record. `verify` prints it in its first line for that record. */
     previousRecord: digestSchema.optional(),
     scripts: z.array(digestSchema).max(maxSignedScripts),
     /** Whether the signer's script seemed to train without the swarm's model. */

@@ -601,7 +601,7 @@ def chunk_size(device, parameters, bytes_of_one):
 
 
 def test_a_call_has_the_limits_of_the_manual(monkeypatch):
-    """The numbers are those of SCRIPT-REFERENCE.md, "Time and memory"."""
+    """The numbers are those of python/README.md, "Time and memory of private gradients"."""
     assert chunk_size("cpu", 1, 1) == 256
     assert (chunk_size("cpu", 1, 2**26), chunk_size("cpu", 1, 2**26 + 1)) == (4, 3)
     assert (chunk_size("cpu", 2**17, 1), chunk_size("cpu", 2**17 + 1, 1)) == (64, 63)

@@ -1,4 +1,4 @@
-"""State beside the weights. Each test pins a row of the table in docs/guides/scripts.md#models."""
+"""State beside the weights. The tests pin docs/guides/scripts.md#models and python/README.md#tensors."""
 
 import copy
 import json

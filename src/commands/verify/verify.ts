@@ -71,6 +71,7 @@ export async function verifyRecord(
   const { lines: verdict = [], reservations = [] } = isVouched
     ? judge(findings, model, { file: modelFile, isPinned, signers })
     : {}
+  // True whenever the exit code is 0, so also for a verdict "Consistent", whose reasons `reservations` lists.
   const isAccepted = isVouched && !(flags.strict && reservations.length > 0)
   const record = toHex(sha256(bytes))
   const owner = findings.members.find(({ peer }) => model?.statisticsSigners?.includes(peer))

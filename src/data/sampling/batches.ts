@@ -67,6 +67,7 @@ export function findOwnClasses(labels: Uint8Array | Int32Array, least = minClass
   const byClass = [...Map.groupBy(labels.keys(), (position) => Number(labels[position]))]
   const large = byClass.filter(([, { length }]) => length >= least).sort(([a], [b]) => a - b)
   const largest = byClass.sort(([, a], [, b]) => b.length - a.length).slice(0, 1)
+  // With a single class and no `training.softMask`, the loss masks all other classes, so the member's gradient is 0.
   const own = large.length > 0 ? large : largest
   return new Map(own.map(([label, positions]) => [label, Uint32Array.from(positions)]))
 }

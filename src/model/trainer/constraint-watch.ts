@@ -3,6 +3,9 @@
  *
  * A free weight also changes its sign, and other sites move a weight that this one leaves at 0. So each finding needs
  * evidence that the script itself maintains the property.
+ *
+ * It misses zeros and bounds that concern under 1 % of a tensor, a bound that no value reaches, and the signs of a bias.
+ * For a tensor of under 16 values, it reports lost signs only if the script then fails.
  */
 import { isBias } from '../../util/is-bias.ts'
 import type { Layout, Slot } from '../flatten.ts'

@@ -26,6 +26,7 @@ const manyCoordinates = 32
 
 type Vector = readonly number[]
 
+/** Misses many cases if the members have similar data, or if a small model trains noisily. */
 export class DiscardWatch {
   #last: { readonly start: Vector; readonly result: Vector; readonly change: Vector } | undefined
   #shares: { readonly share: number; readonly variance: number }[] = []

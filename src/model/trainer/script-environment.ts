@@ -1,4 +1,4 @@
-/** The environment variables of a training script. docs/guides/scripts.md lists them. */
+/** The environment variables of a training script. docs/reference/PYTHON.md explains most under their Python names. */
 import { delimiter } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { asciiJson } from '../../util/digest.ts'
@@ -33,11 +33,15 @@ export function scriptEnvironment(
   return {
     ...withoutTelemetry,
     ...process.env,
+    // A rehearsal adds MEDOID_REHEARSAL=1. A study adds its id as MEDOID_STUDY, and its frozen code as MEDOID_CODE.
     ...environment,
     MEDOID_SOCKET: socketPath,
     MEDOID_PHASE: run?.phase ?? 'swarm',
+    // In a study, a site has one number in all runs: 1 for the founder, then in the order of `membership.peers`.
     MEDOID_MEMBER: run && `${run.member}`,
     MEDOID_MEMBERS: run && `${run.members}`,
+    // For members that divide one data set: the number of the member that holds each partition, or 0 for a free one.
+    // It is set only once the members may have changed.
     MEDOID_SHARES: run?.shares,
     MEDOID_OLDEST_MEMBER: run?.oldestMember ?? process.env.MEDOID_OLDEST_MEMBER,
     MEDOID_EDITION: run?.edition?.toString(),
@@ -46,6 +50,7 @@ export function scriptEnvironment(
     MEDOID_AGGREGATION: run?.aggregation && asciiJson(run.aggregation),
     MEDOID_EVALUATES_ONLY: run?.evaluatesOnly ? '1' : undefined,
     MEDOID_NAME: run?.name,
+    // The number of passes through the script's loop in the whole run.
     MEDOID_STEPS: run && `${run.steps * run.local}`,
     MEDOID_FROZEN: run?.frozen.join(' '),
     MEDOID_STATE: run?.state,

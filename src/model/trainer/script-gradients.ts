@@ -33,6 +33,7 @@ export class ScriptGradients {
     if (gradient === undefined) return undefined
     if (objective === 'margin' && !this.#knowsMargin)
       this.#warnings.add(modelError({ code: 'MODEL_TRAINER_NO_MARGIN' }))
+    // The gradient belongs to the weights that the script had at those batches, so an attack's `ahead` has no effect.
     return { loss: Number.NaN, gradient: gradient.slice() }
   }
 }

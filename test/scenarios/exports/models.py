@@ -1,4 +1,4 @@
-"""The architectures in docs/guides/data.md, each in a small configuration with all its kinds of layers."""
+"""The architectures in src/model/graph/README.md, each in a small configuration with all its kinds of layers."""
 
 from collections.abc import Callable
 from dataclasses import dataclass

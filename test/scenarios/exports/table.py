@@ -1,10 +1,10 @@
-"""Builds the table of docs/guides/data.md, and fails if an entry is worse than documented.
+"""Builds the table of src/model/graph/README.md, and fails if an entry is worse than documented.
 
     python test/scenarios/exports/table.py [ARCHITECTURE...]
 
-Each architecture is exported with each code block of that page. medoid then computes a gradient and an output for
-another batch size, and both must be PyTorch's. Needs torch, torchvision, onnxscript, safetensors, transformers and
-monai, and Node on the PATH.
+Each architecture is exported with the code blocks of docs/guides/data.md and of that page. medoid then computes a
+gradient and an output for another batch size, and both must be PyTorch's. Needs torch, torchvision, onnxscript,
+safetensors, transformers and monai, and Node on the PATH.
 """
 
 import contextlib
@@ -25,8 +25,9 @@ from safetensors.torch import load_file
 from torch import Tensor, nn
 
 HERE = Path(__file__).resolve().parent
-PAGE = (HERE.parents[2] / "docs" / "reference" / "EXPORTS.md").read_text()
-RECIPE, OLDER_RECIPE = re.findall(r"```python\n(.*?)```", PAGE, re.DOTALL)[:2]
+GUIDE = (HERE.parents[2] / "docs/guides/data.md").read_text(encoding="utf-8")
+PAGE = (HERE.parents[2] / "src/model/graph/README.md").read_text(encoding="utf-8")
+RECIPE, OLDER_RECIPE = re.findall(r"```python\n(.*?)```", GUIDE + PAGE, re.DOTALL)
 #: The code of each column. It sees `model`, in training mode, and the tuple `example`.
 COLUMNS = {
     "recipe": RECIPE,
