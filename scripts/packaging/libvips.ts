@@ -49,7 +49,12 @@ const products: Readonly<Record<string, string>> = {
   pixman: 'pixman:pixman',
 }
 
-/** Throws if a library has no known licence. */
+/**
+ * Throws if a library has no known licence.
+ *
+ * libvips ships as an unmodified shared library, so users may replace it, as the LGPL requires. Its package has no
+ * licence texts. The standard texts from SPDX take their place, but lack each part's copyright line.
+ */
 export function libvipsParts(folder: string): Component[] {
   const versions: Record<string, string> = JSON.parse(readFileSync(join(folder, 'versions.json'), 'utf8'))
   const rows = readFileSync(join(folder, 'README.md'), 'utf8').matchAll(/^\| ([a-z][\w-]*) +\| (.+?) *\|$/gm)

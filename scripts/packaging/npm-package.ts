@@ -19,7 +19,11 @@ const exampleData = [
   'examples/own-data/wages.csv',
 ]
 
-/** The dependencies are those that `npm ci` has installed for this platform. */
+/**
+ * The dependencies are those that `npm ci` has installed for this platform.
+ *
+ * They are bundled, so an installation downloads only the demo's data set from the registry.
+ */
 export function npmContents(): Entry[] {
   const packages = Object.keys(locked).filter(
     (path) => locked[path]?.inBundle && existsSync(join(root, path)),

@@ -19,6 +19,10 @@ import { npmContents, npmPack } from './npm-package.ts'
 import { sbomName } from './sbom.ts'
 import { manifest, outdatedFiles, root } from './version.ts'
 
+/**
+ * Building needs npm's registry, and PyPI for the notices of ONNX Runtime. Two fresh clones of one commit give the same
+ * checksums, as tested on one Linux machine. The files are not signed.
+ */
 const targets = [...platforms.map(platformName), 'npm']
 program
   .name('npm run release --')

@@ -20,7 +20,13 @@ function commitTime(): Date | undefined {
   return status === 0 ? new Date(1000 * Number(stdout)) : undefined
 }
 
-/** The SBOM has no serial number, and its time is that of the commit, so that two builds are equal. */
+/**
+ * The SBOM has no serial number, and its time is that of the commit, so that two builds are equal.
+ *
+ * It lists the npm packages, the parts of libvips, and in a wheel the MNIST data and Node.js with OpenSSL, V8, libuv
+ * and zlib. It lacks the other parts of Node.js and those of ONNX Runtime, whose licence texts are shipped anyway. Code
+ * that a package does not declare, such as the Rust crates of librsvg, is in neither place.
+ */
 export function sbomOf(components: readonly Component[], timestamp = commitTime()): string {
   const bom = new Models.Bom()
   const listed = new Map<string, Models.Component>()

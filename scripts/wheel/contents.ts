@@ -1,6 +1,8 @@
 /**
  * Lists the files of a wheel. `medoid` is the Python package, and `medoid_daemon` has the layout of the npm package.
  * That includes a second copy of the Python package, which the daemon lends to scripts in other environments.
+ *
+ * A wheel has up to 100 MB, and unpacks to about 300 MB. `bench/install/run` measures an installation.
  */
 import { hash } from 'node:crypto'
 import { join } from 'node:path'

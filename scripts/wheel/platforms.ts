@@ -12,7 +12,11 @@ export interface Platform {
   readonly cpu: NodeJS.Architecture
   /** Names the oldest system on which Node.js, ONNX Runtime and libvips all load. */
   readonly tag: string
-  /** The npm package with the binary from nodejs.org. A clone gets the same one. */
+  /**
+   * The npm package with the binary from nodejs.org. A clone gets the same one.
+   *
+   * A third party maintains it. Its digest is pinned, but not compared with nodejs.org.
+   */
   readonly node: PinnedPackage
 }
 

@@ -44,7 +44,11 @@ const maxRestarts = 2
 /** Measuring a run's folder reads all its entries, so it happens only in one of this many ticks. */
 const ticksPerDiskCheck = 20
 
-/** How long a site goes on after the others have finished without it. It may still hold all that it needs. */
+/**
+ * How long a site goes on after the others have finished without it. It may still hold all that it needs.
+ *
+ * Afterwards it fetches the result, so it needs no help, whatever the run's log advises.
+ */
 const lateTicks = 120
 
 /** Resolves when the run has ended at this site. Rejects only if the supervisor is stopped. */

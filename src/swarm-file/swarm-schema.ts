@@ -76,6 +76,11 @@ const membership = z
         z.record(z.string().regex(rolePattern), z.array(peerId).max(maxMembers)),
       ).default({}),
     ),
+    // An evaluator has no influence on the final agreement, recovered models, common statistics or agreed.onnx, and the
+    // record lists no rounds, size or weight for it. But its speed or relaying can decide who misses a round. The swarm
+    // waits for it before the first round, and it counts in MEDOID_MEMBERS. It measures a built-in or ONNX model on its
+    // test data, or else on all its data, without calibration, but with batch normalisation statistics from these
+    // inputs.
     evaluators: setting(
       'The members that only measure the model on their data, and never train. They count in n, and their places are kept free.',
       describeAllowed('a list of peer ids', z.array(peerId).max(maxMembers)).optional(),
@@ -213,6 +218,11 @@ const training = trainingSettings
   })
   .prefault({})
 
+// To add a setting, give it bounds and a description here, or in src/settings if scenarios have it too.
+// - It must be optional. Settings are part of the swarm's id, so a default would change that of every stored swarm.
+// - The third argument of `setting` names the release that adds it.
+// - If it has an effect only together with other settings, say so in settings/effects.ts.
+// - A new value of an existing setting, or a capability that other members must detect, needs a row in features.ts.
 export const swarmSchema = z.strictObject({
   edition: editionSetting,
   name: setting(

@@ -26,6 +26,11 @@ export const describeModel = (model: string): string =>
     ? `a script's or program's model of ${Number(model).toLocaleString('en')} numbers`
     : model
 
+/**
+ * `silent` means that a tenth of the last 20 pings went unanswered. `invalid` also covers a member that has ever sent
+ * two updates for one round. `left` also covers a script that returns the model unchanged and reports no `samples`. A
+ * private member reports no cause of its own.
+ */
 const missTexts = {
   away: 'it was not connected',
   silent: 'its connection did not answer',

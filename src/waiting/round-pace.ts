@@ -35,7 +35,12 @@ export class RoundPace {
     return trainingLimitMs(settings, this.#times, this.trainingMs, wishes?.())
   }
 
-  /** How long a member without a connection stays present. */
+  /**
+   * How long a member without a connection stays present.
+   *
+   * That is two rounds' time. Until this daemon has timed a round, the agreed limit stands in for it, or else the time
+   * from before the restart.
+   */
   get silenceMs(): Milliseconds {
     const { settings, wishes, earlier } = this.#waiting
     const { graceMs, updatesMs } = this.#times

@@ -62,7 +62,11 @@ export class TimedExchanges {
   #round: Round | undefined
   #open: OpenExchange | undefined
 
-  /** Call this just before the first training. Follows the other members until `options.signal` aborts. */
+  /**
+   * Call this just before the first training. Follows the other members until `options.signal` aborts.
+   *
+   * delta must also cover the work between two exchanges: the rule, and in a simulation twice `workMs`.
+   */
   constructor(mesh: Mesh, { waiting, times, f, quorum, signal }: TimedExchangesOptions) {
     const quorums = quorumsOf(mesh.members, { f })
     const pace = new RoundPace(waiting, times, quorums)

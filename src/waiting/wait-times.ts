@@ -131,6 +131,7 @@ function defaultLimitMs(
   { sizeStretch }: LimitWishes,
 ): Milliseconds {
   if (deadlineMs !== 'auto') return trainingMs + deadlineMs
+  // This is 4 r T, and at most 132 T, where r is the largest data set's size divided by the (f+1)-th smallest.
   if (!waitForSlow) return (tolerance + sizeStretch) * trainingMs
   // However short the training is, a member that returns has the time to download the others' models.
   return maxStretch * trainingMs + modelsMs + 4 * messageMs

@@ -16,7 +16,13 @@ const typicalLines = [10, 100, 1000].map((mbitPerSecond) => ({ mbitPerSecond, ro
 const transferMs = (bytes: number, line: LineSpeed) =>
   (8 * bytes * (1514 / 1448)) / (1000 * line.mbitPerSecond)
 
-/** Needs a swarm of several members. */
+/**
+ * Needs a swarm of several members.
+ *
+ * The estimate measures nothing. It counts the bytes after typical compression, and two round trips for each exchange.
+ * Lost packets, relays and gossip's duplicates of updates below `limits.inlineBytes` add to that. On fast links,
+ * aggregation can take longer than the transfer.
+ */
 export function checkLine(swarm: ResolvedSwarm, given: LineSpeed | undefined, say: ReportFinding): void {
   const { settings, protocol, roles } = swarm
   const { traffic } = predictCost(swarm)

@@ -14,7 +14,13 @@ export interface KeyFlags {
   readonly json: boolean
 }
 
-/** Prints the id of the directory's key, which is created if there is none. @throws PEER_KEY_*, DAEMON_* */
+/**
+ * Prints the id of the directory's key, which is created if there is none.
+ *
+ * Without `--data`, it prints the same id until that key has joined a swarm.
+ *
+ * @throws PEER_KEY_*, DAEMON_*
+ */
 export async function key(flags: KeyFlags, print: (line: string) => void): Promise<void> {
   const data = flags.data ?? (await chooseStateDirectory({ kind: 'join', address: '' }, { isPeek: true }))
   await makeStateDirectory(data)

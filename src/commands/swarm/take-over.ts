@@ -126,7 +126,12 @@ function filesBeside({ data, settings, model }: RunToTakeOver, file: string) {
   return [...(model === undefined ? [] : [weights]), ...(isModelFile(`${settings.model}`) ? [graph] : [])]
 }
 
-/** Returns the settings of the new swarm, whose swarm file is `file`. */
+/**
+ * Returns the settings of the new swarm, whose swarm file is `file`.
+ *
+ * As under `--rounds`, a script builds its frozen tensors and the integer buffers that it does not exchange again. The
+ * running statistics of an ONNX model are estimated again, except that a frozen layer keeps the founder's.
+ */
 export function continuedSettings(run: RunToTakeOver, file: string): SwarmSettings {
   return {
     ...run.settings,
@@ -195,7 +200,12 @@ export async function takeOverMember(from: string, origin: SwarmOrigin, given?: 
   return data
 }
 
-/** Copies the key, and the name and privacy choices unless `data` has its own. */
+/**
+ * Copies the key, and the name and privacy choices unless `data` has its own.
+ *
+ * With `privacy.json`, the member keeps its ledger and epsilon. To train on other records with a new ledger, the
+ * operator deletes that copy and leaves out `--from`.
+ */
 async function copyMember({ data: from, peer }: Pick<RunToTakeOver, 'data' | 'peer'>, data: string) {
   const present = await readIdentity(keyPath(data))
   if (present !== undefined && present.peer !== peer) throw notNew(data, from)

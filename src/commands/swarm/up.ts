@@ -65,7 +65,15 @@ export interface UpFlags extends ContinueFlags, NetworkFlags, PrivacyFlags {
   readonly gpu?: number
   readonly commonTest?: string
   readonly calibration?: boolean
-  /** Whether to train alone after the run, for comparison. @default if that is cheap, or if the script validates */
+  /**
+   * Whether to train alone after the run, for comparison.
+   *
+   * A restart of a finished run trains alone again only if the verdict or the personalised model is missing, or if the
+   * global model now gets another score. It then replaces both. A signal during this training skips the verdict, and
+   * the exit code is 0.
+   *
+   * @default if that is cheap, or if the script validates
+   */
   readonly baseline?: boolean
   /** Whether to make a model of this member's own along with the baseline. @default true */
   readonly own?: boolean

@@ -34,6 +34,10 @@ export interface MemberVectors {
   readonly expired: number
 }
 
+/**
+ * Under local steps with 4-bit quantisation, `most` is about 17 bytes for each parameter and member. LEARN with
+ * `limits.window: 4` keeps up to 13 vectors for each member, and about half as many while the models are equal.
+ */
 export function memberVectors(swarm: ResolvedSwarm): MemberVectors {
   const { protocol, plan, roles, window } = swarm
   const copy = copyBytesOf(swarm)

@@ -77,7 +77,13 @@ function ownRuleCopies({ settings, plan }: ResolvedSwarm): number {
   return isFunction ? 2 * plan.n : 0
 }
 
-/** Counts the further copies in the table of docs/guides/large-models.md, as far as the settings tell them. */
+/**
+ * Counts the further copies of the parameters, as far as the settings tell them. These cases need more:
+ * - a script that answers after the others have finished the round: 2, for that round;
+ * - the protocol's parameter `every` above 0: 1 for each agreement on models, until it is garbage collected;
+ * - a return by a median: 2f + 1 models, each with the optimiser's state;
+ * - a program's own `Learner`: 2 new ones in each round, because it may keep them.
+ */
 function trainingCopies(swarm: ResolvedSwarm, choice: CostChoice): number {
   const { modelKind, settings, plan } = swarm
   const { localSteps } = swarm.protocol

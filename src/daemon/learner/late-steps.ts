@@ -11,6 +11,10 @@ export interface LateStepsOptions {
 /**
  * For rounds of several steps. A closed round gets no training. The next one begins with the move so far, and takes only
  * the remaining steps, so that it is in time. slow-trainer.ts keeps the result of the step that was running.
+ *
+ * A late result enters the next open round without its buffers. It is lost after the last round, or if that round
+ * closes before its commitment arrives. That is likely if the others train for only seconds, because they do not wait
+ * for an overdue member. Only scripts carry a result over.
  */
 export function carryLateSteps(learner: Learner, { isRoundClosed, buffers }: LateStepsOptions): Learner {
   const length = learner.dimension - buffers

@@ -49,6 +49,10 @@ export async function beganWith(
 /**
  * Returns the next swarm, and its founder: the remaining member with the lowest number, if possible one that trains.
  *
+ * The swarm has a new id and a closed list of members, but keeps its classes and categories. A member that passes
+ * another number of rounds derives another id, gets PEER_WRONG_SWARM, and may try again. One that has missed the end of
+ * the run starts from the median of the others' models.
+ *
  * @throws DAEMON_CANNOT_CONTINUE, DAEMON_WEAKER_ROSTER, SWARM_*
  */
 export async function planNextRun(

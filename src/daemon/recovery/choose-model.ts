@@ -93,6 +93,7 @@ async function resumeRound(
   const claims = await collectClaims(attestation, witnesses, signal)
   const completed = attestedStep(claims, witnesses.f)
   // Where models differ by design, another digest proves nothing, and no replay can be checked.
+  // They do under the rule `history` and the policy `quorum`.
   const [attested] = areModelsEqual ? attestersOf(claims, witnesses.f) : []
   if (attested?.step === own.step && attested.digest !== attestation.digest) return undefined
 

@@ -35,7 +35,11 @@ export function attestersOf(claims: readonly Claim[], f: number): readonly Claim
   return attestingGroups(claims, f)[0] ?? []
 }
 
-/** Returns each group of more than f members that attest one model of `attestedStep`, the largest first. */
+/**
+ * Returns each group of more than f members that attest one model of `attestedStep`, the largest first.
+ *
+ * Of two equally large groups, the one with the lowest peer id comes first.
+ */
 export function attestingGroups(claims: readonly Claim[], f: number): (readonly Claim[])[] {
   const step = attestedStep(claims, f)
   const candidates = claims.filter((claim) => claim.step === step && claim.digest !== undefined)

@@ -40,6 +40,8 @@ type TurnEnd = { readonly model: StepModel | undefined } | 'disconnected' | 'uns
 /**
  * Returns undefined if none of `peers` sends the model.
  *
+ * The bytes so far are not stored, so the download starts again if the daemon restarts.
+ *
  * @param attested undefined for a final model, whose digest only the learner can compute (vouched-models.ts)
  */
 export async function downloadAttested(

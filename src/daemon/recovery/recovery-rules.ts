@@ -488,6 +488,8 @@ export class RecoveryRules {
     const leaveAt = this.#leaveAt(now)
     if (leaveAt !== undefined && now >= leaveAt) {
       // A server computes no gradients, so it cannot know how long a step takes until one has ended.
+      // Until then, an attacker or a restarted worker can make it skip blocks. Its timeout is 40 s for the first two,
+      // and then doubles until it covers a round. A `synchrony.deadlineMs` as long as a round prevents this.
       this.#patience = this.#hasServers ? 2 * this.#patience : Math.min(2 * this.#patience, maxPatienceMs)
       const from = this.#nextEntry(Math.max(reached, this.#at))
       this.#hasLeftStall = true

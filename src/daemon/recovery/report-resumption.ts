@@ -23,7 +23,12 @@ export interface ResumingMember {
   readonly damagedCheckpoint?: string | undefined
 }
 
-/** @throws DAEMON_NO_SOUND_MODEL if a damaged checkpoint would make this member train the initial model again */
+/**
+ * If at most f members hold the newest model, all resume from an older one, and the next checkpoints replace the newer
+ * one. If the run had finished, they train its last rounds again, and sign a second model.
+ *
+ * @throws DAEMON_NO_SOUND_MODEL if a damaged checkpoint would make this member train the initial model again
+ */
 export function reportResumption(
   { swarm, record, log, isEnded, damagedCheckpoint }: ResumingMember,
   { step, model, isBehind, claims }: Pick<Start, 'step' | 'model' | 'isBehind' | 'claims'>,

@@ -19,7 +19,11 @@ interface Snapshot {
 
 export class ServedModels {
   readonly #options: ServedModelsOptions
-  /** The model that each member has begun to download. It outlasts its round, in case the connection breaks. */
+  /**
+   * The model that each member has begun to download. It outlasts its round, in case the connection breaks.
+   *
+   * It is kept for up to eight rounds.
+   */
   readonly #begun = new Map<PeerId, Snapshot>()
 
   constructor(options: ServedModelsOptions) {
@@ -28,6 +32,10 @@ export class ServedModels {
 
   /**
    * Yields the step, the parameters and the optimiser's state, from `offset` on. Yields nothing to refuse.
+   *
+   * A member sends its model as often as it is asked, because an honest site may restart at any time. All uploads to
+   * one member share one connection, so an attacker that feigns returns takes only the share of the uplink that the
+   * deadlines allow for. A relayed attacker also takes from its relay's share.
    *
    * @param digest that of an attested model. @default the latest model
    */

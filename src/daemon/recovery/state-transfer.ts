@@ -134,6 +134,8 @@ function waitMsFor(
   const step = attestedStep(claims, f)
   const countAfter = (step: Step) => claims.filter((claim) => claim.step > step).length
   // An absent member may be starting too. It is worth the wait if it could confirm many rounds.
+  // If it returns later still, but within the first round, the swarm may train from two models until the rule has
+  // merged them.
   const awaited = connected + (countAfter(step + usualLead) > 0 ? absent : 0)
   if (awaited > 0 && step < wantedStep && countAfter(step) + awaited > f) return patienceMs
   if (step <= own.step || (usesDigests && attestersOf(claims, f).length > 0)) return 0

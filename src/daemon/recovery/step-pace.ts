@@ -9,7 +9,11 @@ const shortStepsForBlock = 3
 /** Shorter steps are cheap to repeat, so `saveEverySteps` alone decides on their checkpoints. */
 const shortestCheckpointedMs: Milliseconds = 1_000
 
-/** A step must last this many times as long as a saved round, or its checkpoint adds a third to its CPU time. */
+/**
+ * A step must last this many times as long as a saved round, or its checkpoint adds a third to its CPU time.
+ *
+ * That makes 0.8 s, plus 0.64 s for each million parameters.
+ */
 const checkpointMargin = 4
 
 export class StepPace {

@@ -21,7 +21,11 @@ import { readVotes } from '../run/open-pace.ts'
 import type { PeerContext } from '../start/open-peer.ts'
 import { minOverdueMs } from '../waiting/overdue.ts'
 
-/** Returns the function that ends this, once the member can speak for itself. Undefined if nobody would wait. */
+/**
+ * Returns the function that ends this, once the member can speak for itself. Undefined if nobody would wait.
+ *
+ * Without a round limit, the script may load for four training times, and at least two minutes.
+ */
 export async function announceReturn(
   { data, openHost, cleanup, log, expectRosterChanges }: PeerContext,
   swarm: KnownSwarm,

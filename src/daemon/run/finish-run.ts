@@ -47,6 +47,9 @@ export async function finishRun(
 
   // 4. Deliver the published metrics, and wait for the others. Once a process has got past this, a restart waits only
   // for those that lack the model.
+  // A member that attackers hold in the closing agreement is awaited until `limits.lingerMs` after the timetable. One
+  // that still evaluates or saves gets the limit on training, or any time if f = 0. One that has crashed gets
+  // `lingerMs`.
   const isOver = isRepeated ? !hasRestartedAtEnd(options) : options.recovery?.source.isFromRestartedMember
   if (isOver && isRepeated) await stayForLateMembers(options, signal)
   if (isOver) await tracker.published?.settle()

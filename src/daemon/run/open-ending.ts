@@ -16,7 +16,12 @@ import type { GatheredSwarm } from '../membership/gather-members.ts'
 import type { RosterService } from '../membership/roster-service.ts'
 import type { PeerContext } from '../start/open-peer.ts'
 
-/** How long a member waits for the signatures before it begins another step. Fast steps would outrun them. */
+/**
+ * How long a member waits for the signatures before it begins another step. Fast steps would outrun them.
+ *
+ * Attackers that vote for the end, and then withhold their signatures, add this time to each round. If they sign later,
+ * the run ends with the latest model, but reports the number of that earlier round.
+ */
 export const signaturesMs: Milliseconds = 3_000
 
 export interface Ending {
@@ -42,6 +47,7 @@ export async function openEnding(
   const { steps } = swarm.settings.training
   const wishes = new Map([[identity.peer, await readEndVote(data, run)]])
   const members = () => rosters.current.members.map(({ peer }) => peer)
+  // With f = 0, the end of the run waits until an absent evaluator returns or is removed.
   const { evaluators } = swarm.plan
   // An evaluator has no loop to leave, so it follows the members that train.
   const wants = (peer: PeerId) =>

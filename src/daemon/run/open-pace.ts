@@ -216,7 +216,11 @@ export function readVotes(data: string, settings: KnownSwarm['settings'], run: s
   return readPatience(data, settings.continues || settings.studyRun ? undefined : run)
 }
 
-/** Rounds up to two significant digits and at least 0.1 s, because each change costs a note to every member. */
+/**
+ * Rounds up to two significant digits and at least 0.1 s, because each change costs a note to every member.
+ *
+ * Private and simulated members state no training time.
+ */
 function statedMs(ms: Milliseconds | undefined): Milliseconds | undefined {
   if (ms === undefined) return undefined
   const unit = 10 ** Math.max(2, Math.floor(Math.log10(ms)) - 1)

@@ -135,6 +135,12 @@ type Outcome = Pick<DaemonReport, 'stepMs' | 'modelPath' | 'failure'>
 /**
  * Trains until the run ends. If the roster changes, training continues with the new members.
  *
+ * - After a change, members skip a block only if they stopped in different rounds and a required member stays silent.
+ * - Under `learn` and `monna`, a new member only receives during its first block. If too few members remain without it,
+ *   all skip the rest of that block.
+ * - A change after the last round makes finished members repeat that round, because slower ones may need them. They
+ *   keep their model, and give up if too few take part within `limits.lingerMs`.
+ *
  * @throws DAEMON_REMOVED
  */
 export async function trainAcrossRosters(admitted: AdmittedPeer): Promise<Outcome> {

@@ -1,6 +1,10 @@
 /**
  * Nobody waits for a member that says that it skips a round. If it could take part anyway, it could choose at no cost
  * which members use its update. So its commitment cancels that hello, and is a fault.
+ *
+ * An honest commitment can arrive after a later announcement. So a member is blamed (AGREEMENT_FALSE_SKIP) only if its
+ * announcement preceded the receiver's own commitment of the previous round. That commitment must hold, and not be one
+ * of the first two since the receiver's start. An attacker that declines one round at a time is therefore not named.
  */
 import type { Mesh } from '../../messaging/mesh.ts'
 import type { Greeter } from '../../peer/messages/greeter.ts'

@@ -27,7 +27,12 @@ export interface OwnTraining {
   readonly statedMs: readonly Milliseconds[]
 }
 
-/** Returns the time after which this member's current training is overdue. */
+/**
+ * Returns the time after which this member's current training is overdue.
+ *
+ * Without an agreed limit, that is four times the longest training of any member, but at least two minutes, plus any
+ * voted patience. This applies from the member's second round, because it needs its own training time.
+ */
 export function overdueAfterMs({ settings, times, wishes, work, statedMs }: OwnTraining): Milliseconds {
   const ownMs = work.longestMs ?? never
   const longestMs = Math.max(ownMs, ...statedMs)

@@ -54,7 +54,12 @@ export class EarlierRound {
   readonly step: Step
   readonly #options: EarlierRoundOptions
   readonly #positions: PositionsFile
-  /** The update of `step`, which the protocol may not have revealed yet. */
+  /**
+   * The update of `step`, which the protocol may not have revealed yet.
+   *
+   * If that is the last round, a restarted script's loop does not run at all. Its `round` and `rounds` stay 0, and it
+   * only receives the final model.
+   */
   readonly #update: StoredMessage | undefined
   readonly #resent = new Set<string>()
 

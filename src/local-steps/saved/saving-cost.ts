@@ -1,7 +1,11 @@
 /** Decides how long a round must last to be worth saving, from the time that this member's disk has taken. */
 import type { Clock, Milliseconds } from '../../messaging/mesh.ts'
 
-/** Saving may add a twentieth to a round. */
+/**
+ * Saving may add a twentieth to a round.
+ *
+ * Among four members with 2 million parameters, it adds 18 % to the CPU time of the daemon alone.
+ */
 const roundPerSaving = 20
 
 /** The syncs of a saved round, whatever its size. */

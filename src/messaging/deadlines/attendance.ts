@@ -49,7 +49,11 @@ export class Attendance {
     this.recordReceived(peer)
   }
 
-  /** Forgets all deadlines that `peer` has missed, so that exchanges wait for it again. */
+  /**
+   * Forgets all deadlines that `peer` has missed, so that exchanges wait for it again.
+   *
+   * An attacker can bring this about by pretending to restart.
+   */
   forgive(peer: PeerId): void {
     this.#debts.delete(peer)
   }

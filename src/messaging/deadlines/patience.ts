@@ -25,7 +25,11 @@ const slowStartMs: Milliseconds = 30_000
 
 /** What a member says about its own work. Nobody can check it. */
 export interface WorkClaim {
-  /** Its number of records: 0 if it names none, and null while it learns the number in its first training. */
+  /**
+   * Its number of records: 0 if it names none, and null while it learns the number in its first training.
+   *
+   * A script that names none gets the usual deadline from its second round on.
+   */
   readonly size: number | null
   /** False while it does not take part, and while its script restarts or works on an earlier step. */
   readonly isWorking: boolean

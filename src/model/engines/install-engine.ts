@@ -107,6 +107,11 @@ function proxyVariables(): NodeJS.ProcessEnv {
   return { GLOBAL_AGENT_HTTPS_PROXY: proxy, GLOBAL_AGENT_NO_PROXY: NO_PROXY ?? no_proxy }
 }
 
+/**
+ * Only this package's version is pinned. npm checks the packages by the registry's digests, but no digest covers
+ * libtensorflow and its binding, which come from Google's storage over HTTPS. On an H100, TensorFlow may compile
+ * kernels for 30 minutes, far beyond the limit of an engine's trial. It reportedly fails on RTX 50 GPUs.
+ */
 async function addTensorflow(directory: string, signal: AbortSignal): Promise<void> {
   const name = addedEngines.tensorflow
   // npm 12 runs only the install scripts that package.json allows. This package's script downloads libtensorflow.

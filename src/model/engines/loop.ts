@@ -1,6 +1,9 @@
 /**
  * Runs a series as an ONNX `Loop`. ONNX Runtime for Node.js returns every result of CUDA to the CPU's memory, so tensors
  * stay on the GPU only within one run. This file therefore puts many batches into one run.
+ *
+ * Under local steps, the optimiser thus runs on the GPU, and the trainable weights are copied once for each such run.
+ * Other protocols and private swarms copy every gradient back to the CPU.
  */
 import { elementTypes, type Graph, type Node, type Signature, sizeOf, type Tensor } from '../graph/graph.ts'
 import { type CompiledGraph, carriedInput, type Engine, type NamedTensors, type RunSeries } from './engine.ts'

@@ -6,7 +6,12 @@ import { Builder } from '../graph/builder.ts'
 import { setProcessVariable } from '../process-variable.ts'
 import type { Engine } from './engine.ts'
 
-/** Turns TF32 off for this process, its threads and its later children. It must precede the start of CUDA. */
+/**
+ * Turns TF32 off for this process, its threads and its later children. It must precede the start of CUDA.
+ *
+ * A program that uses CUDA before it starts a private learner must set the variable itself. So must a sweep that mixes
+ * private and non-private configurations.
+ */
 export const turnTf32Off = (): Promise<void> => setProcessVariable('NVIDIA_TF32_OVERRIDE', '0')
 
 /** Large enough for cuBLAS to use the tensor cores. */

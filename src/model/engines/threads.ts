@@ -4,6 +4,8 @@ import { availableParallelism } from 'node:os'
 /**
  * Returns OMP_NUM_THREADS, which PyTorch and batch systems use for the same purpose, or else the number of processors.
  * It never exceeds the processors that the affinity mask and the cgroup's quota give this process.
+ *
+ * The last bits of a gradient on the backend `cpu` depend on this number.
  */
 export function trainingThreads(env: NodeJS.ProcessEnv = process.env): number {
   return Math.min(availableParallelism(), requestedThreads(env))

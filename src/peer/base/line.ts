@@ -15,7 +15,12 @@ import { systemClock } from './system.ts'
 const minHorizonMs: Milliseconds = 80
 const maxHorizonMs: Milliseconds = 3_000
 
-/** The window holds the bytes of this time. Three round trips let it grow while it limits the rate. */
+/**
+ * The window holds the bytes of this time. Three round trips let it grow while it limits the rate.
+ *
+ * The window is from 256 KiB to 16 MiB. A relayed connection has at most 1 MiB, which allows 42 Mbit/s at a round
+ * trip of 200 ms.
+ */
 function horizonMs(roundTripMs: Milliseconds): Milliseconds {
   return Math.min(Math.max(3 * roundTripMs, minHorizonMs), maxHorizonMs)
 }

@@ -63,7 +63,12 @@ export class IdleTimer {
   }
 }
 
-/** Like `AbortSignal.timeout`, in own time. */
+/**
+ * Like `AbortSignal.timeout`, in own time.
+ *
+ * A swarm that shares too few CPUs thus slows down, but keeps its members. A starved daemon can still lose connections
+ * or miss a round, because members on other machines make no such allowance.
+ */
 export function timeoutSignal(ms: Milliseconds): AbortSignal {
   const controller = new AbortController()
   new IdleTimer(ms, () => controller.abort(new DOMException('The time is over', 'TimeoutError'))).unref()

@@ -71,7 +71,13 @@ const minConnectionMs: Milliseconds = 1_000
  */
 const relaysPerAttempt = 3
 
-/** How long a pair stays with a slow relay while all other relays are slow too. */
+/**
+ * How long a pair stays with a slow relay while all other relays are slow too.
+ *
+ * A relay is slow if two of five probes are lost, so one that keeps the round trip below 3 s stays in use. It is blamed
+ * only for wrong data, because a slow relay looks like a bad link. Until a pair has switched, its updates can be late,
+ * and the proofs treat the two like any late honest member.
+ */
 const overloadPatienceMs: Milliseconds = 60_000
 
 /** The longest pause between two attempts to replace a relayed connection by a better one. */

@@ -16,6 +16,9 @@ const timeoutMs: Milliseconds = 5_000
  * Asks the router, by UPnP, to forward this peer's ports, and adds the resulting external addresses to
  * `host.forwarded`. The mappings last an hour, and are renewed until the returned function is called.
  *
+ * A mapping can therefore remain for an hour after the daemon has exited. Routers that have only version 1 of UPnP IGD
+ * are not supported.
+ *
  * @throws PEER_NO_PORT_MAPPING
  */
 export async function mapPorts(host: Host): Promise<() => Promise<void>> {

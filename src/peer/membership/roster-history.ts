@@ -58,7 +58,11 @@ export interface ChangedRoster {
 export interface HistoryOptions {
   /** The roster that the founder signed. */
   readonly first: Roster
-  /** The role of members that join later. */
+  /**
+   * The role of members that join later.
+   *
+   * In protocols with servers, the servers vote, but only workers can be added, removed or replaced.
+   */
   readonly role: string
   /** Returns f, the number of attackers that n members tolerate. All peers must compute the same f. */
   readonly maxAttackers: (n: number, gone: Iterable<PeerId>) => number

@@ -32,7 +32,11 @@ export interface OpenProposal {
 export class RosterVotes {
   readonly history: RosterHistory
   readonly #options: VotesOptions
-  /** The valid votes of each member, including this peer's own votes. */
+  /**
+   * The valid votes of each member, including this peer's own votes.
+   *
+   * They are not stored, so a vote counts only if this daemon has connected to the voter since its start.
+   */
   readonly #votes = new Map<PeerId, readonly RosterVote[]>()
 
   constructor(options: VotesOptions) {

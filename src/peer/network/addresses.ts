@@ -132,6 +132,9 @@ function mayDialIp(ip: string, allowsLoopback: boolean): boolean {
 /**
  * Resolves a DNS name for `net.connect`, and drops the IP addresses that a member may not name directly. Without this
  * check, a member could point its own domain at loopback or at a cloud's metadata service. Fails if no address remains.
+ *
+ * Only `localhost` may lead to loopback. Many systems resolve the machine's own name to loopback, so peers on one
+ * machine should reach each other by IP address.
  */
 export const lookupDialable: LookupFunction = (name, options, answer) => {
   const isAllowed = ({ address }: LookupAddress) => mayDialIp(address, localhostName.test(name))

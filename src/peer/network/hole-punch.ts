@@ -6,6 +6,8 @@
  *
  * Node.js cannot dial from a port on which it listens. So each attempt uses a new port, and works only if both NATs
  * preserve port numbers.
+ *
+ * Both NATs must also drop unexpected packets silently.
  */
 import { once } from 'node:events'
 import { type AddressInfo, createServer } from 'node:net'

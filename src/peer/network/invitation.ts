@@ -47,6 +47,8 @@ export function parseInvitation(text: string, warn: (warning: CodedError) => voi
 /**
  * Returns the text with which others can join: `medoid:<swarm id>,<addresses>`. Undefined if no member has an address.
  *
+ * A joiner tries the addresses until a member admits it. Until the first roster is signed, only the founder can.
+ *
  * @param members one list of addresses for each member
  */
 export function formatInvitation(

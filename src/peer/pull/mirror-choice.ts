@@ -57,7 +57,12 @@ export class MirrorChoice {
     this.#self = self
   }
 
-  /** The mirrors to ask before the origin, in order. */
+  /**
+   * The mirrors to ask before the origin, in order.
+   *
+   * The origin still uploads two kinds of payload once for each receiver: those of up to `limits.inlineBytes`, which
+   * travel inside their announcements, and those for single members.
+   */
   mirrorsFor(origin: PeerId, step: Step, attachment: Attachment, reachable: readonly PeerId[]): PeerId[] {
     const ofOrigin = this.#standingsOf(origin)
     const [trusted, lastResorts]: [PeerId[], PeerId[]] = [[], []]

@@ -24,6 +24,8 @@ export const badSiteChange = (reason: string): Error => studyError({ code: 'STUD
 /**
  * Signs and stores this site's vote, and returns the study as it would be after the change.
  *
+ * A site has one open vote, which may name several sites.
+ *
  * @throws STUDY_*, DAEMON_WEAKER_ROSTER, AGREEMENT_*
  */
 export async function castSiteVote(

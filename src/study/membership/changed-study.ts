@@ -80,7 +80,11 @@ function foldOf({ settings, terms }: Study, f: number): ResolvedSwarm {
   return resolveUncheckedSwarm({ ...settings, f, membership })
 }
 
-/** Returns the number by which scripts know a site. It never changes, and only a replacement gets it again. */
+/**
+ * Returns the number by which scripts know a site. It never changes, and only a replacement gets it again.
+ *
+ * After a removal, a number may therefore exceed n.
+ */
 export function siteNumber(study: Study, peer: PeerId): number | undefined {
   const [file = study, ...later] = studyVersions(study)
   const numbers = new Map(file.sites.map((site, i) => [site, i + 1]))

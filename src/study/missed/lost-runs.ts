@@ -49,6 +49,8 @@ export class LostRuns {
   /**
    * Takes the confirmed runs into the history, and returns whether there were any. Call it only between two runs.
    *
+   * The founder's own figures, outputs and local tensors of these runs stay lost.
+   *
    * @throws STUDY_DAMAGED, and the errors of the file system
    */
   async adopt(): Promise<boolean> {
