@@ -1,4 +1,4 @@
-# "Update a dependency" in CONTRIBUTING.md lists the steps that an update may need by hand.
+# "Update a dependency" in scripts/README.md lists the steps that an update may need by hand.
 version: 2
 updates:
   - package-ecosystem: npm

@@ -3,6 +3,8 @@
  * f = 8 covers the lossy workers. examples/README.md describes the results.
  *
  *     npx node examples/lossy-links.ts
+ *
+ * Source: Damaskinos et al., "AggregaThor", SysML 2019.
  */
 import { defineScenario, runScenario, type ScenarioClaim } from 'medoid/lab'
 

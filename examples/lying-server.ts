@@ -5,6 +5,8 @@
  *
  *     npx node examples/lying-server.ts
  *     npx medoid compare examples/lying-server.ts --out results/lying-server   # also shows each protocol's traffic
+ *
+ * Source: El-Mhamdi et al., "Genuinely distributed Byzantine machine learning", PODC 2020.
  */
 import { defineScenario, runScenario, type ScenarioClaim } from 'medoid/lab'
 

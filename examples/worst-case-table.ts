@@ -1,5 +1,5 @@
 /**
- * The table of examples/README.md: twenty members, six of which attack, each with data of its own; every rule under every attack.
+ * Classic rules under LEARN: twenty members, six of which attack, each with data of its own; every rule under every attack.
  *
  *     npx node examples/worst-case-table.ts [directory for results]
  */

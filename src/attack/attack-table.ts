@@ -53,6 +53,17 @@ import { drift, oppose, rareRows, sideways } from './steering-attacks.ts'
 import { boundedDeviation, edgeOfRange, forgeCoordinates, inNoise } from './targeted-attacks.ts'
 import { mistimingMesh } from './timing-attack.ts'
 
+// To add an attack:
+// 1. Write a function from what the attackers know to a vector, in the file of this folder that has similar attacks.
+//    An attack on the way messages are sent belongs in sending-attacks.ts.
+// 2. Add a row to `attackTable`.
+// 3. Add it to test/unit/attack/beats-averaging.test.ts with the harm that it does to averaging. If it forges no
+//    vectors or needs gradients, add it to harm.test.ts there instead.
+// 4. For data poisoning, skip steps 1 and 3. Add it to `Poison` and `poisoned` in data/sampling/poison.ts, test it in
+//    poison.test.ts, and add its name to the list in parse-attack.test.ts.
+// 5. Run `npx node scripts/settings.ts`.
+// Check: npm run test:unit -- test/unit/attack/ sampling/poison docs.test
+
 const maxWhole = 1_000_000_000
 const ddof = whole(0, 1, 1)
 const dev = oneOf('std', 'sign', 'unit_vec')

@@ -1,4 +1,14 @@
-/** The interface between local steps and a rule that remembers rounds. `history` and users' factories implement it. */
+/**
+ * The interface between local steps and a rule that remembers rounds. `history` and users' factories implement it.
+ *
+ * To add a built-in rule with state:
+ * 1. Give its row a `memory` of the type `Remembering`. Its `withRound` must leave the old rule unchanged.
+ * 2. Return all of the state from `save`, as named vectors, and rebuild the rule from them in `load`.
+ * 3. Store a member's state under its id and not its position, because members can miss rounds, join and leave. Keep
+ *    vectors of the model's size in `scratch`.
+ * 4. Test that a saved and loaded rule gives the same next result as one that was never interrupted.
+ * Check: npm run test:unit -- gar/stateful-rule gar/rules/ local-steps/streaming
+ */
 import type { ScratchSpace, Vector } from '../util/stored-data.ts'
 
 /** Everything that a rule carries from round to round. A daemon stores it, so it survives a restart. */

@@ -1,4 +1,4 @@
-/** The table of protocols. CONTRIBUTING.md says how to add one. */
+/** The table of protocols. src/research/protocols/README.md says how to add one. */
 import { agreementError } from '../agreement/errors.ts'
 import { localStepsRow } from '../local-steps/local-steps-row.ts'
 import { aggregathorRow } from '../research/protocols/aggregathor/aggregathor-row.ts'

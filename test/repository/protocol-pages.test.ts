@@ -1,4 +1,4 @@
-/** Each protocol has a page in docs/reference/protocols. The commands under its heading "Try it" must start a swarm as they claim. */
+/** Each protocol has a README beside its code. The commands under its heading "Try it" must start a swarm as they claim. */
 import assert from 'node:assert/strict'
 import { existsSync } from 'node:fs'
 import { mkdtemp, rm } from 'node:fs/promises'
@@ -10,7 +10,7 @@ import { check } from '../../src/commands/swarm/check.ts'
 import { init } from '../../src/commands/swarm/init.ts'
 import { protocolTable } from '../../src/protocols/protocol-table.ts'
 import { readSwarmFile } from '../../src/swarm-file/swarm-file.ts'
-import { pageOf, root, section, shellCommands } from '../harness/markdown.ts'
+import { pageOf, protocolPagePath, root, section, shellCommands } from '../harness/markdown.ts'
 
 const quiet = () => {}
 
@@ -26,7 +26,7 @@ const exampleForm = `Each example under "Try it" must consist of these three com
 If nothing is proven for the swarm, both check and up must end with --outside-proof. Otherwise neither may.`
 
 for (const [name, protocols] of protocolsOf) {
-  const path = `docs/reference/protocols/${name}.md`
+  const path = protocolPagePath(name)
 
   test(`${path} exists and has all sections`, () => {
     const names = protocols.join(', ')

@@ -1,6 +1,6 @@
 /**
  * Whole daemons in virtual time: `runDaemon` with libp2p and all its code, on simulated clocks, sockets and disks. One
- * seed determines everything. test/README.md says what is real.
+ * seed determines everything. test/scenarios/life-cycle/daemon-life-cycle.ts says what is real.
  */
 import assert from 'node:assert/strict'
 import { setTimeout } from 'node:timers/promises'

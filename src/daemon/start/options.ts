@@ -16,6 +16,11 @@ import type { AttackChoice } from '../learner/attacker.ts'
 import type { KnownSwarm, SwarmOrigin } from '../membership/find-swarm.ts'
 import type { RoundStop } from '../recovery/round-stop.ts'
 
+// To add a flag of `up` (`publishMetrics` is an example):
+// 1. Declare it in commands/swarm/declare.ts, add it to the flags in up.ts, and pass it on as a field here.
+// 2. If a restart must remember it, add an optional field to state/stored-options.ts, and a flag that undoes it.
+// 3. If it sends anything that depends on a member's data, refuse it for private swarms in privacy-choices.ts.
+// 4. List it in coverage.ts and up-words.ts of test/scenarios/operator, and run `npx node scripts/settings.ts`.
 export interface DaemonOptions {
   /**
    * The path of the state directory, which contains the key, the membership and the model. It is created if it

@@ -25,6 +25,19 @@ const csv: TableFormat = {
       : (await import('./csv.ts')).openCsv(source, options),
 }
 
+// To add a data format:
+// 1. For a table, write a `TableReader` in this folder that yields the cells as trimmed strings, and add a row here.
+// 2. For any other format, write a reader that returns a `Dataset`, without reading the whole file. Open it in
+//    open-data.ts, and name it in the help of `medoid data`. Add its extension to a pattern in parts/find-files.ts,
+//    because other files are never opened.
+// 3. Name it in docs/guides/data.md.
+// 4. Test it with a small file that another program wrote. Put the file into test/fixtures/data, and the command that
+//    made it into make.py there.
+// 5. The reader must refuse every damaged file with a coded error. test/scenarios/fuzz/targets/data.ts calls all
+//    readers of tables; append any other reader to its list. Add a valid file to test/fixtures/fuzz-corpus/data.txt
+//    as one line of base64. Its first byte is the reader's position in that list, which is 1 for tables. Then run
+//    `npm run fuzz -- data`.
+// Check: npm run test:unit -- test/unit/data/ fuzz/ docs.test
 export const tableFormats: readonly TableFormat[] = [
   csv,
   { name: 'TSV', extensions: ['tsv', 'tab'], open: csv.open },

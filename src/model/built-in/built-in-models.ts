@@ -8,6 +8,10 @@ import { ModelWriter } from './model-writer.ts'
 import { cnn, resnet } from './pictures.ts'
 import { mlp, table } from './tabular-models.ts'
 
+// To add a model, write its layers with `builtIn` in a file of this folder, as `mlp` does in tabular-models.ts. Add
+// it to this table, so that the common tests and `medoid model` include it. Then name it in docs/guides/data.md, and
+// run `npx node scripts/settings.ts`.
+// Check: npm run test:unit -- built-in-models docs.test
 export const builtInModels: Readonly<Record<string, BuiltInRow>> = {
   mlp,
   cnn,

@@ -1,4 +1,20 @@
-/** Every check of the project, with its suite. A file belongs to the first row that matches it. */
+/**
+ * Every check of the project, with its suite. A file belongs to the first row that matches it.
+ *
+ * A new file in test/scenarios/e2e, test/recovery or test/pytorch, or a short unit test beside others, needs no
+ * change here. Otherwise add it to a row:
+ * - with `batched`, if it opens a socket, starts a process or changes the environment;
+ * - with `separate`, if it measures its process or changes a global for good;
+ * - of the suite `rest` with `shared`, if it trains or searches for more than about three seconds;
+ * - with `inTurn`, if it starts daemons from a release's stored directories, which have fixed keys and ports.
+ *
+ * The stages need these tools:
+ * - lint, types, pytorch, exports, package: `PYTHON`, an interpreter with the packages that .ci/install lists;
+ * - operator, replay: python3;
+ * - python: micromamba;
+ * - hosts, chaos: iproute2, nftables, strace, python3;
+ * - cuda, tensorflow: pip, gcc, g++, binutils, micromamba.
+ */
 
 export interface Row {
   /** `npm test` runs `quick`, and `npm run test:all` runs `rest`. A `manual` check has a command of its own. */

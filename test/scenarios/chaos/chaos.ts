@@ -1,4 +1,16 @@
-/** `npm run chaos`: daemons under real faults. test/README.md explains it. Exits with 1 if an invariant is violated. */
+/**
+ * `npm run chaos`: daemons under real faults. test/README.md explains it. Exits with 1 if an invariant is violated.
+ *
+ *     npm run chaos -- --minutes 30 --seed 7
+ *
+ * Each of eight daemons has a network namespace and a small disk of its own. One attacks, unless f is 0. Faults
+ * overlap, so often more than f members are away. No honest member may equivocate, be blamed, fail to finish or lose
+ * training.
+ *
+ * The test needs Linux, util-linux and access to /dev/net/tun, and root only where users may not create user
+ * namespaces. No packet leaves the namespaces. A seed repeats the faults, but not the order of packets. The command
+ * line does not run. SIGKILL loses no written data, so only the simulations test lost writes.
+ */
 
 import { glob, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'

@@ -81,7 +81,7 @@ function mixed(seed: number, ticks: number, n: number): Fault[] {
   for (let from = 40 + 40 * random.uniform(); from < ticks; from += 120)
     faults.push({ kind: 'kill', victims: everybody, from, until: from + 1, strength: 1 })
   const powerCuts = faults.filter(({ victims }) => victims.length === n)
-  // If all others have forgotten its messages too, a member without its files may equivocate (RECOVERY-REFERENCE.md).
+  // If all others have forgotten its messages too, a member without its files may equivocate (docs/guides/outages.md).
   const isNearPowerCut = ({ from, until }: Fault) =>
     powerCuts.some((cut) => from - 8 < cut.from && cut.from < until + 8)
   return faults.filter((fault) => !(losesFiles(fault) && isNearPowerCut(fault)))

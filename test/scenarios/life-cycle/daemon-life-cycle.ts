@@ -6,6 +6,13 @@
  * With `LOG=1`, prints the logs of all daemons.
  *
  *     npm run life-cycle:daemons -- [--schedules 50] [--seed 1] [--protocol NAME] [--jobs CORES] [--real-crypto] [--real-idling]
+ *
+ * All of `runDaemon` runs, including libp2p. Timers, clocks, random numbers, sockets, files and cryptographic
+ * primitives are simulated. The command line, the directory's lock, UDP, CPU time and payloads in files are left out.
+ *
+ * The failures are those of life-cycle.ts, and lost files. Attackers are `silent`, `sign-flip` or `garbage`. No
+ * honest member may equivocate or be blamed, no training may be lost, and all must train together again, near the
+ * optimum. Any change of traffic changes a seed's run, and so can uncover an unrelated defect.
  */
 import { fork } from 'node:child_process'
 import { availableParallelism } from 'node:os'

@@ -3,6 +3,13 @@
  * violates an invariant.
  *
  *     npm run life-cycle -- [--schedules 1000] [--seed 1] [--without PRECAUTION]
+ *
+ * The real code is `RecoveryRules`, the reservations, `RosterHistory` and `RosterVotes`. Messages, files, signatures
+ * and the protocol are simulated. Admission, servers and graphs are left out.
+ *
+ * Members suffer crashes between any two writes, power cuts, sleeps, partitions, clock jumps and restored backups.
+ * Attackers know everything, and forge hellos, steps, vectors and votes. No honest member may equivocate or leave the
+ * honest range, and afterwards all must train under one roster.
  */
 import { parseArgs } from 'node:util'
 import { z } from 'zod'

@@ -1,4 +1,16 @@
-/** `npm run operator`: a search over an operator's life. test/README.md describes it. */
+/**
+ * `npm run operator`: a search over an operator's life. test/README.md describes it.
+ *
+ * Build first. A sequence has up to six actions, such as signals, votes, restored backups and mistakes, after which
+ * the run must still finish. The search stops at a failure, shrinks it, and prints its commands.
+ *
+ * Limits:
+ * - A seed determines the commands, but not the keys or the timing.
+ * - A network file system is only imitated.
+ * - No swarm has an attacker, and all studies have f = 0.
+ * - No script or study uses differential privacy, and no script uses a framework or is upgraded.
+ * - `--announce`, `--certificate`, `--rule` and `--run` are tested only with invalid values.
+ */
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { resolve } from 'node:path'

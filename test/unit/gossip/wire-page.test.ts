@@ -22,14 +22,14 @@ function literalIds(): string[] {
   )
 }
 
-test('WIRE-PROTOCOLS.md has one row for each protocol id in the sources, and none for another', () => {
+test('src/peer/README.md has one row for each protocol id in the sources, and none for another', () => {
   const listed = tableRows(page)
     .flatMap(([text = '']) => inlineCode({ text }))
     .filter((code) => code.startsWith('/'))
   assert.deepEqual(listed.sort(), [...new Set([...ownIds(), ...literalIds()])].sort())
 })
 
-test('WIRE-PROTOCOLS.md names the gossip topic', () => {
+test('src/peer/README.md names the gossip topic', () => {
   const topic = topicOf(Uint8Array.of(0xff)).replace('ff', 'DIGEST')
   assert.ok(inlineCode(page).includes(topic), topic)
 })

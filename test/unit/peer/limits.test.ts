@@ -1,4 +1,4 @@
-/** Each constant that docs/reference/LIMITS.md or WIRE-PROTOCOLS.md names has the value that stands beside it. */
+/** Each constant that docs/reference/LIMITS.md or src/peer/README.md names has the value that stands beside it. */
 import assert from 'node:assert/strict'
 import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -45,13 +45,11 @@ function formatLimit(path: string): string {
 }
 
 for (const [page, column] of [
-  ['LIMITS.md', 1],
-  ['WIRE-PROTOCOLS.md', 2],
+  ['docs/reference/LIMITS.md', 1],
+  ['src/peer/README.md', 2],
 ] as const)
   test(`${page} has the value of each constant that it names`, () => {
-    const rows = tableRows(pageOf(`docs/reference/${page}`)).filter((row) =>
-      /^`[a-z]/.test(row[column] ?? ''),
-    )
+    const rows = tableRows(pageOf(page)).filter((row) => /^`[a-z]/.test(row[column] ?? ''))
     assert.ok(rows.length > 15, `only ${rows.length} constants were found`)
     for (const row of rows) {
       const names = inlineCode({ text: row[column] ?? '' })
@@ -59,13 +57,13 @@ for (const [page, column] of [
     }
   })
 
-test('WIRE-PROTOCOLS.md has the largest frame of each protocol without a named constant', () => {
+test('src/peer/README.md has the largest frame of each protocol without a named constant', () => {
   const rows = tableRows(pageOf('src/peer/README.md')).filter(
     ([, , constant, frame = '']) => constant === '' && /^\d/.test(frame),
   )
   assert.ok(rows.length > 0)
   for (const [id = '', , , frame] of rows) {
-    const source = readFileSync(join(root, /src\/.*\.ts/.exec(id)?.[0] ?? ''), 'utf8')
+    const source = readFileSync(join(root, 'src/peer', /\((.*\.ts)\)/.exec(id)?.[1] ?? ''), 'utf8')
     const [, number = '', factor] = /^ {2}maxBytes: ([\d_]+)(?: \* (\w+))?,$/m.exec(source) ?? []
     const bytes = Number(number.replaceAll('_', '')) * (factor ? literalValue(factor) : 1)
     assert.equal(frame, bytes.toLocaleString('en'), id)

@@ -5,32 +5,32 @@
 import assert from 'node:assert/strict'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
-import { basename, join } from 'node:path'
+import { join } from 'node:path'
 import { test } from 'node:test'
 import { Command } from 'commander'
 import { readScenarioFile } from '../../../src/commands/research/scenario-file.ts'
 import { Screen } from '../../../src/commands/shared/terminal.ts'
 import { declareInit } from '../../../src/commands/swarm/declare.ts'
+import { protocolTable } from '../../../src/protocols/protocol-table.ts'
 import { runArm } from '../../../src/research/runs/run-arm.ts'
-import { type Page, pages, section, shellCommands } from '../../harness/markdown.ts'
+import { type Page, pageOf, protocolPagePath, section, shellCommands } from '../../harness/markdown.ts'
 
 /** On all 10,000 test images. Guessing reaches 0.1. */
 const minAccuracy = 0.85
 
 /** The only recipes that the test shortens, each with the option that it adds to `medoid init`. */
 const shortened: Readonly<Record<string, readonly string[]>> = {
-  'learn.md': ['--set', 'training.steps=60'],
+  learn: ['--set', 'training.steps=60'],
 }
 
-const protocolPages = pages.filter(({ path }) => path.startsWith('docs/reference/protocols/'))
-assert.ok(protocolPages.length > 0)
+const pageNames = new Set(Object.entries(protocolTable).map(([name, { page }]) => page ?? name))
 
-for (const page of protocolPages)
-  test(`the first recipe of ${page.path} reaches an accuracy of ${minAccuracy}`, async (t) => {
+for (const name of pageNames)
+  test(`the first recipe of ${protocolPagePath(name)} reaches an accuracy of ${minAccuracy}`, async (t) => {
     const directory = await mkdtemp(join(tmpdir(), 'medoid-recipe-'))
     t.after(() => rm(directory, { recursive: true }))
-    const { initOptions, outsideProof } = firstRecipe(page)
-    await runInit(directory, [...initOptions, ...(shortened[basename(page.path)] ?? [])])
+    const { initOptions, outsideProof } = firstRecipe(pageOf(protocolPagePath(name)))
+    await runInit(directory, [...initOptions, ...(shortened[name] ?? [])])
 
     const path = join(directory, 'scenario.yaml')
     // Evaluations during the run do not change the model.

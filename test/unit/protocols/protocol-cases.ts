@@ -1,6 +1,12 @@
 /**
  * The test cases of each protocol: its texts and the sizes at which its costs are checked. The first case is the
  * one recorded in test/fixtures/traces.
+ *
+ * After you add a protocol's case:
+ * 1. Record its first step with `WRITE_TRACES=1 npx node --test test/unit/protocols/protocols.test.ts`, and read the
+ *    new trace. If its row has `momentum: 'step'`, add its name to the list in that test.
+ * 2. If its members can return after a restart, set `recovery` in its row, and add a small swarm to `returningSwarms`
+ *    in test/virtual/schedule.ts. Otherwise name it in the description of `deadlineMs` in src/settings/agreement.ts.
  */
 import { constant } from '../../../src/research/simulator/links.ts'
 import type { ProtocolSwarm } from './protocol-swarm.ts'

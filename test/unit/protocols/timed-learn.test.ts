@@ -1,4 +1,4 @@
-/** LEARN under a round limit, against attackers that choose who gets their vectors. WAITING-REFERENCE.md has the claims. */
+/** LEARN under a round limit, against attackers that choose who gets their vectors. src/waiting/README.md has the claims. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { LearnOptions } from '../../../src/agreement/learn.ts'

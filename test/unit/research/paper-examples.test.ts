@@ -91,11 +91,14 @@ const claims: Readonly<Record<string, Claim>> = {
   },
 }
 
-test('every experiment in the table of papers is tested here, and has its results in RESEARCH.md', () => {
+test('every experiment in the table of papers is tested here, and has its command and its results', () => {
   const listed = matchesOf(index.slice(index.indexOf('## By paper')), /\]\((\S+)\) \|/g)
   assert.deepEqual(listed, Object.keys(claims))
-  const headings = matchesOf(read('../examples/README.md'), /^### (.+)/gm)
-  for (const file of listed) assert.ok(headings.includes(file.replace('.ts', '')), file)
+  const headings = matchesOf(index, /^### (.+)/gm)
+  for (const file of listed) {
+    assert.ok(index.includes(`(${file}) | \`npx node examples/${file}\` |`), file)
+    assert.ok(headings.includes(file.replace('.ts', '')), file)
+  }
 })
 
 for (const [file, { rounds, beats, equals }] of Object.entries(claims))

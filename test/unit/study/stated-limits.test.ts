@@ -1,4 +1,4 @@
-/** A study keeps the limits of docs/reference/LIMITS.md, "Studies", and of STUDY-REFERENCE.md. */
+/** A study keeps the limits of docs/reference/LIMITS.md, "Studies", and of docs/guides/studies.md. */
 import assert from 'node:assert/strict'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'

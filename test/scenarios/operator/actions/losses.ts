@@ -72,7 +72,7 @@ export const restoreBackup = action({
   isPossible,
   async run(life, { manner, who, others, isOfEarlierRun }) {
     await finishShortRun(life, manner)
-    // With a backup of a roster of one, a member trains alone, and reaches nobody (RECOVERY-REFERENCE.md).
+    // With a backup of a roster of one, a member trains alone, and reaches nobody (src/daemon/recovery/README.md).
     if (life.members.length === 1 && !(await trainTogether(life, manner))) return
     if (isOfEarlierRun) await finish(life, manner)
     else if (!(await getUnderWay(life, manner))) return
