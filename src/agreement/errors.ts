@@ -65,36 +65,58 @@ function boundRemedy({ f, u, policy, needed }: BoundProblem): string {
 const startUnproven = 'pass --outside-proof to start without a proof'
 
 export const agreementSentences: Sentences<AgreementProblem> = {
+  /** The proof needs more members for this f, rule and wait policy. */
   AGREEMENT_OUTSIDE_PROOF: (problem) =>
     `${describeBound(problem)}. ${boundRemedy(problem)}, or ${startUnproven}.`,
+  /**
+   * The swarm is too small to run at all, even with `--outside-proof`.
+   *
+   * An exchange delivers too few vectors to compute the rule, or reliable broadcast lacks n >= 3f+1.
+   */
   AGREEMENT_IMPOSSIBLE: (problem) =>
     problem.needed === Number.POSITIVE_INFINITY
       ? `${describeBound(problem)}. Declare f = 0, or choose a robust rule.`
       : `${describeBound(problem)}, and cannot run with fewer. Add members, or declare a smaller f.`,
+  /** The rule is not proven to bring honest vectors closer together. */
   AGREEMENT_UNPROVEN_RULE: ({ rule, phase, f }) =>
     `With f = ${f}, no contraction is proven for ${rule} on ${phase}s: honest ${phase}s may stay apart. Use trmean, midpoint or mda, or ${startUnproven}.`,
+  /** The number of exchanges is fixed, but the proof must derive it. */
   AGREEMENT_ROUNDS_BY_HAND: ({ phase, rounds }) =>
     `The number of exchanges of ${phase}s is set to ${rounds}, for which nothing is proven. Set agreement.${phase === 'model' ? 'modelRounds' : 'rounds'} to derived, or ${startUnproven}.`,
+  /** The [profile](src/agreement/README.md) `single` exchanges no models. */
   AGREEMENT_NO_MODELS: ({ profile }) =>
     `Members never exchange models under the profile ${profile}, so models may drift apart without limit. Choose another agreement.profile, or ${startUnproven}.`,
+  /** No proof covers this protocol with these settings. */
   AGREEMENT_NOTHING_PROVEN: ({ n, f, promise }) =>
     `No proof covers this swarm with n = ${n}, f = ${f}: ${promise}. Choose other settings, or ${startUnproven}.`,
+  /** The roster's roles are not those that the protocol needs. */
   AGREEMENT_ROLES: ({ role, found, needed }) =>
     `${found} members have the role ${role}, but the protocol needs ${needed}. Correct the roles in the roster.`,
+  /**
+   * The protocol does not support this `synchrony.policy`.
+   *
+   * In DRACO and two-server aggregation, one member decides who is late.
+   */
   AGREEMENT_WRONG_POLICY: ({ policy, allowed }) =>
     `The protocol does not support the wait policy ${policy}. Set synchrony.policy to ${allowed}.`,
+  /** A rule with state works only as `agreement.rule` under `local-steps`. */
   AGREEMENT_NO_HISTORY: ({ rule }) =>
     `The rule ${rule} keeps state between rounds. Use it only as agreement.rule, under the protocol local-steps.`,
+  /** `agreement.serverOptimiser` is invalid. */
   AGREEMENT_BAD_OPTIMISER: ({ optimiser, reason }) =>
     `agreement.serverOptimiser cannot be "${printable(optimiser, 80)}": ${reason}`,
+  /** Only `local-steps` has a server optimiser. */
   AGREEMENT_NO_OPTIMISER: ({ optimiser }) =>
     `Only the protocol local-steps has a server optimiser. Choose that protocol, or change agreement.serverOptimiser from ${optimiser} to none.`,
+  /** There is no [protocol](docs/reference/SETTINGS.md#protocols) of this name. */
   AGREEMENT_UNKNOWN_PROTOCOL: ({ name, known }) =>
     `There is no protocol "${printable(name, 40)}". Choose one of ${known.join(', ')}.`,
+  /** The protocol has no such parameter or value. */
   AGREEMENT_BAD_PARAMETER: ({ protocol, value, allowed }) =>
     typeof allowed === 'string'
       ? `The protocol ${protocol} does not accept "${printable(value, 80)}". Use ${allowed}.`
       : badParameterSentence(protocol, value, allowed),
+  /** This peer's own vector, or the aggregate, contains NaN or infinity. */
   AGREEMENT_DIVERGED: ({ step, phase }) =>
     `Learning has diverged: the ${phase} of round ${step} is not finite. Lower the learning rate, or use a rule that withstands the attack.`,
 }

@@ -83,33 +83,57 @@ const shapes =
   'a script, async (world) => { ... }, in ownAdversary(name, script) or the export "script".'
 
 export const attackSentences: Sentences<AttackProblem> = {
+  /** There is no [attack](docs/reference/SETTINGS.md#attacks) of this name. */
   ATTACK_UNKNOWN: ({ name, known }) =>
     `"${printable(name, 40)}" is not a known attack. Choose one of ${known.join(', ')}.`,
+  /** An attack's parameter is unknown or repeated. */
   ATTACK_BAD_PARAMETER: ({ attack, parameter, known }) => badParameterSentence(attack, parameter, known),
+  /** An attack's parameter has an invalid value. */
   ATTACK_BAD_VALUE: ({ attack, parameter, value, allowed }) =>
     `${attack}:${parameter} cannot be "${printable(value, 40)}". Use ${allowed}.`,
+  /**
+   * The attack would have no effect under this protocol.
+   *
+   * For example, `withhold` would still reach every recipient.
+   */
   ATTACK_IDLE: ({ attack, protocol, reason }) => `${attack} does nothing under ${protocol}: ${reason}.`,
+  /** The adversary's module cannot be loaded. */
   ATTACK_SCRIPT_UNREADABLE: ({ path, reason }) =>
     `Cannot load the adversary's script ${printable(path)}: ${withFullStop(reason, 200)} ${moduleRemedy(reason)}`,
+  /** The module exports none of `script`, `attack` and `default`. */
   ATTACK_NO_SCRIPT: ({ path }) =>
     `${printable(path)} exports no adversary. Add "export const script: Script = async (world) => { ... }" to it, or "export const attack: AttackFactory = () => (view) => vector".`,
+  /** Warning: The attacker forged no update. */
   ATTACK_DID_NOTHING: ({ attack, updates, isOwn }) =>
     `${printable(attack, 80)} changed none of its ${updates} training updates, so this run does not show that the rule withstands forged ones. Check when the attack starts, and whether it needs fellow attackers.${isOwn ? ' Under local-steps, a script gets vectors only with "export const decoded = true".' : ''}`,
+  /** Warning: The attacker poisoned no data. */
   ATTACK_CANNOT_POISON: ({ attack }) =>
     `${printable(attack, 80)} poisoned no data, so this run does not show that the rule withstands poisoning. medoid poisons only labelled samples that it reads itself: not those of a training script or your own learner, and the task quadratic has none. Use a built-in or ONNX model with a data set, and a share above 0.`,
+  /** Warning: The attacker sent no update. */
   ATTACK_SENT_NOTHING: ({ attack, updates }) =>
     `${printable(attack, 80)} sent none of its ${updates} training updates, so this run shows only that the swarm tolerates a silent member. A script must call attacker.publish or follow; a function that returns vectors belongs in ownAttack. To test silence without this warning, use the attack silent.`,
+  /** Warning: Your attack returned a vector of the wrong length. */
   ATTACK_WRONG_LENGTH: ({ attack, length, expected }) =>
     `${printable(attack, 80)} returned a vector of ${length} values instead of ${expected}, so those rounds may not test the rule. Return as many values as view.own has.`,
+  /** Warning: Your attack returned NaN or an infinity. */
   ATTACK_NOT_FINITE: ({ attack, rounds, updates }) =>
     `${printable(attack, 80)} returned NaN or an infinity in ${rounds} of ${updates} rounds. Members reject such updates before aggregation, so those rounds do not test the rule. Check the attack for a missing return or a division by zero.`,
+  /** Warning: The attacker got no gradient, so the strongest attack was not tried. */
   ATTACK_NO_GRADIENT: ({ attack, asked, failed, reason }) =>
     `${printable(attack, 80)} got no gradient for ${failed} of ${asked} requests: ${withFullStop(reason, 200)} So the strongest known attack was not tried${failed < asked ? ' in those rounds' : ''}, and the result may understate the harm. Gradients come from built-in and ONNX models, PyTorch scripts, and learners with the method probe. Under privacy, only the simulator computes them.`,
+  /** Warning: The attacker committed too late, so some rounds left it out. */
   ATTACK_LATE: ({ attack, rounds, updates }) =>
     `${printable(attack, 80)} missed the commitments in ${rounds} of ${updates} rounds, so those rounds left out its update and do not test the rule. With agreement.commitReveal, an attack must send one update to all, without waiting for the honest ones of the round. Set agreement.commitReveal=false to let it see them.`,
+  /** Warning: The attacker saw no honest update. */
   ATTACK_BLIND: ({ attack, blind, updates }) =>
     `${printable(attack, 80)} saw no honest update in ${blind} of ${updates} rounds, and took its own instead, so the result may understate the attack. Let a built-in attack wait longer with rush=MILLISECONDS. Only the simulator shows an attacker the private messages of others.`,
+  /** `ownAttack` or `ownAdversary` got no function. */
   ATTACK_NOT_A_FUNCTION: ({ call, given }) => `${call} needs a function, but got ${given}. ${shapes}`,
+  /**
+   * Your attack or script threw an error, or has the wrong shape.
+   *
+   * An attack must return a `Float32Array`, and a script must send its messages itself.
+   */
   ATTACK_SCRIPT_FAILED: ({ name, reason, mayHaveWrongShape }) =>
     `The adversary's script ${printable(name, 40)} failed: ${withFullStop(reason, 200)} Correct the script.${mayHaveWrongShape ? ` ${shapes}` : ''}`,
 }

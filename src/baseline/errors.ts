@@ -7,8 +7,14 @@ export type VerdictProblem =
   | { readonly code: 'COMMAND_NO_RUNS'; readonly data: string }
 
 export const verdictSentences: Sentences<VerdictProblem> = {
+  /**
+   * The script's `validate` never returned a finite `accuracy` or `loss`.
+   *
+   * The member gets neither a personalised model nor a comparison with training alone.
+   */
   COMMAND_NO_OWN_MODEL: () =>
     'The function validate of the script returned no finite accuracy or loss, so no personalised model can be chosen. Return one of them, such as {"loss": 1 - dice}.',
+  /** No peer has run in this state directory. */
   COMMAND_NO_RUNS: ({ data }) =>
     `No peer has run in ${data}. Start one with medoid up, or name another state directory with --data. A study keeps one for each run in runs/NNN/state, and rehearsals record in .medoid/rehearsal.`,
 }

@@ -17,14 +17,25 @@ const turnSentences = {
 }
 
 export const clientSentences: Sentences<ClientProblem> = {
+  /**
+   * The client cannot train or load this model.
+   *
+   * The model has an unsupported type, has nothing to train, has changed its tensors, or does not fit a file.
+   */
   CLIENT_BAD_MODEL: ({ reason, remedy }) => `${printable(reason, 1024)}. ${remedy}.`,
+  /** An option, a metric, a value of `config` or `MEDOID_ROUNDS` is invalid. */
   CLIENT_BAD_VALUE: ({ subject, remedy }) => `${printable(subject, 1024)}. ${remedy}.`,
+  /** The script asks for a feature of the Python client, such as privacy. */
   CLIENT_UNSUPPORTED: ({ feature, remedy }) => `medoid/client does not support ${feature}. ${remedy}.`,
+  /** The script must call `receive` and `send` in turn. */
   CLIENT_OUT_OF_TURN: ({ call }) => turnSentences[call],
+  /** The script ended before the last round. */
   CLIENT_LEFT_LOOP: () =>
     "The script has ended before the last round, so its model is not the swarm's. To end the run early, call `await swarm.leave()` after the loop.",
+  /** Nobody listens at `MEDOID_SOCKET`. */
   CLIENT_NO_DAEMON: ({ reason }) =>
     `medoid accepts no connection at MEDOID_SOCKET (${reason}). A script may join only once. It must run on medoid's machine, and see medoid's temporary folder.`,
+  /** medoid has closed the connection. */
   CLIENT_CONNECTION_LOST: () => 'medoid has ended the connection. Its log says why.',
 }
 

@@ -147,33 +147,57 @@ function javaScriptHint({ lastLine }: TrainerExit): string {
 }
 
 export const modelSentences: Sentences<ModelProblem> = {
+  /** A vector's length does not fit the model. */
   MODEL_WRONG_LENGTH: (p) =>
     `A vector has ${p.length} numbers, and the model has ${p.dimension} parameters. Use the same model everywhere.`,
+  /** The training thread ended, perhaps because memory ran out. */
   MODEL_WORKER_DIED: (p) => `The training thread ended unexpectedly (${p.reason}). Start the peer again.`,
+  /** The training thread threw an error. */
   MODEL_WORKER_FAILED: (p) =>
     `The training thread failed: ${withFullStop(p.reason, p.reason.length)} Report this error, with the log.`,
+  /** The script ended unexpectedly. */
   MODEL_TRAINER_EXITED: (p) =>
     `The trainer ended unexpectedly (${p.how}). ${p.lastLine === '' ? 'It printed nothing.' : `Its last line: ${withFullStop(p.lastLine)}`} ${(p.isJavaScript ? javaScriptHint : pythonHint)(p)}`,
+  /** The script did not answer in time. */
   MODEL_TRAINER_TOO_SLOW: (p) =>
     `The trainer has not sent "${p.awaited}" within ${p.seconds} s. If it needs longer, set --trainer-timeout.`,
+  /** The script broke [the trainer protocol](src/model/trainer/README.md). */
   MODEL_TRAINER_BAD_MESSAGE: (p) =>
     `medoid cannot work with this trainer: ${printable(p.reason)}. src/model/trainer/README.md has the protocol and its limits.`,
+  /** The script's model contains NaN or infinity. */
   MODEL_TRAINER_NOT_FINITE: (p) =>
     `The trainer's model has a number that is not finite, in ${printable(p.tensor)}. Lower its learning rate, or clip its gradients.`,
+  /** The script keeps the common statistics in a tensor that members exchange. */
   MODEL_TRAINER_EXCHANGES_STATISTICS: ({ tensor }) =>
     `The tensor ${printable(tensor)} holds the common statistics, but members exchange it, so the swarm's initial model would overwrite them. Found a swarm of edition 3, which allows this. Or name the tensor in local=, or scale the data outside the model.`,
+  /**
+   * The restarted script builds another model than before.
+   *
+   * Its tensors or frozen weights differ. With common statistics, columns and facts count too.
+   */
   MODEL_TRAINER_OTHER_MODEL: () =>
     'The restarted trainer has different tensors or frozen weights than before, or other columns or facts. The script must build the same model at every start.',
+  /**
+   * A private script keeps failing, which wastes privacy budget.
+   *
+   * It has failed in three charged steps, without ten successful steps in a row between them.
+   */
   MODEL_TRAINER_WASTES_BUDGET: (p) =>
     `The trainer has failed in ${p.steps} steps that were charged to the privacy ledger, so this member stops and keeps the rest of its budget. Fix the script, try it with medoid rehearse, and start the member again. The last failure: ${printable(p.reason, 1024)}`,
+  /** Warning: The script returned the parameters as it received them. */
   MODEL_TRAINER_UNCHANGED: (p) =>
     `The trainer returned the parameters unchanged in ${(p.steps ?? 0) > p.rounds ? `${p.unchangedSteps} of ${p.steps} steps, in ` : ''}${p.unchanged} of ${p.rounds} rounds. Check that it trains the object that it passed to medoid.join, in every round, and that no callback such as EarlyStopping restores earlier weights. In JavaScript, put await before model.fit. In Python, a Lightning Trainer fits only once. List a site that only evaluates in membership.evaluators.`,
+  /** Warning: The client library noticed a problem, such as a changed frozen tensor. */
   MODEL_TRAINER_WARNING: (p) => `The trainer warns: ${printable(p.text, 1024)}`,
+  /** Warning: The script trains on another device than `--gpu` names. */
   MODEL_TRAINER_UNUSED_GPU: ({ gpu, device }) =>
     `The script's model is on ${printable(device)}, despite --gpu ${gpu}. That option only selects the GPU that CUDA sees. Move the model there in the script, and check that the NVIDIA driver supports your framework's CUDA version.`,
+  /** Warning: The script replaced the global model. The swarm's is `model.safetensors`. */
   MODEL_TRAINER_REPLACED: (p) => printable(p.text, 1024),
+  /** Warning: The script's results do not depend on the global model. */
   MODEL_TRAINER_IGNORES_MODEL: (p) =>
     `In several rounds up to round ${p.round}, the trainer's results did not depend on the swarm's model, so this member trains alone. Check that the script does not replace that model after receive, for example with a checkpoint, a copy of its own, or a callback such as EarlyStopping that restores weights. If it trains until it converges, train less in a round.`,
+  /** Warning: A tensor lost its signs, zeros or bounds. Name it in `exact=`. */
   MODEL_TRAINER_LOST_CONSTRAINT: ({ tensors, endangered }) => {
     const losses = tensors.slice(0, 3).map(({ name, lost }) => `the ${lost} of ${printable(name)}`)
     const found = [...tensors.map(({ name }) => name), ...endangered]
@@ -185,71 +209,127 @@ export const modelSentences: Sentences<ModelProblem> = {
         : ''
     return `The swarm's model has lost ${losses.join(' and ')}, which the script had sent. Quantisation and the server optimiser can break constraints. To keep those that all sites share, start a new swarm with [${names.join(', ')}] in the argument exact of medoid.join at every site.${rest} Do not start it from this run's model, whose values stay wrong.`
   },
+  /** Warning: An attack needed the margin's gradient, and got that of the loss. */
   MODEL_TRAINER_NO_MARGIN: () =>
     "The attack asked for the gradient of the margin, and got that of the script's loss. The margin needs PyTorch and a cross-entropy loss, without torch.compile or other custom autograd functions.",
+  /**
+   * Warning: The script failed, and its training was not repeated.
+   *
+   * The step was private, or the run ended.
+   */
   MODEL_TRAINER_LOST_ROUND: (p) =>
     `The trainer failed in round ${p.round} and could not repeat that training, so the model lacks it. The log has the failure. Fix the script before the next run.`,
+  /** Warning: A script without `with` left its loop, and may lack the final model. */
   MODEL_TRAINER_LEFT: (p) =>
     p.isAlone
       ? "The trainer left its loop while it trained alone, and was started again to save the swarm's model. For a verdict, put the loop into `with medoid.join(model) as swarm:`."
       : 'The trainer left its loop and exited, and did not run to its end again with the final model. So its own files may not hold that model: it is model.safetensors in the state directory. To get it in the script, put the loop into `with medoid.join(model) as swarm:`.',
+  /** A wrapper such as `docker run` or `ssh` dropped `MEDOID_SOCKET`. */
   MODEL_TRAINER_NO_SOCKET: () =>
     'The trainer began to train alone, because its environment lacks MEDOID_SOCKET. A wrapper such as docker, ssh or env -i must pass on all MEDOID_* variables, and share the temporary folder and /dev/shm. Or start medoid itself within that wrapper.',
+  /** The script uses a feature that [needs a later PyTorch](docs/guides/scripts.md). */
   MODEL_TRAINER_OLD_PYTORCH: ({ reason }) => withFullStop(reason),
+  /** Warning: Files changed while the script trained alone. medoid kept copies. */
   MODEL_TRAINER_OVERWROTE: (p) =>
     `These files changed while the trainer ran outside the swarm, so they may not hold the swarm's results: ${listOf(p.files)}. ${p.isPrivate ? 'They are NOT private, because that run adds no noise. ' : ''}Their earlier versions, the oldest first, are in ${p.copies}. Let the script save in its state directory, or only if medoid.phase is "swarm". A Python script may also save by relative paths within "with medoid.join(model) as swarm". Rehearse in another folder.`,
+  /** Warning: medoid restored files that changed while the script trained alone. */
   MODEL_TRAINER_FILES_RESTORED: (p) =>
     `These files changed while the trainer ran outside the swarm, and medoid has put them back: ${listOf(p.files)}. The changed versions are in ${p.aside}${p.isPrivate ? ', and are NOT private, because that run adds no noise' : ''}. If you made a change yourself, take it from there. Let the script save only if medoid.phase is "swarm".`,
+  /** Warning: Files appeared or grew while a private script trained without noise. */
   MODEL_TRAINER_FILES_NOT_PRIVATE: (p) =>
     `These files appeared or grew while the trainer ran alone, without noise: ${listOf(p.files)}. If the script wrote them, they are NOT private. Keep them as secret as the data.`,
+  /**
+   * Training alone could overwrite the script's results.
+   *
+   * medoid then usually gives no comparison and no personalised model.
+   */
   MODEL_TRAINER_UNPROTECTED: (p) =>
     p.isSkipped
       ? `medoid does not start the trainer again, because ${p.reason}. ${p.remedy}. Then repeat the command; for a verdict and a personalised model, add --baseline.`
       : `medoid starts the trainer again, although ${p.reason}. ${p.remedy}. --no-baseline skips training alone.`,
+  /** The script had other `samples` alone than in the swarm. */
   MODEL_TRAINER_OTHER_SAMPLES: (p) =>
     `The trainer had ${p.inSwarm} ${p.of} samples in the swarm and ${p.alone} alone, so no verdict on the two models is valid. Let it read the same data in every phase, and repeat the command with --baseline.`,
+  /** Warning: A script without `with` left its loop, and kept running. */
   MODEL_TRAINER_UNGUARDED: () =>
     'The trainer left its loop early and kept running, so training alone could overwrite the files that it saves. It runs alone only with --baseline. Put the loop into `with medoid.join(model) as swarm:`, and save after that block.',
+  /**
+   * The script never received the final model.
+   *
+   * It kept failing at the end. After Ctrl-C this is a warning: the script was training or restarting.
+   */
   MODEL_TRAINER_NO_FINAL_MODEL: (p) =>
     p.isStopped
       ? `The trainer was busy or had ended when this member stopped, so it did not receive the latest model. ${afterStop}`
       : `The trainer ${p.reason === undefined ? 'was still training or restarting' : 'could not be started again'} at the end, so it never received the final model. ${afterBadEnd}${p.reason === undefined ? '' : ` The last failure: ${printable(p.reason, 1024)}`}`,
+  /** The script failed or hung after it received the final model. */
   MODEL_TRAINER_BAD_END: (p) =>
     `The trainer failed after ${p.isStopped ? 'this member was stopped' : 'it received the final model'} (${p.how}), or took over ${p.seconds} s (--trainer-timeout). Its last line: ${withFullStop(p.lastLine)} ${p.isStopped ? afterStop : afterBadEnd}`,
+  /** Warning: The model's output contained NaN. */
   MODEL_TRAINER_NAN_OUTPUT: (p) =>
     `The model's output contained NaN at round ${p.step}, so the model may be useless. Check the script's data for NaN, and lower its learning rate.`,
+  /** Warning: A metric was NaN or infinite. */
   MODEL_TRAINER_NAN_METRIC: (p) =>
     `The trainer reported NaN or infinity for ${listOf(p.missing)} ${p.step > 0 ? `at round ${p.step}` : 'before it has trained'}${p.missing.some((name) => /loss/i.test(name)) ? afterNanLoss : afterNanMetric}`,
+  /** medoid cannot share memory with the script. */
   MODEL_TRAINER_NO_MEMORY: (p) =>
     `Cannot share ${p.bytes} bytes with the trainer: ${printable(p.reason)}. Free space in /dev/shm or the temporary folder.`,
+  /** `--trainer` was given on Windows. */
   MODEL_TRAINER_NEEDS_UNIX: () =>
     'A training script needs Unix sockets, which Node.js lacks on Windows. Run medoid and the script in WSL 2.',
+  /** A server, which has no data, was asked for a gradient. */
   MODEL_NO_DATA: () =>
     'A server cannot compute a gradient, because it has no data. Correct the roles in the roster.',
+  /** A learner was used after it was closed. */
   MODEL_CLOSED: () => 'The learner is closed. Create another one.',
+  /** The safetensors file is truncated. */
   MODEL_SAFETENSORS_TOO_SHORT: (p) =>
     `The file has ${p.bytes} bytes and needs at least ${p.wantedBytes}. It is truncated: copy it again.`,
+  /** The header exceeds 16 MiB. Save such a model in shards. */
   MODEL_SAFETENSORS_HEADER_TOO_LARGE: (p) =>
     `The file's header has ${p.bytes} bytes, and the limit is ${p.maxBytes}. Choose a model file that medoid saved.`,
+  /** The safetensors header is invalid. */
   MODEL_SAFETENSORS_BAD_HEADER: (p) =>
     `The header is not valid safetensors: ${printable(p.reason)}. The file is damaged or has another format.`,
+  /** A tensor is invalid, or belongs to another model. */
   MODEL_SAFETENSORS_BAD_TENSOR: (p) =>
     `The tensor ${printable(p.tensor, 64)} is invalid: ${printable(p.reason)}. The file is damaged or belongs to another model.`,
+  /**
+   * The file of weights belongs to another model.
+   *
+   * It lacks parameters of the model, or has them in other shapes.
+   */
   MODEL_OTHER_WEIGHTS: (p) =>
     `${p.file} does not have the weights of this model: it lacks ${listOf(p.missing)}${p.unused.length === 0 ? '' : `, and has instead ${listOf(p.unused)}`}. Rename its tensors, or choose the file of this model.`,
+  /**
+   * The weights are quantised or complex.
+   *
+   * They have scale factors, less than 8 bits, or complex numbers.
+   */
   MODEL_QUANTISED_WEIGHTS: (p) =>
     `The tensor ${printable(p.tensor, 64)} ${printable(p.reason)}, which medoid does not support. Save the weights as float32, float16 or bfloat16.`,
+  /** The index of shards is invalid. */
   MODEL_BAD_SHARDS: (p) =>
     `${p.file} is not a valid index of shards: ${printable(p.reason)}. Copy the whole checkpoint again, or name a safetensors file.`,
+  /** A model file does not match its checksum. */
   MODEL_FILE_DAMAGED: (p) =>
     `${p.file} is damaged: its content does not match its checksum. Restore it from a backup, or copy it again.`,
+  /** A model file cannot be read or written. */
   MODEL_FILE_FAILED: (p) =>
     `Cannot read or write ${p.file}: ${p.reason}. Check the path and its permissions.`,
+  /** The model is neither an ONNX file nor built in. */
   MODEL_UNKNOWN: (p) =>
     `"${printable(p.name, 80)}" is neither an ONNX file nor a built-in model. Choose one of ${p.known.join(', ')}, or a path that ends in .onnx.`,
+  /** A built-in model's parameter is unknown or repeated. */
   MODEL_BAD_PARAMETER: (p) => badParameterSentence(p.model, p.parameter, p.known),
+  /** A built-in model's parameter has an invalid value. */
   MODEL_BAD_VALUE: (p) =>
     `${p.model}:${p.parameter} is "${printable(p.value, 40)}" and must be ${p.allowed}.`,
+  /**
+   * The built-in model does not support these data.
+   *
+   * For example, `gpt` cannot train on images.
+   */
   MODEL_UNFIT_DATA: (p) =>
     `The model ${p.model} needs ${p.needed}, and the data have ${printable(p.found)}. Choose another model.`,
 }

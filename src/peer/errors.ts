@@ -84,63 +84,130 @@ const addressUses: Readonly<Record<AddressUse, { readonly name: string; readonly
 }
 
 export const peerSentences: Sentences<PeerProblem> = {
+  /** There is a key already, and medoid never replaces one. */
   PEER_KEY_EXISTS: ({ path }) =>
     `The key ${path} exists, and medoid never replaces a key. Use it, or choose another directory with --data.`,
+  /** Other users can read the key. If somebody may have, make a new one. */
   PEER_KEY_EXPOSED: ({ path }) =>
     `Other users of this machine can read ${path}, and with this key they can act as this peer. Run: chmod 600 ${quoteWord(path)} (on a disk without permissions, such as exFAT, mount it with umask=077)`,
+  /** A member's key file is damaged or missing. */
   PEER_KEY_UNREADABLE: ({ path }) =>
     `${path} is missing or does not contain an Ed25519 key. Restore it from your backup, or join from a new directory and ask the members to run: medoid members replace OLD NEW`,
+  /** The founder has not signed the swarm's settings. */
   PEER_FORGED_SWARM: ({ founder }) =>
     `The swarm description is not signed by its founder ${founder}. Join through another member.`,
+  /** The swarm's id is not the requested one. */
   PEER_WRONG_SWARM: ({ expected, found }) =>
     `The swarm id is ${found}, not ${expected}. Check --swarm-id and the address. With --rounds, the founder must have begun, with the same --rounds, --add and --drop.`,
+  /**
+   * The roster is invalid.
+   *
+   * It is not signed by the founder, belongs to another swarm, or has the wrong members or roles.
+   */
   PEER_BAD_ROSTER: ({ reason }) => `The roster is invalid: ${reason}. Tell the founder.`,
+  /**
+   * The address can never work.
+   *
+   * Beside a usable address, this is only a warning.
+   */
   PEER_BAD_ADDRESS: ({ address, reason, use = 'join', isLeftOut }) =>
     `"${address}" is not ${addressUses[use].name}: ${reason}. ${isLeftOut ? 'This peer uses the other addresses.' : `An address looks like ${addressUses[use].example}`}`,
+  /** No peer answers at the address, or one with another key. */
   PEER_UNREACHABLE: ({ address, reason }) =>
     `No peer can be reached at ${address}: ${reason}. Check the address, and that the other peer runs. If its run has ended without this peer, start it again. medoid up keeps trying.`,
+  /** The other peer uses another wire version. */
   PEER_WIRE_VERSION: ({ peer, ours, theirs }) =>
     `${peer} uses ${theirs}, and this peer uses ${ours}. Run the same version of medoid on both.`,
+  /** The other peer broke the admission protocol. */
   PEER_BAD_ANSWER: ({ peer, reason }) =>
     `${peer} broke the admission protocol: ${reason}. Join through another member.`,
+  /** The connection ended before the swarm was complete. */
   PEER_ADMISSION_LOST: ({ peer, reason }) =>
     `The connection to ${peer} ended before the swarm was complete: ${reason}. This peer asks again until it is admitted or refused.`,
+  /** The swarm is full, and its protocol takes no new members. */
   PEER_SWARM_FULL: ({ peer }) =>
     `The swarm of ${peer} already has all its members. Its founder must start a new one to admit more.`,
+  /** Warning: The swarm is full, so this peer waits for the members' votes. */
   PEER_NOT_A_MEMBER_YET: ({ self, needed }) =>
     `The swarm has all its members, so this peer waits for their decision. To let it in, run at ${needed} of them: ${medoidCommand('members', 'add', self)}`,
+  /**
+   * The remaining places are reserved for other peers.
+   *
+   * The swarm admits only listed peers, or keeps these places for peers with a fixed role.
+   */
   PEER_NOT_LISTED: ({ peer, self }) =>
     `The remaining places in the swarm of ${peer} are reserved for listed peers. If you sent the founder another id, name the directory of that key with --data. Otherwise ask the founder to list ${self} and to start again.`,
+  /**
+   * A member refused this peer, although the swarm lists it.
+   *
+   * This concerns swarms with `membership.waitForAbsentMs`. With the address of another member, it is only a warning.
+   */
   PEER_KEPT_OUT: ({ answer }) =>
     `The swarm lists this peer, and yet it was not admitted (${answer}). Any member admits it once the roster is signed, so pass --join with the address of another member. Warn the other sites.`,
+  /**
+   * Another process with this key waits for the same swarm.
+   *
+   * A copied state directory causes that, for example.
+   */
   PEER_KEY_IN_USE: ({ peer, self }) =>
     `Another process with the key of ${self} already waits for the swarm of ${peer}. Stop that process, or give this peer a new directory with --data.`,
+  /** Another member has this name, or a similar one. */
   PEER_NAME_TAKEN: ({ name }) =>
     `Another member has the name "${name}", or one that looks like it. Choose another one with --name.`,
+  /** The other peer belongs to another swarm. */
   PEER_OTHER_SWARM: ({ peer }) =>
     `${peer} belongs to another swarm than the one requested. Join through a member of the right one.`,
+  /** Warning: A peer sent an invalid request to join. */
   PEER_BAD_REQUEST: ({ peer, reason }) =>
     `${peer} sent an invalid admission request and was disconnected: ${reason}. You need not do anything.`,
+  /**
+   * Warning: Anybody who reaches this peer can join. medoid cannot see firewalls or tunnels.
+   *
+   * The swarm has no list of members, and this peer listens on, announces or joins through an address other than
+   * loopback.
+   */
   PEER_OPEN_SWARM: ({ address }) =>
     `This swarm admits the first peers that ask, and other machines can reach ${address}. One stranger can take all free places, read the updates and control the model. Outside a trusted network, each joiner runs medoid key, and the founder lists their ids: by medoid init --admit ID,ID,ID, or in the swarm file by policy: listed and peers.`,
+  /** This peer cannot listen on the address. */
   PEER_CANNOT_LISTEN: ({ addresses, reason, remedy = 'Choose another address or port with --listen' }) =>
     `Cannot listen on ${addresses}: ${reason}. ${remedy}.`,
+  /** With `--upnp`, no router answered, or it refused. */
   PEER_NO_PORT_MAPPING: ({ reason }) =>
     `The router forwards no port to this peer: ${reason}. Switch on UPnP in the router, or leave out --upnp: members relay for this peer.`,
+  /** Warning: `https_proxy` or `HTTPS_PROXY` is not a valid HTTP URL. */
   PEER_BAD_PROXY: ({ variable, isIgnored }) =>
     isIgnored
       ? `${variable} does not begin with http:// or https://, so WebSockets are dialled without the proxy. Write it as http://HOST:PORT`
       : `${variable} is not a valid URL, so no WebSocket can be dialled through it. Check its host and port. In a password, write # as %23, / as %2F, ? as %3F and % as %25`,
+  /**
+   * Warning: This peer waits past the deadline because of a member's claimed size.
+   *
+   * That member claimed at least ten times as many samples as a small member and then sent no update, or it repeatedly
+   * reported no sample count.
+   */
   PEER_LONG_WAIT: ({ peer, size, votes, limitMs }) =>
     `The swarm waits past its deadline for ${peer}, which ${size === null ? 'has not reported its data set size' : `claims ${size.toLocaleString('en')} samples, far more than others, but then sent no update`}. Nobody can check a size. ${howToWaitLess(votes, limitMs)}`,
+  /**
+   * Warning: A member trains slowly, or delays its update on purpose.
+   *
+   * It takes over four times what its size explains, or three quarters of the round limit.
+   */
   PEER_SLOW_MEMBER: ({ peer, size, ms, othersMs, votes, limitMs }) =>
     `Rounds wait for ${peer}${size > 0 ? `, which claims ${size.toLocaleString('en')} samples` : ''}. It has taken at least ${formatDuration(ms)} so far, where the others took ${formatDuration(othersMs)}. That need not be a fault: ask its operator about its machine, link and data. ${howToWaitLess(votes, limitMs)}`,
+  /**
+   * Warning: A member's link is slow, or it withholds its update.
+   *
+   * Its update or model has taken three quarters of the time for a transfer, while those of a quorum have arrived.
+   */
   PEER_SLOW_TRANSFER: ({ peer, limitMs }) =>
     `Rounds wait for the update or the model of ${peer}, which takes most of the ${formatDuration(limitMs)} that a transfer may take. That member withholds it, or its link is too slow. For a slow link, found the next swarm with a lower synchrony.minMbitPerSecond, or a longer deadline if it is fixed.`,
+  /** The network limits contradict each other. */
   PEER_BAD_LIMITS: ({ reason }) =>
     `The network limits contradict each other: ${reason}. Correct the swarm file.`,
+  /** The roster lacks this peer. */
   PEER_NOT_IN_ROSTER: ({ self }) =>
     `This peer, ${self}, is not in the roster. Ask the founder for one that lists it.`,
+  /** A peer id does not belong to an Ed25519 key. */
   PEER_FOREIGN_KEY: ({ peer }) =>
     `${peer} is not the id of an Ed25519 key. The ids of members start with 12D3KooW.`,
 }
@@ -160,15 +227,29 @@ export type ConnectionRefusal =
   | { readonly code: 'PEER_MEMBERS_ONLY'; readonly peer: string; readonly protocol: string }
 
 export const refusalSentences: Sentences<ConnectionRefusal> = {
+  /** Somebody connected without a valid handshake, as port scanners do. */
   PEER_NO_HANDSHAKE: ({ address }) =>
     `${address} connected without proving its identity. This is harmless unless it happens all the time.`,
+  /** Too many peers that are not members are connected. */
   PEER_TOO_MANY_STRANGERS: ({ peer, address }) =>
     `${peer} at ${address} was disconnected because too many peers that are not members are connected. It can try again.`,
+  /** A peer has too many connections, and loses its oldest. */
   PEER_TOO_MANY_CONNECTIONS: ({ peer, address }) =>
     `${peer} at ${address} has too many connections. Its oldest one was closed.`,
+  /** A peer that is not a member never asked to join. */
   PEER_IDLE_STRANGER: ({ peer }) =>
     `${peer} has not asked for admission, and was disconnected. A joiner that is still loading connects again.`,
+  /**
+   * Too much arrived at once, perhaps because this machine was frozen.
+   *
+   * The limits are on streams, on pings and, for a stranger, on bytes. The peer was disconnected.
+   */
   PEER_FLOOD: ({ peer, what }) => `${peer} was disconnected because it sent too many ${what}.`,
+  /**
+   * A peer that is not a member used a protocol for members.
+   *
+   * Nobody is blamed in a swarm whose roster can change.
+   */
   PEER_MEMBERS_ONLY: ({ peer, protocol }) =>
     `${peer} is not known as a member and tried to use ${protocol}. Its stream was closed.`,
 }

@@ -30,23 +30,33 @@ export type ScenarioProblem =
   | { readonly code: 'SCENARIO_BAD_JOURNAL'; readonly path: string; readonly line: number }
 
 export const scenarioSentences: Sentences<ScenarioProblem> = {
+  /** The scenario file cannot be opened. */
   SCENARIO_UNREADABLE: ({ path, reason }) =>
     `Cannot read the scenario ${printable(path)}: ${printable(reason)}. ${moduleRemedy(reason, 'Give a .ts, .js or .yaml file.')}`,
+  /** The scenario is not valid YAML. */
   SCENARIO_NOT_YAML: ({ reason }) =>
     `The scenario is not valid YAML: ${printable(reason)}. Correct the file.`,
+  /** The module exports neither `scenario` nor a default. */
   SCENARIO_NONE_IN_MODULE: ({ path }) =>
     `${printable(path)} exports no scenario. Add "export const scenario = defineScenario({ ... })" to it.`,
+  /** A [scenario's setting](docs/reference/SETTINGS.md#scenarios) is unknown. */
   SCENARIO_UNKNOWN_FIELD: ({ field, known }) =>
     `There is no field "${printable(field, 80)}". Choose one of ${known.join(', ')}.`,
+  /** A value is invalid, or contradicts another. */
   SCENARIO_BAD_VALUE: ({ field, value, allowed }) =>
     `${printable(field, 80)} is ${printable(value, 80)} and must be ${allowed}.`,
+  /** The scenario names an unknown rule or attack. */
   SCENARIO_BAD_NAME: ({ field, value, reason }) =>
     `${printable(field, 80)} is "${printable(value, 80)}", which is invalid. ${reason}`,
+  /** The simulator cannot run a part of the swarm file, such as a script. */
   SCENARIO_CANNOT_SIMULATE: ({ path, what, remedy }) =>
     `The simulator cannot run a part of ${printable(path)}: ${what}. ${remedy}`,
+  /** The scenario's lists expand to too many runs. */
   SCENARIO_TOO_MANY_RUNS: ({ runs, most }) =>
     `The lists expand to ${runs} runs, but a scenario may have at most ${most}. Shorten a list, or list the combinations that you need under arms.`,
+  /** `--arm` names an arm that the scenario does not have. */
   SCENARIO_NO_SUCH_ARM: ({ arm, arms }) => `There is no arm ${arm}. Choose an arm from 1 to ${arms}.`,
+  /** `runs.jsonl` has an invalid line before its last line. */
   SCENARIO_BAD_JOURNAL: ({ path, line }) =>
     `Line ${line} of ${printable(path)} is not the result of a run. Remove the line, or give another directory.`,
 }

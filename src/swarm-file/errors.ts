@@ -34,31 +34,56 @@ export type SwarmProblem =
     }
 
 export const swarmSentences: Sentences<SwarmProblem> = {
+  /** The swarm file cannot be opened. */
   SWARM_UNREADABLE: ({ path, reason }) =>
     reason.startsWith('EISDIR')
       ? `Cannot read the swarm file ${path}: it is a directory. Give the path of a YAML file, such as the swarm.yaml that medoid init writes.`
       : `Cannot read the swarm file ${path}: ${reason}. To create one, run: ${medoidCommand('init', path)}`,
+  /** The swarm file, or another peer's copy, is not a YAML mapping. */
   SWARM_NOT_YAML: ({ reason }) =>
     `The swarm file is not a valid YAML mapping: ${printable(reason)}. Correct it there.`,
+  /** A setting is unknown. At a joiner, the founder's medoid is probably newer. */
   SWARM_UNKNOWN_FIELD: ({ field, known }) =>
     `There is no setting ${printable(field)}. Settings here: ${known.join(', ')}.`,
+  /** A setting's value is invalid, or needs a newer medoid. */
   SWARM_BAD_VALUE: ({ field, value, allowed }) => `${field} is ${printable(value)} and must be ${allowed}.`,
+  /** `membership.peers` is too short to fill the swarm. */
   SWARM_LIST_TOO_SHORT: ({ members, listed }) =>
     `The list membership.peers has ${listed} peers, and the swarm has ${members} members with its founder. List at least ${members - 1} others, or set membership.policy to open.`,
+  /** Warning: A setting, a parameter or an attack has no effect in this swarm. */
   SWARM_NO_EFFECT: ({ paths, reason, remedy, isVaried }) =>
     `${isVaried ? 'Varying ' : ''}${paths.join(', ')} ${paths.length > 1 ? 'have' : 'has'} no effect, because ${reason}. ${remedy}.`,
+  /**
+   * `membership.roles` cannot be fulfilled.
+   *
+   * It reserves a role for more peers than it has places, names a peer twice or one that may not join, or leaves no
+   * role for the founder.
+   */
   SWARM_BAD_ROLES: ({ reason }) =>
     `The setting membership.roles cannot be fulfilled: ${reason}. Reserve fewer roles, or none: members then get them in the order in which they join.`,
+  /** This peer's `--rule` is missing, or is not the swarm's. */
   DAEMON_WRONG_RULE: ({ setting, given }) =>
     setting.startsWith('own:')
       ? `This swarm aggregates by its own rule ${printable(setting)}, and this peer has ${given === undefined ? 'no copy of it' : `the rule ${printable(given)}`}. Find the file with which the swarm was created, and pass it with --rule FILE.`
       : `This swarm aggregates by the built-in rule ${printable(setting)}. Leave out --rule, or create a new swarm file with medoid init --rule FILE.`,
+  /**
+   * Warning: The server optimiser has momentum, but `training.softMask` is missing.
+   *
+   * No member then resists errors in the classes that it lacks, and momentum amplifies them.
+   */
   DAEMON_HARD_MASK: () =>
     'The swarm has server momentum and balanced batches, but no soft mask. That helps attackers. Set training.softMask to 4, or agreement.serverOptimiser to none, and start a new run.',
+  /** Warning: This protocol ignores `samples`, so all members count equally. */
   DAEMON_EQUAL_WEIGHTS: ({ protocol }) =>
     `Under the protocol ${protocol}, a member with more samples gets no more weight: all count equally. If sites of different sizes must count by size, use the default protocol.`,
+  /**
+   * Warning: LEARN uses `mda` without `normalise`, which helps attackers.
+   *
+   * A profile, a named edition or `--oldest-member` is the cause.
+   */
   DAEMON_PLAIN_MDA: ({ reason, remedy }) =>
     `The swarm uses mda without normalise, because ${reason}. On non-IID data, one attacker can then ruin the model. ${remedy}.`,
+  /** Warning: In so short a run, the quantisation error matters. */
   DAEMON_FEW_ROUNDS: ({ rounds, bits, maxExactParameters }) =>
     `The run ends after round ${rounds}, and its updates are quantised (bits=${bits}), so a small change beside a large one can be lost. Train for more rounds${bits < 8 ? ', or set bits=8 in agreement.protocol' : ''}. In edition 2, a model of up to ${maxExactParameters} parameters is sent exactly.`,
 }

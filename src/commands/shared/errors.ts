@@ -63,43 +63,62 @@ export type CommandProblem =
   | { readonly code: 'COMMAND_PEER_FAILED'; readonly peer: string; readonly reason: string }
 
 export const commandSentences: Sentences<CommandProblem> = {
+  /** An option is missing or has an invalid value. */
   COMMAND_BAD_OPTION: ({ option, value, allowed, explanation }) => {
     const given = value === undefined ? 'required,' : `"${printable(value)}"`
     return `${option} is ${given} and must be ${allowed}.${explanation === undefined ? '' : ` ${explanation}`}`
   },
+  /** Several peers run here, and the command needs one. */
   COMMAND_SEVERAL_PEERS: ({ directories }) =>
     `Peers run in ${directories.join(', ')}. Choose one of these directories with --data.`,
+  /** Two options exclude each other. */
   COMMAND_CONFLICT: ({ options }) => `${options} exclude each other. Leave out one of them.`,
+  /** Warning: Only the last value of a repeated option counts. */
   COMMAND_REPEATED_OPTION: ({ ignored, used }) =>
     `"${printable(ignored)}" is ignored, because "${printable(used)}" follows it. Leave out one of them.`,
+  /** Some runs of a scenario failed. */
   COMMAND_RUNS_FAILED: ({ failed, runs, again }) =>
     `${failed} of ${runs} runs failed. To repeat them one by one:\n${again.map((line) => `  ${line}`).join('\n')}`,
+  /** The vectors exceed 256 MiB as JSON, or 2 GiB as `.npy`. */
   COMMAND_INPUT_TOO_LARGE: ({ file, maxBytes }) =>
     `${file} exceeds the limit of ${maxBytes} bytes. Use .npy, or aggregateStream in a program.`,
+  /** The input is neither JSON nor `.npy`. */
   COMMAND_INPUT_NOT_JSON: ({ file, reason }) =>
     `${file} is neither JSON (${printable(reason, 120)}) nor .npy. Write it as [[1, 2], [3, 4]].`,
+  /** The input is not a list of vectors. */
   COMMAND_INPUT_NOT_VECTORS: ({ file, what }) =>
     `${file}: ${what} is not an array. Write [[1, 2], [3, 4]], or { "ids": ["a", "b"], "vectors": [[1, 2], [3, 4]] }.`,
+  /** A coordinate is not a finite float32 number. */
   COMMAND_INPUT_NOT_FLOAT: ({ file, position, coordinate, value }) =>
     `${file}: coordinate ${coordinate} of vector ${position} is ${printable(value, 40)}, which is not a finite float32 number. Use numbers up to 3.4e38.`,
+  /** `ids` needs one unique text for each vector. */
   COMMAND_INPUT_BAD_IDS: ({ file, vectors }) =>
     `${file}: "ids" must be a list of ${vectors} unique strings, one for each vector.`,
+  /** `--start` needs a single vector. */
   COMMAND_INPUT_NOT_ONE: ({ file, vectors }) =>
     `${file} has ${vectors} vectors and must have one, such as [1, 2].`,
+  /** A rehearsal needs one data set for each member. */
   COMMAND_DATASET_COUNT: ({ given, members, servers }) =>
     `The number of data sets is ${given}, and the number of members is ${members}. Repeat --dataset once for each member${servers === 0 ? ', or change n in the swarm file' : `. The servers come first (${servers}), and only measure the model on theirs`}.`,
+  /** The swarm is too small for the rule of `--learn` and its f. */
   COMMAND_TOO_FEW_MEMBERS: ({ rule, n, f, needed, fitsMedian }) =>
     `--learn ${rule} needs ${needed} members to withstand ${f} ${f === 1 ? 'attacker' : 'attackers'}, and the swarm has ${n}, the founder included. Add ${needed - n} more, or ${fitsMedian ? 'choose --learn median' : 'allow for fewer attackers (f)'}.`,
+  /** A stress test's settings, code or data changed after its first runs. */
   COMMAND_INPUTS_CHANGED: ({ changed, out }) =>
     `The runs in ${out} cannot be compared with new ones, because ${printable(changed)} has changed. Start a new stress test with another --out.`,
+  /** A stress test's run without attack failed or diverged. */
   COMMAND_STRESS_FAILED: ({ reason, log }) =>
     `The stress test stopped, because a run without attack gave no model. ${reason}\nIts output is in ${log}.`,
+  /** Some runs of a rehearsed study did not finish. */
   COMMAND_STUDY_INCOMPLETE: ({ finished, runs, isPaused, out }) =>
     `${finished} of ${runs} runs finished at all sites${isPaused ? ', and the queue paused (study.pauseAfter)' : ''}. Fix the causes under the table. The logs are in ${out}/site-*/runs/*/state/medoid.log.`,
+  /** Another process writes its results to the same directory. */
   COMMAND_OUT_IN_USE: ({ out }) =>
     `Another process writes to ${out}. Wait for it, or choose another directory with --out.`,
+  /** A result cannot be written, or would replace a state file. */
   COMMAND_NOT_WRITTEN: ({ file, reason }) =>
     `Cannot write ${file}: ${printable(reason, 200)}. Choose another file, or make room if the disk is full.`,
+  /** A peer of a rehearsal or demo failed. `--keep` preserves the logs. */
   COMMAND_PEER_FAILED: ({ peer, reason }) => `The run ended because ${peer} failed. ${reason}`,
 }
 

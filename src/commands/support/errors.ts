@@ -19,8 +19,10 @@ export type TrackerProblem =
 
 export const trackerSentences: Sentences<TrackerProblem> = {
   // medoid is not on PyPI, so a request for `medoid[...]` could install a stranger's package.
+  /** Python is missing, or cannot import the tracker's library. */
   TRACKER_NOT_INSTALLED: ({ tracker, python, reason }) =>
     `${python} cannot load ${trackerTitles[tracker]}: ${withFullStop(reason)} Name another Python in MEDOID_PYTHON, or run:\n  ${quoteWord(python)} -m pip install ${trackerPackages[tracker].join(' ')}`,
+  /** `medoid track` cannot write to the tracker. With `--follow`, it retries. */
   TRACKER_FAILED: ({ tracker, reason, remedy = `Check --${tracker}.` }) =>
     `Cannot write to ${trackerTitles[tracker]}: ${withFullStop(reason, 600)} ${remedy} Training is not affected, and the next copy that succeeds adds the missing points.`,
 }

@@ -18,6 +18,7 @@ export type EngineProblem =
   | { readonly code: 'MODEL_TRIAL_DIED'; readonly reason: string }
 
 export const engineSentences: Sentences<EngineProblem> = {
+  /** An engine cannot run the model. */
   MODEL_ENGINE_FAILED: ({ engine, reason, working = [] }) => {
     const remedy =
       working.length > 0
@@ -25,8 +26,10 @@ export const engineSentences: Sentences<EngineProblem> = {
         : 'Choose another engine, or report this error with the model'
     return `${engine} cannot run this model: ${printable(reason, 1000)}. ${remedy}.`
   },
+  /** An engine could not be installed. */
   MODEL_ENGINE_NOT_ADDED: ({ engine, reason, remedy = 'Choose another backend' }) =>
     `The engine ${engine} could not be installed: ${printable(reason, 1000)}. ${remedy}.`,
+  /** The test process for the first gradient crashed or exceeded a limit. */
   MODEL_TRIAL_DIED: ({ reason }) =>
     `The first gradient of this model failed in its test process: ${reason}. Use a smaller batch or another model.`,
 }

@@ -20,10 +20,13 @@ interface BadCase {
 }
 
 export const conformanceSentences: Sentences<ConformanceProblem> = {
+  /** The directory has no conformance cases. */
   CONFORMANCE_NO_CASES: ({ directory }) =>
     `There are no cases in ${printable(directory)}. Give a directory with *.json files, such as test/fixtures/vectors.`,
+  /** A file of cases cannot be read. */
   CONFORMANCE_UNREADABLE: ({ file, reason }) =>
     `Cannot read ${printable(file)}: ${printable(reason)}. Give a JSON array of cases.`,
+  /** A case is not in [the required format](test/fixtures/vectors/README.md). */
   CONFORMANCE_BAD_CASE: ({ file, id, field, reason }) =>
     `${printable(file)}, case ${printable(id, 80)}${field === '' ? '' : `, ${printable(field, 80)}`}: ` +
     `${printable(reason)}. Compare the case with test/fixtures/vectors/README.md.`,

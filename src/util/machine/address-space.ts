@@ -76,6 +76,7 @@ interface AddressSpaceProblem {
 }
 
 export const addressSpaceSentences: Sentences<AddressSpaceProblem> = {
+  /** The limit on the address space (`ulimit -v`) is too low. */
   MACHINE_TOO_LITTLE_ADDRESS_SPACE: ({ limit, needed }) => {
     const found = `The address space is limited to ${formatBytes(limit)}`
     const job = "or raise the job's limit, such as h_vmem or vmem"

@@ -81,10 +81,13 @@ export type DracoProblem =
     })
 
 export const dracoSentences: Sentences<DracoProblem> = {
+  /** DRACO needs 2f+1 workers. */
   AGREEMENT_DRACO_TOO_FEW: ({ n, f, needed }) =>
     `n = ${n} workers, f = ${f}: DRACO needs n >= 2f+1 = ${needed}, so that each batch has an honest majority. Add workers, or declare a smaller f.`,
+  /** The repetition code needs a multiple of 2f+1 workers. */
   AGREEMENT_DRACO_UNEVEN: ({ n, f, group }) =>
     `n = ${n} workers, f = ${f}: the repetition code needs n to be a multiple of 2f+1 = ${group}. Use ${n - (n % group)} or ${n - (n % group) + group} workers, or the cyclic code.`,
+  /** The cyclic code is numerically unsafe for this n and f. */
   AGREEMENT_DRACO_ILL_CONDITIONED: ({ n, f, conditioning, greatest }) =>
     `n = ${n} workers, f = ${f}: the conditioning of the cyclic code is ${conditioning.toExponential(1)} and must be at most ${greatest.toExponential(0)}, otherwise attacks look like rounding errors. Use fewer workers, declare a smaller f, or use the repetition code.`,
 }
