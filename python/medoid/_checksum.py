@@ -1,4 +1,4 @@
-"""The checksums of the files that a script keeps in the state directory. docs/reference/FILES.md defines them.
+"""The checksums of the files that a script keeps in the state directory. src/util/checksums defines them.
 
 A file without a checksum is one of an earlier release, and passes.
 """

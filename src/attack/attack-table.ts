@@ -6,6 +6,10 @@
  * - each recipient gets a different forged vector;
  * - the attack changes how messages are sent;
  * - the attacker trains on poisoned data.
+ *
+ * Under `local-steps`, most attackers aggregate their own honest update, so their model drifts from the swarm's. With
+ * `view=swarm`, they aggregate the forged update instead. `label-flip` never waits for honest vectors, and no attacker
+ * evaluates its model.
  */
 import { between, notWith, number, oneOf, onlyWith, whole, wordOr } from '../util/parameter.ts'
 import {
@@ -57,7 +61,12 @@ const maxWhole = 1_000_000_000
 const ddof = whole(0, 1, 1)
 const dev = oneOf('std', 'sign', 'unit_vec')
 
+/**
+ * Some published attacks need no row. f counts keys, so sybils are ordinary attackers. A script can be late for some
+ * members, `network.partitions` splits the network, and `from` and `every` let attackers come and go.
+ */
 export const attackTable: Readonly<Record<string, AttackRow>> = {
+  /** The sign flipping of byzfl. EPFL's scaled sign flip is `cancel`, and epfml's bit flipping is `bit-flip`. */
   'sign-flip': commonVector('sends -scale times the honest mean', { scale: number(1) }, ({ scale }) =>
     reverseMean(scale),
   ),
@@ -76,14 +85,23 @@ export const attackTable: Readonly<Record<string, AttackRow>> = {
     { scale: number(100) },
     ({ scale }) => reverseMean(scale),
   ),
+  /** byzfl's Fall of Empires is `tau=2`. */
   ipm: commonVector('sends -tau times the honest mean (Fall of Empires)', { tau: number(10) }, ({ tau }) =>
     reverseMean(tau),
   ),
+  /**
+   * Like `garfield-little`, it uses the honest vectors of all attackers in the simulator, and only its own in a daemon.
+   */
   'garfield-empire': individualVector(
     'sends -tau times the mean of the vectors that the attackers would honestly send; it needs no vectors of honest members (Garfield)',
     { tau: number(10) },
     ({ tau }) => fromAttackersVectors(reverseMean(tau)),
   ),
+  /**
+   * Like `opt-alie`, `epfl-empire`, `epfl-little` and `one-coordinate`, it runs the swarm's rule about 20 times in each
+   * round, on the received vectors and a copy of the forged one for each colluder. If the rule refuses those vectors,
+   * it sends nothing.
+   */
   'opt-ipm': searching(
     commonVector(
       'sends -tau times the honest mean, and searches for the tau that harms the rule most (byzfl)',
@@ -98,6 +116,10 @@ export const attackTable: Readonly<Record<string, AttackRow>> = {
       () => epflEmpire,
     ),
   ),
+  /**
+   * The defaults are byzfl's. Its authors' version is `direction=down,ddof=0`, and epfml's is
+   * `tau=auto,direction=down`.
+   */
   alie: commonVector(
     'sends the honest mean plus (`down`: minus) tau standard deviations (A little is enough); `auto` computes tau from n ' +
       'and f, as a normal quantile over the `honest` or over `all` vectors',
@@ -132,6 +154,7 @@ export const attackTable: Readonly<Record<string, AttackRow>> = {
       () => epflLittle,
     ),
   ),
+  /** It follows its authors, like `min-sum`. The bisection of Blades may end too far out, and is not offered. */
   'min-max': commonVector(
     'sends a vector far from the honest mean, whose distance to every honest vector is at most the largest distance between two of them',
     { dev },
@@ -142,6 +165,10 @@ export const attackTable: Readonly<Record<string, AttackRow>> = {
     { dev },
     ({ dev }) => minSum(dev),
   ),
+  /**
+   * The defaults are epfml's, and byzfl's version is `target=0`. A signature covers tag and sender, so nobody can
+   * replay another member's message. An attacker can only send the content as its own, as this attack does.
+   */
   mimic: commonVector(
     'sends a copy of an honest vector: the one at `target`, or one that it chooses during the first `warmup` exchanges because it varies most',
     {
@@ -206,6 +233,7 @@ export const attackTable: Readonly<Record<string, AttackRow>> = {
     { at: whole(-maxWhole, maxWhole, -1), count: whole(1, maxWhole, 1), value: number(2) },
     forgeCoordinates,
   ),
+  /** From EPFL's attack suites. `anti-clustering` and `sign-noise` are from Blades. */
   'anti-cge': commonVector(
     'sends the reversed mean of the honest vectors with the smallest norms, scaled to a norm that CGE accepts',
     {},
@@ -216,6 +244,10 @@ export const attackTable: Readonly<Record<string, AttackRow>> = {
     { length: number(10) },
     ({ length }) => antiClustering(length),
   ),
+  /**
+   * The defaults are byzfl's. The noise attack of Blades is `mu=0.1,sigma=0.1`, and Garfield's random attack is
+   * `uniform`.
+   */
   gaussian: individualVector('sends Gaussian noise', { mu: number(0), sigma: number(1) }, ({ mu, sigma }) =>
     gaussian(mu, sigma),
   ),
@@ -234,6 +266,7 @@ export const attackTable: Readonly<Record<string, AttackRow>> = {
     { bit: whole(0, 31, 31), rate: between(0, 1, 1) },
     ({ bit, rate }) => bitFlip(bit, rate),
   ),
+  /** Garfield's partial drop, which as published drops nothing. */
   drop: individualVector(
     'sends its own vector, with each coordinate set to 0 with probability `share` (Garfield)',
     { share: between(0, 1, 0.3) },
@@ -257,10 +290,17 @@ export const attackTable: Readonly<Record<string, AttackRow>> = {
     { epsilon: number(1.5) },
     ({ epsilon }) => dissensus(epsilon),
   ),
+  /** byzfl sends the mean of the flipped gradients. Here each attacker sends its own, and their mean is the same. */
   'label-flip': poisoningAttack(
     'trains with the order of the classes reversed, and follows the protocol',
     'label-flip',
   ),
+  /**
+   * The backdoor inside the spread, by ALIE's authors, is `tau=1.5`.
+   *
+   * A numeric `share` draws uniform batches, whereas `auto` keeps `training.batches`. `boost` applies before any
+   * disguise, and under averaging a boost of n gives model replacement. A model is boosted away from the honest mean.
+   */
   backdoor: backdoorAttack(
     'trains on images with a trigger, labelled 0, and sends the result; with `tau`, clamped to tau standard deviations around the ' +
       'honest mean, which is harder to detect but less effective',

@@ -5,7 +5,13 @@
 import { seededRandom } from '../util/prng.ts'
 import { firstLogit, type LogitLayout, labelAt } from './logit-layout.ts'
 
-/** Of a wider output, such as a vocabulary, the most frequent classes of the first batch are checked. */
+/**
+ * The most classes that the check for wrong labels covers.
+ *
+ * Of a wider output, such as a vocabulary, the most frequent classes of the first batch are checked.
+ *
+ * The check takes up to 200 samples of each class. A Python script passes at most 2,000 samples in all.
+ */
 export const maxCheckedClasses = 100
 const keptPerClass = 200
 const minPerClass = 5

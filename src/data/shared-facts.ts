@@ -115,7 +115,13 @@ export function sortTerms(terms: readonly string[]): string[] {
   return terms.toSorted((a, b) => (areNumbers && Number(a) - Number(b)) || (a < b ? -1 : 1))
 }
 
-/** Each member sends the others a summary of its data (means, categories, words). This is the size limit. */
+/**
+ * The size limit for the summary of a member's data.
+ *
+ * Each member sends the others a summary of its data (means, categories, words). This is the size limit.
+ *
+ * A longer summary is shortened. A founder with too many columns does not start.
+ */
 export const maxSummaryBytes = 2 ** 20
 
 /** Maximum length of a category's name. A text column with a longer value counts as free text, not as categories. */

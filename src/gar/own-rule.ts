@@ -17,7 +17,10 @@ interface OwnRuleOptions {
   readonly needs?: { readonly slope: number; readonly offset: number }
   /** Makes the rule run after these pre-aggregators, such as `nnm` or `arc>nnm`. @default none */
   readonly after?: string
-  /** Keeps each coordinate of the result between honest values, as `>clamp` does. @default false */
+  /**
+   * Keeps each coordinate of the result between honest values, as `>clamp` does. A NaN becomes the lower of these values.
+   * @default false
+   */
   readonly clamp?: boolean
   /**
    * Whether the rule gives equal results to members with equal vectors:

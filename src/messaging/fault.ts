@@ -8,6 +8,10 @@
  * - `reject`: the member is blamed, because only a protocol violation can cause the fault.
  * - `ignore`: the message is dropped without blame, because an honest member that is early or late can also cause the
  *   fault.
+ *
+ * Either way the message is not used, and the member counts as missing from the exchange. A failed download continues
+ * from another member. The log has each code at most every ten seconds for each peer. It has `ignore` at the level
+ * `info`, or `debug` for the `MESH_` codes.
  */
 export type Verdict = 'reject' | 'ignore'
 

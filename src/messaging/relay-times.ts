@@ -9,6 +9,14 @@ export const gossipHeartbeatMs: Milliseconds = 1_000
 /**
  * At each heartbeat, a peer lists the ids of its new announcements to this many random members. They request the
  * announcements that they lack.
+ *
+ * With up to nine members, delivery is certain, because each member advertises its messages to all others. In larger
+ * swarms, it advertises them three times to eight random members. If h of n members have a message, another one misses
+ * it with a probability below exp(-24 h / n). bench/members-relay.ts measures how long a withheld message takes.
+ * Overloaded members skip heartbeats, which can make that four times as long.
+ *
+ * Detecting an equivocation takes just as long, and works only within the window. With very fast rounds, an
+ * equivocation may therefore leave no evidence. The proofs do not depend on such evidence.
  */
 export const gossipTargets = 8
 

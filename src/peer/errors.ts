@@ -257,6 +257,8 @@ export const refusalSentences: Sentences<ConnectionRefusal> = {
 /**
  * Says for each kind of refusal whether the refused peer is blamed (`reject`) or not (`ignore`). A refusal carries no
  * blame if it can also happen to an honest peer, such as one that is busy or reconnecting.
+ *
+ * Until this peer has received the list of members, it blames nobody.
  */
 export const refusalVerdicts: Readonly<Record<ConnectionRefusal['code'], Verdict>> = {
   PEER_NO_HANDSHAKE: 'ignore',

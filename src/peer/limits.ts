@@ -61,6 +61,8 @@ export const defaultWireLimits: WireLimits = {
 }
 
 /**
+ * The factor by which the two timeouts above grow while no other member sends faster.
+ *
  * The fastest pull of a payload may take this many times `stallTimeoutMs` and `chunkTimeoutMs`. Other members are asked
  * meanwhile. On a slow line, ending it would only discard the bytes on their way, and ask for them again. For the
  * same reason, a server waits this many times `frameTimeoutMs` for room for its next piece.
@@ -105,6 +107,9 @@ export interface HostLimits {
   /**
    * The processor time per second that this peer is willing to spend on one member's traffic. Useful traffic earns the
    * member extra time. All strangers share one budget of the same size (work-budget.ts).
+   *
+   * One stranger's address may use half of that budget. Members' IP addresses do not count towards it, also after a
+   * restart. So a stranger that shares a member's address can delay that member's next connection.
    * @default 100 ms
    */
   readonly workPerSecondMs: Milliseconds
@@ -119,8 +124,12 @@ export const defaultHostLimits: HostLimits = {
 }
 
 /**
+ * The most unused CPU time that a peer can accumulate.
+ *
  * This peer gives each other peer a budget of processor time (work-budget.ts). Unused time accumulates up to this cap,
  * which is enough for a burst of about a hundred handshakes.
+ *
+ * All strangers together may accumulate twice as much.
  */
 export const maxWorkCreditMs: Milliseconds = 2_000
 
@@ -215,12 +224,19 @@ export const maxUnsentBytes = 32 << 20
  */
 export const maxMembers = 256
 
-/** Maximum number of connections that all strangers together may have to this peer. */
+/**
+ * Maximum number of connections that all strangers together may have to this peer.
+ *
+ * Listed peers and joiners that have a place do not count. The next stranger replaces the oldest one after
+ * `strangerGraceMs`, and is otherwise refused with PEER_TOO_MANY_STRANGERS.
+ */
 export const maxStrangers = 16
 
 /**
  * Maximum number of inbound connections of one member. A member can have several at once, because two members
  * can dial each other at the same time, and dial again while old connections are closing.
+ *
+ * Beyond the limit, the oldest is closed with PEER_TOO_MANY_CONNECTIONS.
  */
 export const maxConnectionsPerMember = 4
 
@@ -366,7 +382,11 @@ export const maxHelloBytes = 4 * 1024
 /** The size in bytes of a script's facts on the wire: 32 names, each with a digest and 16 numbers. */
 export const maxStatedFactsBytes = 32 * 1024
 
-/** How many metrics a member may publish besides loss and accuracy. Each is a column of the table of results. */
+/**
+ * How many metrics a member may publish besides loss and accuracy. Each is a column of the table of results.
+ *
+ * Further names are left out, and the sender is warned.
+ */
 export const maxMetricNames = 32
 
 /** Maximum size in bytes of a message sent by `--publish-metrics`. JSON may need 6 bytes for a character of a name. */
@@ -405,7 +425,11 @@ export const maxStatementBytes = 2_000_000
 /** How many ranges of rounds a statement lists, for all members together. Totals cover the earlier ones. */
 export const maxRecordedRanges = 32_768
 
-/** How long a finished member waits for the statements of the last f members. */
+/**
+ * How long a finished member waits for the statements of the last f members.
+ *
+ * The wait begins once n - f statements have arrived. After it, the record lacks the others.
+ */
 export const statementGraceMs: Milliseconds = 2_000
 
 /** How often a peer looks for notes that have changed. With fast steps, one note then covers many. */
@@ -497,7 +521,12 @@ export const workPerCircuitMs: Milliseconds = 20
 /** Limits the circuits for which one relay gets `workPerCircuitMs`. */
 export const rewardedCircuitAllowance: Allowance = { atOnce: maxMembers, perSecond: 1 }
 
-/** Maximum number of bytes that wait in all circuits of a relay. */
+/**
+ * Maximum number of bytes that wait in all circuits of a relay.
+ *
+ * Beyond it, the circuits to the receiver with the longest backlog are closed. The duration and the total traffic of a
+ * circuit are not limited.
+ */
 export const maxCircuitBacklogBytes = 256 << 20
 
 /**
@@ -566,18 +595,33 @@ export const admissionCloseTimeoutMs: Milliseconds = 1_000
  */
 export const maxAdmissionAnswerBytes = 1024 * 1024
 
-/** Maximum number of network addresses that one peer may advertise, for example when it asks to join. */
+/**
+ * Maximum number of network addresses that one peer may advertise, for example when it asks to join.
+ *
+ * A peer with more addresses prefers its public ones.
+ */
 export const maxAddresses = 8
 
-/** How many addresses of a member are remembered. Those that it advertises must leave room for those of `--join`. */
+/**
+ * How many addresses of a member are remembered. Those that it advertises must leave room for those of `--join`.
+ *
+ * Beyond that, the oldest is forgotten.
+ */
 export const maxKnownAddresses = 2 * maxAddresses
 
-/** Maximum number of addresses in an invitation. Also limits how many peers an mDNS search collects. */
+/**
+ * Maximum number of addresses in an invitation. Also limits how many peers an mDNS search collects.
+ *
+ * Further addresses are ignored.
+ */
 export const maxInvitedAddresses = 12
 
 /**
  * Maximum number of characters of a swarm's description. A usual description has two thousand characters, and
  * 60 more for each listed peer. The limit has room for the names of 20,000 genes, and fits `maxAdmissionAnswerBytes`.
+ *
+ * The description holds the signed settings, with the founder's columns and classes. If it is too long, the founder
+ * does not start.
  */
 export const maxDescriptionLength = 512 * 1024
 
@@ -615,7 +659,11 @@ export const minDatagramCostBytes = 8 << 10
 /** How long a UDP socket stays closed after it has received too many useless datagrams. */
 export const datagramPauseMs: Milliseconds = 1_000
 
-/** Maximum number of roster changes in one run. Every member stores all changes, and a new member verifies them all. */
+/**
+ * Maximum number of roster changes in one run. Every member stores all changes, and a new member verifies them all.
+ *
+ * A further change fails with DAEMON_BAD_CHANGE, like a vote beyond `maxOpenVotes`.
+ */
 export const maxRosterChanges = 1024
 
 /** Maximum number of undecided roster changes that one member may vote for at a time. */

@@ -333,7 +333,7 @@ export interface ProtocolRow<P extends ParameterSet = ParameterSet> {
   readonly about: string
   /** The protocol's parameters, in the order in which `Protocol.text` lists them. */
   readonly parameters: P
-  /** Name of the protocol's page in docs/reference/protocols. Variants share a page. @default the protocol's name */
+  /** The folder in src/research/protocols whose README describes the protocol. Variants share a page. @default the protocol's name */
   readonly page?: string
   /** Values that replace the parameters' normal defaults if the founder trains with its own script (`--trainer`). */
   readonly trainerDefaults?: ParameterInputs<P>

@@ -7,7 +7,11 @@ import { nameSchema } from '../peer/membership/names.ts'
 import { digestSchema, peerIdSchema } from '../peer/membership/swarm-document.ts'
 import { agreed, safeMedian } from './witnesses.ts'
 
-/** How many members a statement lists for all earlier runs together. They take about 300 kB of it. */
+/**
+ * How many members a statement lists for all earlier runs together. They take about 300 kB of it.
+ *
+ * Beyond that, the oldest runs are shown as unknown.
+ */
 export const maxEarlierMembers = 1024
 const count = z.int().min(0)
 

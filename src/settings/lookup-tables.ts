@@ -4,7 +4,11 @@ import type { TensorRange } from '../gar/leeway.ts'
 import type { Protocol, ProtocolPlan } from '../protocols/protocol.ts'
 import { describeAllowed } from '../util/settings-table.ts'
 
-/** The list is part of the signed settings. A recommender with a table for each feature has some hundreds. */
+/**
+ * The most embedding tables in a swarm.
+ *
+ * The list is part of the signed settings. A recommender with a table for each feature has some hundreds.
+ */
 export const maxLookupTables = 4096
 const listOf = <T extends z.ZodType>(entry: T) => z.array(entry).min(1).max(maxLookupTables)
 const name = z.string().min(1).max(1024)

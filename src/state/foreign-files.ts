@@ -1,6 +1,10 @@
 /**
  * A user's file may have one of the names that medoid took before its names had a prefix. medoid knows its own files by
  * their content, and renames any other before it writes under that name.
+ *
+ * Where the table of state files has an alternative name, medoid takes that instead. If a script saves such a file
+ * repeatedly, medoid keeps the newest version. Likewise, the first sweep in an `--out` folder renames an existing
+ * `summary.csv` or `loss.svg` to `medoid-kept-*`.
  */
 
 import { constants, readdirSync, readFileSync, renameSync, statSync } from 'node:fs'

@@ -12,7 +12,7 @@ import { isPresent } from './damage/unreadable-file.ts'
 export type Copier = 'doctor' | 'rounds' | 'from' | 'rehearse'
 
 export interface StateFile {
-  /** Markdown, with links relative to docs/reference. */
+  /** Markdown, whose links give paths from the repository's root. */
   readonly about: string
   readonly copiedBy?: readonly Copier[]
   /** It is large, and is replaced but never changed in place. So a link can stand for a copy. */
@@ -40,12 +40,12 @@ export const stateFiles = {
   },
   'model.onnx': { about: 'the model in ONNX format; absent with `--trainer`', copiedBy: result },
   'agreed.safetensors': {
-    about: 'with batch normalisation: the model that [all members vouch for](../guides/RECORD.md)',
+    about: 'with batch normalisation: the model that [all members vouch for](docs/guides/models.md)',
     copiedBy: result,
   },
   'agreed.onnx': { about: '`agreed.safetensors` in ONNX format', copiedBy: result },
   'own.safetensors': {
-    about: 'the [personalised model](../guides/TRAINED-MODELS.md#a-personalised-model)',
+    about: 'the [personalised model](docs/guides/models.md)',
     copiedBy: result,
   },
   'own.onnx': { about: 'the personalised model in ONNX format', copiedBy: result },
@@ -69,11 +69,12 @@ export const stateFiles = {
     copiedBy: ['rehearse'],
   },
   'calibration.json': {
-    about: "the member's own [class frequencies](../guides/TRAINED-MODELS.md#calibrated-probabilities)",
+    about: "the member's own [class frequencies](docs/guides/models.md)",
     copiedBy: result,
   },
   'medoid-statistics.json': {
-    about: "a script's [common statistics](PYTHON.md#medoidcommon_statistics): `columns`, `mean` and `std`",
+    about:
+      "a script's [common statistics](docs/reference/PYTHON.md#medoidcommon_statistics): `columns`, `mean` and `std`",
     copiedBy: result,
   },
   'medoid-statistics.json.*.sent': {
@@ -84,7 +85,7 @@ export const stateFiles = {
   },
   'medoid-first-statistics.json': { about: 'at the founder: the statistics that came with `weights`' },
   'record.json': {
-    about: "the members' [signed record](../guides/RECORD.md) of the finished run",
+    about: "the members' [signed record](docs/guides/models.md) of the finished run",
     copiedBy: result,
   },
   'journal.json': {
@@ -92,12 +93,12 @@ export const stateFiles = {
     copiedBy: ['rounds'],
   },
   'best-*': {
-    about: 'the model of the [best round](../guides/TRAINED-MODELS.md#the-best-round) by a metric',
+    about: 'the model of the [best round](docs/guides/models.md) by a metric',
     copiedBy: ['rehearse'],
     holds: 'best.json',
   },
   'round-*': {
-    about: 'the result of a run that was [continued](../guides/SWARMS.md#more-rounds) after this round',
+    about: 'the result of a run that was [continued](docs/guides/swarms.md) after this round',
     holds: 'swarm.json',
   },
   'earlier-*': { about: 'models and records that were here when a new swarm began', copiedBy: ['rehearse'] },
@@ -117,26 +118,25 @@ export const stateFiles = {
     copiedBy: ['doctor', 'rounds'],
   },
   'names.json': {
-    about: "the members' [names](../guides/MEMBERS.md#names), with their signatures",
+    about: "the members' [names](docs/guides/swarms.md), with their signatures",
     copiedBy: ['doctor', 'from', ...result],
   },
   'patience.json': {
-    about: 'the vote on [how long to wait](../guides/WAITING.md#change-the-patience-during-a-run)',
+    about: 'the vote on [how long to wait](docs/guides/outages.md)',
   },
   'medoid-attendance.json': {
-    about:
-      'how long this peer has waited for [absent members](../guides/SWARMS.md#absent-members), and who they were',
+    about: 'how long this peer has waited for [absent members](docs/guides/swarms.md), and who they were',
   },
   'medoid-pace.json': { about: 'the time of a round, for waiting after a restart' },
-  'findings.json': { about: 'the [findings](../guides/FINDINGS.md) of the run' },
+  'findings.json': { about: 'the [findings](docs/guides/monitoring.md) of the run' },
   'medoid-findings.json': { about: 'alternative name, used if you have a `findings.json` of your own' },
-  'end.json': { about: 'the vote to [end the run early](../guides/MEMBERS.md#end-a-run-early)' },
+  'end.json': { about: 'the vote to [end the run early](docs/guides/swarms.md)' },
   'floor.json': {
     about:
-      'a round after which the peer has published nothing. It keeps a restarted peer from [signing a round twice](ARCHITECTURE.md#recovery)',
+      'a round after which the peer has published nothing. It keeps a restarted peer from [signing a round twice](src/README.md)',
   },
   'medoid-round.json': {
-    about: 'the [saved round](RECOVERY-REFERENCE.md#the-saved-round), with its small messages',
+    about: 'the [saved round](src/daemon/recovery/README.md), with its small messages',
   },
   'medoid-round-*.bin': { about: 'its updates and other large messages' },
   'medoid-round-positions.safetensors': { about: "all members' positions" },
@@ -152,19 +152,19 @@ export const stateFiles = {
   },
   'member-ips.json': { about: 'the IP address from which each member last connected' },
   'options.json': {
-    about: '[some options](../guides/RECOVERY.md) of the last `medoid up`',
+    about: '[some options](docs/guides/outages.md) of the last `medoid up`',
     copiedBy: ['doctor'],
   },
   'privacy.json': {
     about:
-      "in a [private swarm](../guides/PRIVACY.md#the-ledger): the path of the privacy ledger, and the member's own limits",
+      "in a [private swarm](docs/guides/privacy.md): the path of the privacy ledger, and the member's own limits",
     copiedBy: ['doctor', 'from'],
   },
   'privacy.ledger': { about: "the ledger of a private swarm on the demo's data" },
   'privacy.ledger.lock': { about: 'empty; locked while the ledger is in use' },
   'medoid-withheld-*': { about: 'beside a ledger: marks a round that is paid for, but not sent' },
   'isolated-records': {
-    about: 'empty; marks a private run that [reads each record on its own](DATA.md#in-a-private-swarm)',
+    about: 'empty; marks a private run that [reads each record on its own](docs/guides/data.md)',
     copiedBy: ['doctor'],
   },
   'first-model.onnx': { about: 'the initial model of the run, if members get it as a file' },
@@ -176,11 +176,11 @@ export const stateFiles = {
   'medoid-first-model.bin': { about: 'the initial model of an own learner, as one vector' },
   'trial-model.onnx': { about: 'the initial model while the founder tests it' },
   'medoid-rule.safetensors': {
-    about: 'the state of a [stateful rule](../guides/OWN-CODE.md#a-rule), such as `history`',
+    about: 'the state of a [stateful rule](docs/guides/attacks.md), such as `history`',
   },
   'medoid-schedules.json': { about: "how far a script's learning-rate schedulers have advanced" },
   'flower-state.pb': {
-    about: 'the `context.state` of a [Flower app](../guides/FLOWER.md)',
+    about: 'the `context.state` of a [Flower app](docs/guides/frameworks.md)',
     copiedBy: ['rehearse'],
   },
   'flower-partition': {
@@ -188,7 +188,7 @@ export const stateFiles = {
     copiedBy: ['rehearse'],
   },
   'medoid-kept-*': {
-    about: 'a file of yours, or a damaged one, that had a name of this table',
+    about: 'a file of yours, or a damaged one, that had a reserved name',
     copiedBy: ['rehearse'],
   },
   'medoid-replaced-*': { about: 'a checkpoint that another model has replaced (`DAEMON_MODELS_DISAGREE`)' },
@@ -201,19 +201,18 @@ export const stateFiles = {
   },
   'medoid-samples.json': { about: 'the `samples` with which the script has trained in the swarm' },
   'medoid-backup-*': {
-    about:
-      "backups of a script's files while it [runs outside the swarm](SCRIPT-REFERENCE.md#runs-outside-the-swarm)",
+    about: "backups of a script's files while it [runs outside the swarm](docs/guides/scripts.md)",
   },
   'medoid-second-run-*': {
     about: 'the versions of those files that the script wrote outside the swarm. They are never private',
   },
   'data-facts.json': {
-    about: 'the [facts about the data](DATA.md#what-members-agree-on) that all members share',
+    about: 'the [facts about the data](docs/guides/data.md) that all members share',
   },
   'data-facts.json.*.sent': { about: "this peer's messages in the agreement on these facts" },
-  'medoid.log*': { about: '[the log](../guides/MONITORING.md#what-to-send-for-help)' },
+  'medoid.log*': { about: '[the log](docs/guides/monitoring.md)' },
   'runs.sqlite*': {
-    about: 'the curves and the last status, for [the dashboard](../guides/MONITORING.md#the-dashboard)',
+    about: 'the curves and the last status, for [the dashboard](docs/guides/monitoring.md)',
   },
   'page.json': { about: "the dashboard's port and token" },
   '.in-use': {

@@ -1,6 +1,9 @@
 /**
  * `options.json`: the options of the last `medoid up`. `--trainer`, `--rule` and `--attack` are excluded, so that the
  * contents of a state directory can never make medoid run a program.
+ *
+ * Users may edit the file, but an unknown name or an invalid value is an error. If a script replaces it with a file of
+ * its own, `medoid up` needs all options again.
  */
 import { renameSync, writeFileSync } from 'node:fs'
 import { resolve } from 'node:path'

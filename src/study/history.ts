@@ -56,6 +56,7 @@ export const runRequestSchema = z.object({
 })
 export type StudyRequest = z.infer<typeof runRequestSchema>
 
+/** The most characters of the cause of a run's failure. */
 export const maxCauseLength = 1000
 
 /** A sentence from another site. It is safe to print. */

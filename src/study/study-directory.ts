@@ -15,20 +15,44 @@ import { readStudyFile, type Study } from './study-file.ts'
 
 export function studyPaths(data: string) {
   return {
+    /** The study file that this site has accepted. */
     accepted: join(data, 'accepted-study.yaml'),
+    /** The site's id and current code. */
     site: join(data, 'site.json'),
+    /** What the site is doing or waiting for. */
     status: join(data, 'status.json'),
+    /**
+     * The decided changes of the sites.
+     *
+     * Any site can supply them again.
+     */
     siteChanges: join(data, 'site-changes.json'),
+    /** The open votes. */
     openVotes: join(data, 'open-votes.json'),
     /** This site's latest vote. Only `study members` writes it. */
     vote: join(data, 'vote.json'),
     /** Exists while the queue is paused. */
     paused: join(data, 'queue.paused'),
-    /** Held by the supervisor. */
+    /** Locked by the supervisor, `study up`, while it runs. */
     lock: join(data, 'study.lock'),
     /** Held while runs are added. */
     queueLock: join(data, 'queue.lock'),
+    /**
+     * The frozen code, by its digest.
+     *
+     * Beside each `DIGEST/`, `DIGEST.sha256` lists the digests of its files. The site signs the digest of that list in
+     * each run's record. The copy leaves out `.git`, `__pycache__`, litter such as `.DS_Store`, and state directories.
+     * It links Python environments, `node_modules` and the `--dataset`, and keeps links that lead out of the folder.
+     * The digest covers none of these. A crash during a copy leaves a folder `incomplete-*`, which may be deleted.
+     */
     code: join(data, 'code'),
+    /**
+     * A folder for each run.
+     *
+     * Besides the files of `runPaths`, it may hold other sites' signed results in `summaries/`, and a model that is
+     * being fetched in `fetched.tmp`. At a restored founder, `007-displaced-*` has the files of a run that got a new
+     * number, and may be deleted.
+     */
     runs: join(data, 'runs'),
   }
 }
@@ -37,12 +61,20 @@ export function runPaths(data: string, number: number) {
   const folder = join(data, 'runs', `${number}`.padStart(3, '0'))
   return {
     folder,
+    /**
+     * The run's request, and its state at each site. **Keep it:** the limit on runs and the check for replays depend on
+     * it.
+     */
     record: join(folder, 'run.json'),
     /** Exists once the founder's operator has cancelled the run. */
     cancel: join(folder, 'cancel'),
+    /** At the founder, the run's swarm file. */
     swarm: join(folder, 'swarm.yaml'),
+    /** The run's state directory, with a copy of the site's key. */
     state: join(folder, 'state'),
+    /** The script's working directory, with its outputs. */
     work: join(folder, 'work'),
+    /** The run's report. */
     report: join(folder, 'report.json'),
   }
 }

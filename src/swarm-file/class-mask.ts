@@ -8,6 +8,9 @@ import type { SwarmSettings } from './swarm-schema.ts'
 /**
  * Whether the loss masks the classes that a member lacks, so that `training.softMask` has an effect. A script has its own
  * loss, and a private member adds the logarithms of its noisy class counts instead.
+ *
+ * Under the soft mask, a site with one class contributes that class. Without it, the site's gradient is 0. The mask
+ * does not change the calibration.
  */
 export function masksClasses({ task, data, model, training, privacy }: SwarmSettings): boolean {
   const hasClasses = task.data === 'mnist' || predictsClass(data)

@@ -3,6 +3,9 @@
  *
  * Each module has an `errors.ts`, which defines the module's problems and a sentence for each code. A problem is an
  * object with the code and the values that the sentence needs.
+ *
+ * Each sentence needs a doc comment. `npx node scripts/settings.ts` copies its first paragraph into the reference. The
+ * comment begins with "Warning: " if the program goes on.
  */
 
 /** The cause of an error, as data. The code is in SCREAMING_SNAKE case and starts with the name of the module. */

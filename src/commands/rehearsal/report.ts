@@ -60,6 +60,8 @@ export interface MemberReport {
   /**
    * The share of the test samples of other classes that the model gives the attacker's class once they carry the
    * trigger. Null unless an attacker plants a backdoor.
+   *
+   * It is measured without the member's calibration.
    */
   readonly backdoorSuccess: number | null
   /** What the run has cost the member. Null if the swarm is not private, or if the member attacks without noise. */

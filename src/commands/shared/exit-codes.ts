@@ -2,6 +2,7 @@
 import { isCodedError } from '../../util/coded-error.ts'
 
 export const exitCodes = {
+  /** The command succeeded. */
   ok: 0,
   /** An error occurred during the run. */
   failed: 1,
@@ -9,7 +10,7 @@ export const exitCodes = {
   usage: 2,
   /** The guard refused the swarm: nothing is proven for its settings. */
   refused: 3,
-  /** Stopped by Ctrl-C or SIGTERM: 128 + 2, as in shells. */
+  /** Stopped by Ctrl-C, SIGTERM or SIGUSR2: 128 + 2, as in shells. */
   interrupted: 130,
   /** The reader closed the output pipe early, as `head` does. 141 is 128 + 13, the shell's exit code for SIGPIPE. */
   unread: 141,

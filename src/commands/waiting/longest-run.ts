@@ -7,7 +7,12 @@ import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
 import { formatDuration } from '../../util/format.ts'
 import { lagDelays, noWishes, trainingLimitMs, type WaitTimes } from '../../waiting/wait-times.ts'
 
-/** The rounds and the closing agreement take at most the sum of three terms. */
+/**
+ * The rounds and the closing agreement take at most the sum of three terms.
+ *
+ * They are `fixedMs` and the two factors below. The bound excludes the time to gather the members, to send the initial
+ * model, and to sign the record.
+ */
 export interface LongestRun {
   readonly rounds: number
   /** The setting `synchrony.roundLimitMs`. */

@@ -73,7 +73,11 @@ interface RecordingPeer extends Pick<GatheredSwarm, 'membership' | 'history'> {
 
 /** How long after a step the journal is written. A crash loses the observations of that time. */
 const journalPauseMs = 1_000
-/** Each absence begins a new range of observed rounds. */
+/**
+ * Each absence begins a new range of observed rounds.
+ *
+ * Beyond this many, the oldest count as not observed.
+ */
 const maxWatchedRanges = 1024
 const discardCodes = new Set(['MODEL_TRAINER_IGNORES_MODEL', 'MODEL_TRAINER_REPLACED'])
 

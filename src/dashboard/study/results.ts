@@ -77,7 +77,11 @@ export interface RunFlag {
 
 export interface ComparedRun {
   readonly number: number
-  /** The state in this site's history; `finished` also for a fetched run; `stopped` if the supervisor ended during the run; `unknown` for a gap. */
+  /**
+   * The state in this site's history; `finished` also for a fetched run; `stopped` if the supervisor ended during the run; `unknown` for a gap.
+   *
+   * The history's states are `queued`, `waiting`, `running`, `finished`, `failed`, `refused`, `cancelled` and `missed`.
+   */
   readonly state: string
   /** Why the run has this state. */
   readonly cause?: string | undefined

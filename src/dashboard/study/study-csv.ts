@@ -1,4 +1,11 @@
-/** A study as CSV: a row for each run and site, and rows for the trainers' combined figures. `role` tells them apart. */
+/**
+ * A study as CSV: a row for each run and site, and rows for the trainers' combined figures. `role` tells them apart.
+ *
+ * A `trainer` or `held-out` row has one site's result, which is final if `measured_round` equals `rounds`. A
+ * `trainers-pooled` or `trainers-mean` row combines the sites that `site` names. Columns for evaluations, privacy,
+ * attendance and remarks on the script follow the metrics where they apply. Text that a spreadsheet would run as a
+ * formula gets a leading `'`.
+ */
 import { joinCsv, metricTitles, spreadsheetText } from '../csv.ts'
 import {
   type ComparedRun,

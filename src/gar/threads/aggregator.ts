@@ -45,7 +45,11 @@ export type ThreadedOptions = AggregateOptions & {
   readonly into?: Float32Array | undefined
 }
 
-/** Computes the same results as `aggregate`, to the bit, without blocking the calling thread. */
+/**
+ * Computes the same results as `aggregate`, to the bit, without blocking the calling thread.
+ *
+ * Only the searches of `mda`, `mva` and `smea`, and the iterations of `caf`, always run on the calling thread.
+ */
 export interface Aggregator extends AsyncDisposable {
   readonly threads: number
   /**

@@ -35,7 +35,8 @@ export type StreamOptions = RuleOptions &
  * - once by coordinate-wise rules (average, median, trmean, meamed, phocas);
  * - twice by rules that measure distances (krum, multikrum, mda, monna, cge);
  * - at most T + 1 times by geomed, where T is its limit on iterations;
- * - once more for each `nnm>`, `arc>` and `clipping>`.
+ * - once more for each `nnm>`, `arc>`, `clipping>`, `normalise>` and `fill>`, and again for `fill>` if more than f
+ *   inputs are idle.
  *
  * Bucketing draws its permutation from its parameter `seed`. Rules for missing values (average-nan, median-nan) and
  * rules that need random directions (smea-power1) are rejected with GAR_NOT_GIVEN.

@@ -13,10 +13,15 @@ export const trainerVersion = 1
 /** The most parameters that a script's model may have. Such a model takes 2 GB, the limit for one read or write. */
 export const maxTrainerParameters = 500_000_000
 
-const maxTensors = 50_000
+/** The most tensors that a script's model may have. */
+export const maxTensors = 50_000
 const tooManyTensors = `the model has more than ${maxTensors} tensors. Freeze some, or merge small ones`
 
-/** The longest line that medoid reads, in characters. This is enough for a list of about 50,000 tensors. */
+/**
+ * The most characters in one message of a script.
+ *
+ * The longest line that medoid reads, in characters. This is enough for a list of about 50,000 tensors.
+ */
 export const maxMessageLength = 8 * 1024 * 1024
 
 const tensor = z.object({

@@ -7,6 +7,10 @@
  * - A shared socket receives all other datagrams.
  * - A member may send from another address than it announced, for example through a router that changes the port. After
  *   its first valid datagram from there, the member gets a second socket for that address.
+ *
+ * A peer uses UDP only if the protocol sends lossy messages. It uses the address of TCP, and also its port number
+ * unless `--listen` has port 0. It answers nothing, so nobody can use it to send traffic to others. A flood closes the
+ * shared socket and the flooder's own for a second, but not those of other members.
  */
 import { createSocket, type RemoteInfo, type Socket } from 'node:dgram'
 import { once } from 'node:events'

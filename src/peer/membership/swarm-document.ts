@@ -36,7 +36,11 @@ export async function signDocument(founder: Identity, description: string): Prom
   return { description, founder: founder.peer, signature: Buffer.from(signature).toString('base64') }
 }
 
-/** The swarm id, in hex: SHA-256 of the description, a zero byte and the founder's peer id. */
+/**
+ * The swarm id, in hex: SHA-256 of the description, a zero byte and the founder's peer id.
+ *
+ * The layout of the swarm file, its comments, and defaults that are written out make no difference.
+ */
 export function swarmIdOf({ description, founder }: Pick<SwarmDocument, 'description' | 'founder'>): string {
   return toHex(sha256(description, '\0', founder))
 }

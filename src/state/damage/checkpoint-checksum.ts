@@ -4,6 +4,8 @@
  *
  * It is AES-GMAC with a key and nonce of zeros, which takes less than half the CPU time of Node's CRC-32. It detects
  * accidents, and authenticates nothing.
+ *
+ * The entry is named `gmac`, and the key has 128 bits. The saved round's positions have the same checksum.
  */
 import { createCipheriv } from 'node:crypto'
 import { open } from 'node:fs/promises'

@@ -1,4 +1,8 @@
-/** A checksum in a second file, for files whose bytes must be equal at the members of all releases. */
+/**
+ * A checksum in a second file, for files whose bytes must be equal at the members of all releases.
+ *
+ * These are the initial models, the facts, the statistics and the accepted study. The second file is `medoid-*.crc32`.
+ */
 
 import { open, readFile, rm } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'

@@ -33,7 +33,21 @@ async function isDamagedFacts(path: string): Promise<boolean> {
 
 const isDamagedOnnx = async (path: string) => failsOnnxChecksum(await readFile(path))
 
-/** A member must not go on without its key, membership or privacy choices. Their readers throw an error instead. */
+/**
+ * A member must not go on without its key, membership or privacy choices. Their readers throw an error instead.
+ *
+ * A damaged file has these results:
+ * - A checkpoint, a model, or the agreed facts and statistics: the member gets the content from the others, or from its
+ *   checkpoint. If the checkpoints of all members are damaged, it stops with DAEMON_NO_SOUND_MODEL.
+ * - Votes, addresses, names, findings, `floor.json`, `journal.json` or a rule's state: it goes on without the file.
+ * - Local tensors or the best round: medoid keeps the file under another name. Only a backup restores that training.
+ * - The key, `swarm.json`, `options.json`, privacy files, `calibration.json`, `flower-state.pb`, or a study's terms and
+ *   history: an error names the file.
+ * - `record.json`: the start warns, and only statements with a valid signature count.
+ *
+ * Signatures cover `swarm.json` and the changes of members. Votes, names, addresses and single numbers are checked for
+ * their form. The curves in `runs.sqlite`, reports and logs have no checksum.
+ */
 const checks = {
   'checkpoint.safetensors': isDamagedCheckpoint,
   'model.safetensors': isDamagedTensorFile,

@@ -11,7 +11,11 @@ import { maxStudyRuns } from '../terms.ts'
 /** The most sites that one change adds, and the most that it removes. It keeps a vote within the size of a poll. */
 export const maxSitesInChange = 16
 
-/** It bounds what every command must verify when it opens a study. */
+/**
+ * The most changes of a study's sites.
+ *
+ * It bounds what every command must verify when it opens a study.
+ */
 export const maxSiteChanges = 256
 
 const newSiteSchema = z.strictObject({

@@ -2,6 +2,8 @@
  * The checksum of a JSON object: a first field `crc32`, which covers the text after it. It counts only with a space after
  * the opening brace. JSON libraries write none, so a program that parses, changes and saves the file leaves no stale
  * checksum. python/medoid/_checksum.py writes the same form.
+ *
+ * White space at the end of the file is not covered.
  */
 import { crc32 } from 'node:zlib'
 import { failsBlankLine } from './blank-checksum.ts'

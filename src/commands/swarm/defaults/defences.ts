@@ -12,6 +12,9 @@ const softMask = 4
 /**
  * Returns the `name=value` assignments for a swarm with these settings. The value `auto` stays valid if the user later
  * changes f, the protocol or the policy in the file (settings/defences.ts).
+ *
+ * `auto` also follows `rehearse --set` and the arms of a scenario. `initScenario` has `synchrony.waitForSlow`, and
+ * `initSettings` leaves it out.
  */
 export function defenceDefaults(settings: SwarmSettings): string[] {
   if (!hasDefences(settings) || !expectsDefences(settings)) return []
