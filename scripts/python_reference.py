@@ -11,7 +11,7 @@ from typing import Iterator
 PACKAGE = Path(__file__).parent.parent / "python" / "medoid"
 INTRODUCTION = """# The Python package
 
-`scripts/python_reference.py` writes this page from the docstrings. [TRAINER.md](../guides/TRAINER.md) is the guide."""
+`scripts/python_reference.py` writes this page from the docstrings. There is also [a guide](../guides/scripts.md)."""
 
 
 class Source:

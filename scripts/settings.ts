@@ -1,31 +1,40 @@
 /**
- * Writes the tables of docs/reference/SETTINGS.md, CLI.md, FILES.md and docs/guides/large-models.md from the code that they describe: `npx node scripts/settings.ts`. What stands between
- * them is written by hand. test/repository/docs.test.ts fails while the page differs from what this would write.
+ * Writes docs/reference and the tables of some other pages from the code that they describe: `npx node scripts/settings.ts`.
+ * Only the text outside a page's marks is written by hand. test/repository/docs.test.ts fails while a page is outdated.
  */
+import { execFileSync } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { attackTable } from '../src/attack/attack-table.ts'
 import { protocolTable } from '../src/protocols/protocol-table.ts'
-import { type StateFile, stateFiles } from '../src/state/state-files.ts'
 import type { ParameterSet } from '../src/util/parameter.ts'
 import { costHead, costRows } from './cost-table.ts'
 import { commandsText } from './reference/commands.ts'
-import { scenarioTable, setByMedoidTable, swarmTable } from './reference/setting-tables.ts'
-import { bareRanges, code, table } from './reference/table.ts'
+import { fromReference, inClone } from './reference/doc-comments.ts'
+import { errorLists } from './reference/errors.ts'
+import { stateFileList, studyFileList } from './reference/files.ts'
+import { limitTables } from './reference/limits.ts'
+import { ruleTables } from './reference/rules.ts'
+import { scenarioList, setByMedoidList, swarmList } from './reference/setting-tables.ts'
+import { bareRanges, code, definitions, table } from './reference/table.ts'
+import { variableList } from './reference/variables.ts'
 import { type Command, readUsage } from './usage.ts'
 
 /** Returns each page's path from the root, and its text with every table as the code has it now. */
 export function renewedPages(usage: readonly Command[]): [path: string, text: string][] {
   const tablesByPage = {
     'docs/reference/SETTINGS.md': {
-      swarm: swarmTable(),
-      'set by medoid': setByMedoidTable(),
-      scenario: scenarioTable(),
-      protocols: protocolsTable(),
-      attacks: attacksTable(),
+      swarm: swarmList(),
+      'set by medoid': setByMedoidList(),
+      scenario: scenarioList(),
+      protocols: protocolList(),
+      attacks: attackList(),
     },
-    'docs/reference/CLI.md': { commands: commandsText(usage) },
-    'docs/reference/FILES.md': { files: stateFilesTable() },
+    'docs/reference/CLI.md': { commands: commandsText(usage), variables: variableList() },
+    'docs/reference/FILES.md': { files: stateFileList(), study: studyFileList() },
+    'docs/reference/ERRORS.md': errorLists(),
+    'docs/reference/LIMITS.md': { limits: limitTables() },
+    'docs/reference/RULES.md': ruleTables(),
     'docs/guides/large-models.md': { cost: table(costHead, costRows()) },
   }
   return Object.entries(tablesByPage).map(([path, tables]) => [
@@ -37,35 +46,36 @@ export function renewedPages(usage: readonly Command[]): [path: string, text: st
   ])
 }
 
-const inClone = (path: string) => new URL(`../${path}`, import.meta.url)
-
-function stateFilesTable(): string {
-  const rows = Object.entries<StateFile>(stateFiles).map(([name, { about }]) => [code(name), about])
-  return table(['file', 'content'], rows)
-}
-
 function between(text: string, start: string, end: string, content: string): string {
   const [from, to] = [text.indexOf(start), text.indexOf(end)]
   if (from < 0 || to < from) throw new Error(`the page has no ${start} before ${end}`)
   return `${text.slice(0, from + start.length)}\n\n${content}\n\n${text.slice(to)}`
 }
 
-function attacksTable(): string {
-  const rows = Object.entries(attackTable).map(([name, { about }]) => [
-    code(name),
-    about,
-    parametersCell(attackTable, name),
-  ])
-  return table(['attack', 'what it does', 'parameters, their defaults and what is allowed'], rows)
+function attackList(): string {
+  return definitions(
+    Object.entries(attackTable).map(([name, { about }]) => {
+      const parameters = parametersCell(attackTable, name)
+      return [code(name), parameters === '' ? `${about}.` : `${about}. Parameters: ${parameters}.`]
+    }),
+  )
+}
+
+/** The folders of the protocols that are not in src/research/protocols. */
+const protocolFolders: Readonly<Record<string, string>> = {
+  learn: 'src/agreement',
+  'local-steps': 'src/local-steps',
 }
 
 /** A protocol's page describes it. */
-function protocolsTable(): string {
-  const rows = Object.entries(protocolTable).map(([name, { page = name }]) => [
-    `[${code(name)}](protocols/${page}.md)`,
-    parametersCell(protocolTable, name),
-  ])
-  return table(['protocol', 'parameters, their defaults and what is allowed'], rows)
+function protocolList(): string {
+  return definitions(
+    Object.entries(protocolTable).map(([name, { page = name }]) => {
+      const folder = protocolFolders[page] ?? `src/research/protocols/${page}`
+      const link = `[${code(name)}](${fromReference(`${folder}/README.md`)})`
+      return [link, parametersCell(protocolTable, name) || 'no parameters']
+    }),
+  )
 }
 
 /** A row refers to an earlier one that has the same long list. */
@@ -88,4 +98,6 @@ function parametersText(parameters: ParameterSet): string {
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) {
   for (const [path, text] of renewedPages(await readUsage())) writeFileSync(inClone(path), text)
+  const pythonPage = execFileSync('python3', ['scripts/python_reference.py'], { cwd: inClone('') })
+  writeFileSync(inClone('docs/reference/PYTHON.md'), pythonPage)
 }

@@ -29,11 +29,12 @@ import {
 import { withPython } from '../unit/model/trainer/line-trainer.ts'
 
 const errors = pageOf('docs/reference/ERRORS.md')
-const codePattern = /^[A-Z]+(?:_[A-Z]+)+$/
 const unquoted = (cell: string) => cell.replaceAll('`', '')
 
-/** Related codes share a row, whose first cell lists them. */
-const codesIn = (cell: string) => inlineCode({ text: cell }).filter((code) => codePattern.test(code))
+const errorEntries = Array.from(
+  errors.text.matchAll(/^- `([A-Z_]+)`(?: \((\w+)\))?: (.*)/gm),
+  ([, code = '', verdict, meaning = '']) => ({ code, verdict, meaning }),
+)
 
 /** Every error code that has a message in the sources. */
 async function errorCodes(): Promise<string[]> {
@@ -50,50 +51,26 @@ async function errorCodes(): Promise<string[]> {
 const codes = await errorCodes()
 const usage = await readUsage()
 
-test('docs/reference/ERRORS.md has one row for each error code and each fault', () => {
-  const documented = tableRows(errors).flatMap(([cell = '']) => codesIn(cell))
-  const known = [...codes, ...Object.keys(faultKinds)]
+test('docs/reference/ERRORS.md has one entry with a whole sentence for each error code and each fault', () => {
   assert.ok(codes.length > 50, `only ${codes.length} codes were found in src`)
-  const missing = known.filter((code) => !documented.includes(code))
-  assert.deepEqual(
-    missing,
-    [],
-    `add a row to docs/reference/ERRORS.md for each of these codes: ${missing.join(', ')}`,
-  )
-  const extra = documented.filter((code, i) => !known.includes(code) || documented.indexOf(code) !== i)
-  assert.deepEqual(
-    extra,
-    [],
-    `docs/reference/ERRORS.md has rows for unknown codes, or two for one: ${extra.join(', ')}`,
-  )
+  assert.deepEqual(errorEntries.map(({ code }) => code).sort(), [...codes, ...Object.keys(faultKinds)].sort())
+  for (const { code, meaning } of errorEntries) assert.match(meaning, /\S \S.*\.$/, code)
 })
 
-test('every row of docs/reference/ERRORS.md is complete, and every fault has its verdict', () => {
-  for (const [code = '', ...cells] of tableRows(errors))
-    assert.ok(
-      cells.every((cell) => cell.length > 3),
-      `fill in all cells of the row for ${code} in docs/reference/ERRORS.md`,
-    )
-  const rows = ['Faults', 'Refused connections'].flatMap((title) => tableRows(section(errors, title)))
-  // A cell beyond the table's columns would not be shown.
-  for (const [code = '', ...cells] of tableRows(errors).filter(([cell = '']) => codesIn(cell).length > 0))
-    assert.equal(cells.length, rows.some(([fault]) => fault === code) ? 2 : 1, `the cells after ${code}`)
-  const documented = new Map(
-    rows.flatMap(([cell = '', verdict]) => codesIn(cell).map((code) => [code, verdict])),
-  )
-  const faults = Object.entries(faultKinds).map(([kind, [verdict]]) => [kind, verdict] as const)
-  for (const [code, verdict] of [...faults, ...Object.entries(refusalVerdicts)])
-    assert.equal(documented.get(code), verdict, `the verdict of ${code} in docs/reference/ERRORS.md`)
+test('every fault in docs/reference/ERRORS.md has its verdict', () => {
+  const documented = errorEntries.flatMap(({ code, verdict }) => (verdict ? [[code, verdict]] : []))
+  const faults = Object.entries(faultKinds).map(([kind, [verdict]]) => [kind, verdict])
+  assert.deepEqual(Object.fromEntries(documented), { ...Object.fromEntries(faults), ...refusalVerdicts })
 })
 
 test('the exit codes are those of the program, and each error ends it with the one that ERRORS.md says', () => {
   const rows = tableRows(section(errors, 'Exit codes'))
   const documented = rows.map(([number, name = '']) => [unquoted(name), Number(number)])
   assert.deepEqual(Object.fromEntries(documented), exitCodes)
+  const rowWith = (matches: (pattern: string) => boolean) =>
+    rows.find(([, , , patterns = '']) => inlineCode({ text: patterns }).some(matches))
   for (const code of codes) {
-    const row = rows.find(([, , when = '']) =>
-      inlineCode({ text: when }).some((pattern) => covers(pattern, code)),
-    )
+    const row = rowWith((pattern) => pattern === code) ?? rowWith((pattern) => covers(pattern, code))
     const expected = row === undefined ? exitCodes.failed : Number(row[0])
     assert.equal(exitCodeOf(new CodedError({ code }, '')), expected, code)
   }
@@ -113,11 +90,11 @@ test('no document names a code that does not exist', () => {
 
 test('PYTHON.md has the signatures and docstrings of the package', withPython, () => {
   const written = execFileSync('python3', ['scripts/python_reference.py'], { cwd: root, encoding: 'utf8' })
-  const advice = 'run: python3 scripts/python_reference.py > docs/reference/PYTHON.md'
+  const advice = 'run: npx node scripts/settings.ts'
   assert.equal(pageOf('docs/reference/PYTHON.md').text, written, advice)
 })
 
-test('the reference lists every setting, command, option, attack and state file as the code has them', () => {
+test('the reference is up to date, and lists every setting, command and option', () => {
   for (const [path, text] of renewedPages(usage))
     assert.ok(pageOf(path).text === text, `${path} is out of date. Run: npx node scripts/settings.ts`)
   const sections = pageOf('docs/reference/CLI.md').text.split(/^#+ /m)
@@ -133,7 +110,7 @@ test('the reference lists every setting, command, option, attack and state file 
       for (const name of inlineCode({ text: names }))
         assert.match(sectionOf(home), new RegExp(`^\\| \`${name}[ \`]`, 'm'), `${command.name} ${name}`)
   }
-  const settings = inlineCode(pageOf('docs/reference/SETTINGS.md'))
+  const settings = inlineCode(pageOf('docs/reference/SETTINGS.md')).map((one) => one.split('=', 1).join())
   for (const { path } of settingRows().filter(({ allowed }) => allowed !== undefined)) {
     const [section = '', ...field] = path.split('.')
     assert.ok(

@@ -181,7 +181,7 @@ export const table: readonly Row[] = [
     'test/unit/state/checksum-formats.test.ts': 4,
   }),
   row('quick', 'fast', shared, {
-    'test/repository/{architecture,protocol-pages}.test.ts': 1,
+    'test/repository/{architecture,doc-comments,protocol-pages}.test.ts': 1,
     'test/scenarios/{chaos,lost-training,package}/**/*.test.ts': 1,
     'test/{releases,unit}/**/*.test.ts': 1,
   }),

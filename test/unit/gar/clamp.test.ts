@@ -22,7 +22,7 @@ import {
   simd,
 } from './kernels/simd-helpers.ts'
 
-/** The formula of docs/reference/RULES.md, with the language's own sort. */
+/** The formula of src/gar/README.md, with the language's own sort. */
 function clampedByFormula(result: Float32Array, vectors: readonly Float32Array[], f: number): number[] {
   return Array.from(result, (value, k) => {
     const sorted = vectors.map((vector) => vector[k] as number).sort((a, b) => a - b)

@@ -27,7 +27,7 @@ const scenes = fc.integer({ min: 1, max: 3 }).chain((f) =>
   }),
 )
 
-/** The range of coordinate k without the f extremes, widened as docs/reference/RULES.md says, and by float32 rounding. */
+/** The range of coordinate k without the f extremes, widened as src/gar/leeway.ts says, and by float32 rounding. */
 function rangeOf(vectors: Float32Array[], k: number, f: number, n: number): [number, number] {
   const { start = 0, end = 0 } = tables.find(({ start, end }) => start <= k && k < end) ?? {}
   const largest = Float64Array.from(vectors, (one) => Math.max(0, ...one.slice(start, end).map(Math.abs)))

@@ -170,24 +170,24 @@ it('docs/reference/RULES.md has the bound of every rule and the default of every
     const row = page.split('\n').find((line) => line.startsWith(`| \`${name}\` |`))
     assert.ok(row, `no row for ${name}`)
     const { bound } = parseRule(kind === 'rule' ? name : `${name}>trmean`)
-    assert.ok(row.includes(kind === 'rule' ? `| ${bound} |` : `${bound} with \`trmean\``), row)
+    assert.ok(row.endsWith(`| ${bound} |`), row)
     for (const [parameter, { default: byDefault }] of Object.entries(parameters)) {
-      assert.ok(row.includes(`\`${parameter}\``), row)
-      assert.ok(page.includes(`| \`${parameter}\` | \`${byDefault}\``), `no row for ${parameter}`)
+      const line = page.split('\n').find((one) => one.startsWith(`| \`${parameter}=${byDefault}\` |`))
+      assert.ok(line?.includes(`\`${name}\``), `no row for ${parameter} of ${name}`)
     }
   }
 })
 
-it('docs/reference/RULES.md has the weaknesses and the invariances of every rule', () => {
+it('src/gar/README.md has the weaknesses and the invariances of every rule', () => {
   for (const heading of ['Known weaknesses', 'What every rule guarantees']) {
-    const listed = tableRows(section(pageOf('docs/reference/RULES.md'), heading)).flatMap(([text = '']) =>
+    const listed = tableRows(section(pageOf('src/gar/README.md'), heading)).flatMap(([text = '']) =>
       inlineCode({ text }),
     )
     // A variant, such as `median-nan`, may rely on the row of its parent.
     for (const [name, { kind }] of ruleTable)
       assert.ok(
         kind !== 'rule' || listed.some((one) => name === one || name.startsWith(`${one}-`)),
-        `add ${name} to the table under "${heading}" in docs/reference/RULES.md`,
+        `add ${name} to the table under "${heading}" in src/gar/README.md`,
       )
   }
 })

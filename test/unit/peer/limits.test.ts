@@ -7,12 +7,16 @@ import * as chunks from '../../../src/gossip/chunks.ts'
 import * as datagram from '../../../src/gossip/datagram.ts'
 import { maxGossipRpcBytes } from '../../../src/gossip/gossipsub.ts'
 import * as pullFrames from '../../../src/gossip/pull-frames.ts'
+import * as trainer from '../../../src/model/trainer/messages.ts'
 import * as peer from '../../../src/peer/limits.ts'
+import { maxModelBytes } from '../../../src/swarm-file/swarm-schema.ts'
 import { isCodedError } from '../../../src/util/coded-error.ts'
 import { inlineCode, pageOf, root, tableRows } from '../../harness/markdown.ts'
 
 const exported: Readonly<Record<string, unknown>> = {
   maxGossipRpcBytes,
+  maxModelBytes,
+  ...trainer,
   ...datagram,
   ...pullFrames,
   ...peer,

@@ -1,4 +1,4 @@
-/** Another program can verify stored files by the formats in docs/reference/FILES.md alone. */
+/** Another program can verify stored files by the documented formats alone (src/util/checksums). */
 import assert from 'node:assert/strict'
 import { createCipheriv } from 'node:crypto'
 import { mkdtemp, readFile, rm } from 'node:fs/promises'

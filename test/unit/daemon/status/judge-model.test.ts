@@ -1,4 +1,4 @@
-/** The thresholds are those of docs/reference/ERRORS.md, "Findings". */
+/** The thresholds are those that the comments in src/daemon/status/errors.ts state. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { judgeModel } from '../../../../src/daemon/status/judge-model.ts'

@@ -1,4 +1,4 @@
-/** The rule for outages depends only on the number of updates: docs/reference/RULES.md. */
+/** The rule for outages depends only on the number of updates: src/gar/README.md. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { parseAgreementRule } from '../../../../src/agreement/rule.ts'
