@@ -29,13 +29,16 @@ interface Case {
   readonly old: readonly number[]
   /** This build writes the swarm file and founds the run, and the earlier members join it. */
   readonly isFresh?: true
+  readonly isLearn?: true
 }
 
 const { version } = JSON.parse(await readFile(resolve(clone, 'package.json'), 'utf8'))
 const knowsCommitments = version !== '0.5.0'
+const knowsLearnOption = !['0.5.0', '0.6.0'].includes(version)
 
 /** With a server optimiser, the weights would not count the rounds. */
 const withoutMomentum = knowsCommitments ? ['agreement.serverOptimiser=none'] : []
+const plainLearn = ['--learn', 'median', ...setFlags(['training.scriptMomentum=0'])]
 
 const cases: Readonly<Record<string, Case>> = {
   'all four members upgrade': { n: 4, f: 1, old: [] },
@@ -45,6 +48,10 @@ const cases: Readonly<Record<string, Case>> = {
   'with f = 0, the joiner stays': { n: 2, f: 0, old: [1] },
   'with f = 0, the founder stays': { n: 2, f: 0, old: [0] },
   ...(knowsCommitments && { 'two of four join a fresh swarm': { n: 4, f: 1, old: [2, 3], isFresh: true } }),
+  ...(knowsLearnOption && {
+    'under LEARN, two of four stay, with the founder': { n: 4, f: 1, old: [0, 3], isLearn: true },
+    'under LEARN, two of four join a fresh swarm': { n: 4, f: 1, old: [2, 3], isFresh: true, isLearn: true },
+  }),
 }
 
 /** What counting-trainer.ts prints: the number of rounds that the weights of a model have counted. */
@@ -71,12 +78,15 @@ async function assertVerifies(cli: string, data: string): Promise<void> {
   await new Medoid(['verify', 'record.json', 'model.safetensors'], { cli, cwd: data }).succeeds()
 }
 
-for (const [name, { n, f, old, isFresh }] of Object.entries(cases).filter(([name]) => name.includes(word)))
+for (const [name, { n, f, old, isFresh, isLearn }] of Object.entries(cases).filter(([name]) =>
+  name.includes(word),
+))
   test(name, { timeout: 600_000 }, async (t) => {
     await using directory = await makeTemporaryDirectory('medoid-mixed-')
     // The updates are pulled, like those of a large model.
     const settings = [`f=${f}`, 'training.steps=80', 'limits.inlineBytes=1024']
-    const init = ['--script', ...setFlags([...settings, ...withoutMomentum])]
+    const protocol = isLearn ? plainLearn : setFlags(withoutMomentum)
+    const init = ['--script', ...setFlags(settings), ...protocol]
     const up = ['--trainer', trainer, '--threads', '1', '--no-baseline']
     const cli = isFresh ? current : earlier
     await using swarm = new RestartableSwarm({ directory: directory.path, cli, n, init, up })
@@ -86,7 +96,7 @@ for (const [name, { n, f, old, isFresh }] of Object.entries(cases).filter(([name
     await writeFile(slow, '')
     swarm.install(old, earlier)
     await swarm.found()
-    if (knowsCommitments && f > 0)
+    if (knowsCommitments && f > 0 && !isLearn)
       assert.match(await readFile(join(directory.path, 'swarm.yaml'), 'utf8'), /^ +commitReveal: auto/m)
     await swarm.untilAllTrain(9)
     await swarm.stop(swarm.members, 'SIGINT')
