@@ -4,12 +4,7 @@ import { type Line, nameOf } from './lines.ts'
 import { freshRuns, type PlannedRun } from './plan.ts'
 
 export type Figure =
-  | 'score'
-  | 'auc'
-  | 'calibrationError'
-  | 'siteCalibrationError'
-  | 'backdoorSuccess'
-  | 'virtualMinutes'
+  'score' | 'auc' | 'calibrationError' | 'siteCalibrationError' | 'backdoorSuccess' | 'virtualMinutes'
 
 /** The runs of one case, in the order of their seeds. It is empty until all planned seeds are measured. */
 export type Seeds = readonly Line[]

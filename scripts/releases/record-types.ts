@@ -3,7 +3,7 @@
  * another kind of value, an argument needs another field, or an interface has become a union.
  */
 import { join } from 'node:path'
-import { API, type Checker, SignatureKind, SymbolFlags, type Type, TypeFlags } from 'typescript/unstable/sync'
+import { API, type Checker, SignatureKind, SymbolFlags, type Type, TypeFlags } from 'typescript/sync'
 
 /** Returns the fields that a program can read. Those of arrays, promises and other built-in types are left out. */
 function fieldsOf(checker: Checker, type: Type | undefined): string[] {
@@ -115,7 +115,7 @@ export function recordTypes(
 ): { readonly values: string[]; readonly text: string } {
   const api = new API({ cwd: clone })
   try {
-    const [project] = api.updateSnapshot({ openProjects: [join(clone, 'tsconfig.build.json')] }).getProjects()
+    const [project] = api.createSnapshot({ openProjects: [join(clone, 'tsconfig.build.json')] }).getProjects()
     const file = project?.program.getSourceFile(join(clone, 'src', `${entry}.ts`))
     const module = file && project?.checker.getSymbolAtLocation(file)
     if (project === undefined || module === undefined) throw new Error(`${clone} has no src/${entry}.ts`)

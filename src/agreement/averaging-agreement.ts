@@ -38,8 +38,7 @@ import { witnessedExchange } from './witnessed-exchange.ts'
 
 /** How a peer waits for vectors: until a deadline, for a quorum, or by reliable broadcast. */
 export type AgreementWait =
-  | Exclude<WaitPolicy, { readonly policy: 'everyone' }>
-  | { readonly policy: 'reliable' }
+  Exclude<WaitPolicy, { readonly policy: 'everyone' }> | { readonly policy: 'reliable' }
 
 /** Publishes `own`, and returns the vectors that the rule gets. */
 export type ExchangeVectors = (

@@ -42,9 +42,7 @@ export interface WitnessedOptions<T> {
 }
 
 type ExchangeEvent<T> =
-  | { readonly delivered: DeliveredValue<T> }
-  | { readonly report: Delivery }
-  | { readonly error: unknown }
+  { readonly delivered: DeliveredValue<T> } | { readonly report: Delivery } | { readonly error: unknown }
 
 /** Sends this member's value to all, and returns the values of at least n - f members. Rejects when `signal` aborts. */
 export async function witnessedExchange<T>(

@@ -3,8 +3,7 @@
 import { createErrorFactory, type Sentences } from '../util/coded-error.ts'
 
 export type VerdictProblem =
-  | { readonly code: 'COMMAND_NO_OWN_MODEL' }
-  | { readonly code: 'COMMAND_NO_RUNS'; readonly data: string }
+  { readonly code: 'COMMAND_NO_OWN_MODEL' } | { readonly code: 'COMMAND_NO_RUNS'; readonly data: string }
 
 export const verdictSentences: Sentences<VerdictProblem> = {
   COMMAND_NO_OWN_MODEL: () =>

@@ -68,8 +68,7 @@ export interface VerifiedAnnouncement extends Announcement {
 }
 
 export type ValidationResult =
-  | { readonly verdict: 'accept'; readonly announcement: VerifiedAnnouncement }
-  | NotAccepted
+  { readonly verdict: 'accept'; readonly announcement: VerifiedAnnouncement } | NotAccepted
 
 export type DatagramResult = { readonly verdict: 'accept'; readonly content: DatagramContent } | NotAccepted
 

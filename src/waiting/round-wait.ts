@@ -42,9 +42,7 @@ export type Action = 'close' | 'reveal' | 'admit-late' | 'aggregate' | 'rejoin'
 
 /** With `idle`, this member does not wait for anybody in this round: it has not committed yet, or has moved on. */
 export type Decision =
-  | { readonly is: 'go'; readonly to: Action }
-  | { readonly is: 'idle'; readonly until: Milliseconds }
-  | Wait
+  { readonly is: 'go'; readonly to: Action } | { readonly is: 'idle'; readonly until: Milliseconds } | Wait
 
 export interface RoundRules {
   readonly quorums: Quorums

@@ -331,8 +331,7 @@ class SimdKernels implements Kernels {
 
 type Writer = (chunk: Chunk, out: number) => boolean
 type WholeCombination =
-  | Exclude<Combination, { kind: 'mean-of-valid' | 'median-of-valid' | 'clamped' }>
-  | Clamped
+  Exclude<Combination, { kind: 'mean-of-valid' | 'median-of-valid' | 'clamped' }> | Clamped
 type Clamped = Extract<Combination, { kind: 'clamped' }> & { readonly combination: WholeCombination }
 type RankMean = Extract<Combination, { kind: 'rank-mean' }>
 type RankMidpoint = Extract<Combination, { kind: 'rank-midpoint' }>
