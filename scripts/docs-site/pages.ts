@@ -2,6 +2,22 @@
 import { readFileSync, statSync } from 'node:fs'
 import { basename, join } from 'node:path'
 
+/** The sections of the navigation, in its order, and their pages. Within a section, docs/README.md decides the order. */
+export const sections: Readonly<Record<string, readonly string[]>> = {
+  Start: ['docs/{README,install,start/*}.md'],
+  Guides: ['docs/guides/*.md'],
+  Background: ['docs/{concepts,threat-model,results,upgrading}.md', 'bench/README.md'],
+  Reference: ['docs/reference/*.md'],
+  Specifications: ['src/!(research)/**/*.md', 'python/README.md', 'docs/PROOFS.md'],
+  'Research protocols': ['src/research/**/*.md'],
+  Examples: ['examples/**/README.md'],
+  Project: [
+    '{CHANGELOG,CONTRIBUTING,SECURITY}.md',
+    '{src,test,scripts}/README.md',
+    'test/fixtures/vectors/**/README.md',
+  ],
+}
+
 /** Matches code first, so that text which only looks like a link or a heading stays as it is. */
 const codeOrLink = /^```[\s\S]*?^```|`[^`\n]*`|\[([^\]]+)\]\(([\w#./-]+)\)/gm
 const codeOrHeading = /^```[\s\S]*?^```|^(#+ .+)/gm

@@ -8,20 +8,9 @@ import { execFileSync, spawnSync } from 'node:child_process'
 import { cpSync, existsSync, globSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { inReadingOrder, sitePage } from './pages.ts'
+import { inReadingOrder, sections, sitePage } from './pages.ts'
 
 const root = join(import.meta.dirname, '../..')
-
-/** The sections of the navigation, in its order, and their pages. Within a section, docs/README.md decides the order. */
-const sections: Readonly<Record<string, string>> = {
-  Start: 'docs/{README,tutorial/*}.md',
-  Guides: 'docs/guides/*.md',
-  Concepts: 'docs/concepts/*.md',
-  Reference: 'docs/reference/*.md',
-  Protocols: 'docs/reference/protocols/*.md',
-  Examples: 'examples/**/README.md',
-  Project: '{CHANGELOG,CONTRIBUTING,SECURITY,test/fixtures/vectors/**/README}.md',
-}
 
 /** Copies the whole checkout, because pages also link to examples, benchmarks and sources. */
 function copyCheckout(to: string): void {
@@ -32,8 +21,8 @@ function copyCheckout(to: string): void {
 
 /** Rewrites the pages in `copy`, and returns their paths. */
 function preparePages(copy: string): string[] {
-  return Object.entries(sections).flatMap(([section, pattern]) => {
-    const pages = globSync(pattern, { cwd: copy }).map((page) => join(copy, page))
+  return Object.entries(sections).flatMap(([section, patterns]) => {
+    const pages = globSync(patterns, { cwd: copy }).map((page) => join(copy, page))
     for (const page of pages) writeFileSync(page, sitePage(page, section))
     return inReadingOrder(pages, join(copy, 'docs/README.md'))
   })

@@ -3,6 +3,7 @@
  * That includes a second copy of the Python package, which the daemon lends to scripts in other environments.
  */
 import { hash } from 'node:crypto'
+import { globSync } from 'node:fs'
 import { join } from 'node:path'
 import { trackerPackages } from '../../src/commands/support/trackers.ts'
 import { download } from '../download-package.js'
@@ -65,9 +66,18 @@ export function wheelContents(
   ])
 }
 
+/** The pages that stand beside their code. They keep their paths, because messages name them. */
+const specifications = ['src/**/*.md', '{bench,python}/README.md', 'test/fixtures/vectors/**/README.md']
+
 /** The pages, and the recipes and examples to which they link. Examples in TypeScript need the npm package. */
 export function manual(moreExtensions: readonly string[] = []): Entry[] {
-  const pages = ['README.md', 'CHANGELOG.md', 'SECURITY.md', 'LICENSE']
+  const pages = [
+    'README.md',
+    'CHANGELOG.md',
+    'SECURITY.md',
+    'LICENSE',
+    ...globSync(specifications, { cwd: root }).sort(),
+  ]
   // An example may have left data or models in its folder.
   const extensions = ['md', 'py', 'sh', 'toml', 'yaml', ...moreExtensions]
   const isExample = (path: string) => path.endsWith('/') || extensions.some((one) => path.endsWith(`.${one}`))

@@ -15,7 +15,7 @@ async function builtClone(t: TestContext): Promise<(path: string) => string> {
   for (const file of ['package.json', 'bin/medoid.js', 'scripts/source-digest.js'])
     cpSync(join(import.meta.dirname, '../..', file), at(file))
   for (const folder of ['src/attack', 'dist']) mkdirSync(at(folder), { recursive: true })
-  writeFileSync(at('src/attack/a.ts'), 'one')
+  for (const source of ['src/cli.ts', 'src/attack/a.ts']) writeFileSync(at(source), 'one')
   writeFileSync(at('dist/cli.js'), "console.log('ran')")
   const { recordBuild, sourceDigest } = await import(pathToFileURL(at('scripts/source-digest.js')).href)
   recordBuild(at('dist'), { digest: sourceDigest(), readAt: new Date() })
@@ -48,8 +48,9 @@ for (const [name, change] of Object.entries(outdating))
 const harmless: Readonly<Record<string, Change>> = {
   'only the time of a source changes': (at) => utimesSync(at('src/attack/a.ts'), 4e9, 4e9),
   'an editor leaves a backup': (at) => writeFileSync(at('src/attack/a.ts~'), ''),
-  'it is an installed package, without sources': (at) => {
-    for (const folder of ['src', 'scripts']) rmSync(at(folder), { recursive: true })
+  'it is an installed package, whose src has only Markdown': (at) => {
+    for (const path of ['src/cli.ts', 'src/attack', 'scripts']) rmSync(at(path), { recursive: true })
+    writeFileSync(at('src/README.md'), '')
   },
 }
 
