@@ -9,6 +9,7 @@ import { protocolTable } from '../src/protocols/protocol-table.ts'
 import { type StateFile, stateFiles } from '../src/state/state-files.ts'
 import type { ParameterSet } from '../src/util/parameter.ts'
 import { costHead, costRows } from './cost-table.ts'
+import { editionLists } from './edition-lists.ts'
 import { commandsText } from './reference/commands.ts'
 import { scenarioTable, setByMedoidTable, swarmTable } from './reference/setting-tables.ts'
 import { bareRanges, code, table } from './reference/table.ts'
@@ -26,6 +27,7 @@ export function renewedPages(usage: readonly Command[]): [path: string, text: st
     },
     'docs/reference/CLI.md': { commands: commandsText(usage) },
     'docs/reference/FILES.md': { files: stateFilesTable() },
+    'docs/upgrading.md': { editions: editionLists() },
     'docs/guides/large-models.md': { cost: table(costHead, costRows()) },
   }
   return Object.entries(tablesByPage).map(([path, tables]) => [

@@ -15,17 +15,21 @@ function fieldsOf(checker: Checker, type: Type | undefined): string[] {
 }
 
 /**
- * The fields to which a later release gave another type, which then stands. UPGRADING.md names each. After the dot, `+`
- * stands for newly required fields, and `*` for all fields.
+ * The fields to which a later release gave another type, which then stands. After the dot, `+` stands for newly
+ * required fields, and `*` for all fields.
  */
 const contradicted: Readonly<Record<string, readonly RegExp[]>> = {
+  // `model`, `deadlineMs` and `late` now allow more types. A report's `accuracy`, the network options of `DaemonOptions`,
+  // and `using` and `prepareUnseen` of `Pipeline` may be missing. `SwarmSettings` has more fields.
   '8ddb182': [
     /(?:DaemonOptions|runDaemon, 0>)\.(?:listen|announce|backend|outsideProof|log|signal)$/,
     /'evaluation'>\.accuracy$|\.deadlineMs$|(?:ScenarioInput|ArmSettings), 'synchrony'>\.late$|(?:Settings|SwarmFile)(?:>|, 0>)?\.model$/,
     /Pipeline\.(?:using|prepareUnseen)$|readModel, 1>\.layers$|runArm, 0>\.\w+$/,
     /(?:'combine'>|formatSwarmFile|wiretap), 0>\.\+$|OwnRule, 'run'>, 0>\.\*$/,
   ],
+  // A column's name may now be a number.
   f7370257: [/Input, 'data'>\.target$/],
+  // `aggregate` or `run` may be missing, so both have the type `any`, as does `AttackChoice.kind`.
   c2db4067: [/OwnRule, 'run'>, 0>\.\*$/],
 }
 

@@ -1,6 +1,9 @@
 /** The error codes of the release 8ddb182 that other codes have replaced. */
 import { CodedError, isCodedError } from '../util/coded-error.ts'
 
+// The codes for charts, wasm kernels and a busy founder have no successor. Neither have those for images of another size,
+// which are now resized, and for samples of unknown classes, which are now left out with a warning.
+
 /** Each old code, with the code and the message that the same cause has today. */
 const replaced: readonly (readonly [old: string, code: string, message: RegExp])[] = [
   ['DATA_COUNT_MISMATCH', 'DATA_BAD_ARRAYS', /same number of rows/],

@@ -3,7 +3,8 @@
  *
  * Settings without a version get the newest rules. Signed swarm descriptions and model files always state a version
  * above 1, so those without one have reading 1: every spelling is a value of its own, and a seeded shuffle holds out
- * the test samples.
+ * the test samples. Those change once rows are added. Reading 1 also uses a row index as an input, and reads tables only
+ * as CSV, TSV or Parquet, with the header in the first row.
  */
 
 export interface Reading {

@@ -68,7 +68,7 @@ test('the code asks for every behaviour', () => {
   assert.deepEqual(used, new Set(Object.keys(behaviours)))
 })
 
-test('UPGRADING.md lists each behaviour once, under the edition that introduces it', () => {
+test('docs/upgrading.md lists each behaviour once, under the edition that introduces it', () => {
   const { text } = pageOf('docs/upgrading.md')
   const lists = text.matchAll(/Edition (\d+) introduces these behaviours:\n\n(.*?)\n\n/gs)
   const listed = [...lists].flatMap(([, edition, list = '']) =>
