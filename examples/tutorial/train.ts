@@ -1,15 +1,22 @@
-// train.ts: trains alone, or in a swarm if a daemon starts it.
+// train.ts
+import * as tf from '@tensorflow/tfjs'
 import * as medoid from 'medoid/client'
 import { testDigits, trainingDigits } from './digits.ts'
-import { Classifier } from './model.ts'
+import { buildModel } from './model.ts'
 
 const training = trainingDigits(medoid.member, medoid.members)
 const test = testDigits()
-const model = new Classifier()
+const model = buildModel()
+console.log(`Training on the backend ${tf.getBackend()}`)
 
-const swarm = await medoid.join({ parameters: model.weights }, { evaluate: () => model.evaluate(test) })
-while (await swarm.receive()) {
-  model.train(training)
-  await swarm.send({ samples: training.length })
+function evaluate() {
+  const [loss, accuracy] = model.evaluate(test.images, test.labels, { batchSize: 250 }) as tf.Scalar[]
+  return { samples: test.count, loss, accuracy }
 }
-console.log(`final accuracy ${model.evaluate(test).accuracy}`)
+
+const swarm = await medoid.join(model, { evaluate })
+while (await swarm.receive()) {
+  await model.fit(training.images, training.labels, { batchSize: 50, verbose: 0 })
+  await swarm.send({ samples: training.count })
+}
+console.log(`Final accuracy ${evaluate().accuracy?.arraySync().toFixed(3)}`)

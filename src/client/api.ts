@@ -27,7 +27,10 @@ export type Evaluate<Given = never> = () => MetricsInput<Given> | Promise<Metric
  * and also matches `head/kernel` if the layer is named `head`.
  */
 export interface ClientOptions<Evaluated = never, Validated = never> {
-  /** Measures the global model. medoid calls it periodically within `receive`. */
+  /**
+   * Measures the global model. medoid calls it periodically within `receive`. Its result may have `labels`, with one
+   * class number for each sample. The minimum count needs them before a site publishes per-class metrics.
+   */
   readonly evaluate?: Evaluate<Evaluated> | undefined
   /** Like `evaluate`, on held-out training samples. After the run, medoid uses it to select a personalised model. */
   readonly validate?: Evaluate<Validated> | undefined
@@ -41,7 +44,8 @@ export interface ClientOptions<Evaluated = never, Validated = never> {
   readonly exact?: readonly string[] | undefined
   /**
    * Names a model's weights `w0.kernel`, `w1.bias` and so on, whether it is sequential, functional or nested. All members
-   * must agree on it.
+   * must agree on it, so it needs a new swarm. Without it, a layer's position counts an input layer, which `tf.model`
+   * and converted models list, and most sequential ones do not. `loadWeights` reads both kinds of names.
    * @default false
    */
   readonly stableNames?: boolean | undefined
@@ -60,10 +64,13 @@ export interface Swarm {
    * the final one. Rejects with medoid's error code if medoid refuses this member or the run fails.
    */
   receive(): Promise<boolean>
-  /** Sends the trained model, with the number of samples and with metrics such as the loss. */
+  /** Sends the trained model, with the number of samples and with metrics such as the loss. A metric may be a tensor. */
   send<Given extends AnyFields = never>(metrics?: MetricsInput<Given>): Promise<void>
   /** Votes to end the run. The loop goes on until enough members have voted. */
   stop(): void
-  /** Votes to end the run, trains no more, and waits for the final model. Call it after a loop that may `break`. */
+  /**
+   * Votes to end the run, trains no more, and waits for the final model. Call it after a loop that may `break`, because
+   * a script that exits early without it counts as failed (CLIENT_LEFT_LOOP).
+   */
   leave(): Promise<void>
 }

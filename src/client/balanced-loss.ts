@@ -34,6 +34,9 @@ export const usesBalancedLoss = (): boolean => isUsed
  * Returns a cross-entropy for sites whose class frequencies differ. Use it at all sites, on a last layer without
  * activation. The model then predicts as if all classes were equally frequent.
  *
+ * With several logits, `model.fit` needs one-hot labels. The loss is computed in JavaScript, so it is slow for masks, and
+ * refuses tensors on WebGPU.
+ *
  * @param counts this site's number of training samples of each class, with 0 for a class that it lacks. For one logit,
  *   pass `[negatives, positives]`. medoid does not send them.
  * @throws CLIENT_BAD_VALUE

@@ -41,7 +41,18 @@ export interface ShapedArray {
 
 type ModelPart = Model | TfLayer | TfWeight | TfVariable | Float32Array | Float64Array | ShapedArray
 
-/** A `tf.LayersModel`, or a list or an object of models, layers, their weights, `tf.Variable`s and typed arrays. It is changed in place. */
+/**
+ * A `tf.LayersModel`, or a list or an object of models, built layers, their weights, `tf.Variable`s of float32 and typed
+ * arrays. It is changed in place.
+ *
+ * Tensors are named by keys and positions, because automatic layer names can differ between sites: `2.kernel` is the
+ * kernel of `model.layers[2]`. A branching model inside `timeDistributed` has names such as `0.layer.kernel_1`, in the
+ * order of its layers.
+ *
+ * Moving statistics are exchanged as buffers, also in a frozen layer, because TensorFlow.js updates them there too.
+ * Other tensors that are not trainable at `join` count as frozen. `model.trainableWeights` omits both kinds. A layer's
+ * integer weights are ignored.
+ */
 export type Model = TfLayersModel | readonly ModelPart[] | { readonly [name: string]: ModelPart }
 
 /** A `Model`, or a `Given` type with the same kinds of fields, such as an interface. */

@@ -33,6 +33,9 @@ export interface DaemonOptions {
    * Your own learner, with your own model and data. In the swarm file, set `model` to the number of parameters
    * (`learner.dimension`). The daemon applies `training.momentum` for you. It does not close the learner at the end of
    * the run. In a private swarm, it must be a `PrivateLearner`.
+   *
+   * In a swarm of scripts, `gradient` must return the update of a whole round, and `training.momentum: 0` keeps medoid
+   * from smoothing it. The learner's weights have the name `parameters`, so the scripts must join with that one tensor.
    * @default a learner that trains the swarm's model on `dataset`, in a thread
    */
   readonly learner?: Learner | undefined

@@ -47,6 +47,7 @@ export const table: readonly Row[] = [
   row('rest', 'e2e', inTurn, { 'test/scenarios/e2e/{releases/*,more-rounds,script-model}.test.ts': 65 }),
   row('rest', 'e2e', separate, {
     'test/scenarios/e2e/{healthy-rehearsal,protocols}.test.ts': 100,
+    'test/scenarios/tutorials/library.test.ts': 15,
     'test/scenarios/tutorials/*.test.ts': 80,
     'test/scenarios/e2e/{big-payload,resolved-once}.test.ts': 30,
   }),
@@ -211,7 +212,13 @@ export const table: readonly Row[] = [
       'test/scenarios/tensorflow/snippets.ts': 25,
     },
   ),
-  row('rest', 'package', 'test/scenarios/package/run', { 'test/scenarios/package/life.ts': 110 }),
+  // One job, because both install the same packed file.
+  row(
+    'rest',
+    'package',
+    { command: 'test/scenarios/package/run', filesPerJob: Number.POSITIVE_INFINITY },
+    { 'test/scenarios/package/life.ts': 110, 'test/scenarios/package/typescript-tutorial.ts': 100 },
+  ),
   row('rest', 'package', 'node --test-reporter=spec "$@"', { 'test/scenarios/package/tutorial.ts': 150 }),
   row('rest', 'replay', 'node "$@"', { 'test/releases/replay.ts': 190 }),
   row('rest', 'hosts', 'node "$@"', { 'test/scenarios/hosts/{any-network,isolation}.ts': 90 }),

@@ -1,7 +1,7 @@
 /** `medoid/client` with the layers of TensorFlow.js, on the native binding. It runs from dist/, as for users. */
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
-import { writeFile } from 'node:fs/promises'
+import { cp, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { promisify } from 'node:util'
@@ -133,6 +133,17 @@ test("the README's three lines fit a line, without a fix of their own for the bi
   const { model } = await train((await script.readFirstModel()).fill(0))
   assert.deepEqual([...model], [3, 2])
   assert.equal(await end(model), undefined)
+})
+
+test("the tutorial's command for a GPU trains its unchanged script on the binding", async () => {
+  const block = blocksOf('docs/start/typescript.md').find(({ code }) => code.includes('tfjs-node-gpu'))
+  // `run` has built the binding, because the package's install script downloads a library that needs CUDA.
+  const [install, command = ''] = block?.code.split('\n') ?? []
+  assert.equal(install, 'npm install @tensorflow/tfjs-node-gpu')
+  await cp(join(import.meta.dirname, '../../../examples/tutorial'), project, { recursive: true })
+  const { stdout } = await run('bash', ['-c', command], { cwd: project })
+  assert.match(stdout, /^Training on the backend tensorflow$/m)
+  assert.ok(Number(/^Final accuracy (\S+)/m.exec(stdout)?.[1]) > 0.7, stdout)
 })
 
 test('the recipe for BatchNorm stops the statistics after its round, and the scale trains on', async (t) => {

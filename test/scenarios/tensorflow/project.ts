@@ -1,6 +1,6 @@
 /** A user's project: medoid, the native binding of TensorFlow.js, and the example that they train. */
 import assert from 'node:assert/strict'
-import { cp, mkdir, symlink } from 'node:fs/promises'
+import { cp, mkdir, symlink, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { findPackage } from '../../../src/model/engines/added-engines.ts'
 import { quoted } from '../../unit/client/scripts.ts'
@@ -23,6 +23,7 @@ export async function makeProject(): Promise<string> {
     await symlink(target, join(folder, 'node_modules', name))
   for (const source of ['examples/tensorflow', 'test/scenarios/tensorflow/programs'])
     await cp(join(clone, source), folder, { recursive: true })
+  await writeFile(join(folder, 'package.json'), JSON.stringify({ type: 'module' }))
   return folder
 }
 

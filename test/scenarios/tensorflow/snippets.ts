@@ -1,7 +1,7 @@
 /** The manual's JavaScript for `medoid/client` passes strict TypeScript, with the declarations of dist/. */
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
-import { readFile, writeFile } from 'node:fs/promises'
+import { readdir, readFile, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { test } from 'node:test'
 import { promisify } from 'node:util'
@@ -9,6 +9,7 @@ import { findPackage } from '../../../src/model/engines/added-engines.ts'
 import { makeProject } from './project.ts'
 
 const clone = join(import.meta.dirname, '../../..')
+const tutorial = join(clone, 'examples/tutorial')
 const project = await makeProject()
 
 /** `run` installs TypeScript 5 beside the binding. */
@@ -82,8 +83,7 @@ const interfaces = `${preamble}import * as medoid from 'medoid/client'
 for (const [version, compiler] of Object.entries(compilers))
   test(`TypeScript ${version} accepts the snippets, and models and metrics that an interface describes`, async () => {
     const pages = {
-      guide: await programsOf('docs/start/typescript.md'),
-      reference: await programsOf('docs/guides/library.md'),
+      library: await programsOf('docs/guides/library.md'),
       readme: (await programsOf('README.md')).filter((program) => program.includes('medoid.join')),
     }
     const files: Record<string, string> = { 'interfaces.mts': interfaces }
@@ -91,8 +91,10 @@ for (const [version, compiler] of Object.entries(compilers))
       assert.ok(programs.length > 0, page)
       for (const [i, program] of programs.entries()) files[`${page}-${i + 1}.mts`] = program
     }
+    // `npm run check` leaves out the tutorial's files, because a clone lacks the layers of TensorFlow.js.
+    for (const name of await readdir(tutorial)) files[name] = await readFile(join(tutorial, name), 'utf8')
     // The declarations of TensorFlow.js have errors of their own.
-    await compile(compiler, '--skipLibCheck --module nodenext', files)
+    await compile(compiler, '--skipLibCheck --module nodenext --allowImportingTsExtensions', files)
   })
 
 for (const module of ['commonjs', 'node16'])

@@ -1,0 +1,47 @@
+/**
+ * Types docs/start/typescript.md into an empty folder, and installs its packages from the registry.
+ * Packing takes longer than all the rest, so `run` passes the result of its own `npm pack` as TARBALL.
+ */
+import assert from 'node:assert/strict'
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { root } from '../../harness/markdown.ts'
+import { temporaryDirectory } from '../e2e/daemons.ts'
+import { blocksOf, figuresIn, fileNameOf, follow, readLogs } from '../tutorials/follow-page.ts'
+
+const blocks = blocksOf('docs/start/typescript.md')
+
+test('the tutorial shows the files of examples/tutorial as they are', () => {
+  const shown = blocks.filter(({ language }) => language === 'ts')
+  assert.deepEqual(shown.map(fileNameOf), ['model.ts', 'train.ts', 'reverse.ts', 'predict.ts'])
+  for (const block of shown)
+    assert.equal(block.code, readFileSync(join(root, `examples/tutorial/${fileNameOf(block)}`), 'utf8'))
+})
+
+test('a new project trains a TensorFlow.js model under attack, and the loaded model is accurate', async (t) => {
+  const { TARBALL } = process.env
+  const preamble = `CLONE='${root}'
+    export npm_config_offline=false npm_config_prefer_offline=true npm_config_audit=false npm_config_fund=false\n`
+  // The reader has copied the files. ../tensorflow/client.ts runs the block with the native binding.
+  const typed = blocks
+    .filter(({ language, code }) => language !== 'ts' && !code.includes('tfjs-node-gpu'))
+    .map(({ language, code }) => ({
+      language,
+      code: TARBALL ? code.replace('npm pack "$CLONE"\n', 'cp "$TARBALL" .\n') : code,
+    }))
+  const folder = await temporaryDirectory()
+  const printed = await follow([{ language: 'sh', code: preamble }, ...typed], folder, t.signal)
+  const logs = readLogs(folder).join('\n')
+  const output = printed + logs
+
+  const [alone = 0, founder = 0] = figuresIn(printed, /Final accuracy (\S+)/g)
+  const [correct = 0] = figuresIn(printed, /^(\d+) of 500 predictions are right/gm)
+  t.diagnostic(`accuracy ${alone} alone, and ${correct / 500} for the swarm's loaded model`)
+  assert.ok(alone > 0.7 && correct / 500 > 0.7, output)
+  assert.equal(correct / 500, founder, output)
+  assert.match(logs, /^attack +forged [1-9]/m)
+  assert.match(logs, /^record .*: [34] vouch for this model/m)
+  assert.match(readFileSync(join(folder, 'digits/founder.log'), 'utf8'), /FINDING_(?:LEFT_OUT|OVERSIZED)/)
+  assert.doesNotMatch(logs, /FINDING_UPDATES/)
+})
