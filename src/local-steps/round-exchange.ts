@@ -6,6 +6,9 @@ import type { NewMessage } from './saved/interfaces.ts'
 export type AgreementWay = Pick<AgreementOptions, 'exchange' | 'signal'>
 export type Agree<T> = (way: AgreementWay) => Promise<T>
 
+/** Resolves once this member is in contact with the others. Returns whether it was cut off. */
+export type WaitIfCutOff = () => Promise<boolean>
+
 export interface SealedUpdate {
   /** What `commit` and `reveal` will sign. */
   readonly messages: readonly NewMessage[]
@@ -15,7 +18,7 @@ export interface SealedUpdate {
    * Publishes the update when it is due, and waits until the rule can run on the positions. Returns false if the others
    * have left this member behind.
    */
-  reveal(): Promise<boolean>
+  reveal(waitIfCutOff: WaitIfCutOff): Promise<boolean>
 }
 
 export interface RoundExchange {

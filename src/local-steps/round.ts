@@ -42,7 +42,7 @@ export async function* takeRound(
     const sealed = await exchange.seal(step, update)
     await saver?.store?.(sealed.messages)
     await sealed.commit()
-    return sealed.reveal()
+    return sealed.reveal(() => missedRounds.waitIfCutOff(step))
   })
   positions.setStartModel(undefined)
   if (!isComplete) {

@@ -83,6 +83,7 @@ export class RoundWait {
   #accepted = new Set<PeerId>()
   #refused = new Set<PeerId>()
   #followsSince: Milliseconds = never
+  #revealedAt: Milliseconds | undefined
   #overtakenAt: Milliseconds = never
   #hasClosed = false
   #admitsLate = false
@@ -128,7 +129,7 @@ export class RoundWait {
   }
 
   /**
-   * Call this when this member has committed.
+   * Call this when this member has committed, and again if it was cut off at `aggregate`. Only a pause then renews X.
    *
    * @param startedBy the time by which all honest members have begun to train: the end of the previous timetable
    */
@@ -239,7 +240,8 @@ export class RoundWait {
   #revealIfSafe(now: Milliseconds): Decision | undefined {
     const { quorums, times } = this.#rules
     if (this.#closed.size < quorums.allButF && this.#revealed.size < quorums.oneHonest) return undefined
-    this.#dueAt = now + times.updatesMs
+    this.#revealedAt ??= now
+    this.#dueAt = this.#revealedAt + times.updatesMs
     this.#enter('updates', now)
     return go('reveal')
   }

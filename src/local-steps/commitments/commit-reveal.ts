@@ -18,6 +18,7 @@ import { askDirectly, type ExchangeResult, gatherValues } from '../../messaging/
 import type { Delivery, Mesh, Milliseconds, PeerId, Step, Tag } from '../../messaging/mesh.ts'
 import { abortable, withChildSignal } from '../../util/signal.ts'
 import { type Action, type RoundRules, RoundWait, type Wait } from '../../waiting/round-wait.ts'
+import type { WaitIfCutOff } from '../round-exchange.ts'
 import { type PublishedPositions, updateTags } from '../updates/positions.ts'
 import { ClosingLists } from './closing-lists.ts'
 import { Closings } from './closings.ts'
@@ -105,25 +106,35 @@ export class CommitReveal {
    *
    * @param startedBy the time by which all honest members have begun to train
    */
-  async reveal(own: OwnUpdate, startedBy: Milliseconds): Promise<boolean> {
-    const { mesh, positions, rules, onChange, signal } = this.#context
+  async reveal(own: OwnUpdate, startedBy: Milliseconds, waitIfCutOff: WaitIfCutOff): Promise<boolean> {
+    const { mesh, positions, rules, onChange } = this.#context
     const [step, wait, closings] = [this.#step, this.wait, this.#closings]
     const { quorums } = rules
     const { decoder } = positions
     const updates = new RevealedUpdates({ mesh, step, quorums, decoder, closings, own, wait, onChange })
     const tag = { ...updateTags, step }
     let revealed: Promise<void> | undefined
-    this.#updates = updates
-    wait.awaitCommitments(startedBy, mesh.clock.now())
-    const isComplete = await this.#waitWhile(
-      tag,
-      (signal) => Promise.all([updates.follow(signal), positions.applyOnArrival(step, signal)]),
-      () => (revealed = mesh.publish(tag, own.update)),
-    )
-    this.#updates = undefined
-    // The next round reuses the memory of the update.
-    await revealed
-    if (!isComplete) return false
+    // An outage can outlast the deadline. If all were cut off, each would then use the updates that it happened to have.
+    do {
+      this.#updates = updates
+      wait.awaitCommitments(startedBy, mesh.clock.now())
+      const isComplete = await this.#waitWhile(
+        tag,
+        (signal) => Promise.all([updates.follow(signal), positions.applyOnArrival(step, signal)]),
+        () => (revealed ??= mesh.publish(tag, own.update)),
+      )
+      this.#updates = undefined
+      // The next round reuses the memory of the update.
+      await revealed
+      if (!isComplete || !(await this.#applyUpdates(tag, updates))) return false
+    } while (await waitIfCutOff())
+    return true
+  }
+
+  /** Moves the positions by the updates that hold. Returns false if this member must rejoin the others. */
+  #applyUpdates(tag: Tag, updates: RevealedUpdates): Promise<boolean> {
+    const { mesh, positions, rules, onChange, signal } = this.#context
+    const [step, wait] = [this.#step, this.wait]
     for (const { peer, value } of updates.holding) positions.take(peer, step, value)
     positions.committed.admit(step, updates.holding)
 

@@ -16,7 +16,7 @@ import { MemberTable } from '../../waiting/member-table.ts'
 import { RoundPace } from '../../waiting/round-pace.ts'
 import type { Wait } from '../../waiting/round-wait.ts'
 import { catchUpMs } from '../plain-rounds.ts'
-import type { Agree, RoundExchange, SealedUpdate } from '../round-exchange.ts'
+import type { Agree, RoundExchange, SealedUpdate, WaitIfCutOff } from '../round-exchange.ts'
 import { type PublishedPositions, updateTags, updateWindow } from '../updates/positions.ts'
 import type { Bits } from '../updates/quantisation.ts'
 import { CommitReveal, type RoundContext } from './commit-reveal.ts'
@@ -155,15 +155,25 @@ export class CommittedRounds implements RoundExchange {
         { tag: { ...updateTags, step }, bytes: update, isOffer: false },
       ],
       commit: () => mesh.publish({ ...commitTags, step }, commitment, { commitsTo: update }),
-      reveal: () => this.#reveal(step, { update, commitment }, skipping),
+      reveal: (waitIfCutOff) => this.#reveal(step, { update, commitment }, skipping, waitIfCutOff),
     }
   }
 
   /** @param skipping the members that had said before this member's commitment that they skip the next round */
-  async #reveal(step: Step, own: OwnUpdate, skipping: readonly PeerId[]): Promise<boolean> {
+  async #reveal(
+    step: Step,
+    own: OwnUpdate,
+    skipping: readonly PeerId[],
+    waitIfCutOff: WaitIfCutOff,
+  ): Promise<boolean> {
     const { clock } = this.#context.mesh
     const startedBy = this.#startedBy ?? clock.now()
-    const isComplete = await this.#waitIn(step, (round) => round.reveal(own, startedBy))
+    const isComplete = await this.#waitIn(step, (round) =>
+      round.reveal(own, startedBy, () => {
+        this.#waiting.onWait?.(undefined)
+        return waitIfCutOff()
+      }),
+    )
     if (isComplete && this.#hasCommittedFirst(step)) this.#roundOf(step + 1).expectSkips(skipping)
     const now = clock.now()
     this.#members.forgetSilent(now)

@@ -58,7 +58,7 @@ export class RevealedUpdates {
     this.review()
   }
 
-  /** Resolves when `signal` aborts. */
+  /** Resolves when `signal` aborts. A further call goes on with the undecided updates. */
   async follow(signal: AbortSignal): Promise<void> {
     const { mesh, step, quorums, decoder, wait, onChange } = this.#options
     for await (const delivery of mesh.listen({ ...updateTags, step }, { signal })) {
@@ -99,6 +99,7 @@ export class RevealedUpdates {
   }
 
   #decide(peer: PeerId): void {
+    if (!this.#undecided.has(peer)) return
     const { mesh, step, closings, wait } = this.#options
     if (closings.isTooLate(peer)) this.#refuse(peer)
     const holding = closings.commitmentOf(peer)

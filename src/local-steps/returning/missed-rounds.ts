@@ -7,7 +7,6 @@
 
 import { waitingCallback } from '../../agreement/step-report.ts'
 import type { PeerId, Step } from '../../messaging/mesh.ts'
-import { usesCommitments } from '../../protocols/protocol.ts'
 import { withChildSignal } from '../../util/signal.ts'
 import { agreeIfDue, approachOthers, type LocalStepsRun, loadModel } from '../stages.ts'
 import { isCoarse } from '../updates/coarse-positions.ts'
@@ -23,6 +22,8 @@ export class MissedRounds {
   #mayBeBehind: boolean
   /** The trainers whose update this member has lacked in its previous round. */
   #missing: readonly PeerId[] = []
+  /** The latest round at whose end this member has had no contact with the others. */
+  #cutOffStep: Step | undefined
 
   /** Follows the connections until `signal` aborts. */
   constructor(run: LocalStepsRun, signal: AbortSignal) {
@@ -35,6 +36,28 @@ export class MissedRounds {
   }
 
   /**
+   * A link can fail after a quorum of updates has arrived. The others may then use more updates than this member has, so
+   * it must not end the round by itself. Returns whether it has had to wait.
+   */
+  async waitIfCutOff(step: Step): Promise<boolean> {
+    const { positions, options } = this.#run
+    const arrived = positions.movedIn(step).map(({ peer }) => peer)
+    const missing = positions.trainers.filter(
+      (peer) => !arrived.includes(peer) || !positions.entersRule(peer, step),
+    )
+    const hasLostUpdate = missing.some((peer) => !this.#missing.includes(peer))
+    this.#missing = missing
+    // After the last round, the closing agreement removes the difference.
+    if (!hasLostUpdate || step === options.steps) return false
+    const { onWaiting } = waitingCallback(options.onProgress, { ...updateTags, step })
+    await this.#returns?.awaitContact(step, options.signal, (silent) => {
+      this.#cutOffStep = step
+      onWaiting?.(silent, true)
+    })
+    return this.#cutOffStep === step
+  }
+
+  /**
    * Call this after the exchange of `step`. Returns the inputs of the others, if this member has reason to doubt its own.
    *
    * @param w the model before that round
@@ -43,7 +66,7 @@ export class MissedRounds {
     const { mesh, positions, options } = this.#run
     if (this.#returns === undefined) return undefined
     const isLate = positions.trainers.includes(mesh.self) && !positions.entersRule(mesh.self, step)
-    const wasCutOff = await this.#waitIfCutOff(step)
+    const wasCutOff = this.#cutOffStep === step
     // Attackers alone cannot raise a doubt, so they cannot delay a member in this way.
     this.#mayBeBehind =
       isLate || wasCutOff || step === options.resumed?.step || this.#unsteady.size > options.f
@@ -99,34 +122,7 @@ export class MissedRounds {
   }
 
   /**
-   * A link can fail after a quorum of updates has arrived. The others then use more updates than this member has, so it
-   * must not end the round by itself. Returns whether it has had to wait.
-   */
-  async #waitIfCutOff(step: Step): Promise<boolean> {
-    const { positions, timer, options } = this.#run
-    // Rounds without commitments may go on without a quorum.
-    if (!usesCommitments(options)) return false
-    const arrived = positions.movedIn(step).map(({ peer }) => peer)
-    const missing = positions.trainers.filter(
-      (peer) => !arrived.includes(peer) || !positions.entersRule(peer, step),
-    )
-    const hasLostUpdate = missing.some((peer) => !this.#missing.includes(peer))
-    this.#missing = missing
-    // After the last round, the closing agreement removes the difference.
-    if (!hasLostUpdate || step === options.steps) return false
-    const { onWaiting } = waitingCallback(options.onProgress, { ...updateTags, step })
-    let wasCutOff = false
-    await timer.exchange(async () =>
-      this.#returns?.awaitContact(step, options.signal, (silent) => {
-        wasCutOff = true
-        onWaiting?.(silent, true)
-      }),
-    )
-    return wasCutOff
-  }
-
-  /**
-   * A link can also fail during this member's upload. It has then ended `step` with an update that the others never got,
+   * A link can fail during this member's upload. It has then ended `step` with an update that the others never got,
    * and only a download gives it their model. Call this only if they have gone on, so that they can spare it.
    */
   async #leaveIfDiverged(step: Step): Promise<void> {

@@ -109,9 +109,6 @@ function* noFloorAhead({ floors }: PlayedRun) {
 function* oneDownload({ log, traffic }: PlayedRun) {
   const { consortium } = log
   if (hasAttacker(log) || !consortium.isLarge) return
-  // After an outage of all, members can end a round with different updates. FedAdam then exchanges both moments too.
-  const isCutApart = consortium.accidents.some(({ kind, isTotal }) => kind === 'outage' && isTotal)
-  if (consortium.serverOptimiser === 'adam' && isCutApart) return
   // On the slowest links, members pull half of these small updates from a second member too, even in an undisturbed run.
   const hedging = consortium.mbitPerSecond === 0.25 ? 1.5 : 1
   // A break costs a frame, which is half of this small model. FedAdam's longer download may then change its sender too.

@@ -300,3 +300,40 @@ test('a commitment refutes a skip only if it must be younger than the hello', as
   // This member's own first commitments may be those of an earlier process.
   assert.deepEqual(await refutedAfterHelloIn(1), [4, 5])
 })
+
+/** Member a lacks only the update of d at the deadline. It has no contact with the others until `contactAt`. */
+async function cutOffAtDeadline(contactAt: number) {
+  const wasCutOff = [true, false]
+  const contact = Promise.withResolvers<void>()
+  const round = await scriptedRounds({
+    waitIfCutOff: () => contact.promise.then(() => wasCutOff.shift() ?? assert.fail()),
+  })
+  const outcome = await round.begin()
+  for (const send of [round.commit, round.close]) await send(others)
+  await round.reveal([b, c])
+  const regainContact = async () => {
+    await round.swarm.passUntil(contactAt)
+    contact.resolve()
+    await round.swarm.passUntil()
+  }
+  return { ...round, outcome, regainContact }
+}
+
+test('after an outage beyond the deadline, a member with a quorum of updates still waits for the rest', async () => {
+  const { swarm, positions, reveal, sent, latest, outcome, regainContact } = await cutOffAtDeadline(5 * X)
+  const mend = swarm.world.network.partition([[0], [1, 2, 3, 4]])
+  await swarm.passUntil(5 * X)
+  assert.deepEqual([outcome, latest.wait], [{}, undefined])
+  mend()
+  await regainContact()
+  assert.deepEqual([latest.wait?.peers, latest.wait?.dueAt], [[d], 6 * X])
+  await reveal([d])
+  assert.deepEqual([outcome, sent], [{ value: true }, ['commit', 'close', 'update']])
+  assert.ok(trainers.every((peer) => positions.isSettled(peer)))
+})
+
+test('slow answers without a lost connection give a withheld update no further time', async () => {
+  const { positions, outcome, regainContact } = await cutOffAtDeadline(X + delta)
+  await regainContact()
+  assert.deepEqual([outcome, positions.isSettled(d)], [{ value: true }, false])
+})

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import type { Progress } from '../../../../src/agreement/step-report.ts'
 import { CommittedRounds } from '../../../../src/local-steps/commitments/committed-rounds.ts'
 import { roundTimes } from '../../../../src/local-steps/commitments/round-times.ts'
-import type { SealedUpdate } from '../../../../src/local-steps/round-exchange.ts'
+import type { SealedUpdate, WaitIfCutOff } from '../../../../src/local-steps/round-exchange.ts'
 import { memoryStore } from '../../../../src/local-steps/round-store.ts'
 import { PublishedPositions } from '../../../../src/local-steps/updates/positions.ts'
 import { updateFormatOf } from '../../../../src/local-steps/updates/updates.ts'
@@ -45,6 +45,7 @@ interface Setup {
   readonly self?: string
   readonly waiting?: Partial<RoundWaiting>
   readonly options?: Partial<RunOptions>
+  readonly waitIfCutOff?: WaitIfCutOff
 }
 
 /** Returns an object that gets the result of `promise`, so that a test can also see that there is none yet. */
@@ -71,7 +72,12 @@ function recording(network: Mesh, sent: string[], asked: string[]): Mesh {
   })
 }
 
-export async function scriptedRounds({ self = a, waiting, options }: Setup = {}) {
+export async function scriptedRounds({
+  self = a,
+  waiting,
+  options,
+  waitIfCutOff = async () => false,
+}: Setup = {}) {
   const swarm = new ScriptedSwarm()
   const sent: string[] = []
   const asked: string[] = []
@@ -110,7 +116,7 @@ export async function scriptedRounds({ self = a, waiting, options }: Setup = {})
   const begin = async (step = 1, joined?: number) => {
     rounds.beginTraining(step, joined)
     rounds.endTraining()
-    const exchange = ({ commit, reveal }: SealedUpdate) => commit().then(reveal)
+    const exchange = ({ commit, reveal }: SealedUpdate) => commit().then(() => reveal(waitIfCutOff))
     const outcome = outcomeOf(rounds.seal(step, update).then(exchange))
     await swarm.passUntil()
     return outcome
