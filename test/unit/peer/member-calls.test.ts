@@ -5,6 +5,8 @@ import { join } from 'node:path'
 import { buffer } from 'node:stream/consumers'
 import { type TestContext, test } from 'node:test'
 import { generateKeyPair } from '@libp2p/crypto/keys'
+import { ModelDownload } from '../../../src/daemon/recovery/model-download.ts'
+import { type ModelHoldersOptions, modelHolders } from '../../../src/daemon/recovery/model-holders.ts'
 import { fetchStatistics } from '../../../src/daemon/run/vouch-for-one-model.ts'
 import { systemClock } from '../../../src/peer/base/system.ts'
 import { createHost, type Host } from '../../../src/peer/host/host.ts'
@@ -15,6 +17,7 @@ import { fetchInParts, minPartBytes } from '../../../src/peer/services/file-part
 import { fileFetcher, serveFiles } from '../../../src/peer/services/member-files.ts'
 import { statisticsProtocol } from '../../../src/record/agreed-model.ts'
 import { makeTemporaryDirectory } from '../../../src/util/temporary-directory.ts'
+import { bytesOf } from '../../../src/util/typed-array.ts'
 
 async function startHost(t: TestContext): Promise<Host> {
   const host = await createHost({ key: await generateKeyPair('Ed25519'), listen: ['/ip4/127.0.0.1/tcp/0'] })
@@ -130,4 +133,18 @@ test('a download shows progress while its sender gives way to an update', async 
     signal: t.signal,
   })
   assert.equal(onBytes.mock.callCount(), giveWay.mock.callCount())
+})
+
+test("a final model arrives without the optimiser's state, and a model to train from with it", async (t) => {
+  const [server, client] = await Promise.all([startHost(t), startHost(t)])
+  const [header, parameters, moment] = [Uint32Array.of(7), Float32Array.of(1, 2), Float32Array.of(3, 4)]
+  await serveFiles(server, () => [Buffer.concat([header, parameters, moment].map(bytesOf))])
+  await dial(client, server)
+  const size = { dimension: parameters.length, stateVectors: 1 }
+  const holders = modelHolders({ ...size, fetchFile: fileFetcher(client) } as ModelHoldersOptions)
+  const download = new ModelDownload(size)
+  const final = await holders.fetch(server.self, t.signal, { digest: undefined, download })
+  assert.deepEqual(final, { step: 7, parameters })
+  const latest = await holders.fetch(server.self, t.signal)
+  assert.deepEqual(latest?.optimiserState?.share(), [bytesOf(moment)])
 })
