@@ -25,6 +25,8 @@ export interface RunWatcherOptions {
   readonly source?: RunSource | undefined
   /** See `RunRecord.begin`. */
   readonly isFresh?: boolean | undefined
+  /** The last step of the run that this one continues. The recorded points up to that step stay as they are. */
+  readonly continuesAfter?: number | undefined
   /**
    * Called the first time that reading or writing the run's record fails, for example because the disk is full. The run
    * continues.
@@ -49,6 +51,8 @@ export class RunWatcher implements Disposable {
   /** Whether a pause has been noted since the latest point. One is enough to exclude the time until the next point. */
   #hasNotedPause = false
   #run: number | undefined
+  /** The last step of each curve that belongs to the run that this one continues. */
+  #earlierSteps: ReadonlyMap<string, number> = new Map()
   #hasFailed = false
 
   constructor(options: RunWatcherOptions) {
@@ -94,7 +98,8 @@ export class RunWatcher implements Disposable {
   #update(): RunSample | undefined {
     const sample = this.#options.source?.sample()
     if (sample === undefined) return undefined
-    const { state, points } = sample
+    const { state } = sample
+    const points = this.#withoutEarlier(sample.points)
     this.#unsaved = this.#unsaved.concat(points)
     if (points.length > 0) this.#hasNotedPause = false
     if (sample.isPaused && !this.#hasNotedPause) {
@@ -110,14 +115,25 @@ export class RunWatcher implements Disposable {
     if (sample === undefined) return undefined
     this.#tryRecord(() => {
       const isNew = this.#run === undefined
-      this.#run ??= this.record.begin(sample.run, this.#options.isFresh)
-      this.record.add(this.#run, { state: sample.state, points: this.#unsaved })
+      this.#run ??= this.#begin(sample.run)
+      this.record.add(this.#run, { state: sample.state, points: this.#withoutEarlier(this.#unsaved) })
       const pausesMs = this.#unsavedPausesMs.splice(0)
       for (const ms of pausesMs) this.record.addPause(ms)
       if (isNew || pausesMs.length > 0) this.#sendHistory()
     })
     this.#unsaved = []
     return sample
+  }
+
+  #begin(newRun: NewRun): number {
+    const { isFresh, continuesAfter } = this.#options
+    const run = this.record.begin(newRun, isFresh)
+    if (continuesAfter !== undefined) this.#earlierSteps = this.record.lastSteps(run, continuesAfter)
+    return run
+  }
+
+  #withoutEarlier(points: readonly PlottedPoint[]): PlottedPoint[] {
+    return points.filter(({ curve, step }) => step > (this.#earlierSteps.get(curve) ?? -1))
   }
 
   #sendHistory(): void {

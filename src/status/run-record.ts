@@ -229,6 +229,14 @@ export class RunRecord implements Disposable {
     if (this.#hasTable('details')) copyRows('details', 'not_finite, samples, training')
   }
 
+  /** Returns the last step of each curve of a run, among the steps up to `limit`. */
+  lastSteps(run: number, limit: number): Map<string, number> {
+    const rows = this.#database
+      .prepare('SELECT curve, MAX(step) AS step FROM curves WHERE run = ? AND step <= ? GROUP BY curve')
+      .all(run, limit)
+    return new Map(rows.map(({ curve, step }) => [String(curve), Number(step)]))
+  }
+
   #hasTable(name: string): boolean {
     return this.#database.prepare('SELECT 1 FROM sqlite_schema WHERE name = ?').get(name) !== undefined
   }

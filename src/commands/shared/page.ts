@@ -35,6 +35,8 @@ export interface WatchOptions {
   readonly page: boolean
   /** See `RunRecord.begin`. */
   readonly isFresh?: boolean
+  /** See `RunWatcherOptions.continuesAfter`. */
+  readonly continuesAfter?: number | undefined
   /** Called if recording the run or serving the page fails, for example because the disk is full. */
   readonly warn: (message: string) => void
 }
@@ -52,7 +54,7 @@ export interface WatchedRun extends AsyncDisposable {
  */
 export async function watchRun(
   source: RunSource,
-  { directory, page, isFresh, warn }: WatchOptions,
+  { directory, page, isFresh, continuesAfter, warn }: WatchOptions,
 ): Promise<WatchedRun> {
   const record = await mkdir(directory, { recursive: true, mode: 0o700 })
     .then(() => new RunRecord(recordPath(directory)))
@@ -61,7 +63,7 @@ export async function watchRun(
       return new RunRecord(':memory:')
     })
   const onRecordError = (error: unknown) => warn(`the record of this run has gaps: ${String(error)}`)
-  const watcher = new RunWatcher({ record, source, isFresh, onRecordError })
+  const watcher = new RunWatcher({ record, source, isFresh, continuesAfter, onRecordError })
   let server: PageServer | undefined
   try {
     if (page) {

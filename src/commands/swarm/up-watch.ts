@@ -51,6 +51,8 @@ export class PeerWatch implements AsyncDisposable {
   #isUnfinished = true
   /** The warnings of this command, which the daemon does not know. */
   readonly warnings: Problem[] = []
+  /** The last step of the run that this one continues. Set it before `start`. */
+  continuesAfter: number | undefined
 
   constructor(output: PeerOutput, screen: Screen) {
     this.#output = output
@@ -74,7 +76,8 @@ export class PeerWatch implements AsyncDisposable {
     const isShort = isTerminal && status.addresses.length > 0
     for (const line of lines) if (!(isShort && /^(?:id|listen) /.test(line))) say(line)
     const isFresh = this.#earlier === undefined
-    this.#page = watchRun(this.#source, { directory: data, page, isFresh, warn: log.warn })
+    const { continuesAfter } = this
+    this.#page = watchRun(this.#source, { directory: data, page, isFresh, continuesAfter, warn: log.warn })
     void this.#page.then(({ url, save }) => {
       save()
       if (url !== undefined && !json) this.#screen.print(`page    ${url}`)

@@ -180,8 +180,10 @@ export async function up(words: UpFlags, context: UpContext): Promise<DaemonRepo
       answerPoll: foundsStudyRun(origin) ? relayPollsToSupervisor() : undefined,
       onEvaluation: watch.addMeasurement,
       onPublished: watch.addPublished,
-      onSettings: ({ seed, config }) =>
-        watch.addNotes({ settings: { seed, config }, isPublishing: options.publishMetrics === true }),
+      onSettings({ seed, config, continues }) {
+        watch.continuesAfter = continues?.step
+        watch.addNotes({ settings: { seed, config }, isPublishing: options.publishMetrics === true })
+      },
       onRunning(status) {
         rememberFlags(data, status().swarm.id, flags, log)
         keepCurvesAfterMissedRun(data, origin, status().swarm)

@@ -32,6 +32,17 @@ const meaning = (format: Awaited<ReturnType<typeof formatIn>>) => [
   [...(format?.facts.terms ?? [])].filter(([column]) => column !== format?.settings.target),
 ]
 
+/** Asserts that the latest run in `data` has the points of the run before it, which has ended with round `last`. */
+function assertKeepsCurves(data: string, last: number): void {
+  using record = new RunRecord(join(data, 'runs.sqlite'))
+  const [later, earlier] = record.runs().map(({ id }) => record.read(id)?.points ?? [])
+  assert.ok(earlier?.some(({ step }) => step === last))
+  assert.deepEqual(
+    later?.filter(({ step }) => step <= last),
+    earlier,
+  )
+}
+
 test('scripts go on from their model without the founder, and with a new member', async () => {
   // Each member adds its number, and the swarm takes the mean.
   const trainer = (first: number) => [
@@ -116,7 +127,25 @@ test('scripts go on from their model without the founder, and with a new member'
     steps?.filter((step) => step > 0),
     [1, 2, 3, 4, 5],
   )
+  for (const one of [second, third]) assertKeepsCurves(one, 2)
   assert.deepEqual(await readNextOrigin(change), { kind: 'resume' })
+})
+
+test('more rounds of LEARN on other data leave the curve of the earlier ones as it is', async () => {
+  const tables = await temporaryDirectory()
+  const table = async (period: number) => {
+    const path = join(tables, `${period}.csv`)
+    const rows = Array.from({ length: 90 }, (_, k) => `${k},${k % period === 0 ? 'ill' : 'well'}\n`)
+    await writeFile(path, `age,y\n${rows.join('')}`)
+    return ['--dataset', path, '--no-baseline', '--backend', 'cpu']
+  }
+  const set =
+    'f=0 model=table task.data=own data.target=y training.steps=2 agreement.protocol=learn evaluation.everySteps=1'
+  const { directory, peers, data } = await startSwarm(1, set.split(' '), [await table(2)])
+  await peers[0]?.succeeds()
+  const [from = ''] = data
+  await new MedoidProcess(directory, 'up', '--data', from, '--rounds', '3', ...(await table(3))).succeeds()
+  assertKeepsCurves(from, 2)
 })
 
 test('a table keeps its classes, categories and means in more rounds and in a new swarm', async () => {

@@ -43,3 +43,32 @@ test('when nobody looks, the status is read only for the record', (t) => {
   leave()
   assert.equal(readsInTenSeconds(), 2)
 })
+
+test('a continued run keeps the points that it has carried over, at every start, and adds the missing ones', () => {
+  using record = new RunRecord(':memory:')
+  const pointAt = (curve: string, step: number, loss: number) => ({
+    curve,
+    step,
+    timeMs: 1,
+    figures: { loss },
+  })
+  const run = { swarm: 'first', name: 'demo', settings: '2 steps' }
+  const state = { kind: 'swarm', peers: [] } as const
+  const carried = [pointAt('a', 2, 1), pointAt('b', 1, 1)]
+  record.add(record.begin(run), { state, points: carried })
+  record.carryOver('first', 'next', 3)
+  const added = [pointAt('a', 3, 9), pointAt('b', 2, 9), pointAt('c', 2, 9)]
+  const shownAtStart = () => {
+    const points = [pointAt('a', 2, 9), ...added]
+    const source = { sample: () => ({ run: { ...run, swarm: 'next' }, state, points, isComplete: false }) }
+    using watcher = new RunWatcher({ record, source, continuesAfter: 2 })
+    const shown: unknown[] = []
+    watcher.subscribe((...[event, content]) => event === 'update' && shown.push(...content.points))
+    watcher.state()
+    return [...shown]
+  }
+  assert.deepEqual(shownAtStart(), added)
+  assert.deepEqual(shownAtStart(), [added[0]])
+  const recorded = record.read(record.currentRun('next'))?.points
+  assert.deepEqual(recorded, [carried[0], added[0], carried[1], added[1], added[2]])
+})
