@@ -111,8 +111,8 @@ async function prepare(given: CompleteOptions, cleanup: Cleanup, { isDry = false
   for (const entry of Object.entries(found.settings.membership.names ?? {})) names.set(...entry)
   const name = await ownName(data, found.settings, opened.identity.peer, given.name)
   if (name !== undefined) names.set(opened.identity.peer, name)
-  const loadsScript = given.learner === undefined && given.learnerFor !== undefined && !isDry
-  const endAnnouncing = loadsScript ? await announceReturn(opened, found) : undefined
+  const endAnnouncing =
+    given.learner === undefined && !isDry ? await announceReturn(opened, found) : undefined
   const options = { ...opened.options, name, learner: given.learner ?? (await given.learnerFor?.(found)) }
   // Other columns also change the facts and the model's size, whose errors would hide the cause.
   if (options.learner instanceof Trainer) checkScriptStatistics(found, options.learner)

@@ -41,6 +41,14 @@ const cases: Record<string, Case> = {
   'one of three, quantised': { sites: 3, victims: [1], isQuantised: true, sample: [0, 9] },
   'one of four, private': { sites: 4, victims: [1], isPrivate: true, ...late, sample: [0, 22] },
   'one of four starts slowly': { sites: 4, victims: [1], loadMs: 2_000, ...slowScript, sample: [1] },
+  'one of four, private, opens its learner slowly': {
+    sites: 4,
+    victims: [1],
+    isPrivate: true,
+    openMs: 12_000,
+    accident: crashInRoundTwo,
+    sample: [0],
+  },
   'two of four, streaming on slow links': { sites: 4, victims: [1, 2], ...large, ...late, sample: [8] },
   'all of four, with an agreement in each round': {
     sites: 4,

@@ -1,10 +1,9 @@
 /**
- * Tells the others that a restarted member is back while its script still loads. They then wait for it as for a member
- * that trains, and so for at most the round limit.
+ * Tells the others that a restarted member is back while it still loads its script or checks its data. They then wait
+ * for it as for a member that trains, and so for at most the round limit.
  */
 
 import { protocolId } from '../../gossip/wire.ts'
-import { tolerance } from '../../messaging/deadlines/patience.ts'
 import { timeoutSignal } from '../../peer/base/own-time.ts'
 import { keepConnected } from '../../peer/host/connections.ts'
 import { notePauseMs } from '../../peer/limits.ts'
@@ -19,7 +18,7 @@ import { canChangeRoster } from '../../swarm-file/resize-swarm.ts'
 import type { KnownSwarm } from '../membership/find-swarm.ts'
 import { readVotes } from '../run/open-pace.ts'
 import type { PeerContext } from '../start/open-peer.ts'
-import { minOverdueMs } from '../waiting/overdue.ts'
+import { startOverdueAfterMs } from '../waiting/overdue.ts'
 
 /** Returns the function that ends this, once the member can speak for itself. Undefined if nobody would wait. */
 export async function announceReturn(
@@ -61,9 +60,9 @@ export async function announceReturn(
   }
   const startedAt = performance.now()
   const timer = setInterval(() => {
-    const overdueMs = settings.synchrony.roundLimitMs ?? Math.max(minOverdueMs, tolerance * longestMs)
+    const overdueMs = startOverdueAfterMs(settings.synchrony, longestMs)
     if (!note.isWorking || performance.now() - startedAt < overdueMs) return
-    log.warn('the trainer has still not joined, so the others no longer wait for this member')
+    log.warn('this member has still not joined its round, so the others no longer wait for it')
     giveUp()
   }, notePauseMs).unref()
   const close = () => {

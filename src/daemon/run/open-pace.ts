@@ -24,6 +24,7 @@ import type { PeerContext } from '../start/open-peer.ts'
 import type { StatusTracker } from '../status/status-tracker.ts'
 import { WaitStatus } from '../status/wait-status.ts'
 import { DaemonWaiting } from '../waiting/daemon-waiting.ts'
+import { startOverdueAfterMs } from '../waiting/overdue.ts'
 import { openPaceFile } from '../waiting/pace-file.ts'
 import { SplitModels } from '../waiting/split-models.ts'
 import { WaitWarnings } from '../waiting/wait-warnings.ts'
@@ -91,12 +92,18 @@ export async function openPace(
     if (rounds.isInUse || (isTimed() && !tracker.isTakingPart)) return !isSilent && rounds.isWorking
     return !(isSilent && settings.synchrony.waitForSlow) && tracker.isTakingPart && overtaken === undefined
   }
+  // A restarted member greets only once it has loaded. Until then, the others would take it for disconnected.
+  const loadsUntil =
+    systemClock.now() + startOverdueAfterMs(settings.synchrony, paceFile.earlier?.trainingMs ?? 0)
+  const isReturning = () =>
+    membership.hasBegun && isTimed() && tracker.isLoading && systemClock.now() < loadsUntil
+  const isMeasuring = () => rounds.isMeasuring || isReturning()
   const ownClaim = (): WorkClaim => ({
     size: !tellsSize ? 0 : script && answeredStep === 0 ? null : learnerSize(learner),
     isWorking: isWorking(),
     ...votes,
     ...(rounds.isAgreeing && !tracker.isDone && { isAgreeing: true }),
-    ...(rounds.isMeasuring && { isMeasuring: true }),
+    ...(isMeasuring() && { isMeasuring: true }),
     trainingMs: isPrivate ? undefined : statedMs(rounds.work.longestMs),
   })
   const warnings: CodedError[] = []
@@ -178,7 +185,7 @@ export async function openPace(
       notes.changed()
     },
     noteFor(member) {
-      hasToldMeasuring ||= rounds.isMeasuring
+      hasToldMeasuring ||= isMeasuring()
       const { untrained, ...missed } = tracker.histories.noteFor(member)
       return {
         ...ownClaim(),

@@ -131,6 +131,11 @@ export class StatusTracker {
     return this.#members.get(this.#facts.peer)?.role ?? ''
   }
 
+  /** Whether this peer has yet to load its data and model. */
+  get isLoading(): boolean {
+    return this.#phase === 'admission' || this.#phase === 'loading'
+  }
+
   /** Whether the others can expect this peer's vectors. Its last ones may still be on their way when it is done. */
   get isTakingPart(): boolean {
     return this.#phase === 'learning' || this.#phase === 'done'

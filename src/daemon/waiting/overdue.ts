@@ -16,7 +16,12 @@ import {
 import type { WorkTimer } from '../../waiting/work-timer.ts'
 
 /** A script with short rounds may pause for this long, for example to compile a kernel or to fill a cache. */
-export const minOverdueMs: Milliseconds = 120_000
+const minOverdueMs: Milliseconds = 120_000
+
+/** Returns the time after which a restarted member is overdue if it still loads its script, data or model. */
+export function startOverdueAfterMs({ roundLimitMs }: WaitSettings, trainingMs: Milliseconds): Milliseconds {
+  return roundLimitMs ?? Math.max(minOverdueMs, tolerance * trainingMs)
+}
 
 export interface OwnTraining {
   readonly settings: WaitSettings

@@ -36,6 +36,8 @@ export interface Setup {
   readonly loadMs?: number
   /** How long a victim's script runs after a restart before it joins. @default it joins at once */
   readonly scriptStartMs?: number | undefined
+  /** How long a victim's learner takes to open after a restart, as a built-in model does. @default 0 */
+  readonly openMs?: number
   /** How much later than the others the last victim is started again, once a round has ended. @default 0 */
   readonly absenceMs?: number | undefined
   /** Further settings, as for `--set`. */
@@ -86,7 +88,7 @@ export function swarmOf(setup: Setup, peers: readonly string[]): ResolvedSwarm {
 export function startScript(
   setup: Setup,
   site: number,
-  { disk }: Machine,
+  { disk, lives }: Machine,
   onTraining: (round: number, model: Float32Array) => void,
 ): ExternalLearner {
   const consortium = consortiumOf(setup)
@@ -116,6 +118,7 @@ export function startScript(
     firstModel,
     layout: layoutOf([{ name: 'weights', shape: [consortium.dimension] }]),
     script: scriptModelOf(consortium),
+    ...(setup.openMs && lives.length > 1 && { setMember: () => setTimeout(setup.openMs) }),
     ...(setup.isPrivate && { isPrivate: true, keepPrivate: async (choose) => void choose(1_000) }),
   }
 }
