@@ -26,7 +26,7 @@ export const describeModel = (model: string): string =>
     ? `a script's or program's model of ${Number(model).toLocaleString('en')} numbers`
     : model
 
-const missTexts = {
+export const missTexts = {
   away: 'it was not connected',
   silent: 'its connection did not answer',
   invalid: 'its vector was invalid',

@@ -48,6 +48,18 @@ interface OpenExchange {
   awaited: readonly PeerId[]
 }
 
+/** Returns the members whose closings of `step` have arrived. Each has sent in more than one exchange. */
+export async function findClosings(mesh: Mesh, step: Step, parent: AbortSignal): Promise<PeerId[]> {
+  const senders: PeerId[] = []
+  await withChildSignal(parent, (signal) => {
+    const read = async () => {
+      for await (const { from } of mesh.listen({ step }, { signal })) senders.push(from)
+    }
+    return Promise.race([read(), mesh.clock.sleep(1, { signal })])
+  })
+  return [...new Set(senders.filter((peer, i) => senders.indexOf(peer) < i))]
+}
+
 export class TimedExchanges {
   readonly #mesh: Mesh
   readonly #waiting: RoundWaiting
@@ -69,7 +81,7 @@ export class TimedExchanges {
     const members = new MemberTable({
       quorums,
       statementOf: (peer, step) => {
-        if (this.#open?.invalid.has(peer)) return 'skips'
+        if (this.#open?.invalid.has(peer) || this.#returnsTooLate(peer)) return 'skips'
         return (peer !== mesh.self && waiting.statementOf?.(peer, step)) || 'working'
       },
       graceMs: times.graceMs,
@@ -135,6 +147,12 @@ export class TimedExchanges {
     })
     this.#endExchange(round)
     return resultOf(this.#rules.quorums.members)
+  }
+
+  /** A member that has missed the first exchange, and is not back yet, will find the step closed and let it pass. */
+  #returnsTooLate(peer: PeerId): boolean {
+    if (this.#round?.stage !== 'models') return false
+    return !this.#round.wait.hasCommitted(peer) && !this.#rules.members.isConnected(peer)
   }
 
   #beginExchange(step: Step): Round {

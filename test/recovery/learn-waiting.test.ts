@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setTimeout } from 'node:timers/promises'
 import { formatStatus } from '../../src/commands/swarm/status.ts'
+import { wrapLearner } from '../../src/model/learner.ts'
 import { writeReservation } from '../../src/state/state-directory.ts'
 import type { SwarmInput } from '../../src/swarm-file/swarm-schema.ts'
 import type { Machine } from '../virtual/machine.ts'
@@ -12,8 +13,14 @@ const play = (scenario: (swarm: VirtualSwarm) => Promise<void>) => simulateDaemo
 const limited = { synchrony: { roundLimitMs: 60_000 } }
 
 /** Starts a member for each training time. */
-async function gather(swarm: VirtualSwarm, trainingsMs: readonly number[], settings: SwarmInput) {
+async function gather(
+  swarm: VirtualSwarm,
+  trainingsMs: readonly number[],
+  settings: SwarmInput,
+  prepare = () => {},
+) {
   for (const ms of trainingsMs) (await swarm.add()).gradientMs = ms
+  prepare()
   const origin = founding({
     n: trainingsMs.length,
     agreement: { protocol: 'learn', rule: 'trmean' },
@@ -75,6 +82,59 @@ test('a training that hangs costs the limit once, and counts again when it has e
     const missed = missedOf(hung, first)
     await trains(swarm, first, 19)
     assert.equal(missedOf(hung, first), missed)
+  }))
+
+/** Kills a site in round 3, and returns once two others have closed that round. The third needs 3 s more. */
+async function closeWithoutOne(swarm: VirtualSwarm, steps: number) {
+  const delayClosing = () => {
+    swarm.at(1).optionsFor = (learner) => ({
+      learner: wrapLearner(learner, {
+        apply: (direction, step) =>
+          setTimeout(step === 3 ? 3_000 : 0).then(() => learner.apply(direction, step)),
+      }),
+    })
+  }
+  const settings = { ...limited, training: { steps } }
+  const [first, , , away] = await gather(swarm, Array(4).fill(6_000), settings, delayClosing)
+  await trains(swarm, away, 3)
+  away.kill()
+  await swarm.until(() => first.life.signed.some(({ step, phase }) => step === 3 && phase === 'model'))
+  return { first, away }
+}
+
+for (const [name, scriptStartMs] of Object.entries({ 'at once': 0, 'with a slow script': 12_000 }))
+  test(`nobody waits for a site that returns ${name} in a round that is closed`, () =>
+    play(async (swarm) => {
+      const { first, away } = await closeWithoutOne(swarm, 5)
+      away.optionsFor = (learner) => ({ learnerFor: () => setTimeout(scriptStartMs, learner) })
+      away.start()
+      await setTimeout(4_000)
+      assert.equal(trainedSteps(first).at(-1), 4)
+      await swarm.finish()
+      assert.deepEqual(trainedSteps(away), [4, 5])
+      assert.equal(missedOf(away, first), 1)
+      assert.deepEqual(away.life.log.match(/(?<=DAEMON_RETURNED .*)round \d+/g), ['round 4'])
+    }))
+
+test('a site that returns in a closed last round takes the final model without training', () =>
+  play(async (swarm) => {
+    const { first, away } = await closeWithoutOne(swarm, 3)
+    away.start()
+    await swarm.finish()
+    assert.deepEqual(trainedSteps(away), [])
+    assert.deepEqual(await away.life.learner.parameters(), await first.life.learner.parameters())
+  }))
+
+test('a site whose start hangs costs the limit once', () =>
+  play(async (swarm) => {
+    const [first, , , hung] = await gather(swarm, Array(4).fill(3_000), limited)
+    await trains(swarm, hung, 3)
+    hung.kill()
+    hung.optionsFor = (learner) => ({ learner: wrapLearner(learner, { load: () => new Promise(() => {}) }) })
+    hung.start()
+    await setTimeout(55_000)
+    assert.equal(first.status?.step, 2)
+    await trains(swarm, first, 6, 30_000)
   }))
 
 test('votes change the limit', () =>

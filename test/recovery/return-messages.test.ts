@@ -77,3 +77,28 @@ test("a member that gets no exact model says that it only approaches the others'
     assert.match(sound.life.log, /DAEMON_RETURNED/)
     assert.doesNotMatch(sound.life.log, /approaches it/)
   }))
+
+for (const [name, agreement] of Object.entries({
+  'local steps': {},
+  LEARN: { agreement: { protocol: 'learn', rule: 'trmean' } },
+} as const))
+  test(`a member says so if the round of its return ends without its training, under ${name}`, () =>
+    simulateDaemons(1, async (swarm) => {
+      const [first, punctual, , late] = await gather(swarm, {
+        ...agreement,
+        synchrony: { roundLimitMs: 5_000 },
+      })
+      const restartIn = async (machine: Machine, round: number) => {
+        await swarm.until(() => machine.life.gradients.at(-1)?.step === round)
+        restart(machine)
+      }
+      await restartIn(punctual, 2)
+      await restartIn(late, 4)
+      late.gradientMs = 18_000
+      await swarm.until(() => late.life.gradients.length > 0)
+      late.gradientMs = 1_000
+      await swarm.until(() => late.life.gradients.length > 2)
+      const [, round] = /DAEMON_RETURNED .* round (\d+)/.exec(late.life.log) ?? assert.fail()
+      assert.match(late.life.log, RegExp(`this peer has missed round ${round} after all: `))
+      for (const { life } of [first, punctual]) assert.doesNotMatch(life.log, /after all/)
+    }))

@@ -13,6 +13,7 @@ import type { Learner } from '../../model/learner.ts'
 import type { Greeter } from '../../peer/messages/greeter.ts'
 import type { PostponedPayloads } from '../../peer/pull/postponed-payloads.ts'
 import { withChildSignal } from '../../util/signal.ts'
+import { findClosings } from '../../waiting/timed-exchanges.ts'
 import { AwaitedMembers } from './awaited-members.ts'
 import {
   chooseModel,
@@ -52,6 +53,8 @@ export interface RecoveryParts extends StartOptions {
 export interface RecoveryOptions extends RecoveryParts {
   readonly learner: Learner
   readonly role: 'peer' | 'server' | 'worker'
+  /** Whether the second exchange of a step closes the first (timed-exchanges.ts). @default false */
+  readonly hasClosings?: boolean
   /** Starts the protocol. */
   readonly run: (mesh: Mesh, options: RunFrom) => AsyncIterable<StepReport>
   /** Called when another member takes part again. */
@@ -287,9 +290,20 @@ class Recovery {
     }
     if (start.resumed) onMissing([], false)
     else await this.#load(start, interruption)
+    if (await this.#isClosed(start.step)) {
+      this.#yielded += 1
+      return undefined
+    }
     onLearn((start.resumed?.missedUntil ?? start.step - 1) + 1, this.#catchUps, start.reason)
     this.#catchUps = 0
     return start
+  }
+
+  /** Whether the others would drop an update of `step`, and can end it without this member. They must not wait for it then. */
+  async #isClosed(step: Step): Promise<boolean> {
+    const { mesh, rules, hasClosings } = this.#options
+    if (!hasClosings || this.#yielded > 0 || rules.reached < step) return false
+    return rules.isClosedBy(await findClosings(mesh, step, this.#signal))
   }
 
   async #load(start: Start, interruption: AbortSignal): Promise<void> {

@@ -353,6 +353,13 @@ export class RecoveryRules {
     return this.#at < this.#settings.steps && this.maySkipAlone(this.#at + 1)
   }
 
+  /** Whether an honest member is among those that have closed the current step, and it can end without this member. */
+  isClosedBy(closed: readonly PeerId[]): boolean {
+    const { self, f } = this.#settings
+    const takesPart = (peer: PeerId) => peer !== self && this.#present.has(peer) && this.isAwaited(peer)
+    return closed.length > f && this.isQuorum(takesPart) && this.maySkipAlone(this.#at + 1)
+  }
+
   /** Lets the current step pass. */
   yieldStep(): RecoveryAction {
     return this.#wait(this.#at + 1, 'behind')

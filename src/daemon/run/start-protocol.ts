@@ -11,6 +11,7 @@ import type { ReturnOptions, RunOptions } from '../../protocols/protocol.ts'
 import { type MemberRunOptions, runOptions, scheduleOf } from '../../protocols/run-options.ts'
 import { traitsOf } from '../../protocols/traits.ts'
 import { pausesInOutage } from '../../swarm-file/pausing.ts'
+import { missTexts } from '../../util/format.ts'
 import { logLineOf, silentLog } from '../../util/log.ts'
 import type { RoundWaiting } from '../../waiting/interfaces.ts'
 import type { Wait } from '../../waiting/round-wait.ts'
@@ -43,6 +44,7 @@ export function startProtocol(options: TrainOptions, signal: AbortSignal): Async
     run,
     role: options.role === protocol.trainer ? protocol.trainer : 'server',
     ...recoveryReports(options, wait, stallAdvice),
+    hasClosings: recovery.exchangesModels === true && options.pace.rounds.isInUse,
     onResume: (start) => reportResumption(options, start),
     signal,
   })
@@ -216,7 +218,12 @@ function recoveryReports(
       const next = keepsPositions ? Math.max(step, tracker.step + 1) : step
       const isEstimate = reason === 'estimated' && keepsPositions
       const returned = { step: shown(next), missed: catchUps, ...(isEstimate && { isEstimate }) }
-      if (step > first) log.info(...logLineOf(daemonError({ code: 'DAEMON_RETURNED', ...returned })))
+      if (step > first) {
+        log.info(...logLineOf(daemonError({ code: 'DAEMON_RETURNED', ...returned })))
+        tracker.histories.watchOwn(next, (cause) =>
+          log.info(`this peer has missed round ${shown(next)} after all: ${missTexts[cause]}`),
+        )
+      }
       tracker.enterPhase('learning', 'starting')
     },
     onMissing(waitingFor: readonly PeerId[], stalled: boolean) {

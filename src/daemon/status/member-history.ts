@@ -89,6 +89,7 @@ export class MemberHistories {
   readonly #isPresent = new Map<PeerId, boolean>()
   readonly #notes = new Map<PeerId, NotedSteps>()
   readonly #untrained = new Map<Step, MissCause>()
+  readonly #watched = new Map<Step, (cause: MissCause) => void>()
   #step: Step = 0
 
   constructor(self: PeerId, maxAttackers: () => number) {
@@ -125,6 +126,11 @@ export class MemberHistories {
   /** Records that a later part of `step` has trained after all. */
   addTrained(step: Step): void {
     this.#untrained.delete(step)
+  }
+
+  /** Calls `onMiss` once if it turns out that this peer has missed `step`. */
+  watchOwn(step: Step, onMiss: (cause: MissCause) => void): void {
+    this.#watched.set(step, onMiss)
   }
 
   noteFor(peer: PeerId): NotedSteps {
@@ -232,6 +238,11 @@ export class MemberHistories {
     const { marks } = this.#entry(this.#self)
     for (const [step, cause] of this.#untrained)
       if (explains(cause, marks.get(step))) this.#mark(this.#self, step, cause)
+    for (const [step, onMiss] of this.#watched) {
+      const mark = marks.get(step)
+      if (isMiss(mark)) onMiss(mark)
+      if (isMiss(mark) || step <= this.#step - maxNotedSteps) this.#watched.delete(step)
+    }
   }
 
   #mark(peer: PeerId, step: Step, mark: Mark, isOwnWord = false): void {
