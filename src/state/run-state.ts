@@ -106,7 +106,7 @@ export async function readRoster(data: string, membership: StoredMembership) {
   return { swarm, sized: swarmUnder(swarm, history.current), history }
 }
 
-async function readAllChanges(data: string, membership: StoredMembership) {
+export async function readAllChanges(data: string, membership: StoredMembership) {
   const { changes } = await readChanges(data, membership.signed.roster.run)
   return [...(membership.changes ?? []), ...changes]
 }

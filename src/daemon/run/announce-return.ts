@@ -11,10 +11,10 @@ import { attestationProtocol, exchangeAttestations } from '../../peer/services/a
 import { type Note, noteProtocol } from '../../peer/services/member-notes.ts'
 import { shareWithMembers } from '../../peer/services/share-with-members.ts'
 import { hasTimetable } from '../../settings/defences.ts'
-import { readRoster, readRunState } from '../../state/run-state.ts'
+import { readAllChanges, readRunState } from '../../state/run-state.ts'
 import { readEndVote } from '../../state/state-directory.ts'
 import { ownFeatures } from '../../swarm-file/features.ts'
-import { canChangeRoster } from '../../swarm-file/resize-swarm.ts'
+import { canChangeRoster, historyOf } from '../../swarm-file/resize-swarm.ts'
 import type { KnownSwarm } from '../membership/find-swarm.ts'
 import { readVotes } from '../run/open-pace.ts'
 import type { PeerContext } from '../start/open-peer.ts'
@@ -27,7 +27,8 @@ export async function announceReturn(
 ): Promise<(() => Promise<void>) | undefined> {
   const { membership, settings } = swarm
   if (membership === undefined || (await readRunState(data)).kind === 'finished') return undefined
-  const { members, f } = (await readRoster(data, membership)).history.current
+  const changes = await readAllChanges(data, membership)
+  const { members, f } = historyOf(swarm, membership.signed.roster, changes).current
   if (!hasTimetable({ ...settings, f })) return undefined
   const { run } = membership.signed.roster
   const note: Note = {
