@@ -31,7 +31,7 @@ export const describeModel = (model: string): string =>
  * two updates for one round. `left` also covers a script that returns the model unchanged and reports no `samples`. A
  * private member reports no cause of its own.
  */
-const missTexts = {
+export const missTexts = {
   away: 'it was not connected',
   silent: 'its connection did not answer',
   invalid: 'its vector was invalid',
