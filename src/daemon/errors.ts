@@ -264,7 +264,7 @@ export const daemonSentences: Sentences<DaemonProblem> = {
    */
   DAEMON_KEY_IN_USE: ({ self }) =>
     `Another process already takes part with the key of ${self}. Stop that process before you start this one. If it is not yours, the key was stolen: ask the members to run ${medoidCommand('members', 'replace', self, 'NEW')}`,
-  /** Warning: After an absence, the peer takes part again. */
+  /** Warning: After an absence, the peer takes part again. If it still misses that round, a later line gives the cause. */
   DAEMON_RETURNED: ({ step, missed, isEstimate }) =>
     `This peer takes part again from round ${step} on, with ${missed > 0 ? 'the model of the others' : 'the last model that it has'}.${isEstimate ? ' It could not download their latest model, and approaches it from their updates.' : ''}`,
   /** Warning: The swarm resumes from an older model. A smaller `saveEverySteps` loses fewer rounds. */
