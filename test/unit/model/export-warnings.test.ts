@@ -19,7 +19,7 @@ test('batch normalisation that an exporter merged into a convolution is reported
   assert.match(`${exportWarnings(withConvolution('stem.0', 'onnx::Conv_62'), [])}`, /merged.*stem\.0/)
   assert.match(
     `${exportWarnings(withConvolution('stem.1', 'stem.0.weight'), [])}`,
-    /merged.*docs\/reference\/EXPORTS\.md/,
+    /merged.*docs\/guides\/data\.md/,
   )
   assert.deepEqual(exportWarnings(withConvolution('stem.0', 'stem.0.weight'), []), [])
 })

@@ -79,7 +79,7 @@ test('a default argument that the exporter turned into an input is refused', asy
   const inputs = [...linear.inputs, { name: 'onnx::Gather_2', type: 'int64', shape: [] } as const]
   await assert.rejects(
     inspect({ ...linear, nodes: [product, select], inputs, outputs: [{ name: 'z' }] }),
-    /MODEL_ONNX_UNSUPPORTED.*Gather in layer fc.*default argument.*docs\/reference\/EXPORTS\.md/,
+    /MODEL_ONNX_UNSUPPORTED.*Gather in layer fc.*default argument.*docs\/guides\/data\.md/,
   )
 })
 
@@ -105,5 +105,5 @@ test('a fixed batch size is refused if a batch would need too many parts', () =>
   const outputFor = (batch: number) =>
     forwardPass(model, { inputs: new Map([['x', [batch, 3]]]), trained: new Set() }).output
   assert.deepEqual(outputFor(5).shape, [5])
-  assert.throws(() => outputFor(1_000_000), /fixed at 2.*docs\/reference\/EXPORTS\.md/)
+  assert.throws(() => outputFor(1_000_000), /fixed at 2.*docs\/guides\/data\.md/)
 })
