@@ -89,7 +89,7 @@ function knowledge(runs: Measurements): string {
   return table(
     ['the attacker of `five-sites`', 'default rule', 'median'],
     [
-      row('`margin`, forecasting updates from earlier rounds', rules, margin),
+      row('`margin`, estimating the updates from earlier rounds', rules, margin),
       row("`margin`, training on the honest sites' data (`samples=twins`)", rules, twins),
       row('`margin`, with predicted batches', rules.map(predicted), margin),
       row('`ascent`, with predicted batches', rules.map(predicted), ascent),
