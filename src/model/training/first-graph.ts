@@ -11,6 +11,9 @@ import { graphParts } from '../graph/write.ts'
  * Earlier releases did not call `restoreModule`, so they trained and saved other tensors of some files. A swarm that
  * began with those tensors keeps them, and so does one whose `weights` fit only those.
  *
+ * A file that medoid has trained can state its site's accuracy, which the members must not get. Earlier releases did not
+ * remove it, so a swarm that began with it keeps it.
+ *
  * @param exported the model as its file has it, without `restoreModule`
  * @param weights the path of a safetensors file, or `none`
  * @param signed the digest of the first model, if the swarm has already begun
@@ -22,6 +25,28 @@ export async function firstGraphParts(
   weights: string,
   signed?: unknown,
   isAsExported = false,
+): Promise<Uint8Array[]> {
+  if (signed !== undefined && exported.notes?.has('accuracy')) {
+    const earlier = await encodeFittingGraph(exported, weights, signed, isAsExported)
+    if (toHex(sha256(...earlier)) === signed) return earlier
+  }
+  return encodeFittingGraph(withoutAccuracy(exported), weights, signed, isAsExported)
+}
+
+function withoutAccuracy(graph: Graph): Graph {
+  if (!graph.notes?.has('accuracy')) return graph
+  const notes = new Map(graph.notes)
+  notes.delete('accuracy')
+  notes.delete('accuracyStep')
+  return { ...graph, notes }
+}
+
+/** Encodes the graph with or without `restoreModule`, as `firstGraphParts` describes. */
+async function encodeFittingGraph(
+  exported: Graph,
+  weights: string,
+  signed: unknown,
+  isAsExported: boolean,
 ): Promise<Uint8Array[]> {
   const encode = async (model: Graph) =>
     graphParts(weights === 'none' ? model : await withWeights(model, weights))
