@@ -393,10 +393,11 @@ export const daemonSentences: Sentences<DaemonProblem> = {
   DAEMON_TENSOR_HELD: ({ tensors, areTables }) =>
     `The clamp removed most of this member's change to ${tensors.slice(0, 8).join(', ')}${tensors.length > 8 ? ' and more' : ''} in three rounds in a row, because too few other members move the same values. ${areTables ? 'The others change this table far less, so the clamp allows only small changes, and these rows learn slowly or not at all' : `To share such rows, found a new swarm with lookupTables: ${JSON.stringify(tensors.slice(0, 8))} in its file`}. Scripts can instead keep a tensor at each site, with local= in medoid.join.`,
   /**
-   * Warning: The rule mostly ignores this peer's updates. That can happen to the most unusual honest member.
+   * Warning: The rule mostly ignores this peer's updates. That can happen to the most unusual honest member. The
+   * updates got little or no weight in over two thirds of at least 10 rounds, not counting LEARN's routine drops, or in
+   * over 95 % of at least 200 rounds.
    *
-   * The update got little or no weight in over two thirds of at least 10 rounds, apart from LEARN's routine drops. A
-   * robust rule must drop up to f members. A site with one class can get this warning too.
+   * A robust rule must drop up to f members. A site with one class can get this warning too.
    */
   DAEMON_MOSTLY_IGNORED: ({ ignored, steps }) =>
     `The rule gave this peer's update little or no weight in ${ignored} of ${steps} rounds, so its data hardly shape the model. They may differ from the others' or contain no useful signal, or attackers may be crowding them out. Compare labels and units with the other members.`,

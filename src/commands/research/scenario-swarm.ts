@@ -57,7 +57,7 @@ export async function readScenarioSwarm(scenario: Section, scenarioPath: string)
     ...(hasOwnLearner(swarm)
       ? ["the script does not run; the scenario's task, model and training stand in for it"]
       : []),
-    ...(others.length > 0 ? [`not simulated: ${others.join(', ')}`] : []),
+    ...(others.length > 0 ? [`the simulation ignores these settings: ${others.join(', ')}`] : []),
   ]
   return {
     swarmPath: path,

@@ -246,7 +246,8 @@ function memberLines(member: MemberView, isAwaited: boolean, nameOf: (peer: stri
   const { size, missedBy, influence, history, published, bytesIn, bytesOut = 0, waitedMs = 0 } = member
   const details = [
     size && `size ${size.toLocaleString('en')}`,
-    history && `ignored in ${history.ignored} of ${history.ignored + history.counted} steps`,
+    history &&
+      `ignored in ${history.ignored} of ${history.ignored + history.counted} steps since this peer started`,
     missedBy && `missed steps (${describeMisses(missedBy)})`,
     waitedMs >= 1000 && `waited for ${formatDuration(waitedMs)} in all`,
     influence?.weight !== undefined &&

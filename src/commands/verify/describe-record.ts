@@ -46,7 +46,7 @@ export function describeRecord(findings: RecordFindings, isPinned: boolean, isBr
     `Swarm id ${findings.swarm}`,
     `Roster ${findings.roster}`,
     !isPinned &&
-      'Anybody can found a swarm with these names. Ask a member for the roster, and pass it as --roster.',
+      'Anybody can found a swarm with these names. To confirm the keys of all members, ask one whom you trust for the roster, and pass it as --roster.',
     tallied.length > 0 &&
       'The proofs are about peer ids. Names that the settings do not list are only observed.',
     continues &&

@@ -59,7 +59,7 @@ export function judge(findings: RecordFindings, model: VouchedModel, { file, isP
     ...reservations.map(([, explanation]) => explanation),
     unknown.length > 0 && `Not checked: whose keys signed as ${names(unknown)}.`,
     file &&
-      'Not checked: its metadata other than classes, scaling and loss, and the files beside it, of which predict uses model.onnx and calibration.json.',
+      'Not checked: its metadata other than classes, scaling and loss, and the files beside it. For a built-in or ONNX model, predict uses model.onnx and calibration.json.',
     findings.countersignatures > 0 && 'Not checked: the countersignatures in the record.',
   ]
   return { reservations: reasons, lines: lines.filter((line) => typeof line === 'string') }

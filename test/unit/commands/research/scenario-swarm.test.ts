@@ -48,7 +48,9 @@ test('a scenario gets the settings of its swarm file, and names those that it le
   ] as const)
     assert.deepEqual(first[name], settings[name], name)
   assert.deepEqual([first.task.data, first.task.split, first.task.alpha], ['mnist', 'dirichlet', 0.2])
-  assert.deepEqual(notes, ['swarm.yaml: not simulated: saveEverySteps, limits.inlineBytes'])
+  assert.deepEqual(notes, [
+    'swarm.yaml: the simulation ignores these settings: saveEverySteps, limits.inlineBytes',
+  ])
 })
 
 test('fields of the scenario win, and its last list still varies fastest', async () => {

@@ -58,7 +58,10 @@ test('an engine that is not used comes with its reason', () => {
 
 test('it shows what the rule did with each member, and the evidence of faults', () => {
   const text = formatStatus('here', statusOf(0, 40)).join('\n')
-  assert.match(text, /^member +…ample6 peer, working, .*\n +ignored in 7 of 8 steps, distance 4\.0$/m)
+  assert.match(
+    text,
+    /^member +…ample6 peer, working, .*\n +ignored in 7 of 8 steps since this peer started, distance 4\.0$/m,
+  )
   assert.match(text, /^fault +MESH_EQUIVOCATION by …ample7, 40 times: sent two .*; first in step 1/m)
 })
 
