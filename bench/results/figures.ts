@@ -1,6 +1,6 @@
-/** The tables of the README and RESULTS.md, and the figures that their sentences quote. */
+/** The tables of the README and docs/results.md, and the figures that their sentences quote. */
 import { code, table } from '../../scripts/reference/table.ts'
-import { largestLead, lowest, mean, percent, seedsAhead, spread } from './format.ts'
+import { largestLead, lowest, mean, percent, spread } from './format.ts'
 import { type Measurements, valuesOf } from './measurements.ts'
 import {
   ascent,
@@ -25,16 +25,18 @@ function headline(runs: Measurements): string {
     'plain averaging (FedAvg)': 'fedavg',
     'LEARN with MDA': 'learn-mda',
     'LEARN with the median': 'learn-median',
-    'default protocol, median': 'median',
-    'default protocol and rule': 'default',
+    'the default protocol': 'default',
   }
   return table(
     ['method', 'no attack', 'simple attack', 'strongest known attack'],
-    rows(methods, (method) => [
-      spread(runs.of('five-sites', method)),
-      spread(runs.of('five-sites', method, signFlip)),
-      spread(runs.worst('five-sites', method, method === 'learn-mda' ? lowIds : predicted(method))),
-    ]),
+    [
+      ...rows(methods, (method) => [
+        spread(runs.of('five-sites', method)),
+        spread(runs.of('five-sites', method, signFlip)),
+        spread(runs.worst('five-sites', method, method === 'learn-mda' ? lowIds : predicted(method))),
+      ]),
+      ['*reference*', spread(runs.of('five-sites', 'reference')), '', ''],
+    ],
   )
 }
 
@@ -46,9 +48,7 @@ function price(runs: Measurements): string {
   return table(
     ['task', 'FedAvg', 'default', "FedAvg's largest lead in a seed"],
     [
-      ...['five-sites', 'seven-sites', 'hospitals', 'movielens', 'sizes'].map((task) =>
-        row(code(task), task),
-      ),
+      ...['five-sites', 'seven-sites', 'movielens', 'sizes'].map((task) => row(code(task), task)),
       row('`sizes`, with the balanced batches of `init`', 'sizes', withBalancedBatches),
       row('`sizes-script`', 'sizes-script'),
       row('`sizes-script`, with `balanced_loss`', 'sizes-script-balanced'),
@@ -57,16 +57,7 @@ function price(runs: Measurements): string {
 }
 
 function harm(runs: Measurements): string {
-  const tasks = [
-    'five-sites',
-    'five-mild',
-    'seven-sites',
-    'fashion',
-    'movielens',
-    'words',
-    'bert',
-    'landmine',
-  ]
+  const tasks = ['five-mild', 'fashion', 'words', 'bert', 'landmine']
   return table(
     ['task', 'no attack', 'attacked', 'the worst attack that was tried'],
     tasks.flatMap((task) => {
@@ -167,28 +158,21 @@ export function tablesOf(runs: Measurements): Record<string, string> {
 }
 
 export function quotesOf(runs: Measurements): Record<string, string> {
-  const strongest = (task: string, method: string) => runs.worst(task, method, predicted(method))
   const [timed, untimed] = [runs.worst('slow-site', 'default'), runs.of('slow-site', 'default')]
   return {
     unattacked: percent(runs.of('five-sites', 'fedavg')),
     leftOut: spread(runs.of('five-sites', 'left-out')),
-    medianAhead: seedsAhead(strongest('five-sites', 'median'), strongest('five-sites', 'default')),
+    medianUnattacked: spread(runs.of('five-sites', 'median')),
     trueSizes: spread(runs.of('five-sites', predicted('default'), trueSizes)),
-    reference: spread(runs.of('five-sites', 'reference')),
     learnMildAttacked: spread(runs.worst('five-mild', lowIds)),
-    mildAttacked: spread(strongest('five-mild', 'default')),
     sevenLeftOut: spread(runs.of('seven-sites', 'left-out')),
     withDefences: spread(runs.of('seven-sites', 'default', margin)),
     withoutDefences: spread(runs.of('seven-sites', 'rule-only', margin)),
-    sizes: mean(runs.of('sizes', 'default')),
-    sizesFedAvg: mean(runs.of('sizes', 'fedavg')),
-    sizesBalanced: mean(runs.of('sizes', withBalancedBatches('default'))),
-    sizesBalancedFedAvg: mean(runs.of('sizes', withBalancedBatches('fedavg'))),
-    hospitalsAuc: mean(runs.of('hospitals', 'default'), 'auc'),
-    flippedAuc: mean(runs.of('hospitals', 'default', 'label-flip'), 'auc'),
+    sizesGap: largestLead(runs.of('sizes', 'fedavg'), runs.of('sizes', 'default')),
+    hospitalsFedAvgAuc: spread(runs.of('hospitals', 'fedavg'), 'auc'),
     hospitalsLeftOutAuc: spread(runs.of('hospitals', 'left-out'), 'auc'),
     satellite: mean(runs.of('satellite', 'default')),
-    satelliteAttacked: mean(runs.worst('satellite', 'default')),
+    worstSatellite: lowest(runs.worst('satellite', 'default')),
     outageMedian: spread(runs.worst('outage', 'median')),
     timed: spread(timed),
     untimed: spread(untimed),
@@ -196,23 +180,11 @@ export function quotesOf(runs: Measurements): Record<string, string> {
     untimedMinutes: `${Math.max(...valuesOf(untimed, 'virtualMinutes'))}`,
     scanners: spread(runs.of('small-scanners', 'default')),
     scannersStrict: spread(runs.of('small-scanners', strict)),
+    attackedLeeway: spread(runs.worst('movielens', 'default')),
     withoutLeeway: spread(runs.of('movielens', 'default lookupTables=none')),
     wordsBalanced: spread(runs.worst('words-balanced', 'default')),
     landmineBalanced: spread(runs.worst('landmine-balanced', 'default')),
     calibrated: spread(runs.of('landmine-balanced', 'default'), 'siteCalibrationError'),
     uncalibrated: spread(runs.of('landmine-balanced', 'default'), 'calibrationError'),
-  }
-}
-
-export function quotesOfWorseRuns(runs: Measurements): Record<string, string> {
-  const satellite = runs.worst('satellite', 'default')
-  const [fedAvg, medoid] = [runs.of('sizes', 'fedavg'), runs.of('sizes', 'default')]
-  return {
-    worseSatellite: spread(satellite),
-    worstSatellite: lowest(satellite),
-    simulatedSatellite: mean(satellite.filter(({ seed }) => seed === 11)),
-    worseSizes: spread(medoid),
-    worseSizesFedAvg: spread(fedAvg),
-    worseSizesGap: largestLead(fedAvg, medoid),
   }
 }

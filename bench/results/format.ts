@@ -14,9 +14,6 @@ export const percent = (seeds: Seeds): string => `${Math.round(100 * meanOf(valu
 
 export const largestLead = (first: Seeds, second: Seeds): string => fixed(Math.max(...leads(first, second)))
 
-export const seedsAhead = (first: Seeds, second: Seeds): string =>
-  `${leads(first, second).filter((lead) => lead > 0).length} of ${first.length}`
-
 /** Returns the mean, with the lowest and the highest seed. */
 export function spread(seeds: Seeds, figure?: Figure): string {
   if (seeds.length === 0) return pending

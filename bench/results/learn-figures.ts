@@ -1,4 +1,4 @@
-/** The tables and quoted figures of the section on LEARN in RESULTS.md. */
+/** The tables and quoted figures of the section on LEARN in docs/results.md. */
 import { code, table } from '../../scripts/reference/table.ts'
 import { mean, spread } from './format.ts'
 import type { Measurements } from './measurements.ts'
@@ -57,6 +57,4 @@ export const learnTablesOf = (runs: Measurements): Record<string, string> => ({
 
 export const learnQuotesOf = (runs: Measurements): Record<string, string> => ({
   fewCoordinates: mean(runs.of('fashion', lowIds, fewCoordinates)),
-  learnScriptMda: mean(runs.worst('five-scripts', 'learn-mda')),
-  learnScriptFedAvg: mean(runs.of('five-scripts', 'fedavg')),
 })

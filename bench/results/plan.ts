@@ -1,4 +1,4 @@
-/** The runs behind the README and RESULTS.md, in order of importance. */
+/** The runs behind the README and docs/results.md, in order of importance. */
 
 /** A task of ../robustness/tasks.ts, a method of ../robustness/methods.ts, and an attack or `none`. */
 export interface Case {
@@ -12,9 +12,15 @@ export interface PlannedRun extends Case {
 }
 
 /** No default was chosen with these seeds. Whoever tunes one must use others. */
-const fiveSeeds = [101, 102, 103, 104, 105]
-const tenSeeds = [...fiveSeeds, 106, 107, 108, 109, 110]
-const threeSeeds = fiveSeeds.slice(0, 3)
+const freshSeeds = (count: number): number[] => Array.from({ length: count }, (_, i) => 101 + i)
+
+const threeSeeds = freshSeeds(3)
+const fiveSeeds = freshSeeds(5)
+const tenSeeds = freshSeeds(10)
+/** The results of `sizes` depend most on the seed, which chooses the sites' classes. */
+const thirtySeeds = freshSeeds(30)
+/** The seeds 11 to 13 did far worse than the fresh ones, so the mean is too low rather than too high. */
+const satelliteSeeds = [11, 12, 13, ...threeSeeds]
 
 /** Without `view=swarm`, the attacker keeps an honest model under FedAvg, which pulls the others back. */
 export const signFlip = 'sign-flip:scale=10,view=swarm'
@@ -62,13 +68,13 @@ const learn = ['learn-mda', 'learn-median']
 
 export const freshRuns: readonly PlannedRun[] = [
   // The README's table and limits.
-  ...runs('five-sites', [...both, 'median', ...learn], ['none', signFlip]),
-  ...runs('five-sites', ['default', 'median'].map(predicted), [margin, ascent]),
-  ...runs('five-sites', [...learn, 'fedavg'], [margin]),
-  ...runs('five-sites', ['learn-median', lowIds, predicted('default'), predicted('median')], [bestResponse]),
-  ...runs('five-sites', [lowIds], [splitting]),
-  ...runs('five-sites', ['left-out', 'reference'], ['none']),
-  ...runs('sizes', [...both, ...both.map(withBalancedBatches)], ['none']),
+  ...runs('five-sites', [...both, ...learn], ['none', signFlip], tenSeeds),
+  ...runs('five-sites', ['default', 'median'].map(predicted), [margin, ascent, bestResponse], tenSeeds),
+  ...runs('five-sites', [...learn, 'fedavg'], [margin], tenSeeds),
+  ...runs('five-sites', ['learn-median', lowIds], [bestResponse], tenSeeds),
+  ...runs('five-sites', [lowIds], [splitting], tenSeeds),
+  ...runs('five-sites', ['left-out', 'reference', 'median'], ['none'], tenSeeds),
+  ...runs('sizes', [...both, ...both.map(withBalancedBatches)], ['none'], thirtySeeds),
   ...runs('sizes-script', both, ['none']),
   ...runs('sizes-script-balanced', both, ['none']),
   ...runs('hospitals', [...both, 'left-out', 'mda'], ['none']),
@@ -84,7 +90,8 @@ export const freshRuns: readonly PlannedRun[] = [
   ...runs('mild-skew', ['default', strict], ['backdoor', 'bounded-backdoor'], threeSeeds),
   ...runs('seven-sites', [...both, 'left-out'], ['none']),
   ...runs('seven-sites', ['default', predicted('default'), predicted('median'), 'rule-only'], [margin]),
-  ...runs('satellite', ['default'], ['none', margin], threeSeeds),
+  ...runs('satellite', ['default'], ['none'], threeSeeds),
+  ...runs('satellite', ['default'], [margin], satelliteSeeds),
   ...runs('satellite-frozen', ['default'], [margin], threeSeeds),
   ...runs('satellite-frozen-balanced', ['default'], [margin], threeSeeds),
   ...runs('movielens', [...both, 'default lookupTables=none'], ['none'], threeSeeds),
@@ -92,9 +99,8 @@ export const freshRuns: readonly PlannedRun[] = [
   ...runs('five-mild', [predicted('default')], [margin], threeSeeds),
   ...runs('five-mild', [lowIds], [bestResponse], threeSeeds),
   ...runs('five-mild', ['default'], ['none'], threeSeeds),
-  ...runs('five-sites', ['default', 'median'], [margin]),
-  ...runs('five-sites', ['default', 'median'], [twins]),
-  ...runs('five-sites', [predicted('default')], [trueSizes]),
+  ...runs('five-sites', ['default', 'median'], [margin, twins], tenSeeds),
+  ...runs('five-sites', [predicted('default')], [trueSizes], tenSeeds),
   ...runs('small-scanners', ['default', strict], ['none'], threeSeeds),
   ...runs('resnet', ['default'], ['none', margin], threeSeeds),
   ...runs('resnet-frozen', ['default'], [lowStatistics], threeSeeds),
@@ -111,12 +117,6 @@ export const freshRuns: readonly PlannedRun[] = [
   ...runs('bert', ['default'], ['none', margin], threeSeeds),
 ]
 
-/** Seeds that have shown a weakness. They were picked for that, so they stay out of the means of the fresh seeds. */
-export const worseRuns: readonly PlannedRun[] = [
-  ...runs('satellite', ['default'], [margin], [11, 12, 13]),
-  ...runs('sizes', both, ['none'], [11, 12, 13, 14, 15, 16]),
-]
-
 /** Returns FedAvg, and both choices of `--learn` with and without their defences. */
 function learnComparison(task: string, attack: string, seeds: number[], attackedMda = lowIds): PlannedRun[] {
   const withUndefended = (methods: string[]) => [...methods, ...methods.map(undefended)]
@@ -126,13 +126,13 @@ function learnComparison(task: string, attack: string, seeds: number[], attacked
   ]
 }
 
-const oneSeed = fiveSeeds.slice(0, 1)
+const oneSeed = freshSeeds(1)
 
 /** LEARN's settings were chosen on `five-sites`, `five-scripts` and `words`. The other tasks played no part. */
 export const learnRuns: readonly PlannedRun[] = [
   ...runs('five-sites', ['fedavg', 'reference', ...learn, ...learn.map(undefended)], ['none'], tenSeeds),
   ...runs('five-sites', [lowIds, 'learn-median', undefended('learn-median')], [bestResponse], tenSeeds),
-  ...runs('five-sites', ['learn-mda', undefended('learn-mda')], [margin], tenSeeds),
+  ...runs('five-sites', [...learn, undefended('learn-mda')], [margin], tenSeeds),
   ...runs('five-sites', [lowIds], [splitting], tenSeeds),
   ...learnComparison('hospitals', bestResponse, threeSeeds),
   ...learnComparison('nine-sites', bestResponse, threeSeeds),
@@ -148,7 +148,7 @@ export const learnRuns: readonly PlannedRun[] = [
   ...runs('fashion', [lowIds], [fewCoordinates], oneSeed),
 ]
 
-const everyRun = [...freshRuns, ...learnRuns, ...worseRuns]
+const everyRun = [...freshRuns, ...learnRuns]
 
 export const plan: readonly PlannedRun[] = [
   ...new Map(everyRun.map((run) => [JSON.stringify(run), run])).values(),

@@ -1,16 +1,16 @@
 /**
- * Writes the journal's figures into the README and RESULTS.md, and draws the README's picture.
+ * Writes the journal's figures into the README and docs/results.md, and draws the README's picture.
  *
  *     npx node bench/results/publish.ts
  */
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { quotesOf, quotesOfWorseRuns, tablesOf } from './figures.ts'
+import { quotesOf, tablesOf } from './figures.ts'
 import { learnQuotesOf, learnTablesOf } from './learn-figures.ts'
 import { type Line, readLines, root } from './lines.ts'
 import { Measurements } from './measurements.ts'
 import { drawPicture } from './picture.ts'
-import { learnRuns, worseRuns } from './plan.ts'
+import { learnRuns } from './plan.ts'
 
 export const generatedTable = /(?<=<!-- (\w+): generated -->).*?(?=<!-- \1: end -->)/gs
 /** A figure within a sentence. It must not start a line, which Markdown would then take for HTML. */
@@ -27,11 +27,7 @@ export async function publishedFiles(lines: readonly Line[]): Promise<Map<string
   const measured = new Measurements(lines)
   const underLearn = new Measurements(lines, learnRuns)
   const tables = { ...tablesOf(measured), ...learnTablesOf(underLearn) }
-  const quotes = {
-    ...quotesOf(measured),
-    ...learnQuotesOf(underLearn),
-    ...quotesOfWorseRuns(new Measurements(lines, worseRuns)),
-  }
+  const quotes = { ...quotesOf(measured), ...learnQuotesOf(underLearn) }
   const files = new Map([['docs/pictures/one-attacker.svg', await drawPicture(measured)]])
   for (const path of ['README.md', 'docs/results.md']) {
     const text = (await readFile(join(root, path), 'utf8'))

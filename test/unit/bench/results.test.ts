@@ -31,7 +31,7 @@ test('the journal has exactly the planned runs, and no attacker warned that its 
   assert.deepEqual([...planned], [])
 })
 
-test('RESULTS.md has no typed score before the figures that it marks as outside the journal', () => {
+test('docs/results.md has no typed score before the figures that it marks as outside the journal', () => {
   const [journalled = ''] = read('docs/results.md').split('\n## Outside the journal\n')
   const typed = journalled.replace(generatedTable, '').replace(generatedQuote, '')
   assert.equal(typed.match(/\b0\.\d{2,}/g), null)
@@ -45,8 +45,8 @@ test('the rankings that the pages state hold in every seed', () => {
   const amongSeven = (method: string) => runs.worst('seven-sites', predicted(method))
   const rankings: [better: Seeds, worse: Seeds][] = [
     [simple('learn-mda'), simple('fedavg')],
-    [simple('median'), simple('fedavg')],
-    [simple('default'), simple('median')],
+    [simple('learn-median'), simple('fedavg')],
+    [simple('default'), simple('fedavg')],
     [underLearn.worst('five-scripts', 'learn-median'), underLearn.worst('five-scripts', 'learn-mda')],
     ...['five-sites', 'hospitals', 'nine-sites', 'landmine'].map((task): [Seeds, Seeds] => [
       underLearn.worst(task, 'learn-mda', lowIds),
