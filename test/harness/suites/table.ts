@@ -213,7 +213,7 @@ export const table: readonly Row[] = [
   row('rest', 'lint', '"$@"', { 'test/pytorch/lint': 100 }),
   row('rest', 'lint', 'node "$@"', { 'scripts/docs-site/site.ts': 40 }),
   row('rest', 'exports', 'PYTHONPATH=test/pytorch/startup "$PYTHON" "$@"', {
-    'test/scenarios/exports/table.py': 120,
+    'test/scenarios/exports/table.py': 150,
   }),
 
   row('rest', 'cuda', 'test/scenarios/cuda/run', { 'test/scenarios/cuda/provider.ts': 50 }),
@@ -233,10 +233,10 @@ export const table: readonly Row[] = [
     'rest',
     'package',
     { command: 'test/scenarios/package/run', filesPerJob: Number.POSITIVE_INFINITY },
-    { 'test/scenarios/package/life.ts': 110, 'test/scenarios/package/typescript-tutorial.ts': 100 },
+    { 'test/scenarios/package/life.ts': 230, 'test/scenarios/package/typescript-tutorial.ts': 100 },
   ),
   row('rest', 'package', 'node --test-reporter=spec "$@"', { 'test/scenarios/package/tutorial.ts': 150 }),
-  row('rest', 'replay', 'node "$@"', { 'test/releases/replay.ts': 190 }),
+  row('rest', 'replay', 'node "$@"', { 'test/releases/replay.ts': 280 }),
   row('rest', 'hosts', 'node "$@"', { 'test/scenarios/hosts/{any-network,isolation}.ts': 90 }),
 
   // `npm run test:long` has the full form of these searches.
@@ -246,14 +246,14 @@ export const table: readonly Row[] = [
   // The seeds draw a private swarm, a restored backup, a missed run with f = 1, a damaged checkpoint, and a study with
   // a restored founder. Choose them again after a change of the actions or their weights.
   row('rest', 'operator', 'node "$@" --seeds 7001,7007,7015,7021,7060 --shrinks 0', {
-    'test/scenarios/operator/operator.ts': 150,
+    'test/scenarios/operator/operator.ts': 180,
   }),
   // failing-swarm.test.ts plays the first hundred seeds.
   row('rest', 'life-cycle', 'node "$@" --schedules 900 --seed 101', {
     'test/scenarios/life-cycle/life-cycle.ts': 35,
   }),
   row('rest', 'life-cycle', 'node "$@" --schedules 50 --jobs 1', {
-    'test/scenarios/life-cycle/daemon-life-cycle.ts': 150,
+    'test/scenarios/life-cycle/daemon-life-cycle.ts': 250,
   }),
 
   row('manual', 'heart', 'node "$@" FOLDER', { 'test/scenarios/package/heart-study.ts': 240 }),
