@@ -217,7 +217,17 @@ function problemOf(command: string): string | undefined {
   if (program === 'medoid') return problemOfMedoid(words.slice(1))
   if (program === 'node')
     return words.slice(1).find((word) => /^(?!@).*[\w-]\/[\w.-]/.test(word) && !existsSync(join(root, word)))
-  const ownCommands = ['audit', 'ci', 'init', 'install', 'install-scripts', 'outdated', 'pack', 'pkg', 'rebuild']
+  const ownCommands = [
+    'audit',
+    'ci',
+    'init',
+    'install',
+    'install-scripts',
+    'outdated',
+    'pack',
+    'pkg',
+    'rebuild',
+  ]
   if (program !== 'npm' || ownCommands.includes(first)) return undefined
   const script = first === 'run' ? second : first
   const { scripts } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as { scripts: object }
