@@ -1,4 +1,7 @@
-/** With `FULL=1`, this tries every point. `POINTS=3,4` tries only those, and `CASES` is a pattern for the names. */
+/**
+ * With `FULL=1`, this tries every point. `POINTS=3,4` tries only those, and `CASES` is a pattern for the names.
+ * `SHARD=0/8` runs every eighth case. The full run needs that, because the process keeps about 6 MB of each played swarm.
+ */
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { shortOrFull } from './length.ts'
@@ -127,7 +130,13 @@ async function tryPoints(
   assert.ok(accidents > 0)
 }
 
-const isLeftOut = (name: string) => !name.match(process.env.CASES ?? '')
+const [shard, shards = 1] = (process.env.SHARD ?? '0/1').split('/').map(Number)
+let declaredCases = 0
+
+/** Call this once for each case. */
+function isLeftOut(name: string): boolean {
+  return declaredCases++ % shards !== shard || !name.match(process.env.CASES ?? '')
+}
 
 for (const [name, setup] of Object.entries(cases))
   test(`a restart changes nothing: ${name}`, { skip: isLeftOut(name) }, async (t) => {
