@@ -1,8 +1,10 @@
 /**
  * AggregaThor over lossy links: 8 of 19 workers lose one chunk in ten on the way to the server, and nobody attacks.
- * f = 8 covers the lossy workers. docs/reference/RESEARCH.md describes the results.
+ * f = 8 covers the lossy workers. examples/README.md describes the results.
  *
  *     npx node examples/lossy-links.ts
+ *
+ * Source: Damaskinos et al., "AggregaThor", SysML 2019.
  */
 import { defineScenario, runScenario, type ScenarioClaim } from 'medoid/lab'
 

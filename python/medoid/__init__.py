@@ -14,7 +14,7 @@ Start the script with medoid, or without it for a local baseline:
 medoid hands every script the founder's first model.
 After the block, training is over, and `model` is the final one.
 
-This package needs nothing but Python 3.8, and the libraries of your model. docs/guides/TRAINER.md is its manual.
+This package needs nothing but Python 3.8, and the libraries of your model. docs/guides/scripts.md is its manual.
 """
 
 from typing import TYPE_CHECKING as _TYPE_CHECKING
@@ -29,7 +29,7 @@ from ._swarm import Swarm, join
 from ._swarm_seed import swarm_seed as _swarm_seed
 
 #: The package's version. `VERSION` is that of the protocol.
-__version__ = "0.8.0"
+__version__ = "0.9.0"
 
 #: The setting `seed`, which is equal at all members and not secret. Without medoid, it is 1.
 seed: int

@@ -3,7 +3,7 @@
  * another kind of value, an argument needs another field, or an interface has become a union.
  */
 import { join } from 'node:path'
-import { API, type Checker, SignatureKind, SymbolFlags, type Type, TypeFlags } from 'typescript/unstable/sync'
+import { API, type Checker, SignatureKind, SymbolFlags, type Type, TypeFlags } from 'typescript/sync'
 
 /** Returns the fields that a program can read. Those of arrays, promises and other built-in types are left out. */
 function fieldsOf(checker: Checker, type: Type | undefined): string[] {
@@ -15,17 +15,21 @@ function fieldsOf(checker: Checker, type: Type | undefined): string[] {
 }
 
 /**
- * The fields to which a later release gave another type, which then stands. UPGRADING.md names each. After the dot, `+`
- * stands for newly required fields, and `*` for all fields.
+ * The fields to which a later release gave another type, which then stands. After the dot, `+` stands for newly
+ * required fields, and `*` for all fields.
  */
 const contradicted: Readonly<Record<string, readonly RegExp[]>> = {
+  // `model`, `deadlineMs` and `late` now allow more types. A report's `accuracy`, the network options of `DaemonOptions`,
+  // and `using` and `prepareUnseen` of `Pipeline` may be missing. `SwarmSettings` has more fields.
   '8ddb182': [
     /(?:DaemonOptions|runDaemon, 0>)\.(?:listen|announce|backend|outsideProof|log|signal)$/,
     /'evaluation'>\.accuracy$|\.deadlineMs$|(?:ScenarioInput|ArmSettings), 'synchrony'>\.late$|(?:Settings|SwarmFile)(?:>|, 0>)?\.model$/,
     /Pipeline\.(?:using|prepareUnseen)$|readModel, 1>\.layers$|runArm, 0>\.\w+$/,
     /(?:'combine'>|formatSwarmFile|wiretap), 0>\.\+$|OwnRule, 'run'>, 0>\.\*$/,
   ],
+  // A column's name may now be a number.
   f7370257: [/Input, 'data'>\.target$/],
+  // `aggregate` or `run` may be missing, so both have the type `any`, as does `AttackChoice.kind`.
   c2db4067: [/OwnRule, 'run'>, 0>\.\*$/],
 }
 
@@ -115,7 +119,7 @@ export function recordTypes(
 ): { readonly values: string[]; readonly text: string } {
   const api = new API({ cwd: clone })
   try {
-    const [project] = api.updateSnapshot({ openProjects: [join(clone, 'tsconfig.build.json')] }).getProjects()
+    const [project] = api.createSnapshot({ openProjects: [join(clone, 'tsconfig.build.json')] }).getProjects()
     const file = project?.program.getSourceFile(join(clone, 'src', `${entry}.ts`))
     const module = file && project?.checker.getSymbolAtLocation(file)
     if (project === undefined || module === undefined) throw new Error(`${clone} has no src/${entry}.ts`)

@@ -11,7 +11,7 @@
  * Guarantees: each round shrinks the differences between honest vectors by a factor that depends on the rule
  *   (contraction.ts). With a rule such as trimmed mean, each coordinate also stays within the range of honest values.
  * Source: the algorithms MDA and RB-TM of LEARN (El-Mhamdi et al., NeurIPS 2021).
- * Proofs: docs/reference/PROOFS.md 2 to 4, 10, 11.
+ * Proofs: src/agreement/PROOFS.md 2 to 4, 10, 11.
  */
 
 import { allFiniteBySimd } from '../gar/kernels/block-memory.ts'
@@ -38,8 +38,7 @@ import { witnessedExchange } from './witnessed-exchange.ts'
 
 /** How a peer waits for vectors: until a deadline, for a quorum, or by reliable broadcast. */
 export type AgreementWait =
-  | Exclude<WaitPolicy, { readonly policy: 'everyone' }>
-  | { readonly policy: 'reliable' }
+  Exclude<WaitPolicy, { readonly policy: 'everyone' }> | { readonly policy: 'reliable' }
 
 /** Publishes `own`, and returns the vectors that the rule gets. */
 export type ExchangeVectors = (

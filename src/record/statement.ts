@@ -1,6 +1,6 @@
 /**
  * What a member signs at the end of a run, as an in-toto statement, and the record that holds the statements of all
- * members. docs/reference/RECORD-REFERENCE.md explains each field. Readers ignore unknown fields, so a later release may add some.
+ * members. src/record/README.md explains each field. Readers ignore unknown fields, so a later release may add some.
  */
 import * as z from 'zod'
 import type { Member, PeerId } from '../messaging/mesh.ts'
@@ -84,6 +84,7 @@ const statementSchema = z.object({
     /** The digests of those that are like the agreed statistics. */
     typicalStatistics: z.array(digestSchema).max(maxMembers).optional(),
     firstWeights: digestSchema.optional(),
+    /** After `--rounds`: the SHA-256 of the earlier run's record. `verify` prints it in its first line for that record. */
     previousRecord: digestSchema.optional(),
     scripts: z.array(digestSchema).max(maxSignedScripts),
     /** Whether the signer's script seemed to train without the swarm's model. */

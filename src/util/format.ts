@@ -26,7 +26,12 @@ export const describeModel = (model: string): string =>
     ? `a script's or program's model of ${Number(model).toLocaleString('en')} numbers`
     : model
 
-const missTexts = {
+/**
+ * `silent` means that a tenth of the last 20 pings went unanswered. `invalid` also covers a member that has ever sent
+ * two updates for one round. `left` also covers a script that returns the model unchanged and reports no `samples`. A
+ * private member reports no cause of its own.
+ */
+export const missTexts = {
   away: 'it was not connected',
   silent: 'its connection did not answer',
   invalid: 'its vector was invalid',
@@ -37,7 +42,7 @@ const missTexts = {
   behind: 'it skipped its training to catch up',
 }
 
-/** Why a member added nothing to a step. docs/guides/WAITING.md explains each. */
+/** Why a member added nothing to a step. docs/guides/outages.md explains each. */
 export type MissCause = keyof typeof missTexts
 export const missCauses = Object.keys(missTexts) as readonly MissCause[]
 

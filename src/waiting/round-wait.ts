@@ -10,7 +10,7 @@
  *   5. Rejoin if the others have moved on, and this member cannot aggregate.
  *
  * All deadlines count from a reveal, and none depends on an earlier wait. So a member that attackers hold until one
- * deadline is still in time for the next. docs/reference/WAITING-REFERENCE.md has the proof.
+ * deadline is still in time for the next. src/waiting/README.md has the proof.
  */
 import type { Milliseconds, PeerId, Step } from '../messaging/mesh.ts'
 import type { Quorums } from '../messaging/quorums.ts'
@@ -42,9 +42,7 @@ export type Action = 'close' | 'reveal' | 'admit-late' | 'aggregate' | 'rejoin'
 
 /** With `idle`, this member does not wait for anybody in this round: it has not committed yet, or has moved on. */
 export type Decision =
-  | { readonly is: 'go'; readonly to: Action }
-  | { readonly is: 'idle'; readonly until: Milliseconds }
-  | Wait
+  { readonly is: 'go'; readonly to: Action } | { readonly is: 'idle'; readonly until: Milliseconds } | Wait
 
 export interface RoundRules {
   readonly quorums: Quorums
@@ -83,6 +81,7 @@ export class RoundWait {
   #accepted = new Set<PeerId>()
   #refused = new Set<PeerId>()
   #followsSince: Milliseconds = never
+  #revealedAt: Milliseconds | undefined
   #overtakenAt: Milliseconds = never
   #hasClosed = false
   #admitsLate = false
@@ -128,7 +127,7 @@ export class RoundWait {
   }
 
   /**
-   * Call this when this member has committed.
+   * Call this when this member has committed, and again if it was cut off at `aggregate`. Only a pause then renews X.
    *
    * @param startedBy the time by which all honest members have begun to train: the end of the previous timetable
    */
@@ -239,7 +238,8 @@ export class RoundWait {
   #revealIfSafe(now: Milliseconds): Decision | undefined {
     const { quorums, times } = this.#rules
     if (this.#closed.size < quorums.allButF && this.#revealed.size < quorums.oneHonest) return undefined
-    this.#dueAt = now + times.updatesMs
+    this.#revealedAt ??= now
+    this.#dueAt = this.#revealedAt + times.updatesMs
     this.#enter('updates', now)
     return go('reveal')
   }

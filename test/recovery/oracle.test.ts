@@ -1,4 +1,7 @@
-/** With `FULL=1`, this tries every point. `POINTS=3,4` tries only those, and `CASES` is a pattern for the names. */
+/**
+ * With `FULL=1`, this tries every point. `POINTS=3,4` tries only those, and `CASES` is a pattern for the names.
+ * `SHARD=0/8` runs every eighth case. The full run needs that, because the process keeps about 6 MB of each played swarm.
+ */
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { shortOrFull } from './length.ts'
@@ -41,6 +44,14 @@ const cases: Record<string, Case> = {
   'one of three, quantised': { sites: 3, victims: [1], isQuantised: true, sample: [0, 9] },
   'one of four, private': { sites: 4, victims: [1], isPrivate: true, ...late, sample: [0, 22] },
   'one of four starts slowly': { sites: 4, victims: [1], loadMs: 2_000, ...slowScript, sample: [1] },
+  'one of four, private, opens its learner slowly': {
+    sites: 4,
+    victims: [1],
+    isPrivate: true,
+    openMs: 12_000,
+    accident: crashInRoundTwo,
+    sample: [0],
+  },
   'two of four, streaming on slow links': { sites: 4, victims: [1, 2], ...large, ...late, sample: [8] },
   'all of four, with an agreement in each round': {
     sites: 4,
@@ -119,7 +130,13 @@ async function tryPoints(
   assert.ok(accidents > 0)
 }
 
-const isLeftOut = (name: string) => !name.match(process.env.CASES ?? '')
+const [shard, shards = 1] = (process.env.SHARD ?? '0/1').split('/').map(Number)
+let declaredCases = 0
+
+/** Call this once for each case. */
+function isLeftOut(name: string): boolean {
+  return declaredCases++ % shards !== shard || !name.match(process.env.CASES ?? '')
+}
 
 for (const [name, setup] of Object.entries(cases))
   test(`a restart changes nothing: ${name}`, { skip: isLeftOut(name) }, async (t) => {

@@ -1,5 +1,5 @@
 /**
- * Predicts a daemon's memory, disk and traffic, for `doctor`, `up` and the table in docs/guides/LARGE-MODELS.md.
+ * Predicts a daemon's memory, disk and traffic, for `doctor`, `up` and the table in docs/guides/large-models.md.
  * bench/large/returns.ts compares the predictions with real daemons. All sizes are in bytes.
  */
 
@@ -77,7 +77,13 @@ function ownRuleCopies({ settings, plan }: ResolvedSwarm): number {
   return isFunction ? 2 * plan.n : 0
 }
 
-/** Counts the further copies in the table of docs/reference/STREAMING.md, as far as the settings tell them. */
+/**
+ * Counts the further copies of the parameters, as far as the settings tell them. These cases need more:
+ * - a script that answers after the others have finished the round: 2, for that round;
+ * - the protocol's parameter `every` above 0: 1 for each agreement on models, until it is garbage collected;
+ * - a return by a median: 2f + 1 models, each with the optimiser's state;
+ * - a program's own `Learner`: 2 new ones in each round, because it may keep them.
+ */
 function trainingCopies(swarm: ResolvedSwarm, choice: CostChoice): number {
   const { modelKind, settings, plan } = swarm
   const { localSteps } = swarm.protocol

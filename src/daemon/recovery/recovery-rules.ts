@@ -1,6 +1,6 @@
 /**
  * The rules by which a member returns to its run after a restart, sleep, a partition or a power cut. The member
- * publishes nothing for a while, loads the model of the others, and continues. docs/reference/ARCHITECTURE.md explains and
+ * publishes nothing for a while, loads the model of the others, and continues. src/README.md explains and
  * proves the rules.
  *
  * This is a state machine without sockets, files and clock. `recover.ts` runs it in a daemon. A test runs it through
@@ -173,7 +173,7 @@ export class RecoveryRules {
   /**
    * The time since which the current step has looked stuck; undefined if it does not look stuck. The sign of a stuck
    * step is that another member is already waiting for a later one. After a timeout, this member gives up the step
-   * (rule LEAVE in docs/reference/ARCHITECTURE.md).
+   * (rule LEAVE in src/README.md).
    */
   #stalledSince: Milliseconds | undefined
   /** The time at which enough members were ready to resume training. This member waits a little longer for the rest. */
@@ -353,6 +353,13 @@ export class RecoveryRules {
     return this.#at < this.#settings.steps && this.maySkipAlone(this.#at + 1)
   }
 
+  /** Whether an honest member is among those that have closed the current step, and it can end without this member. */
+  isClosedBy(closed: readonly PeerId[]): boolean {
+    const { self, f } = this.#settings
+    const takesPart = (peer: PeerId) => peer !== self && this.#present.has(peer) && this.isAwaited(peer)
+    return closed.length > f && this.isQuorum(takesPart) && this.maySkipAlone(this.#at + 1)
+  }
+
   /** Lets the current step pass. */
   yieldStep(): RecoveryAction {
     return this.#wait(this.#at + 1, 'behind')
@@ -488,6 +495,8 @@ export class RecoveryRules {
     const leaveAt = this.#leaveAt(now)
     if (leaveAt !== undefined && now >= leaveAt) {
       // A server computes no gradients, so it cannot know how long a step takes until one has ended.
+      // Until then, an attacker or a restarted worker can make it skip blocks. Its timeout is 40 s for the first two,
+      // and then doubles until it covers a round. A `synchrony.deadlineMs` as long as a round prevents this.
       this.#patience = this.#hasServers ? 2 * this.#patience : Math.min(2 * this.#patience, maxPatienceMs)
       const from = this.#nextEntry(Math.max(reached, this.#at))
       this.#hasLeftStall = true
@@ -500,7 +509,7 @@ export class RecoveryRules {
   }
 
   /**
-   * Decides whether this waiting member resumes training (rule BEGIN in docs/reference/ARCHITECTURE.md). It may resume if n - f
+   * Decides whether this waiting member resumes training (rule BEGIN in src/README.md). It may resume if n - f
    * members wait for the same step as it does, or if the others have reached that step.
    */
   #begin(now: Milliseconds, leaveAt: Milliseconds | undefined): RecoveryAction {
@@ -526,7 +535,7 @@ export class RecoveryRules {
 
   /**
    * A step can get stuck because other members have skipped ahead. Returns the time at which this member will give up
-   * such a step (rule LEAVE in docs/reference/ARCHITECTURE.md), or undefined if the step is not stuck in this way.
+   * such a step (rule LEAVE in src/README.md), or undefined if the step is not stuck in this way.
    */
   #leaveAt(now: Milliseconds): Milliseconds | undefined {
     const { members, readyTimeoutMs } = this.#settings

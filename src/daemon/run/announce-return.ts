@@ -1,10 +1,9 @@
 /**
- * Tells the others that a restarted member is back while its script still loads. They then wait for it as for a member
- * that trains, and so for at most the round limit.
+ * Tells the others that a restarted member is back while it still loads its script or checks its data. They then wait
+ * for it as for a member that trains, and so for at most the round limit.
  */
 
 import { protocolId } from '../../gossip/wire.ts'
-import { tolerance } from '../../messaging/deadlines/patience.ts'
 import { timeoutSignal } from '../../peer/base/own-time.ts'
 import { keepConnected } from '../../peer/host/connections.ts'
 import { notePauseMs } from '../../peer/limits.ts'
@@ -12,23 +11,28 @@ import { attestationProtocol, exchangeAttestations } from '../../peer/services/a
 import { type Note, noteProtocol } from '../../peer/services/member-notes.ts'
 import { shareWithMembers } from '../../peer/services/share-with-members.ts'
 import { hasTimetable } from '../../settings/defences.ts'
-import { readRoster, readRunState } from '../../state/run-state.ts'
+import { readAllChanges, readRunState } from '../../state/run-state.ts'
 import { readEndVote } from '../../state/state-directory.ts'
 import { ownFeatures } from '../../swarm-file/features.ts'
-import { canChangeRoster } from '../../swarm-file/resize-swarm.ts'
+import { canChangeRoster, historyOf } from '../../swarm-file/resize-swarm.ts'
 import type { KnownSwarm } from '../membership/find-swarm.ts'
 import { readVotes } from '../run/open-pace.ts'
 import type { PeerContext } from '../start/open-peer.ts'
-import { minOverdueMs } from '../waiting/overdue.ts'
+import { startOverdueAfterMs } from '../waiting/overdue.ts'
 
-/** Returns the function that ends this, once the member can speak for itself. Undefined if nobody would wait. */
+/**
+ * Returns the function that ends this, once the member can speak for itself. Undefined if nobody would wait.
+ *
+ * Without a round limit, the script may load for four training times, and at least two minutes.
+ */
 export async function announceReturn(
   { data, openHost, cleanup, log, expectRosterChanges }: PeerContext,
   swarm: KnownSwarm,
 ): Promise<(() => Promise<void>) | undefined> {
   const { membership, settings } = swarm
   if (membership === undefined || (await readRunState(data)).kind === 'finished') return undefined
-  const { members, f } = (await readRoster(data, membership)).history.current
+  const changes = await readAllChanges(data, membership)
+  const { members, f } = historyOf(swarm, membership.signed.roster, changes).current
   if (!hasTimetable({ ...settings, f })) return undefined
   const { run } = membership.signed.roster
   const note: Note = {
@@ -61,9 +65,9 @@ export async function announceReturn(
   }
   const startedAt = performance.now()
   const timer = setInterval(() => {
-    const overdueMs = settings.synchrony.roundLimitMs ?? Math.max(minOverdueMs, tolerance * longestMs)
+    const overdueMs = startOverdueAfterMs(settings.synchrony, longestMs)
     if (!note.isWorking || performance.now() - startedAt < overdueMs) return
-    log.warn('the trainer has still not joined, so the others no longer wait for this member')
+    log.warn('this member has still not joined its round, so the others no longer wait for it')
     giveUp()
   }, notePauseMs).unref()
   const close = () => {

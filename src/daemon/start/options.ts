@@ -16,6 +16,11 @@ import type { AttackChoice } from '../learner/attacker.ts'
 import type { KnownSwarm, SwarmOrigin } from '../membership/find-swarm.ts'
 import type { RoundStop } from '../recovery/round-stop.ts'
 
+// To add a flag of `up` (`publishMetrics` is an example):
+// 1. Declare it in commands/swarm/declare.ts, add it to the flags in up.ts, and pass it on as a field here.
+// 2. If a restart must remember it, add an optional field to state/stored-options.ts, and a flag that undoes it.
+// 3. If it sends anything that depends on a member's data, refuse it for private swarms in privacy-choices.ts.
+// 4. List it in coverage.ts and up-words.ts of test/scenarios/operator, and run `npx node scripts/settings.ts`.
 export interface DaemonOptions {
   /**
    * The path of the state directory, which contains the key, the membership and the model. It is created if it
@@ -25,7 +30,7 @@ export interface DaemonOptions {
   /** Where the peer gets the description of its swarm. */
   readonly origin: SwarmOrigin
   /**
-   * The name by which the other members know this one (docs/guides/MEMBERS.md).
+   * The name by which the other members know this one (docs/guides/swarms.md).
    * @default the name in `membership.names`, or else that of the last start in `data`, or else none
    */
   readonly name?: string | undefined
@@ -33,6 +38,9 @@ export interface DaemonOptions {
    * Your own learner, with your own model and data. In the swarm file, set `model` to the number of parameters
    * (`learner.dimension`). The daemon applies `training.momentum` for you. It does not close the learner at the end of
    * the run. In a private swarm, it must be a `PrivateLearner`.
+   *
+   * In a swarm of scripts, `gradient` must return the update of a whole round, and `training.momentum: 0` keeps medoid
+   * from smoothing it. The learner's weights have the name `parameters`, so the scripts must join with that one tensor.
    * @default a learner that trains the swarm's model on `dataset`, in a thread
    */
   readonly learner?: Learner | undefined
@@ -83,7 +91,7 @@ export interface DaemonOptions {
    */
   readonly rules?: AggregatorOptions | undefined
   /**
-   * Whether to keep the vectors of members on disk, and to stream them into the rules (docs/guides/LARGE-MODELS.md).
+   * Whether to keep the vectors of members on disk, and to stream them into the rules (docs/guides/large-models.md).
    * @default true if the model is large and the protocol can stream
    */
   readonly stream?: boolean | undefined
@@ -100,7 +108,7 @@ export interface DaemonOptions {
    */
   readonly calibration?: boolean | undefined
   /**
-   * The most that a run may cost this member (docs/guides/PRIVACY.md). With it, the peer refuses a swarm that is not private.
+   * The most that a run may cost this member (docs/guides/privacy.md). With it, the peer refuses a swarm that is not private.
    * @default that of the last start in `data`, or else the swarm's
    */
   readonly epsilon?: number | undefined

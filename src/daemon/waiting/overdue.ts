@@ -16,7 +16,12 @@ import {
 import type { WorkTimer } from '../../waiting/work-timer.ts'
 
 /** A script with short rounds may pause for this long, for example to compile a kernel or to fill a cache. */
-export const minOverdueMs: Milliseconds = 120_000
+const minOverdueMs: Milliseconds = 120_000
+
+/** Returns the time after which a restarted member is overdue if it still loads its script, data or model. */
+export function startOverdueAfterMs({ roundLimitMs }: WaitSettings, trainingMs: Milliseconds): Milliseconds {
+  return roundLimitMs ?? Math.max(minOverdueMs, tolerance * trainingMs)
+}
 
 export interface OwnTraining {
   readonly settings: WaitSettings
@@ -27,7 +32,12 @@ export interface OwnTraining {
   readonly statedMs: readonly Milliseconds[]
 }
 
-/** Returns the time after which this member's current training is overdue. */
+/**
+ * Returns the time after which this member's current training is overdue.
+ *
+ * Without an agreed limit, that is four times the longest training of any member, but at least two minutes, plus any
+ * voted patience. This applies from the member's second round, because it needs its own training time.
+ */
 export function overdueAfterMs({ settings, times, wishes, work, statedMs }: OwnTraining): Milliseconds {
   const ownMs = work.longestMs ?? never
   const longestMs = Math.max(ownMs, ...statedMs)

@@ -4,7 +4,7 @@
  * A member gets this *extension* only while it keeps saying that it works. So a dead member gets none, and an attacker
  * gets at most that of the largest honest site. Sizes set the extension, unless more than f members vote for a duration.
  * With `synchrony.waitForSlow`, a member's usual time counts like a size (usual-times.ts).
- * The pacemaker still ends the wait of a peer that the others have overtaken. docs/reference/PROOFS.md 6 has the bounds.
+ * The pacemaker still ends the wait of a peer that the others have overtaken. src/agreement/PROOFS.md 6 has the bounds.
  */
 
 import type { Clock, Milliseconds, PeerId, Tag } from '../mesh.ts'
@@ -25,7 +25,11 @@ const slowStartMs: Milliseconds = 30_000
 
 /** What a member says about its own work. Nobody can check it. */
 export interface WorkClaim {
-  /** Its number of records: 0 if it names none, and null while it learns the number in its first training. */
+  /**
+   * Its number of records: 0 if it names none, and null while it learns the number in its first training.
+   *
+   * A script that names none gets the usual deadline from its second round on.
+   */
   readonly size: number | null
   /** False while it does not take part, and while its script restarts or works on an earlier step. */
   readonly isWorking: boolean

@@ -1,4 +1,4 @@
-/** The raw gradients that a script records for a staged attack. docs/reference/TRAINER-PROTOCOL.md describes them. */
+/** The raw gradients that a script records for a staged attack. src/model/trainer/README.md describes them. */
 import { modelError } from '../errors.ts'
 import type { Probe, ProbeOptions } from '../learner.ts'
 import type { ScriptWarnings } from './script-warnings.ts'
@@ -33,6 +33,7 @@ export class ScriptGradients {
     if (gradient === undefined) return undefined
     if (objective === 'margin' && !this.#knowsMargin)
       this.#warnings.add(modelError({ code: 'MODEL_TRAINER_NO_MARGIN' }))
+    // The gradient belongs to the weights that the script had at those batches, so an attack's `ahead` has no effect.
     return { loss: Number.NaN, gradient: gradient.slice() }
   }
 }

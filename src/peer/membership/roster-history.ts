@@ -3,7 +3,7 @@
  *
  * Each change carries its own proof, such as members' signatures, so all peers judge it alike. The order in which
  * changes arrive does not affect the roster. So members need no consensus: they only send each other the changes that
- * they have. See docs/reference/ARCHITECTURE.md.
+ * they have. See src/README.md.
  */
 import { decodeAnnouncement, encodeAnnouncement, signatureOf } from '../../gossip/announcement.ts'
 import { sameBytes } from '../../gossip/chunks.ts'
@@ -58,7 +58,11 @@ export interface ChangedRoster {
 export interface HistoryOptions {
   /** The roster that the founder signed. */
   readonly first: Roster
-  /** The role of members that join later. */
+  /**
+   * The role of members that join later.
+   *
+   * In protocols with servers, the servers vote, but only workers can be added, removed or replaced.
+   */
   readonly role: string
   /** Returns f, the number of attackers that n members tolerate. All peers must compute the same f. */
   readonly maxAttackers: (n: number, gone: Iterable<PeerId>) => number

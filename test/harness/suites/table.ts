@@ -1,4 +1,20 @@
-/** Every check of the project, with its suite. A file belongs to the first row that matches it. */
+/**
+ * Every check of the project, with its suite. A file belongs to the first row that matches it.
+ *
+ * A new file in test/scenarios/e2e, test/recovery or test/pytorch, or a short unit test beside others, needs no
+ * change here. Otherwise add it to a row:
+ * - with `batched`, if it opens a socket, starts a process or changes the environment;
+ * - with `separate`, if it measures its process or changes a global for good;
+ * - of the suite `rest` with `shared`, if it trains or searches for more than about three seconds;
+ * - with `inTurn`, if it starts daemons from a release's stored directories, which have fixed keys and ports.
+ *
+ * The stages need these tools:
+ * - lint, types, pytorch, exports, package: `PYTHON`, an interpreter with the packages that .ci/install lists;
+ * - operator, replay: python3;
+ * - python: micromamba;
+ * - hosts, chaos: iproute2, nftables, strace, python3;
+ * - cuda, tensorflow: pip, gcc, g++, binutils, micromamba.
+ */
 
 export interface Row {
   /** `npm test` runs `quick`, and `npm run test:all` runs `rest`. A `manual` check has a command of its own. */
@@ -47,6 +63,7 @@ export const table: readonly Row[] = [
   row('rest', 'e2e', inTurn, { 'test/scenarios/e2e/{releases/*,more-rounds,script-model}.test.ts': 65 }),
   row('rest', 'e2e', separate, {
     'test/scenarios/e2e/{healthy-rehearsal,protocols}.test.ts': 100,
+    'test/scenarios/tutorials/library.test.ts': 15,
     'test/scenarios/tutorials/*.test.ts': 80,
     'test/scenarios/e2e/{big-payload,resolved-once}.test.ts': 30,
   }),
@@ -181,7 +198,7 @@ export const table: readonly Row[] = [
     'test/unit/state/checksum-formats.test.ts': 4,
   }),
   row('quick', 'fast', shared, {
-    'test/repository/{architecture,protocol-pages}.test.ts': 1,
+    'test/repository/{architecture,doc-comments,protocol-pages}.test.ts': 1,
     'test/scenarios/{chaos,lost-training,package}/**/*.test.ts': 1,
     'test/{releases,unit}/**/*.test.ts': 1,
   }),
@@ -196,7 +213,7 @@ export const table: readonly Row[] = [
   row('rest', 'lint', '"$@"', { 'test/pytorch/lint': 100 }),
   row('rest', 'lint', 'node "$@"', { 'scripts/docs-site/site.ts': 40 }),
   row('rest', 'exports', 'PYTHONPATH=test/pytorch/startup "$PYTHON" "$@"', {
-    'test/scenarios/exports/table.py': 120,
+    'test/scenarios/exports/table.py': 150,
   }),
 
   row('rest', 'cuda', 'test/scenarios/cuda/run', { 'test/scenarios/cuda/provider.ts': 50 }),
@@ -211,9 +228,15 @@ export const table: readonly Row[] = [
       'test/scenarios/tensorflow/snippets.ts': 25,
     },
   ),
-  row('rest', 'package', 'test/scenarios/package/run', { 'test/scenarios/package/life.ts': 110 }),
+  // One job, because both install the same packed file.
+  row(
+    'rest',
+    'package',
+    { command: 'test/scenarios/package/run', filesPerJob: Number.POSITIVE_INFINITY },
+    { 'test/scenarios/package/life.ts': 230, 'test/scenarios/package/typescript-tutorial.ts': 100 },
+  ),
   row('rest', 'package', 'node --test-reporter=spec "$@"', { 'test/scenarios/package/tutorial.ts': 150 }),
-  row('rest', 'replay', 'node "$@"', { 'test/releases/replay.ts': 190 }),
+  row('rest', 'replay', 'node "$@"', { 'test/releases/replay.ts': 280 }),
   row('rest', 'hosts', 'node "$@"', { 'test/scenarios/hosts/{any-network,isolation}.ts': 90 }),
 
   // `npm run test:long` has the full form of these searches.
@@ -223,14 +246,14 @@ export const table: readonly Row[] = [
   // The seeds draw a private swarm, a restored backup, a missed run with f = 1, a damaged checkpoint, and a study with
   // a restored founder. Choose them again after a change of the actions or their weights.
   row('rest', 'operator', 'node "$@" --seeds 7001,7007,7015,7021,7060 --shrinks 0', {
-    'test/scenarios/operator/operator.ts': 150,
+    'test/scenarios/operator/operator.ts': 180,
   }),
   // failing-swarm.test.ts plays the first hundred seeds.
   row('rest', 'life-cycle', 'node "$@" --schedules 900 --seed 101', {
     'test/scenarios/life-cycle/life-cycle.ts': 35,
   }),
   row('rest', 'life-cycle', 'node "$@" --schedules 50 --jobs 1', {
-    'test/scenarios/life-cycle/daemon-life-cycle.ts': 150,
+    'test/scenarios/life-cycle/daemon-life-cycle.ts': 250,
   }),
 
   row('manual', 'heart', 'node "$@" FOLDER', { 'test/scenarios/package/heart-study.ts': 240 }),

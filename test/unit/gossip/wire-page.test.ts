@@ -1,4 +1,4 @@
-/** docs/reference/WIRE-PROTOCOLS.md lists exactly the protocol ids and the gossip topic of the sources. */
+/** src/peer/README.md lists exactly the protocol ids and the gossip topic of the sources. */
 import assert from 'node:assert/strict'
 import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -6,7 +6,7 @@ import { test } from 'node:test'
 import { type ProtocolName, protocolId, topicOf } from '../../../src/gossip/wire.ts'
 import { inlineCode, pageOf, root, tableRows } from '../../harness/markdown.ts'
 
-const page = pageOf('docs/reference/WIRE-PROTOCOLS.md')
+const page = pageOf('src/peer/README.md')
 const read = (file: string) => readFileSync(join(root, file), 'utf8')
 
 /** The compiler makes every caller of `protocolId` use a member of the type `ProtocolName`. */
@@ -22,14 +22,14 @@ function literalIds(): string[] {
   )
 }
 
-test('WIRE-PROTOCOLS.md has one row for each protocol id in the sources, and none for another', () => {
+test('src/peer/README.md has one row for each protocol id in the sources, and none for another', () => {
   const listed = tableRows(page)
     .flatMap(([text = '']) => inlineCode({ text }))
     .filter((code) => code.startsWith('/'))
   assert.deepEqual(listed.sort(), [...new Set([...ownIds(), ...literalIds()])].sort())
 })
 
-test('WIRE-PROTOCOLS.md names the gossip topic', () => {
+test('src/peer/README.md names the gossip topic', () => {
   const topic = topicOf(Uint8Array.of(0xff)).replace('ff', 'DIGEST')
   assert.ok(inlineCode(page).includes(topic), topic)
 })

@@ -1,4 +1,4 @@
-/** Chooses the defences that `medoid init` writes. docs/reference/RESULTS.md has the measurements. */
+/** Chooses the defences that `medoid init` writes. docs/results.md has the measurements. */
 
 import { canWaitForSlow, hasDefences } from '../../../settings/defences.ts'
 import { masksClasses } from '../../../swarm-file/class-mask.ts'
@@ -12,6 +12,9 @@ const softMask = 4
 /**
  * Returns the `name=value` assignments for a swarm with these settings. The value `auto` stays valid if the user later
  * changes f, the protocol or the policy in the file (settings/defences.ts).
+ *
+ * `auto` also follows `rehearse --set` and the arms of a scenario. `initScenario` has `synchrony.waitForSlow`, and
+ * `initSettings` leaves it out.
  */
 export function defenceDefaults(settings: SwarmSettings): string[] {
   if (!hasDefences(settings) || !expectsDefences(settings)) return []
