@@ -105,7 +105,7 @@ export interface HostLimits {
    */
   readonly gossipTimeoutMs: Milliseconds
   /**
-   * The processor time per second that this peer is willing to spend on one member's traffic. Useful traffic earns the
+   * The CPU time per second that this peer is willing to spend on one member's traffic. Useful traffic earns the
    * member extra time. All strangers share one budget of the same size (work-budget.ts).
    *
    * One stranger's address may use half of that budget. Members' IP addresses do not count towards it, also after a
@@ -185,7 +185,7 @@ export const maxRouterCandidates = 16
 export const workPerSocketMs: Milliseconds = 1
 
 /**
- * The processor time, in milliseconds, that an IP address may cost and still count as quiet.
+ * The CPU time, in milliseconds, that an IP address may cost and still count as quiet.
  *
  * Strangers at quiet addresses are served first. So a new peer can join during a flood from other addresses.
  */
