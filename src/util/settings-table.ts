@@ -44,6 +44,7 @@ export const releases = [
   // to eight rounds at a restart.
   '0.8.0',
   '0.9.0',
+  '0.10.0',
 ] as const
 export type Release = (typeof releases)[number]
 

@@ -55,7 +55,7 @@ const trainingOptions = () => ({
 
 /** Offers the releases by their versions. The first three are also accepted by their commits. */
 function oldestMemberOption(): Option {
-  const versions = ['0.1.0', '0.2.0', '0.3.0', '0.4.0', '0.5.0', '0.6.0', '0.7.0', '0.8.0', '0.9.0']
+  const versions = ['0.1.0', '0.2.0', '0.3.0', '0.4.0', '0.5.0', '0.6.0', '0.7.0', '0.8.0', '0.9.0', '0.10.0']
   const commits = ['f7370257', 'c2db4067', 'bcc3c1fb']
   return new Option(
     '--oldest-member <release>',

@@ -136,7 +136,7 @@ test('each setting names the first release whose swarm file had it', () => {
   for (const { path } of rows) {
     const first = known.find(({ settings }) => valueAt(settings, path.split('.')) !== undefined)
     const stated = rows.findLast((row) => row.since && `${path}.`.startsWith(`${row.path}.`))
-    assert.equal(stated?.since ?? '0.1.0', first?.release ?? '0.9.0', path)
+    assert.equal(stated?.since ?? '0.1.0', first?.release ?? '0.10.0', path)
   }
 })
 
