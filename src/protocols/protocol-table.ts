@@ -54,9 +54,9 @@ export const protocolTable: Readonly<Record<string, ProtocolRow>> = {
  */
 export function parseProtocol(text: string): Protocol {
   const { name, row, values, given } = readProtocolText(text)
-  const parameters = Object.entries(row.parameters).map(
-    ([parameter, { default: defaultValue }]) => `${parameter}=${given.get(parameter) ?? defaultValue}`,
-  )
+  const parameters = Object.entries(row.parameters)
+    .filter(([parameter]) => given.has(parameter) || !row.printedIfGiven?.includes(parameter))
+    .map(([parameter, { default: defaultValue }]) => `${parameter}=${given.get(parameter) ?? defaultValue}`)
   const made = row.make(values)
   return withRecoveryFields({
     text: [name, parameters.join(',')].filter(Boolean).join(':'),

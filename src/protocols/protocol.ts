@@ -337,6 +337,8 @@ export interface ProtocolRow<P extends ParameterSet = ParameterSet> {
   readonly page?: string
   /** Values that replace the parameters' normal defaults if the founder trains with its own script (`--trainer`). */
   readonly trainerDefaults?: ParameterInputs<P>
+  /** Parameters that were added later. `Protocol.text` omits their defaults, so that earlier texts stay the same. */
+  readonly printedIfGiven?: readonly string[]
   make(values: Readonly<Record<string, unknown>>): Omit<Protocol, 'text'>
 }
 
@@ -345,7 +347,7 @@ export function protocolRow<P extends ParameterSet>(
   about: string,
   parameters: P,
   make: (values: ParameterValues<P>) => Omit<Protocol, 'text'>,
-  options: Pick<ProtocolRow<NoInfer<P>>, 'page' | 'trainerDefaults'> = {},
+  options: Pick<ProtocolRow<NoInfer<P>>, 'page' | 'trainerDefaults' | 'printedIfGiven'> = {},
 ): ProtocolRow {
   return { about, parameters, make: (values) => make(values as ParameterValues<P>), ...options }
 }
