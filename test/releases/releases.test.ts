@@ -27,6 +27,7 @@ test('the releases are found', () => {
     '1942febc',
     '616f8cde',
     '2bb7ed15',
+    'ce0d7e40',
   ])
     assert.ok(releases.includes(release), release)
 })

@@ -309,6 +309,7 @@ for (const [release, table] of [
   ['1942febc', folderOf('1942febc', 'stored/table.csv')],
   ['616f8cde', folderOf('616f8cde', 'stored/table.csv')],
   ['2bb7ed15', folderOf('2bb7ed15', 'stored/table.csv')],
+  ['ce0d7e40', folderOf('ce0d7e40', 'stored/table.csv')],
 ] as const)
   test(`the finished run of ${release} goes on, and starts a new swarm`, async () => {
     const directory = await temporaryDirectory()

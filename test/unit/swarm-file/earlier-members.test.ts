@@ -125,6 +125,7 @@ test('each setting names the first release whose swarm file had it', () => {
     '0.6.0': '1942febc',
     '0.7.0': '616f8cde',
     '0.8.0': '2bb7ed15',
+    '0.9.0': 'ce0d7e40',
   }
   const known = Object.entries(files).map(([release, commit]) => {
     const longForm = folderOf(commit, 'stored/all-settings.yaml')

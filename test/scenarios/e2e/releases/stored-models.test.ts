@@ -41,6 +41,7 @@ for (const [release, dataset] of [
   ['1942febc', table],
   ['616f8cde', table],
   ['2bb7ed15', table],
+  ['ce0d7e40', table],
 ] as const)
   test(`a finished run of ${release} keeps its bytes: with other flags, another swarm file, or no checkpoint`, async () => {
     const data = await restored(release, 'finished')

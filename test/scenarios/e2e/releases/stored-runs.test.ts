@@ -27,7 +27,16 @@ const common = ['--dataset', 'table.csv', '--listen', '/ip4/127.0.0.1/tcp/0', '-
 const up = (directory: string, data: string, ...words: string[]) =>
   new MedoidProcess(directory, 'up', '--data', data, ...common, '--report', `${data}/report.json`, ...words)
 
-for (const release of ['c2db4067', 'bcc3c1fb', 'b1114abd', '7105fb2c', '1942febc', '616f8cde', '2bb7ed15']) {
+for (const release of [
+  'c2db4067',
+  'bcc3c1fb',
+  'b1114abd',
+  '7105fb2c',
+  '1942febc',
+  '616f8cde',
+  '2bb7ed15',
+  'ce0d7e40',
+]) {
   test(`a run that ${release} finished predicts as it did, also after a start in its directory`, async () => {
     const directory = await restore(release)
     const expected = await readFile(join(directory, 'predictions.csv'), 'utf8')

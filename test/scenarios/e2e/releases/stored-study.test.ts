@@ -17,7 +17,7 @@ async function finalWeight(data: string, run: number): Promise<number> {
   return tensors[0]?.values[0] ?? Number.NaN
 }
 
-for (const release of ['7105fb2c', '1942febc', '616f8cde', '2bb7ed15'])
+for (const release of ['7105fb2c', '1942febc', '616f8cde', '2bb7ed15', 'ce0d7e40'])
   test(`a study of ${release} lists its finished run, and trains its queued run from that model`, async (t) => {
     const cwd = await temporaryDirectory()
     await restoreFiles(release, 'stored/study', cwd)
