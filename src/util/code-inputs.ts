@@ -1,10 +1,9 @@
 /**
  * Finds what a user's modules depend on, so that a stored result is reused only for the same code.
  *
- * It reads the text of the modules, and errs on the safe side: whatever may bring in a value from elsewhere is a doubt.
+ * It follows imports of files, and `process.env.NAME`. Packages, and files that the code opens itself, are not covered.
  */
 import { readFile, realpath } from 'node:fs/promises'
-import { basename } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { sha256, toHex } from './digest.ts'
 import { isMedoidModule } from './module-file.ts'
@@ -12,18 +11,14 @@ import { isMedoidModule } from './module-file.ts'
 export interface CodeInputs {
   /** A digest of the imported files, and of the environment variables that the code names. Absent if there are none. */
   readonly digest?: string
-  /** Why the code may depend on more, such as `attack.ts uses process.argv`. */
-  readonly doubt?: string
   /** The digest of each file that was read, by its path. */
   readonly files: Readonly<Record<string, string>>
 }
 
 const commentLines = /^\s*(?:\/\/.*|\/\*[\s\S]*?\*\/)/gm
-const importedName = /\b(?:from|import)\s*['"]([^'"\n]+)['"]/g
+const importedName = /\b(?:from|import|(?:import|require)\s*\()\s*['"]([^'"\n]+)['"]/g
 const variable = /\bprocess\.env(?:\.(\w+)|\[['"](\w+)['"]\])/g
-const harmlessPackage = /^(?:medoid|node:(?:assert|path|url))(?:\/|$)/
-const outsideValue =
-  /\bprocess\b(?!\.(?:exit|stdout|stderr))(?:\.\w+)?|\b(?:import|require|fetch|eval)(?=\s*\()|\bDate\b|\bMath\.random\b|\b(?:performance|crypto)\.\w+/
+const filePath = /^(?:\.{0,2}\/|file:\/\/\/)/
 
 /** Returns the digest of a file's bytes; undefined if the file cannot be read. */
 export async function digestOfModule(path: string): Promise<string | undefined> {
@@ -35,38 +30,25 @@ export async function digestOfModule(path: string): Promise<string | undefined> 
 export async function readCodeInputs(modules: readonly string[]): Promise<CodeInputs> {
   const files: Record<string, string> = {}
   const inputs: unknown[] = []
-  const doubts: string[] = []
   const roots = new Set(await Promise.all(modules.map(resolveLinks)))
   // Iteration also visits the files that are added on the way.
   const paths = new Set(roots)
   for (const path of paths) {
-    const name = basename(path)
     const bytes = await readFile(path).catch(() => undefined)
-    if (bytes === undefined) {
-      doubts.push(`${name} cannot be read`)
-      continue
-    }
+    if (bytes === undefined) continue
     files[path] = toHex(sha256(bytes))
     if (!roots.has(path)) inputs.push(files[path])
     if (path.endsWith('.json')) continue
     const code = bytes.toString().replace(commentLines, '')
     for (const [, dotted, quoted = ''] of code.matchAll(variable))
       inputs.push([dotted ?? quoted, process.env[dotted ?? quoted] ?? null])
-    const [used] = outsideValue.exec(code.replace(variable, '')) ?? []
-    if (used !== undefined) doubts.push(`${name} uses ${used}`)
     for (const [, specifier = ''] of code.matchAll(importedName)) {
-      if (/^(?:\.{0,2}\/|file:\/\/\/)/.test(specifier)) {
-        const imported = await resolveLinks(fileURLToPath(new URL(specifier, pathToFileURL(path))))
-        if (!isMedoidModule(imported)) paths.add(imported)
-      } else if (!harmlessPackage.test(specifier)) doubts.push(`${name} imports ${specifier}`)
+      if (!filePath.test(specifier)) continue
+      const imported = await resolveLinks(fileURLToPath(new URL(specifier, pathToFileURL(path))))
+      if (!isMedoidModule(imported)) paths.add(imported)
     }
   }
-  const [doubt] = doubts
-  return {
-    files,
-    ...(inputs.length > 0 && { digest: toHex(sha256(JSON.stringify(inputs))) }),
-    ...(doubt !== undefined && { doubt }),
-  }
+  return { files, ...(inputs.length > 0 && { digest: toHex(sha256(JSON.stringify(inputs))) }) }
 }
 
 /** Node.js resolves a module's imports from its real path. */

@@ -99,6 +99,10 @@ const scenarioOptions = {
     '--out <dir>',
     'directory for results, tables and plots; runs with a result there are not repeated',
   ),
+  rerun: new Option(
+    '--rerun',
+    'repeat runs that have a result in --out; the old results move to replaced.jsonl',
+  ),
   jobs: new Option('--jobs <n>', 'parallel processes (default: one for each CPU core)').argParser(
     wholeNumber,
   ),
@@ -118,6 +122,7 @@ export function declareSimulate(program: Command, { screen, signal }: CommandCon
     .addOption(scenarioOptions.seed)
     .addOption(scenarioOptions.arm)
     .addOption(scenarioOptions.out)
+    .addOption(scenarioOptions.rerun)
     .option('--json <file>', 'write the final table to this JSON file')
     .addOption(scenarioOptions.jobs)
     .addOption(scenarioOptions.shard)
@@ -145,6 +150,7 @@ export function declareCompare(program: Command, { screen, signal }: CommandCont
     .addOption(scenarioOptions.seed)
     .addOption(scenarioOptions.arm)
     .addOption(scenarioOptions.out)
+    .addOption(scenarioOptions.rerun)
     .option('--json <file>', 'write the comparison to this JSON file')
     .addOption(scenarioOptions.jobs)
     .addOption(scenarioOptions.shard)

@@ -26,12 +26,20 @@ import { columnNotes } from './column-notes.ts'
 import { editionLines } from './edition-lines.ts'
 import { type RunEnding, runInProcesses } from './run-pool.ts'
 import { readScenarioFile, type ScenarioFile } from './scenario-file.ts'
-import { readSweepInputs, repetitionLines, reusableResults } from './stored-results.ts'
+import {
+  addedRunsToRepeat,
+  omissionLines,
+  readSweepInputs,
+  repetitionLines,
+  reusableResults,
+  reuseLines,
+} from './stored-results.ts'
 import {
   journalPath,
   makeSweepDirectory,
   type ResultFiles,
   ResultWriter,
+  setResultsAside,
   sortJournal,
   sweepFiles,
   withDirectoryLock,
@@ -47,6 +55,8 @@ export interface SimulateFlags extends RunSelection {
   readonly json?: string
   /** The directory for results, tables and pictures. Runs whose results are already there are skipped. */
   readonly out?: string
+  /** Whether to repeat the selected runs although `out` has their results. @default false */
+  readonly rerun?: boolean
   /** The number of parallel processes. @default one process for each processor */
   readonly jobs?: number
   /** The file that gets a line for each delivered message. Allowed only if there is exactly one run. */
@@ -106,11 +116,11 @@ export async function simulateScenario(
       allowed: 'a whole number from 1 up',
     })
   const inputs = await readSweepInputs(file, out)
-  const runs = shardOf(selectRuns(file.scenario, file.source, flags, inputs), flags.shard)
-  if (trace !== undefined && runs.length > 1)
+  const selected = shardOf(selectRuns(file.scenario, file.source, flags, inputs), flags.shard)
+  if (trace !== undefined && selected.length > 1)
     throw commandError({
       code: 'COMMAND_CONFLICT',
-      options: `--trace and ${runs.length} runs (--arm and --seed choose one)`,
+      options: `--trace and ${selected.length} runs (--arm and --seed choose one)`,
     })
   if (flags.shard !== undefined && (out === undefined || flags.json !== undefined))
     throw commandError({
@@ -119,8 +129,12 @@ export async function simulateScenario(
       value: flags.shard,
       allowed: 'used with --out DIR, which receives its results, and without --json',
     })
+  if (flags.rerun && out === undefined)
+    surroundings.screen.print('--rerun has no effect without --out, because no results are stored')
   for (const path of [flags.json, trace]) await checkOutputFile(path)
   const sweep = async () => {
+    const runs = await withAddedSeeds({ ...file, inputs }, selected, flags)
+    if (flags.rerun && out !== undefined) await setResultsAside(out, runs)
     const { done, failures } = await runMissing({ ...file, inputs }, runs, { ...flags, jobs }, surroundings)
     // Tables and pictures of a part of the seeds would mislead.
     const shown =
@@ -152,6 +166,16 @@ interface SweepFile extends ScenarioFile {
   readonly inputs: Required<SweepInputs>
 }
 
+/** Returns `selected`, and the stored runs with other seeds that must be repeated with them. */
+async function withAddedSeeds(
+  file: SweepFile,
+  selected: readonly Run[],
+  { out, seed, shard, trace, rerun = false }: Omit<SimulateFlags, 'file'>,
+): Promise<readonly Run[]> {
+  if (out === undefined || [seed, shard, trace].some((flag) => flag !== undefined)) return selected
+  return [...selected, ...addedRunsToRepeat(selected, file, await readJournal(journalPath(out)), rerun)]
+}
+
 interface Ended {
   readonly done: ReadonlyMap<Run, RunResult>
   readonly failures: readonly Run[]
@@ -166,9 +190,10 @@ async function runMissing(
 ): Promise<Ended> {
   const journal = out === undefined ? new Map<string, JournalLine>() : await readJournal(journalPath(out))
   // A trace can only be written during a run. So the run is repeated even if its result is known.
-  const done = reusableResults(trace === undefined ? runs : [], file.inputs, journal)
+  const done = reusableResults(trace === undefined ? runs : [], journal)
   const waiting = runs.filter((run) => !done.has(run))
   screen.print(introduction(file, runs, done.size))
+  for (const line of reuseLines([...done.keys()])) screen.print(line)
   for (const line of repetitionLines(waiting, file, file.inputs, journal)) screen.print(line)
   for (const line of [...editionLines(runs, file.swarmPath), ...(file.notes ?? [])]) screen.print(line)
 
@@ -227,8 +252,7 @@ async function show(
   presentation: Presentation,
 ): Promise<readonly RunResult[]> {
   const { scenario } = file
-  const fresh = new Set(done.keys().map(({ digest }) => digest))
-  const matched = out === undefined ? undefined : await sortJournal(out, file, file.inputs, fresh)
+  const matched = out === undefined ? undefined : await sortJournal(out, file, file.inputs)
   const results = matched?.results ?? runs.flatMap((run) => done.get(run) ?? [])
   for (const line of presentation.lines(scenario, results)) screen.print(line)
   if (json !== undefined)
@@ -237,7 +261,7 @@ async function show(
   const written = await writeResults(out, await presentation.files(scenario, results))
   for (const line of sparseCurveNotes(scenario)) screen.print(line)
   screen.print(`written to ${out}: ${written.join(', ')}`)
-  for (const line of besides(runs, matched)) screen.print(line)
+  for (const line of [...besides(runs, matched), ...omissionLines(matched)]) screen.print(line)
   return results
 }
 

@@ -1,11 +1,22 @@
 /** Decides which stored results a sweep reuses, and explains why it repeats the others. */
 import { correctionOf } from '../../research/report/corrections.ts'
 import { digestInputFiles, inputPaths } from '../../research/report/input-files.ts'
-import { doubtOf, type Run, relabelResult, type SweepInputs, selectRuns } from '../../research/report/runs.ts'
+import {
+  digestWithoutInputs,
+  type JournalMatch,
+  makeRun,
+  type Run,
+  relabelResult,
+  type SweepInputs,
+  selectRuns,
+  storedLine,
+  storedSeeds,
+} from '../../research/report/runs.ts'
 import type { JournalLine, RunResult } from '../../research/results.ts'
 import { codeOf } from '../../research/scenarios/namesakes.ts'
 import { readCodeInputs } from '../../util/code-inputs.ts'
 import { isModulePath } from '../../util/module-file.ts'
+import { readFormerRemark } from './former-remark.ts'
 import type { ScenarioFile } from './scenario-file.ts'
 
 type Journal = ReadonlyMap<string, JournalLine>
@@ -16,25 +27,73 @@ export async function readSweepInputs(
   out: string | undefined,
 ): Promise<Required<SweepInputs>> {
   const arms = scenario.arms.map(({ settings }) => settings)
+  const code = await readCodeInputs(isModulePath(path) ? [path, ...scripts] : scripts)
+  const [, program, _out, ...programArguments] = process.argv
   return {
-    code: await readCodeInputs(isModulePath(path) ? [path, ...scripts] : scripts),
+    code,
+    programArguments: program === path ? programArguments : [],
+    formerRemark: await readFormerRemark(Object.keys(code.files)),
     files: out === undefined ? new Map() : await digestInputFiles(arms, out),
   }
 }
 
-/** Returns the stored results of `runs` whose inputs are known to be the same. */
-export function reusableResults(
-  runs: readonly Run[],
-  inputs: SweepInputs,
-  journal: Journal,
-): Map<Run, RunResult> {
+/** Returns the stored results of `runs`. */
+export function reusableResults(runs: readonly Run[], journal: Journal): Map<Run, RunResult> {
   const reusable = new Map<Run, RunResult>()
   for (const run of runs) {
-    const result = journal.get(run.digest)?.result
-    if (result !== undefined && doubtOf(run.settings, inputs) === undefined)
-      reusable.set(run, relabelResult(run, result))
+    const result = storedLine(run, journal)?.result
+    if (result !== undefined) reusable.set(run, relabelResult(run, result))
   }
   return reusable
+}
+
+/**
+ * Returns the runs that `--seed` once added to the arms of `runs`, and that must be repeated to stay in the tables. A
+ * result of 0.8.0 does not show which files it had.
+ */
+export function addedRunsToRepeat(
+  runs: readonly Run[],
+  { source, inputs }: { readonly source: string; readonly inputs: SweepInputs },
+  journal: Journal,
+  rerun: boolean,
+): Run[] {
+  const seeds = storedSeeds(journal)
+  const arms = [...new Set(runs.map(({ arm }) => arm))]
+  const candidates = arms.flatMap((arm) =>
+    seeds.filter((seed) => !arm.seeds.includes(seed)).map((seed) => makeRun(arm, seed, source, inputs)),
+  )
+  return candidates.filter((run) =>
+    storedLine(run, journal) === undefined ? journal.has(digestWithoutInputs(run.settings, source)) : rerun,
+  )
+}
+
+/** Returns one line on the `reused` runs that have code of the user, whose inputs medoid cannot know in full. */
+export function reuseLines(reused: readonly Run[]): string[] {
+  const withCode = reused.filter(({ settings }) => codeOf(settings).length > 0)
+  if (withCode.length === 0) return []
+
+  const arms = [...new Set(withCode.map(({ arm }) => arm.number))]
+  return [
+    `results of your code are reused in ${listed('arm', arms)}. If a package or a file that the code opens has changed, pass --rerun to medoid simulate`,
+  ]
+}
+
+/** Names the stored runs that the tables leave out, unless a run with the same label and seed has taken their place. */
+export function omissionLines({ results, unmatched }: JournalMatch): string[] {
+  const nameOf = ({ label, seed }: RunResult) => `${seed} ${label}`
+  const shown = new Set(results.map(nameOf))
+  const omitted = unmatched
+    .flatMap(({ result }) => result ?? [])
+    .filter((result) => !shown.has(nameOf(result)))
+
+  return [...Map.groupBy(omitted, ({ label }) => label)].map(([label, group]) => {
+    const seeds = [...new Set(group.map(({ seed }) => seed))]
+    return `  not in the tables: ${label}, ${listed('seed', seeds)}`
+  })
+}
+
+function listed(noun: string, numbers: readonly number[]): string {
+  return `${noun}${numbers.length === 1 ? '' : 's'} ${numbers.join(', ')}`
 }
 
 /** Returns one line on the `waiting` runs that seem to have a stored result; none if there are no such runs. */
@@ -44,8 +103,8 @@ export function repetitionLines(
   inputs: SweepInputs,
   journal: Journal,
 ): string[] {
-  const reused = reusableResults(selectRuns(scenario, source, {}, inputs), inputs, journal)
-  const taken = new Set(reused.keys().map(({ digest }) => digest))
+  const all = selectRuns(scenario, source, {}, inputs)
+  const taken = new Set(all.map((run) => storedLine(run, journal)?.digest))
   const others = [...journal.values()].flatMap(({ digest, result }) =>
     taken.has(digest) ? [] : (result ?? []),
   )
@@ -53,17 +112,15 @@ export function repetitionLines(
     .filter(({ arm, seed }) =>
       others.some((other) => other.seed === seed && (other.label === arm.label || other.arm === arm.number)),
     )
-    .flatMap((run) => reasonToRepeat(run, inputs) ?? [])
+    .flatMap((run) => reasonToRepeat(run) ?? [])
   if (reasons.length === 0) return []
   const subject = reasons.length === 1 ? '1 run is' : `${reasons.length} runs are`
   return [`${subject} repeated despite stored results: ${[...new Set(reasons)].join('; ')}`]
 }
 
-function reasonToRepeat({ settings }: Run, inputs: SweepInputs): string | undefined {
-  const doubt = doubtOf(settings, inputs)
-  if (doubt !== undefined) return `${doubt}, so medoid cannot tell whether your code does the same as before`
+function reasonToRepeat({ settings }: Run): string | undefined {
   const suspects = [
-    ...(codeOf(settings).length > 0 ? ['your code, its imports and environment variables'] : []),
+    ...(codeOf(settings).length > 0 ? ['your code, its imports, arguments and environment variables'] : []),
     ...(inputPaths(settings).length > 0 ? ['the data and model files'] : []),
   ]
   const change = suspects.length > 0 ? `${suspects.join(', ')} or the settings may have changed` : undefined

@@ -142,12 +142,31 @@ export async function sortJournal(
   directory: string,
   { scenario, source }: Pick<ScenarioFile, 'scenario' | 'source'>,
   inputs?: SweepInputs,
-  fresh?: ReadonlySet<string>,
 ): Promise<JournalMatch> {
-  const matched = matchJournal(scenario, source, await readJournal(journalPath(directory)), inputs, fresh)
+  const matched = matchJournal(scenario, source, await readJournal(journalPath(directory)), inputs)
   const lines = [...matched.results.map(formatJournalLine), ...matched.unmatched.map(({ text }) => text)]
   await writeJournal(journalPath(directory), lines)
   return matched
+}
+
+/**
+ * Moves the stored results of `runs` from the journal to `replaced.jsonl`. So if their repetition fails or is stopped,
+ * no table mixes old and new results. The caller must hold the directory's lock.
+ */
+export async function setResultsAside(directory: string, runs: readonly Run[]): Promise<void> {
+  const digests = new Set(runs.flatMap(({ digest, formerDigest }) => [digest, formerDigest]))
+  const journal = await readJournal(journalPath(directory))
+  const { replaced, kept = [] } = Object.groupBy(journal.values(), ({ digest }) =>
+    digests.has(digest) ? 'replaced' : 'kept',
+  )
+  if (replaced === undefined) return
+
+  const lines = replaced.map(({ text }) => `${text}\n`)
+  await appendFile(join(directory, 'replaced.jsonl'), lines.join(''), { flush: true })
+  await writeJournal(
+    journalPath(directory),
+    kept.map(({ text }) => text),
+  )
 }
 
 /**

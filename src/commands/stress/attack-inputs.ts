@@ -9,8 +9,6 @@ import type { StressRun } from './report.ts'
 export interface AttackInputs {
   /** What a run stores as `attackInputs`. Undefined if the attack depends only on its text and its file. */
   readonly stamp: string | undefined
-  /** Whether equal stamps prove that the attack is the same. */
-  readonly isComplete: boolean
   /** The explanation if a stored run is repeated. */
   readonly reason: string
 }
@@ -18,16 +16,15 @@ export interface AttackInputs {
 export async function readAttackInputs(text: string): Promise<AttackInputs> {
   const isScript = isScriptPath(text)
   const correction = correctionOfAttack(isScript ? (await readScriptFile(text)).attack : parseAttack(text))
-  const { digest, doubt } = await readCodeInputs(isScript ? [splitParameters(text).path] : [])
+  const { digest } = await readCodeInputs(isScript ? [splitParameters(text).path] : [])
   const change = digest && 'its imports or environment variables may have changed'
   return {
     stamp: [correction, digest].filter(Boolean).join(' ') || undefined,
-    isComplete: doubt === undefined,
-    reason: doubt ?? change ?? correction ?? 'its inputs have changed',
+    reason: change ?? correction ?? 'its inputs have changed',
   }
 }
 
-/** Returns the stored runs that can be reused, and a line for each attack whose runs cannot. */
+/** Returns the stored runs that can be reused, and a line for each attack whose runs cannot, or that is a file. */
 export function reusableRuns(
   stored: readonly StressRun[],
   attacks: ReadonlyMap<string, AttackInputs>,
@@ -35,9 +32,12 @@ export function reusableRuns(
   const lines = new Set<string>()
   const runs = stored.filter(({ behaviour, attackInputs }) => {
     const inputs = attacks.get(behaviour)
-    if (inputs === undefined || (inputs.isComplete && inputs.stamp === attackInputs)) return true
+    if (inputs === undefined || inputs.stamp === attackInputs) return true
     lines.add(`The runs of ${behaviour} are repeated: ${inputs.reason}.`)
     return false
   })
+  for (const { behaviour } of runs)
+    if (attacks.has(behaviour) && isScriptPath(behaviour))
+      lines.add(`The runs of ${behaviour} are reused. If a file that it opens has changed, pass a new --out.`)
   return { runs, lines: [...lines] }
 }

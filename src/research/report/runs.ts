@@ -15,6 +15,8 @@ import { inputPaths } from './input-files.ts'
 
 export interface Run {
   readonly digest: string
+  /** The digest that 0.9.0 gave the same settings and files, if it may differ. */
+  readonly formerDigest?: string
   readonly arm: Arm
   readonly seed: number
   readonly settings: ArmSettings
@@ -23,13 +25,12 @@ export interface Run {
 /** What a scenario's runs depend on, besides their settings and the text of the scenario. */
 export interface SweepInputs {
   readonly code?: CodeInputs
+  /** The arguments of a scenario that runs as a program, after the directory for results. */
+  readonly programArguments?: readonly string[]
+  /** The text that 0.9.0 added to the digests of runs with this code. */
+  readonly formerRemark?: string | undefined
   /** The digests of data and model files, by their paths in the settings. */
   readonly files?: ReadonlyMap<string, string>
-}
-
-/** Returns why a stored result with the digest of `settings` may still have had other inputs; undefined if it cannot. */
-export function doubtOf(settings: ArmSettings, { code }: SweepInputs): string | undefined {
-  return codeOf(settings).length > 0 ? code?.doubt : undefined
 }
 
 export interface RunSelection {
@@ -63,7 +64,26 @@ export function selectRuns(
 /** Returns the run of an arm with `seed`, which can be any seed, even one that the scenario does not list. */
 export function makeRun(arm: Arm, seed: number, source: string, inputs: SweepInputs = {}): Run {
   const settings = { ...arm.settings, seed }
-  return { digest: digestSettings(settings, source, inputs), arm, seed, settings }
+  const run = { digest: digestSettings(settings, source, inputs), arm, seed, settings }
+  if (inputs.formerRemark === undefined) return run
+  return {
+    ...run,
+    formerDigest: digestWith(settings, source, inputsOf(settings, inputs, inputs.formerRemark)),
+  }
+}
+
+/** Returns the line of the journal that holds the result of `run`, if there is one. */
+export function storedLine(
+  { digest, formerDigest = digest }: Run,
+  journal: ReadonlyMap<string, JournalLine>,
+): JournalLine | undefined {
+  return journal.get(digest) ?? journal.get(formerDigest)
+}
+
+/** Returns the seeds of all results in a journal, in ascending order. */
+export function storedSeeds(journal: ReadonlyMap<string, JournalLine>): number[] {
+  const seeds = [...journal.values()].flatMap(({ result }) => result?.seed ?? [])
+  return [...new Set(seeds)].sort((a, b) => a - b)
 }
 
 /**
@@ -73,18 +93,30 @@ export function makeRun(arm: Arm, seed: number, source: string, inputs: SweepInp
  * the text of the scenario file, `source`, and the inputs of that code. It covers data and model files, and corrections
  * of medoid, too. A run that has none of these keeps the digest that earlier releases gave it.
  */
-export function digestSettings(
+export function digestSettings(settings: ArmSettings, source = '', inputs: SweepInputs = {}): string {
+  return digestWith(settings, source, inputsOf(settings, inputs))
+}
+
+/** Returns the digest that releases up to 0.8.0 gave a run. It covers no imports, data or model files. */
+export function digestWithoutInputs(settings: ArmSettings, source: string): string {
+  return digestWith(settings, source, [])
+}
+
+function inputsOf(
   settings: ArmSettings,
-  source = '',
-  { code, files }: SweepInputs = {},
-): string {
-  const { label: _, ...rest } = settings
-  const described = plain(rest, source)
-  const inputs = [
-    ...(codeOf(settings).length > 0 ? [code?.digest, code?.doubt] : []),
+  { code, programArguments = [], files }: SweepInputs,
+  remark?: string,
+): string[] {
+  return [
+    ...(codeOf(settings).length > 0 ? [code?.digest, remark, ...programArguments] : []),
     ...inputPaths(settings).map((path) => files?.get(path)),
     correctionOf(settings),
   ].filter((input) => input !== undefined)
+}
+
+function digestWith(settings: ArmSettings, source: string, inputs: string[]): string {
+  const { label: _, ...rest } = settings
+  const described = plain(rest, source)
   return createHash('sha256')
     .update(canonicalJson({ journalFormat, settings: described, ...(inputs.length > 0 && { inputs }) }))
     .digest('hex')
@@ -117,26 +149,22 @@ export interface JournalMatch {
  *
  * @param source the text of the scenario file. The file can define custom rules and attacks, so a result that used them
  *   matches only if this text is unchanged
- * @param fresh the digests of the runs that this command has executed. Where inputs are in doubt, only these match
  */
 export function matchJournal(
   { arms }: Scenario,
   source: string,
   journal: ReadonlyMap<string, JournalLine>,
   inputs: SweepInputs = {},
-  fresh: ReadonlySet<string> = new Set(),
 ): JournalMatch {
-  const recorded = [...journal.values()].flatMap(({ result }) => (result === undefined ? [] : [result.seed]))
-  const seeds = [...new Set(recorded)].sort((a, b) => a - b)
+  const seeds = storedSeeds(journal)
   const others = new Map(journal)
   const results = arms.flatMap((arm) =>
     [...new Set([...arm.seeds, ...seeds])].flatMap((seed) => {
       const run = makeRun(arm, seed, source, inputs)
-      if (doubtOf(run.settings, inputs) !== undefined && !fresh.has(run.digest)) return []
-      const result = journal.get(run.digest)?.result
-      if (result === undefined) return []
-      others.delete(run.digest)
-      return [relabelResult(run, result)]
+      const line = storedLine(run, journal)
+      if (line?.result === undefined) return []
+      others.delete(line.digest)
+      return [relabelResult(run, line.result)]
     }),
   )
   return { results, unmatched: [...others.values()] }

@@ -19,19 +19,25 @@ const silent = new Set(['seed', 'label', 'outsideProof'])
  * Returns a unique name for each arm, made of the settings in which the arms differ, such as `median, n=7`.
  *
  * If the user gave an arm the setting `label`, the name starts with that text. The name then adds only the settings
- * that differ among the arms with the same `label`.
+ * that differ among the arms with the same `label`. Programs select rows by such a name, so it has no remarks.
  */
 export function labelArms(arms: readonly ArmSettings[]): string[] {
-  const labels = arms.map((arm) => {
-    const alike = arm.label === '' ? arms : arms.filter(({ label }) => label === arm.label)
-    const parts = differingPaths(alike, silent)
-      .filter((path) => isWorthNaming(arm, path, alike))
-      .map((path) => formatLabelPart(arm, path))
-    if (arm.label === '' && parts.length === 0) return nameOfMethod(arm)
-    return [arm.label, ...parts].filter((part) => part !== '').join(', ')
-  })
-  return makeUnique(labels)
+  return makeUnique(arms.map((arm) => (arm.label === '' ? generateLabel(arm, arms) : extendLabel(arm, arms))))
 }
+
+function generateLabel(arm: ArmSettings, arms: readonly ArmSettings[]): string {
+  const parts = differingPaths(arms, silent)
+    .filter((path) => isWorthNaming(arm, path, arms))
+    .map((path) => formatLabelPart(arm, path))
+  return parts.length === 0 ? nameOfMethod(arm) : joinParts(parts)
+}
+
+function extendLabel(arm: ArmSettings, arms: readonly ArmSettings[]): string {
+  const alike = arms.filter(({ label }) => label === arm.label)
+  return joinParts([arm.label, ...differingPaths(alike, silent).map((path) => formatLabelPart(arm, path))])
+}
+
+const joinParts = (parts: readonly string[]) => parts.filter((part) => part !== '').join(', ')
 
 /** A rule that does not run is named only to tell its arm from another one of the same protocol. */
 function isWorthNaming(arm: ArmSettings, path: string, alike: readonly ArmSettings[]): boolean {
@@ -77,9 +83,13 @@ export function differingPaths(arms: readonly ArmSettings[], hidden: ReadonlySet
 
 /** Formats one setting for an arm's label, such as `n=7`. Self-explanatory values stand alone, such as `median`. */
 export function formatLabelPart(arm: ArmSettings, path: string): string {
-  if (path === 'attack') return nameOfAttacks(arm)
-  const value = marked(settingAt(arm, path), rulePaths.includes(path) && isIdleSetting(arm, path))
+  const value = arm.label === '' ? settingWithRemark(arm, path) : settingAt(arm, path)
   return obvious.has(path) ? value : `${path.split('.').at(-1)}=${value}`
+}
+
+function settingWithRemark(arm: ArmSettings, path: string): string {
+  if (path === 'attack') return nameOfAttacks(arm)
+  return marked(settingAt(arm, path), rulePaths.includes(path) && isIdleSetting(arm, path))
 }
 
 function nameOfAttacks(arm: ArmSettings): string {

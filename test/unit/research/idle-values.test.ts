@@ -56,6 +56,13 @@ test('a label marks an attack that has no attacker, or begins after the last rou
   assert.deepEqual(labelsOf({ f: 0, attack: ['none', 'ipm'] }), ['none', 'ipm (unused)'])
 })
 
+test("a label that begins with the user's text names all differing settings, without remarks", () => {
+  assert.deepEqual(labelsOf({ label: 'a', f: 0, attack: ['none', 'ipm'] }), ['a, none', 'a, ipm'])
+
+  const arms = [{ agreement: { protocol: 'ps-average', rule: 'mda' } }, { agreement: { rule: 'median' } }]
+  assert.deepEqual(labelsOf({ label: 'a', arms }), ['a, ps-average, mda', 'a, learn, median'])
+})
+
 test("the user's own label stays, and the result and the row say what did not act", async () => {
   const agreement = { protocol: 'ps-average', rule: 'median' }
   const { results, table, notes, legend } = await simulate({

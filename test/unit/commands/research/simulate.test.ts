@@ -119,6 +119,7 @@ test('adding an arm or a seed keeps all earlier runs, and tables and charts show
   await writeFile(file, scenario.replace('steps: 10', 'steps: 9'))
   const changed = await simulate(file, ...out)
   assert.match(changed, /^runs\.jsonl also keeps 9 runs of other .* no table or plot shows$/m)
+  assert.deepEqual(changed.match(/(?<=not in the tables: ).*/g), ['nnm>trmean, none, seed 9'])
   const both = await journal()
   assert.deepEqual([both.length, more.filter((line) => !both.includes(line))], [17, []])
   assert.match(await readFile(at('out/summary.csv'), 'utf8'), /^2,"nnm>trmean, none",proven,2,2,/m)

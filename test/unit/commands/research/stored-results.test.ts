@@ -11,10 +11,11 @@ import { readScenarioFile } from '../../../../src/commands/research/scenario-fil
 import { readSweepInputs } from '../../../../src/commands/research/stored-results.ts'
 import { readAttackInputs, reusableRuns } from '../../../../src/commands/stress/attack-inputs.ts'
 import type { StressRun } from '../../../../src/commands/stress/report.ts'
-import { doubtOf, selectRuns } from '../../../../src/research/report/runs.ts'
+import { selectRuns } from '../../../../src/research/report/runs.ts'
 import { readJournal } from '../../../../src/research/results.ts'
 import { runArm } from '../../../../src/research/runs/run-arm.ts'
 import { armSchema } from '../../../../src/research/scenarios/scenario-schema.ts'
+import { testedCli } from '../../../harness/medoid-process.ts'
 
 const directory = await mkdtemp(join(tmpdir(), 'medoid-stored-'))
 const out = join(directory, 'out')
@@ -29,10 +30,9 @@ async function write(name: string, text: string): Promise<string> {
 async function runsOf(path: string) {
   const file = await readScenarioFile(path)
   const inputs = await readSweepInputs(file, out)
-  return selectRuns(file.scenario, file.source, {}, inputs).map(({ digest, arm, settings }) => ({
+  return selectRuns(file.scenario, file.source, {}, inputs).map(({ digest, arm }) => ({
     digest,
     label: arm.label,
-    doubt: doubtOf(settings, inputs),
   }))
 }
 
@@ -52,32 +52,29 @@ test('files of one name get different labels and digests, and one file keeps its
   assert.equal((await runsOf(await write('one.yaml', `name: x\n${arms}`)))[0]?.label, 'mine')
 })
 
-test('the digest covers imported files and named variables, and anything else is a doubt', async () => {
+test('the digest covers imported files and named variables', async () => {
   await write('deep.mjs', 'export const strength = 1')
   await write('helper.mjs', "export * from './deep.mjs'\nprocess.env.MEDOID_TEST_STRENGTH")
   const script = await write('importing.mjs', `import './helper.mjs'\n// A process\n${attack}`)
   const path = await write('imports.yaml', 'name: x\nattack: [./importing.mjs, zero]')
   const [first, builtIn] = await runsOf(path)
-  assert.equal(first?.doubt, undefined)
   const stored = [{ behaviour: script, attackInputs: (await readAttackInputs(script)).stamp } as StressRun]
   const stressed = async () => reusableRuns(stored, new Map([[script, await readAttackInputs(script)]]))
-  assert.deepEqual(await stressed(), { runs: stored, lines: [] })
+  assert.deepEqual((await stressed()).runs, stored)
 
   await write('deep.mjs', 'export const strength = 2')
   const edited = await digestOf(path)
   assert.deepEqual((await stressed()).runs, [])
   process.env.MEDOID_TEST_STRENGTH = '3'
   assert.equal(new Set([first?.digest, edited, await digestOf(path)]).size, 3)
-  for (const [code, doubt] of [
-    ['process.argv[2]', 'uses process.argv'],
-    ['const { A } = process.env', 'uses process.env'],
-    ["import { readFileSync } from 'node:fs'", 'imports node:fs'],
-    ["await import('./other.mjs')", 'uses import'],
-  ] as const) {
-    await write('deep.mjs', code)
-    const [own, other] = await runsOf(path)
-    assert.deepEqual([own?.doubt, other], [`deep.mjs ${doubt}`, builtIn])
-  }
+
+  await write('deep.mjs', "await import('./late.mjs')")
+  await write('late.mjs', '1')
+  const before = await digestOf(path)
+  await write('late.mjs', '2')
+  const [own, other] = await runsOf(path)
+  assert.notEqual(own?.digest, before)
+  assert.deepEqual(other, builtIn)
 })
 
 test('the digest covers the contents of data and model files', async () => {
@@ -99,6 +96,55 @@ test('runs keep the digests of 0.8.0, unless their behaviour was corrected', asy
   const [backdoor, own, scheduled] = await runsOf(path)
   assert.deepEqual([backdoor?.digest, own?.digest], ['64e5ded5cbf4d0af', '3448139f99666e78'])
   assert.notEqual(scheduled?.digest, '133f231a97532186')
+})
+
+/** Runs the scenario NAME.yaml, with NAME as the directory for results. */
+async function simulate(name: string, ...flags: string[]): Promise<string> {
+  const words = [testedCli, 'simulate', `${name}.yaml`, '--out', name, '--no-page', '--jobs', '1', ...flags]
+  return (await promisify(execFile)(process.execPath, words, { cwd: directory })).stdout
+}
+
+const read = (name: string) => readFile(join(directory, name), 'utf8')
+
+/** Gives the only stored run the digest that an earlier release gave it. */
+async function storeAs(name: string, digest: string): Promise<void> {
+  const line = JSON.parse(await read(`${name}/runs.jsonl`))
+  await write(`${name}/runs.jsonl`, `${JSON.stringify({ ...line, digest })}\n`)
+}
+
+test('results of code that opens files are reused, also those of 0.9.0, until --rerun replaces them', async () => {
+  await write('strength.txt', '1')
+  await write(
+    'opens.mjs',
+    `import { readFileSync } from 'node:fs'
+    const strength = Number(readFileSync('strength.txt', 'utf8'))
+    export const attack = () => ({ own }) => own.map((x) => strength * x) // process each coordinate`,
+  )
+  await write('opens.yaml', 'name: x\nattack: ./opens.mjs\ntask: { data: quadratic }\ntraining: { steps: 2 }')
+  await simulate('opens', '--seed', '7')
+  await storeAs('opens', '67901b5030eefe07')
+  assert.match(await simulate('opens'), /^1 run of other arms or seeds .* included$/m)
+  assert.match(await simulate('opens'), /1 of which already have results\n.*reused in arm 1\. .*--rerun/)
+
+  const [journal, table] = [await read('opens/runs.jsonl'), await read('opens/summary.csv')]
+  await write('strength.txt', '-3')
+  assert.match(await simulate('opens', '--rerun'), /^x: 1 arm, 2 seeds, 2 runs$/m)
+  assert.equal(await read('opens/replaced.jsonl'), journal)
+  assert.notEqual(await read('opens/summary.csv'), table)
+})
+
+test('a seed that was added to a sweep of 0.8.0 on a data file stays in the tables', async () => {
+  const rows = Array.from({ length: 400 }, (_, i) => `${Math.sin(i)},${Math.cos(i)},${i % 2}\n`)
+  await write('rows.csv', `a,b,label\n${rows.join('')}`)
+  await write(
+    'added.yaml',
+    'name: x\nn: 4\nf: 1\nmodel: table\ndata: { kind: table }\ntask: { data: rows.csv }\ntraining: { steps: 1 }',
+  )
+  await simulate('added', '--seed', '7')
+  await storeAs('added', '893217f02b8b811d')
+
+  assert.match(await simulate('added'), /^x: 1 arm, 2 seeds, 2 runs\n1 run is repeated/m)
+  assert.match(await read('added/summary.csv'), /^1,arc>caf,proven,2,2,/m)
 })
 
 test('a stopped and resumed sweep over strengths, rules and protocols equals each arm run alone', async () => {
@@ -150,6 +196,6 @@ test('a stopped and resumed sweep over strengths, rules and protocols equals eac
 
   const withArguments = await write('arguments.mjs', program('process.argv.slice(3)'))
   await sweep(withArguments, '1')
-  assert.match(await sweep(withArguments, '2'), /^2 runs are repeated .*: arguments.mjs uses process.argv/m)
+  assert.match(await sweep(withArguments, '2'), /^2 runs are repeated .*: your code, its imports, arguments/m)
   await assertAsAlone([2])
 })
