@@ -251,6 +251,12 @@ def _along_classes(values: Any, logits: Any) -> Any:
 
 
 def _marked(loss: Any, offsets: Any) -> Any:
+    from torch import Tensor
+    from torch.overrides import handle_torch_function, has_torch_function
+
+    # This makes the mark a step of the tape that a probe replays.
+    if type(loss) is Tensor and has_torch_function((loss,)):
+        return handle_torch_function(_marked, (loss,), loss, offsets)
     if loss.grad_fn is not None:
         loss.grad_fn.metadata[OFFSETS_KEY] = offsets
     return loss

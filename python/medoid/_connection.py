@@ -67,6 +67,11 @@ class Request(TypedDict, total=False):
     privacy: Privacy
     last: bool
     probe: bool
+    keepBatches: bool
+    objective: str
+    mode: str
+    draw: int
+    samples: int
     swarms: list[str]
 
 
@@ -85,6 +90,10 @@ class Report(TypedDict, total=False):
     labelled: object
     labelCounts: list[int]
     gradients: list[str]
+    replays: bool
+    noReplay: str
+    objective: str
+    loss: float | None
     left: bool
     error: str
 

@@ -34,6 +34,14 @@ def count_labels(nodes: Sequence[Node]) -> int:
     return max((node._saved_target.numel() for node in nodes if hasattr(type(node), "_saved_target")), default=0)
 
 
+def classes_of(nodes: Sequence[Node], samples: int) -> list[int]:
+    """The class of each sample. Empty unless a cross-entropy has saved one label for each."""
+    for node in nodes:
+        if node.name().startswith(("NllLoss", "BinaryCrossEntropy")) and node._saved_target.numel() == samples:
+            return [round(label) for label in node._saved_target.flatten().tolist()]
+    return []
+
+
 def error_rates(nodes: Sequence[Node]) -> list[torch.Tensor]:
     """For each cross-entropy in the graph, the smoothed error of each label, between 0 and 1.
 

@@ -9,7 +9,7 @@ import contextlib
 import functools
 import os
 import sys
-from typing import Any, Callable, Dict, Mapping, Sequence
+from typing import Any, Callable, ContextManager, Dict, Mapping, Sequence
 from unittest.mock import patch
 
 import torch
@@ -23,9 +23,9 @@ from ._torch import TorchTensor
 #: The recording ends with the batch that reaches this many labels.
 _SAMPLES = 200
 #: The size that is assumed for a batch whose labels cannot be counted.
-_USUAL_BATCH = 25
+USUAL_BATCH = 25
 
-#: Flat float32 gradients on the CPU, by the `id` of their parameter.
+#: Flat float32 gradients on the CPU, by a number that identifies their parameter.
 Gradients = Dict[int, torch.Tensor]
 
 
@@ -44,9 +44,8 @@ class Probe:
         self._loss_scale = 1.0
         self._is_in_backward = False
         self._patches = contextlib.ExitStack()
-        self._watch(torch.autograd, "backward", self._backward)
-        # Before PyTorch 2.3, only CUDA has a scaler.
-        self._watch(getattr(torch.amp, "GradScaler", None) or torch.cuda.amp.GradScaler, "scale", self._scale)
+        self._patches.enter_context(watching(torch.autograd, "backward", self._backward))
+        self._patches.enter_context(watching(scaler_class(), "scale", self._scale))
 
     def close(self) -> None:
         self._patches.close()
@@ -54,32 +53,16 @@ class Probe:
     def write(self, descriptor: int) -> list[str]:
         """Appends the mean gradients to the model in the shared memory's file. Returns their objectives, in order."""
         objectives = [name for name, sums in self._sums.items() if any(one.any() for one in sums.values())]
-        size = len(self._memory)
         try:
-            # Buffers and unused parameters then read as 0.
-            os.ftruncate(descriptor, size)
-            os.ftruncate(descriptor, size * (1 + len(objectives)))
-            with open(descriptor, "r+b", closefd=False) as file:
-                for i, objective in enumerate(objectives, start=1):
-                    for name, parameter in self._parameters.items():
-                        if (total := self._sums[objective].get(id(parameter))) is not None:
-                            file.seek(i * size + self._places[name].start)
-                            file.writelines(TorchTensor(total / self._passes[objective]).pieces())
+            append_gradients(descriptor, len(self._memory), self._places, [self._mean(one) for one in objectives])
         except OSError as error:
             warn(f"The attack gets no gradient: {error.strerror}. Make room in /dev/shm for two more models.")
             return []
         return objectives
 
-    def _watch(self, owner: object, name: str, watcher: Callable[..., object]) -> None:
-        original = getattr(owner, name)
-
-        @functools.wraps(original, updated=())
-        def watched(*args: object, **kwargs: object) -> object:
-            return watcher(original, *args, **kwargs)
-
-        # A compiled function may call `backward`, and the compiler must not trace the watcher.
-        dynamo = sys.modules.get("torch._dynamo")
-        self._patches.enter_context(patch.object(owner, name, dynamo.disable(watched) if dynamo else watched))
+    def _mean(self, objective: str) -> dict[str, torch.Tensor]:
+        sums, passes = self._sums[objective], self._passes[objective]
+        return {name: sums[id(one)] / passes for name, one in self._parameters.items() if id(one) in sums}
 
     def _scale(self, scale: Callable[..., object], scaler: Any, *args: object, **kwargs: object) -> object:
         self._loss_scale = scaler.get_scale()
@@ -99,12 +82,12 @@ class Probe:
         with contextlib.ExitStack() as stack:
             # A hook gets this pass's own gradient, before it is accumulated, averaged over ranks or clipped.
             for one in trained:
-                stack.callback(one.register_hook(functools.partial(_add, gradients, id(one))).remove)
+                stack.callback(one.register_hook(functools.partial(add_gradient, gradients, id(one))).remove)
             self._is_in_backward = True
             stack.callback(setattr, self, "_is_in_backward", False)
             backward(tensors, *args, **kwargs)
         if self._record("loss", gradients):
-            self._samples += labels or _USUAL_BATCH
+            self._samples += labels or USUAL_BATCH
         self._loss_scale = 1.0
 
     def _record_margin(self, nodes: Sequence[Node], trained: Sequence[torch.Tensor]) -> None:
@@ -122,7 +105,7 @@ class Probe:
             return
         gradients: Gradients = {}
         for parameter, gradient in zip(trained, found):
-            _add(gradients, id(parameter), gradient)
+            add_gradient(gradients, id(parameter), gradient)
         self._record("margin", gradients)
 
     def _record(self, objective: str, gradients: Gradients) -> bool:
@@ -130,7 +113,7 @@ class Probe:
         if not gradients or not all(one.isfinite().all() for one in gradients.values()):
             return False
         for key, gradient in gradients.items():
-            _add(self._sums[objective], key, gradient / self._loss_scale)
+            add_gradient(self._sums[objective], key, gradient / self._loss_scale)
         self._passes[objective] += 1
         return True
 
@@ -152,6 +135,39 @@ class Probe:
         return found
 
 
+def watching(owner: object, name: str, watcher: Callable[..., object]) -> ContextManager[object]:
+    """Replaces a function by `watcher`, which gets the original as its first argument."""
+    original = getattr(owner, name)
+
+    @functools.wraps(original, updated=())
+    def watched(*args: object, **kwargs: object) -> object:
+        return watcher(original, *args, **kwargs)
+
+    # A compiled function may call `backward`, and the compiler must not trace the watcher.
+    dynamo = sys.modules.get("torch._dynamo")
+    return patch.object(owner, name, dynamo.disable(watched) if dynamo else watched)
+
+
+def scaler_class() -> object:
+    # Before PyTorch 2.3, only CUDA has a scaler.
+    return getattr(torch.amp, "GradScaler", None) or torch.cuda.amp.GradScaler
+
+
+def append_gradients(
+    descriptor: int, size: int, places: Mapping[str, slice], gradients: Sequence[Mapping[str, torch.Tensor]]
+) -> None:
+    """Writes the gradients into the shared memory's file, after a model of `size` bytes."""
+    # Buffers and unused parameters then read as 0.
+    os.ftruncate(descriptor, size)
+    os.ftruncate(descriptor, size * (1 + len(gradients)))
+
+    with open(descriptor, "r+b", closefd=False) as file:
+        for i, gradient in enumerate(gradients, start=1):
+            for name, part in gradient.items():
+                file.seek(i * size + places[name].start)
+                file.writelines(TorchTensor(part).pieces())
+
+
 def _only_copy(memory: memoryview, shape: list[int], leaves: Sequence[torch.Tensor]) -> torch.Tensor | None:
     """A Flower client copies the arrays into a module of its own. Equal tensors, such as new biases, stay unknown."""
     received = torch.frombuffer(memory, dtype=torch.float32).view(shape)
@@ -159,7 +175,7 @@ def _only_copy(memory: memoryview, shape: list[int], leaves: Sequence[torch.Tens
     return copies[0] if len(copies) == 1 else None
 
 
-def _add(sums: Gradients, key: int, gradient: torch.Tensor | None) -> None:
+def add_gradient(sums: Gradients, key: int, gradient: torch.Tensor | None) -> None:
     if gradient is None:
         return
     dense = gradient.detach().cpu().to_dense()

@@ -56,6 +56,7 @@ if TYPE_CHECKING:
     from ._private import PrivateModule
     from ._probe import Probe
     from ._records import Records
+    from ._replay import Replay
     from ._schedules import Schedules
     from ._steps import StepWatch
 
@@ -215,6 +216,7 @@ class Swarm:
         self.__schedules = _schedules(schedules)
         self.__watch: StepWatch | FileWatch | None = None
         self.__probe: Probe | None = None
+        self.__replay: Replay | None = None
         self.__freeze: BatchNormFreeze | None = None
         self.__code = CodeWatch()
         self.__has_named_device = False
@@ -356,6 +358,9 @@ class Swarm:
             if self.__may_inspect and "MEDOID_SOCKET" in os.environ:
                 self.__farewell.enter_loop()
             request = self.__connection.read()
+            if request["kind"] == "probe" and self.__replay is not None:
+                self.__connection.answer(self.__replay.answer(request, self.__load_probed, self.__memory_file))
+                continue
             self.__local.restore(request.get("swarms", ()))
             self.__exchange.load(self.__memory)
             self.__replaced.observe()
@@ -393,18 +398,34 @@ class Swarm:
             self.__outside.begin_round()
         if self.__checkpoints is not None:
             self.__checkpoints.begin_pass()
-        if request.get("probe"):
-            self.__begin_probe()
+        self.__begin_probe(request)
         self.__is_training, self.__is_last = True, request.get("last", False)
 
-    def __begin_probe(self) -> None:
+    def __begin_probe(self, request: Request) -> None:
         # A raw gradient has no noise, so a private script never hands one over, whatever medoid asks.
-        if self.__private is None and self.__is_leader and not self.__model.is_sharded and "torch" in sys.modules:
+        if self.__private is not None or not self.__is_leader or self.__model.is_sharded or "torch" not in sys.modules:
+            return
+
+        if request.get("probe"):
             from ._probe import Probe
 
             self.__probe = Probe(self.__given, self.__model, self.__exchange.parameter_places, self.__memory)
 
+        if request.get("keepBatches"):
+            from ._replay import Replay
+
+            places = self.__exchange.parameter_places
+            self.__replay = self.__replay or Replay(self.__given, self.__model, places, self.__exchange.size)
+            self.__replay.begin_round()
+
+    def __load_probed(self) -> None:
+        self.__exchange.load(self.__memory)
+        if self.__freeze is not None:
+            self.__freeze.note_received()
+
     def __end_probe(self) -> Probe | None:
+        if self.__replay is not None:
+            self.__replay.end_round()
         probe, self.__probe = self.__probe, None
         if probe is not None:
             probe.close()
@@ -542,6 +563,8 @@ class Swarm:
                 report["freshOptimiser"] = True
         if (probe := self.__end_probe()) is not None:
             report["gradients"] = probe.write(self.__memory_file)
+        if self.__replay is not None and kind == "trained":
+            report.update(self.__replay.report())
         self.__connection.answer(report)
 
     def __store(self) -> None:

@@ -62,6 +62,8 @@ export type ModelProblem =
       readonly endangered: readonly string[]
     }
   | { readonly code: 'MODEL_TRAINER_NO_MARGIN' }
+  | { readonly code: 'MODEL_TRAINER_NO_PROBE'; readonly reason: string }
+  | { readonly code: 'MODEL_TRAINER_PROBE_FAILED'; readonly reason: string }
   | { readonly code: 'MODEL_TRAINER_WASTES_BUDGET'; readonly steps: number; readonly reason: string }
   | {
       readonly code: 'MODEL_TRAINER_UNCHANGED'
@@ -211,7 +213,13 @@ export const modelSentences: Sentences<ModelProblem> = {
   },
   /** Warning: An attack needed the margin's gradient, and got that of the loss. */
   MODEL_TRAINER_NO_MARGIN: () =>
-    "The attack asked for the gradient of the margin, and got that of the script's loss. The margin needs PyTorch and a cross-entropy loss, without torch.compile or other custom autograd functions.",
+    "The attack asked for the gradient of the margin, and got that of the script's loss. The margin needs a cross-entropy loss of PyTorch or TensorFlow.js, and in PyTorch no custom autograd function.",
+  /** Warning: An attack got the gradients of the script's training, and not those that it asked for. */
+  MODEL_TRAINER_NO_PROBE: ({ reason }) =>
+    `The script cannot replay its batches: ${printable(reason, 200)}. The attack gets the gradients of its training instead, so ahead, mode and the probed model have no effect, and the result may understate the harm. Test the attack on a plain training loop in PyTorch or TensorFlow.js.`,
+  /** The script could not compute a gradient for an attack. Its training goes on. */
+  MODEL_TRAINER_PROBE_FAILED: ({ reason }) =>
+    `The script's probe failed: ${printable(reason, 200)}. Check that the probed model is valid.`,
   /**
    * Warning: The script failed, and its training was not repeated.
    *

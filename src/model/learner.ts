@@ -56,11 +56,17 @@ export interface ProbeOptions {
    * already. A model without classes answers with its loss.
    */
   readonly objective: 'loss' | 'margin'
+  /**
+   * `eval` runs the model as it predicts: BatchNorm uses the running statistics, and Dropout is off. `train` runs it as
+   * it trains.
+   * @default eval
+   */
+  readonly mode?: 'eval' | 'train'
   /** Selects the samples: calls with the same number use the same ones. A learner may ignore it. @default 0 */
   readonly draw?: number
   /**
    * About how many samples to use. A learner may ignore it. Built-in and ONNX models draw whole batches, which are
-   * balanced if those of the training are.
+   * balanced if those of the training are. Scripts draw whole batches, with their classes equally often.
    * @default 200
    */
   readonly samples?: number
@@ -73,9 +79,9 @@ export type ProbeFunction = (options: ProbeOptions) => Promise<Probe | undefined
 
 /** The mean of an objective over about 200 of the learner's training samples. Higher values are worse. */
 export interface Probe {
-  /** NaN if it is unknown, as for most scripts. */
+  /** NaN if it is unknown, as for a script that cannot replay its batches. */
   readonly loss: number
-  /** The raw gradient, before any optimiser. It is 0 in buffers. It uses neither a class mask nor Dropout. */
+  /** The raw gradient, before any optimiser. It is 0 in buffers. It uses no class mask. */
   readonly gradient: Float32Array
 }
 

@@ -3,6 +3,7 @@
  * describes them.
  */
 import * as z from 'zod'
+import type { ProbeOptions } from '../learner.ts'
 import { featureStatisticsSchema } from './feature-statistics.ts'
 import { labelledSchema } from './script-labels.ts'
 import { statedFactsSchema } from './stated-facts.ts'
@@ -47,6 +48,9 @@ const report = {
   /** Whether the script of a study runs code from outside the frozen copy. */
   unfrozen: z.boolean().optional(),
 }
+
+/** Why the script cannot replay its batches. */
+const noReplay = z.string().max(1024).optional()
 
 const scriptMessage = z.discriminatedUnion('kind', [
   /** The first message of a script. It lists the tensors of the model, in their order in the shared memory. */
@@ -96,6 +100,16 @@ const scriptMessage = z.discriminatedUnion('kind', [
     left: z.boolean().optional(),
     /** The objectives whose gradients follow the model in the shared memory's file, if medoid has asked for them. */
     gradients: z.array(z.string().max(64)).max(16).optional(),
+    /** Whether the script has kept batches, and now answers `probe`. */
+    replays: z.boolean().optional(),
+    noReplay,
+  }),
+  /** The gradient of `objective` follows the model in the shared memory's file, unless `noReplay` is set. */
+  z.object({
+    kind: z.literal('probed'),
+    objective: z.enum(['loss', 'margin']).default('loss'),
+    loss: z.number().nullable().default(null),
+    noReplay,
   }),
   /** The script asks for the end of the run. It may send this at any time, and gets no answer. */
   z.object({ kind: z.literal('stop') }),
@@ -126,6 +140,8 @@ export type TrainerReport = Pick<
   | 'device'
   | 'left'
   | 'gradients'
+  | 'replays'
+  | 'noReplay'
   | 'unread'
   | 'unfrozen'
   | 'keepsWeights'
@@ -183,6 +199,8 @@ export interface ScriptPrivacy {
   readonly steps: number
 }
 
+export type ProbeRequest = Required<Omit<ProbeOptions, 'model'>>
+
 /** A message from medoid to the script. */
 export type TrainerRequest =
   /** Map the file `memory` into your memory, write the first model to it, and answer `ready`. */
@@ -204,11 +222,15 @@ export type TrainerRequest =
       readonly last?: boolean | undefined
       /** Asks for the raw gradients of the first batches, because this member stages an attack. */
       readonly probe?: true
+      /** Asks the script to keep batches for `probe`. */
+      readonly keepBatches?: true
     } & Partial<Pick<ScriptRunFacts, 'steps' | 'continuesAfter' | 'member' | 'name' | 'seed'>>)
   /** Evaluate the model in the shared memory. */
   | { readonly kind: 'evaluate' }
   /** The same, on training records that the script has held out. */
   | { readonly kind: 'validate' }
+  /** Differentiate an objective at the model in the shared memory, on the kept batches. */
+  | ({ readonly kind: 'probe' } & ProbeRequest)
   /** The run has ended. The shared memory contains the final model. */
   | { readonly kind: 'end' }
   /** This member was refused, or its run has failed. There is no final model. */

@@ -18,11 +18,13 @@ import type { StoredBytes } from '../../util/stored-data.ts'
 import { makeSocketDirectory } from '../../util/temporary-directory.ts'
 import { allFinite } from '../../util/typed-array.ts'
 import { modelError } from '../errors.ts'
+import type { Probe } from '../learner.ts'
 import type { ConstraintWatch } from './constraint-watch.ts'
 import { DiscardWatch } from './discard-watch.ts'
 import type { FeatureStatistics } from './feature-statistics.ts'
 import {
   maxMessageLength,
+  type ProbeRequest,
   parseScriptMessage,
   type ScriptMessage,
   splitLines,
@@ -238,6 +240,28 @@ export class TrainerScript {
   }
 
   /**
+   * Asks a script that replays its batches for a gradient, which need not be finite. Undefined if the script has ended.
+   *
+   * @throws MODEL_TRAINER_*
+   */
+  probe(
+    model: Float32Array,
+    request: ProbeRequest,
+  ): Promise<(Probe & Pick<ProbeRequest, 'objective'>) | undefined> {
+    return this.#inTurn(async () => {
+      this.#options.signal.throwIfAborted()
+      if (this.#isEnding || this.hasFailed) return undefined
+
+      const { objective, loss, noReplay } = await this.#ask(model, { kind: 'probe', ...request }, 'probed')
+      if (noReplay !== undefined) throw modelError({ code: 'MODEL_TRAINER_PROBE_FAILED', reason: noReplay })
+
+      const gradient = await this.#readAppended(0)
+      if (gradient === undefined) throw this.#fail(badMessage(`the gradient of the ${objective} is missing`))
+      return { objective, loss: loss ?? Number.NaN, gradient }
+    })
+  }
+
+  /**
    * Gives an idle script the final model, and waits for its exit. Returns an error if the script fails.
    *
    * @param isHurried whether the script gets only the time to save its files, and not that of an answer
@@ -245,6 +269,8 @@ export class TrainerScript {
   async end(model: Float32Array, isHurried: boolean): Promise<CodedError | undefined> {
     if (this.#isDisposable) return void (await this.stop())
     this.#isEnding = true
+    // A script counts as idle while it answers a probe.
+    await this.#lastCall
     let error: CodedError | undefined = modelError({ code: 'MODEL_TRAINER_NO_FINAL_MODEL' })
     if (this.#isIdle) {
       await this.#memory?.write(model, this.tensors.stretches)
@@ -425,18 +451,24 @@ export class TrainerScript {
   }
 
   async #readGradients(objectives: readonly string[]): Promise<RawGradients> {
-    const { dimension, stretches, script } = this.tensors
     const gradients: RawGradients = {}
     for (const objective of ['loss', 'margin'] as const) {
       if (!objectives.includes(objective)) continue
-      const offset = dimension * (1 + objectives.indexOf(objective))
-      const moved = stretches.map((one) => ({ ...one, shared: offset + one.shared }))
-      const gradient = new Float32Array(dimension)
-      if (!(await this.#memory?.read(moved, 0, gradient)) || !allFinite(gradient))
+      const gradient = await this.#readAppended(objectives.indexOf(objective))
+      if (gradient === undefined || !allFinite(gradient))
         throw this.#fail(badMessage(`the gradient of the ${objective} is missing or not finite`))
-      gradients[objective] = gradient.fill(0, dimension - (script?.buffers ?? 0))
+      gradients[objective] = gradient
     }
     return gradients
+  }
+
+  /** Returns one of the gradients that follow the model, with 0 in its buffers. */
+  async #readAppended(index: number): Promise<Float32Array | undefined> {
+    const { dimension, stretches, script } = this.tensors
+    const moved = stretches.map((one) => ({ ...one, shared: dimension * (1 + index) + one.shared }))
+    const gradient = new Float32Array(dimension)
+    const isWhole = await this.#memory?.read(moved, 0, gradient)
+    return isWhole ? gradient.fill(0, dimension - (script?.buffers ?? 0)) : undefined
   }
 
   /** Throws unless the model in the shared memory is finite. */

@@ -212,9 +212,19 @@ export class Trainer implements ExternalLearner {
     if (!this.isPrivate) this.#gradients ??= new ScriptGradients(this.warnings)
   }
 
-  /** Returns the gradient of the first batches that the script has trained in its latest round, whatever `model` is. */
+  /**
+   * Waits for a training that is under way, because a script answers from the batches that it has trained.
+   *
+   * @throws MODEL_TRAINER_*
+   */
   async probe(options: ProbeOptions): Promise<Probe | undefined> {
-    return this.#gradients?.probe(options)
+    const gradients = this.#gradients
+    if (gradients === undefined) return undefined
+    requireLength(options.model, this.dimension)
+
+    await this.#answered
+    // Reading moves this learner's own model out of the shared memory.
+    return this.#model.read(() => gradients.probe(options))
   }
 
   async whenReady(): Promise<void> {
@@ -274,13 +284,13 @@ export class Trainer implements ExternalLearner {
     const supervisor = this.#supervisor
     const { signal } = supervisor
     const privacy = this.#privacy
-    const gradients = this.#gradients?.isDue(round) ? this.#gradients : undefined
+    const gradients = this.#gradients
     const request = {
       step,
       round,
       last,
       ...(privacy && { privacy }),
-      ...(gradients && { probe: true as const }),
+      ...gradients?.requestFor(round),
     }
     this.#hasTrained = false
     let hasFailed = false
@@ -303,7 +313,8 @@ export class Trainer implements ExternalLearner {
               const { left = false } = training.report
               supervisor.onTrained(script, left)
               if (left) return undefined
-              gradients?.keep(round, await training.readGradients())
+              if (request.probe) gradients?.keep(round, await training.readGradients())
+              gradients?.noteReport(script, training.report)
               this.#record(training, step, round)
               return take(training, { before, version, release })
             },

@@ -78,12 +78,15 @@ test('a gradient that is too short or not finite is a failure of the script', as
   }
 })
 
-test('one round without a margin causes no warning', () => {
+test('one round without a margin causes no warning about it', async () => {
   const warnings = new ScriptWarnings(silentLog)
   const gradients = new ScriptGradients(warnings)
   const loss = Float32Array.of(1)
   gradients.keep(1, { loss, margin: Float32Array.of(2) })
   gradients.keep(2, { loss })
-  assert.deepEqual(gradients.probe({ model: loss, objective: 'margin' })?.gradient, loss)
-  assert.deepEqual(warnings.all, [])
+  assert.deepEqual((await gradients.probe({ model: loss, objective: 'margin' }))?.gradient, loss)
+  assert.deepEqual(
+    warnings.all.map(({ code }) => code),
+    ['MODEL_TRAINER_NO_PROBE'],
+  )
 })
