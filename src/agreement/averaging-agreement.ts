@@ -69,6 +69,8 @@ export interface AgreementOptions {
   readonly knownFaults?: KnownFaults | undefined
   /** Runs a rule, for example on other threads. By default, rules run on the calling thread. */
   readonly combine?: Combine | undefined
+  /** Combines the vectors of the first exchange. @default combineGathered */
+  readonly combineFirst?: typeof combineGathered | undefined
   /** Whether the rule reads vectors in memory block by block, as it reads files. @default false */
   readonly worksInBlocks?: boolean | undefined
   /**
@@ -106,6 +108,7 @@ export async function averagingAgreement(
     laterRule = firstRule,
     f,
     combine,
+    combineFirst = combineGathered,
     worksInBlocks,
     into,
     onProgress,
@@ -128,8 +131,9 @@ export async function averagingAgreement(
     const gathered = await timer.exchange(() => exchangeVectors(mesh, tag, own, options))
 
     reportWork(onProgress, { step, phase, doing: 'rule' })
+    const combineRound = round === 0 ? combineFirst : combineGathered
     const combined = await timer.rule(() =>
-      combineGathered(mesh, gathered, { rule, f, own, combine, worksInBlocks, into }),
+      combineRound(mesh, gathered, { rule, f, own, combine, worksInBlocks, into }),
     )
     // Distances exist only for a finite result.
     if (combined.distances === undefined) requireFinite(combined.vector)

@@ -8,6 +8,7 @@ import type { StepTimer } from './step-timer.ts'
 export interface GradientSettings {
   /** Returns the batch size for a step. @default the learner's own batch size */
   readonly batch?: ((step: Step) => number) | undefined
+  readonly keepsModelsEqual?: boolean | undefined
   readonly onProgress?: OnProgress
 }
 
@@ -16,10 +17,15 @@ export async function computeGradient(
   learner: Learner,
   step: Step,
   timer: StepTimer,
-  { batch, onProgress }: GradientSettings,
+  { batch, keepsModelsEqual, onProgress }: GradientSettings,
 ): Promise<Float32Array> {
   reportWork(onProgress, { step, phase: 'gradient', doing: 'compute' })
-  const gradient = await timer.compute(() => learner.gradient({ step, ...(batch && { batch: batch(step) }) }))
+  const options = {
+    step,
+    ...(batch && { batch: batch(step) }),
+    ...(keepsModelsEqual && { keepsModelsEqual }),
+  }
+  const gradient = await timer.compute(() => learner.gradient(options))
   if (!allFiniteBySimd(gradient))
     throw agreementError({ code: 'AGREEMENT_DIVERGED', step, phase: 'gradient' })
   return gradient

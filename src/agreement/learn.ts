@@ -26,6 +26,7 @@ import { computeGradient } from './compute-gradient.ts'
 import type { FaultModel } from './contraction.ts'
 import { ModelBuffers } from './model-buffers.ts'
 import { type ProfileOptions, roundsPerStep } from './profile.ts'
+import { gradientCombiner, type RareRowOptions } from './rare-rows.ts'
 import type { AgreementRule, Combine } from './rule.ts'
 import type { OnProgress, StepReport } from './step-report.ts'
 import { StepSignals } from './step-signals.ts'
@@ -34,7 +35,8 @@ import { StepTimer } from './step-timer.ts'
 export interface LearnOptions
   extends Pick<FaultModel, 'f' | 'late'>,
     Pick<AgreementOptions, 'isAbsent' | 'knownFaults' | 'exchange'>,
-    ProfileOptions {
+    ProfileOptions,
+    RareRowOptions {
   /** Number of the last step. */
   readonly steps: Step
   /** @default 1 */
@@ -43,6 +45,8 @@ export interface LearnOptions
   readonly modelRule: AgreementRule
   /** Returns the batch size for a step. @default the learner's own batch size */
   readonly batch?: ((step: Step) => number) | undefined
+  /** Whether members with scripts round their next model alike. A swarm of one ignores it. @default false */
+  readonly equalModels?: boolean | undefined
   readonly wait: AgreementWait
   /** Runs a rule, for example on other threads. By default, rules run on the calling thread. */
   readonly combine?: Combine | undefined
@@ -74,6 +78,8 @@ export async function* learn(
   const timer = new StepTimer(mesh.clock)
   const helpSignals = new StepSignals(window, signal)
   const buffers = modelBuffers(learner.dimension, options)
+  const combineGradients = gradientCombiner(options, faults.n)
+  const keepsModelsEqual = options.equalModels && faults.n > 1
 
   for (let step = firstStep; step <= steps; step++) {
     mesh.advance(step)
@@ -86,19 +92,21 @@ export async function* learn(
       helpSignal: helpSignals.open(step),
     }
 
-    const g = await computeGradient(learner, step, timer, options)
+    const g = await computeGradient(learner, step, timer, { ...options, keepsModelsEqual })
 
     const gradient = await averagingAgreement(mesh, g, {
       ...common,
       phase: 'gradient',
       rounds: rounds.gradient(step),
       rule,
+      combineFirst: combineGradients(step),
       // A separate view, because the members' influence is recorded for each result object.
       into: spare?.subarray(),
     })
 
+    // Before `apply`, so that the gradient's memory can hold the next model.
+    if (buffers !== undefined && gradient.after !== g) learner.releaseGradient?.(g)
     await timer.compute(() => learner.apply(gradient.after, step))
-    if (buffers !== undefined) learner.releaseGradient?.(g)
     const theta = await timer.compute(() => learner.parameters(spare))
 
     const model = await averagingAgreement(mesh, theta, {

@@ -131,3 +131,7 @@ function describeHalvings(halvings: Halvings): string {
     return "every step halves the spread of models once, and gradients are not agreed on, as LEARN's theorem allows for IID data"
   return `every step halves the spread of gradients ${halvings} times and that of models once; the models' spread settles in proportion to the learning rate divided by 2^${halvings}, which is not LEARN's theorem`
 }
+
+/** Whether a step may exchange gradients more than once. */
+export const repeatsExchanges = ({ profile, rounds = 1 }: ProfileOptions): boolean =>
+  profile === 'proven' || profile === 'garfield' || rounds > 1

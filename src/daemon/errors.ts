@@ -128,7 +128,12 @@ export type DaemonProblem =
   | { readonly code: 'DAEMON_UNFIT_SCRIPT'; readonly reason: string }
   | { readonly code: 'DAEMON_CANNOT_EVALUATE'; readonly peer: string; readonly isListed: boolean }
   | { readonly code: 'DAEMON_OTHER_FROZEN_WEIGHTS'; readonly found: string; readonly frozen: string }
-  | { readonly code: 'DAEMON_TENSOR_HELD'; readonly tensors: readonly string[]; readonly areTables: boolean }
+  | {
+      readonly code: 'DAEMON_TENSOR_HELD'
+      readonly tensors: readonly string[]
+      readonly areTables: boolean
+      readonly requirement?: string | undefined
+    }
   | { readonly code: 'DAEMON_MOSTLY_IGNORED'; readonly ignored: number; readonly steps: number }
   | {
       readonly code: 'DAEMON_MISSED_STEPS'
@@ -389,9 +394,9 @@ export const daemonSentences: Sentences<DaemonProblem> = {
   /** This peer's script has other frozen weights than the founder's. */
   DAEMON_OTHER_FROZEN_WEIGHTS: ({ found, frozen }) =>
     `This peer's trainer has other frozen weights (${found.slice(0, 16)}) than the founder's (${frozen.slice(0, 16)}). They are not exchanged, so load the same checkpoint, in the same precision, at every member. Name frozen tensors with random values in the option exchange of medoid.join.`,
-  /** Warning: The clamp removes most of this member's change to [some tensors](src/gar/README.md#embedding-tables). */
-  DAEMON_TENSOR_HELD: ({ tensors, areTables }) =>
-    `The clamp removed most of this member's change to ${tensors.slice(0, 8).join(', ')}${tensors.length > 8 ? ' and more' : ''} in three rounds in a row, because too few other members move the same values. ${areTables ? 'The others change this table far less, so the clamp allows only small changes, and these rows learn slowly or not at all' : `To share such rows, found a new swarm with lookupTables: ${JSON.stringify(tensors.slice(0, 8))} in its file`}. Scripts can instead keep a tensor at each site, with local= in medoid.join.`,
+  /** Warning: The rule removes most of this member's change to [some tensors](src/gar/README.md#embedding-tables). */
+  DAEMON_TENSOR_HELD: ({ tensors, areTables, requirement }) =>
+    `The rule removed most of this member's change to ${tensors.slice(0, 8).join(', ')}${tensors.length > 8 ? ' and more' : ''} in three rounds in a row, because too few other members move the same values. ${areTables ? 'The others change this table far less, so the clamp allows only small changes, and these rows learn slowly or not at all' : `To share such rows, found a new swarm with ${requirement ? `${requirement}, and ` : ''}lookupTables: ${JSON.stringify(tensors.slice(0, 8))} in its file`}. Scripts can instead keep a tensor at each site, with local= in medoid.join.`,
   /**
    * Warning: The rule mostly ignores this peer's updates. That can happen to the most unusual honest member. The
    * updates got little or no weight in over two thirds of at least 10 rounds, not counting LEARN's routine drops, or in

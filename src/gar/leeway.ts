@@ -71,7 +71,17 @@ export function watchClamp<R extends Rule>(rule: R) {
     const { combination, f } = last.combination
     return { origins, start, pass: { ...last, combination }, f, result } satisfies ClampedRound
   }
-  return { rule: { ...rule, ...methods } as R, roundOf }
+
+  /** Describes a median or trimmed mean as a clamp on the share that input `own` has in the plain mean. */
+  const trimmedRoundOf = (vectors: readonly Vector[], result: Float32Array, own: number) => {
+    const origins = originsOf(vectors)
+    const inner = last?.combination.kind === 'clamped' ? last.combination.combination : last?.combination
+    if (inner?.kind !== 'rank-mean' || last?.mixes.length !== 0 || origins === undefined) return undefined
+    const weights = Float64Array.from(vectors, (_, j) => (j === own ? 1 / vectors.length : 0))
+    const pass: CombinationPass = { ...last, combination: { kind: 'weighted', weights } }
+    return { origins, start: undefined, pass, f: inner.from, result } satisfies ClampedRound
+  }
+  return { rule: { ...rule, ...methods } as R, roundOf, trimmedRoundOf }
 }
 
 /** Gives `result` its leeway. Returns by how much that changes each input's squared distance from it. */

@@ -30,6 +30,7 @@
  * Figures and limits: src/local-steps/README.md.
  */
 
+import { watchHeldTensors } from '../agreement/held-tensors.ts'
 import type { StepReport } from '../agreement/step-report.ts'
 import { StepTimer } from '../agreement/step-timer.ts'
 import type { Mesh } from '../messaging/mesh.ts'
@@ -38,7 +39,6 @@ import { stateVectorCount } from '../protocols/parse-optimiser.ts'
 import { type RunOptions, usesCommitments } from '../protocols/protocol.ts'
 import { diskStore, pausingStore } from './block-store.ts'
 import { CommittedRounds } from './commitments/committed-rounds.ts'
-import { watchHeldTensors } from './held-tensors.ts'
 import { MemberOptimiser } from './optimiser/member-optimiser.ts'
 import { PlainRounds } from './plain-rounds.ts'
 import { catchUp, firstProgress } from './returning/catch-up.ts'

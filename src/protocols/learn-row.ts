@@ -6,6 +6,7 @@ import { assessLearn } from '../agreement/guard.ts'
 import { memberSetBytes } from '../agreement/member-set.ts'
 import { isLargeModel } from '../agreement/model-buffers.ts'
 import { roundsPerStep } from '../agreement/profile.ts'
+import { asOnGradients } from '../agreement/rare-rows.ts'
 import { f32, fixedBytes } from '../messaging/codec.ts'
 import type { DescribeTag, Member, PeerId, Step, TagDescription } from '../messaging/mesh.ts'
 import { sha256Bytes } from '../util/digest.ts'
@@ -30,6 +31,7 @@ export const learnRow = protocolRow(
     canStream: true,
     keepsSentVectors: true,
     assess: assessLearn,
+    attackedRule: asOnGradients,
     describe: (plan, members) => {
       const describe = describeLearn(plan.dimension, broadcastOrigins(plan.policy, members))
       return sharesEqualVectors(plan) ? withEqualVectors(describe, plan.f) : describe

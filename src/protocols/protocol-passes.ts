@@ -1,4 +1,4 @@
-import { heldSharesPass } from '../local-steps/held-tensors.ts'
+import { heldSharesPass } from '../agreement/held-tensors.ts'
 import { constrainedTensorsPass } from '../local-steps/optimiser/constraint-guard.ts'
 import { distancePass } from '../local-steps/optimiser/gap-guard.ts'
 import { idleUpdatePass } from '../local-steps/optimiser/idle-rounds.ts'

@@ -36,6 +36,10 @@ export interface ProtocolPlan extends AgreementPlan {
   readonly exact?: number | undefined
   /** The look-up tables, in which the clamp has leeway (gar/leeway.ts). Empty until the founder has found them. */
   readonly tables?: readonly TensorRange[] | undefined
+  /** Under LEARN: whether the clamp has leeway in `tables`, as it always has under local steps. @default false */
+  readonly tableLeeway?: boolean | undefined
+  /** Under LEARN: whether members with scripts round their next model alike. @default false */
+  readonly equalModels?: boolean | undefined
   /** For a rule that weighs sizes: the sizes that the settings fix. Members then claim none. */
   readonly sizes?: ReadonlyMap<string, number> | undefined
   /** Under local steps: those of the n members that only follow the model. The rule never sees their updates. */
@@ -81,10 +85,6 @@ export type RunOptions = ProtocolPlan &
     readonly onStart?: ((start: ProtocolStart) => void) | undefined
     /** The model's tensors. With them, server momentum keeps the constraints of a script's model. */
     readonly layout?: Layout | undefined
-    /** Under local steps, `onHeld` gets the tensors in which the clamp keeps removing most of this member's change. */
-    readonly heldTensors?:
-      | { readonly layout: readonly TensorRange[]; onHeld(names: string[]): void }
-      | undefined
   }
 
 /**

@@ -62,6 +62,16 @@ export const agreementSchema = z.strictObject({
     'The rule that aggregates models.',
     textSetting('a rule, such as trmean, mda or midpoint', /^.{1,256}$/).default('trmean'),
   ),
+  equalModels: setting(
+    "For LEARN with scripts: whether all members round their next model alike. Equal large models need no download. Otherwise each keeps its script's last bits, as a swarm of one always does.",
+    describeAllowed('true or false', z.boolean()).optional(),
+    '0.10.0',
+  ),
+  tableLeeway: setting(
+    'For LEARN with one exchange of gradients: whether lookupTables relaxes the clamp.',
+    describeAllowed('true or false', z.boolean()).optional(),
+    '0.10.0',
+  ),
   commitReveal: setting(
     'For local-steps: whether members commit to their updates before any is revealed. An attacker then cannot fit its update to the honest ones of the same round. A round takes one more round trip. It needs the policy synchronous and edition 2, and has no effect with f = 0. auto: true wherever that is possible.',
     describeAllowed('auto, true or false', z.union([z.literal('auto'), z.boolean()])).optional(),
@@ -169,6 +179,8 @@ export function resolvePlan(settings: PlanSettings, dimension: number): Protocol
     ...(scriptModel && { buffers: scriptModel.buffers }),
     ...(scriptModel?.exact && { exact: scriptModel.exact.values }),
     ...(lookupTables !== 'none' && { tables: signedTables(lookupTables) ?? [] }),
+    ...(agreement.tableLeeway && { tableLeeway: true }),
+    ...(agreement.equalModels && { equalModels: true }),
     ...(membership?.sizes && { sizes: new Map(Object.entries(membership.sizes)) }),
     ...(membership?.evaluators && { evaluators: new Set(membership.evaluators) }),
     ...(asksForCommitments(settings) && { commitReveal: true }),

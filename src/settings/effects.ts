@@ -14,7 +14,7 @@ import {
   hasTimetable,
   waitsByBandwidth,
 } from './defences.ts'
-import { allowsLeeway, ignoresAutoTables, type TablesSetting } from './lookup-tables.ts'
+import { allowsLeeway, canRelaxLearn, ignoresAutoTables, type TablesSetting } from './lookup-tables.ts'
 
 /** A swarm or an arm of a scenario. */
 export interface Configuration<Settings = unknown> {
@@ -107,8 +107,20 @@ export const protocolEffects: readonly Effect[] = [
     'the protocol local-steps',
     ({ protocol }) => protocol.localSteps !== undefined,
   ),
-  needing(['lookupTables'], 'f > 0, the protocol local-steps and a rule with >clamp', (swarm) =>
-    Array.isArray(swarm.settings.lookupTables) ? allowsLeeway(swarm) : !ignoresAutoTables(swarm),
+  needing(
+    ['agreement.equalModels'],
+    'the protocol learn and several members',
+    ({ protocol, plan }) => protocol.hasProfiles === true && plan.n > 1,
+  ),
+  needing(
+    ['agreement.tableLeeway'],
+    'f > 0, the protocol learn with one exchange of gradients, and a rule with >clamp',
+    (swarm) => swarm.plan.f > 0 && canRelaxLearn(swarm),
+  ),
+  needing(
+    ['lookupTables'],
+    'f > 0, a rule with >clamp, and the protocol local-steps or agreement.tableLeeway',
+    (swarm) => (Array.isArray(swarm.settings.lookupTables) ? allowsLeeway(swarm) : !ignoresAutoTables(swarm)),
   ),
   {
     paths: ['synchrony.policy', 'synchrony.missLimit'],

@@ -19,6 +19,7 @@ const forKinds = (kinds: readonly string[], names: readonly string[]) =>
   )
 
 export const learnerEffects: readonly Effect<LearnerSettings>[] = [
+  { paths: ['agreement.equalModels'], whyNone: () => 'members without a script round alike anyway' },
   onlyIf(
     ['training.learningRate.factor', 'training.learningRate.everySteps'],
     'training.learningRate.kind: step',

@@ -1,5 +1,6 @@
 /** The setting `lookupTables`. A swarm file states a wish, and the founder signs the tables' places, or nothing. */
 import * as z from 'zod'
+import { repeatsExchanges } from '../agreement/profile.ts'
 import type { TensorRange } from '../gar/leeway.ts'
 import type { Protocol, ProtocolPlan } from '../protocols/protocol.ts'
 import { describeAllowed } from '../util/settings-table.ts'
@@ -44,8 +45,15 @@ export interface ModelTensors {
 /** Returns the error for a wrong value of the setting. */
 type Refuse = (value: string, allowed: string) => Error
 
-export const allowsLeeway = ({ protocol, plan: { rule } }: TableSwarm): boolean =>
-  protocol.localSteps !== undefined && rule.isClampedPipeline === true
+/** Whether `agreement.tableLeeway` can apply. Several exchanges must contract, which is not proven with leeway. */
+export const canRelaxLearn = ({ protocol, plan }: TableSwarm): boolean =>
+  protocol.hasProfiles === true && !repeatsExchanges(plan) && plan.rule.isClampedPipeline === true
+
+export function allowsLeeway(swarm: TableSwarm): boolean {
+  const { protocol, plan } = swarm
+  if (protocol.localSteps !== undefined) return plan.rule.isClampedPipeline === true
+  return plan.tableLeeway === true && canRelaxLearn(swarm)
+}
 
 /** Whether `auto` gives no tables, whatever the model is. */
 export const ignoresAutoTables = (swarm: TableSwarm): boolean => swarm.plan.f === 0 || !allowsLeeway(swarm)
@@ -72,7 +80,10 @@ export function findTables(
 
 export function checkTableList(swarm: TableSwarm, refuse: Refuse): void {
   if (Array.isArray(swarm.settings.lookupTables) && !allowsLeeway(swarm))
-    throw refuse('a list', 'auto or none, unless the protocol is local-steps and a built-in rule has >clamp')
+    throw refuse(
+      'a list',
+      'auto or none, unless a built-in rule has >clamp, under local-steps or with agreement.tableLeeway',
+    )
 }
 
 /** Tables that overlap would get their leeway twice. */

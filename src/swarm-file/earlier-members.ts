@@ -36,6 +36,14 @@ function withPlainMda(
   return { ...settings, agreement: { ...settings.agreement, rule: release === '0.1.0' ? 'mda' : plain } }
 }
 
+/** Keeps the leeway of tables that the user has listed, so that the founder refuses them. */
+function withEarlierLearn(release: Release, settings: SwarmSettings): SwarmSettings {
+  if (!isBefore(release, '0.10.0')) return settings
+  const { equalModels, tableLeeway, ...agreement } = settings.agreement
+  const isAskedFor = tableLeeway === true && Array.isArray(settings.lookupTables)
+  return { ...settings, agreement: { ...agreement, ...(isAskedFor && { tableLeeway }) } }
+}
+
 function needingAllMembers(settings: SwarmSettings): SwarmSettings {
   const { waitForAbsentMs, ...membership } = settings.membership
   return { ...settings, membership }
@@ -57,7 +65,7 @@ function withoutDefences(settings: SwarmSettings): SwarmSettings {
 export function forMembersOf(name: EarlierRelease, given: ResolvedSwarm): ResolvedSwarm {
   const release: Release = Reflect.get(releaseOfCommit, name) ?? name
   const plainMda = withPlainMda(release, given)
-  const settings = withoutLaterDefaults(release, plainMda ?? given.settings)
+  const settings = withoutLaterDefaults(release, withEarlierLearn(release, plainMda ?? given.settings))
   const later = unknownTo(release, settings)
   if (later !== undefined) {
     const allowed = `a later release, because ${name} does not know ${later}`

@@ -29,6 +29,8 @@ export const commonComments: Comments = {
 
 /** These settings are written only if they have a value. */
 const optionalComments: Comments = {
+  'agreement.equalModels': 'members round alike, which saves downloads',
+  'agreement.tableLeeway': 'lookupTables applies under LEARN',
   'synchrony.roundLimitMs': "the limit on a round's training: milliseconds, or a time such as 3h",
 }
 

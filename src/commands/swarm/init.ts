@@ -47,7 +47,7 @@ import { defenceDefaults } from './defaults/defences.ts'
 import { type GivenValue, givenIn } from './defaults/given-value.ts'
 import { kardamDefaults } from './defaults/kardam-defaults.ts'
 import { learnDefaults } from './defaults/learn-defaults.ts'
-import { learnDefences, plainMdaWarning } from './defaults/learn-defences.ts'
+import { learnDefences, learnTables, plainMdaWarning } from './defaults/learn-defences.ts'
 import { defaultRounds, localStepsTraining, untunedTraining } from './defaults/local-steps-training.ts'
 import { absenceDefaults, derivedF } from './defaults/membership.ts'
 import { ownDataDefaults } from './defaults/own-data.ts'
@@ -262,8 +262,11 @@ export function withLearnDefaults(
 ): string[] {
   if (learn === undefined) return [...assignments]
   const defaults = learnDefaults(learn, assignments, { isForScript: script })
-  const draft = newSwarm([...defaults, ...assignments])
-  return [...defaults, ...learnDefences(learn, draft, assignments, { isForScript: script }), ...assignments]
+  // A list of tables is valid only once the defences are chosen.
+  const draft = (defences: readonly string[]) =>
+    newSwarm([...defaults, ...defences, ...assignments, 'lookupTables=none'])
+  const defences = learnDefences(learn, draft([]), assignments, { isForScript: script })
+  return [...defaults, ...defences, ...learnTables(draft(defences), assignments), ...assignments]
 }
 
 /** Returns the warnings about the assignments that have no effect on a script. */

@@ -53,6 +53,8 @@ function conditionsOf(settings: SwarmSettings): Readonly<Record<string, boolean>
     'agreement.profile agreement.halvings agreement.rounds agreement.modelRounds':
       protocol.hasProfiles === true,
     'agreement.halvings': agreement.profile === 'proven',
+    'agreement.equalModels': isScript && protocol.hasProfiles === true && plan.n > 1,
+    'agreement.tableLeeway': protocol.hasProfiles === true && Array.isArray(settings.lookupTables),
     'agreement.commitReveal': plan.commitReveal === true && plan.f > 0,
     'agreement.serverOptimiser': plan.serverOptimiser !== undefined,
     'agreement.growingBatch': agreement.growingBatch,

@@ -25,6 +25,7 @@ import { reportResumption } from '../recovery/report-resumption.ts'
 import { stallLogger } from '../status/stall-log.ts'
 import { announcedSkips } from '../waiting/announced-skips.ts'
 import { swarmTimes } from '../waiting/swarm-times.ts'
+import { leewayRequirement } from './held-remedy.ts'
 import type { TrainOptions } from './train-options.ts'
 
 export function startProtocol(options: TrainOptions, signal: AbortSignal): AsyncIterable<StepReport> {
@@ -152,7 +153,8 @@ function heldTensorsWatch({ swarm, layout, isHonest, tracker }: TrainOptions): R
     layout: layout.filter(({ end }) => end <= dimension - buffers),
     onHeld(tensors) {
       const areTables = tensors.every((one) => tables.some(({ name }) => name === one))
-      tracker.findings.add(daemonError({ code: 'DAEMON_TENSOR_HELD', tensors, areTables }))
+      const requirement = leewayRequirement(swarm)
+      tracker.findings.add(daemonError({ code: 'DAEMON_TENSOR_HELD', tensors, areTables, requirement }))
     },
   }
 }

@@ -7,7 +7,6 @@
  *
  * While a failed script is restarted, `gradient` waits. Once the script has left its loop, gradients are 0.
  */
-import { inSlices } from '../../util/block-pass.ts'
 import { type CodedError, isCodedError } from '../../util/coded-error.ts'
 import type { Log } from '../../util/log.ts'
 import type { StoredBytes } from '../../util/stored-data.ts'
@@ -31,6 +30,7 @@ import { ScriptDevice } from './script-device.ts'
 import { ScriptGradients } from './script-gradients.ts'
 import { ScriptSupervisor, type TrainerOptions } from './script-supervisor.ts'
 import { firstModelDigest } from './script-tensors.ts'
+import { moveModel, replaceByGradient, subtractInto } from './script-update.ts'
 import { type ScriptUsage, ScriptUsageTracker } from './script-usage.ts'
 import type { ScriptWarnings } from './script-warnings.ts'
 import { SpareVectors } from './spare-vectors.ts'
@@ -124,7 +124,7 @@ export class Trainer implements ExternalLearner {
   #constraints: ConstraintWatch | undefined
   #lostSteps = 0
   #answersInRow = 0
-  /** The script's result for the last `gradient`, until the model changes. */
+  /** The script's result for the last `gradient`, until the model changes. With `keepsModelsEqual`, only its buffers. */
   #trained: Float32Array | undefined
   readonly #spare: SpareVectors
   /** The gradients that `descend` has returned. */
@@ -246,6 +246,11 @@ export class Trainer implements ExternalLearner {
   async gradient(options: GradientOptions): Promise<Float32Array> {
     const gradient = await this.#train(options, async ({ read }, { before, version }) => {
       const after = await read(this.#spare.take())
+      if (options.keepsModelsEqual) {
+        const buffers = await replaceByGradient(after, before, this.script?.buffers ?? 0)
+        this.#trained = version === this.#model.version ? buffers : undefined
+        return after
+      }
       const gradient = await subtractInto(this.#spare.take(), before, after)
       this.#trained = version === this.#model.version ? after : undefined
       return gradient
@@ -375,8 +380,9 @@ export class Trainer implements ExternalLearner {
     const trained = this.#trained
     this.#trained = undefined
     const write = (model: Float32Array, before: Float32Array) =>
-      inSlices(model.length, (from, to) => moveRange(model, before, trained ?? before, direction, from, to))
-    await this.#model.change(write, this.#late.delete(direction) ? direction : trained)
+      moveModel(model, before, trained ?? before, direction)
+    const room = trained && trained.length < this.dimension ? this.#spare.take() : trained
+    await this.#model.change(write, this.#late.delete(direction) ? direction : room)
   }
 
   /** Whether the script's last answer had no samples and no change. With samples, it may have converged instead. */
@@ -489,33 +495,6 @@ export class Trainer implements ExternalLearner {
   /** Ends the script without telling it that training is over, so that it saves no final model. */
   async abort(reason?: string): Promise<void> {
     await this.#supervisor.end(async (script) => void (await script.abort(reason)))
-  }
-}
-
-async function subtractInto(into: Float32Array, a: Float32Array, b: Float32Array): Promise<Float32Array> {
-  await inSlices(into.length, (from, to) => subtractRange(into, a, b, from, to))
-  return into
-}
-
-function subtractRange(into: Float32Array, a: Float32Array, b: Float32Array, from: number, to: number): void {
-  for (let i = from; i < to; i++) into[i] = (a[i] as number) - (b[i] as number)
-}
-
-/** `model` may be any of the other vectors. */
-function moveRange(
-  model: Float32Array,
-  before: Float32Array,
-  after: Float32Array,
-  direction: Float32Array,
-  from: number,
-  to: number,
-): void {
-  for (let i = from; i < to; i++) {
-    const start = before[i] as number
-    const trained = after[i] as number
-    const move = direction[i] as number
-    // Where the direction is the script's own, its result stays: `start - (start - trained)` would round it.
-    model[i] = move === Math.fround(start - trained) ? trained : start - move
   }
 }
 

@@ -331,6 +331,8 @@ function planOf(options: SimulatedSwarmOptions, dimension: number): ProtocolPlan
     buffers: options.buffers,
     exact: options.exact,
     tables: options.tables,
+    tableLeeway: options.tableLeeway,
+    equalModels: options.equalModels,
     sizes: options.sizes,
     evaluators: options.evaluators,
     commitReveal: options.commitReveal,

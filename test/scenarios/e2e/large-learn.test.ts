@@ -47,9 +47,10 @@ const common = {
 }
 
 const variants: Readonly<Record<string, SwarmInput & { readonly n: number }>> = {
-  'the rule of a script, with a round limit': {
+  'the rule of a script, with a table and a round limit': {
     n: 5,
-    agreement: { rule: 'normalise>nnm>mda>clamp', modelRule: 'mda' },
+    agreement: { rule: 'normalise>nnm>mda>clamp', modelRule: 'mda', tableLeeway: true },
+    lookupTables: [{ name: 'table', start: 7, end: 50_000 }],
     synchrony: { ...common.synchrony, roundLimitMs: 120_000 },
   },
   'two exchanges in each phase': { n: 4, agreement: { rule: 'median', rounds: 2, modelRounds: 2 } },

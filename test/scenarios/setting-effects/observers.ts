@@ -67,6 +67,7 @@ const daemons =
             wrapLearner(learner, {
               gradient(options) {
                 events[i]?.push(machine.disk.backUp().has('model.safetensors') ? 'saved' : 'unsaved')
+                if (options.keepsModelsEqual) events[i]?.push('rounds alike')
                 if (fourth === 'dies' && i === 3 && options.step === 2) machine.cutPower()
                 return learner.gradient(options)
               },

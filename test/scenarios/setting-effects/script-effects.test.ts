@@ -6,6 +6,7 @@ import { foundingModel } from '../../../src/commands/swarm/founding-model.ts'
 import { startTimeoutMs } from '../../../src/daemon/recovery/handover.ts'
 import { modelShape, writeModel } from '../../../src/model/files/model-file.ts'
 import type { Trainer } from '../../../src/model/trainer/trainer.ts'
+import { chooseTables } from '../../../src/swarm-file/choose-tables.ts'
 import { scriptEffects, whyNoEffect } from '../../../src/swarm-file/script-effects.ts'
 import { settingRows } from '../../../src/swarm-file/swarm-schema.ts'
 import { makeTemporaryDirectory } from '../../../src/util/temporary-directory.ts'
@@ -41,6 +42,9 @@ const firstModel: Observer = async (set) => {
   })
   return script.parameters()
 }
+
+const foundTables: Observer = (set) =>
+  chooseTables(swarmWith(set), { layout: asScript(learnerOf(0)).layout, tables: ['w'] })
 
 const digest = 'b'.repeat(64)
 const learn = ['agreement.protocol=learn']
@@ -79,6 +83,8 @@ const trials: readonly (readonly [change: string, observe: Observer, base?: read
   ['agreement.modelRounds=2', training, learn],
   ['agreement.rule=median', training],
   ['agreement.modelRule=median', training, [...learn, 'n=5', 'agreement.rounds=0']],
+  ['agreement.equalModels=true', training, learn],
+  ['agreement.tableLeeway=true', foundTables, [...learn, 'lookupTables=auto']],
   ['agreement.commitReveal=false', training],
   // Nesterov momentum needs a few rounds to warm up.
   ['agreement.serverOptimiser=none', outage, hurried],

@@ -1,5 +1,7 @@
 /** Chooses the defences that `medoid init --learn` adds. docs/results.md has the measurements. */
+import { repeatsExchanges } from '../../../agreement/profile.ts'
 import { canWaitForSlow } from '../../../settings/defences.ts'
+import { canRelaxLearn } from '../../../settings/lookup-tables.ts'
 import { masksClasses } from '../../../swarm-file/class-mask.ts'
 import { swarmError } from '../../../swarm-file/errors.ts'
 import type { ResolvedSwarm } from '../../../swarm-file/resolve-swarm.ts'
@@ -12,10 +14,6 @@ const softMasks: Readonly<Record<LearnRule, number>> = { mda: 2, median: 4 }
 
 /** A user who names an edition asks for the settings that its release wrote. */
 const namesEdition = (set: readonly string[]) => givenIn(set)('edition') !== undefined
-
-/** `normalise` contracts nothing, so it cannot serve an agreement on gradients of several exchanges. */
-const repeatsExchanges = ({ plan: { profile, rounds = 1 } }: ResolvedSwarm) =>
-  profile === 'proven' || profile === 'garfield' || rounds > 1
 
 /**
  * Returns the `name=value` assignments that harden `draft`, the swarm of `learnDefaults` and of the user's `set`.
@@ -32,13 +30,26 @@ export function learnDefences(
 ): string[] {
   if (namesEdition(set)) return []
   const { settings } = draft
-  const isNormalised = rule === 'mda' && settings.f > 0 && !repeatsExchanges(draft)
+  // `normalise` contracts nothing, so it cannot serve an agreement on gradients of several exchanges.
+  const isNormalised = rule === 'mda' && settings.f > 0 && !repeatsExchanges(draft.plan)
   const isClamped = isForScript || settings.training.optimiser.kind !== 'sgd'
   return [
     ...(isNormalised ? [`agreement.rule=normalise>nnm>mda${isClamped ? '>clamp' : ''}`] : []),
+    ...(isForScript && settings.n > 1 ? ['agreement.equalModels=true'] : []),
     ...(masksClasses(settings) && !isForScript ? [`training.softMask=${softMasks[rule]}`] : []),
     ...(canWaitForSlow(settings) ? ['synchrony.waitForSlow=true'] : []),
   ]
+}
+
+/**
+ * Returns the assignments that relax the clamp of `draft` in embedding tables. The noise of a private swarm would
+ * determine their leeway, so it gets only tables that the user asks for.
+ */
+export function learnTables(draft: ResolvedSwarm, set: readonly string[]): string[] {
+  const { f, privacy } = draft.settings
+  const wish = givenIn(set)('lookupTables') ?? (privacy === undefined ? 'auto' : 'none')
+  if (namesEdition(set) || f === 0 || wish === 'none' || !canRelaxLearn(draft)) return []
+  return ['agreement.tableLeeway=true', 'lookupTables=auto']
 }
 
 /** Returns a warning if the user's `set` has kept `--learn mda` from normalising. */
@@ -46,7 +57,7 @@ export function plainMdaWarning(swarm: ResolvedSwarm, set: readonly string[]): C
   const { plan } = swarm
   if (plan.f === 0 || plan.rule.text !== 'mda' || givenIn(set)('agreement.rule') !== undefined)
     return undefined
-  const problem = repeatsExchanges(swarm)
+  const problem = repeatsExchanges(plan)
     ? { reason: 'it exchanges gradients several times in a step', remedy: 'Prefer the profile practical' }
     : { reason: 'a named edition keeps the settings of its release', remedy: 'Name no edition' }
   return swarmError({ code: 'DAEMON_PLAIN_MDA', ...problem })

@@ -9,7 +9,7 @@ export interface Exception {
 export const exceptions: readonly Exception[] = [
   {
     trials:
-      /^(?:agreement\.commitReveal|synchrony\.waitForSlow|lookupTables|data\.normalise)=(?:auto|false|none) /,
+      /^(?:agreement\.(?:commitReveal|equalModels|tableLeeway)|synchrony\.waitForSlow|lookupTables|data\.normalise)=(?:auto|false|none) /,
     reason: 'the value asks for nothing, or for something wherever that is possible',
   },
   {
@@ -47,6 +47,10 @@ export const exceptions: readonly Exception[] = [
   {
     trials: /^attack (?:inf|nan):claim=/,
     reason: 'receivers reject the update, and the size that it claims with it',
+  },
+  {
+    trials: /^agreement\.tableLeeway=true /,
+    reason: 'the setting changes only a swarm in which lookupTables finds a table',
   },
   {
     trials: /^edition=/,

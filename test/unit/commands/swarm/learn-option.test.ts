@@ -11,6 +11,7 @@ import { type InitFlags, init, newSwarm, withLearnDefaults } from '../../../../s
 import { initStudy } from '../../../../src/commands/swarm/init-study.ts'
 import { requireGuarantee } from '../../../../src/daemon/start/preflight.ts'
 import { readOrCreateIdentity } from '../../../../src/peer/identity.ts'
+import { chooseTables } from '../../../../src/swarm-file/choose-tables.ts'
 import { unknownTo } from '../../../../src/swarm-file/features.ts'
 import { equalWeightsWarning, idleSettingWarnings } from '../../../../src/swarm-file/idle-settings.ts'
 import { readSwarmFile } from '../../../../src/swarm-file/swarm-file.ts'
@@ -95,7 +96,7 @@ test('several exchanges of gradients, or a named edition, keep plain MDA with a 
 test('--oldest-member admits every release, and says what that costs', async () => {
   for (const script of [false, true]) {
     assert.match(unknownTo('0.8.0', (await written({ learn: 'mda', script })).settings) ?? '', /normalise/)
-    for (const release of releases.filter((one) => one >= '0.2.0' && one <= '0.8.0')) {
+    for (const release of releases.slice(1, releases.indexOf('0.9.0'))) {
       const swarm = await written({ learn: 'mda', script }, undefined, release)
       assert.equal(swarm.plan.rule.text, script ? 'mda>clamp' : 'mda')
       assert.match(swarm.weakenedRule?.message ?? '', /^DAEMON_PLAIN_MDA/)
@@ -107,6 +108,23 @@ test('--oldest-member admits every release, and says what that costs', async () 
     written({ learn: 'mda', set: ['agreement.rule=normalise>geomed'] }, undefined, '0.8.0'),
     /SWARM_BAD_VALUE.*does not know the rule normalise>geomed/,
   )
+})
+
+test('only new swarms round alike and relax the clamp in tables', async () => {
+  const tensors = { layout: [{ name: 'words', start: 0, end: 4 }], tables: ['words'] }
+  const featuresOf = async (flags: Partial<InitFlags>, oldest?: Release) => {
+    const swarm = await written({ script: true, ...flags }, undefined, oldest)
+    return [swarm.plan.equalModels, chooseTables(swarm, tensors)?.length]
+  }
+  assert.deepEqual(await featuresOf({ learn: 'mda' }), [true, 1])
+  assert.deepEqual(await featuresOf({ learn: 'median' }), [true, undefined])
+  assert.deepEqual(await featuresOf({ learn: 'mda' }, '0.9.0'), [undefined, undefined])
+  const earlierFile = ['agreement.protocol=learn', 'lookupTables=auto']
+  assert.deepEqual(await featuresOf({ set: earlierFile }), [undefined, undefined])
+
+  const listed = { learn: 'mda', set: ['lookupTables=[words]'] } as const
+  assert.deepEqual(await featuresOf(listed), [true, 1])
+  await assert.rejects(featuresOf(listed, '0.9.0'), /does not know agreement.tableLeeway/)
 })
 
 test('init says what is proven, and what LEARN ignores', async () => {

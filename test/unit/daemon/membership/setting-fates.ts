@@ -127,6 +127,8 @@ export const fates: Readonly<Record<string, Fate | readonly Fate[]>> = {
   'agreement.growingBatch': kept(true),
   'agreement.rule': kept('lenient>clamp'),
   'agreement.modelRule': kept('median'),
+  'agreement.equalModels': kept(true),
+  'agreement.tableLeeway': kept(true),
   'agreement.commitReveal': kept(false),
   'agreement.serverOptimiser': kept('nesterov:momentum=0.5'),
   lookupTables: { value: [{ name: 'wards', start: 0, end: 12 }], afterFrom: 'auto' },

@@ -1,10 +1,17 @@
-/** Finds the tensors in which the clamp removes most of this member's change, because too few others share it. */
+/** Finds the tensors in which the rule removes most of this member's change, because too few others share it. */
 import type { ClampedRound, TensorRange } from '../gar/leeway.ts'
 import { combineRange } from '../gar/threads/stored-passes.ts'
 import type { Step } from '../messaging/mesh.ts'
-import type { RunOptions } from '../protocols/protocol.ts'
 import type { BlockPass } from '../util/block-pass.ts'
-import type { RoundStore } from './round-store.ts'
+
+export interface HeldTensors {
+  readonly layout: readonly TensorRange[]
+  onHeld(names: string[]): void
+}
+
+export interface PassRunner {
+  run<Input, Output>(pass: BlockPass<Input, Output>, input: Input): Promise<Output>
+}
 
 /** In a smaller tensor, chance decides the share. */
 const leastLength = 64
@@ -51,11 +58,11 @@ export const heldSharesPass: BlockPass<
 }
 
 /** Returns a function that takes each round. It calls `onHeld` once, with the tensors that were held in three in a row. */
-export function watchHeldTensors({ layout, onHeld }: NonNullable<RunOptions['heldTensors']>) {
+export function watchHeldTensors({ layout, onHeld }: HeldTensors) {
   const all = layout.filter(({ start, end }) => end - start >= leastLength)
   let tensors: TensorRange[] = []
   let rounds = 0
-  return async (store: Pick<RoundStore, 'run'>, step: Step, round: ClampedRound, own: number) => {
+  return async (store: PassRunner, step: Step, round: ClampedRound, own: number) => {
     if (rounds === roundsInRow || own < 0) return
     if (step % surveyEvery === 1) tensors = all
     if (tensors.length === 0) return

@@ -1,0 +1,97 @@
+/** Five sites classify texts by logistic regression under `init --script --learn`. Each site has its own words. */
+import { parseAttack } from '../../../src/attack/parse-attack.ts'
+import type { LearnRule } from '../../../src/commands/shared/choices.ts'
+import { newSwarm, withLearnDefaults } from '../../../src/commands/swarm/init.ts'
+import { type Learner, wrapLearner } from '../../../src/model/learner.ts'
+import { quadraticLearner } from '../../../src/model/quadratic-learner.ts'
+import type { Protocol } from '../../../src/protocols/protocol.ts'
+import { runSimulatedSwarm } from '../../../src/research/runs/simulated-swarm.ts'
+import { simulationOptions } from '../../../src/research/runs/simulation-options.ts'
+import { chooseTables } from '../../../src/swarm-file/choose-tables.ts'
+import { resolveSwarm } from '../../../src/swarm-file/resolve-swarm.ts'
+import { seededRandom } from '../../../src/util/prng.ts'
+
+const sites = [0, 1, 2, 3, 4]
+const wordsPerSite = 40
+const bias = sites.length * wordsPerSite
+const layout = [{ name: 'words', start: 0, end: bias }]
+
+interface Text {
+  readonly label: number
+  /** The words, and the bias. */
+  readonly rows: readonly number[]
+}
+
+interface Trial {
+  readonly set?: readonly string[]
+  /** The last site's attack. */
+  readonly attack?: string
+  readonly seed?: number
+  /** The vocabulary of each site. @default one of its own */
+  readonly vocabularies?: readonly number[]
+}
+
+/** Nine words in ten have the parity of the label. */
+function drawTexts(vocabulary: number, seed: number, purpose: string): Text[] {
+  const random = seededRandom(seed, purpose)
+  return Array.from({ length: 200 }, () => {
+    const label = random.below(2)
+    const word = () =>
+      vocabulary * wordsPerSite +
+      2 * random.below(wordsPerSite / 2) +
+      (random.below(10) > 0 ? label : 1 - label)
+    return { label, rows: [...Array.from({ length: 7 }, word), bias] }
+  })
+}
+
+const logit = (model: Float32Array, { rows }: Text) =>
+  rows.reduce((sum, row) => sum + (model[row] as number), 0)
+
+/** Like a script, it returns the change of an epoch as its gradient. */
+function learnerOf(texts: readonly Text[]): Learner {
+  const inner = quadraticLearner({
+    center: new Float32Array(bias + 1),
+    schedule: { kind: 'constant', rate: 1 },
+  })
+  return wrapLearner(inner, {
+    async gradient() {
+      const before = await inner.parameters()
+      const model = before.slice()
+      for (const text of texts) {
+        const step = 0.02 * (text.label - 1 / (1 + Math.exp(-logit(model, text))))
+        for (const row of text.rows) model[row] = (model[row] as number) + step
+      }
+      return before.map((value, row) => value - (model[row] as number))
+    },
+  })
+}
+
+/** Returns the test accuracy at the honest sites, and the tensors that each site has reported as held. */
+export async function learnWords(
+  learn: LearnRule,
+  { set = [], attack, seed = 1, vocabularies = sites }: Trial = {},
+) {
+  const assignments = ['n=5', `model=${bias + 1}`, 'training.steps=12', `seed=${seed}`, ...set]
+  const written = newSwarm(withLearnDefaults(assignments, { learn, script: true }))
+  const lookupTables = chooseTables(written, { layout, tables: ['words'] })
+  const swarm = resolveSwarm({ ...written.settings, lookupTables })
+  const textsOf = (site: number, use: string) =>
+    drawTexts(vocabularies[site] as number, seed, `${use} ${site}`)
+
+  const held: string[] = []
+  const heldTensors = { layout, onHeld: (names: string[]) => held.push(...names) }
+  const protocol: Protocol = {
+    ...swarm.protocol,
+    run: (mesh, learner, options) => swarm.protocol.run(mesh, learner, { ...options, heldTensors }),
+  }
+  const { models } = await runSimulatedSwarm({
+    ...simulationOptions({ ...swarm, protocol }),
+    learner: (site) => learnerOf(textsOf(site, 'training')),
+    ...(attack && { attacks: new Map([[sites.length - 1, parseAttack(attack)]]) }),
+  })
+
+  const hits = [...models].flatMap(([site, model]) =>
+    textsOf(site, 'test').map((text) => Number(logit(model, text) > 0) === text.label),
+  )
+  return { accuracy: hits.filter(Boolean).length / hits.length, held }
+}
