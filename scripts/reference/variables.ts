@@ -9,6 +9,8 @@ const meanings: Readonly<Record<string, string>> = {
   'MEDOID_LEDGERS XDG_STATE_HOME HOME': 'the location of privacy ledgers',
   MEDOID_ENGINES: 'the directory of added engines',
   CUDA_VISIBLE_DEVICES: 'the usable GPUs',
+  'TF_FORCE_GPU_ALLOW_GROWTH XLA_PYTHON_CLIENT_PREALLOCATE':
+    'unless set, scripts allocate GPU memory on demand',
   'OMP_NUM_THREADS UV_THREADPOOL_SIZE': 'the threads for training and for decoding images',
   MEDOID_COMMAND: "the command's name in hints",
   'MEDOID_MEMBER MEDOID_NAME PYTHONPATH': 'passed to scripts, like all other variables',

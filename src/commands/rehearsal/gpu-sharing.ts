@@ -1,9 +1,6 @@
 /** Spreads the members of a rehearsal over the GPUs of this machine. */
 import { findGraphicsCards, type GraphicsCard } from '../../model/engines/graphics-cards.ts'
 
-/** Without these, the first member's JAX or TensorFlow reserves most of a GPU's memory. */
-const allocateOnDemand = { XLA_PYTHON_CLIENT_PREALLOCATE: 'false', TF_FORCE_GPU_ALLOW_GROWTH: 'true' }
-
 /**
  * Returns a function that gives the variables to add for a member, by its number from 1. Each member sees the same
  * GPUs, but its list begins at another one. So `cuda:0` differs, and a script for several GPUs still finds them all.
@@ -14,14 +11,11 @@ export function shareGpus(
   cards: readonly GraphicsCard[] = findGraphicsCards({ env }),
 ): (member: number) => NodeJS.ProcessEnv {
   const gpus = gpusToShare(env.CUDA_VISIBLE_DEVICES, cards)
-  const defaults = Object.fromEntries(
-    Object.entries(allocateOnDemand).filter(([name]) => env[name] === undefined),
-  )
-  if (gpus.length < 2) return () => defaults
+  if (gpus.length < 2) return () => ({})
   const gpusPerMember = Math.max(1, Math.floor(gpus.length / memberCount))
   return (member) => {
     const first = ((member - 1) * gpusPerMember) % gpus.length
-    return { ...defaults, CUDA_VISIBLE_DEVICES: [...gpus.slice(first), ...gpus.slice(0, first)].join() }
+    return { CUDA_VISIBLE_DEVICES: [...gpus.slice(first), ...gpus.slice(0, first)].join() }
   }
 }
 

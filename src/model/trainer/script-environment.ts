@@ -11,6 +11,9 @@ import type { ScriptRunFacts } from './messages.ts'
  */
 export const pythonFolder = fileURLToPath(new URL('../../../python', import.meta.url))
 
+/** Without these, JAX and TensorFlow reserve most of a GPU's memory, and leave none for another member's script. */
+const allocateOnDemand = { XLA_PYTHON_CLIENT_PREALLOCATE: 'false', TF_FORCE_GPU_ALLOW_GROWTH: 'true' }
+
 export interface EnvironmentOptions {
   readonly run?: ScriptRunFacts | undefined
   /**
@@ -32,6 +35,7 @@ export function scriptEnvironment(
   const { PYTHONPATH } = process.env
   return {
     ...withoutTelemetry,
+    ...allocateOnDemand,
     ...process.env,
     // A rehearsal adds MEDOID_REHEARSAL=1. A study adds its id as MEDOID_STUDY, and its frozen code as MEDOID_CODE.
     ...environment,

@@ -28,9 +28,3 @@ test('GPUs of different models are shared only if the user lists them', () => {
   assert.deepEqual(lists(2, cards), [undefined, undefined])
   assert.deepEqual(lists(2, cards, '0,1'), ['0,1', '1,0'])
 })
-
-test('JAX and TensorFlow allocate on demand, unless the user has decided', () => {
-  const added = (env: NodeJS.ProcessEnv) => shareGpus(4, env, [])(1)
-  assert.deepEqual(added({ XLA_PYTHON_CLIENT_PREALLOCATE: 'true' }), { TF_FORCE_GPU_ALLOW_GROWTH: 'true' })
-  assert.deepEqual(added({ TF_FORCE_GPU_ALLOW_GROWTH: 'false' }), { XLA_PYTHON_CLIENT_PREALLOCATE: 'false' })
-})
