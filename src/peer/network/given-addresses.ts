@@ -136,11 +136,23 @@ function inBase58(id: string): string {
   }
 }
 
-const noTransport =
-  'it names neither TCP nor a WebSocket at an IP address or a DNS name, and medoid has no other transport'
+/** Parts that libp2p allows in the address of a TCP socket or a WebSocket, but medoid does not. */
+const unsupportedParts: Readonly<Record<string, string>> = {
+  'http-path': 'medoid does not support /http-path. Serve the WebSocket at the root path',
+  sni: 'its /sni name differs from its host. Use that name as the host, after /dns',
+  'p2p-circuit': "it has /p2p-circuit, but medoid chooses relays itself. Use a member's direct address",
+}
+
+function whyNoTransport(address: Multiaddr): string {
+  const [reason] = address.getComponents().flatMap(({ name }) => unsupportedParts[name] ?? [])
+  return (
+    reason ??
+    'it names neither TCP nor a WebSocket at an IP address or a DNS name, and medoid has no other transport'
+  )
+}
 
 function whyNotDialable(address: Multiaddr): string | undefined {
-  if (transportFor(address) === undefined) return noTransport
+  if (transportFor(address) === undefined) return whyNoTransport(address)
   if (endpointOf(address).port === 0)
     return 'nobody can dial port 0, which only tells --listen to choose a free port'
   const { name, value = '' } = address.getComponents().at(-1) ?? {}
@@ -175,5 +187,5 @@ function toListenOn(address: Multiaddr): Multiaddr | string {
   const bare = multiaddr(hasPeerId(address) ? components.slice(0, -1) : components)
   const isSupported =
     transportFor(bare) !== undefined || /^\/unix\/|^\/ip6zone\/.*\/tcp\/\d+$/.test(`${bare}`)
-  return isSupported ? bare : noTransport
+  return isSupported ? bare : whyNoTransport(address)
 }
