@@ -125,7 +125,8 @@ async function prepare(given: CompleteOptions, cleanup: Cleanup, { isDry = false
   if (options.attack !== undefined)
     for (const warning of idleAttackWarnings(options.attack.kind, found)) log.warn(...logLineOf(warning))
   const ofWeights = options.learner instanceof Trainer ? equalWeightsWarning(found) : undefined
-  if (ofWeights !== undefined) log.warn(...logLineOf(ofWeights))
+  // Members do not learn each other's sizes, which may well be equal. So this is no warning.
+  if (ofWeights !== undefined) log.info(...logLineOf(ofWeights))
   await requireSignedFacts(found.settings, options.learner, log, async (fact) => {
     const { origin } = options
     if (origin.kind === 'join' && !isDry) await tellOfOtherFact(await opened.openHost(), origin.address, fact)

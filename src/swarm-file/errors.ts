@@ -21,6 +21,7 @@ export type SwarmProblem =
       readonly remedy: string
       readonly isVaried?: boolean
     }
+  | { readonly code: 'SWARM_UNFIT_RATE'; readonly sentence: string }
   | { readonly code: 'SWARM_BAD_ROLES'; readonly reason: string }
   | { readonly code: 'DAEMON_WRONG_RULE'; readonly setting: string; readonly given?: string | undefined }
   | { readonly code: 'DAEMON_HARD_MASK' }
@@ -47,6 +48,8 @@ export const swarmSentences: Sentences<SwarmProblem> = {
     `There is no setting ${printable(field)}. Settings here: ${known.join(', ')}.`,
   /** A setting's value is invalid, or needs a newer medoid. */
   SWARM_BAD_VALUE: ({ field, value, allowed }) => `${field} is ${printable(value)} and must be ${allowed}.`,
+  /** Warning: The learning rate seems meant for another optimiser. */
+  SWARM_UNFIT_RATE: ({ sentence }) => sentence,
   /** `membership.peers` is too short to fill the swarm. */
   SWARM_LIST_TOO_SHORT: ({ members, listed }) =>
     `The list membership.peers has ${listed} peers, and the swarm has ${members} members with its founder. List at least ${members - 1} others, or set membership.policy to open.`,
@@ -73,7 +76,7 @@ export const swarmSentences: Sentences<SwarmProblem> = {
    */
   DAEMON_HARD_MASK: () =>
     'The swarm has server momentum and balanced batches, but no soft mask. That helps attackers. Set training.softMask to 4, or agreement.serverOptimiser to none, and start a new run.',
-  /** Warning: This protocol ignores `samples`, so all members count equally. */
+  /** Warning: This protocol ignores `samples`, so all members count equally. Its log level is `info`. */
   DAEMON_EQUAL_WEIGHTS: ({ protocol }) =>
     `Under the protocol ${protocol}, a member with more samples gets no more weight: all count equally. If sites of different sizes must count by size, use the default protocol.`,
   /**

@@ -4,6 +4,7 @@ import type { Attack } from '../attack/parse-attack.ts'
 import { findIdleReason, type IdleValue, needing, protocolEffects } from '../settings/effects.ts'
 import { learnerEffects } from '../settings/learner-effects.ts'
 import { idleAttackValues, idleProtocolParameters } from '../settings/parameter-effects.ts'
+import { describeUnfitRate } from '../settings/rate-for-optimiser.ts'
 import type { CodedError } from '../util/coded-error.ts'
 import { valueAt } from '../util/settings-table.ts'
 import { swarmError } from './errors.ts'
@@ -69,7 +70,12 @@ export function idleModelWarnings(swarm: ResolvedSwarm, stated?: unknown): Coded
     const reason = isChosen ? findIdleReason(modelEffects, path, swarm) : undefined
     return reason === undefined ? [] : { path, subject: path, reason }
   })
-  return warningsOf([...idle, ...idleProtocolParameters(swarm)])
+  return [...warningsOf([...idle, ...idleProtocolParameters(swarm)]), ...rateWarnings(swarm)]
+}
+
+function rateWarnings({ settings }: ResolvedSwarm): CodedError[] {
+  const sentence = describeUnfitRate(settings.training)
+  return sentence === undefined ? [] : [swarmError({ code: 'SWARM_UNFIT_RATE', sentence })]
 }
 
 /** Returns the warnings for a staged attack that does nothing in this swarm, or has parameters without effect. */
@@ -87,7 +93,7 @@ function warningsOf(idle: readonly IdleValue[]): CodedError[] {
   )
 }
 
-/** Returns a warning if the protocol weighs no member by its size. Only the default protocol can. */
+/** Returns a note if the protocol weighs no member by its size. Only the default protocol can. */
 export function equalWeightsWarning({ protocol }: ResolvedSwarm): CodedError | undefined {
   if (protocol.localSteps !== undefined) return undefined
   return swarmError({ code: 'DAEMON_EQUAL_WEIGHTS', protocol: protocol.text })

@@ -63,3 +63,13 @@ test('a rehearsal names only the rules that run, and the attacks that cannot act
     ['attack ipm:tau=10,from=11', 'parameter claim of zero', 'attack alie'],
   )
 })
+
+test("a learning rate for another optimiser gets a warning, and init's own rates get none", () => {
+  const withRate = (kind: string, rate: number) =>
+    warningsOf(`training.optimiser.kind=${kind}`, `training.learningRate.rate=${rate}`).join()
+  assert.match(withRate('adamw', 0.2), /^SWARM_UNFIT_RATE: .* 0\.2, which suits sgd.* Try 0\.001\.$/)
+  assert.match(withRate('sgd', 0.001), /suits adam.* Try 0\.2\.$/)
+  assert.deepEqual([withRate('adam', 0.01), withRate('sgd', 0.01)], ['', ''])
+
+  for (const kind of ['sgd', 'adam']) assert.deepEqual(warningsOf(`training.optimiser.kind=${kind}`), [])
+})

@@ -1,4 +1,5 @@
 /** Tested training settings for the protocol `local-steps`. The demo and `medoid init` use these settings. */
+import { usualRates } from '../../../settings/rate-for-optimiser.ts'
 import type { ModelName } from '../../../settings/training.ts'
 
 /** For each model, the largest learning rate that still worked in experiments with attackers. */
@@ -16,12 +17,10 @@ export function localStepsTraining(model: ModelName, steps: number) {
   return { steps, learningRate: { kind: 'step', rate: rates[model], factor: 0.3, everySteps } } as const
 }
 
-/**
- * Returns default `training` settings for models and data that have no tuned settings.
- * - SGD: medoid's momentum averages the gradients, whereas PyTorch's sums them. With momentum 0.9 the sum is ten times
- *   the average. So the learning rate 0.2 here corresponds to 0.02 in PyTorch.
- * - Adam: the learning rate is PyTorch's default.
- */
+/** Returns default `training` settings for models and data that have no tuned settings. */
 export function untunedTraining(isSgd: boolean) {
-  return { steps: 40, learningRate: { kind: 'cosine', rate: isSgd ? 0.2 : 0.001 } } as const
+  return {
+    steps: 40,
+    learningRate: { kind: 'cosine', rate: isSgd ? usualRates.sgd : usualRates.adam },
+  } as const
 }
