@@ -168,7 +168,7 @@ export const modelSentences: Sentences<ModelProblem> = {
     `medoid cannot work with this trainer: ${printable(p.reason)}. src/model/trainer/README.md has the protocol and its limits.`,
   /** The script's model contains NaN or infinity. */
   MODEL_TRAINER_NOT_FINITE: (p) =>
-    `The trainer's model has a number that is not finite, in ${printable(p.tensor)}. Lower its learning rate, or clip its gradients.`,
+    `The trainer's model has a number that is not finite, in ${printable(p.tensor)}. Check the script's data for NaN, lower its learning rate, or clip its gradients.`,
   /** The script keeps the common statistics in a tensor that members exchange. */
   MODEL_TRAINER_EXCHANGES_STATISTICS: ({ tensor }) =>
     `The tensor ${printable(tensor)} holds the common statistics, but members exchange it, so the swarm's initial model would overwrite them. Found a swarm of edition 3, which allows this. Or name the tensor in local=, or scale the data outside the model.`,
