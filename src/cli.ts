@@ -100,10 +100,18 @@ const program = new Command('medoid')
   .description(
     `Peer-to-peer federated learning with Byzantine-robust aggregation, over libp2p. Sites train one model without a server, and each keeps its data.
 
-Try first:
-  medoid demo
-  medoid init swarm.yaml --script
-  medoid rehearse --swarm swarm.yaml --trainer 'python train.py'`,
+Run a daemon under LEARN, with MDA or the median, and join it by multiaddr:
+  medoid init swarm.yaml --learn mda
+  medoid up --swarm swarm.yaml
+  medoid up --join MULTIADDR
+
+Script an adversary, for a real peer or a simulation:
+  medoid up --join MULTIADDR --attack ./reverse.ts
+  medoid simulate scenario.yaml
+
+Train your own model, with TensorFlow.js or in Python:
+  medoid init own.yaml --learn mda --script
+  medoid rehearse --swarm own.yaml --trainer 'node train.ts'`,
   )
   .version(version)
   .showHelpAfterError('(try: medoid --help)')

@@ -129,7 +129,7 @@ test('the help shows at most one default for an option, and none that is empty o
 test('the help of an option that shows a Python script also shows one for Node.js', () => {
   for (const { name, options } of usage)
     for (const { flags, about } of options)
-      assert.equal(about.includes('node train.mjs'), about.includes('python train.py'), `${name} ${flags}`)
+      assert.equal(about.includes('node train.ts'), about.includes('python train.py'), `${name} ${flags}`)
 })
 
 test('every relative link leads to a file that exists, and to a heading in it', () => {

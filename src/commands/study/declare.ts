@@ -47,7 +47,7 @@ function declareStudyUp(study: Command, { print, signal, setGraceMs, outliveOutp
     )
     .requiredOption(
       '--trainer <command>',
-      "command that starts the script within that folder, such as 'python train.py' or 'node train.mjs'",
+      "command that starts the script within that folder, such as 'python train.py' or 'node train.ts'",
     )
     .option('--dataset <path>', "file or directory with this site's training data")
     .addOption(dataOption())

@@ -19,6 +19,7 @@ import {
 } from '../shared/declaration.ts'
 import type { DeviceFlags } from '../shared/devices.ts'
 import type { OpenFlags } from '../shared/page.ts'
+import { inLongHelp, mainOptions, withShortHelp } from '../shared/short-help.ts'
 import type { CheckFlags } from './check.ts'
 import type { DemoFlags } from './demo.ts'
 import type { InitStudyFlags } from './init-study.ts'
@@ -37,7 +38,7 @@ const learnOption = (about: string, conflicts: string[]) =>
 const trainingOptions = () => ({
   trainer: new Option(
     '--trainer <command>',
-    "train with your own script, such as 'python train.py' or 'node train.mjs'",
+    "train with your own script, such as 'node train.ts' with TensorFlow.js, or 'python train.py'",
   ),
   trainerTimeout: new Option(
     '--trainer-timeout <s>',
@@ -201,18 +202,14 @@ export function declareUp(program: Command, { signal, setGraceMs, outliveOutput 
     .command('up')
     .summary('run a peer until the model is trained')
     .description(
-      `run a peer until the model is trained
-
-Most runs need only one of these commands, and perhaps a main option:
-  medoid up --swarm swarm.yaml   # found a swarm
-  medoid up --join INVITATION    # join it; the founder prints this command
-  medoid up --data DIR           # resume after a stop or a crash; repeat --trainer`,
+      'run a peer until the model is trained, under LEARN or the default protocol; after a stop or a crash, resume with --data, and repeat --trainer',
     )
-    .optionsGroup('Main options:')
-    .option('--swarm <file>', 'start a new swarm from this swarm file, as its founder')
+    .configureHelp(withShortHelp(program))
+    .optionsGroup(mainOptions)
+    .option('--swarm <file>', 'found a swarm from this file of medoid init')
     .option(
-      '--join <invitation>',
-      'join a swarm by an invitation from medoid status, or by the addresses of members; repeatable',
+      '--join <multiaddr>',
+      "join a swarm by a member's multiaddr, or by an invitation from medoid status; repeatable",
       joinText,
     )
     .option(
@@ -232,7 +229,7 @@ Most runs need only one of these commands, and perhaps a main option:
     )
     .option(
       '--attack <attack>',
-      'attack the swarm, to test it: sign-flip, label-flip, ipm:tau=0.5, another attack of docs/reference/SETTINGS.md, or a script such as ./script.ts',
+      'attack the swarm, to test it: a script such as ./script.ts, sign-flip, label-flip, ipm:tau=0.5, or another attack of docs/reference/SETTINGS.md',
     )
     .optionsGroup('Network options:')
     .option(
@@ -357,12 +354,14 @@ Most runs need only one of these commands, and perhaps a main option:
     .helpOption(true)
     .addHelpText(
       'after',
-      examples(
-        'medoid up --swarm swarm.yaml',
-        'medoid up --join /ip4/192.0.2.1/tcp/4001/p2p/12D3KooW...',
-        'medoid up --swarm swarm.yaml --listen /ip4/0.0.0.0/tcp/4001 --announce /dns4/example.org/tcp/4001',
-        "medoid up --swarm swarm.yaml --trainer 'python train.py'",
-        'medoid up --data .medoid/founder --rounds 40',
+      inLongHelp(
+        examples(
+          'medoid up --swarm swarm.yaml',
+          'medoid up --join /ip4/192.0.2.1/tcp/4001/p2p/12D3KooW...',
+          'medoid up --swarm swarm.yaml --listen /ip4/0.0.0.0/tcp/4001 --announce /dns4/example.org/tcp/4001',
+          "medoid up --swarm swarm.yaml --trainer 'python train.py'",
+          'medoid up --data .medoid/founder --rounds 40',
+        ),
       ),
     )
     .action(async (flags: UpFlags) => {
