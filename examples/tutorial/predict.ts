@@ -9,6 +9,6 @@ await loadWeights(model, '.medoid/founder/model.safetensors')
 
 const { images, labels, count } = testDigits()
 const predicted = (model.predict(images) as tf.Tensor).argMax(1)
-const correct = predicted.equal(labels.argMax(1)).sum().arraySync()
-console.log(`The first images show ${predicted.dataSync().slice(0, 5).join(' ')}`)
+const correct = await predicted.equal(labels.argMax(1)).sum().array()
+console.log(`The first images show ${(await predicted.data()).slice(0, 5).join(' ')}`)
 console.log(`${correct} of ${count} predictions are right`)

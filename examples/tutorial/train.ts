@@ -19,4 +19,5 @@ while (await swarm.receive()) {
   await model.fit(training.images, training.labels, { batchSize: 50, verbose: 0 })
   await swarm.send({ samples: training.count })
 }
-console.log(`Final accuracy ${evaluate().accuracy?.arraySync().toFixed(3)}`)
+const accuracy = await evaluate().accuracy?.array()
+console.log(`Final accuracy ${accuracy?.toFixed(3)}`)

@@ -11,7 +11,8 @@
  * The stages need these tools:
  * - lint, types, pytorch, exports, package: `PYTHON`, an interpreter with the packages that .ci/install lists;
  * - operator, replay: python3;
- * - python: micromamba;
+ * - python, webgpu, package: micromamba;
+ * - e2e, package: zsh;
  * - hosts, chaos: iproute2, nftables, strace, python3;
  * - cuda, tensorflow: pip, gcc, g++, binutils, micromamba.
  */
@@ -80,7 +81,7 @@ export const table: readonly Row[] = [
     'test/unit/data/kinds/picture-source.test.ts': 4,
     'test/unit/gar/kernels/simd-missing.test.ts': 4,
     'test/unit/model/engines/{choose-engine,install,threads}.test.ts': 4,
-    'test/unit/model/engines/{cuda,webgpu}.test.ts': 15,
+    'test/unit/model/engines/cuda.test.ts': 15,
     'test/unit/peer/hostile.test.ts': 40,
   }),
   row('rest', 'unit', batched, {
@@ -96,7 +97,7 @@ export const table: readonly Row[] = [
     'test/unit/commands/models/model.test.ts': 4,
     'test/unit/commands/research/compare.test.ts': 4,
     'test/unit/commands/research/{simulate,stored-results}.test.ts': 40,
-    'test/unit/commands/shared/stop-requests.test.ts': 4,
+    'test/unit/commands/shared/{short-help,stop-requests}.test.ts': 4,
     'test/unit/commands/shared/terminal.test.ts': 15,
     'test/unit/commands/support/track.test.ts': 4,
     'test/unit/commands/swarm/{check,choose-state-directory,defences,private,remembered-flags,run-state}.test.ts': 4,
@@ -198,7 +199,7 @@ export const table: readonly Row[] = [
     'test/unit/state/checksum-formats.test.ts': 4,
   }),
   row('quick', 'fast', shared, {
-    'test/repository/{architecture,doc-comments,protocol-pages}.test.ts': 1,
+    'test/repository/{architecture,doc-comments,protocol-pages,shell-syntax}.test.ts': 1,
     'test/scenarios/{chaos,lost-training,package}/**/*.test.ts': 1,
     'test/{releases,unit}/**/*.test.ts': 1,
   }),
@@ -216,6 +217,7 @@ export const table: readonly Row[] = [
     'test/scenarios/exports/table.py': 150,
   }),
 
+  row('rest', 'webgpu', `test/harness/lavapipe ${nodeTest} "$@"`, { 'test/scenarios/webgpu/webgpu.ts': 70 }),
   row('rest', 'cuda', 'test/scenarios/cuda/run', { 'test/scenarios/cuda/provider.ts': 50 }),
   // One job, because two would both build the binding.
   row(

@@ -1,6 +1,7 @@
 /**
- * Types docs/start/typescript.md into an empty folder, and installs its packages from the registry.
+ * Types docs/start/typescript.md into zsh in an empty folder, and installs its packages from the registry.
  * Packing takes longer than all the rest, so `run` passes the result of its own `npm pack` as TARBALL.
+ * The WebGPU step needs a driver, so run this file under test/harness/lavapipe.
  */
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
@@ -28,15 +29,15 @@ test('a new project trains a TensorFlow.js model under attack, and the loaded mo
     .filter(({ language, code }) => language !== 'ts' && !code.includes('tfjs-node-gpu'))
     .map(({ language, code }) => ({
       language,
-      code: TARBALL ? code.replace('npm pack "$CLONE"\n', 'cp "$TARBALL" .\n') : code,
+      code: TARBALL ? code.replace(/^npm pack .*\n/m, 'cp "$TARBALL" .\n') : code,
     }))
   const folder = await temporaryDirectory()
-  const printed = await follow([{ language: 'sh', code: preamble }, ...typed], folder, t.signal)
+  const printed = await follow([{ language: 'sh', code: preamble }, ...typed], folder, t.signal, 'zsh')
   const logs = readLogs(folder).join('\n')
   const output = printed + logs
 
-  const [alone = 0, founder = 0] = figuresIn(printed, /Final accuracy (\S+)/g)
-  const [correct = 0] = figuresIn(printed, /^(\d+) of 500 predictions are right/gm)
+  const [alone = 0, founder = 0, onWebgpu = 0] = figuresIn(printed, /Final accuracy (\S+)/g)
+  const [correct = 0, correctOnWebgpu = 0] = figuresIn(printed, /^(\d+) of 500 predictions are right/gm)
   t.diagnostic(`accuracy ${alone} alone, and ${correct / 500} for the swarm's loaded model`)
   assert.ok(alone > 0.7 && correct / 500 > 0.7, output)
   assert.equal(correct / 500, founder, output)
@@ -44,4 +45,9 @@ test('a new project trains a TensorFlow.js model under attack, and the loaded mo
   assert.match(logs, /^record .*: [34] vouch for this model/m)
   assert.match(readFileSync(join(folder, 'digits/founder.log'), 'utf8'), /FINDING_(?:LEFT_OUT|OVERSIZED)/)
   assert.doesNotMatch(logs, /FINDING_UPDATES/)
+
+  assert.match(printed, /^Training on the backend webgpu$/m)
+  assert.ok(onWebgpu > 0.7, printed)
+  // Rounding may decide a close prediction differently.
+  assert.ok(Math.abs(correctOnWebgpu - correct) <= 1, printed)
 })

@@ -39,9 +39,14 @@ export async function makeReaderFolder(): Promise<string> {
  * Runs the blocks in order, and returns their output. Each must be commands, a file that a later command uses, or a
  * sample of the output, in which only the numbers may differ.
  */
-export async function follow(blocks: readonly Block[], folder: string, signal: AbortSignal): Promise<string> {
+export async function follow(
+  blocks: readonly Block[],
+  folder: string,
+  signal: AbortSignal,
+  shell: Shell = 'bash',
+): Promise<string> {
   const script = blocks.map((block, i) => commandsOf(block, blocks.slice(i + 1))).join('')
-  const printed = await runShell(script, folder, signal)
+  const printed = await runShell(shell, script, folder, signal)
   const shapeOf = (text: string) => text.replace(/\d+(?:\.\d+)?/g, '0').replace(/ +/g, ' ')
   for (const { code } of blocks.filter(({ language }) => language === 'text'))
     assert.ok(shapeOf(printed).includes(shapeOf(code.trim())), `No command printed:\n${code}\n${printed}`)
@@ -62,16 +67,37 @@ function commandsOf(block: Block, later: readonly Block[]): string {
 
 /** The shell ignores the failure of a command in the background. So a failing `npx` ends the whole process group. */
 const preamble = `exec 2>&1
-npx() { command npx "$@" || { echo "npx $* ended with $?"; kill 0; }; }
+set -eo pipefail
+npx() { command npx "$@" || { echo "npx $* ended with $?"; kill -KILL 0; }; }
 `
 
-async function runShell(script: string, cwd: string, signal: AbortSignal): Promise<string> {
-  const shell = spawn('bash', ['-eo', 'pipefail', '-c', preamble + script], {
+/**
+ * zsh is unconfigured and interactive, as in a new terminal on macOS, where it knows no comments. It keeps its jobs in
+ * its own process group and at its own priority, and prints no prompts.
+ */
+const shellOptions = {
+  bash: [],
+  zsh: ['-f', '-i', '--no-monitor', '--no-bg-nice', '--no-zle', '--no-prompt-sp', '--no-prompt-cr'],
+} as const
+
+type Shell = keyof typeof shellOptions
+
+async function runShell(name: Shell, script: string, cwd: string, signal: AbortSignal): Promise<string> {
+  const shell = spawn(name, shellOptions[name], {
     cwd,
-    env: { ...process.env, npm_config_offline: 'true', npm_config_update_notifier: 'false' },
-    stdio: ['ignore', 'pipe', 'inherit'],
+    env: {
+      ...process.env,
+      PS1: '',
+      PS2: '',
+      npm_config_offline: 'true',
+      npm_config_update_notifier: 'false',
+    },
+    stdio: ['pipe', 'pipe', 'inherit'],
     detached: true,
   })
+  // The shell reads the whole group before it runs a command, so no command can consume the later lines.
+  shell.stdin.end(`${preamble}{\ntrue\n${script}} < /dev/null\n`)
+
   const endGroup = () => {
     try {
       if (shell.pid !== undefined) process.kill(-shell.pid, 'SIGKILL')

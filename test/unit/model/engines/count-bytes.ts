@@ -1,5 +1,5 @@
 /**
- * The process of webgpu.test.ts: trains on WebGPU, and prints how many bytes went to the device and back in each phase.
+ * A process of the WebGPU scenario: trains, and prints how many bytes went to the device and back in each phase.
  * It counts model files, inputs and outputs in the CPU's memory, and the copies that the runtime's profile shows within
  * a graph. The argument is a directory for the profiles.
  */
