@@ -47,7 +47,7 @@ function checkValue({ terms: { vary }, settings }: Study, path: string, value: C
   }
   const byDefault = valueAt(settings, path.split('.'))
   if (path.startsWith('config.') && Array.isArray(byDefault) && !Array.isArray(value))
-    throw outsideStudy(path, value, `only lists. --set takes them within a list, as in ${path}=[[1, 2]]`)
+    throw outsideStudy(path, value, `only lists. --set takes them within a list, as in '${path}=[[1, 2]]'`)
   if (!isSameValue(value, byDefault) && !isAmong(choices, value))
     throw outsideStudy(path, value, describeChoices(choices))
 }

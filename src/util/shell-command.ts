@@ -1,9 +1,9 @@
 /** Formats the commands that messages suggest, so that users can paste them into a shell. */
 import { basename } from 'node:path'
 
-/** Quotes a word for a POSIX shell, if it needs quotes. */
+/** Quotes a word for a POSIX shell, if it needs quotes. zsh also expands a leading `=`. */
 export function quoteWord(word: string): string {
-  return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`
+  return /^(?!=)[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`
 }
 
 /**

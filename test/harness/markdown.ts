@@ -72,7 +72,7 @@ export function inlineCode({ text }: { readonly text: string }): string[] {
 /** Commands that a page tells its reader to run: lines of `sh` blocks, split at `&&`, and inline code. */
 export function shellCommands(page: Page): string[] {
   const blocks = [...page.text.matchAll(/^```sh\n([\s\S]*?)^```/gm)].map(([, block = '']) => block)
-  const lines = blocks.flatMap((block) => block.split('\n')).map((line) => line.replace(/\s#.*$/, ''))
+  const lines = blocks.flatMap((block) => block.split('\n'))
   return [...lines, ...inlineCode(page)]
     .flatMap((line) => line.split('&&'))
     .map((line) => line.trim())

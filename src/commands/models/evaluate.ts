@@ -126,7 +126,7 @@ function requireFit(
     loss: isClass ? 'cross-entropy' : 'mse',
     shape: [targets, found],
     remedy: isClass
-      ? `The data have ${wanted} classes. List those of the model, as in --set classes=[cat,dog]`
+      ? `The data have ${wanted} classes. List those of the model, as in --set 'classes=[cat,dog]'`
       : 'The data have one number for each sample. Choose the column with --set target=NAME',
   })
 }

@@ -7,17 +7,23 @@ import type { Rehearsal } from './run-rehearsal.ts'
 
 type Suggestion = readonly [purpose: string, words: readonly string[]]
 
+/** A command has a line of its own, because interactive zsh would take a comment for arguments. */
 const nextLines = (...suggestions: readonly Suggestion[]): string[] => [
-  ...['', 'Next:'],
-  ...suggestions.map(([purpose, words]) => `  ${medoidCommand(...words)}   # ${purpose}`),
+  '',
+  ...suggestions.flatMap(([purpose, words], i) => [
+    `${i === 0 ? 'Next,' : 'Or'} ${purpose}:`,
+    `  ${medoidCommand(...words)}`,
+  ]),
 ]
 
 /** @param rule the rule that the demo has used */
 export function nextAfterDemo(rule: string): string[] {
   const undefended = ['--rule', 'average', '--model-rule', 'average', '--attack', 'ipm']
   return nextLines(
-    rule === 'average' ? ['with the default defence', ['demo']] : ['averaging', ['demo', ...undefended]],
-    ['a swarm for your own training script', ['init', 'swarm.yaml', '--script']],
+    rule === 'average'
+      ? ['try the default defence', ['demo']]
+      : ['try plain averaging', ['demo', ...undefended]],
+    ['create a swarm for your own training script', ['init', 'swarm.yaml', '--script']],
   )
 }
 

@@ -182,7 +182,7 @@ export function declareBreak(program: Command, { screen, signal }: CommandContex
     .addHelpText(
       'after',
       examples(
-        "medoid break --rule 'lenient>clamp'   # the rule of medoid init",
+        "medoid break --rule 'lenient>clamp'",
         'medoid break --rule median --members 11 --f 5',
         'medoid break --rule krum --attack ipm,alie',
       ),

@@ -52,6 +52,6 @@ test('the demo trains as separate processes, reports each of them, and leaves no
   assert.match(demo.output, /^1 of 4 peers attacked \(sign-flip:scale=3\); .*\.$/m)
   assert.match(demo.output, /^Peer 4 forged .*\n {2}(?:Caught|Not caught): /m)
   assert.match(demo.output, /^ {2}Attack sign-flip: sends .*\n {2}Rule lenient>clamp: discounts /m)
-  assert.match(demo.output, /^Next:\n.* demo --rule average /m)
+  assert.match(demo.output, /^Next, try plain averaging:\n.* demo --rule average /m)
   assert.deepEqual(await left(), before)
 })

@@ -123,9 +123,12 @@ for (const [name, { files, init, options, furtherLines, result }] of Object.entr
     const unexpected = lines.slice(0, -4).filter((line) => !allowed.some((pattern) => pattern.test(line)))
     assert.deepEqual([unexpected, rehearsal.errors], [[], ''])
     const ending = lines.slice(-4).join('\n')
-    assert.match(ending, /^Result: the 4 honest peers .* after 6 rounds in \d+ s\.\n\nNext:\n/)
+    assert.match(
+      ending,
+      /^Result: the 4 honest peers .* after 6 rounds in \d+ s\.\n\nNext, start the real swarm:\n/,
+    )
     assert.match(ending, result)
-    assert.match(ending, new RegExp(`medoid up --swarm s\\.yaml ${options[0]} .* # start the real swarm$`))
+    assert.match(ending, new RegExp(`medoid up --swarm s\\.yaml ${options[0]} [^#]*$`))
 
     // Each round takes far less than the second between two polls of the members.
     using record = new RunRecord(recordPath(join(directory, '.medoid/rehearsal')), { readOnly: true })

@@ -106,7 +106,7 @@ with medoid.join({"w": [0.0]}) as swarm:
         swarm.send(samples=1)`,
   )
   const printed = await bash(`
-    "$PYTHON" -m uv tool install --quiet --offline --python "$PYTHON" ./*.whl
+    "$PYTHON" -m uv tool install --quiet --offline --python "$PYTHON" --no-index --find-links . medoid
     medoid=.local/bin/medoid
     $medoid up --no-such-option || echo "refused with $?"
     $medoid init one.yaml --script --data one --set n=1 --set f=0 --set training.steps=9999

@@ -10,5 +10,5 @@ test('a new version reaches each copy', () => {
   const files = outdatedFiles('99.1.2')
   assert.match(`${files.get('python/pyproject.toml')}`, /^version = "99\.1\.2"$/m)
   assert.match(`${files.get('python/medoid/__init__.py')}`, /^__version__ = "99\.1\.2"$/m)
-  assert.match(`${files.get('docs/install.md')}`, /medoid-99\.1\.2-\*\.whl/)
+  assert.match(`${files.get('docs/install.md')}`, /medoid==99\.1\.2\n.*medoid-99\.1\.2\.tgz/s)
 })

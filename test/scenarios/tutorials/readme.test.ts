@@ -1,4 +1,4 @@
-/** Runs the README's commands and programs in order, from the file itself, on real daemons. */
+/** Runs the README's commands and programs in order, from the file itself, in zsh and on real daemons. */
 import assert from 'node:assert/strict'
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -11,7 +11,7 @@ const blocks = blocksOf('README.md')
 /** The blocks that another part of CI runs. `evidence` matches the place in `runner` that does so. */
 const runElsewhere = [
   {
-    block: /^sh\nnpm start +#.*\nnpm test +#.*\n$/,
+    block: /^sh\nnpm start\nnpm test\n$/,
     runner: '.ci/run',
     evidence: /^[^#\n]*npm start\b.*^[^#\n]*npm test\b/ms,
   },
@@ -33,7 +33,9 @@ for (const { block, runner, evidence } of runElsewhere)
 
 test('a block that nothing runs, a failure in the background and an invented output each fail a page', async (t) => {
   const folder = await makeReaderFolder()
-  const followOne = (language: string, code: string) => follow([{ language, code }], folder, t.signal)
+  const followOne = (language: string, code: string) => follow([{ language, code }], folder, t.signal, 'zsh')
+  assert.equal(await followOne('sh', 'echo a # b\n'), 'a # b\n')
+  await assert.rejects(followOne('sh', 'false\ntrue\n'))
   await assert.rejects(followOne('ts', '// unused.ts\n'), /No command runs this block/)
   await assert.rejects(followOne('bash', 'true\n'), /No command runs this block/)
   await assert.rejects(followOne('sh', 'npx node missing.ts &\nwait\n'), /missing\.ts ended with 1/)
@@ -47,6 +49,7 @@ test('in the other blocks, four daemons withstand an adversary that ruins averag
     blocks.filter((block) => !skipped.includes(block)),
     folder,
     t.signal,
+    'zsh',
   )
   const output = [printed, ...readLogs(folder)].join('\n')
 

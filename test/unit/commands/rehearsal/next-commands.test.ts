@@ -8,18 +8,18 @@ function nextOf(settings: readonly string[], hasOverrides = false): string {
     ...({ kind: 'rehearsal', backend: 'auto', page: false, keep: false } as const),
     ...{ swarm: newSwarm(settings), attacks: [], datasets: ['a b.csv', 'c.csv'], minCount: 3 },
   }
-  return nextAfterRehearsal(rehearsal, 's.yaml', hasOverrides).at(-1) ?? ''
+  return nextAfterRehearsal(rehearsal, 's.yaml', hasOverrides).join('\n')
 }
 
 test("the next command starts the real swarm with the founder's options", () => {
   assert.match(
     nextOf([]),
-    / up --swarm s\.yaml .*--dataset 'a b\.csv' --min-count 3 {3}# start the real swarm/,
+    /start the real swarm.*:\n.* up --swarm s\.yaml .*--dataset 'a b\.csv' --min-count 3$/,
   )
   assert.match(nextOf([], true), /once the file has the values of --set/)
-  assert.equal(nextOf([]).includes('--data DIRECTORY'), nextOf([]).endsWith('put the --data of init'))
+  assert.equal(nextOf([]).includes('--data DIRECTORY'), nextOf([]).includes('put the --data of init'))
 })
 
 test('the next command never spends a privacy budget', () => {
-  assert.match(nextOf(['privacy.epsilon=3']), /medoid check s\.yaml {3}#/)
+  assert.match(nextOf(['privacy.epsilon=3']), /medoid check s\.yaml$/)
 })
