@@ -41,8 +41,8 @@ export function combineGathered(
 ): CombinedVector | Promise<CombinedVector> {
   const vectors = gathered.received.map(({ value }) => value)
   // The rule discards f of the m vectors that arrived, and keeps m - f, not n - f (src/agreement/PROOFS.md 5).
-  const isFallback = vectors.length < rule.minimum(f)
-  const used = isFallback ? fallbackRule : rule
+  const used = ruleOrFallback(rule, vectors.length, f)
+  const isFallback = used !== rule
   const extra = { ...extraInputs(mesh, gathered, own), sizes }
   if (worksInBlocks || !vectors.every(isInMemory)) {
     let distances: Float64Array | undefined
@@ -54,6 +54,11 @@ export function combineGathered(
   const result = combine(used, vectors, f, extra)
   if (!(result instanceof Promise)) return { vector: result, isFallback }
   return mesh.clock.hold(result).then((vector) => ({ vector, isFallback }))
+}
+
+/** Returns the trimmed mean if `count` vectors are too few for `rule`. */
+export function ruleOrFallback(rule: AgreementRule, count: number, f: number): AgreementRule {
+  return count < rule.minimum(f) ? fallbackRule : rule
 }
 
 /**

@@ -3,6 +3,7 @@ import type { TagPattern } from '../messaging/mesh.ts'
 import { formatTag, matchesTag } from '../messaging/tag.ts'
 import { requireVector } from './attack-shape.ts'
 import { encodeVector } from './intercept.ts'
+import { inRosterOrder } from './roster-order.ts'
 import {
   type AdversaryWorld,
   type ForgingOptions,
@@ -66,7 +67,8 @@ async function forgeUnder(
   const [own] = honest
   if (own === undefined) return
   const { attackers, random } = world
-  const aggregate = aggregateOf(tag.phase)
+  const senders = [...messages.map(({ from }) => from), ...attackers.map(({ self }) => self)]
+  const aggregate = inRosterOrder(aggregateOf(tag.phase), senders, senders.toSorted())
   const view = { honest, own, colluding: [own], attackers: attackers.length, rank: 0, aggregate, random }
   const forged = encodeVector(requireVector(attack({ ...view, round: tag.step, phase: tag.phase })))
   for (const attacker of attackers) await attacker.publish(tag, forged)

@@ -13,6 +13,7 @@ import { isCodedError } from '../util/coded-error.ts'
 import { allFinite } from '../util/typed-array.ts'
 import { type AttackContext, rankOf } from './attack-context.ts'
 import { decodeVector, encodeVector, type InterceptedMessage, interceptMessagesLater } from './intercept.ts'
+import { inRosterOrder } from './roster-order.ts'
 import type { AsyncVectorAttack, AttackedRule, AttackView, PerRecipientAttack } from './vector-attack.ts'
 
 /**
@@ -138,7 +139,7 @@ async function observe(
   mesh: Mesh,
   message: InterceptedMessage,
   context: AttackContext,
-  rule = context.aggregateOf(message.tag.phase),
+  aggregate = context.aggregateOf(message.tag.phase),
 ): Promise<Observation> {
   // Copies the vector before the first wait, because the protocol code may change it later.
   const own = decodeVector(message.payload)
@@ -158,6 +159,8 @@ async function observe(
     updates?.weighsSizes && phase === 'gradient'
       ? [...senders, ...colluders].map((peer) => updates.sizeOf(peer, step))
       : undefined
+  const roster = mesh.members.map(({ peer }) => peer)
+  const rule = inRosterOrder(aggregate, [...senders, ...colluders], roster)
   const view: AttackView = {
     round: step,
     phase,

@@ -1,7 +1,10 @@
 /** The types of attacks on vectors, and the arithmetic that these attacks share. */
+import type { AttackedRule, FloatVector } from '../gar/attacked-rule.ts'
 import type { Layout } from '../model/flatten.ts'
 import type { ProbeFunction } from '../model/learner.ts'
 import type { Random } from '../util/prng.ts'
+
+export { type AttackedRule, type FloatVector, roundingAggregate } from '../gar/attacked-rule.ts'
 
 /** The point of the run at which an attacker forges a vector. */
 export interface RoundFacts {
@@ -55,54 +58,13 @@ export interface AttackView extends Partial<RoundFacts>, Partial<ModelAccess> {
    */
   readonly rank: number
   /**
-   * The rule under attack. Throws if the rule does not accept the vectors. A rule that weighs sizes takes the vectors as
-   * those of the members in `honest`, followed by those of the attackers.
+   * The function that honest members apply to a round's vectors: the rule, the trimmed mean of buffers, and the leeway of
+   * tables. Pass the vectors of `honest`, followed by one for each attacker. Throws if there are too few vectors.
+   *
+   * It lacks a member's private inputs to a rule: its random numbers, its own vector, and its data.
    */
   readonly aggregate: AttackedRule
   readonly random: Random
-}
-
-export type FloatVector = Float32Array | Float64Array
-
-/** A rule as attacks call it: combines vectors of equal length into one. Forged vectors may be float64. */
-export interface AttackedRule {
-  (vectors: readonly FloatVector[], sizes?: readonly number[]): ArrayLike<number>
-  /** For a rule that remembers rounds: ends a round with these vectors. Calls of the rule itself are only trials. */
-  readonly remember?: (vectors: readonly Float32Array[]) => void
-}
-
-/** What attacks need of the swarm's rule. */
-interface SwarmRule {
-  aggregate(vectors: readonly Float32Array[], f: number, extra?: Pick<AttackView, 'sizes'>): Float32Array
-  withRound?(round: ReadonlyMap<number, Float32Array>, f: number): Generator<void, SwarmRule>
-}
-
-/** Returns the attackers' copy of a rule. If the rule remembers rounds, it knows members by their place in the list. */
-export function attackedRule(first: SwarmRule, f: number): AttackedRule {
-  let rule = first
-  const after = (vectors: readonly Float32Array[]) => {
-    const work = rule.withRound?.(new Map(vectors.entries()), f)
-    for (let next = work?.next(); next !== undefined; next = work?.next()) if (next.done) return next.value
-    return rule
-  }
-  const remember = (vectors: readonly Float32Array[]) => {
-    rule = after(vectors)
-  }
-  return Object.assign(
-    roundingAggregate((vectors, sizes) => after(vectors).aggregate(vectors, f, sizes && { sizes })),
-    { remember },
-  )
-}
-
-/**
- * Adapts a float32 rule so that it also accepts the float64 vectors that attacks compute. These vectors are rounded to
- * float32 first, as they would be when they are sent.
- */
-export function roundingAggregate(
-  rule: (vectors: readonly Float32Array[], sizes?: readonly number[]) => Float32Array,
-): AttackedRule {
-  const rounded = (one: FloatVector) => (one instanceof Float32Array ? one : Float32Array.from(one))
-  return (vectors, sizes) => rule(vectors.map(rounded), sizes)
 }
 
 /**
@@ -112,8 +74,10 @@ export function roundingAggregate(
 export type VectorAttack = (view: AttackView) => Float32Array
 
 /**
- * Creates an attack with fresh state in its closure. Called once for each run, attacker and phase. A script's buffers,
- * such as the statistics of BatchNorm, appear as 0 in the updates that the attack sees.
+ * Creates an attack with fresh state in its closure. Called once for each run, attacker and phase.
+ *
+ * A script's buffers, such as the statistics of BatchNorm, appear as 0 in the updates that the attack sees under local
+ * steps. Under LEARN, the attack sees their true values.
  */
 export type AttackFactory = () => (view: AttackView & RoundFacts) => Float32Array
 

@@ -79,7 +79,7 @@ export class BestResponse implements Search {
     }
     const candidates = this.#candidates(problem, direction, arrange)
     const gainOf = (forged: Float32Array) => {
-      const result = problem.aggregate(arrange(plausible, forged))
+      const result = problem.aggregate([...plausible, ...new Array<Float32Array>(attackers).fill(forged)])
       return dot32(direction, result instanceof Float32Array ? result : Float32Array.from(result))
     }
     try {
@@ -159,9 +159,8 @@ export const bestResponseRow: AttackRow = {
       forgeAtLearner: () =>
         gradientAttack({ ...options, createSearch: () => new BestResponse({ coordinates, buffers: 0 }) }),
       wrapMesh(mesh, context) {
-        const { buffers = 0, colluders, updates } = context
-        // A rule that weighs sizes expects the attackers' vectors last.
-        const winsTies = updates === undefined && colluders.has(mesh.members[0]?.peer ?? '')
+        const { buffers = 0, colluders } = context
+        const winsTies = colluders.has(mesh.members[0]?.peer ?? '')
         const make = (half?: Half) => {
           const split = half === undefined ? undefined : { half, weight }
           const createSearch = () => new BestResponse({ coordinates, buffers, winsTies, split })

@@ -9,12 +9,12 @@ import { requireEffect } from '../../attack/attack-conditions.ts'
 import type { AttackContext } from '../../attack/attack-context.ts'
 import type { Attack } from '../../attack/parse-attack.ts'
 import { createAttackLog, StagedAttacker } from '../../attack/staged-attacker.ts'
-import { attackedRule } from '../../attack/vector-attack.ts'
 import { fixedDeadlineMs } from '../../messaging/deadlines/adaptive-deadline.ts'
 import type { Mesh, PeerId } from '../../messaging/mesh.ts'
 import type { Layout } from '../../model/flatten.ts'
 import { type Learner, wrapLearner } from '../../model/learner.ts'
 import { attackConditionsFor } from '../../protocols/attack-conditions.ts'
+import { membersAggregate } from '../../protocols/members-aggregate.ts'
 import type { RunOptions } from '../../protocols/protocol.ts'
 import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
 import type { Cleanup } from '../../util/cleanup.ts'
@@ -105,7 +105,6 @@ function attackContext(
   colluders: ReadonlySet<PeerId>,
   { settings, protocol, plan }: ResolvedSwarm,
 ): AttackContext {
-  const rule = protocol.attackedRule?.(plan) ?? plan.rule
   return {
     colluders,
     // How long the attacker waits for honest vectors before it sends its own. It must still meet the honest
@@ -114,6 +113,6 @@ function attackContext(
     rounds: settings.training.steps,
     evaluators: plan.evaluators,
     buffers: plan.buffers,
-    aggregateOf: (phase) => attackedRule(phase === 'gradient' ? rule : plan.modelRule, plan.f),
+    aggregateOf: (phase) => membersAggregate(protocol, plan, phase),
   }
 }

@@ -12,6 +12,8 @@ import type { AgreementRule } from '../../agreement/rule.ts'
  */
 const remembered = 8
 
+const originals = new WeakMap<AgreementRule, AgreementRule>()
+
 interface Answer {
   readonly vectors: readonly Float32Array[]
   readonly f: number
@@ -25,7 +27,7 @@ interface Answer {
 export function memoizeRule(rule: AgreementRule): AgreementRule {
   if (rule.sameForAll !== 'always' || rule.weighsSizes) return rule
   const answers: Answer[] = []
-  return {
+  const memoized: AgreementRule = {
     ...rule,
     aggregate: (vectors, f) => {
       const known = answers.find((answer) => answer.f === f && areSame(answer.vectors, vectors))
@@ -36,6 +38,13 @@ export function memoizeRule(rule: AgreementRule): AgreementRule {
       return result
     },
   }
+  originals.set(memoized, rule)
+  return memoized
+}
+
+/** Undoes `memoizeRule`. An attack may overwrite a vector between two trials, which the cache would not notice. */
+export function withoutCache(rule: AgreementRule): AgreementRule {
+  return originals.get(rule) ?? rule
 }
 
 function areSame(some: readonly Float32Array[], others: readonly Float32Array[]): boolean {

@@ -2,10 +2,11 @@
 
 import { noEffectReason } from '../../attack/attack-conditions.ts'
 import { forgingScript } from '../../attack/forging-script.ts'
-import { attackedRule } from '../../attack/vector-attack.ts'
 import { fixedDeadlineMs } from '../../messaging/deadlines/adaptive-deadline.ts'
 import type { Learner } from '../../model/learner.ts'
 import { attackConditionsFor } from '../../protocols/attack-conditions.ts'
+import { membersAggregate } from '../../protocols/members-aggregate.ts'
+import type { ProtocolPlan } from '../../protocols/protocol.ts'
 import { isCodedError } from '../../util/coded-error.ts'
 import { excludeCrashing } from '../crashes.ts'
 import type { CurvePoint, RunOutcome, RunResult } from '../results.ts'
@@ -86,8 +87,9 @@ export async function runArm(
     swarm.privacy?.charging(position, learner) ?? learner
   let counts: Partial<RunCounts> & Pick<ArmResult, 'epsilon'> = {}
   try {
+    const planWithTables = withTables(arm, plan, swarm)
     const run = await runSimulatedSwarm({
-      ...simulationOptions({ ...arm, plan: withTables(arm, plan, swarm) }),
+      ...simulationOptions({ ...arm, plan: planWithTables }),
       rule: memoizeRule(plan.rule),
       modelRule: memoizeRule(plan.modelRule),
       learner: (position) => charging(position, learnerAt(swarm.learners, position)),
@@ -104,7 +106,7 @@ export async function runArm(
       onEnd: (all) => {
         counts = { ...all, ...(swarm.privacy && { epsilon: swarm.privacy.spent() }) }
       },
-      ...attackerOptions(arm),
+      ...attackerOptions(arm, planWithTables),
       ...linkOptions(settings, roles, attacks),
       ...workOptions(settings),
       ...(onTrace === undefined ? {} : { onTrace }),
@@ -157,23 +159,21 @@ function learnerAt(learners: readonly Learner[], position: number): Learner {
  * - `attacks`, the normal case: each attacker runs the protocol with its own attack;
  * - `adversary`, a shortcut if all attackers broadcast the same vector: one script forges it for all of them.
  */
-function attackerOptions({
-  settings,
-  protocol,
-  rules,
-  attacks,
-}: ResolvedArm): Pick<SimulatedSwarmOptions, 'attacks' | 'adversary'> {
+function attackerOptions(
+  { settings, protocol, attacks }: ResolvedArm,
+  plan: ProtocolPlan,
+): Pick<SimulatedSwarmOptions, 'attacks' | 'adversary'> {
   const [first, ...others] = attacks.values()
   const forge = first?.forge
   if (first?.isForgedOnce !== true || forge === undefined) return { attacks }
   if (others.some(({ text }) => text !== first.text)) return { attacks }
   // A script can forge only vectors that go to all members.
   if (!protocol.sendsToAll) return { attacks }
-  const { f, synchrony } = settings
+  const { synchrony } = settings
   const script = forgingScript({
     forge,
     rushMs: fixedDeadlineMs(synchrony.deadlineMs) / 2,
-    aggregateOf: (phase) => attackedRule(phase === 'gradient' ? rules.rule : rules.modelRule, f),
+    aggregateOf: (phase) => membersAggregate(protocol, plan, phase),
   })
   return { adversary: { attackers: [...attacks.keys()], script, name: first.text, idle: true } }
 }

@@ -2,7 +2,6 @@
  * The attackers of a simulated swarm. Usually an attacker runs the honest protocol code, and a wrapper around its mesh
  * or learner forges the vectors. Alternatively, a script controls a group of attackers.
  */
-import type { AgreementRule } from '../../agreement/rule.ts'
 import { type AttackContext, SharedVectors } from '../../attack/attack-context.ts'
 import { attackWarnings } from '../../attack/attack-log.ts'
 import { attackError } from '../../attack/errors.ts'
@@ -12,16 +11,16 @@ import { type TwinTraining, twinTraining } from '../../attack/gradient/twins.ts'
 import type { Attack } from '../../attack/parse-attack.ts'
 import type { Script } from '../../attack/script.ts'
 import { createAttackLog, StagedAttacker } from '../../attack/staged-attacker.ts'
-import { attackedRule } from '../../attack/vector-attack.ts'
-import { asInRounds } from '../../local-steps/round-rule.ts'
 import type { Mesh, Milliseconds, PeerId } from '../../messaging/mesh.ts'
 import type { Layout } from '../../model/flatten.ts'
 import type { Learner, ProbeFunction } from '../../model/learner.ts'
 import { wrapLearner } from '../../model/learner.ts'
+import { membersAggregate } from '../../protocols/members-aggregate.ts'
 import type { Protocol, ProtocolPlan, RunOptions } from '../../protocols/protocol.ts'
 import type { AttackerResult } from '../results.ts'
 import { wiretap } from '../simulator/wiretap.ts'
 import type { SimWorld } from '../simulator/world.ts'
+import { withoutCache } from './memoized-rule.ts'
 
 /** Attackers that one script controls. */
 export interface Adversary {
@@ -40,10 +39,7 @@ export interface Adversary {
 export interface SimulatedAttackerOptions {
   readonly protocol: Protocol
   readonly plan: ProtocolPlan
-  readonly f: number
   readonly steps: number
-  readonly rule: AgreementRule
-  readonly modelRule: AgreementRule
   readonly deadlineMs: Milliseconds
   readonly attacks: ReadonlyMap<number, Attack>
   readonly adversary?: Adversary | undefined
@@ -75,7 +71,7 @@ export function startAttackers(world: SimWorld, options: SimulatedAttackerOption
   const attacks = new Map([...options.attacks, ...(adversary ? attacksOf(adversary) : [])])
   const colluders = new Set<PeerId>(meshes.filter((_, i) => attacks.has(i)).map(({ self }) => self))
   const failure = Promise.withResolvers<never>()
-  const rule = protocol.localSteps === undefined ? options.rule : asInRounds(options.plan)
+  const uncached = { ...plan, rule: withoutCache(plan.rule), modelRule: withoutCache(plan.modelRule) }
   const learners = new Map<number, Learner>()
   const { jointProbe = (members) => pooledProbe(() => members.flatMap((i) => learners.get(i) ?? [])) } =
     options
@@ -93,7 +89,7 @@ export function startAttackers(world: SimWorld, options: SimulatedAttackerOption
     evaluators: plan.evaluators,
     sharedVectors: new SharedVectors(),
     eavesdrop: (pattern, options) => wiretap(network, pattern, options),
-    aggregateOf: (phase) => attackedRule(phase === 'gradient' ? rule : options.modelRule, options.f),
+    aggregateOf: (phase) => membersAggregate(protocol, uncached, phase),
     fail: failure.reject,
   }
   const staged = meshes.map((mesh, position) => {

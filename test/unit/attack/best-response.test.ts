@@ -4,13 +4,13 @@ import { test } from 'node:test'
 import { BestResponse, type BestResponseOptions } from '../../../src/attack/gradient/best-response.ts'
 import { dot32, norm32 } from '../../../src/attack/gradient/float32-vectors.ts'
 import { parseAttack } from '../../../src/attack/parse-attack.ts'
-import { attackedRule } from '../../../src/attack/vector-attack.ts'
 import { parseRule } from '../../../src/gar/pipeline.ts'
 import { quadraticLearner } from '../../../src/model/quadratic-learner.ts'
 import { runSimulatedSwarm } from '../../../src/research/runs/simulated-swarm.ts'
 import { constant } from '../../../src/research/simulator/links.ts'
 import { seededRandom } from '../../../src/util/prng.ts'
 import { normals } from '../model/helpers.ts'
+import { attackedRule } from './attacked-rule.ts'
 
 const axis = (k: number, length = 1) => Float32Array.from({ length: 6 }, (_, i) => (i === k ? length : 0))
 

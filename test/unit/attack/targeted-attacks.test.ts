@@ -2,14 +2,10 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { parseAgreementRule } from '../../../src/agreement/rule.ts'
 import { parseAttack } from '../../../src/attack/parse-attack.ts'
-import {
-  type AttackView,
-  attackedRule,
-  meanVector,
-  roundingAggregate,
-} from '../../../src/attack/vector-attack.ts'
+import { type AttackView, meanVector, roundingAggregate } from '../../../src/attack/vector-attack.ts'
 import { parseRule } from '../../../src/gar/pipeline.ts'
 import { vectorsOf } from '../gar/helpers.ts'
+import { attackedRule } from './attacked-rule.ts'
 import { gradients, sightOf } from './helpers.ts'
 
 function forged(attack: string, view: AttackView): Float32Array {
