@@ -67,6 +67,7 @@ class Request(TypedDict, total=False):
     privacy: Privacy
     last: bool
     probe: bool
+    measure: bool
     keepBatches: bool
     objective: str
     mode: str
@@ -87,6 +88,7 @@ class Report(TypedDict, total=False):
     unfrozen: bool
     keepsWeights: bool
     freshOptimiser: bool
+    measured: bool
     labelled: object
     labelCounts: list[int]
     gradients: list[str]

@@ -35,6 +35,7 @@ from ._files import FileWatch
 from ._kinds import model_of
 from ._labels import take_labelled
 from ._local import LocalTensors
+from ._measuring import MeasuringPass
 from ._metrics import entry_names, flat_metrics, sample_count
 from ._model import is_instance
 from ._ranks import connect, rank_and_count
@@ -144,6 +145,8 @@ class Swarm:
     rounds: int
     #: The number of passes through the loop in the whole run: `rounds` times the protocol's parameter `local`.
     steps: int
+    #: Whether this round must keep the weights, and only measure BatchNorm's statistics.
+    is_measuring: bool
     member: int
     name: str
     state_directory: Path
@@ -189,6 +192,7 @@ class Swarm:
         self.__facts = SimpleNamespace(
             round=0,
             rounds=0,
+            is_measuring=False,
             steps=planned_steps(is_private=private_records is not None),
             member=_environment.member,
             name=_environment.name,
@@ -218,6 +222,7 @@ class Swarm:
         self.__probe: Probe | None = None
         self.__replay: Replay | None = None
         self.__freeze: BatchNormFreeze | None = None
+        self.__measuring: MeasuringPass | None = None
         self.__code = CodeWatch()
         self.__has_named_device = False
         if self.__model.has_shapes:
@@ -237,6 +242,7 @@ class Swarm:
         return self
 
     def __exit__(self, kind: type | None, error: BaseException | None, trace: TracebackType | None) -> None:
+        self.__end_measuring()
         self.__end_probe()
         if self.__freeze is not None:
             self.__freeze.release()
@@ -253,6 +259,8 @@ class Swarm:
                 raise AttributeError(f"{type(self).__name__!r} object has no attribute {name!r}")
             if name == "round" and facts.round > 0 and self.__schedules is not None:
                 self.__schedules.tell_round()
+            if name == "is_measuring" and self.__measuring is not None:
+                self.__measuring.is_known = True
             return getattr(facts, name)
 
     def __connect(self) -> None:
@@ -399,7 +407,13 @@ class Swarm:
         if self.__checkpoints is not None:
             self.__checkpoints.begin_pass()
         self.__begin_probe(request)
+        self.__facts.is_measuring = request.get("measure", False)
+        self.__measuring = MeasuringPass(self.__given, self.__model.is_sharded) if request.get("measure") else None
         self.__is_training, self.__is_last = True, request.get("last", False)
+
+    def __end_measuring(self) -> None:
+        if self.__measuring is not None:
+            self.__measuring.close()
 
     def __begin_probe(self, request: Request) -> None:
         # A raw gradient has no noise, so a private script never hands one over, whatever medoid asks.
@@ -457,6 +471,7 @@ class Swarm:
         self.__is_training = False
         if self.__model.has_shapes:
             self.__farewell.end_round()
+            self.__end_measuring()
             if self.__freeze is not None:
                 self.__freeze.end_round()
             if self.__watch is not None:
@@ -486,6 +501,7 @@ class Swarm:
         Swarm.stop(self)
         while self.__is_training or Swarm.receive(self):
             self.__is_training = False
+            self.__end_measuring()
             self.__end_probe()
             self.__model.finish(has_trained=False)
             if self.__is_leader:
@@ -561,6 +577,8 @@ class Swarm:
                 report["keepsWeights"] = True
             if self.__private is not None and self.__private.optimiser_state.is_fresh:
                 report["freshOptimiser"] = True
+            if self.__measuring is not None:
+                report["measured"] = self.__measuring.has_measured
         if (probe := self.__end_probe()) is not None:
             report["gradients"] = probe.write(self.__memory_file)
         if self.__replay is not None and kind == "trained":

@@ -9,6 +9,7 @@ export interface GradientSettings {
   /** Returns the batch size for a step. @default the learner's own batch size */
   readonly batch?: ((step: Step) => number) | undefined
   readonly keepsModelsEqual?: boolean | undefined
+  readonly isMeasuring?: boolean | undefined
   readonly onProgress?: OnProgress
 }
 
@@ -17,13 +18,14 @@ export async function computeGradient(
   learner: Learner,
   step: Step,
   timer: StepTimer,
-  { batch, keepsModelsEqual, onProgress }: GradientSettings,
+  { batch, keepsModelsEqual, isMeasuring, onProgress }: GradientSettings,
 ): Promise<Float32Array> {
   reportWork(onProgress, { step, phase: 'gradient', doing: 'compute' })
   const options = {
     step,
     ...(batch && { batch: batch(step) }),
     ...(keepsModelsEqual && { keepsModelsEqual }),
+    ...(isMeasuring && { isMeasuring }),
   }
   const gradient = await timer.compute(() => learner.gradient(options))
   if (!allFiniteBySimd(gradient))

@@ -24,6 +24,7 @@ import type { Learner } from '../model/learner.ts'
 import { type AgreementOptions, type AgreementWait, averagingAgreement } from './averaging-agreement.ts'
 import { computeGradient } from './compute-gradient.ts'
 import type { FaultModel } from './contraction.ts'
+import { heldLength, isMeasuringStep, type MeasuringOptions } from './measuring-round.ts'
 import { ModelBuffers } from './model-buffers.ts'
 import { type ProfileOptions, roundsPerStep } from './profile.ts'
 import { gradientCombiner, type RareRowOptions } from './rare-rows.ts'
@@ -36,6 +37,7 @@ export interface LearnOptions
   extends Pick<FaultModel, 'f' | 'late'>,
     Pick<AgreementOptions, 'isAbsent' | 'knownFaults' | 'exchange'>,
     ProfileOptions,
+    MeasuringOptions,
     RareRowOptions {
   /** Number of the last step. */
   readonly steps: Step
@@ -92,7 +94,12 @@ export async function* learn(
       helpSignal: helpSignals.open(step),
     }
 
-    const g = await computeGradient(learner, step, timer, { ...options, keepsModelsEqual })
+    // In a measuring step, neither this member's momentum nor an attacker may move the weights.
+    const isMeasuring = isMeasuringStep(step, options)
+    const held = isMeasuring ? heldLength(learner.dimension, options) : 0
+
+    const g = await computeGradient(learner, step, timer, { ...options, keepsModelsEqual, isMeasuring })
+    g.fill(0, 0, held)
 
     const gradient = await averagingAgreement(mesh, g, {
       ...common,
@@ -103,6 +110,7 @@ export async function* learn(
       // A separate view, because the members' influence is recorded for each result object.
       into: spare?.subarray(),
     })
+    gradient.after.fill(0, 0, held)
 
     // Before `apply`, so that the gradient's memory can hold the next model.
     if (buffers !== undefined && gradient.after !== g) learner.releaseGradient?.(g)
@@ -119,7 +127,7 @@ export async function* learn(
     await timer.compute(() => buffers?.lend(model.after, learner) ?? learner.load(model.after))
     buffers?.report(model.after)
 
-    yield { step, gradient, model, times: timer.take() }
+    yield { step, gradient, model, ...(isMeasuring && { isMeasuring }), times: timer.take() }
   }
 }
 

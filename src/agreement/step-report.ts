@@ -19,6 +19,8 @@ export interface StepReport {
   /** The members whose vectors arrived. Most protocols use `gradient.received` or `model.received` instead. */
   readonly received?: readonly PeerId[]
   readonly missing?: readonly PeerId[]
+  /** Whether the step has only measured the running statistics (measuring-round.ts). */
+  readonly isMeasuring?: boolean
   /** Why the model was left unchanged; absent if the step was taken. */
   readonly refusal?: string | undefined
 }

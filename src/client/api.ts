@@ -59,6 +59,8 @@ export interface Swarm {
   readonly rounds: number
   /** The number of passes through the loop in the whole run: `rounds` times the protocol's parameter `local`. */
   readonly steps: number
+  /** Whether this round must keep the weights, and only measure BatchNorm's statistics. The client does that for layers. */
+  readonly isMeasuring?: boolean
   /**
    * Waits for the global model and loads it into yours. Resolves with false when training is over, and your model is
    * the final one. Rejects with medoid's error code if medoid refuses this member or the run fails.

@@ -62,7 +62,7 @@ export async function joinSwarm<Parts = never, Evaluated = never, Validated = ne
   })
   if (memory !== undefined) exchange.store(memory)
   link.write({ kind: 'ready' })
-  const swarm = new SwarmLoop({ link, memory, exchange, measures: { evaluate, validate } })
+  const swarm = new SwarmLoop({ model, link, memory, exchange, measures: { evaluate, validate } })
   // medoid has seen all that it needs, and kills the script while it waits here.
   if (socket && (phase === 'check' || phase === 'probe')) await swarm.receive()
   return swarm

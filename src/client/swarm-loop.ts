@@ -9,6 +9,7 @@ import { clientError, someOf } from './errors.ts'
 import type { TensorExchange } from './exchange.ts'
 import { GradientRecorder } from './gradient-recorder.ts'
 import { LocalFile } from './local-file.ts'
+import { MeasuringPass } from './measuring-pass.ts'
 import type { ModelMemory } from './model-memory.ts'
 import { say, warn } from './output.ts'
 import { OutsideVariables } from './outside-variables.ts'
@@ -20,6 +21,7 @@ import { downloadTensors, findTfEngine, needsDownload, tfDevice } from './tf-eng
 const maxErrorLength = 4096
 
 interface LoopParts {
+  readonly model: unknown
   readonly link: ScriptLink
   /** Undefined without medoid. */
   readonly memory: ModelMemory | undefined
@@ -43,6 +45,7 @@ export class SwarmLoop implements Swarm {
   /** Lets `receive` wait for a `send` that the script has not awaited. */
   #sending: Promise<void> = Promise.resolve()
   #recorder: GradientRecorder | undefined
+  #measuring: MeasuringPass | undefined
   #failure: string | undefined
 
   constructor(parts: LoopParts) {
@@ -51,6 +54,11 @@ export class SwarmLoop implements Swarm {
     this.#local = new LocalFile(() => parts.exchange.localTensors())
     this.#checkpoints = CheckpointWatch.open(parts.exchange)
     if (parts.memory !== undefined) this.#reportFailureAtExit()
+  }
+
+  get isMeasuring(): boolean {
+    if (this.#measuring) this.#measuring.hasMeasured = true
+    return this.#measuring !== undefined
   }
 
   async receive(): Promise<boolean> {
@@ -108,6 +116,7 @@ export class SwarmLoop implements Swarm {
     steps = this.rounds,
     last = false,
     probe,
+    measure,
   }: Extract<ScriptRequest, { kind: 'train' }>): void {
     this.round = round
     this.rounds = steps
@@ -115,6 +124,7 @@ export class SwarmLoop implements Swarm {
     const engine = findTfEngine()
     if (engine) this.#outside.beginRound(engine)
     if (engine && probe) this.#recorder = new GradientRecorder(engine, this.#parts.exchange)
+    this.#measuring = measure && new MeasuringPass(this.#parts.model, this.#parts.exchange.allTensors())
     this.#isLast = last
     this.#state = 'training'
   }
@@ -137,6 +147,7 @@ export class SwarmLoop implements Swarm {
       ...report,
       device: tfDevice(),
       keepsWeights,
+      measured: this.#measuring?.hasMeasured,
       gradients: memory && recorder?.write(memory),
     })
     // This answers evaluations until medoid kills the script. A loop that counts its rounds would go on to save.
@@ -158,6 +169,7 @@ export class SwarmLoop implements Swarm {
   }
 
   #endRecording(): GradientRecorder | undefined {
+    this.#measuring?.close()
     const recorder = this.#recorder
     this.#recorder = undefined
     recorder?.close()

@@ -5,6 +5,7 @@ import { combineGathered, reportExchange } from '../agreement/combine-gathered.t
 import { agreementError } from '../agreement/errors.ts'
 import { fallbackRule } from '../agreement/guard.ts'
 import type { watchHeldTensors } from '../agreement/held-tensors.ts'
+import { isMeasuringStep, measureStatistics } from '../agreement/measuring-round.ts'
 import type { ModelExchanges } from '../agreement/model-exchanges.ts'
 import { type AgreementReport, reportWork, type StepReport } from '../agreement/step-report.ts'
 import type { StepTimer } from '../agreement/step-timer.ts'
@@ -83,7 +84,8 @@ export async function takeLocalSteps(
     ...(batch && { batch: batch(step) }),
   }))
   const trained = await timer.compute(async () => {
-    if (typeof learner.takeSteps === 'function') {
+    if (isMeasuringStep(step, options)) await measureStatistics(learner, batches, options)
+    else if (typeof learner.takeSteps === 'function') {
       await learner.takeSteps({ batches, step, signal })
       signal.throwIfAborted()
     } else
@@ -197,7 +199,8 @@ async function applyRule(
     const added = await timer.rule(() => store.run(leewayPass, { ...round, ...leeway }))
     change.distances?.set(change.distances.map((squared, j) => Math.max(0, squared + (added[j] as number))))
   }
-  if (round && held) await timer.rule(() => held(store, step, round, [...present].indexOf(mesh.self)))
+  if (round && held && !isMeasuringStep(step, options))
+    await timer.rule(() => held(store, step, round, [...present].indexOf(mesh.self)))
   const isIdle = positions.idle.isIdle(moved, options)
   const after = store.models.inPlaceOf(change.vector)
   const terms = isIdle ? { minuend: w, vector: after.fill(0) } : { minuend: origin, vector: change.vector }
@@ -225,7 +228,15 @@ export async function* finishRound(
   const w = model?.after ?? optimised
   await loadModel(run, w)
   run.store.models.report(w)
-  yield { step, gradient: round, model, parameters: w, ...optimiser.report(), times: timer.take() }
+  yield {
+    step,
+    gradient: round,
+    model,
+    parameters: w,
+    ...optimiser.report(),
+    ...(isMeasuringStep(step, run.options) && { isMeasuring: true }),
+    times: timer.take(),
+  }
   return w
 }
 

@@ -15,7 +15,7 @@ export type ModelProblem =
     }
   | { readonly code: 'MODEL_TRAINER_TOO_SLOW'; readonly seconds: number; readonly awaited: string }
   | { readonly code: 'MODEL_TRAINER_BAD_MESSAGE'; readonly reason: string }
-  | { readonly code: 'MODEL_TRAINER_NOT_FINITE'; readonly tensor: string }
+  | { readonly code: 'MODEL_TRAINER_NOT_FINITE'; readonly tensor: string; readonly freezes?: boolean }
   | { readonly code: 'MODEL_TRAINER_EXCHANGES_STATISTICS'; readonly tensor: string }
   | { readonly code: 'MODEL_TRAINER_OTHER_MODEL' }
   | {
@@ -52,6 +52,8 @@ export type ModelProblem =
       readonly inSwarm: number
       readonly alone: number
     }
+  | { readonly code: 'MODEL_TRAINER_NOT_MEASURED'; readonly hasLeft: boolean; readonly isJavaScript: boolean }
+  | { readonly code: 'MODEL_TOO_SHORT_TO_MEASURE'; readonly rounds: number }
   | { readonly code: 'MODEL_TRAINER_LOST_ROUND'; readonly round: number }
   | { readonly code: 'MODEL_TRAINER_UNUSED_GPU'; readonly gpu: number; readonly device: string }
   | { readonly code: 'MODEL_TRAINER_REPLACED'; readonly text: string }
@@ -168,7 +170,7 @@ export const modelSentences: Sentences<ModelProblem> = {
     `medoid cannot work with this trainer: ${printable(p.reason)}. src/model/trainer/README.md has the protocol and its limits.`,
   /** The script's model contains NaN or infinity. */
   MODEL_TRAINER_NOT_FINITE: (p) =>
-    `The trainer's model has a number that is not finite, in ${printable(p.tensor)}. Check the script's data for NaN, lower its learning rate, or clip its gradients.`,
+    `The trainer's model has a number that is not finite, in ${printable(p.tensor)}. Check the script's data for NaN, lower its learning rate, or clip its gradients.${p.freezes ? ' Once BatchNorm is frozen, training may need a tenth of the learning rate.' : ''}`,
   /** The script keeps the common statistics in a tensor that members exchange. */
   MODEL_TRAINER_EXCHANGES_STATISTICS: ({ tensor }) =>
     `The tensor ${printable(tensor)} holds the common statistics, but members exchange it, so the swarm's initial model would overwrite them. Found a swarm of edition 3, which allows this. Or name the tensor in local=, or scale the data outside the model.`,
@@ -227,6 +229,16 @@ export const modelSentences: Sentences<ModelProblem> = {
    */
   MODEL_TRAINER_LOST_ROUND: (p) =>
     `The trainer failed in round ${p.round} and could not repeat that training, so the model lacks it. The log has the failure. Fix the script before the next run.`,
+  /** Warning: The script did not follow the measuring round. */
+  MODEL_TRAINER_NOT_MEASURED: ({ hasLeft, isJavaScript }) =>
+    `The trainer has not measured BatchNorm's statistics at the final weights, so they may not fit the model. ${
+      hasLeft
+        ? 'It had left its loop. To end a run early, call swarm.stop(), and stay in the loop'
+        : `While swarm.${isJavaScript ? 'isMeasuring' : 'is_measuring'} is true, keep the weights, and set the statistics to their mean over the training batches`
+    }: docs/guides/scripts.md#batchnorm.`,
+  /** Warning: The run is too short for a measuring round. */
+  MODEL_TOO_SHORT_TO_MEASURE: ({ rounds }) =>
+    `This run trains in every round, so BatchNorm's statistics may not fit the final weights. agreement.measuringRound needs at least ${rounds} rounds, and --rounds must add at least 2.`,
   /** Warning: A script without `with` left its loop, and may lack the final model. */
   MODEL_TRAINER_LEFT: (p) =>
     p.isAlone

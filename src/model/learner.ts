@@ -18,6 +18,8 @@ export interface GradientOptions {
   readonly isReturning?: boolean
   /** Whether a learner with `poisonsData` must draw this batch from its clean samples. @default false */
   readonly isClean?: boolean
+  /** Whether to measure the running statistics afresh, and leave the weights as they are. @default false */
+  readonly isMeasuring?: boolean
   /** Whether the next `apply` must round alike at all members, whatever their own gradients were. @default false */
   readonly keepsModelsEqual?: boolean
 }

@@ -48,6 +48,8 @@ export interface ProtocolPlan extends AgreementPlan {
   readonly commitReveal?: boolean | undefined
   /** Under local steps: turns the rule's result into the new model. @default the result is subtracted as it is */
   readonly serverOptimiser?: ServerOptimiser | undefined
+  /** Whether a model with running statistics gets a measuring round (agreement/measuring-round.ts). @default false */
+  readonly measuringRound?: boolean | undefined
   /** The edition of the swarm (util/behaviours.ts). @default 1 */
   readonly edition?: Edition | undefined
 }

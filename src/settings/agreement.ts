@@ -1,5 +1,6 @@
 /** Defines and resolves the sections `agreement` and `synchrony` of swarm files and scenarios. */
 import * as z from 'zod'
+import { minMeasuredRounds } from '../agreement/measuring-round.ts'
 import { profiles } from '../agreement/profile.ts'
 import { type AgreementRule, parseAgreementRule } from '../agreement/rule.ts'
 import { parseServerOptimiser } from '../protocols/parse-optimiser.ts'
@@ -12,7 +13,7 @@ import {
   textSetting,
   wholeSetting,
 } from '../util/settings-table.ts'
-import { asksForCommitments, chosenOptimiser } from './defences.ts'
+import { asksForCommitments, canMeasure, chosenOptimiser } from './defences.ts'
 import { durationSetting } from './duration.ts'
 import type { Edition } from './edition.ts'
 import { signedTables } from './lookup-tables.ts'
@@ -69,6 +70,11 @@ export const agreementSchema = z.strictObject({
   ),
   tableLeeway: setting(
     'For LEARN with one exchange of gradients: whether lookupTables relaxes the clamp.',
+    describeAllowed('true or false', z.boolean()).optional(),
+    '0.10.0',
+  ),
+  measuringRound: setting(
+    `For scripts with BatchNorm, under LEARN or local-steps: whether the last of at least ${minMeasuredRounds} rounds only measures the running statistics. Built-in and ONNX models always measure them.`,
     describeAllowed('true or false', z.boolean()).optional(),
     '0.10.0',
   ),
@@ -156,7 +162,11 @@ export interface PlanSettings {
   readonly edition?: Edition | undefined
   readonly lookupTables?: unknown
   readonly scriptModel?:
-    | { readonly buffers: number; readonly exact?: { readonly values: number } | undefined }
+    | {
+        readonly buffers: number
+        readonly exact?: { readonly values: number } | undefined
+        readonly facts?: object | undefined
+      }
     | undefined
 }
 
@@ -184,6 +194,7 @@ export function resolvePlan(settings: PlanSettings, dimension: number): Protocol
     ...(membership?.sizes && { sizes: new Map(Object.entries(membership.sizes)) }),
     ...(membership?.evaluators && { evaluators: new Set(membership.evaluators) }),
     ...(asksForCommitments(settings) && { commitReveal: true }),
+    ...(agreement.measuringRound && canMeasure(settings) && { measuringRound: true }),
     ...(serverOptimiser && { serverOptimiser }),
     late: synchrony.late === 'f' ? f : synchrony.late,
     policy: synchrony.policy,

@@ -1,4 +1,5 @@
 /** Decides where the defences beside the rule apply, and what the value `auto` means. */
+import { freezeFact } from '../model/trainer/stated-facts.ts'
 import { hasBehaviour } from '../util/behaviours.ts'
 import { splitName } from '../util/parameter.ts'
 import type { Edition } from './edition.ts'
@@ -6,6 +7,7 @@ import type { Edition } from './edition.ts'
 export interface DefenceSettings {
   readonly f: number
   readonly edition?: Edition | undefined
+  readonly scriptModel?: { readonly facts?: object | undefined } | undefined
   readonly agreement: {
     readonly protocol: string
     readonly commitReveal?: boolean | 'auto' | undefined
@@ -56,6 +58,16 @@ export function replaceAutoOptimiser<Agreement extends DefenceSettings['agreemen
   optimiser: string,
 ): Agreement {
   return agreement.serverOptimiser === 'auto' ? { ...agreement, serverOptimiser: optimiser } : agreement
+}
+
+/** Whether the protocol has a measuring round. */
+export function hasMeasuringProtocol({ agreement }: DefenceSettings): boolean {
+  return ['learn', 'local-steps'].includes(splitName(agreement.protocol).name)
+}
+
+/** Whether `agreement.measuringRound` holds. A script that freezes its statistics trains in the last round too. */
+export function canMeasure(settings: DefenceSettings): boolean {
+  return hasMeasuringProtocol(settings) && !(freezeFact in (settings.scriptModel?.facts ?? {}))
 }
 
 /** Whether `synchrony.waitForSlow` would have an effect. */

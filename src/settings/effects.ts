@@ -11,6 +11,7 @@ import {
   canWaitForSlow,
   type DefenceSettings,
   hasDefences,
+  hasMeasuringProtocol,
   hasTimetable,
   waitsByBandwidth,
 } from './defences.ts'
@@ -101,6 +102,9 @@ export const protocolEffects: readonly Effect[] = [
     ['agreement.commitReveal'],
     'f > 0, the protocol local-steps, the policy synchronous and edition 2 or later',
     ({ settings, plan }) => plan.f > 0 && hasDefences(settings) && plan.policy === 'synchronous',
+  ),
+  needing(['agreement.measuringRound'], 'the protocol learn or local-steps', ({ settings }) =>
+    hasMeasuringProtocol(settings),
   ),
   needing(
     ['agreement.serverOptimiser'],

@@ -65,6 +65,10 @@ export const learnerEffects: readonly Effect<LearnerSettings>[] = [
     'samples with classes',
     ({ settings: { data } }) => data.kind !== 'text' && data.predict === 'class',
   ),
+  {
+    paths: ['agreement.measuringRound'],
+    whyNone: () => 'built-in and ONNX models always measure their statistics',
+  },
   forKinds(['table'], ['categories', 'scales', 'levels', 'encoding', 'decimal']),
   forKinds(['table', 'arrays'], ['inputs', 'predict']),
   forKinds(['images', 'table', 'arrays'], ['target', 'normalise', 'exact', 'group']),

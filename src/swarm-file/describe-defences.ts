@@ -11,6 +11,7 @@ export function describeDefences(swarm: ResolvedSwarm): string[] {
     ...(hasMask && softMask !== undefined && softMask > 0 ? [`a soft mask of ${softMask}`] : []),
     ...(plan.commitReveal && plan.f > 0 ? ['commit-then-reveal'] : []),
     ...(plan.serverOptimiser ? [`the server optimiser ${plan.serverOptimiser.text}`] : []),
+    ...(plan.measuringRound && isForScript ? ['a measuring round for BatchNorm'] : []),
     ...(settings.synchrony.waitForSlow && canWaitForSlow(settings) ? ['waiting for slow members'] : []),
   ]
   const warning = isForScript ? undefined : hardMaskWarning(swarm)

@@ -39,7 +39,7 @@ function withPlainMda(
 /** Keeps the leeway of tables that the user has listed, so that the founder refuses them. */
 function withEarlierLearn(release: Release, settings: SwarmSettings): SwarmSettings {
   if (!isBefore(release, '0.10.0')) return settings
-  const { equalModels, tableLeeway, ...agreement } = settings.agreement
+  const { equalModels, tableLeeway, measuringRound, ...agreement } = settings.agreement
   const isAskedFor = tableLeeway === true && Array.isArray(settings.lookupTables)
   return { ...settings, agreement: { ...agreement, ...(isAskedFor && { tableLeeway }) } }
 }

@@ -30,6 +30,7 @@ export const commonComments: Comments = {
 /** These settings are written only if they have a value. */
 const optionalComments: Comments = {
   'agreement.equalModels': 'members round alike, which saves downloads',
+  'agreement.measuringRound': "the last round only measures BatchNorm's statistics, if there are any",
   'agreement.tableLeeway': 'lookupTables applies under LEARN',
   'synchrony.roundLimitMs': "the limit on a round's training: milliseconds, or a time such as 3h",
 }

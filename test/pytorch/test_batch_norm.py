@@ -259,6 +259,28 @@ torch.distributed.destroy_process_group()
     assert changes(mock, "running_var") == [True, False]
 
 
+def test_every_rank_of_ddp_measures(daemon, tmp_path):
+    script = """
+import medoid, torch
+
+torch.distributed.init_process_group("gloo")
+model = torch.nn.parallel.DistributedDataParallel(torch.nn.BatchNorm1d(1))
+optimizer = torch.optim.SGD(model.parameters(), 0.1)
+with medoid.join(model) as swarm:
+    while swarm.receive():
+        for batch in torch.tensor([0.0, 2.0, 4.0, 6.0]).view(2, 2, 1):
+            model(batch).sum().backward()
+            optimizer.step()
+        assert model.module.bias == 0
+        swarm.send()
+torch.distributed.destroy_process_group()
+"""
+    (tmp_path / "train.py").write_text(script)
+    mock = daemon(*rounds(4, measure=True))
+    subprocess.run(TORCHRUN, cwd=tmp_path, check=True, timeout=300)
+    assert list(mock.returned[0]) == [1, 0, 3, 2]
+
+
 KERAS_MODEL = """
 import keras, medoid, numpy
 
@@ -297,3 +319,18 @@ def test_the_recipes_as_printed(daemon, tmp_path, backend, script):
     assert done.returncode == 0 and "medoid: warning" not in done.stderr, done.stderr
     assert changes(mock, tuple(mock.buffers)) == [True, False, False] and all(changes(mock, ("gamma", "scale")))
     assert list(mock.hello["facts"]) == ["medoid.freeze_batch_norm"]
+
+
+@pytest.mark.parametrize("backend", ["jax", "torch"])
+def test_keras_measures(daemon, tmp_path, backend):
+    loop = """
+with medoid.join(model) as swarm:
+    while swarm.receive():
+        model.fit(x, y, batch_size=3, verbose=0)
+        assert numpy.allclose(base.get_weights()[2], x.mean(0)) or swarm.round != 2
+        swarm.send()
+"""
+    mock = daemon("train", {"kind": "train", "step": 2, "measure": True}, *rounds(3))
+    environment = {**os.environ, "KERAS_BACKEND": backend, "KERAS_HOME": str(tmp_path)}
+    subprocess.run([sys.executable, "-c", KERAS_MODEL + loop], cwd=tmp_path, env=environment, check=True)
+    assert changes(mock, ("gamma", "kernel")) == [True, False, True] and mock.reports[1]["measured"]

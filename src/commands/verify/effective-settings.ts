@@ -57,6 +57,7 @@ function conditionsOf(settings: SwarmSettings): Readonly<Record<string, boolean>
     'agreement.tableLeeway': protocol.hasProfiles === true && Array.isArray(settings.lookupTables),
     'agreement.commitReveal': plan.commitReveal === true && plan.f > 0,
     'agreement.serverOptimiser': plan.serverOptimiser !== undefined,
+    'agreement.measuringRound': plan.measuringRound === true && Boolean(plan.buffers),
     'agreement.growingBatch': agreement.growingBatch,
     'synchrony.waitForSlow': canWaitForSlow(settings) && !hasRoundLimit(settings),
     'synchrony.roundLimitMs': hasRoundLimit(settings),

@@ -96,7 +96,8 @@ export function tolerateSlowTrainer(
     missedSteps = 0
     hasWarned = false
     // An earlier step has already used a training that leaves no gradient.
-    if (gradient === undefined && isEarlier) return answer(options, train)
+    // A measuring step has no use for an earlier result.
+    if (isEarlier && (gradient === undefined || options.isMeasuring)) return answer(options, train)
     onStep?.(step, 'answered')
     return gradient
   }

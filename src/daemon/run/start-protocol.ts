@@ -26,6 +26,7 @@ import { stallLogger } from '../status/stall-log.ts'
 import { announcedSkips } from '../waiting/announced-skips.ts'
 import { swarmTimes } from '../waiting/swarm-times.ts'
 import { leewayRequirement } from './held-remedy.ts'
+import { chooseMeasuringStep } from './measuring-step.ts'
 import type { TrainOptions } from './train-options.ts'
 
 export function startProtocol(options: TrainOptions, signal: AbortSignal): AsyncIterable<StepReport> {
@@ -280,6 +281,7 @@ function roundOptions(options: TrainOptions): MemberRunOptions {
   return {
     ...round,
     optimisedRounds: { after, last: training.steps },
+    measuringStep: chooseMeasuringStep(options),
     isAbsent: attendance?.isAbsent,
     knownFaults: knownFaults(options),
   }

@@ -3,6 +3,7 @@
  * mesh and joins the new one as if returning from an absence. It keeps its connections, its learner and its model.
  */
 
+import { needsMeasuring } from '../../agreement/measuring-round.ts'
 import { minimumOf } from '../../data/common/minimum-count.ts'
 import { removeSavedRound } from '../../local-steps/saved/round-file.ts'
 import type { Mesh, PeerId, Step } from '../../messaging/mesh.ts'
@@ -414,7 +415,9 @@ async function trainAndSave(
 ): Promise<Outcome> {
   const { peer, tracker, combine, membership, kept, durations, fetchFile, best } = run
   const isEnded = end !== undefined
-  const learner = isEnded ? withoutTraining(training) : training
+  // The repeated last round trains nothing, but it may measure.
+  const learner =
+    isEnded && !needsMeasuring(swarm.plan, run.opened?.layout) ? withoutTraining(training) : training
   // Files from before a vote to end the run are not closed, however many steps they have.
   const stored = run.stored.run?.steps === swarm.settings.training.steps ? run.stored : undefined
   const storedStep = stored?.run?.modelStep ?? -1

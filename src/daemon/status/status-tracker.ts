@@ -409,6 +409,8 @@ export class StatusTracker {
    * models if the step had no exchange of gradients.
    */
   #influencesByPeer(): ReadonlyMap<PeerId, Influence> {
+    // A measuring step has no updates to judge.
+    if (this.#last?.isMeasuring) return new Map()
     const { received = [], after, aggregate = after } = this.#last?.gradient ?? this.#last?.model ?? {}
     const influences = (aggregate && this.#influencesOf(aggregate)) ?? []
     return new Map(received.flatMap((peer, i) => (influences[i] ? [[peer, influences[i]] as const] : [])))

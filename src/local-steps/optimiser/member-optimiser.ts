@@ -2,6 +2,7 @@
  * The server optimiser of one member. There is no server: every member applies the same optimiser to the rule's result.
  * src/local-steps/README.md has the formulas.
  */
+import { heldLength, isMeasuringStep } from '../../agreement/measuring-round.ts'
 import type { AgreementReport } from '../../agreement/step-report.ts'
 import type { Step } from '../../messaging/mesh.ts'
 import { agreedStatePhases, stateVectorCount } from '../../protocols/parse-optimiser.ts'
@@ -33,6 +34,8 @@ type Options = Pick<
   | 'steps'
   | 'f'
   | 'buffers'
+  | 'exact'
+  | 'measuringStep'
   | 'layout'
 >
 
@@ -56,7 +59,9 @@ export class MemberOptimiser {
     this.#positions = positions
     this.#store = store
     this.#options = options
-    this.#rounds = options.optimisedRounds ?? { after: 0, last: options.steps }
+    const { after = 0, last = options.steps } = options.optimisedRounds ?? {}
+    // The schedule ends with the last round that trains.
+    this.#rounds = { after, last: isMeasuringStep(last, options) ? Math.max(after, last - 1) : last }
     this.#state = options.optimiserState && new StoredOptimiserState(options.optimiserState.vectors)
     this.#reported = this.#state
     this.#step = options.modelStep ?? 0
@@ -87,6 +92,12 @@ export class MemberOptimiser {
    * @param aggregate the model that the round would give without an optimiser
    */
   async apply(step: Step, round: Round, aggregate: Float32Array): Promise<Float32Array> {
+    if (isMeasuringStep(step, this.#options) && !this.#isOutdated) {
+      // Neither attackers nor quantisation errors may move the weights at which members have measured.
+      aggregate.set(round.before.subarray(0, heldLength(aggregate.length, this.#options)))
+      return this.skip(step, aggregate)
+    }
+
     const { serverOptimiser: optimiser, buffers = 0 } = this.#options
     const rounds = this.#rounds.last - this.#rounds.after
     if (optimiser === undefined || rounds === 0 || this.#isOutdated) return this.skip(step, aggregate)

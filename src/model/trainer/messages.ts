@@ -95,6 +95,8 @@ const scriptMessage = z.discriminatedUnion('kind', [
     device: z.string().max(256).optional(),
     /** Whether the script has weights that are neither exchanged nor known to be equal at all members. */
     keepsWeights: z.boolean().optional(),
+    /** False if the script was asked to measure, but may only have updated its statistics as usual. */
+    measured: z.boolean().optional(),
     freshOptimiser: z.boolean().optional(),
     /** Whether the script has left its loop. It has not trained, and waits for the final model. */
     left: z.boolean().optional(),
@@ -146,6 +148,7 @@ export type TrainerReport = Pick<
   | 'unfrozen'
   | 'keepsWeights'
   | 'freshOptimiser'
+  | 'measured'
 > &
   Pick<Extract<ScriptMessage, { kind: 'evaluated' }>, 'labelled' | 'classSizes' | 'labelCounts'>
 
@@ -222,6 +225,8 @@ export type TrainerRequest =
       readonly last?: boolean | undefined
       /** Asks for the raw gradients of the first batches, because this member stages an attack. */
       readonly probe?: true
+      /** Keep the weights, and measure the running statistics afresh. */
+      readonly measure?: true
       /** Asks the script to keep batches for `probe`. */
       readonly keepBatches?: true
     } & Partial<Pick<ScriptRunFacts, 'steps' | 'continuesAfter' | 'member' | 'name' | 'seed'>>)

@@ -39,7 +39,7 @@ import { startsJavaScript } from './script-language.ts'
 import { type ScriptExit, ScriptProcess } from './script-process.ts'
 import { isBuffer, placeTensors, type ScriptTensors } from './script-tensors.ts'
 import { SharedModel } from './shared-model.ts'
-import type { StatedFacts } from './stated-facts.ts'
+import { freezeFact, type StatedFacts } from './stated-facts.ts'
 import { isRestored } from './ways-back.ts'
 
 export interface TrainerScriptOptions extends EnvironmentOptions {
@@ -219,6 +219,10 @@ export class TrainerScript {
       const readGradients = () => this.#readGradients(report.gradients ?? [])
       return take({ report, hasMoved, hasMovedStatistics, ignoresModel, bytes, read, readGradients })
     })
+  }
+
+  get isJavaScript(): boolean {
+    return startsJavaScript(this.#options.command)
   }
 
   /**
@@ -475,7 +479,9 @@ export class TrainerScript {
   async #checkModel(before?: Float32Array, constraints?: ConstraintWatch): Promise<ModelScan> {
     const scan = await this.#scan(this.tensors, before, constraints)
     const tensor = scan.notFinite
-    if (tensor !== undefined) throw this.#fail(modelError({ code: 'MODEL_TRAINER_NOT_FINITE', tensor }))
+    const freezes = this.facts?.[freezeFact] !== undefined
+    if (tensor !== undefined)
+      throw this.#fail(modelError({ code: 'MODEL_TRAINER_NOT_FINITE', tensor, ...(freezes && { freezes }) }))
     return scan
   }
 
@@ -573,7 +579,7 @@ export class TrainerScript {
 
   #onExit(exit: ScriptExit): void {
     const { how, lastLine, hasSucceeded } = this.#withError(exit)
-    const isJavaScript = startsJavaScript(this.#options.command)
+    const { isJavaScript } = this
     this.#socket?.destroy()
     this.#fail(
       hasSucceeded && this.#farewell?.left && (this.#isDisposable || !isRestored('break-restarts'))

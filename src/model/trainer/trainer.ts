@@ -102,9 +102,10 @@ export class Trainer implements ExternalLearner {
   keepsWeights?: boolean
   /** Gets the metrics that the script has passed to `send`. They must not leave the member. */
   onTrained?: (round: number, metrics: TrainerReport['metrics']) => void
-  /** Whether the latest training has changed the statistics of BatchNorm, and the script states no round to freeze them. */
+  /** Whether the latest training has changed the statistics of BatchNorm, and the script neither freezes nor has measured them. */
   movesStatistics?: boolean
   readonly #validates: boolean
+  readonly #isJavaScript: boolean
   readonly #model: CurrentModel
   readonly #usage = new ScriptUsageTracker()
   /** Settles when the script has answered its latest request, or has failed. Never rejects. */
@@ -152,6 +153,7 @@ export class Trainer implements ExternalLearner {
     this.trainsLocal = script.trainsLocal
     this.expectsFedAvg = script.expectsFedAvg
     this.#validates = script.validates
+    this.#isJavaScript = script.isJavaScript
     this.wantsToEnd = supervisor.wantsToEnd
     this.#supervisor = supervisor
     this.#log = log
@@ -255,6 +257,8 @@ export class Trainer implements ExternalLearner {
       this.#trained = version === this.#model.version ? after : undefined
       return gradient
     })
+    if (options.isMeasuring && gradient === undefined && this.health() === 'left')
+      this.#warnOfNoMeasurement(true)
     return gradient ?? new Float32Array(this.dimension)
   }
 
@@ -283,7 +287,7 @@ export class Trainer implements ExternalLearner {
    * @throws MODEL_TRAINER_WASTES_BUDGET
    */
   async #train<T>(
-    { step, round = step, last }: TrainingOptions,
+    { step, round = step, last, isMeasuring = false }: TrainingOptions,
     take: (training: Training, start: TrainingStart) => Promise<T>,
   ): Promise<T | undefined> {
     const supervisor = this.#supervisor
@@ -295,6 +299,7 @@ export class Trainer implements ExternalLearner {
       round,
       last,
       ...(privacy && { privacy }),
+      ...(isMeasuring && { measure: true as const }),
       ...gradients?.requestFor(round),
     }
     this.#hasTrained = false
@@ -320,7 +325,8 @@ export class Trainer implements ExternalLearner {
               if (left) return undefined
               if (request.probe) gradients?.keep(round, await training.readGradients())
               gradients?.noteReport(script, training.report)
-              this.#record(training, step, round)
+              this.#record(training, step, round, isMeasuring)
+              if (isMeasuring) this.#checkMeasurement(training)
               return take(training, { before, version, release })
             },
             this.#constraints,
@@ -354,25 +360,43 @@ export class Trainer implements ExternalLearner {
     { report, hasMoved, hasMovedStatistics, ignoresModel }: Training,
     step: number,
     round: number,
+    isMeasuring: boolean,
   ): void {
     if (++this.#answersInRow >= steadySteps) this.#lostSteps = 0
     this.#hasTrained = true
-    this.#hasSkipped = !hasMoved && report.samples === 0
+    this.#hasSkipped = !hasMoved && report.samples === 0 && !isMeasuring
     this.#lastReport = report
     this.#lastStep = round
     const { samples, metrics } = report
-    if (!report.left)
+    if (!report.left && !isMeasuring)
       this.#steadySamples =
         this.#steadySamples === undefined || this.#steadySamples === samples ? samples : null
     this.#log.debug('trained', { step, samples, metrics: JSON.stringify(metrics) })
     this.onTrained?.(round, metrics)
     this.#device.observe(report.device)
-    this.warnings.addStep(hasMoved, round)
+    if (!isMeasuring) this.warnings.addStep(hasMoved, round)
     this.warnings.addReport(report, round)
     this.#usage.add(report, 'training')
     if (report.keepsWeights || this.trainsLocal) this.keepsWeights = true
     if (hasMoved) this.movesStatistics = hasMovedStatistics && this.facts?.[freezeFact] === undefined
     if (ignoresModel) this.warnings.add(modelError({ code: 'MODEL_TRAINER_IGNORES_MODEL', round }))
+  }
+
+  #checkMeasurement({ report, hasMoved, hasMovedStatistics }: Training): void {
+    // Statistics that training does not move are frozen, and stay so.
+    const isMeasured = hasMovedStatistics
+      ? !hasMoved && report.measured !== false
+      : report.measured || !this.movesStatistics
+
+    if (isMeasured) this.movesStatistics = false
+    else this.#warnOfNoMeasurement(false)
+  }
+
+  #warnOfNoMeasurement(hasLeft: boolean): void {
+    if (this.movesStatistics === false) return
+
+    const isJavaScript = this.#isJavaScript
+    this.warnings.add(modelError({ code: 'MODEL_TRAINER_NOT_MEASURED', hasLeft, isJavaScript }))
   }
 
   async apply(direction: Float32Array): Promise<void> {

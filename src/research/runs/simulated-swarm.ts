@@ -6,6 +6,7 @@
  */
 
 import type { AgreementWait } from '../../agreement/averaging-agreement.ts'
+import { measuringStepOf } from '../../agreement/measuring-round.ts'
 import type { AgreementRule } from '../../agreement/rule.ts'
 import type { StepReport } from '../../agreement/step-report.ts'
 import type { Attack } from '../../attack/parse-attack.ts'
@@ -217,6 +218,7 @@ export async function runSimulatedSwarm(options: SimulatedSwarmOptions): Promise
     const run = {
       ...runOptions(settings, services),
       layout: options.layout,
+      measuringStep: measuringStepOf(plan, options),
       firstStep,
       ruleContext,
       onStart,
@@ -335,6 +337,7 @@ function planOf(options: SimulatedSwarmOptions, dimension: number): ProtocolPlan
     equalModels: options.equalModels,
     sizes: options.sizes,
     evaluators: options.evaluators,
+    measuringRound: options.measuringRound,
     commitReveal: options.commitReveal,
     serverOptimiser: options.serverOptimiser,
   } satisfies Record<keyof ProtocolPlan, unknown>

@@ -37,6 +37,7 @@ export function learnDefences(
     ...(isNormalised ? [`agreement.rule=normalise>nnm>mda${isClamped ? '>clamp' : ''}`] : []),
     ...(isForScript && settings.n > 1 ? ['agreement.equalModels=true'] : []),
     ...(masksClasses(settings) && !isForScript ? [`training.softMask=${softMasks[rule]}`] : []),
+    ...(isForScript && settings.f > 0 && !settings.privacy ? ['agreement.measuringRound=true'] : []),
     ...(canWaitForSlow(settings) ? ['synchrony.waitForSlow=true'] : []),
   ]
 }

@@ -9,15 +9,16 @@ import { silentLog } from '../../../../src/util/log.ts'
 import { quoted } from '../../client/scripts.ts'
 import { withPython } from '../../model/trainer/line-trainer.ts'
 
-/** Starts a script that changes its variance only in round 1. */
-async function start(t: TestContext, freeze: 'None' | 'True' | '1') {
+/** A loop's body that changes the variance only in round 1. */
+const freezingBody = 'model["w"][0] += 1; model["norm.running_var"][0] += swarm.round == 1'
+
+async function start(t: TestContext, freeze: 'None' | 'True' | '1', body = freezingBody) {
   const program = `
 import medoid
 model = {"w": [0.0], "norm.running_var": [1.0]}
 with medoid.join(model, facts={"medoid.freeze_batch_norm": ${freeze}}) as swarm:
     while swarm.receive():
-        model["w"][0] += 1
-        model["norm.running_var"][0] += swarm.round == 1
+        ${body}
         swarm.send()`
   const { signal } = new AbortController()
   const trainer = await startTrainer({ command: `python3 -c ${quoted(program)}`, log: silentLog, signal })
@@ -50,3 +51,31 @@ test(
     assert.ok(!needsFrozenBatchNorm(1, [trainer]))
   },
 )
+
+const variance = 'model["norm.running_var"][0]'
+
+for (const [does, body, warnings] of [
+  ['measures', `model["w"][0] += not swarm.is_measuring; ${variance} += 1`, []],
+  ['has frozen statistics', 'model["w"][0] += 1', []],
+  ['trains on', `model["w"][0] += 1; ${variance} += 1`, ['MODEL_TRAINER_NOT_MEASURED']],
+  [
+    'leaves',
+    `model["w"][0] += 1; ${variance} += 1\n        if swarm.round == 2: break`,
+    ['MODEL_TRAINER_NOT_MEASURED'],
+  ],
+] as const)
+  test(
+    `a script that ${does} in the measuring round gets ${warnings.length} warnings`,
+    withPython,
+    async (t) => {
+      const trainer = await start(t, 'None', body)
+      await trainer.gradient({ step: 1 })
+      await trainer.gradient({ step: 2, isMeasuring: true })
+
+      assert.deepEqual(
+        trainer.warnings.all.map(({ code }) => code),
+        warnings,
+      )
+      assert.ok(!trainer.hasSkipped)
+    },
+  )

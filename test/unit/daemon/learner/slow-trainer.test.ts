@@ -67,6 +67,17 @@ for (const [when, step, phase] of [
     assert.deepEqual(requests, [1])
   })
 
+test('a measuring step asks the script again, instead of taking a late training', async () => {
+  const { clock, learner, answer, requests, publish } = slowPeer()
+  const first = learner.gradient({ step: 1 })
+  for (const member of [0, 1]) await publish(member, 2, 'gradient')
+  await clock.until(first)
+
+  answer.resolve(Float32Array.of(1, 2))
+  await learner.gradient({ step: 2, isMeasuring: true })
+  assert.deepEqual(requests, [1, 2])
+})
+
 test('the trainer is not blamed for the round in which its peer joins the others, but for the next', async () => {
   const { clock, learner, warnings, publish } = slowPeer()
   for (const [step, expected] of [

@@ -124,6 +124,7 @@ export const fates: Readonly<Record<string, Fate | readonly Fate[]>> = {
   'agreement.halvings': kept(2),
   'agreement.rounds': kept(3),
   'agreement.modelRounds': kept(4),
+  'agreement.measuringRound': kept(true),
   'agreement.growingBatch': kept(true),
   'agreement.rule': kept('lenient>clamp'),
   'agreement.modelRule': kept('median'),
