@@ -43,7 +43,8 @@ const named = (name: string) => `"${printable(name, 64)}"`
 export const findingSentences: Sentences<SiteFinding> = {
   /**
    * The labels of two classes look swapped. Their AUC is 3 standard errors below 0.5. With more than ten pairs of
-   * classes, the margin must be larger.
+   * classes, the margin must be larger. With over three classes and a weak model (mean AUC 0.5 to 0.9), their AUC must be
+   * below 0.05.
    */
   FINDING_EXCHANGED: ({ classes: [a, b], records, auc }) =>
     `The classes ${named(a)} and ${named(b)} look swapped here, on ${records} samples: the swarm's model ranks them with an AUC of ${auc.toFixed(2)}, and guessing gives 0.5. Compare how the labels are coded with another member. ${orAnAttack}`,

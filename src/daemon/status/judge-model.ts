@@ -12,6 +12,13 @@ const chanceFit = 0.55
 const clearErrors = 3
 /** Random labels get an AUC this many standard errors above 0.5 in one check of 40. */
 const confirmingErrors = 2
+/**
+ * A weak model reverses some of many pairs by itself. On correct MNIST, models with a mean AUC of up to 0.88 gave a pair
+ * as little as 0.08. So below `strongFit`, only a pair below `fullyReversed` counts.
+ */
+const [strongFit, fullyReversed] = [0.9, 0.05]
+/** Among three classes, a swap changes every pair, so the mean AUC does not show whether the model is weak. */
+const pairsOfThreeClasses = 3
 const maxSpreadRatio = 10
 /** Metrics of fewer records say too little. */
 const minRecords = 30
@@ -54,16 +61,27 @@ export function labelCheckState(
   const large = used.flatMap(({ records, pairs }) => (pairs && records >= minRecords ? pairs : []))
   if (large.length === 0) return 'few-samples'
   const isConfirmed = large.some(({ auc, error }) => auc > 0.5 + confirmingErrors * error)
-  return isConfirmed && !isSuspect ? 'checked' : 'inconclusive'
+  return isConfirmed && !isSuspect && !large.some(hasReversedPair) ? 'checked' : 'inconclusive'
+}
+
+type Pairs = NonNullable<LabelCheck['pairs']>
+
+function hasReversedPair({ count, worst }: Pairs): boolean {
+  // The lowest of k normal values falls like sqrt(2 ln k).
+  const errors = Math.sqrt(clearErrors ** 2 + 2 * Math.log(Math.max(1, count / 10)))
+  return worst.auc < 0.5 - errors * worst.error
+}
+
+function weaknessExplainsReversal({ auc, count, worst }: Pairs, othersFit: number): boolean {
+  const isWeak = auc > 0.5 && Math.max(auc, othersFit) < strongFit
+  return isWeak && count > pairsOfThreeClasses && worst.auc >= fullyReversed
 }
 
 function judgePairs({ records, pairs }: LabelCheck, others: Others): SiteFinding | undefined {
   const { fit = 0, leastSpread = 0, mostSpread = 0 } = others
   if (pairs === undefined) return undefined
-  const { auc, error, spread, count, worst } = pairs
-  // The lowest of k normal values falls like sqrt(2 ln k).
-  const errors = Math.sqrt(clearErrors ** 2 + 2 * Math.log(Math.max(1, count / 10)))
-  const isExchanged = worst.auc < 0.5 - errors * worst.error
+  const { auc, error, spread, worst } = pairs
+  const isExchanged = hasReversedPair(pairs) && !weaknessExplainsReversal(pairs, fit)
   // A reversed pair is significant by itself. But a few samples of unusual classes can differ from other sites in any way.
   if (records < minRecords) return isExchanged ? { code: 'FINDING_EXCHANGED', ...worst } : undefined
   // Other units come first, because they can also reverse a pair.

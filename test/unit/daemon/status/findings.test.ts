@@ -64,6 +64,21 @@ test('an exchange is told in words once the model has learned, and withdrawn whe
   assert.equal(member().measure(fitting(0.9, { worstAuc: 0.3, count: 4950 })), '', 'one of many pairs')
 })
 
+test('a pair that a weak model reverses among ten classes is no finding, and confirms no labels', () => {
+  // The figures of a barely trained model on correct MNIST.
+  const weak = fitting(0.79, { worstAuc: 0.14, count: 45 })
+  const { measure, findings } = member()
+  assert.deepEqual([measure(weak), findings.labelCheck], ['', 'inconclusive'])
+
+  assert.equal(member([0.95, 0.95]).measure(weak), 'a EXCHANGED', 'the model is strong elsewhere')
+  for (const [auc, worstAuc] of [
+    [0.93, 0.14],
+    [0.79, 0.02],
+    [0.4, 0.14],
+  ] as const)
+    assert.equal(member().measure(fitting(auc, { worstAuc, count: 45 })), 'a EXCHANGED')
+})
+
 test("the others' figures count only if more than f agree", () => {
   assert.equal(member([0.9, 0.9, 0]).measure(fitting(0.5)), 'a UNFIT')
   assert.equal(member([1, 0.6, 0.6]).measure(fitting(0.58)), '')
