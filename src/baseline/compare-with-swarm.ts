@@ -2,7 +2,7 @@
 import { listMembers } from '../dashboard/large-swarm.ts'
 import type { ShownVerdict } from '../status/run-content.ts'
 import { printable } from '../util/coded-error.ts'
-import { alignColumns } from '../util/format.ts'
+import { fitColumns } from '../util/fit-columns.ts'
 
 export interface Measured {
   /** Null if the model does not predict classes. */
@@ -134,7 +134,7 @@ export function showVerdict(name: string, verdict: MemberVerdict): ShownVerdict 
 export function verdictLines(verdicts: ReadonlyMap<string, MemberVerdict>, isPrivate = false): string[] {
   const shown = Array.from(verdicts, ([name, verdict]) => showVerdict(name, verdict))
   const titles = [...new Set(shown.flatMap(({ cells }) => Object.keys(cells)))]
-  const table = alignColumns([titles, ...shown.map(({ cells }) => titles.map((title) => cells[title] ?? ''))])
+  const table = fitColumns([titles, ...shown.map(({ cells }) => titles.map((title) => cells[title] ?? ''))])
   const hasIntervals = [...verdicts.values()].some(({ together }) => together.interval !== null)
   return [
     ...(hasIntervals ? ["Accuracy on each peer's own test samples, with its 95 % confidence interval:"] : []),

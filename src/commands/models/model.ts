@@ -4,6 +4,7 @@ import type { EngineChoice, EngineResult } from '../../model/engines/choose-engi
 import type { Loss } from '../../model/graph/losses.ts'
 import { openModel } from '../../model/training/open-model.ts'
 import type { Inspection } from '../../model/use/inspect-model.ts'
+import { fitColumns } from '../../util/fit-columns.ts'
 import { alignColumns, formatBytes } from '../../util/format.ts'
 import { commandError } from '../shared/errors.ts'
 
@@ -50,7 +51,7 @@ export async function inspect(
 
 const listBuiltIn = () => [
   'Built-in models (see one with medoid model NAME, or your own with medoid model FILE.onnx):',
-  ...alignColumns([
+  ...fitColumns([
     ['name', 'for', 'parameters'],
     ...Object.entries(builtInModels).map(([name, { about, parameters }]) => [
       name,

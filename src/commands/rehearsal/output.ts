@@ -5,7 +5,8 @@ import { uncheckedLabelLines } from '../../dashboard/label-check-text.ts'
 import { maxListedMembers } from '../../dashboard/large-swarm.ts'
 import { asStaged } from '../../status/finding-advice.ts'
 import { printable } from '../../util/coded-error.ts'
-import { alignColumns, formatEpsilon } from '../../util/format.ts'
+import { fitColumns } from '../../util/fit-columns.ts'
+import { formatEpsilon } from '../../util/format.ts'
 import type { MemberReport, RehearsalReport } from './report.ts'
 import { clearHonest, hasAttacked, reportAttacks } from './staged-attack.ts'
 
@@ -75,7 +76,7 @@ export function resultTable({ peers }: RehearsalReport): string[] {
   )
   const hasServers = new Set(peers.map(({ role }) => role)).size > 1
   const digits = (value: number | null | undefined) => (typeof value === 'number' ? fourDigits(value) : '')
-  return alignColumns([
+  return fitColumns([
     [
       ...['peer', 'role', 'data', 'test samples', 'accuracy', 'loss'],
       ...[...metrics.map((name) => printable(name, 32)), 'backdoor success', 'epsilon', 'sent', 'per round'],

@@ -11,7 +11,8 @@ import { resultsTable, sitesIn } from '../../dashboard/site-results.ts'
 import { formatAddresses } from '../../peer/network/invitation.ts'
 import type { DaemonReport, DaemonStatus } from '../../status/status.ts'
 import { groupOfUnit } from '../../swarm-file/private-swarm.ts'
-import { alignColumns, shownStep } from '../../util/format.ts'
+import { fitColumns } from '../../util/fit-columns.ts'
+import { shownStep } from '../../util/format.ts'
 import { medoidCommand } from '../../util/shell-command.ts'
 import { concernLines, countMembers, foldWarnings } from './member-summary.ts'
 import { evaluationText, swarmLine } from './progress-line.ts'
@@ -54,7 +55,7 @@ export function startupLines(
 /** @param label begins the first line, and indents the others */
 export function siteResultLines(status: DaemonStatus, label: string, isBrief = false): string[] {
   const { table = [], sentences = [] } = resultsTable(sitesIn(status), status, isBrief) ?? {}
-  return underLabel(label, [...alignColumns(table), ...sentences])
+  return underLabel(label, [...fitColumns(table, { indent: label.length }), ...sentences])
 }
 
 /** Returns a clause that begins with a comma, or nothing if the script has done its part. */

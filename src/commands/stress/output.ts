@@ -1,7 +1,7 @@
 /** The table and the plot of a stress test. */
 import { drawBars } from '../../research/report/charts.ts'
 import { printable } from '../../util/coded-error.ts'
-import { alignColumns } from '../../util/format.ts'
+import { fitColumns } from '../../util/fit-columns.ts'
 import { batchNormAdvice } from '../rehearsal/batch-norm.ts'
 import { labelSkewAdvice } from '../rehearsal/label-skew.ts'
 import { isMisbehaviour, isSameCase, type Method, methods } from './cases.ts'
@@ -29,7 +29,7 @@ const heading = ({ metric, honestSites }: Summary) =>
 
 export function summaryLines(summary: Summary, runs: readonly StressRun[]): string[] {
   const { rows, attacker } = summary
-  const table = alignColumns([
+  const table = fitColumns([
     ['run', ...methods],
     ...rows.map((row) => [
       describeBehaviour(row.behaviour, attacker),

@@ -27,7 +27,7 @@ import { checkPrivateSwarm, privacyTarget } from '../../swarm-file/private-swarm
 import { assessSwarm, type ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
 import { parseSwarmDescription, parseSwarmFile, readSwarmFile } from '../../swarm-file/swarm-file.ts'
 import { reasonOf } from '../../util/coded-error.ts'
-import { alignColumns } from '../../util/format.ts'
+import { fitColumns } from '../../util/fit-columns.ts'
 import { longestRun, longestRunLines } from '../waiting/longest-run.ts'
 import {
   budgetLine,
@@ -300,7 +300,7 @@ function formatCheck(
       hasProfiles ? `, profile ${profile}` : ''
     }`,
     '',
-    ...alignColumns([
+    ...fitColumns([
       ['phase', 'rule', 'bound', 'needed n', 'factor', 'rounds', 'standing'],
       ...phases.map(({ phase, rule, bound, needed, factor, rounds, standing }) => [
         phase,
