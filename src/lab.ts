@@ -8,6 +8,12 @@
  */
 
 export { type RunScenarioOptions, runComparison, runScenario } from './commands/research/run-scenario.ts'
+export { runAnyArm as runArm } from './commands/research/scripts/run-any-arm.ts'
+export {
+  type SimulateSwarmOptions,
+  type SwarmSimulation,
+  simulateSwarm,
+} from './commands/research/simulate-swarm.ts'
 export {
   type InitScenario,
   type InitSettings,
@@ -15,9 +21,10 @@ export {
   initSettings,
 } from './commands/swarm/init-settings.ts'
 export { type QuadraticLearnerOptions, quadraticLearner } from './model/quadratic-learner.ts'
+export type { ArmSummary, MeanMinMax } from './research/report/summary.ts'
 export type { CurvePoint, FinalMeasurement, Measurement, RunOutcome, RunResult } from './research/results.ts'
 export type { MeasuredContraction, SpreadRecord, VectorSpread } from './research/run-measurements.ts'
-export { type ArmResult, type RunArmOptions, runArm } from './research/runs/run-arm.ts'
+export type { ArmResult, RunArmOptions, SimulatedScriptOptions } from './research/runs/run-arm.ts'
 export type { Adversary } from './research/runs/simulated-attackers.ts'
 export {
   runSimulatedSwarm,

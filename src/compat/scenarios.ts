@@ -1,5 +1,6 @@
 /** Scenarios in their old shape, with their old defaults. */
-import { type ArmResult, type RunArmOptions, runArm } from '../research/runs/run-arm.ts'
+import { runAnyArm } from '../commands/research/scripts/run-any-arm.ts'
+import type { ArmResult, RunArmOptions } from '../research/runs/run-arm.ts'
 import { type Arm, checkScenario, type Scenario, type Sweepable } from '../research/scenarios/scenario.ts'
 import { type ArmInput, type ArmSettings, armSchema, isRule } from '../research/scenarios/scenario-schema.ts'
 import { isSection } from '../research/scenarios/sweep.ts'
@@ -56,7 +57,7 @@ export async function oldRunArm(
 ): Promise<ArmResult> {
   // Settings that a program stored or wrote by hand lack the newer fields.
   const given = withDefaults(runnable(settings), oldScenarioDefaults)
-  return runArm(armSchema.safeParse(given).data ?? (given as ArmSettings), options).catch(throwWithOldCode)
+  return runAnyArm(armSchema.safeParse(given).data ?? (given as ArmSettings), options).catch(throwWithOldCode)
 }
 
 /** Loads the commands only when a scenario runs, so that importing `medoid` stays quick. */

@@ -25,6 +25,12 @@ export type ScenarioProblem =
       readonly what: string
       readonly remedy: string
     }
+  | {
+      readonly code: 'SCENARIO_TRAINER_FAILED'
+      readonly name: string
+      readonly reason: string
+      readonly lastLines: readonly string[]
+    }
   | { readonly code: 'SCENARIO_TOO_MANY_RUNS'; readonly runs: number; readonly most: number }
   | { readonly code: 'SCENARIO_NO_SUCH_ARM'; readonly arm: number; readonly arms: number }
   | { readonly code: 'SCENARIO_BAD_JOURNAL'; readonly path: string; readonly line: number }
@@ -48,9 +54,12 @@ export const scenarioSentences: Sentences<ScenarioProblem> = {
   /** The scenario names an unknown rule or attack. */
   SCENARIO_BAD_NAME: ({ field, value, reason }) =>
     `${printable(field, 80)} is "${printable(value, 80)}", which is invalid. ${reason}`,
-  /** The simulator cannot run a part of the swarm file, such as a script. */
+  /** The simulator cannot run a part of the swarm file, such as `weights`. */
   SCENARIO_CANNOT_SIMULATE: ({ path, what, remedy }) =>
     `The simulator cannot run a part of ${printable(path)}: ${what}. ${remedy}`,
+  /** A simulated member's script has crashed, has not answered in time, or does not fit the swarm. */
+  SCENARIO_TRAINER_FAILED: ({ name, reason, lastLines }) =>
+    [`The script of ${name} has failed. ${reason}`, ...lastLines.map((line) => `  | ${line}`)].join('\n'),
   /** The scenario's lists expand to too many runs. */
   SCENARIO_TOO_MANY_RUNS: ({ runs, most }) =>
     `The lists expand to ${runs} runs, but a scenario may have at most ${most}. Shorten a list, or list the combinations that you need under arms.`,

@@ -83,6 +83,8 @@ export interface RunResult {
   readonly attackers?: readonly AttackerResult[]
   /** The rules and attacks of the arm that did not act, such as `agreement.rule`. Absent if all did. */
   readonly unused?: readonly string[]
+  /** The warnings about the members' scripts. Absent if there is none. */
+  readonly warnings?: readonly string[]
 }
 
 export interface AttackerResult extends AttackCounts {
@@ -102,11 +104,15 @@ export interface Measurement {
   readonly leastAccuracy: number | null
   /** The largest L2 distance between two honest models at the end of the step. */
   readonly spread: number
+  /** A script's further metrics, as means over the measured members that report them; null if one is not finite. */
+  readonly metrics?: Readonly<Record<string, number | null>>
 }
 
 export interface FinalMeasurement extends Measurement {
-  /** The result of each measured member on its own test data. Absent unless `task.datasets` is set. */
-  readonly byMember?: readonly Pick<Measurement, 'loss' | 'accuracy'>[]
+  /** The result of each measured member on its own test data. Absent unless `task.datasets` or `trainer` is set. */
+  readonly byMember?: readonly Pick<Measurement, 'loss' | 'accuracy' | 'metrics'>[]
+  /** With a `trainer`: the digest of the first measured member's weights, as a daemon signs it. */
+  readonly model?: string
   /**
    * For each measured member: the share of the test samples of other classes that its model gives the attacker's class
    * once they carry the trigger, or null if there are no such samples. Absent if no attacker plants a backdoor.
@@ -127,11 +133,13 @@ export interface CurvePoint extends Measurement {
 export const journalFormat = 4
 
 const number = z.number().nullable()
+const metrics = z.record(z.string(), number).exactOptional()
 const measurement = z.strictObject({
   loss: number,
   accuracy: number,
   leastAccuracy: number,
   spread: z.number(),
+  metrics,
 })
 
 const contraction = z
@@ -154,7 +162,8 @@ const fields = z.strictObject({
   standing: z.enum(['proven', 'outside-proof', 'impossible']),
   final: measurement
     .extend({
-      byMember: z.array(z.strictObject({ loss: number, accuracy: number })).exactOptional(),
+      byMember: z.array(z.strictObject({ loss: number, accuracy: number, metrics })).exactOptional(),
+      model: z.string().exactOptional(),
       backdoorSuccess: z.array(number).exactOptional(),
     })
     .nullable(),
@@ -176,6 +185,7 @@ const fields = z.strictObject({
   virtualMs: z.number(),
   traceHash: z.string().nullable(),
   unused: z.array(z.string()).exactOptional(),
+  warnings: z.array(z.string()).exactOptional(),
   epsilon: z.number().exactOptional(),
   attackers: z
     .array(

@@ -8,6 +8,7 @@ import {
   referenceAttack,
 } from '../../research/report/comparison.ts'
 import { drawComparison } from '../../research/report/comparison-pictures.ts'
+import { metricTables } from '../../research/report/script-metrics.ts'
 import { curvesCsv, summarise, summaryCsv, tableNotes } from '../../research/report/summary.ts'
 import { alignColumns, formatBytes } from '../../util/format.ts'
 import { columnNotes } from './column-notes.ts'
@@ -30,7 +31,8 @@ export const comparisonPresentation: Presentation = {
   lines(scenario, results) {
     const tables = comparisonLines(compareSystems(scenario, results))
     const headers = tables.filter((line) => line.startsWith('  system '))
-    return [...tables, ...columnNotes(headers), ...tableNotes(scenario, results)]
+    const metrics = metricTables(summarise(scenario, results))
+    return [...tables, ...metrics, ...columnNotes(headers), ...tableNotes(scenario, results)]
   },
   async files(scenario, results) {
     const points = compareSystems(scenario, results)

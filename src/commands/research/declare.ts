@@ -103,9 +103,14 @@ const scenarioOptions = {
     '--rerun',
     'repeat runs that have a result in --out; the old results move to replaced.jsonl',
   ),
-  jobs: new Option('--jobs <n>', 'parallel processes (default: one for each CPU core)').argParser(
-    wholeNumber,
-  ),
+  jobs: new Option(
+    '--jobs <n>',
+    'parallel processes (default: one for each CPU core, or fewer if scripts need the memory)',
+  ).argParser(wholeNumber),
+  trainerTimeout: new Option(
+    '--trainer-timeout <s>',
+    'fail a run whose script does not answer within this many seconds (default: 600); its start gets at least 60',
+  ).argParser(wholeNumber),
   shard: new Option(
     '--shard <k/n>',
     'split the runs into n parts and run only part k, such as 3/20; results go to runs.jsonl in --out',
@@ -126,6 +131,7 @@ export function declareSimulate(program: Command, { screen, signal }: CommandCon
     .option('--json <file>', 'write the final table to this JSON file')
     .addOption(scenarioOptions.jobs)
     .addOption(scenarioOptions.shard)
+    .addOption(scenarioOptions.trainerTimeout)
     .option('--no-page', 'do not serve the dashboard')
     .option('--trace <file>', 'write a line for each delivered message to this file; only for a single run')
     .addHelpText(
@@ -154,6 +160,7 @@ export function declareCompare(program: Command, { screen, signal }: CommandCont
     .option('--json <file>', 'write the comparison to this JSON file')
     .addOption(scenarioOptions.jobs)
     .addOption(scenarioOptions.shard)
+    .addOption(scenarioOptions.trainerTimeout)
     .option('--no-page', 'do not serve the dashboard')
     .addHelpText('after', examples('medoid compare examples/compare-all.ts --out results'))
     .action(async (file: string, flags: Omit<CompareFlags, 'file'>) => {

@@ -3,9 +3,10 @@ import { createWriteStream } from 'node:fs'
 import { finished } from 'node:stream/promises'
 import { selectRuns } from '../../research/report/runs.ts'
 import type { CurvePoint } from '../../research/results.ts'
-import { type ArmResult, runArm } from '../../research/runs/run-arm.ts'
+import type { ArmResult, SimulatedScriptOptions } from '../../research/runs/run-arm.ts'
 import { digestOfModule } from '../../util/code-inputs.ts'
 import { readScenarioFile, type ScenarioFile } from './scenario-file.ts'
+import { runAnyArm } from './scripts/run-any-arm.ts'
 
 /** Asks a child process of `medoid simulate` to run one arm with one seed. */
 export interface RunRequest {
@@ -17,6 +18,7 @@ export interface RunRequest {
   readonly seed: number
   /** The file to which the log of all message deliveries is written. If absent, no log is written. */
   readonly trace?: string | undefined
+  readonly scripts?: SimulatedScriptOptions | undefined
 }
 
 /** A child process's message to `medoid simulate`: the progress of a run, its result, or its error. */
@@ -26,7 +28,7 @@ export type RunReply =
   | { readonly kind: 'result'; readonly result: ArmResult }
   | { readonly kind: 'failed'; readonly message: string }
 
-/** Steps between two progress messages. */
+/** Steps between two progress messages. A script's steps are slow, so each is reported. */
 const progressEverySteps = 5
 
 /** The scenario is read once, so that an edit during the sweep does not reach this process. */
@@ -50,9 +52,11 @@ async function run(request: RunRequest): Promise<ArmResult> {
   const [chosen] = selectRuns(scenario, source, { arm, seed })
   if (chosen === undefined) throw new RangeError(`there is no arm ${arm}`)
   const file = trace === undefined ? undefined : createWriteStream(trace)
-  const result = await runArm(chosen.settings, {
+  const result = await runAnyArm(chosen.settings, {
+    ...request.scripts,
     onStep: (step) => {
-      if (step % progressEverySteps === 0) tell({ kind: 'step', step })
+      if (chosen.settings.trainer !== undefined || step % progressEverySteps === 0)
+        tell({ kind: 'step', step })
     },
     onPoint: (point) => tell({ kind: 'point', point }),
     ...(file === undefined ? {} : { onTrace: (line) => void file.write(`${line}\n`) }),

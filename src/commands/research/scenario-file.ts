@@ -33,13 +33,22 @@ export async function readScenarioFile(path: string): Promise<ScenarioFile> {
   const isModule = isModulePath(path)
   const described = isModule ? await exported(path) : parseYaml(source)
   if (isModule && isDefined(described)) return { path, source, scenario: described }
+  return resolveScenario(described, path, source)
+}
+
+/** Loads the files that an unchecked scenario names, relative to `path`, and checks it. */
+export async function resolveScenario(
+  described: unknown,
+  path: string,
+  source: string,
+): Promise<ScenarioFile> {
   const { scenario, sources, scripts } = await withScripts(described, path)
   const file = { path, scripts, source: [source, ...sources].join('\n') }
   if (!isSection(scenario) || scenario.swarm === undefined) {
     try {
       return { ...file, scenario: checkScenario(scenario) }
     } catch (error) {
-      if (isModule) throw error
+      if (isModulePath(path)) throw error
       const { explainIfSwarmFile } = await import('./scenario-swarm.ts')
       throw explainIfSwarmFile(error, path, source)
     }

@@ -2,6 +2,7 @@
 import { basename, dirname, resolve } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { daemonError } from '../../daemon/errors.ts'
+import { exampleTrainer } from '../../model/trainer/script-language.ts'
 import { scenarioError } from '../../research/errors.ts'
 import { scenarioRows } from '../../research/scenarios/scenario-schema.ts'
 import { mergeSections, type Section } from '../../research/scenarios/sweep.ts'
@@ -28,7 +29,10 @@ const withoutEffect =
   /^(?:name|saveEverySteps|config|membership\.(?:policy|peers|names|roles)|limits\.(?:inlineBytes|readyTimeoutMs|lingerMs))$/
 
 /** These have a counterpart that differs in name or values. */
-const translated = /^(?:task\.(?:data|split)|model|training\.scriptMomentum)$/
+const translated = /^(?:task\.(?:data|split)|model)$/
+
+/** A scenario without a script does not take these over, because its stored results are found by its settings. */
+const forScripts = /^(?:config|training\.scriptMomentum)$/
 
 /**
  * @param scenario the unchecked scenario, whose field `swarm` is a path relative to `scenarioPath`
@@ -47,15 +51,18 @@ export async function readScenarioSwarm(scenario: Section, scenarioPath: string)
       fields.some((field) => [scenario, arm].some((part) => valueAt(part, field.split('.')) !== undefined)),
     )
   const standIn = [swarm.settings, scenario, ...listedArms].every(allowsQuadratic) ? 'quadratic' : 'mnist'
-  const { shared, others } = sortSettings(swarm)
+  const hasScript = [scenario, ...listedArms].some((part) => valueAt(part, ['trainer']) !== undefined)
+  const { shared, others } = sortSettings(swarm, hasScript)
   const unsupported = others.find((field) => !withoutEffect.test(field))
   const obstacle = unsupported
     ? { what: `its setting ${unsupported}`, remedy: 'Remove it from a copy of that file.' }
     : findObstacle(swarm, isSet, standIn)
   if (obstacle !== undefined) throw scenarioError({ code: 'SCENARIO_CANNOT_SIMULATE', path, ...obstacle })
   const notes = [
-    ...(hasOwnLearner(swarm)
-      ? ["the script does not run; the scenario's task, model and training stand in for it"]
+    ...(hasOwnLearner(swarm) && !isSet('trainer')
+      ? [
+          "the script does not run without the field trainer; the scenario's task, model and training stand in for it",
+        ]
       : []),
     ...(others.length > 0 ? [`the simulation ignores these settings: ${others.join(', ')}`] : []),
   ]
@@ -108,7 +115,10 @@ function allowsQuadratic(settings: unknown): boolean {
 }
 
 /** Returns the settings that scenarios have too, and the paths of the others that differ from their defaults. */
-function sortSettings({ settings }: ResolvedSwarm): { shared: Section; others: string[] } {
+function sortSettings(
+  { settings }: ResolvedSwarm,
+  hasScript: boolean,
+): { shared: Section; others: string[] } {
   const fields = new Set(scenarioRows().map(({ path }) => path))
   let shared: Section = {}
   const others: string[] = []
@@ -116,8 +126,9 @@ function sortSettings({ settings }: ResolvedSwarm): { shared: Section; others: s
     const names = path.split('.')
     const value = valueAt(settings, names)
     if (allowed === undefined || value === undefined || translated.test(path)) continue
-    if (fields.has(path)) shared = mergeSections(shared, sectionWith(names, value))
-    else if (!isDeepStrictEqual(value, fallback)) others.push(path)
+    if (fields.has(path) && (hasScript || !forScripts.test(path)))
+      shared = mergeSections(shared, sectionWith(names, value))
+    else if (path !== 'training.scriptMomentum' && !isDeepStrictEqual(value, fallback)) others.push(path)
   }
   return { shared, others }
 }
@@ -137,13 +148,13 @@ function findObstacle(
   standIn: string,
 ): { what: string; remedy: string } | undefined {
   const { task, agreement, training } = swarm.settings
-  const hasData = isSet('task.data', 'task.datasets')
+  const hasData = isSet('task.data', 'task.datasets', 'trainer')
   if (hasOwnLearner(swarm) && !hasData)
     return {
       what: "the members' script",
-      remedy: `Give the scenario a stand-in, such as task: { data: ${standIn} }, or run the script with medoid rehearse.`,
+      remedy: `Name it in the scenario, as in trainer: ${exampleTrainer(swarm.settings)}, or give a stand-in, such as task: { data: ${standIn} }.`,
     }
-  if (hasOwnLearner(swarm) && training.scriptMomentum && !isSet('training.momentum'))
+  if (hasOwnLearner(swarm) && training.scriptMomentum && !isSet('training.momentum', 'trainer'))
     return {
       what: 'its setting training.scriptMomentum',
       remedy: 'Set training.momentum in the scenario instead.',

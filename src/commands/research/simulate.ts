@@ -12,6 +12,7 @@ import {
   type SweepInputs,
   selectRuns,
 } from '../../research/report/runs.ts'
+import { metricTables } from '../../research/report/script-metrics.ts'
 import { summarise, tableNotes } from '../../research/report/summary.ts'
 import type { CurvePoint, RunResult } from '../../research/results.ts'
 import { type JournalLine, readJournal } from '../../research/results.ts'
@@ -26,6 +27,7 @@ import { columnNotes } from './column-notes.ts'
 import { editionLines } from './edition-lines.ts'
 import { type RunEnding, runInProcesses } from './run-pool.ts'
 import { readScenarioFile, type ScenarioFile } from './scenario-file.ts'
+import { openScriptSweep } from './scripts/script-sweep.ts'
 import {
   addedRunsToRepeat,
   omissionLines,
@@ -57,8 +59,10 @@ export interface SimulateFlags extends RunSelection {
   readonly out?: string
   /** Whether to repeat the selected runs although `out` has their results. @default false */
   readonly rerun?: boolean
-  /** The number of parallel processes. @default one process for each processor */
+  /** The number of parallel processes. @default one process for each processor, if scripts leave enough memory */
   readonly jobs?: number
+  /** The time limit for each answer of a script, in seconds. */
+  readonly trainerTimeout?: number
   /** The file that gets a line for each delivered message. Allowed only if there is exactly one run. */
   readonly trace?: string
   /** A part of the runs, such as `3/20`: every 20th run, starting with the third. */
@@ -93,8 +97,14 @@ export interface Presentation {
 
 const asSweep: Presentation = {
   lines(scenario, results) {
-    const table = summaryTable(summarise(scenario, results))
-    return [...table, ...columnNotes(table.slice(0, 1)), ...tableNotes(scenario, results)]
+    const summaries = summarise(scenario, results)
+    const table = summaryTable(summaries)
+    return [
+      ...table,
+      ...metricTables(summaries),
+      ...columnNotes(table.slice(0, 1)),
+      ...tableNotes(scenario, results),
+    ]
   },
   files: sweepFiles,
   json: (scenario, results) => ({ name: scenario.name, arms: summarise(scenario, results) }),
@@ -107,14 +117,15 @@ export async function simulateScenario(
   surroundings: SimulateContext,
   presentation: Presentation = asSweep,
 ): Promise<void> {
-  const { out, trace, jobs = availableParallelism() } = flags
-  if (jobs < 1)
-    throw commandError({
-      code: 'COMMAND_BAD_OPTION',
-      option: '--jobs',
-      value: `${jobs}`,
-      allowed: 'a whole number from 1 up',
-    })
+  const { out, trace, jobs, trainerTimeout } = flags
+  for (const [option, value] of Object.entries({ '--jobs': jobs, '--trainer-timeout': trainerTimeout }))
+    if (value !== undefined && value < 1)
+      throw commandError({
+        code: 'COMMAND_BAD_OPTION',
+        option,
+        value: `${value}`,
+        allowed: 'a whole number from 1 up',
+      })
   const inputs = await readSweepInputs(file, out)
   const selected = shardOf(selectRuns(file.scenario, file.source, flags, inputs), flags.shard)
   if (trace !== undefined && selected.length > 1)
@@ -131,11 +142,13 @@ export async function simulateScenario(
     })
   if (flags.rerun && out === undefined)
     surroundings.screen.print('--rerun has no effect without --out, because no results are stored')
+  if (trainerTimeout !== undefined && selected.every(({ settings }) => settings.trainer === undefined))
+    surroundings.screen.print('--trainer-timeout has no effect, because no arm has a trainer')
   for (const path of [flags.json, trace]) await checkOutputFile(path)
   const sweep = async () => {
     const runs = await withAddedSeeds({ ...file, inputs }, selected, flags)
     if (flags.rerun && out !== undefined) await setResultsAside(out, runs)
-    const { done, failures } = await runMissing({ ...file, inputs }, runs, { ...flags, jobs }, surroundings)
+    const { done, failures } = await runMissing({ ...file, inputs }, runs, flags, surroundings)
     // Tables and pictures of a part of the seeds would mislead.
     const shown =
       flags.shard === undefined
@@ -185,9 +198,10 @@ interface Ended {
 async function runMissing(
   file: SweepFile,
   runs: readonly Run[],
-  { out, trace, jobs, page, shard }: Omit<SimulateFlags, 'file'> & { readonly jobs: number },
+  flags: Omit<SimulateFlags, 'file'>,
   { screen, signal }: SimulateContext,
 ): Promise<Ended> {
+  const { out, trace, jobs = availableParallelism(), page, shard } = flags
   const journal = out === undefined ? new Map<string, JournalLine>() : await readJournal(journalPath(out))
   // A trace can only be written during a run. So the run is repeated even if its result is known.
   const done = reusableResults(trace === undefined ? runs : [], journal)
@@ -207,6 +221,7 @@ async function runMissing(
       : undefined
   if (watched?.url !== undefined) screen.print(`page: ${watched.url}`)
 
+  await using scripts = await openScriptSweep(waiting, flags, warn, signal)
   const progress = new SweepProgress(screen, runs, waiting)
   const failures: Run[] = []
   const writer =
@@ -234,7 +249,18 @@ async function runMissing(
   try {
     const { path, source: text, inputs } = file
     const version = { source: text, files: inputs.code.files }
-    await runInProcesses(waiting, { path, version, jobs, trace, onStart, onStep, onPoint, onEnd, signal })
+    await runInProcesses(waiting, {
+      path,
+      version,
+      jobs,
+      scripts,
+      trace,
+      onStart,
+      onStep,
+      onPoint,
+      onEnd,
+      signal,
+    })
     await writer?.finish(signal)
   } finally {
     progress.settle()
@@ -254,7 +280,7 @@ async function show(
   const { scenario } = file
   const matched = out === undefined ? undefined : await sortJournal(out, file, file.inputs)
   const results = matched?.results ?? runs.flatMap((run) => done.get(run) ?? [])
-  for (const line of presentation.lines(scenario, results)) screen.print(line)
+  if (results.length > 0) for (const line of presentation.lines(scenario, results)) screen.print(line)
   if (json !== undefined)
     await writeOutputFile(json, `${JSON.stringify(presentation.json(scenario, results), undefined, 2)}\n`)
   if (out === undefined || matched === undefined) return results

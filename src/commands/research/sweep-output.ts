@@ -16,6 +16,7 @@ export class SweepProgress {
   /** Runs in progress, with their current step and the time at which they started. */
   readonly #current = new Map<Run, { step: number; readonly began: number }>()
   readonly #seconds = new Map<Run, number>()
+  readonly #shownDetails = new Set<string>()
 
   /** @param waiting the runs that have no result yet */
   constructor(screen: Screen, runs: readonly Run[], waiting: readonly Run[], now = () => performance.now()) {
@@ -41,7 +42,8 @@ export class SweepProgress {
     const now = this.#now()
     this.#seconds.set(run, (now - (this.#current.get(run)?.began ?? now)) / 1000)
     this.#current.delete(run)
-    if ('failure' in ending) this.#screen.print(`${nameOf(run)}: failed: ${ending.failure}`)
+    if ('failure' in ending)
+      this.#screen.print(`${nameOf(run)}: failed: ${this.#withoutRepetition(ending.failure)}`)
     else if (!this.#screen.isLive)
       this.#screen.print(`${this.#line()} | ${nameOf(run)}: ${ending.result.outcome}`)
     this.#show()
@@ -55,6 +57,14 @@ export class SweepProgress {
   settle(): void {
     this.#screen.show([])
     this.#screen.settle()
+  }
+
+  /** A faulty script fails in every run, but one copy of its last lines is enough. */
+  #withoutRepetition(failure: string): string {
+    const details = failure.split('\n').slice(1).join('\n')
+    if (details !== '' && this.#shownDetails.has(details)) return 'with the same last lines as above'
+    this.#shownDetails.add(details)
+    return failure
   }
 
   #show(): void {

@@ -247,7 +247,7 @@ async function start(
  *   each request to train is one step that the ledger pays for.
  * - A Flower app keeps plain FedAvg, unless the file names a server optimiser.
  */
-function withModelOf(
+export function withModelOf(
   { dimension, firstModel: found, script, lookupTables, modelFile, expectsFedAvg }: FoundingModel,
   { settings, oldestMember, fileFormat }: ResolvedSwarm,
 ): ResolvedSwarm {

@@ -1,6 +1,6 @@
 import { isExternal, type Learner } from '../learner.ts'
 import { Mechanism } from './mechanism.ts'
-import type { MechanismSettings, RealPrivacy } from './options.ts'
+import type { MechanismSettings, PrivateTraining } from './options.ts'
 import { recordsOf } from './records.ts'
 
 /**
@@ -31,7 +31,7 @@ export function isPrivateLearner(learner: Learner): boolean {
  */
 export async function startPrivate(
   learner: Learner,
-  settings: RealPrivacy,
+  settings: PrivateTraining,
 ): Promise<readonly number[] | undefined> {
   if (hasStart(learner)) return learner.startPrivate(settings)
   if (!isExternal(learner) || !learner.isPrivate) return undefined

@@ -39,6 +39,10 @@ export interface TrainerOptions
   /** The GPU that the user has selected. A script that trains elsewhere gets a warning. */
   readonly gpu?: number | undefined
   readonly log: Log
+  /** Gets each line that the script prints, as the log does. */
+  readonly onOutput?: ((line: string) => void) | undefined
+  /** Called when a started script fails. Aborting `signal` there prevents its restart. */
+  readonly onFailure?: ((error: CodedError) => void) | undefined
   /** Aborting this signal rejects pending calls with the signal's reason. A started script runs until `close`. */
   readonly signal?: AbortSignal | undefined
 }
@@ -72,6 +76,7 @@ export class ScriptSupervisor {
   /** Those of the latest start, if the script asks for common statistics. */
   ownStatistics: FeatureStatistics | undefined
   readonly #log: Log
+  readonly #reportFailure: TrainerOptions['onFailure']
   readonly #closed = new AbortController()
   /** Aborts after the last round. */
   readonly #over = new AbortController()
@@ -101,17 +106,21 @@ export class ScriptSupervisor {
     isPlain,
     environment,
     swarms,
+    onOutput,
+    onFailure,
   }: TrainerOptions) {
     this.leftMark = new LeftMark(run?.state)
     this.warnings = new ScriptWarnings(log)
     this.signal = AbortSignal.any([this.#closed.signal, ...(signal ? [signal] : [])])
     this.#log = log
+    this.#reportFailure = onFailure
     this.#firstPauseMs = this.#pauseMs = pauseMs
     this.#options = {
       ...{ command, timeoutMs, isPlain, signal: this.signal, run: run && { ...run, ...chosenIdentity() } },
       environment,
       swarms,
       onOutput: (line) => {
+        onOutput?.(line)
         if (!this.warnings.addOutput(line)) log.info(`trainer: ${line}`)
       },
       onStop: () => this.#wishForEnd(),
@@ -293,7 +302,10 @@ export class ScriptSupervisor {
       this.#hasRunOut = true
       this.leftMark.set(true)
       this.#leave()
-    } else this.#health = 'restarting'
+    } else {
+      this.#health = 'restarting'
+      this.#reportFailure?.(error)
+    }
     this.running = this.#restart(script, error)
     // Prevents an unhandled rejection if the learner is closed while no call waits for the restart.
     this.running.catch(() => {})

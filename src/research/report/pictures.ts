@@ -1,5 +1,6 @@
 /** The pictures of a sweep: learning curves, distances between honest models, and the worst attack on each rule. */
 
+import { metricNames, metricOf } from '../metrics.ts'
 import type { RunResult } from '../results.ts'
 import { formatLabelPart, formatSetting } from '../scenarios/labels.ts'
 import type { Arm, Scenario } from '../scenarios/scenario.ts'
@@ -12,7 +13,7 @@ import { worstCases } from './worst-case.ts'
 export const pictureNames = ['accuracy', 'loss', 'spread', 'worst'] as const
 
 export interface Picture {
-  readonly name: (typeof pictureNames)[number]
+  readonly name: (typeof pictureNames)[number] | `metric-${string}`
   readonly svg: string
 }
 
@@ -23,6 +24,9 @@ export async function drawSweep(scenario: Scenario, results: readonly RunResult[
     drawMetric(scenario, results, 'loss', 'loss of honest members'),
     drawMetric(scenario, results, 'spread', 'largest distance between honest models'),
     drawWorstCases(scenario, results),
+    ...metricNames(results.flatMap(({ curve, final }) => [...curve, final])).map((name) =>
+      drawMetric(scenario, results, { name }, `${name} of honest members`),
+    ),
   ])
   return pictures.filter((picture) => picture !== undefined)
 }
@@ -40,7 +44,10 @@ export function sparseCurveNotes({ arms }: Scenario): string[] {
   ]
 }
 
-type Metric = 'accuracy' | 'loss' | 'spread'
+/** An object names a script's own metric. */
+type Metric = 'accuracy' | 'loss' | 'spread' | { readonly name: string }
+
+const asFileName = (name: string) => name.replaceAll(/[^\p{L}\p{N}_.-]/gu, '_')
 
 /** Draws a metric over the steps, with one panel for each attack. Omits panels with more than `maxSeries` curves. */
 async function drawMetric(
@@ -67,7 +74,7 @@ async function drawMetric(
     y: axisOf(metric, drawn),
     panels: drawn,
   })
-  return { name: metric, svg }
+  return { name: typeof metric === 'string' ? metric : `metric-${asFileName(metric.name)}`, svg }
 }
 
 /**
@@ -84,6 +91,7 @@ function withoutPart(label: string, part: string): string {
  * than a factor of 100.
  */
 function axisOf(metric: Metric, panels: readonly Panel[]): Axis {
+  if (typeof metric !== 'string') return { title: metric.name }
   if (metric === 'loss') return lossAxis(panels)
   const values = panels.flatMap(({ series }) => series.flatMap(({ seeds }) => seeds.flat()))
   if (metric === 'accuracy')
@@ -157,7 +165,7 @@ function seriesOf(arm: Arm, name: string, results: readonly RunResult[], metric:
 
 function valueAt({ curve, final }: RunResult, step: number, last: number, metric: Metric): number | null {
   const point = step === last && final !== null ? final : curve.find((one) => one.step === step)
-  return point?.[metric] ?? null
+  return typeof metric === 'string' ? (point?.[metric] ?? null) : metricOf(point, metric.name)
 }
 
 /**
@@ -172,16 +180,17 @@ function markOf({ outcome, curve }: RunResult): { x: number; text: string }[] {
 /** Returns the settings that all arms share, as a subtitle. */
 export function describeSharedSettings({ about, arms }: Scenario): string {
   const facts: ((settings: ArmSettings) => string)[] = [
-    ({ task, model }) =>
-      task.data === 'quadratic'
+    ({ task, model, trainer }) =>
+      trainer ??
+      (task.data === 'quadratic'
         ? 'quadratic loss'
-        : `${task.datasets ? 'a data set for each member' : task.data}, ${model}`,
+        : `${task.datasets ? 'a data set for each member' : task.data}, ${model}`),
     ({ n }) => `n = ${n}`,
     ({ f }) => `f = ${f}`,
     ({ attack }) => (attack === 'none' ? 'nobody attacks' : `attack ${formatSetting(attack)}`),
     splitOf,
-    ({ task, training }) => (task.data === 'quadratic' ? '' : `batch ${training.batch}`),
-    ({ training }) => `momentum ${training.momentum}`,
+    ({ task, training, trainer }) => (task.data === 'quadratic' || trainer ? '' : `batch ${training.batch}`),
+    ({ training, trainer }) => (trainer ? '' : `momentum ${training.momentum}`),
   ]
   const shared = facts.flatMap((fact) => {
     const [first, ...others] = new Set(arms.map(({ settings }) => fact(settings)))
@@ -190,7 +199,7 @@ export function describeSharedSettings({ about, arms }: Scenario): string {
   return [about, `${shared.join(', ')}.`].filter((part) => part !== '').join(' ')
 }
 
-function splitOf({ task }: ArmSettings): string {
-  if (task.data === 'quadratic' || task.datasets) return ''
+function splitOf({ task, trainer }: ArmSettings): string {
+  if (task.data === 'quadratic' || task.datasets || trainer) return ''
   return task.split === 'dirichlet' ? `Dirichlet ${task.alpha}` : task.split
 }

@@ -2,7 +2,8 @@
 
 import type { AttackCounts } from '../../attack/attack-log.ts'
 import { type Edition, editionOf } from '../../settings/edition.ts'
-import type { CurvePoint, RunOutcome, RunResult } from '../results.ts'
+import { metricNames, metricOf } from '../metrics.ts'
+import type { RunOutcome, RunResult } from '../results.ts'
 import type { MeasuredContraction, WorkCounts } from '../run-measurements.ts'
 import { differingPaths, settingAt } from '../scenarios/labels.ts'
 import { describeSites } from '../scenarios/same-sites.ts'
@@ -36,6 +37,8 @@ export interface ArmSummary {
   readonly accuracy: MeanMinMax | null
   /** Final loss; null unless every run reached the end. */
   readonly loss: MeanMinMax | null
+  /** A script's further metrics at the end; each is null unless every run has it. Absent if there is none. */
+  readonly metrics?: Readonly<Record<string, MeanMinMax | null>>
   /** The sample standard deviations over the seeds. Absent with one seed. */
   readonly deviation?: Readonly<Record<'accuracy' | 'loss', number | null>>
   /** Largest distance between two honest models. */
@@ -89,6 +92,10 @@ function summaryOf(arm: Arm, results: readonly RunResult[]): ArmSummary {
   const sum = (figure: 'unprovenRounds' | 'fallbackRounds' | 'refusedSteps') =>
     results.reduce((total, result) => total + result[figure], 0)
   const backdoorSuccess = rangeOf(results.flatMap(({ final }) => final?.backdoorSuccess ?? [null]))
+  const finals = results.map(({ final }) => final)
+  const metrics = metricNames(finals).map(
+    (name) => [name, rangeOf(finals.map((final) => metricOf(final, name)))] as const,
+  )
   const epsilons = results.flatMap(({ epsilon }) => epsilon ?? [])
   const attackCounts = sumOfCounts(results.flatMap(({ attackers = [] }) => attackers))
   return {
@@ -102,6 +109,7 @@ function summaryOf(arm: Arm, results: readonly RunResult[]): ArmSummary {
     sentence: results.find(({ sentence }) => sentence !== null)?.sentence ?? null,
     accuracy: over('accuracy'),
     loss: over('loss'),
+    ...(metrics.length > 0 && { metrics: Object.fromEntries(metrics) }),
     ...(results.length > 1 && {
       deviation: { accuracy: deviationOf(results, 'accuracy'), loss: deviationOf(results, 'loss') },
     }),
@@ -157,7 +165,20 @@ export function tableNotes({ arms }: Scenario, results: readonly RunResult[]): s
     ...equalArmNotes(arms, results),
     ...earlierRoundsNote(results),
     ...new Set(lines),
+    ...scriptWarnings(results),
   ]
+}
+
+/** Most warnings about a script recur in every run, so each stands once. */
+function scriptWarnings(results: readonly RunResult[]): string[] {
+  const all = results.flatMap(({ arm, warnings = [] }) => warnings.map((text) => ({ arm, text })))
+  return Array.from(
+    Map.groupBy(all, ({ text }) => text),
+    ([text, found]) => {
+      const arms = [...new Set(found.map(({ arm }) => arm))]
+      return `warning: ${arms.length === 1 ? 'arm' : 'arms'} ${arms.join(', ')}: ${text}`
+    },
+  )
 }
 
 function earlierRoundsNote(results: readonly RunResult[]): string[] {
@@ -212,6 +233,7 @@ export function summaryCsv(summaries: readonly ArmSummary[]): string {
   const isPrivate = summaries.some(({ epsilon }) => epsilon !== undefined)
   const swept = Object.keys(summaries[0]?.swept ?? {})
   const isEditionSwept = swept.includes('edition')
+  const metrics = metricNames(summaries)
   // Programs may read columns by position, so new ones come last.
   const head = [
     'arm',
@@ -245,6 +267,7 @@ export function summaryCsv(summaries: readonly ArmSummary[]): string {
     ...swept,
     ...(isEditionSwept ? [] : ['edition']),
     ...(hasPoison ? ['poisoned'] : []),
+    ...metrics.map(metricColumn).flatMap((column) => [column, `${column}_least`, `${column}_most`]),
   ]
   const rows = summaries.map((row) => [
     row.arm,
@@ -277,9 +300,13 @@ export function summaryCsv(summaries: readonly ArmSummary[]): string {
     ...swept.map((path) => row.swept?.[path] ?? null),
     ...(isEditionSwept ? [] : [row.edition]),
     ...(hasPoison ? [row.attackCounts?.poisoned ?? null] : []),
+    ...metrics.flatMap((name) => rangeCells(metricOf(row, name))),
   ])
   return csv([head, ...rows])
 }
+
+/** With this prefix, a script's name for a metric is neither another column nor a formula. */
+const metricColumn = (name: string) => `metric_${name}`
 
 function rangeCells(range: MeanMinMax | null | undefined): (number | null)[] {
   return [range?.mean ?? null, range?.least ?? null, range?.most ?? null]
@@ -290,8 +317,10 @@ export function curvesCsv(results: readonly RunResult[]): string {
   const head = ['arm', 'label', 'seed', 'step', 'accuracy', 'least_accuracy', 'loss', 'spread']
   const hasBackdoor = results.some(({ curve }) => curve.some((point) => 'backdoor' in point))
   if (hasBackdoor) head.push('backdoor_success')
+  const metrics = metricNames(results.flatMap(({ curve }) => curve))
+  head.push(...metrics.map(metricColumn))
   const rows = results.flatMap(({ arm, label, seed, curve }) =>
-    curve.map(({ step, accuracy, leastAccuracy, loss, spread, backdoor = null }: CurvePoint) => [
+    curve.map(({ step, accuracy, leastAccuracy, loss, spread, backdoor = null, ...further }) => [
       arm,
       label,
       seed,
@@ -301,6 +330,7 @@ export function curvesCsv(results: readonly RunResult[]): string {
       loss,
       spread,
       ...(hasBackdoor ? [backdoor] : []),
+      ...metrics.map((name) => metricOf(further, name)),
     ]),
   )
   return csv([head, ...rows])

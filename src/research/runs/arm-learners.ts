@@ -27,13 +27,15 @@ export interface ModelScore {
   readonly loss: number
   /** Null if the model does not predict classes. */
   readonly accuracy: number | null
+  /** A script's further metrics. */
+  readonly metrics?: Readonly<Record<string, number>>
 }
 
 export interface ArmLearners {
   /** One learner for each member, in member order. Servers come first, and have no data. */
   readonly learners: readonly Learner[]
   /** Returns a further learner for a member, with the initial model. It is closed together with `learners`. */
-  readonly create: (position: number) => Learner
+  readonly create?: (position: number) => Learner
   /** Replaces `learners[position]` with a new learner that has the initial model. Returns the new learner. */
   recreate(position: number): Learner
   /** Evaluates the model of `learners[position]` on at most `samples` test samples. */
@@ -166,7 +168,7 @@ async function datasetLearners(arm: ResolvedArm): Promise<ArmLearners> {
 }
 
 /** Returns a learner whose calls wait until `opening` has resolved. */
-function pendingLearner(opening: Promise<Learner>, dimension: number): Omit<Learner, 'close'> {
+export function pendingLearner(opening: Promise<Learner>, dimension: number): Omit<Learner, 'close'> {
   return {
     dimension,
     gradient: async (options) => (await opening).gradient(options),

@@ -3,6 +3,7 @@
  * complete when all honest members have completed the step.
  */
 import { diameter } from '../../gar/spread.ts'
+import { metricNames, metricOf } from '../metrics.ts'
 import type { CurvePoint, FinalMeasurement, Measurement } from '../results.ts'
 import type { ArmLearners, ModelScore } from './arm-learners.ts'
 
@@ -18,6 +19,11 @@ export interface LearningCurveOptions {
   readonly samples: number
   /** Number of honest members whose loss and accuracy are measured at intermediate steps. */
   readonly members: number
+  /**
+   * Whether all honest members evaluate instead, as daemons do, even those that do not count. An evaluation may change
+   * a script's random numbers, and so its training.
+   */
+  readonly evaluatesAll?: boolean
   /** The total number of steps. The last step is measured separately, by `measureFinal`. */
   readonly steps: number
   /** Reports progress: called when the member `honest[0]` completes a step. Not called for the last step. */
@@ -28,7 +34,8 @@ export interface LearningCurveOptions {
 
 interface Visit {
   readonly models: Float32Array[]
-  readonly scores: ModelScore[]
+  /** In the order of the requests. The order of the answers depends on real time, and would change the means' last bits. */
+  readonly scores: Promise<ModelScore>[]
   backdoor?: number | null
 }
 
@@ -40,9 +47,8 @@ export class LearningCurve {
 
   constructor(options: LearningCurveOptions) {
     this.#options = options
-    this.#measured = new Set(
-      options.honest.filter(options.isCounted ?? (() => true)).slice(0, options.members),
-    )
+    const counted = options.honest.filter(options.isCounted ?? (() => true))
+    this.#measured = new Set(options.evaluatesAll ? counted : counted.slice(0, options.members))
   }
 
   /**
@@ -73,9 +79,10 @@ export class LearningCurve {
         backdoorSuccess.push(backdoorSuccess[alike] ?? (await swarm.measureBackdoor(position)))
       models.push(model)
     }
-    const byMember = scores.map(({ loss, accuracy }) => ({
-      loss: Number.isFinite(loss) ? loss : null,
-      accuracy,
+    const byMember = scores.map((score) => ({
+      loss: finiteOrNull(score.loss),
+      accuracy: score.accuracy,
+      ...meanMetrics([score]),
     }))
     return {
       ...summary(
@@ -88,13 +95,17 @@ export class LearningCurve {
   }
 
   async #measure(position: number, step: number): Promise<void> {
-    const { swarm, honest, samples } = this.#options
+    const { swarm, honest, samples, evaluatesAll } = this.#options
     const learner = swarm.learners[position]
     if (learner === undefined) throw new RangeError(`there is no member ${position}`)
     const visit = this.#visits.get(step) ?? { models: [], scores: [] }
     this.#visits.set(step, visit)
+    if (evaluatesAll || this.#measured.has(position)) {
+      const score = swarm.measure(position, samples)
+      if (this.#measured.has(position)) visit.scores.push(score)
+      await score
+    }
     const model = await learner.parameters()
-    if (this.#measured.has(position)) visit.scores.push(await swarm.measure(position, samples))
     // One member stands for all, because this measurement reads all test samples.
     const [first] = this.#measured
     if (position === first && swarm.measureBackdoor) visit.backdoor = await swarm.measureBackdoor(position)
@@ -102,7 +113,7 @@ export class LearningCurve {
     if (visit.models.length < honest.length) return
     this.#visits.delete(step)
     const { scores, models, ...backdoor } = visit
-    const point = { step, ...summary(scores, models), ...backdoor }
+    const point = { step, ...summary(await Promise.all(scores), models), ...backdoor }
     this.points.push(point)
     this.#options.onPoint?.(point)
   }
@@ -112,15 +123,27 @@ function areEqual(a: Float32Array, b: Float32Array): boolean {
   return a.length === b.length && a.every((x, k) => x === b[k])
 }
 
+const mean = (values: readonly number[]) => values.reduce((sum, value) => sum + value, 0) / values.length
+
+const finiteOrNull = (value: number) => (Number.isFinite(value) ? value : null)
+
+function meanMetrics(scores: readonly ModelScore[]): Pick<Measurement, 'metrics'> {
+  const means = metricNames(scores).map((name) => {
+    const values = scores.flatMap((score) => metricOf(score, name) ?? [])
+    return [name, finiteOrNull(mean(values))] as const
+  })
+  return means.length === 0 ? {} : { metrics: Object.fromEntries(means) }
+}
+
 function summary(scores: readonly ModelScore[], models: readonly Float32Array[]): Measurement {
-  const mean = (values: readonly number[]) => values.reduce((sum, value) => sum + value, 0) / values.length
   const accuracies = scores.flatMap(({ accuracy }) => (accuracy === null ? [] : [accuracy]))
   const isScored = accuracies.length > 0
   const loss = mean(scores.map(({ loss }) => loss))
   return {
-    loss: Number.isFinite(loss) ? loss : null,
+    loss: finiteOrNull(loss),
     accuracy: isScored ? mean(accuracies) : null,
     leastAccuracy: isScored ? Math.min(...accuracies) : null,
     spread: diameter(models),
+    ...meanMetrics(scores),
   }
 }

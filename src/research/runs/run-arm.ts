@@ -14,14 +14,24 @@ import { planOfArm, type ResolvedArm, resolveArm, withTables } from '../scenario
 import { isSiteMeasured } from '../scenarios/same-sites.ts'
 import type { ArmSettings } from '../scenarios/scenario-schema.ts'
 import type { TraceSink } from '../simulator/trace.ts'
-import { createArmLearners, readDimension } from './arm-learners.ts'
+import { type ArmLearners, createArmLearners, readDimension } from './arm-learners.ts'
 import { linkOptions, workOptions } from './arm-network.ts'
 import { LearningCurve } from './learning-curve.ts'
 import { memoizeRule } from './memoized-rule.ts'
 import { type RunCounts, runSimulatedSwarm, type SimulatedSwarmOptions } from './simulated-swarm.ts'
 import { simulationOptions } from './simulation-options.ts'
 
-export interface RunArmOptions {
+/** Options for arms with a `trainer`. */
+export interface SimulatedScriptOptions {
+  /** The scripts run in a temporary copy of this directory. @default the working directory */
+  readonly directory?: string | undefined
+  /** The folder in which that copy is made. @default the system's temporary folder */
+  readonly scratch?: string | undefined
+  /** The time limit for each answer of a script. Its start gets at least a minute. @default ten minutes */
+  readonly trainerTimeoutMs?: number | undefined
+}
+
+export interface RunArmOptions extends SimulatedScriptOptions {
   /** Called after every step but the last. */
   readonly onStep?: (step: number) => void
   /** Called with each new point of the learning curve, except the last. */
@@ -46,17 +56,21 @@ const outcomes: Readonly<Record<string, RunOutcome>> = {
 }
 
 /**
- * Simulates one arm. A run that diverges or stalls is returned as a result, and does not throw.
+ * Simulates an arm without a script. A run that diverges or stalls is returned as a result, and does not throw.
  *
  * @throws MODEL_*, DATA_*, SIM_TOO_LONG
  */
-export async function runArm(
-  settings: ArmSettings,
-  { onStep, onPoint, onTrained, onTrace, observer }: RunArmOptions = {},
-): Promise<ArmResult> {
+export async function runArm(settings: ArmSettings, options: RunArmOptions = {}): Promise<ArmResult> {
+  if (settings.trainer !== undefined) throw new TypeError('an arm with a script needs runArm of medoid/lab')
+
   const arm = resolveArm(settings)
-  const { protocol, roles, attacks, measured } = arm
   const plan = planOfArm(arm, await readDimension(settings))
+  return findRefusal(arm, plan) ?? runWithLearners(arm, plan, await createArmLearners(arm), options)
+}
+
+/** Returns the result of an arm that must not start. @param obstacle a reason that the caller has found */
+export function findRefusal(arm: ResolvedArm, plan: ProtocolPlan, obstacle?: string): ArmResult | undefined {
+  const { settings, protocol, roles, attacks } = arm
   const { standing, sentence } = protocol.assess(plan)
   if (standing === 'impossible' || (standing === 'outside-proof' && !settings.outsideProof))
     return { ...noResult, outcome: 'refused', sentence: withBaselineAdvice(sentence, arm), standing }
@@ -69,7 +83,21 @@ export async function runArm(
     const sentence = noEffectReason(attack, conditions)
     if (sentence !== undefined) return { ...noResult, outcome: 'refused', sentence, standing }
   }
-  const swarm = await createArmLearners(arm)
+  return obstacle === undefined
+    ? undefined
+    : { ...noResult, outcome: 'refused', sentence: obstacle, standing }
+}
+
+/** Simulates an arm that `findRefusal` has accepted, and closes its learners. */
+export async function runWithLearners(
+  arm: ResolvedArm,
+  plan: ProtocolPlan,
+  swarm: ArmLearners,
+  { onStep, onPoint, onTrained, onTrace, observer }: RunArmOptions,
+): Promise<ArmResult> {
+  const { settings, protocol, roles, attacks, measured } = arm
+  const { standing } = protocol.assess(plan)
+  const hasScripts = settings.trainer !== undefined
   const { crashes } = settings
   const { steps } = settings.training
   const steady = excludeCrashing(measured, crashes)
@@ -82,6 +110,7 @@ export async function runArm(
     onStep,
     onPoint,
     ...settings.evaluation,
+    evaluatesAll: hasScripts,
   })
   const charging = (position: number, learner: Learner) =>
     swarm.privacy?.charging(position, learner) ?? learner
@@ -99,7 +128,7 @@ export async function runArm(
       jointProbe: swarm.jointProbe,
       // A private twin would draw from its member's sampler and noise.
       createTwin: swarm.privacy ? undefined : swarm.create,
-      ruleReadsData: swarm.privacy === undefined,
+      ruleReadsData: swarm.privacy === undefined && !hasScripts,
       measure: 'diameter',
       onStep: (position, report) => curve.afterStep(position, report.step),
       observer,

@@ -17,6 +17,7 @@ import {
 import { valueAt } from '../../util/settings-table.ts'
 import { planOfArm, type ResolvedArm, resolveArm } from './resolve-arm.ts'
 import { type ArmSettings, scenarioRows } from './scenario-schema.ts'
+import { scriptArmEffects } from './script-arm.ts'
 
 const onlyIf = needing<ArmSettings>
 
@@ -107,7 +108,10 @@ const simulationEffects: readonly Effect<ArmSettings>[] = [
   ),
 ]
 
-const armEffects = [...simulationEffects, ...protocolEffects, ...learnerEffects]
+const commonEffects = [...scriptArmEffects, ...simulationEffects, ...protocolEffects]
+const modelEffects = [...commonEffects, ...learnerEffects]
+
+const effectsOf = ({ trainer }: ArmSettings) => (trainer === undefined ? modelEffects : commonEffects)
 
 /** Values that ask for nothing, or leave the choice to medoid. */
 const neutralValues: readonly unknown[] = [undefined, false, 'auto', 'none', 'derived', 'declared']
@@ -130,7 +134,7 @@ function plannedArm(settings: ArmSettings): PlannedArm {
 }
 
 export function isIdleSetting(settings: ArmSettings, path: string): boolean {
-  return findIdleReason(armEffects, path, plannedArm(settings)) !== undefined
+  return findIdleReason(effectsOf(settings), path, plannedArm(settings)) !== undefined
 }
 
 /** Returns each attack that the arm names, and why it does nothing if that is known before the run. */
@@ -154,14 +158,14 @@ export function findIdleValues(settings: ArmSettings, written: unknown): IdleVal
   const arm = plannedArm(settings)
   const ofSettings = paths.flatMap((path) => {
     if (neutralValues.includes(valueAt(written, path.split('.')))) return []
-    const reason = findIdleReason(armEffects, path, arm)
+    const reason = findIdleReason(effectsOf(settings), path, arm)
     return reason === undefined ? [] : { path, subject: path, reason }
   })
+  const whyNoBuffers =
+    settings.trainer === undefined ? { buffers: 'simulated members exchange no buffers' } : {}
   const ofAttacks = namedAttacks(settings).flatMap(({ attack, whyIdle: reason }) =>
     reason === undefined
-      ? idleAttackValues(attack, arm, settings.training.steps, {
-          buffers: 'simulated members exchange no buffers',
-        })
+      ? idleAttackValues(attack, arm, settings.training.steps, whyNoBuffers)
       : { path: 'attack', subject: `the attack ${attack.text}`, reason },
   )
   return [...ofSettings, ...idleProtocolParameters(arm, parameterReasons(arm)), ...ofAttacks]

@@ -76,7 +76,9 @@ export function settingPaths(): string[] {
 
 /** Returns the paths of the settings in which `arms` differ, except the paths in `hidden`. */
 export function differingPaths(arms: readonly ArmSettings[], hidden: ReadonlySet<string>): string[] {
+  const configKeys = new Set(arms.flatMap(({ config = {} }) => Object.keys(config)))
   return settingPaths()
+    .flatMap((path) => (path === 'config' ? Array.from(configKeys, (key) => `config.${key}`) : path))
     .filter((path) => !hidden.has(path))
     .filter((path) => new Set(arms.map((arm) => settingAt(arm, path))).size > 1)
 }

@@ -15,6 +15,7 @@ import { isScriptPath } from '../../settings/script-file.ts'
 import { isCodedError } from '../../util/coded-error.ts'
 import { scenarioError } from '../errors.ts'
 import type { ArmSettings } from './scenario-schema.ts'
+import { protocolTextOf } from './script-arm.ts'
 
 /** An arm's settings, and the facts that follow from them. */
 export interface ResolvedArm {
@@ -42,7 +43,9 @@ export interface ResolvedArm {
  */
 export function resolveArm(settings: ArmSettings): ResolvedArm {
   const { n, attack, agreement, model } = settings
-  const protocol = parseField('agreement.protocol', agreement.protocol, parseProtocol)
+  const protocol = parseField('agreement.protocol', agreement.protocol, () =>
+    parseProtocol(protocolTextOf(settings)),
+  )
   refusePath('agreement.rule', agreement.rule, 'rule: ownRule({ name, aggregate })')
   refusePath('agreement.modelRule', agreement.modelRule, 'modelRule: ownRule({ name, aggregate })')
   refusePath(
@@ -88,7 +91,11 @@ export const refuseTables = (value: string, allowed: string): Error =>
 
 /** Returns `plan` with the embedding tables that the arm chooses in its model. @throws SCENARIO_BAD_VALUE */
 export function withTables(arm: ResolvedArm, plan: ProtocolPlan, tensors: ModelTensors): ProtocolPlan {
-  const chosen = { ...plan, tables: findTables({ ...arm, plan }, tensors, refuseTables) }
+  const layout = tensors.layout?.filter(({ end }) => end <= plan.dimension - (plan.buffers ?? 0))
+  const chosen = {
+    ...plan,
+    tables: findTables({ ...arm, plan }, { layout, tables: tensors.tables }, refuseTables),
+  }
   checkTablePlaces(chosen, refuseTables)
   return chosen
 }

@@ -1,14 +1,21 @@
 /**
- * With `task.datasets`, each site is measured on its own test data. If an attacker's site left the mean in some arms
- * only, an attack by a site with hard data would seem to improve the model.
+ * With `task.datasets` or a script, each site is measured on its own test data. If an attacker's site left the mean in
+ * some arms only, an attack by a site with hard data would seem to improve the model.
  */
 import { scenarioError } from '../errors.ts'
 import { resolveArm } from './resolve-arm.ts'
 import type { ArmSettings } from './scenario-schema.ts'
+import { simulatedName } from './script-arm.ts'
+
+/** Names each site by its data set. A script without one may choose its data by the member's number. */
+function sitesOf({ n, task, trainer }: ArmSettings): readonly string[] | undefined {
+  if (task.datasets !== undefined || trainer === undefined) return task.datasets
+  return Array.from({ length: n }, (_, position) => simulatedName(position))
+}
 
 /** Returns the data sets of the sites that attack or crash. */
 function unsteadySites(settings: ArmSettings): string[] {
-  const { datasets } = settings.task
+  const datasets = sitesOf(settings)
   if (datasets === undefined) return []
   const { attacks, protocol } = resolveArm(settings)
   const positions = [...attacks.keys(), ...settings.crashes.flatMap(({ members }) => members)]
@@ -18,11 +25,12 @@ function unsteadySites(settings: ArmSettings): string[] {
 /** Sets `evaluation.sites` where the user has not, so that all arms are measured at the sites that are steady in all. */
 export function measureAtSameSites(arms: readonly ArmSettings[]): ArmSettings[] {
   const unsteady = arms.map(unsteadySites)
-  const lists = arms.map(({ task }, i) => task.datasets?.filter((site) => !unsteady[i]?.includes(site)))
-  for (const [i, { evaluation }] of arms.entries()) {
+  const lists = arms.map((arm, i) => sitesOf(arm)?.filter((site) => !unsteady[i]?.includes(site)))
+  for (const [i, { evaluation, task, trainer }] of arms.entries()) {
     const wrong = evaluation.sites?.find((site) => !lists[i]?.includes(site))
     if (wrong === undefined) continue
-    const allowed = 'a list of entries of task.datasets whose members neither attack nor crash'
+    const names = trainer && !task.datasets ? `names such as ${simulatedName(0)}` : 'entries of task.datasets'
+    const allowed = `a list of ${names} whose members neither attack nor crash`
     throw scenarioError({
       code: 'SCENARIO_BAD_VALUE',
       field: 'evaluation.sites',
@@ -45,8 +53,9 @@ export function measureAtSameSites(arms: readonly ArmSettings[]): ArmSettings[] 
 }
 
 /** Whether the test data of the member that trains at `index` count. A server has a negative index, and always counts. */
-export function isSiteMeasured({ task, evaluation: { sites } }: ArmSettings, index: number): boolean {
-  const site = task.datasets?.[index]
+export function isSiteMeasured(settings: ArmSettings, index: number): boolean {
+  const { sites } = settings.evaluation
+  const site = sitesOf(settings)?.[index]
   return sites === undefined || site === undefined || sites.includes(site)
 }
 
@@ -54,7 +63,7 @@ export function isSiteMeasured({ task, evaluation: { sites } }: ArmSettings, ind
 export function describeSites(arms: readonly ArmSettings[]): string[] {
   const lists = arms.flatMap((arm) => {
     const unsteady = unsteadySites(arm)
-    const sites = arm.task.datasets?.filter((site, i) => isSiteMeasured(arm, i) && !unsteady.includes(site))
+    const sites = sitesOf(arm)?.filter((site, i) => isSiteMeasured(arm, i) && !unsteady.includes(site))
     return sites?.toSorted().join(', ') ?? []
   })
   if (new Set(lists).size > 1)

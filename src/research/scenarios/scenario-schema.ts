@@ -8,6 +8,7 @@ import type { Attack } from '../../attack/parse-attack.ts'
 import { dataSettings } from '../../data/data-settings.ts'
 import { backendNames } from '../../model/learner-options.ts'
 import { agreementSchema, synchronySchema } from '../../settings/agreement.ts'
+import { configSetting } from '../../settings/config.ts'
 import { editionSetting } from '../../settings/edition.ts'
 import { lookupTablesSchema } from '../../settings/lookup-tables.ts'
 import { aboutPrivacy, privacySettings } from '../../settings/privacy.ts'
@@ -103,6 +104,16 @@ const agreement = agreementSchema
  */
 const synchrony = synchronySchema({ maxMembers, late: 0, deadlineMs: 1000 }).prefault({})
 
+const training = trainingSettings
+  .unwrap()
+  .extend({
+    scriptMomentum: setting(
+      'Replaces momentum if the members train with a script. It is 0 unless the scenario or its swarm file sets either.',
+      numberSetting(0, 0.9999).optional(),
+    ),
+  })
+  .prefault({})
+
 const position = wholeSetting(0, maxMembers - 1)
 const positions = describeAllowed('a list of positions, at least one', z.array(position).min(1))
 const moment = numberSetting(0, 1e12)
@@ -187,7 +198,7 @@ const evaluation = evaluationSchema(defaultEverySteps)
       wholeSetting(1, maxMembers).default(3),
     ),
     sites: setting(
-      'The entries of task.datasets whose test data count in the means. The default is the sites that neither attack nor crash in any arm.',
+      'The entries of task.datasets whose test data count in the means; for scripts without them, names such as peer 1. The default is the sites that neither attack nor crash in any arm.',
       describeAllowed('a list of paths', z.array(z.string()).min(1).max(maxMembers)).optional(),
     ),
   })
@@ -247,7 +258,15 @@ export const armSchema = z.strictObject({
     modelSetting.about,
     textSetting('an ONNX file or a built-in model', modelSetting.pattern).default(modelSetting.default),
   ),
-  training: setting('How to train.', trainingSettings),
+  trainer: setting(
+    'Instead of model: the command of a training script, such as node train.ts. Each member runs it, and gets its entry of task.datasets, or a path in task.data, as medoid.dataset.',
+    textSetting('a shell command in one line', /^(?=\S)\P{C}{1,4096}$/u).optional(),
+  ),
+  config: setting(
+    'Values for the script, such as {lr: 0.1}. A list is a sweep, so write a value that is itself a list as [[64, 32]].',
+    configSetting.clone(),
+  ),
+  training: setting('How to train.', training),
   privacy: setting(aboutPrivacy, privacySettings.optional()),
   agreement: setting('The protocol and its aggregation rules.', agreement),
   lookupTables: setting(

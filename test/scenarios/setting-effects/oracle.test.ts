@@ -18,7 +18,7 @@ await writeData(folder.path)
 const trials = allTrials(folder.path)
 
 /** These name files, the protocol of a base, or only the arm. */
-const withoutTrials = ['label', 'task.datasets', 'evaluation.sites']
+const withoutTrials = ['label', 'task.datasets', 'trainer', 'evaluation.sites']
 
 test('every setting of a scenario has a trial', () => {
   const tried = new Set(trials.map(({ subject }) => subject.split(' ')[0]))

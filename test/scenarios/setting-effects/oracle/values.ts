@@ -21,6 +21,7 @@ const examples: Section = {
   'training.freeze': ['*bias'],
   'privacy.epsilon': 4,
   model: 'table:hidden=3',
+  config: { lr: 0.1 },
   lookupTables: 'auto',
   'agreement.serverOptimiser': 'adam',
   'network.partitions': [{ fromMs: 0, untilMs: 300, sides: [[0, 1], [2]] }],

@@ -86,8 +86,8 @@ test('what cannot be simulated is refused, unless the scenario replaces it', asy
   const peer = '12D3KooWP15B4pfa2r89hyHjeczcQ5Mm75N54xM46r7KieX54Rb2'
   const standIn = 'task: { data: quadratic }'
   const cases: [swarm: string, message: RegExp, scenario?: string, replacement?: string][] = [
-    [scriptFile(), /script\. Give the scenario a stand-in/, '', standIn],
-    [swarmFile('model=100'), /script\. Give the scenario a stand-in/, '', standIn],
+    [scriptFile(), /script\. Name it in the scenario, as in trainer:/, '', standIn],
+    [swarmFile('model=100'), /script\. Name it in the scenario, as in trainer:/, '', standIn],
     [scriptFile(), /stand-in/, `arms: [{ ${standIn} }, { n: 5 }]`, standIn],
     [scriptFile('training.scriptMomentum=0.5'), /scriptMomentum/, standIn, 'training: { momentum: 0.5 }'],
     [swarmFile('task.data=own'), /own data/, '', 'task: { datasets: [a, b, c, d] }'],

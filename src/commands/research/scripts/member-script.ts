@@ -1,0 +1,155 @@
+/**
+ * The training script of one simulated member. A daemon restarts a script that fails. Here, the first failure ends the
+ * run, because a restart takes real time, on which no simulated result may depend.
+ */
+import { agreementError } from '../../../agreement/errors.ts'
+import { modelError } from '../../../model/errors.ts'
+import type { ScriptRunFacts } from '../../../model/trainer/messages.ts'
+import { startTrainer, type Trainer } from '../../../model/trainer/trainer.ts'
+import { scenarioError } from '../../../research/errors.ts'
+import type { ModelScore } from '../../../research/runs/arm-learners.ts'
+import { type CodedError, isCodedError } from '../../../util/coded-error.ts'
+import { silentLog } from '../../../util/log.ts'
+import { quoteWord } from '../../../util/shell-command.ts'
+import { scoreOfScript } from './script-score.ts'
+import type { WorkingCopy } from './working-copy.ts'
+
+export interface MemberScriptOptions {
+  readonly command: string
+  readonly copy: WorkingCopy
+  readonly run: ScriptRunFacts
+  readonly environment: NodeJS.ProcessEnv
+  /** The time limit for each answer. */
+  readonly timeoutMs: number
+  /** Aborts with the run's first failure, at any member. */
+  readonly failure: AbortController
+}
+
+/** Enough for the end of a traceback. */
+const keptLines = 20
+
+/** All members import their frameworks at the same time, which can take longer than a round. */
+const minStartMs = 60_000
+
+export class MemberScript {
+  readonly #options: MemberScriptOptions
+  readonly #lastLines: string[] = []
+  readonly #notes = new Set<string>()
+  /** Stops this member alone. An attacker whose own model diverges must not decide the run's outcome. */
+  readonly #divergence = new AbortController()
+  readonly #signal: AbortSignal
+  #trainer: Trainer | undefined
+  #starting: Promise<unknown> = Promise.resolve()
+  #trainedRounds = 0
+
+  constructor(options: MemberScriptOptions) {
+    this.#options = options
+    this.#signal = AbortSignal.any([options.failure.signal, this.#divergence.signal])
+  }
+
+  get trainer(): Trainer {
+    if (this.#trainer === undefined) throw new Error('the script has not started')
+    return this.#trainer
+  }
+
+  get warnings(): string[] {
+    const ofScript = this.trainer.warnings.all.map(({ message }) => message)
+    return [...ofScript.map(this.#options.copy.withOriginalPaths), ...this.#notes]
+  }
+
+  /** Starts the script, in place of any earlier process. @throws SCENARIO_TRAINER_FAILED */
+  async start(): Promise<void> {
+    const startMs = Math.max(minStartMs, this.#options.timeoutMs)
+    const tooSlow = modelError({ code: 'MODEL_TRAINER_TOO_SLOW', seconds: startMs / 1000, awaited: 'hello' })
+    const timer = setTimeout(() => this.#fail(tooSlow), startMs)
+
+    this.#starting = this.attempt(() => this.#replaceTrainer())
+    await this.#starting.finally(() => clearTimeout(timer))
+  }
+
+  async #replaceTrainer(): Promise<void> {
+    const { command, copy, run, environment, timeoutMs } = this.#options
+    await this.#trainer?.abort()
+    this.#trainer = await startTrainer({
+      command: `cd ${quoteWord(copy.path)} || exit; ${command}`,
+      run,
+      environment,
+      timeoutMs,
+      log: silentLog,
+      signal: this.#signal,
+      onOutput: (line) => this.#keepLine(line),
+      onFailure: (error) => this.#onFailure(error),
+    })
+
+    this.#trainer.onTrained = (round) => {
+      this.#trainedRounds = round
+    }
+    void this.#trainer.wantsToEnd.then(() =>
+      this.#notes.add('The script asked for an early end, but simulated members take all rounds.'),
+    )
+  }
+
+  /** Runs `work`, and reports a coded error as this script's failure. @throws SCENARIO_TRAINER_FAILED */
+  async attempt<T>(work: () => Promise<T> | T): Promise<T> {
+    try {
+      return await work()
+    } catch (error) {
+      throw isCodedError(error) ? this.#fail(error) : error
+    }
+  }
+
+  /** Evaluates the member's current model. @throws SCENARIO_TRAINER_FAILED */
+  async measure(): Promise<ModelScore> {
+    const { trainer } = this
+    const evaluate = async () => {
+      await trainer.whenReady()
+      const evaluation = await trainer.evaluate()
+      this.#signal.throwIfAborted()
+      return evaluation
+    }
+
+    if (!trainer.evaluates)
+      this.#notes.add('The script passes no evaluate to join, so nothing measures the global model.')
+
+    const evaluation = await evaluate()
+    // A script that leaves its loop exits instead of answering. Its next start only evaluates.
+    const hasLeft = trainer.evaluates && evaluation.fromScript?.source === 'training'
+    return scoreOfScript(hasLeft ? await evaluate() : evaluation)
+  }
+
+  /** Lets the script run to its end with the final model. @throws SCENARIO_TRAINER_FAILED */
+  async finish(): Promise<void> {
+    const error = await this.trainer.finish()
+    if (error !== undefined) throw this.#fail(error)
+  }
+
+  /** Kills the script, unless it has finished. Abort `failure` first, which ends a start that is under way. */
+  async kill(): Promise<void> {
+    await Promise.allSettled([this.#starting])
+    await this.#trainer?.abort()
+  }
+
+  #keepLine(line: string): void {
+    this.#lastLines.push(line)
+    if (this.#lastLines.length > keptLines) this.#lastLines.shift()
+  }
+
+  #onFailure(error: CodedError): void {
+    if (error.code !== 'MODEL_TRAINER_NOT_FINITE') return void this.#fail(error)
+
+    const step = this.#trainedRounds + 1
+    this.#notes.add(`The model of ${this.#options.run.name} diverged in round ${step}, so it fell silent.`)
+    this.#divergence.abort(agreementError({ code: 'AGREEMENT_DIVERGED', step, phase: 'model' }))
+  }
+
+  /** Returns the run's first failure, which may be another member's. */
+  #fail(cause: CodedError): unknown {
+    const { run, copy, failure } = this.#options
+    const reason = copy.withOriginalPaths(cause.message)
+    const lastLines = this.#lastLines.map(copy.withOriginalPaths)
+    failure.abort(
+      scenarioError({ code: 'SCENARIO_TRAINER_FAILED', name: run.name, reason, lastLines }, { cause }),
+    )
+    return failure.signal.reason
+  }
+}

@@ -1,0 +1,16 @@
+/** Runs an arm with a built-in model, an ONNX file or a training script. */
+import { type ArmResult, type RunArmOptions, runArm } from '../../../research/runs/run-arm.ts'
+import type { ArmSettings } from '../../../research/scenarios/scenario-schema.ts'
+
+/**
+ * Simulates one arm. A run that diverges or stalls is returned as a result, and does not throw.
+ *
+ * @throws MODEL_*, DATA_*, SIM_TOO_LONG; SCENARIO_TRAINER_FAILED if a script fails or hangs
+ */
+export async function runAnyArm(settings: ArmSettings, options: RunArmOptions = {}): Promise<ArmResult> {
+  if (settings.trainer === undefined) return runArm(settings, options)
+
+  // Only scripts need the daemon's modules, which are slow to load.
+  const { runScriptArm } = await import('./run-script-arm.ts')
+  return runScriptArm(settings, settings.trainer, options)
+}

@@ -1,0 +1,96 @@
+/** Runs one arm whose members train with the user's script. */
+import { existsSync } from 'node:fs'
+import { needsTwins } from '../../../attack/gradient/attack-team.ts'
+import { unflatten } from '../../../model/flatten.ts'
+import type { Learner } from '../../../model/learner.ts'
+import { chosenIdentity } from '../../../model/trainer/script-environment.ts'
+import { digestOfTensors } from '../../../record/weights.ts'
+import { scenarioError } from '../../../research/errors.ts'
+import {
+  type ArmResult,
+  findRefusal,
+  type RunArmOptions,
+  runWithLearners,
+} from '../../../research/runs/run-arm.ts'
+import { planOfArm, type ResolvedArm, resolveArm } from '../../../research/scenarios/resolve-arm.ts'
+import type { ArmSettings } from '../../../research/scenarios/scenario-schema.ts'
+import { scriptDatasets } from '../../../research/scenarios/script-arm.ts'
+import { SimulatedScripts } from './simulated-scripts.ts'
+import { makeWorkingCopy } from './working-copy.ts'
+
+/** A daemon allows a day. A simulation has many runs, and a user who waits for them. */
+const defaultTimeoutMs = 600_000
+
+/** Timers of Node.js with a longer delay fire at once. */
+const maxTimeoutMs = 2 ** 31 - 1
+
+/** @throws SCENARIO_TRAINER_FAILED, SCENARIO_BAD_VALUE, SWARM_*, COMMAND_NOT_WRITTEN */
+export async function runScriptArm(
+  settings: ArmSettings,
+  command: string,
+  options: RunArmOptions,
+): Promise<ArmResult> {
+  const { directory = '.', scratch, trainerTimeoutMs = defaultTimeoutMs } = options
+  const arm = resolveArm(settings)
+  const refusal = findRefusal(arm, planOfArm(arm), whyImpossible(arm))
+  if (refusal !== undefined) return refusal
+  checkSurroundings(settings)
+
+  const failure = new AbortController()
+  const { signal } = failure
+  const timeoutMs = Math.min(trainerTimeoutMs, maxTimeoutMs)
+  await using copy = await makeWorkingCopy(directory, { shared: scriptDatasets(settings), scratch, signal })
+  await using swarm = new SimulatedScripts(arm, { command, copy, timeoutMs, failure })
+
+  // The simulator ignores an attacker's errors. If its script has failed, neither a result nor a stall is an answer.
+  const result = await train(arm, swarm, options).finally(() => signal.throwIfAborted())
+  const { warnings } = swarm
+  return warnings.length === 0 ? result : { ...result, warnings }
+}
+
+async function train(arm: ResolvedArm, swarm: SimulatedScripts, options: RunArmOptions): Promise<ArmResult> {
+  const members = await swarm.start()
+
+  // Daemons evaluate the initial model too, which may advance a script's random numbers.
+  if (arm.settings.evaluation.everySteps > 0)
+    await Promise.all(arm.honest.map((position) => members.measure(position)))
+
+  let model: string | undefined
+  const onTrained = async (position: number, learner: Learner) => {
+    const member = swarm.member(position)
+    model ??= await digestOfTensors(unflatten(await learner.parameters(), member.trainer.layout))
+    await options.onTrained?.(position, learner)
+    await member.finish()
+  }
+  const result = await runWithLearners(arm, swarm.plan, members, { ...options, onTrained })
+  return result.final && model ? { ...result, final: { ...result.final, model } } : result
+}
+
+/** Returns why scripts cannot run this arm. The other arms of a sweep still run. */
+function whyImpossible({ protocol, attacks }: ResolvedArm): string | undefined {
+  if (protocol.servers.length > 0 || protocol.data === 'shared')
+    return `Simulated scripts need a protocol without servers and shared data. Rehearse ${protocol.text} instead.`
+
+  for (const { name, poison, samples } of attacks.values()) {
+    if (poison !== undefined)
+      return `${name} changes the training data, which only the script reads. Name poisoned data in task.datasets instead.`
+    if (needsTwins(samples))
+      return `samples=${samples} must predict the batches, which only the script knows. Use samples=all.`
+  }
+  return undefined
+}
+
+function checkSurroundings(settings: ArmSettings): void {
+  const missing = scriptDatasets(settings).find((path) => !existsSync(path))
+  if (missing !== undefined) {
+    const field = settings.task.datasets ? 'an entry of task.datasets' : 'task.data'
+    const allowed = 'the path of a file or directory, from the working directory'
+    throw scenarioError({ code: 'SCENARIO_BAD_VALUE', field, value: `"${missing}"`, allowed })
+  }
+
+  const { member } = chosenIdentity()
+  if (member !== undefined) {
+    const allowed = 'unset, because each simulated member needs a number of its own'
+    throw scenarioError({ code: 'SCENARIO_BAD_VALUE', field: 'MEDOID_MEMBER', value: `${member}`, allowed })
+  }
+}

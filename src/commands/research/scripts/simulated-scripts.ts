@@ -1,0 +1,209 @@
+/** The scripts of one simulated run. They are founded, checked and set up by the functions that daemons use. */
+import { mkdir, writeFile } from 'node:fs/promises'
+import { availableParallelism } from 'node:os'
+import { join } from 'node:path'
+import { minMeasuredRounds, needsMeasuring } from '../../../agreement/measuring-round.ts'
+import { daemonError } from '../../../daemon/errors.ts'
+import { requireSignedFacts } from '../../../daemon/learner/compare-stated-facts.ts'
+import { checkLearner } from '../../../daemon/learner/open-learner.ts'
+import { scriptFacts } from '../../../daemon/learner/script-facts.ts'
+import { statisticsWarnings } from '../../../daemon/learner/script-statistics.ts'
+import {
+  canBreakConstraints,
+  checkScriptFit,
+  checkScriptStatistics,
+} from '../../../daemon/start/script-fit.ts'
+import { modelError } from '../../../model/errors.ts'
+import { type Learner, wrapLearner } from '../../../model/learner.ts'
+import { startPrivate } from '../../../model/private/own-learner.ts'
+import { encodeFeatureStatistics } from '../../../model/trainer/feature-statistics.ts'
+import type { Trainer } from '../../../model/trainer/trainer.ts'
+import { withMomentumAt } from '../../../model/training/momentum.ts'
+import type { ProtocolPlan } from '../../../protocols/protocol.ts'
+import { type ArmLearners, pendingLearner } from '../../../research/runs/arm-learners.ts'
+import { type ArmPrivacy, armPrivacy } from '../../../research/runs/arm-privacy.ts'
+import type { ResolvedArm } from '../../../research/scenarios/resolve-arm.ts'
+import { scriptDatasets, simulatedName } from '../../../research/scenarios/script-arm.ts'
+import { checkPrivateSwarm } from '../../../swarm-file/private-swarm.ts'
+import { type ResolvedSwarm, resolveSwarm } from '../../../swarm-file/resolve-swarm.ts'
+import { silentLog } from '../../../util/log.ts'
+import { shareGpus } from '../../rehearsal/gpu-sharing.ts'
+import { sharedEnvironment } from '../../rehearsal/member-process.ts'
+import { foundingModel } from '../../swarm/founding-model.ts'
+import { withModelOf } from '../../swarm/up-trainer.ts'
+import { commonStatistics } from './common-statistics.ts'
+import { MemberScript, type MemberScriptOptions } from './member-script.ts'
+
+type SharedOptions = Pick<MemberScriptOptions, 'command' | 'copy' | 'timeoutMs' | 'failure'>
+
+export class SimulatedScripts implements AsyncDisposable {
+  readonly #arm: ResolvedArm
+  readonly #options: SharedOptions
+  readonly #privacy: ArmPrivacy | undefined
+  readonly #statisticsPath: string
+  readonly #members: MemberScript[] = []
+  readonly #warnings: string[] = []
+  /** After `start`, it includes the founder's model. */
+  #swarm: ResolvedSwarm
+  #firstModel: Float32Array = new Float32Array()
+
+  /** @throws SWARM_*, PRIVACY_* if daemons would refuse these settings */
+  constructor(arm: ResolvedArm, options: SharedOptions) {
+    this.#arm = arm
+    this.#options = options
+    this.#swarm = swarmOfArm(arm)
+    checkPrivateSwarm(this.#swarm)
+    this.#privacy = armPrivacy(arm)
+    this.#statisticsPath = join(options.copy.scratch, 'statistics.json')
+  }
+
+  get plan(): ProtocolPlan {
+    return { ...this.#swarm.plan, ...this.#arm.rules }
+  }
+
+  get warnings(): string[] {
+    return [...new Set([...this.#warnings, ...this.#members.flatMap(({ warnings }) => warnings)])]
+  }
+
+  member(position: number): MemberScript {
+    const member = this.#members[position]
+    if (member === undefined) throw new RangeError(`there is no member ${position}`)
+    return member
+  }
+
+  /** Starts all scripts, and gives them the first member's model. @throws SCENARIO_TRAINER_FAILED */
+  async start(): Promise<ArmLearners> {
+    await this.#createMembers()
+    await Promise.all(this.#members.map((member) => member.start()))
+
+    const founder = this.member(0).trainer
+    this.#swarm = withModelOf(await foundingModel(founder, this.#swarm, {}), this.#swarm)
+    this.#firstModel = await founder.parameters()
+    for (const member of this.#members) await member.attempt(() => this.#admit(member.trainer))
+
+    this.#warnIfTooShortToMeasure(founder)
+    await this.#combineStatistics()
+    const learners = await Promise.all(this.#members.map((_, position) => this.#openLearner(position)))
+
+    const { layout, tables, dimension } = founder
+    return {
+      learners,
+      layout,
+      tables,
+      privacy: this.#privacy,
+      hasOwnTests: true,
+      measure: (position) => this.member(position).measure(),
+      recreate: (position) => {
+        learners[position] = this.#restart(position, dimension)
+        return learners[position]
+      },
+    }
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    // Idle scripts are killed either way. The abort also ends those that still start or train.
+    this.#options.failure.abort()
+    await Promise.all(this.#members.map((member) => member.kill()))
+  }
+
+  async #createMembers(): Promise<void> {
+    const { settings } = this.#arm
+    const datasets = scriptDatasets(settings)
+    const gpuVariablesOf = shareGpus(settings.n)
+    // The number of threads can change a framework's rounding. So it is that of a rehearsal, whatever `--jobs` is.
+    const threads = Math.max(1, Math.floor(availableParallelism() / settings.n))
+
+    for (let position = 0; position < settings.n; position++) {
+      const member = position + 1
+      const state = join(this.#options.copy.scratch, `peer-${member}`)
+      await mkdir(state)
+
+      const identity = { member, name: simulatedName(position), dataset: datasets[position] }
+      const run = { ...scriptFacts(this.#swarm, identity, 'swarm'), state }
+      const environment = { ...(await sharedEnvironment(threads)), ...gpuVariablesOf(member) }
+      this.#members.push(new MemberScript({ ...this.#options, run, environment }))
+    }
+  }
+
+  /** Refuses a script that a daemon would refuse. */
+  async #admit(trainer: Trainer): Promise<void> {
+    const swarm = this.#swarm
+    checkScriptStatistics(swarm, trainer)
+    await requireSignedFacts(swarm.settings, trainer, silentLog, async () => {})
+    checkLearner(swarm, trainer)
+    checkScriptFit(swarm, 'simulated', trainer)
+
+    if (this.#privacy !== undefined && !trainer.isPrivate) {
+      const reason = 'it adds no noise, and the swarm is private. Train by swarm.private_gradient'
+      throw daemonError({ code: 'DAEMON_UNFIT_SCRIPT', reason })
+    }
+  }
+
+  #warnIfTooShortToMeasure({ layout }: Trainer): void {
+    const { plan, settings } = this.#swarm
+    if (needsMeasuring(plan, layout) && settings.training.steps < minMeasuredRounds)
+      this.#warnings.push(
+        modelError({ code: 'MODEL_TOO_SHORT_TO_MEASURE', rounds: minMeasuredRounds }).message,
+      )
+  }
+
+  async #combineStatistics(): Promise<void> {
+    const { settings } = this.#swarm
+    const ofMembers = this.#members.flatMap(({ trainer }) => trainer.ownStatistics ?? [])
+    const common = commonStatistics(ofMembers, settings, (sentence) => this.#warnings.push(sentence))
+    if (common === undefined) return
+
+    this.#warnings.push(...ofMembers.flatMap((own) => statisticsWarnings(own, common, settings)))
+    await writeFile(this.#statisticsPath, encodeFeatureStatistics(common))
+  }
+
+  async #openLearner(position: number): Promise<Learner> {
+    const { protocol, settings, plan } = this.#swarm
+    const member = this.member(position)
+    const { trainer } = member
+
+    await trainer.load(this.#firstModel)
+    await member.attempt(() => trainer.useStatistics(this.#statisticsPath))
+
+    if (canBreakConstraints(this.#swarm)) trainer.watchConstraints()
+    if (isProbed(this.#arm, position)) trainer.recordGradients()
+    const privacy = this.#privacy?.members[position]
+    if (privacy !== undefined) await startPrivate(trainer, privacy)
+
+    // The scripts end with this swarm, after their warnings have been read.
+    const learner = wrapLearner(trainer, { close: async () => {} })
+    const { momentum, scriptMomentum = momentum } = settings.training
+    return withMomentumAt(protocol.momentum ?? 'worker', learner, {
+      momentum: scriptMomentum,
+      buffers: plan.buffers,
+    })
+  }
+
+  /** After a crash, the script starts again with its state directory. */
+  #restart(position: number, dimension: number): Learner {
+    const member = this.member(position)
+    const opening = member.start().then(() => this.#openLearner(position))
+    opening.catch((error: unknown) => this.#options.failure.abort(error))
+    return { ...pendingLearner(opening, dimension), size: () => member.trainer.size(), close: async () => {} }
+  }
+}
+
+/** Returns the swarm whose file would have the arm's settings. The simulator adds rules and embedding tables itself. */
+function swarmOfArm({ settings }: ResolvedArm): ResolvedSwarm {
+  const { edition, n, f, seed, config, training, privacy, synchrony } = settings
+  const { rule, modelRule } = settings.agreement
+  const agreement = {
+    ...settings.agreement,
+    rule: typeof rule === 'string' ? rule : 'own:simulated',
+    modelRule: typeof modelRule === 'string' ? modelRule : undefined,
+  }
+  const swarm = resolveSwarm({ edition, n, f, seed, config, training, privacy, synchrony, agreement })
+  return { ...swarm, fileFormat: 'script-1' }
+}
+
+/** Whether an attack may ask for gradients on this member's samples. */
+function isProbed({ attacks }: ResolvedArm, position: number): boolean {
+  return attacks
+    .values()
+    .some(({ readsModel, samples }) => samples === 'all' || (readsModel === true && attacks.has(position)))
+}

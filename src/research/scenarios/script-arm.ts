@@ -1,0 +1,66 @@
+/** What the settings of an arm mean if its members train with a script. */
+import { withTrainerDefaults } from '../../protocols/protocol-table.ts'
+import type { Effect } from '../../settings/effects.ts'
+import { valueAt } from '../../util/settings-table.ts'
+import type { ArmSettings } from './scenario-schema.ts'
+import { mergeSections, type Section } from './sweep.ts'
+
+/** Returns a member's name, as in a rehearsal. */
+export const simulatedName = (position: number): string => `peer ${position + 1}`
+
+/** Returns each member's `medoid.dataset`, or none. The default of `task.data` is no path. */
+export function scriptDatasets({ n, task }: ArmSettings): readonly string[] {
+  return task.datasets ?? (task.data === 'mnist' ? [] : Array.from({ length: n }, () => task.data))
+}
+
+/** As in a real swarm, a round calls a script once, unless each call is a private step. */
+export function protocolTextOf({ trainer, privacy, agreement: { protocol } }: ArmSettings): string {
+  return trainer === undefined || privacy !== undefined ? protocol : withTrainerDefaults(protocol)
+}
+
+/** A script has an optimiser of its own, so it gets further momentum only on request. */
+export function withScriptDefaults(stated: Section): Section {
+  if (stated.trainer === undefined || valueAt(stated, ['training', 'momentum']) !== undefined) return stated
+  return mergeSections({ training: { scriptMomentum: 0 } }, stated)
+}
+
+const ofTraining = [
+  'batch',
+  'batches',
+  'weightDecay',
+  'weightPrior',
+  'learningRate',
+  'optimiser',
+  'train',
+  'freeze',
+  'loss',
+  'softMask',
+]
+
+const idleUnderScript = (paths: readonly string[], reason: string): Effect<ArmSettings> => ({
+  paths,
+  whyNone: ({ settings }) => (settings.trainer === undefined ? undefined : reason),
+})
+
+export const scriptArmEffects: readonly Effect<ArmSettings>[] = [
+  idleUnderScript(
+    ['task.split', 'task.alpha', 'task.shards', 'task.sizes', 'data', 'evaluation.samples'],
+    'the script reads its data itself. Pass values to it under config',
+  ),
+  idleUnderScript(
+    ['model', 'backend', 'agreement.growingBatch', ...ofTraining.map((name) => `training.${name}`)],
+    'the script has its own model and optimiser. Pass values to it under config',
+  ),
+  idleUnderScript(['evaluation.members'], 'all honest scripts evaluate, as in a real swarm'),
+  {
+    paths: ['training.momentum'],
+    whyNone: ({ settings: { trainer, training } }) =>
+      trainer !== undefined && training.scriptMomentum !== undefined
+        ? 'training.scriptMomentum replaces it'
+        : undefined,
+  },
+  {
+    paths: ['config', 'training.scriptMomentum'],
+    whyNone: ({ settings }) => (settings.trainer === undefined ? 'that needs a trainer' : undefined),
+  },
+]

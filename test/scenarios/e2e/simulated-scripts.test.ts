@@ -1,0 +1,123 @@
+/** Scenarios with the field `trainer`: real scripts and the real client, in virtual time. */
+import assert from 'node:assert/strict'
+import { readdir, readFile, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { type ScenarioInput, simulateSwarm } from '../../../src/lab.ts'
+import { openWeightFile } from '../../../src/record/weights.ts'
+import { quoteWord } from '../../../src/util/shell-command.ts'
+import { initScriptFile, MedoidProcess, temporaryDirectory } from './daemons.ts'
+
+const commandOf = (script: string) =>
+  [process.execPath, join(import.meta.dirname, script)].map(quoteWord).join(' ')
+
+/** The founder's weight starts at 8 times the seed, and each round halves its distance to the mean target. */
+const averaging = {
+  trainer: commandOf('simulated-site.mjs'),
+  n: 4,
+  f: 0,
+  training: { steps: 3 },
+  agreement: { protocol: 'learn', rule: 'average', modelRule: 'average' },
+  evaluation: { everySteps: 1 },
+}
+
+async function simulate(fields: Partial<ScenarioInput>, trainerTimeoutMs?: number) {
+  const directory = await temporaryDirectory()
+  const swarmFile = join(directory, 'swarm.yaml')
+  await initScriptFile(swarmFile)
+  return simulateSwarm(swarmFile, { ...averaging, ...fields }, { directory, trainerTimeoutMs })
+}
+
+async function assertEnded(pidFile: string): Promise<void> {
+  for (const pid of (await readFile(pidFile, 'utf8')).trim().split('\n')) {
+    // An orphan that nobody has collected still has its number, but no command.
+    assert.equal(await readFile(`/proc/${pid}/cmdline`, 'utf8').catch(() => ''), '')
+  }
+}
+
+for (const flags of [[], ['--learn=mda']])
+  test(`a simulation ends with the bits of a rehearsal, after init --script ${flags}`, async () => {
+    const directory = await temporaryDirectory()
+    const medoid = (...args: string[]) => new MedoidProcess(directory, ...args).succeeds()
+    const trainer = commandOf('seeded-tfjs-site.mjs')
+    await medoid(
+      'init',
+      'swarm.yaml',
+      '--script',
+      ...flags,
+      '--set=training.steps=4',
+      '--set=config.lr=0.05',
+      '--set=seed=3',
+    )
+    await medoid('rehearse', '--swarm=swarm.yaml', `--trainer=${trainer}`, '--no-page', '--out=models')
+    const rehearsed = await openWeightFile(join(directory, 'models/peer-1/model.safetensors'))
+
+    const { runs } = await simulateSwarm(join(directory, 'swarm.yaml'), { trainer }, { directory })
+
+    assert.equal(runs[0]?.final?.model, await rehearsed.digest())
+  })
+
+test('a sweep gives scripts their inputs, shows their metrics, and keeps results beside a crash', async () => {
+  const directory = await temporaryDirectory()
+  const pids = join(await temporaryDirectory(), 'pids')
+  const datasets = ['1', '2', '3', '10']
+  for (const target of datasets) await writeFile(join(directory, target), target)
+  const arms = [{ config: { scale: [1, 2] } }, { config: { fault: 'crash', pids } }]
+  const scenario = { name: 'mine', ...averaging, task: { datasets }, seed: 2, arms }
+  await writeFile(join(directory, 'scenario.yaml'), JSON.stringify(scenario))
+  const flags = ['scenario.yaml', '--out=out', '--no-page']
+
+  const sweep = new MedoidProcess(directory, 'simulate', ...flags)
+
+  assert.equal(await sweep.ended(), 1)
+  assert.match(
+    sweep.output,
+    /SCENARIO_TRAINER_FAILED: The script of peer 4 .*no such column.*\n {2}\| about to crash/,
+  )
+  await assertEnded(pids)
+  // From 16, an eighth of the way to 4 or 8 remains. A run that found the other's checkpoint would start at 1000.
+  assert.match(sweep.output, /weight +site\n.*scale=1.* 5\.5 +2\.5\n.*scale=2.* 9 +2\.5\n/)
+  assert.match(
+    await readFile(join(directory, 'out/curves.csv'), 'utf8'),
+    /metric_weight,metric_site\n.*,10,2\.5\n/,
+  )
+  assert.ok((await readdir(join(directory, 'out'))).includes('metric-weight.svg'))
+  assert.ok(!(await readdir(directory)).includes('checkpoint'))
+
+  const resumed = await new MedoidProcess(directory, 'simulate', ...flags, '--arm=2').succeeds()
+  assert.match(resumed, /1 of which already have results.*scale=1.* 5\.5 /s)
+})
+
+test("a hanging script fails the run, even an attacker's", async () => {
+  const pids = join(await temporaryDirectory(), 'pids')
+  const hanging = simulate({ config: { fault: 'hang', pids }, attack: 'sign-flip', byzantine: 1 }, 5000)
+  await assert.rejects(hanging, /peer 4 .*MODEL_TRAINER_TOO_SLOW.*\n {2}\| about to hang$/)
+  await assertEnded(pids)
+})
+
+test('all arms are measured at the same sites, and an impossible attack is refused', async () => {
+  const { runs } = await simulate({ attack: ['none', 'label-flip'], byzantine: 1 })
+  assert.equal(runs[0]?.final?.metrics?.site, 2)
+  assert.equal(runs[1]?.outcome, 'refused')
+})
+
+test('a script that diverges, leaves or never evaluates gives no false figure', async () => {
+  const { runs, notes } = await simulate({ config: { fault: ['diverge', 'leave', 'blind'] } })
+  assert.deepEqual(
+    runs.map(({ outcome }) => outcome),
+    ['diverged', 'done', 'done'],
+  )
+  assert.match(notes.join('\n'), /arm 2: The script asked for an early end/)
+  assert.match(notes.join('\n'), /arm 3: The script passes no evaluate/)
+  assert.equal(runs[2]?.final?.accuracy, null)
+  assert.deepEqual(runs[2]?.final?.metrics, { train_accuracy: 1 })
+})
+
+test('a member that crashes in virtual time returns with a new process', async () => {
+  const pids = join(await temporaryDirectory(), 'pids')
+  const crashes = [{ members: [1], atMs: 500, backAtMs: 900 }]
+  const { runs } = await simulate({ f: 1, agreement: {}, training: { steps: 30 }, crashes, config: { pids } })
+  assert.equal(runs[0]?.final?.byMember?.length, 4)
+  assert.equal((await readFile(pids, 'utf8')).trim().split('\n').length, 5)
+  await assertEnded(pids)
+})
