@@ -12,6 +12,7 @@ import { runStreamed, sourceOf, streamedDistancesTo, type VectorSource } from '.
 import { type BlockPass, withPauses } from '../util/block-pass.ts'
 import { loadVector, type Vector } from '../util/stored-data.ts'
 import { allFinite } from '../util/typed-array.ts'
+import { distancesAmongEqual, passOverOne, shareOnePlace } from './equal-inputs.ts'
 import type { AgreementRule, StoredExtra } from './rule.ts'
 
 export interface StoredOptions extends StoredExtra {
@@ -58,11 +59,19 @@ export async function combineStored(
     if (sums !== undefined) return sums
     throw await findNotFinite(source)
   }
+
+  const areEqual = shareOnePlace(origins)
   const passes = watch(plan)
   let next = passes.next()
-  while (next.done !== true) next = passes.next(await run(reduceStored, { ...inputs, pass: next.value }))
-  const distances = await run(combineStoredInto, { ...inputs, pass: next.value, into })
-  onDistances?.(distances)
+  while (next.done !== true) {
+    const known = areEqual ? distancesAmongEqual(next.value) : undefined
+    next = passes.next(known ?? (await run(reduceStored, { ...inputs, pass: next.value })))
+  }
+
+  const single = areEqual ? passOverOne(next.value) : undefined
+  const last = single ? { pass: single, origins: origins.slice(0, 1) } : { pass: next.value }
+  const distances = await run(combineStoredInto, { ...inputs, ...last, into })
+  onDistances?.(single ? new Float64Array(origins.length) : distances)
   return into
 }
 

@@ -1,5 +1,5 @@
 /** Five sites classify texts by logistic regression under `init --script --learn`. Each site has its own words. */
-import { parseAttack } from '../../../src/attack/parse-attack.ts'
+import type { Attack } from '../../../src/attack/parse-attack.ts'
 import type { LearnRule } from '../../../src/commands/shared/choices.ts'
 import { newSwarm, withLearnDefaults } from '../../../src/commands/swarm/init.ts'
 import { type Learner, wrapLearner } from '../../../src/model/learner.ts'
@@ -25,7 +25,7 @@ interface Text {
 interface Trial {
   readonly set?: readonly string[]
   /** The last site's attack. */
-  readonly attack?: string
+  readonly attack?: Attack
   readonly seed?: number
   /** The vocabulary of each site. @default one of its own */
   readonly vocabularies?: readonly number[]
@@ -66,7 +66,7 @@ function learnerOf(texts: readonly Text[]): Learner {
   })
 }
 
-/** Returns the test accuracy at the honest sites, and the tensors that each site has reported as held. */
+/** Returns the model, its test accuracy at the honest sites, and the tensors that each site has reported as held. */
 export async function learnWords(
   learn: LearnRule,
   { set = [], attack, seed = 1, vocabularies = sites }: Trial = {},
@@ -87,11 +87,11 @@ export async function learnWords(
   const { models } = await runSimulatedSwarm({
     ...simulationOptions({ ...swarm, protocol }),
     learner: (site) => learnerOf(textsOf(site, 'training')),
-    ...(attack && { attacks: new Map([[sites.length - 1, parseAttack(attack)]]) }),
+    ...(attack && { attacks: new Map([[sites.length - 1, attack]]) }),
   })
 
   const hits = [...models].flatMap(([site, model]) =>
     textsOf(site, 'test').map((text) => Number(logit(model, text) > 0) === text.label),
   )
-  return { accuracy: hits.filter(Boolean).length / hits.length, held }
+  return { accuracy: hits.filter(Boolean).length / hits.length, held, model: models.get(0) as Float32Array }
 }

@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { ownAttack } from '../../../src/attack/own-attack.ts'
+import { largestSize } from '../../../src/util/typed-array.ts'
 import { learnWords } from './own-words.ts'
 
 const everySite = Array(5).fill('words')
@@ -8,6 +10,26 @@ test('MDA learns rows that one site uses, without a warning', async () => {
   const { accuracy, held } = await learnWords('mda')
   assert.ok(accuracy > 0.98, `${accuracy}`)
   assert.deepEqual(held, [])
+})
+
+test('an attacker moves an unused row by at most a fifth of the largest honest step', async () => {
+  const row = 199
+  let bound = 0
+  // Its share of the honest gradients makes it everybody's nearest neighbour.
+  const attack = ownAttack('one-row', ({ phase, own, honest }) => {
+    if (phase !== 'gradient') return own
+    const largest = Math.max(...honest.map((gradient) => largestSize(gradient.subarray(0, -1))))
+    bound = largest / 5
+    return own.map((_, k) =>
+      k === row ? -9 * largest : honest.reduce((sum, one) => sum + Number(one[k]), 0),
+    )
+  })
+  const moveWith = async (...set: string[]) =>
+    Number((await learnWords('mda', { attack, set: ['training.steps=1', ...set] })).model[row])
+
+  const move = await moveWith()
+  assert.ok(move > 0 && move <= 1.0001 * bound, `${move} against ${bound}`)
+  assert.ok((await moveWith('agreement.rule=normalise>nnm>mda')) > 2 * bound)
 })
 
 test('without leeway, every site reports the table', async () => {

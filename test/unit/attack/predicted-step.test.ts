@@ -70,6 +70,7 @@ async function runRandomSwarm(protocol: string, rule: string, seed: number) {
   await runSimulatedSwarm({
     ...{ seed, edition: 3, n, f: 1, steps, buffers, exact: random.below(buffers + 1) },
     tables: seed % 3 === 0 ? [] : [table],
+    tableLeeway: seed !== 1,
     protocol: parseProtocol(protocol),
     rule: memoizeRule(parseAgreementRule(rule)),
     modelRule: parseAgreementRule('trmean'),
