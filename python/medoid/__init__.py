@@ -23,6 +23,7 @@ from ._balanced_loss import BalancedLoss, balanced_loss
 from ._config import config
 from ._connection import VERSION, AbortedError
 from ._environment import dataset, evaluates_only, member, name, phase, state_directory
+from ._load_weights import load_weights
 from ._ranks import end_with_torchrun as _end_with_torchrun
 from ._statistics import Statistics, common_statistics
 from ._swarm import Swarm, join
@@ -47,6 +48,7 @@ __all__ = [
     "dataset",
     "evaluates_only",
     "join",
+    "load_weights",
     "member",
     "name",
     "phase",

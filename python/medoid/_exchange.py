@@ -71,6 +71,11 @@ class Exchange:
         return set(self._shapes)
 
     @property
+    def frozen(self) -> list[str]:
+        """The frozen weights, without constants that a model computes itself."""
+        return [name for name in self._fixed if self._roles[name].use is Use.FROZEN]
+
+    @property
     def parameters(self) -> set[str]:
         """The exchanged tensors that are no buffers."""
         return {name for name in self._shapes if not self._roles[name].is_buffer}

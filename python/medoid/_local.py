@@ -7,7 +7,7 @@ import math
 import os
 import secrets
 from pathlib import Path
-from typing import Mapping, NamedTuple, Sequence
+from typing import Mapping, NamedTuple, Sequence, TypedDict
 
 from . import _environment
 from ._checksum import blanks_of, is_damaged_safetensors
@@ -20,6 +20,12 @@ from ._tensors import Tensor
 _USUAL_NAME, _SPARE_NAME = "local.safetensors", "medoid-local.safetensors"
 #: Every header of `_header` begins like this. The safetensors library writes no such spaces.
 _SIGNATURE = b'{"__metadata__": {"swarm": '
+
+
+class Entry(TypedDict):
+    dtype: str
+    shape: list[int]
+    data_offsets: list[int]
 
 
 class Values(NamedTuple):
@@ -160,15 +166,23 @@ def _header(values: Mapping[str, Values], swarm: str) -> bytes:
 
 def _decode(file: bytes, swarms: Sequence[str]) -> dict[str, Values]:
     """Empty if the file is damaged, or belongs to another swarm."""
-    start, values = 8 + int.from_bytes(file[:8], "little"), {}
+    start = 8 + int.from_bytes(file[:8], "little")
     try:
         header = json.loads(file[8:start])
         if header.pop("__metadata__")["swarm"] not in swarms:
             return {}
-        for name, entry in header.items():
-            # The copy is aligned and writable, as PyTorch wants.
-            data = memoryview(bytearray(memoryview(file)[start:][slice(*entry["data_offsets"])]))
-            values[name] = Values(entry["shape"], {"F32": False, "F64": True}[entry["dtype"]], data)
-        return values if all(len(one.numbers) == math.prod(one.shape) for one in values.values()) else {}
+        return values_of(header, memoryview(file)[start:])
     except (ValueError, TypeError, KeyError, AttributeError):
         return {}
+
+
+def values_of(header: Mapping[str, Entry], content: memoryview) -> dict[str, Values]:
+    """Reads the tensors of a safetensors file. Raises ValueError, TypeError or KeyError if it is malformed."""
+    values = {}
+    for name, entry in header.items():
+        # The copy is aligned and writable, as PyTorch wants.
+        data = memoryview(bytearray(content[slice(*entry["data_offsets"])]))
+        values[name] = Values(entry["shape"], {"F32": False, "F64": True}[entry["dtype"]], data)
+        if len(values[name].numbers) != math.prod(entry["shape"]):
+            raise ValueError(f"{name} is cut short")
+    return values

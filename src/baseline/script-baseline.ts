@@ -18,7 +18,7 @@ import { ownName } from '../daemon/membership/member-names.ts'
 import { memberNumber } from '../daemon/membership/member-number.ts'
 import { readTakenRun } from '../daemon/membership/next-run.ts'
 import { modelError } from '../model/errors.ts'
-import { formatNote, readModel, writeModel } from '../model/files/model-file.ts'
+import { formatNote, frozenNote, readModel, writeModel } from '../model/files/model-file.ts'
 import { LeftMark } from '../model/trainer/left-mark.ts'
 import type { ScriptPhase, ScriptRunFacts, TrainerReport } from '../model/trainer/messages.ts'
 import { firstModelDigest } from '../model/trainer/script-tensors.ts'
@@ -196,6 +196,7 @@ export async function measureScript(
   await keepForeignModel(data, 'own.safetensors')
   await writeModel(ownModel.path, shape, model, {
     ...formatNote,
+    ...frozenNote(tensors.script),
     ...(await ownNotes(data, candidate, settings.privacy !== undefined)),
   })
   // A script that has diverged is ended, so a new one must measure.

@@ -161,7 +161,7 @@ const fingerprintsOf = (tensors: readonly ScriptTensor[]): Fingerprints =>
   new Map(tensors.map(({ name, version, borrow }) => [name, { version, checksum: borrow(checksumOf) }]))
 
 /** The swarm signs this digest, so it also marks the order of wrapped weights. */
-function frozenDigest(tensors: readonly ScriptTensor[], hasWrapped: boolean): string {
+export function frozenDigest(tensors: readonly ScriptTensor[], hasWrapped: boolean): string {
   const hash = createHash('sha256')
   if (hasWrapped) hash.update('wrapped weights by layer')
   for (const { name, shape, read } of tensors)

@@ -4,6 +4,7 @@ import { modelError } from '../model/errors.ts'
 import { decodeVerified } from '../model/files/tensor-checksum.ts'
 import { reasonOf } from '../util/coded-error.ts'
 import { clientError, someOf } from './errors.ts'
+import { frozenDigest } from './exchange.ts'
 import { listTensors, type ScriptTensor } from './model-tensors.ts'
 import type { ModelInput } from './model-types.ts'
 import { warn } from './output.ts'
@@ -11,6 +12,7 @@ import { warn } from './output.ts'
 /**
  * Loads files such as `model.safetensors` into a model that is built like the one that has trained them. Together
  * they must have all its tensors but the frozen ones, so add `local.safetensors` if the script had local tensors.
+ * Load the frozen weights first: it warns if they may differ from those of the training.
  * After an error, the model is unchanged.
  *
  * @throws CLIENT_BAD_MODEL, MODEL_FILE_FAILED, MODEL_FILE_DAMAGED, MODEL_SAFETENSORS_*
@@ -20,8 +22,9 @@ export async function loadWeights<Parts = never>(
   ...paths: readonly string[]
 ): Promise<void> {
   const files = await Promise.all(paths.map(readTensors))
-  const stored = new Map(files.flat().map((tensor) => [tensor.name, tensor]))
-  const tensors = new Map(namedLike(stored, model).map((tensor) => [tensor.name, tensor]))
+  const stored = new Map(files.flatMap(({ tensors }) => tensors).map((tensor) => [tensor.name, tensor]))
+  const namings = namedLike(stored, model)
+  const tensors = new Map(namings[0]?.map((tensor) => [tensor.name, tensor]))
   const refuse = (reason: string, remedy: string) => clientError({ code: 'CLIENT_BAD_MODEL', reason, remedy })
 
   const unfit = [...stored.values()].filter(
@@ -33,30 +36,57 @@ export async function loadWeights<Parts = never>(
   }
   const missing = [...tensors.values()].filter(({ name, role }) => role !== 'frozen' && !stored.has(name))
   if (missing.length > 0) {
-    const remedy = 'Freeze the layers that were frozen in training, or also pass local.safetensors'
+    const remedy =
+      'If it was frozen in training, load its pretrained weights and freeze it. If it was local, also pass local.safetensors'
     throw refuse(`No file has the tensor ${someOf(missing.map(({ name }) => name))}`, remedy)
   }
   if (listTensors(model).some(isWrapped) && ![...tensors.values()].some(isWrapped))
     warn(
       'The file orders the weights of a wrapped model by their creation. Build or load that model as in training, or they may be swapped.',
     )
+
+  checkFrozen(
+    namings,
+    stored,
+    files.flatMap(({ metadata }) => metadata.frozen ?? []),
+  )
   for (const [name, { values }] of stored) tensors.get(name)?.write((into) => into.set(values))
 }
 
 const isWrapped = (tensor: ScriptTensor) => tensor.isWrapped === true
 
-/** Lists the model's tensors under the kind of names that fits the most stored ones. */
-function namedLike(stored: ReadonlyMap<string, unknown>, model: unknown): ScriptTensor[] {
+/** Only warns, because a program may load its base afterwards, and the digest leaves out frozen tensors that were local. */
+function checkFrozen(
+  namings: readonly ScriptTensor[][],
+  stored: ReadonlyMap<string, unknown>,
+  digests: readonly string[],
+): void {
+  const unloaded = (tensors: readonly ScriptTensor[]) => tensors.filter(({ name }) => !stored.has(name))
+  const isAsInTraining = (tensors: readonly ScriptTensor[]) =>
+    digests.includes(frozenDigest(unloaded(tensors), tensors.some(isWrapped)))
+  const names = unloaded(namings[0] ?? []).map(({ name }) => name)
+  if (names.length === 0 || (digests.length > 0 && namings.some(isAsInTraining))) return
+
+  const finding =
+    digests.length > 0 ? "They do not match the training's digest" : 'No file has their digest to check them'
+  warn(
+    `The frozen tensors ${someOf(names)} keep their present values. ${finding}. Load the same pretrained weights as in training before loadWeights.`,
+  )
+}
+
+/** Lists the model's tensors under each kind of names that fits the most stored ones. */
+function namedLike(stored: ReadonlyMap<string, unknown>, model: unknown): ScriptTensor[][] {
   const lists = [false, true].flatMap((inCreationOrder) =>
     [false, true].map((stableNames) => listTensors(model, { stableNames, inCreationOrder })),
   )
   const matches = (tensors: ScriptTensor[]) => tensors.filter(({ name }) => stored.has(name)).length
-  return lists.reduce((best, list) => (matches(list) > matches(best) ? list : best))
+  const most = Math.max(...lists.map(matches))
+  return lists.filter((list) => matches(list) === most)
 }
 
 async function readTensors(path: string) {
   const bytes = await readFile(path).catch((cause) => {
     throw modelError({ code: 'MODEL_FILE_FAILED', file: path, reason: reasonOf(cause) }, { cause })
   })
-  return (await decodeVerified(path, bytes)).tensors
+  return decodeVerified(path, bytes)
 }

@@ -3,7 +3,9 @@
 import sys
 from pathlib import Path
 
+import pytest
 import torch
+from medoid import load_weights
 from test_daemons import medoid
 
 #: Saves its tensors as they are in its first round, and after its last one.
@@ -41,7 +43,25 @@ torch.save(model.state_dict(), "last.pt")
 NOT_KEPT = {"norm.num_batches_tracked"}
 
 
-def test_more_rounds_and_a_new_swarm_begin_with_the_last_tensors(tmp_path: Path) -> None:
+def check_load_weights(state: Path, trained: dict[str, torch.Tensor], capfd: pytest.CaptureFixture[str]) -> None:
+    script: dict[str, torch.nn.Module] = {}
+    exec(SCRIPT.partition("optimizer =")[0], script)
+    model, files = script["model"].eval(), [state / "model.safetensors", state / "local.safetensors"]
+    with pytest.raises(ValueError, match="No file has the tensor site_head"):
+        load_weights(model, files[0])
+
+    load_weights(model, *files)
+    assert {name for name, value in model.state_dict().items() if not value.equal(trained[name])} == NOT_KEPT
+    assert "frozen tensors" not in capfd.readouterr().err
+
+    model.get_parameter("frozen.weight").normal_()
+    load_weights(model, *files)
+    assert "frozen.bias keep their present values. They do not match" in capfd.readouterr().err
+
+
+def test_more_rounds_and_a_new_swarm_begin_with_the_last_tensors(
+    tmp_path: Path, capfd: pytest.CaptureFixture[str]
+) -> None:
     (tmp_path / "train.py").write_text(SCRIPT)
 
     def run(*arguments: str) -> None:
@@ -60,6 +80,7 @@ def test_more_rounds_and_a_new_swarm_begin_with_the_last_tensors(tmp_path: Path)
     run("init", "a.yaml", "--data=a", "--script", *(f"--set={setting}" for setting in settings))
     initial, trained = train("--swarm=a.yaml", "--data=a")
     assert set(initial) - differing(initial, trained) == {"frozen.weight", "frozen.bias", "mask", "order"}
+    check_load_weights(tmp_path / "a", trained, capfd)
 
     resumed, extended = train("--data=a", "--rounds=8")
     assert differing(resumed, trained) == NOT_KEPT

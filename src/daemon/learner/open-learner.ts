@@ -8,7 +8,13 @@ import type { Attack } from '../../attack/parse-attack.ts'
 import { type DataSettings, mnistSettings } from '../../data/data-settings.ts'
 import { type DataSummary, emptySummary } from '../../data/shared-facts.ts'
 import type { Member, PeerId } from '../../messaging/mesh.ts'
-import { formatNote, type ModelShape, modelShape, writeModel } from '../../model/files/model-file.ts'
+import {
+  formatNote,
+  frozenNote,
+  type ModelShape,
+  modelShape,
+  writeModel,
+} from '../../model/files/model-file.ts'
 import { unflatten } from '../../model/flatten.ts'
 import { isExternal, type Learner, wrapLearner } from '../../model/learner.ts'
 import type {
@@ -211,10 +217,11 @@ function storeParameters(learner: Learner, shape: ModelShape): Pick<OpenedLearne
     isExternal(learner) && learner.readParameters
       ? learner.readParameters(use)
       : use(await learner.parameters())
+  const ownNotes = { ...formatNote, ...(isExternal(learner) && frozenNote(learner.script)) }
   return {
     async save(directory, notes) {
       await keepForeignModel(directory, 'model.safetensors')
-      await read((values) => writeModel(modelPath(directory), shape, values, { ...formatNote, ...notes }))
+      await read((values) => writeModel(modelPath(directory), shape, values, { ...ownNotes, ...notes }))
     },
     digest: () => read((values) => digestOfTensors(unflatten(values, shape.layout))),
   }

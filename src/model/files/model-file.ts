@@ -14,6 +14,11 @@ const maxReadBytes = 2 ** 31 - 1
 /** Accelerate and transformers refuse a file whose metadata lack this entry. */
 export const formatNote = { format: 'pt' } as const
 
+/** A script's file lacks its frozen weights. This entry has their digest, by which the clients check a model's own. */
+export function frozenNote(script: { readonly frozen: string } | undefined): Record<string, string> {
+  return script === undefined || script.frozen === 'none' ? {} : { frozen: script.frozen }
+}
+
 /** The tensors of a model, with their positions in the flat vector of all parameters. */
 export interface ModelShape {
   readonly name: string

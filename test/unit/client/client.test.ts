@@ -179,6 +179,28 @@ test('labels are counted only as one class number for each sample', (t) => {
     assert.equal(sizesOf(labels), undefined)
 })
 
+test('loadWeights warns of a frozen base, unless it is that of the training', async (t) => {
+  await using folder = await makeTemporaryDirectory('medoid-test-')
+  const path = join(folder.path, 'model')
+  const build = (base: number) => ({
+    base: tf.variable(tf.tensor1d([base]), false),
+    head: new Float32Array(1),
+  })
+  const warningOf = async (base: number, metadata: Record<string, string>) => {
+    const tensors = [{ name: 'head', shape: [1], values: Float32Array.of(3) }]
+    await writeFile(path, encodeSafetensors({ tensors, metadata }))
+    const { mock } = t.mock.method(process.stderr, 'write', () => true)
+    await medoid.loadWeights(build(base), path)
+    mock.restore()
+    return mock.calls.map((call) => call.arguments[0]).join('')
+  }
+
+  const { frozen = '' } = new TensorExchange(build(1), {}).description
+  assert.equal(await warningOf(1, { frozen }), '')
+  assert.match(await warningOf(2, { frozen }), /frozen tensors base .* do not match/)
+  assert.match(await warningOf(1, {}), /frozen tensors base .* No file has their digest/)
+})
+
 test('loadWeights loads all tensors or none', async () => {
   await using folder = await makeTemporaryDirectory('medoid-test-')
   const save = async (name: string, ...values: number[]) => {
