@@ -42,14 +42,10 @@ export function learnDefences(
   ]
 }
 
-/**
- * Returns the assignments that relax the clamp of `draft` in embedding tables. The noise of a private swarm would
- * determine their leeway, so it gets only tables that the user asks for.
- */
+/** Returns the assignments that relax the clamp of `draft` in embedding tables. */
 export function learnTables(draft: ResolvedSwarm, set: readonly string[]): string[] {
-  const { f, privacy } = draft.settings
-  const wish = givenIn(set)('lookupTables') ?? (privacy === undefined ? 'auto' : 'none')
-  if (namesEdition(set) || f === 0 || wish === 'none' || !canRelaxLearn(draft)) return []
+  const isDeclined = givenIn(set)('lookupTables') === 'none'
+  if (namesEdition(set) || isDeclined || draft.plan.f === 0 || !canRelaxLearn(draft)) return []
   return ['agreement.tableLeeway=true', 'lookupTables=auto']
 }
 
