@@ -4,7 +4,14 @@
  */
 
 import { LabelTally } from './label-tally.ts'
-import { type BatchValues, checkedCounts, logitRows, shapeOfBatch, targetRows } from './loss-inputs.ts'
+import {
+  type BatchValues,
+  checkedCounts,
+  logitRows,
+  shapeOfBatch,
+  targetRows,
+  widthOf,
+} from './loss-inputs.ts'
 import { isTfTensor, requireTfEngine, type TfTensor } from './tf-engine.ts'
 
 /** Logits have the samples on their first axis, and the classes on their last. One logit needs no axis of classes. */
@@ -25,6 +32,9 @@ type ClassTerms = Pick<BalancedLoss, 'weights' | 'offsets'>
 
 /** A site must still resist when an attacker confuses its classes with one that it lacks. */
 const lowestOffset = -4
+
+/** A probe recognises the loss by the name of its scope. */
+export const balancedLossScope = 'balancedLoss'
 
 let isUsed = false
 
@@ -59,23 +69,39 @@ export function balancedLoss(counts: ArrayLike<number> | TfTensor): BalancedLoss
 
 /** The client has no TensorFlow.js of its own, so it computes the loss and its gradient from plain numbers. */
 function lossTensor(terms: ClassTerms, tally: LabelTally, labels: TfTensor, logits: TfTensor): TfTensor {
-  const targets = targetRows(labels, logits, terms.weights.length)
-  const { rows, width } = logitRows(logits, terms.weights.length)
-  const samples = rows.map((row, i) => sampleLoss(terms, row, targets[i] as number[]))
-  const mean = sum(samples.map(({ loss }) => loss)) / samples.length
-  const slopes = samples.flatMap(({ gradient }) => gradient.slice(-width))
+  const classes = terms.weights.length
+  const targets = targetRows(labels, logits, classes)
   const engine = requireTfEngine()
-  const gradFunc = (upstream: TfTensor) => {
-    // Only training asks for a gradient. Test data may have other frequencies.
-    tally.add(targets, shapeOfBatch(logits)[0] ?? 1)
-    const factor = Number(upstream.dataSync()[0]) / samples.length
-    const gradient = Float32Array.from(slopes, (slope) => slope * factor)
-    return engine.makeTensor(gradient, shapeOfBatch(logits), 'float32')
+  let isCounted = false
+
+  // A probe runs this again, with other values in both tensors.
+  const forward = (labelsCopy: TfTensor) => {
+    const wanted = targetRows(labelsCopy, logits, classes)
+    const { rows, width } = logitRows(logits, classes)
+    const samples = rows.map((row, i) => sampleLoss(terms, row, wanted[i] as number[]))
+    const mean = sum(samples.map(({ loss }) => loss)) / samples.length
+    const slopes = samples.flatMap(({ gradient }) => gradient.slice(-width))
+
+    const gradFunc = (upstream: TfTensor) => {
+      // Only training asks for a gradient. Test data may have other frequencies.
+      if (!isCounted) tally.add(targets, shapeOfBatch(logits)[0] ?? 1)
+      isCounted = true
+
+      const factor = Number(upstream.dataSync()[0]) / samples.length
+      const values = Float32Array.from(slopes, (slope) => slope * factor)
+      const gradient = engine.makeTensor(values, shapeOfBatch(logits), 'float32')
+      // Each input must get a tensor, but nothing reads that of the copied labels.
+      return [gradient, gradient]
+    }
+    return { value: engine.makeTensor(Float32Array.of(mean), [], 'float32'), gradFunc }
   }
-  return engine.customGrad(() => ({
-    value: engine.makeTensor(Float32Array.of(mean), [], 'float32'),
-    gradFunc,
-  }))(logits)
+
+  return engine.tidy(balancedLossScope, () => {
+    const width = widthOf(logits, classes)
+    const values = Float32Array.from(targets.flatMap((row) => row.slice(-width)))
+    const labelsCopy = engine.makeTensor(values, [targets.length, width], 'float32')
+    return engine.customGrad(() => forward(labelsCopy))(labelsCopy, logits)
+  })
 }
 
 function sampleLoss({ weights, offsets }: ClassTerms, logits: readonly number[], target: readonly number[]) {

@@ -75,7 +75,7 @@ export function targetRows(labels: TfTensor, logits: TfTensor, classes: number):
   return rows
 }
 
-function widthOf(logits: BatchValues, classes: number): number {
+export function widthOf(logits: BatchValues, classes: number): number {
   const width = shapeOfBatch(logits).slice(1).at(-1) ?? 1
   if (Math.max(width, 2) === classes) return width
   throw refuse(

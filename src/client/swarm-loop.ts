@@ -13,6 +13,7 @@ import { MeasuringPass } from './measuring-pass.ts'
 import type { ModelMemory } from './model-memory.ts'
 import { say, warn } from './output.ts'
 import { OutsideVariables } from './outside-variables.ts'
+import { Replay } from './replay/replay.ts'
 import { disposeMetrics, reportOfMetrics } from './report-metrics.ts'
 import { unreadSettings, warnOfUnreadSettings } from './settings.ts'
 import { downloadTensors, findTfEngine, needsDownload, tfDevice } from './tf-engine.ts'
@@ -46,6 +47,7 @@ export class SwarmLoop implements Swarm {
   #sending: Promise<void> = Promise.resolve()
   #recorder: GradientRecorder | undefined
   #measuring: MeasuringPass | undefined
+  #replay: Replay | undefined
   #failure: string | undefined
 
   constructor(parts: LoopParts) {
@@ -96,6 +98,10 @@ export class SwarmLoop implements Swarm {
     try {
       for (;;) {
         const request = await link.read()
+        if (request.kind === 'probe' && memory && this.#replay) {
+          link.write(this.#replay.answer(request, memory))
+          continue
+        }
         await this.#local.restore(request.swarms)
         if (memory !== undefined) exchange.load(memory)
         this.#checkpoints?.noteReceived()
@@ -116,6 +122,7 @@ export class SwarmLoop implements Swarm {
     steps = this.rounds,
     last = false,
     probe,
+    keepBatches,
     measure,
   }: Extract<ScriptRequest, { kind: 'train' }>): void {
     this.round = round
@@ -124,6 +131,8 @@ export class SwarmLoop implements Swarm {
     const engine = findTfEngine()
     if (engine) this.#outside.beginRound(engine)
     if (engine && probe) this.#recorder = new GradientRecorder(engine, this.#parts.exchange)
+    if (engine && keepBatches) this.#replay ??= new Replay(engine, this.#parts.exchange, this.#parts.model)
+    this.#replay?.beginRound()
     this.#measuring = measure && new MeasuringPass(this.#parts.model, this.#parts.exchange.allTensors())
     this.#isLast = last
     this.#state = 'training'
@@ -149,6 +158,7 @@ export class SwarmLoop implements Swarm {
       keepsWeights,
       measured: this.#measuring?.hasMeasured,
       gradients: memory && recorder?.write(memory),
+      ...this.#replay?.report(),
     })
     // This answers evaluations until medoid kills the script. A loop that counts its rounds would go on to save.
     if (this.#isLast) await this.#awaitRound()
@@ -170,6 +180,7 @@ export class SwarmLoop implements Swarm {
 
   #endRecording(): GradientRecorder | undefined {
     this.#measuring?.close()
+    this.#replay?.endRound()
     const recorder = this.#recorder
     this.#recorder = undefined
     recorder?.close()

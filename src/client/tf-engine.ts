@@ -30,14 +30,15 @@ export interface TfEngine {
   /** The tensor keeps `values`, without a copy. */
   makeTensor(values: Float32Array, shape: readonly number[], dtype: 'float32'): TfTensor
   customGrad(
-    forward: () => { value: TfTensor; gradFunc(upstream: TfTensor): TfTensor },
-  ): (input: TfTensor) => TfTensor
+    forward: () => { value: TfTensor; gradFunc(upstream: TfTensor): TfTensor | TfTensor[] },
+  ): (...inputs: TfTensor[]) => TfTensor
+  tidy<T>(scope: string, work: () => T): T
   /** Every optimiser gets its gradients from this method. */
   gradients(
     objective: () => unknown,
     variables: readonly object[],
     ...rest: readonly unknown[]
-  ): { readonly grads: readonly (TfTensor | null | undefined)[] }
+  ): { readonly value: TfTensor; readonly grads: readonly (TfTensor | null | undefined)[] }
 }
 
 export const findTfEngine = (): TfEngine | undefined => Reflect.get(globalThis, '_tfengine')

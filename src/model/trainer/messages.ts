@@ -3,7 +3,6 @@
  * describes them.
  */
 import * as z from 'zod'
-import type { ProbeOptions } from '../learner.ts'
 import { featureStatisticsSchema } from './feature-statistics.ts'
 import { labelledSchema } from './script-labels.ts'
 import { statedFactsSchema } from './stated-facts.ts'
@@ -202,7 +201,13 @@ export interface ScriptPrivacy {
   readonly steps: number
 }
 
-export type ProbeRequest = Required<Omit<ProbeOptions, 'model'>>
+/** `ProbeOptions` describes the fields. */
+export interface ProbeRequest {
+  readonly objective: 'loss' | 'margin'
+  readonly mode: 'eval' | 'train'
+  readonly draw: number
+  readonly samples: number
+}
 
 /** A message from medoid to the script. */
 export type TrainerRequest =

@@ -227,6 +227,7 @@ export const table: readonly Row[] = [
     {
       'test/scenarios/tensorflow/native.ts': 60,
       'test/scenarios/tensorflow/client.ts': 25,
+      'test/scenarios/tensorflow/replay.ts': 3,
       'test/scenarios/tensorflow/snippets.ts': 25,
     },
   ),

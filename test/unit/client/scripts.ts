@@ -40,7 +40,11 @@ export async function startScript(t: TestContext, command: string, { run, ...opt
   return {
     script,
     /** Trains one round from `model`. */
-    train: (model: ArrayLike<number>, round = 1, more: { last?: true; probe?: true } = {}) =>
+    train: (
+      model: ArrayLike<number>,
+      round = 1,
+      more: { last?: true; probe?: true; keepBatches?: true } = {},
+    ) =>
       script.train(Float32Array.from(model), { step: round, round, ...more }, async (training) => ({
         model: await training.read(new Float32Array(model.length)),
         report: training.report,
