@@ -62,7 +62,7 @@ export interface ProbeOptions {
   readonly objective: 'loss' | 'margin'
   /**
    * `eval` runs the model as it predicts: BatchNorm uses the running statistics, and Dropout is off. `train` runs it as
-   * it trains.
+   * it trains. Only scripts have both. Built-in and ONNX models normalise as in training, without Dropout.
    * @default eval
    */
   readonly mode?: 'eval' | 'train'
@@ -87,6 +87,8 @@ export interface Probe {
   readonly loss: number
   /** The raw gradient, before any optimiser. It is 0 in buffers. It uses no class mask. */
   readonly gradient: Float32Array
+  /** True if train mode was requested, and the learner has only one mode. The run then warns of it. */
+  readonly ignoresMode?: boolean
 }
 
 export interface Evaluation {

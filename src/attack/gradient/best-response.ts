@@ -147,6 +147,7 @@ export const bestResponseRow: AttackRow = {
     coordinates: wordOr('all', ['all'], whole(1, 1_000_000_000, 1)),
     split: between(0, 10, 0),
   },
+  printedIfGiven: ['mode'],
   changesMessages: true,
   isForgedOnce: false,
   sharesView: 'always',

@@ -16,7 +16,12 @@ import type { AsyncVectorAttack, AttackView } from '../vector-attack.ts'
 import { needsTwins, type ProbedSamples } from './attack-team.ts'
 import { combine32, mean32, norm32, withNorm } from './float32-vectors.ts'
 import { type MixProblem, MixSearch } from './mix-search.ts'
-import { pushStatistics, type StatisticsPush, statisticsPushes } from './push-statistics.ts'
+import {
+  pushStatistics,
+  resetNegativeVariances,
+  type StatisticsPush,
+  statisticsPushes,
+} from './push-statistics.ts'
 import type { TwinTraining } from './twins.ts'
 import { type Forecast, UpdateForecast } from './update-forecast.ts'
 
@@ -25,7 +30,7 @@ export interface Search {
   find(problem: MixProblem): Float32Array
 }
 
-export interface GradientAttackOptions extends Pick<ProbeOptions, 'objective'> {
+export interface GradientAttackOptions extends Pick<ProbeOptions, 'objective' | 'mode'> {
   /** How many rounds the attacker looks ahead. */
   readonly ahead: number
   /** The weight of the old direction in the running mean. */
@@ -46,6 +51,7 @@ export interface GradientAttackOptions extends Pick<ProbeOptions, 'objective'> {
 export function gradientAttack(options: GradientAttackOptions): AsyncVectorAttack {
   const {
     objective,
+    mode = 'eval',
     ahead,
     steady,
     areDifferences = false,
@@ -69,16 +75,20 @@ export function gradientAttack(options: GradientAttackOptions): AsyncVectorAttac
     const predicted = forecast.next({ round, revealed, model, own, rank, random })
     return revealed.length > 0 ? predicted : { expected: honest, plausible: honest }
   }
-  const modelAhead = ({ phase, model }: AttackView, honest: readonly Float32Array[]) => {
+  const modelAhead = ({ phase, model, layout = [] }: AttackView, honest: readonly Float32Array[]) => {
     if (phase === 'model') return mean32(honest)
     if (model === undefined || ahead === 0) return model
-    if (areDifferences) return combine32([model, mean32(honest)], [1, -ahead])
-    return combine32([model, last?.model ?? model], [1 + ahead, -ahead])
+
+    const later = areDifferences
+      ? combine32([model, mean32(honest)], [1, -ahead])
+      : combine32([model, last?.model ?? model], [1 + ahead, -ahead])
+    resetNegativeVariances(later, { layout, buffers, model })
+    return later
   }
   /** Returns the direction in which the rule's result does harm. Members subtract an update from their model. */
   const harmfulWay = async (view: AttackView, honest: readonly Float32Array[]) => {
     const model = modelAhead(view, honest)
-    const probe = model && (await view.probe?.({ model, objective, draw: view.round ?? 0 }))
+    const probe = model && (await view.probe?.({ model, objective, mode, draw: view.round ?? 0 }))
     const own = () => mean32(view.colluding)
     if (view.phase !== 'model') return withNorm(probe?.gradient ?? own(), -1)
     return withNorm(probe?.gradient ?? combine32([mean32(honest), own()], [1, -1]), 1)
@@ -107,6 +117,7 @@ export const gradientParameters = {
   steady: between(0, 0.99, 0.6),
   samples: oneOf('own', 'all', 'twins', 'batch'),
   buffers: oneOf(...statisticsPushes),
+  mode: oneOf('eval', 'train'),
 }
 
 /** Reads the values of `gradientParameters`. */
@@ -115,7 +126,8 @@ export function configureGradientAttack(
   objective: ProbeOptions['objective'],
 ) {
   const push = values.buffers as StatisticsPush
-  const options = { objective, ahead: Number(values.ahead), steady: Number(values.steady), push }
+  const mode = values.mode as 'eval' | 'train'
+  const options = { objective, mode, ahead: Number(values.ahead), steady: Number(values.steady), push }
   const samples = values.samples as ProbedSamples
   /** Returns one attacker's attack for one phase. Simulated attackers with the same `variant` forge one vector together. */
   const joinTeam = (
@@ -135,7 +147,7 @@ export function gradientAttackRow(about: string, objective: ProbeOptions['object
   return {
     about,
     parameters: gradientParameters,
-    printedIfGiven: ['buffers'],
+    printedIfGiven: ['buffers', 'mode'],
     changesMessages: true,
     isForgedOnce: false,
     sharesView: 'always',

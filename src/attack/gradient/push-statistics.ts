@@ -57,3 +57,15 @@ export function pushStatistics(update: Float32Array, target: StatisticsTarget): 
     }
   }
 }
+
+/** A falling variance may be extrapolated below 0, where the model computes NaN. It then gets its value in `model`. */
+export function resetNegativeVariances(
+  extrapolated: Float32Array,
+  { layout, buffers, model }: Pick<StatisticsTarget, 'layout' | 'buffers' | 'model'>,
+): void {
+  for (const { name, start, end } of layout) {
+    if (start < model.length - buffers || !/var(?:iance)?(?:_\d+)?$/i.test(name)) continue
+    for (let k = start; k < end; k++)
+      if ((extrapolated[k] as number) < 0) extrapolated[k] = model[k] as number
+  }
+}

@@ -34,7 +34,7 @@ const nameOf = (behaviour: string): string => behaviour.replace(/:.*/s, '')
 
 /** Returns the objective that a built-in attack differentiates; undefined for any other behaviour. */
 export function objectiveOfAttack(behaviour: string): 'loss' | 'margin' | undefined {
-  if (nameOf(behaviour) === 'margin') return 'margin'
+  if (['margin', 'best-response'].includes(nameOf(behaviour))) return 'margin'
   return nameOf(behaviour) === 'ascent' ? 'loss' : undefined
 }
 
@@ -44,7 +44,7 @@ export const searches = (behaviour: string): boolean =>
 
 /** Returns the attacks of `--attack`, or else those that do the most harm in docs/results.md. */
 export function attacksToTry(
-  { settings }: ResolvedSwarm,
+  { settings, protocol }: ResolvedSwarm,
   { attack, trainer }: { readonly attack?: string; readonly trainer?: string },
 ): string[] {
   if (attack !== undefined)
@@ -54,10 +54,18 @@ export function attacksToTry(
     ? ['oppose:target=all', 'sideways', 'ipm:tau=0.5']
     : ['oppose:target=all,claim=huge', 'sideways:claim=huge', 'sign-flip:scale=10']
   // They hand over no raw gradient either.
-  const withGradients = settings.privacy ? [] : ['ascent:claim=huge', 'margin:claim=huge']
+  const withGradients = settings.privacy
+    ? []
+    : gradientAttacks(Boolean(protocol.hasProfiles), trainer !== undefined)
   // medoid cannot change the labels that a script reads.
   const hasLabels = trainer === undefined && predictsClass(settings.data)
   return [...forging, ...(hasLabels ? ['label-flip'] : []), ...withGradients]
+}
+
+/** Only a script has two modes. Eval mode exploits its running statistics, and train mode harms the weights themselves. */
+function gradientAttacks(isLearn: boolean, hasScript: boolean): string[] {
+  const attacks = ['ascent:claim=huge', 'margin:claim=huge', ...(isLearn ? ['best-response:claim=huge'] : [])]
+  return hasScript ? [...attacks, `${attacks.at(-1)},mode=train`] : attacks
 }
 
 export function planCases({ settings }: ResolvedSwarm, attacks: readonly string[]): StressCase[] {

@@ -31,7 +31,7 @@ const runSchema = z.object({
   outcome: z.enum(['finished', 'diverged', 'failed']),
   /** Why the run failed, or why its figures need care. */
   notes: z.array(z.string()),
-  /** For `ascent` and `margin`: the objective whose gradient the attack has followed in most rounds. */
+  /** For an attack with gradients: the objective whose gradient the attack has followed in most rounds. */
   gradient: z.enum(['loss', 'margin', 'none']).optional(),
   /** True if the attacker's updates often came too late for their round. */
   isLate: z.boolean().optional(),

@@ -44,7 +44,8 @@ const ascent = { name: 'ascent', aim: 'raises the loss', needs: 'ascent:claim=hu
 const margin = {
   name: 'margin',
   aim: 'pushes samples into a wrong class',
-  needs: 'margin:claim=huge in --attack, and a classifier; a script must use a cross-entropy of PyTorch',
+  needs:
+    'margin:claim=huge in --attack, and a classifier; a script must use a cross-entropy of PyTorch or TensorFlow.js',
 }
 
 /** Returns nothing if the attack was tried with both objectives. */

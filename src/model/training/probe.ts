@@ -36,7 +36,7 @@ export function networkProbe({ network, train, seed, member, batch, batches }: P
     classes ??= readClasses(train).then((labels) => findOwnClasses(labels))
     return drawBalancedBatch(key, await classes, count)
   }
-  return async ({ model, objective, draw = 0, samples = probedSamples }) => {
+  return async ({ model, objective, mode, draw = 0, samples = probedSamples }) => {
     requireLength(model, network.dimension)
     if (train.size === 0) return undefined
     const count = Math.max(1, Math.round(samples / batch))
@@ -49,7 +49,7 @@ export function networkProbe({ network, train, seed, member, batch, batches }: P
       loss += (await network.differentiate(objective, model, read, part)) / count
       addScaled(gradient, part, 1 / count)
     }
-    return { loss, gradient }
+    return { loss, gradient, ...(mode === 'train' && { ignoresMode: true }) }
   }
 }
 

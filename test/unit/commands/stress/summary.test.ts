@@ -11,6 +11,7 @@ import {
 import { drawSummary, summaryLines } from '../../../../src/commands/stress/output.ts'
 import type { StressRun } from '../../../../src/commands/stress/report.ts'
 import { type Summary, summariseStress } from '../../../../src/commands/stress/summary.ts'
+import { parseProtocol } from '../../../../src/protocols/protocol-table.ts'
 import { checkPrivateSettings } from '../../../../src/swarm-file/private-swarm.ts'
 import { initSwarm } from '../../../harness/init-swarm.ts'
 
@@ -101,6 +102,18 @@ test('the output and the plot say what the attacker lacked', async () => {
 test('the attacks with gradients are tried by default, except in a private swarm', () => {
   assert.deepEqual(attacksToTry(initSwarm(), {}).slice(-2), ['ascent:claim=huge', 'margin:claim=huge'])
   assert.doesNotMatch(attacksToTry(initSwarm({ privacy: { epsilon: 2 } }), {}).join(), /ascent|margin/)
+})
+
+test('a script is attacked in both modes, and LEARN by the best response', () => {
+  const script = { trainer: 'python train.py' }
+  assert.deepEqual(attacksToTry(initSwarm(), script).slice(-2), [
+    'margin:claim=huge',
+    'margin:claim=huge,mode=train',
+  ])
+
+  const learn = { ...initSwarm(), protocol: parseProtocol('learn') }
+  assert.equal(attacksToTry(learn, {}).at(-1), 'best-response:claim=huge')
+  assert.equal(attacksToTry(learn, script).at(-1), 'best-response:claim=huge,mode=train')
 })
 
 test('FedAvg has neither commitments nor a server optimiser', () => {
