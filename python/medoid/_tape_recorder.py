@@ -43,6 +43,7 @@ class TapeRecorder(TorchFunctionMode):
         #: Calls that lead to no loss are freed together with their results.
         self._origins = WeakIdKeyDictionary()
         self._numbers = itertools.count()
+        self._copied_bytes = 0
 
     def close(self) -> None:
         self.is_on = False
@@ -81,7 +82,7 @@ class TapeRecorder(TorchFunctionMode):
     def take(self, loss: Tensor) -> tuple[Tape, list[Tensor]]:
         """Returns the tape of `loss` with its inputs, and starts afresh."""
         last = self._argument_for(loss)
-        self._origins = WeakIdKeyDictionary()
+        self._origins, self._copied_bytes = WeakIdKeyDictionary(), 0
         if not isinstance(last, _Origin):
             raise NoReplayError(_HIDDEN)
         return _tape_of(last)
@@ -127,8 +128,10 @@ class TapeRecorder(TorchFunctionMode):
             return Weight(value)
         if not value.is_leaf:
             return NoReplayError(_HIDDEN)
-        if bytes_of([value]) > MAX_BYTES:
-            return NoReplayError(f"a batch has more than {MAX_BYTES >> 20} MiB")
+
+        self._copied_bytes += bytes_of([value])
+        if self._copied_bytes > MAX_BYTES:
+            return NoReplayError(f"the model reads more than {MAX_BYTES >> 20} MiB for one backward pass")
         return value.detach().clone()
 
 

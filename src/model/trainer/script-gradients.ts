@@ -6,9 +6,7 @@ import { modelError } from '../errors.ts'
 import { type Probe, type ProbeOptions, probedSamples } from '../learner.ts'
 import type { TrainerReport } from './messages.ts'
 import type { ScriptWarnings } from './script-warnings.ts'
-import type { TrainerScript } from './trainer-script.ts'
-
-export type RawGradients = Partial<Record<ProbeOptions['objective'], Float32Array>>
+import type { RawGradients, TrainerScript } from './trainer-script.ts'
 
 export class ScriptGradients {
   readonly #warnings: ScriptWarnings

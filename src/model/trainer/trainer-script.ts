@@ -34,7 +34,6 @@ import {
 } from './messages.ts'
 import { type ModelScan, modelScanner } from './scan-model.ts'
 import { type EnvironmentOptions, pythonFolder, scriptEnvironment } from './script-environment.ts'
-import type { RawGradients } from './script-gradients.ts'
 import { startsJavaScript } from './script-language.ts'
 import { type ScriptExit, ScriptProcess } from './script-process.ts'
 import { isBuffer, placeTensors, type ScriptTensors } from './script-tensors.ts'
@@ -69,6 +68,8 @@ export interface ScriptResult {
   /** Copies the model to `into`. */
   read(into: Float32Array): Promise<Float32Array>
 }
+
+export type RawGradients = Partial<Record<ProbeRequest['objective'], Float32Array>>
 
 /** The answer to a training. */
 export interface Training extends ScriptResult {
