@@ -23,6 +23,11 @@ const ruleWith = (word: RegExp, { agreement: { rule, modelRule } }: SwarmSetting
 /** Values that came later than their setting. Each function names its value, if the settings have it. */
 const laterValues: readonly (readonly [Release, (settings: SwarmSettings) => string | false | undefined])[] =
   [
+    [
+      '0.10.0',
+      ({ agreement: { protocol } }) =>
+        /\b(?:coefficient|meamed)\b/.test(protocol) && `the protocol ${protocol}`,
+    ],
     ['0.9.0', (settings) => ruleWith(/\bnormalise\b/, settings)],
     ['0.6.0', (settings) => isLaterThan(settings, 2) && `edition ${settings.edition}`],
     ['0.6.0', ({ config }) => hasConfigList(config) && 'a list under config'],

@@ -58,7 +58,7 @@ export function krumScores(distances: Float64Array, n: number, count: number): F
 
 export interface MultiKrumOptions extends KrumOptions {
   /**
-   * How many vectors to average. With 1, the rule is Krum. The paper allows up to n-f-2; the library byzfl uses n-f.
+   * How many vectors to average. With 1, the rule is Krum. The paper's experiment and the library byzfl use n-f.
    */
   readonly m: Count
 }

@@ -75,7 +75,7 @@ interface RejectedGradient {
 
 export class GradientFilters {
   readonly #sizes: FilterSizes
-  readonly #lipschitz = new LipschitzEstimates()
+  readonly #lipschitz: LipschitzEstimates
   readonly #frequency: FrequencyFilter
   #lastAccepted: Float32Array | undefined
   // `begin` resets the following fields after each update of the model.
@@ -85,8 +85,9 @@ export class GradientFilters {
   #rejected = new Map<PeerId, RejectedGradient>()
   #count = 0
 
-  constructor(sizes: FilterSizes) {
+  constructor(sizes: FilterSizes, coefficient?: WorkerCoefficient) {
     this.#sizes = sizes
+    this.#lipschitz = new LipschitzEstimates(coefficient)
     this.#frequency = new FrequencyFilter(sizes.f)
   }
 
@@ -205,9 +206,12 @@ class FrequencyFilter {
 
 /**
  * The server measures how fast each worker's gradient changes (the Lipschitz coefficient). It keeps this many recent
- * measurements per worker, as the code of Kardam's authors does.
+ * measurements per worker. The code of Kardam's authors takes the largest of 26, and their paper only the latest.
  */
-const maxCoefficients = 26
+const keptCoefficients = { largest: 26, latest: 1 }
+
+/** Which of a worker's Lipschitz coefficients counts for the filter's bound. */
+export type WorkerCoefficient = keyof typeof keptCoefficients
 
 /**
  * Tracks how fast each worker's gradient changes. The measure is the empirical Lipschitz coefficient: the distance
@@ -217,6 +221,11 @@ const maxCoefficients = 26
 export class LipschitzEstimates {
   readonly #last = new Map<PeerId, WorkerGradient>()
   readonly #coefficients = new Map<PeerId, number[]>()
+  readonly #kept: number
+
+  constructor(coefficient: WorkerCoefficient = 'largest') {
+    this.#kept = keptCoefficients[coefficient]
+  }
 
   add(answer: WorkerGradient): void {
     const { worker, gradient, step, model } = answer
@@ -227,7 +236,7 @@ export class LipschitzEstimates {
     if (moved === 0) return
     const coefficients = this.#coefficients.get(worker) ?? []
     coefficients.push(distance(gradient, before.gradient) / moved)
-    if (coefficients.length > maxCoefficients) coefficients.shift()
+    if (coefficients.length > this.#kept) coefficients.shift()
     this.#coefficients.set(worker, coefficients)
   }
 

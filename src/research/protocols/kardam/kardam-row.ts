@@ -12,13 +12,14 @@ import { dampenings, kardamServer } from './kardam-server.ts'
 const maxWindow = 64
 
 export const kardamRow = protocolRow(
-  'Kardam: a trusted server uses gradients as they arrive, with less weight for stale ones. Two filters limit how fast gradients change, and how often a worker may contribute.',
+  'Kardam: a trusted server uses gradients as they arrive, with less weight for stale ones. Two filters limit how fast gradients change, and how often a worker may contribute. The paper uses coefficient=latest.',
   {
     dampening: oneOf(...dampenings),
     alpha: onlyWith('dampening', ['exponential'], between(0, 10, 0.2)),
     batch: whole(1, 1000, 1),
+    coefficient: oneOf('largest', 'latest'),
   },
-  ({ dampening, alpha, batch: perUpdate }) => ({
+  ({ dampening, alpha, batch: perUpdate, coefficient }) => ({
     trainer: 'worker',
     servers: ['server'],
     serverF: 0,
@@ -37,9 +38,10 @@ export const kardamRow = protocolRow(
     cost: ({ n, dimension }) => ({ messages: 2 * n, bytes: 8 * dimension * n }),
     run: (mesh, learner, options) =>
       roleOf(mesh.self, mesh.members, ['server', 'worker']) === 'server'
-        ? kardamServer(mesh, learner, { ...options, dampening, alpha, perUpdate })
+        ? kardamServer(mesh, learner, { ...options, dampening, alpha, perUpdate, coefficient })
         : gradientWorker(mesh, learner, options),
   }),
+  { printedIfGiven: ['coefficient'] },
 )
 
 function assessKardam({ n, f, policy }: ProtocolPlan, perUpdate: number): Guarantee {

@@ -27,7 +27,13 @@ import { peersWithRole } from '../../../protocols/roles.ts'
 import { weightedSum } from '../../../protocols/vectors.ts'
 import { exactExp } from '../../../util/exact-math.ts'
 import { publishModel } from '../one-server.ts'
-import { type AcceptedGradient, type FilterVerdict, GradientFilters, type ModelChange } from './filters.ts'
+import {
+  type AcceptedGradient,
+  type FilterVerdict,
+  GradientFilters,
+  type ModelChange,
+  type WorkerCoefficient,
+} from './filters.ts'
 import { GradientQueue } from './gradient-queue.ts'
 import { GradientReceiver } from './gradient-receiver.ts'
 
@@ -64,6 +70,8 @@ export function dampeningFactor({ dampening, alpha }: Dampening, staleness: numb
 export interface KardamOptions extends RunOptions, Dampening {
   /** The number of gradients that the server combines into one update (M in the paper). */
   readonly perUpdate: number
+  /** @default 'largest' */
+  readonly coefficient?: WorkerCoefficient
 }
 
 /** A gradient that the server accepted, with its weight in the update of the model. */
@@ -99,7 +107,7 @@ export async function* kardamServer(
   const { f, steps, firstStep = 1, perUpdate, window = defaultWindow, signal } = options
   const workers = peersWithRole(mesh.members, 'worker')
   const sizes = { n: workers.length, f, perUpdate }
-  const filters = new GradientFilters(sizes)
+  const filters = new GradientFilters(sizes, options.coefficient)
   /** The server's current model and the `window` models before it, by step. */
   const models = new Map<Step, Float32Array>()
   const queue = new GradientQueue(sizes, firstStep)

@@ -17,7 +17,7 @@ const paper: PaperBounds = {
 }
 
 export const liubeiRow = protocolRow(
-  "LiuBei: replicated servers, none of which need be trusted. A worker asks one server per step for its model, and filters out forged ones. Servers apply the rule to gradients, and every few steps take the median of each other's models. The paper's rule is multikrum.",
+  "LiuBei: replicated servers, none of which need be trusted. A worker asks one server per step for its model, and filters out forged ones. Servers apply the rule to gradients, and every few steps take the median of each other's models. The paper uses the rule mda and contract=meamed.",
   {
     servers: whole(1, 100, 4),
     serverF: wordOr('most', ['most'], whole(0, 100, 0)),
@@ -25,7 +25,7 @@ export const liubeiRow = protocolRow(
     window: onlyWith('filters', ['both', 'lipschitz'], whole(10, 100_000, 100)),
     warm: whole(0, 100_000, 0),
     filters: oneOf('both', 'models', 'lipschitz', 'none'),
-    contract: oneOf('median', 'trmean'),
+    contract: oneOf('median', 'trmean', 'meamed'),
   },
   ({ servers, gather, window: coefficients, warm, filters, ...settings }) => {
     const serverF = settings.serverF === 'most' ? largestF(servers, paper.servers) : settings.serverF
@@ -74,7 +74,8 @@ export const liubeiRow = protocolRow(
 
 function assess(plan: ProtocolPlan, group: ServerGroup): Guarantee {
   const { n, f, policy } = plan
-  const promise =
-    "after every exchange among servers all models are in the range of the honest servers' models; in between nothing is proven of models that pass the filters, because the paper's bound needs T = 1/(3 l eta) for an unknown l"
+  // MeaMed averages the values nearest to the median, which can include a forged one just outside the honest range.
+  const where = group.contract.text.startsWith('meamed') ? 'near, but not always in,' : 'in'
+  const promise = `after every exchange among servers all models are ${where} the range of the honest servers' models; in between nothing is proven of models that pass the filters, because the paper's bound needs T = 1/(3 l eta) for an unknown l`
   return assessBounds({ n, f, policy, bounds: listBounds(plan, group, paper), promise, isProven: false })
 }

@@ -10,13 +10,14 @@
  *   - Servers exchange models every 1 / (3 * L * first learning rate) steps. L is the gradient's Lipschitz constant,
  *     which is unknown in practice.
  * Guarantees: after the servers exchange models, each coordinate of a worker's model lies within the range of the
- *   honest servers' values. Between exchanges, only the filters limit how far a Byzantine server can mislead a worker.
+ *   honest servers' values, or near it under MeaMed. Between exchanges, only the filters limit how far
+ *   a Byzantine server can mislead a worker.
  *   The paper claims convergence, but medoid has no proof for the filters.
  * How: the worker first computes a gradient at the initial model. Then, at each step:
  *   1. Send the latest gradient to all servers. Guess the next model by applying this gradient locally.
  *   2. Get the next model:
  *      - In most steps, take one server's model that passes the filters (pull-model.ts).
- *      - In some steps, wait for the models of all but f_s servers, and aggregate them by median or trimmed mean. This
+ *      - In some steps, wait for the models of all but f_s servers, and aggregate them by the rule `contract`. This
  *        happens each time that the servers have exchanged models, and at the start and end of the run.
  *   3. Compute a gradient at the new model, on the next batch.
  * Why a worker rotates among the servers: a Byzantine server can then mislead it only in some steps.

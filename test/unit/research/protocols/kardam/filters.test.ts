@@ -215,6 +215,13 @@ test('the largest of the newest 26 coefficients counts', () => {
   assert.equal(growth.bound(0), 0)
 })
 
+test("in the paper's form, only the latest coefficient counts", () => {
+  const growth = new LipschitzEstimates('latest')
+  grow(growth, 'a', 100)
+  growth.add(answer('a', 3, 103, 2))
+  assert.equal(growth.bound(0), 3)
+})
+
 test('the bound drops the f largest coefficients, and needs more than f workers', () => {
   const growth = new LipschitzEstimates()
   for (const [worker, k] of [

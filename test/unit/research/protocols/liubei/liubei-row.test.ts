@@ -35,6 +35,11 @@ test('the guard proves nothing, names the first failing bound, and refuses setti
   }
 })
 
+test('the guard promises the honest range under the median, but not under MeaMed', () => {
+  assert.match(assessed('liubei', {}).sentence, /are in the range/)
+  assert.match(assessed('liubei:contract=meamed', {}).sentence, /not always in, the range/)
+})
+
 test('four servers tolerate one attacker, seven tolerate two', () => {
   for (const [servers, serverF] of [
     [1, 0],

@@ -30,7 +30,7 @@ function pullsOf({ reports }: ProtocolRun): LiubeiReport[] {
   return all.filter(({ asked }) => asked > 0)
 }
 
-for (const protocol of ['liubei', 'liubei:gather=4', 'liubei:gather=1'])
+for (const protocol of ['liubei', 'liubei:gather=4', 'liubei:gather=1', 'liubei:contract=meamed'])
   seeded(
     `${protocol}: one Byzantine server and f Byzantine workers do no harm`,
     async ({ seed, watch }) => {
