@@ -52,7 +52,7 @@ export const agreementSchema = z.strictObject({
     roundCount.default('derived'),
   ),
   growingBatch: setting(
-    "Whether step t computes its gradient on t samples, up to training.batch, as LEARN's theorem requires. In practice momentum has the same effect: use one of the two, and set training.momentum to 0 with this one.",
+    "Whether step t computes its gradient on t samples, up to training.batch, as LEARN's theorem requires. The theorem has no momentum, but training.momentum: 0 learns more slowly, and needs a smaller learning rate.",
     describeAllowed('true or false', z.boolean()).default(false),
   ),
   rule: setting(

@@ -15,6 +15,10 @@ import { type SwarmSettings, settingRows } from './swarm-schema.ts'
 /** Values that ask for nothing. `own` says that members have their own data, which holds for every script. */
 const neutralValues: readonly unknown[] = [undefined, false, 'auto', 'none', 'own']
 
+/** `medoid init` writes `late: 0` under every policy. Under `reliable` that is also the number that the proof uses. */
+const isNeutral = (path: string, value: unknown, { plan }: ResolvedSwarm) =>
+  neutralValues.includes(value) || (path === 'synchrony.late' && value === 0 && plan.policy === 'reliable')
+
 const modelEffects = [
   ...protocolEffects,
   ...learnerEffects,
@@ -39,7 +43,7 @@ export function idleSettingWarnings(
     const names = path.split('.')
     const value = valueAt(swarm.settings, names)
     const noEffect = whyNoEffect(path, swarm)
-    if (noEffect === undefined || neutralValues.includes(value) || !counts(names)) continue
+    if (noEffect === undefined || isNeutral(path, value, swarm) || !counts(names)) continue
     const { reason, remedy, isFinal } = noEffect
     const isWritten = isFinal && valueAt(swarm.written, names) !== undefined
     if (!isWritten && JSON.stringify(value) === JSON.stringify(fallback)) continue
@@ -63,7 +67,7 @@ const chosenByInit = /^training\.learningRate\.(?:kind|factor|everySteps)$/
 export function idleModelWarnings(swarm: ResolvedSwarm, stated?: unknown): CodedError[] {
   const idle = settingRows().flatMap(({ path, allowed, fallback }) => {
     const value = valueAt(swarm.settings, path.split('.'))
-    if (allowed === undefined || neutralValues.includes(value)) return []
+    if (allowed === undefined || isNeutral(path, value, swarm)) return []
     const isChosen =
       valueAt(stated, path.split('.')) !== undefined ||
       !(isDeepStrictEqual(value, fallback) || chosenByInit.test(path))

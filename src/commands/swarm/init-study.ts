@@ -21,7 +21,7 @@ import { commandError } from '../shared/errors.ts'
 import { applyAssignments, parseAssignment } from '../shared/options.ts'
 import { roundLimitAssignments } from '../waiting/durations.ts'
 import { equalWeightsNote } from './check.ts'
-import { plainMdaWarning } from './defaults/learn-defences.ts'
+import { learnRuleLines } from './defaults/learn-rule-lines.ts'
 import { absenceDefaults } from './defaults/membership.ts'
 import { defaultEpsilon } from './defaults/private-defaults.ts'
 import {
@@ -92,8 +92,8 @@ export async function initStudy(flags: InitStudyFlags, print: (line: string) => 
   print(standing === 'proven' ? `proof        ${shortStanding(sentence, false)}` : `no proof     ${sentence}`)
   for (const line of toleranceLines(withListedSites(swarm), 13)) print(line)
   for (const note of equalWeightsNote(swarm)) print(`note         ${note}`)
-  const plainMda = flags.learn && plainMdaWarning(swarm, assignments)
-  for (const { message } of plainMda ? [...warnings, plainMda] : warnings) print(`warning      ${message}`)
+  for (const { message } of warnings) print(`warning      ${message}`)
+  for (const line of learnRuleLines(flags.learn, swarm, assignments)) print(line)
   for (const warning of repeatedAdmissions(admit)) print(`warning      ${warning}`)
   if (admit === undefined) {
     print(

@@ -47,7 +47,8 @@ import { defenceDefaults } from './defaults/defences.ts'
 import { type GivenValue, givenIn } from './defaults/given-value.ts'
 import { kardamDefaults } from './defaults/kardam-defaults.ts'
 import { learnDefaults } from './defaults/learn-defaults.ts'
-import { learnDefences, learnTables, plainMdaWarning } from './defaults/learn-defences.ts'
+import { learnDefences, learnTables } from './defaults/learn-defences.ts'
+import { learnRuleLines } from './defaults/learn-rule-lines.ts'
 import { defaultRounds, localStepsTraining, untunedTraining } from './defaults/local-steps-training.ts'
 import { absenceDefaults, derivedF } from './defaults/membership.ts'
 import { ownDataDefaults } from './defaults/own-data.ts'
@@ -190,8 +191,8 @@ export async function init({ file, set, ...flags }: InitFlags, print: (line: str
   const idle = isForScript
     ? statedIdleWarnings(swarm, assignments)
     : idleModelWarnings(swarm, applyAssignments(set))
-  const plainMda = flags.learn && plainMdaWarning(swarm, assignments)
-  for (const { message } of plainMda ? [...idle, plainMda] : idle) print(`warning      ${message}`)
+  for (const { message } of idle) print(`warning      ${message}`)
+  for (const line of learnRuleLines(flags.learn, swarm, assignments)) print(line)
   for (const note of [...fedAdamNote(swarm), ...equalWeightsNote(swarm)]) print(`note         ${note}`)
   if (!isForScript) for (const note of optimiserNote(settings.training)) print(`note         ${note}`)
   if (earlier?.tables !== undefined && settings.lookupTables === 'auto')

@@ -22,9 +22,22 @@ const untunedSteps = 400
 
 const mnistRates: Readonly<Record<ModelName, number>> = { mlp: 1, cnn: 0.5 }
 
-const ruleAssignments = (rule: LearnRule) => [
+/** A growing batch starts with one sample. Without momentum, `mnistRates` are too large for such noisy gradients. */
+const hasNoisyStart = (given: GivenValue) =>
+  given('agreement.growingBatch') === 'true' &&
+  Number(given('training.momentum')) === 0 &&
+  given('edition') === undefined
+
+/** The profile `proven` needs a rule that contracts for gradients too. A named edition keeps the rule of its release. */
+function gradientRule(rule: LearnRule, given: GivenValue): string {
+  const mustContract =
+    given('agreement.profile') === 'proven' && given('f') !== '0' && given('agreement.halvings') !== '0'
+  return mustContract && given('edition') === undefined ? modelRules[rule] : rule
+}
+
+const ruleAssignments = (rule: LearnRule, given: GivenValue) => [
   'agreement.protocol=learn',
-  `agreement.rule=${rule}`,
+  `agreement.rule=${gradientRule(rule, given)}`,
   `agreement.modelRule=${modelRules[rule]}`,
 ]
 
@@ -48,7 +61,7 @@ export function learnDefaults(
     throw commandError({ code: 'COMMAND_TOO_FEW_MEMBERS', rule, n, f, needed, fitsMedian: n >= withMedian })
   }
   return [
-    ...ruleAssignments(rule),
+    ...ruleAssignments(rule, given),
     `n=${learnMembers(rule, set)}`,
     // A script's round is one pass through its loop, under every protocol.
     ...(isForScript ? [`training.steps=${defaultRounds}`, 'saveEverySteps=2'] : builtInTraining(given)),
@@ -64,7 +77,7 @@ export function learnMembers(rule: LearnRule, set: readonly string[]): number {
 function sizesUnder(rule: LearnRule, set: readonly string[]) {
   const counted = set.filter((text) => /^(?:n=|f=|edition=|agreement[.=]|synchrony[.=])/.test(text))
   const { protocol, plan } = resolveOwnSwarm(
-    applyAssignments(['synchrony.late=0', ...ruleAssignments(rule), ...counted]),
+    applyAssignments(['synchrony.late=0', ...ruleAssignments(rule, givenIn(set)), ...counted]),
   )
   const bounds = protocol.assess(plan).phases.map(({ needed }) => needed)
   return { n: plan.n, f: plan.f, needed: Math.max(1, ...bounds.filter(Number.isFinite)) }
@@ -78,7 +91,7 @@ function builtInTraining(given: GivenValue): string[] {
   return [
     `training.steps=${isTuned ? mnistLearnSteps : untunedSteps}`,
     'training.learningRate.kind=cosine',
-    `training.learningRate.rate=${isTuned ? mnistRates[model] : untunedTraining(isSgd).learningRate.rate}`,
+    `training.learningRate.rate=${isTuned && !hasNoisyStart(given) ? mnistRates[model] : untunedTraining(isSgd).learningRate.rate}`,
     ...(isMnist ? [] : ownDataDefaults(given, isSgd)),
   ]
 }

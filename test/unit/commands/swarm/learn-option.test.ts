@@ -76,13 +76,7 @@ test('each choice gets the defences that suit its model', async () => {
 })
 
 test('several exchanges of gradients, or a named edition, keep plain MDA with a warning', async () => {
-  const causes = [
-    'agreement.profile=proven',
-    'agreement.profile=garfield',
-    'edition=1',
-    'edition=2',
-    'edition=3',
-  ]
+  const causes = ['agreement.profile=garfield', 'edition=1', 'edition=2', 'edition=3']
   for (const cause of causes) {
     const flags = { learn: 'mda', set: [cause] } as const
     const swarm = await written(flags)
@@ -91,6 +85,47 @@ test('several exchanges of gradients, or a named edition, keep plain MDA with a 
     assert.equal(requireGuarantee(swarm, false).standing, 'proven')
     assert.match(await printedBy(flags), /^warning +DAEMON_PLAIN_MDA/m)
   }
+})
+
+test("init writes the paper's MDA and RB-TM with a proof, and without a warning", async () => {
+  const forms = [
+    ['mda', 'quorum', 'mda', 7, /^note .*needs plain mda/m],
+    ['median', 'reliable', 'trmean', 4, /^note .*trimmed mean/m],
+  ] as const
+  for (const [learn, policy, rule, n, note] of forms)
+    for (const script of [false, true]) {
+      const lines: string[] = []
+      const set = ['agreement.profile=proven', `synchrony.policy=${policy}`]
+      const swarm = await written({ learn, set, script }, (line) => lines.push(line))
+
+      assert.deepEqual([swarm.plan.rule.text, swarm.plan.n], [rule, n])
+      assert.equal(requireGuarantee(swarm, false).standing, 'proven')
+      assert.match(lines.join('\n'), note)
+      assert.doesNotMatch(lines.join('\n'), /^warning/m)
+      if (script)
+        assert.deepEqual(
+          idleSettingWarnings(swarm, ([section]) => section === 'synchrony'),
+          [],
+        )
+    }
+})
+
+test('a growing batch without momentum gets a smaller learning rate', async () => {
+  const rateOf = async (...set: string[]) =>
+    (await written({ learn: 'mda', set: ['agreement.growingBatch=true', ...set] })).settings.training
+      .learningRate.rate
+
+  assert.equal(await rateOf('training.momentum=0'), 0.2)
+  assert.equal(await rateOf(), 1)
+})
+
+test("0.9.0 cannot join a swarm with the papers' forms of Kardam and LiuBei", () => {
+  const unknownIn = (protocol: string) =>
+    unknownTo('0.9.0', newSwarm([`agreement.protocol=${protocol}`]).settings)
+
+  for (const protocol of ['kardam:coefficient=latest', 'liubei:contract=meamed'])
+    assert.equal(unknownIn(protocol), `the protocol ${protocol}`)
+  assert.equal(unknownIn('kardam'), undefined)
 })
 
 test('--oldest-member admits every release, and says what that costs', async () => {
