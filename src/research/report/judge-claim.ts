@@ -22,8 +22,14 @@ export function judgeClaim({ arms, claim }: Scenario, results: readonly RunResul
     if (typeof value !== 'number' || Number.isNaN(value)) gaps.push(`${figure} is not a number`)
   if (gaps[0] !== undefined) return undecided(gaps[0])
 
-  const rows = measured.map((one) => [one.figure, formatValue(one), boundsOf(one), isMet(one) ? 'yes' : 'no'])
-  const table = alignColumns([['criterion', 'measured', 'needed', 'met'], ...rows])
+  const seeds = figuresBySeed(arms, results)
+  const hasSeeds = seeds.length > 1
+  const rows = measured.map((one) => [
+    ...[one.figure, formatValue(one), boundsOf(one), isMet(one) ? 'yes' : 'no'],
+    ...(hasSeeds ? [formatValue(worstSeed(one, seeds))] : []),
+  ])
+  const header = ['criterion', 'measured', 'needed', 'met', ...(hasSeeds ? ['worst seed'] : [])]
+  const table = alignColumns([header, ...rows])
   return ['', ...table, '', conclusion(claim, measured)]
 }
 
@@ -66,6 +72,32 @@ function finalFigures(
       return values.reduce((sum, value) => sum + value, 0) / values.length
     }
   return { accuracy: meanOf('accuracy', 0), spread: meanOf('spread', Number.POSITIVE_INFINITY) }
+}
+
+/** Returns the figures of each seed that all arms share. */
+function figuresBySeed(arms: readonly Arm[], results: readonly RunResult[]): FinalFigures[] {
+  const shared = arms[0]?.seeds.filter((seed) => arms.every(({ seeds }) => seeds.includes(seed))) ?? []
+  return shared.map((seed) => {
+    const ofSeed = results.filter((result) => result.seed === seed)
+    // The means over all seeds have already shown any gap.
+    return finalFigures(arms, ofSeed, () => {})
+  })
+}
+
+/** Measures a criterion for each seed, and returns the result with the smallest margin to a bound. */
+function worstSeed(criterion: Criterion, seeds: readonly FinalFigures[]): MeasuredCriterion {
+  const { atLeast, atMost } = criterion
+  const margin = (value: number) =>
+    Math.min(
+      atLeast === undefined ? Infinity : value - atLeast,
+      atMost === undefined ? Infinity : atMost - value,
+    )
+
+  const values = seeds.map((finals) => criterion.measure(finals))
+  return {
+    ...criterion,
+    value: values.reduce((worst, value) => (margin(value) < margin(worst) ? value : worst)),
+  }
 }
 
 function isMet({ value, atLeast = value, atMost = value }: MeasuredCriterion): boolean {

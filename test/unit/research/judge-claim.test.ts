@@ -38,6 +38,25 @@ test('results that meet every criterion support the claim, and the criteria are 
   ])
 })
 
+test('with several seeds, the mean decides, and the table shows the worst seed of each criterion', () => {
+  const scenario = defineScenario({
+    name: 'test',
+    claim,
+    seed: [1, 2],
+    agreement: { rule: ['median', 'krum'] },
+  })
+  const second = [
+    resultOf(1, null, { seed: 2, final: { accuracy: 1, spread: 0.5 } }),
+    resultOf(2, 0.5, { seed: 2 }),
+  ]
+
+  assert.deepEqual(judgeClaim(scenario, [median, resultOf(2, 0.75), ...second]).slice(1, 4), [
+    'criterion   measured  needed         met  worst seed',
+    'its lead    0.25      at least 0.25  yes  0',
+    'its spread  0.25      at most 1      yes  0.5',
+  ])
+})
+
 test('one missed criterion is a no, and rounding does not hide the miss', () => {
   assert.equal(
     sentenceOf([median, resultOf(2, 0.7)]),
