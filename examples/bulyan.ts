@@ -4,6 +4,10 @@
  * In high dimension, honest gradients lie far apart. So a forged gradient can be very wrong in one coordinate, and still
  * be the most central one. Rules that compare only distances accept it. Bulyan also trims each coordinate.
  *
+ * From the paper: MNIST, and n = 2f+3 for the attack on Krum, but n = 4f+3 for the comparison with Bulyan. Scaled down:
+ * 11 workers for 57 and 39, 16 hidden units for 100, and batches of 16 for 83. Our choices: the coordinate, and a
+ * learning rate between the paper's 0.2 and 1.
+ *
  *     npx node examples/bulyan.ts
  *
  * examples/README.md compares the result with the paper.
@@ -27,29 +31,24 @@ const poisonedBias = ownAttack('one poisoned coordinate', (view) => {
 })
 
 const claim: ScenarioClaim = {
-  text: 'one poisoned coordinate harms rules that compare distances, but not Bulyan',
+  text: 'one poisoned coordinate harms Krum, but not Bulyan',
   minRounds: 120,
   criteria: [
     {
-      figure: 'the accuracy that Krum loses',
+      figure: 'the accuracy that Krum loses at n = 2f+3',
+      measure: ({ accuracy }) =>
+        accuracy('Krum (f = 4), none') - accuracy('Krum (f = 4), one poisoned coordinate'),
+      atLeast: 0.2,
+    },
+    {
+      figure: 'the accuracy that Krum loses at n = 4f+3',
       measure: ({ accuracy }) => accuracy('Krum, none') - accuracy('Krum, one poisoned coordinate'),
       atLeast: 0.05,
     },
     {
-      figure: 'the accuracy that Brute loses',
-      measure: ({ accuracy }) =>
-        accuracy('Brute (MDA), none') - accuracy('Brute (MDA), one poisoned coordinate'),
-      atLeast: 0.05,
-    },
-    {
-      figure: 'the accuracy that Bulyan loses',
-      measure: ({ accuracy }) => accuracy('Bulyan, none') - accuracy('Bulyan, one poisoned coordinate'),
+      figure: "Bulyan's gap to the clean average",
+      measure: ({ accuracy }) => accuracy('average') - accuracy('Bulyan'),
       atMost: 0.05,
-    },
-    {
-      figure: "Bulyan's accuracy under attack",
-      measure: ({ accuracy }) => accuracy('Bulyan, one poisoned coordinate'),
-      atLeast: 0.7,
     },
   ],
 }
@@ -57,6 +56,7 @@ const claim: ScenarioClaim = {
 export const scenario = defineScenario({
   name: 'Bulyan',
   claim,
+  seed: [1, 2, 3],
   edition: 3,
   // Bulyan needs n >= 4f+3.
   n: 11,
@@ -69,8 +69,9 @@ export const scenario = defineScenario({
   outsideProof: true,
   arms: [
     { label: 'Krum', agreement: { rule: 'krum' } },
-    { label: 'Brute (MDA)', agreement: { rule: 'mda' } },
-    { label: 'Bulyan', agreement: { rule: 'bulyan' } },
+    { label: 'Krum (f = 4)', f: 4, agreement: { rule: 'krum' } },
+    { label: 'Bulyan', attack: poisonedBias, agreement: { rule: 'bulyan' } },
+    { label: 'average', f: 0, attack: 'none', agreement: { rule: 'average' } },
   ],
 })
 

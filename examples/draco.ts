@@ -4,6 +4,8 @@
  * 2f+1 workers compute each batch, so the server can decode the exact mean gradient. A robust rule only approximates it.
  * The table shows the price, in computed gradients.
  *
+ * The attacks are those of the authors' code. The sizes and the learning rate are our guesses.
+ *
  *     npx node examples/draco.ts
  *
  * examples/README.md compares the result with the paper.
@@ -48,6 +50,7 @@ const claim: ScenarioClaim = {
 export const scenario = defineScenario({
   name: 'DRACO',
   claim,
+  seed: [1, 2, 3],
   edition: 3,
   n: 5,
   f: 2,

@@ -4,6 +4,9 @@
  * After a warm-up, the attackers send -tau times the honest mean. The rule's result stays near the honest gradients, but
  * points uphill. This version uses MNIST; fall-of-empires.ts uses CIFAR-10, as the paper does.
  *
+ * From the paper: n, f, tau and the batch size. Our choices: the model, the learning rate and the warm-up. The attackers
+ * are fixed, whereas the paper draws them anew in each round.
+ *
  *     npx node examples/fall-of-empires-small.ts
  *
  * examples/README.md compares the result with the paper.
@@ -32,6 +35,7 @@ const claim: ScenarioClaim = {
 export const scenario = defineScenario({
   name: 'Fall of Empires on MNIST',
   claim,
+  seed: [1, 2, 3],
   edition: 3,
   n: 25,
   attack: ['none', 'ipm:tau=10,from=31', 'ipm:tau=0.5,from=31'],

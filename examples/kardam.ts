@@ -3,6 +3,9 @@
  *
  * The server applies gradients as they arrive. It filters out those that change implausibly fast, and dampens stale ones.
  *
+ * From the paper: n, f, the attack, the batch size, the dampening, and the filter's latest coefficients. Scaled down:
+ * MNIST for CIFAR-100, and 240 updates for 24,000. Our guess: the learning rate.
+ *
  *     npx node examples/kardam.ts
  *
  * examples/README.md compares the result with the paper.
@@ -26,16 +29,19 @@ const claim: ScenarioClaim = {
   minRounds: 240,
   criteria: [
     {
-      figure: "Kardam's lowest accuracy under attack",
-      measure: ({ accuracy }) =>
-        Math.min(...[-100, -10, -1].map((factor) => accuracy(`Kardam (f = 2), gradient times ${factor}`))),
+      figure: "Kardam's accuracy under attack",
+      measure: ({ accuracy }) => accuracy('Kardam, gradient times -10'),
       atLeast: 0.7,
     },
     {
-      figure: "Kardam's lead over f = 0 at the factor -100",
+      figure: 'the accuracy that Kardam loses',
+      measure: ({ accuracy }) => accuracy('Kardam, none') - accuracy('Kardam, gradient times -10'),
+      atMost: 0.05,
+    },
+    {
+      figure: "Kardam's lead over f = 0",
       measure: ({ accuracy }) =>
-        accuracy('Kardam (f = 2), gradient times -100') -
-        accuracy('trusting all workers (f = 0), gradient times -100'),
+        accuracy('Kardam, gradient times -10') - accuracy('trusting all workers (f = 0)'),
       atLeast: 0.2,
     },
   ],
@@ -44,20 +50,22 @@ const claim: ScenarioClaim = {
 export const scenario = defineScenario({
   name: 'Kardam',
   claim,
+  seed: [1, 2, 3],
   edition: 3,
-  n: 7,
-  f: 2,
-  byzantine: 2,
-  // The closer a forged gradient is to an honest norm, the harder it is to filter.
-  attack: ['none', scaledBy(-100), scaledBy(-10), scaledBy(-1)],
+  n: 10,
+  f: 3,
+  byzantine: 3,
+  attack: scaledBy(-10),
   model: 'mlp:hidden=16',
-  training: { steps: 240, batch: 32, batches: 'uniform', momentum: 0, learningRate: { rate: 0.1 } },
+  training: { steps: 240, batch: 100, batches: 'uniform', momentum: 0, learningRate: { rate: 0.1 } },
   evaluation: { everySteps: 20, members: 1 },
   outsideProof: true,
+  agreement: { protocol: 'kardam:coefficient=latest' },
   arms: [
-    { label: 'Kardam (f = 2)', agreement: { protocol: 'kardam' } },
+    { label: 'Kardam', attack: ['none', scaledBy(-10)] },
+    { label: 'the default filter', agreement: { protocol: 'kardam' } },
     // With f = 0, the filters take every worker for honest.
-    { label: 'trusting all workers (f = 0)', f: 0, agreement: { protocol: 'kardam' } },
+    { label: 'trusting all workers (f = 0)', f: 0 },
   ],
 })
 

@@ -4,6 +4,9 @@
  * There is no server and no deadline. Each peer continues with the first n - f vectors that it receives, and repeated
  * exchanges bring the honest peers together. spread.svg shows how close they stay.
  *
+ * The exchanges are those of the authors' code, and the other settings are our guesses. learn-daemons.ts has the
+ * exchanges and the growing batch that the theorem requires.
+ *
  *     npx node examples/learn-mda.ts
  *
  * examples/README.md compares the result with the paper.
@@ -35,6 +38,7 @@ const claim: ScenarioClaim = {
 export const scenario = defineScenario({
   name: 'LEARN with MDA',
   claim,
+  seed: [1, 2, 3],
   edition: 3,
   // Without deadlines, MDA needs n >= 6f+1.
   n: 7,

@@ -2,6 +2,9 @@
  * AggregaThor over lossy links: 8 of 19 workers lose one chunk in ten on the way to the server, and nobody attacks.
  * f = 8 covers the lossy workers. examples/README.md describes the results.
  *
+ * The model, the batch size and the learning rate are our guesses, found by trial: with a rate of 1 and momentum,
+ * Multi-Krum is unstable. Time is virtual, so the paper's gain in speed over TCP is not tested.
+ *
  *     npx node examples/lossy-links.ts
  *
  * Source: Damaskinos et al., "AggregaThor", SysML 2019.
@@ -40,12 +43,13 @@ const claim: ScenarioClaim = {
 export const scenario = defineScenario({
   name: 'AggregaThor over lossy links',
   claim,
+  seed: [1, 2, 3],
   edition: 3,
   n: workers,
   f: lossy,
   task: { split: 'iid' },
   model: 'mlp:hidden=16',
-  training: { steps: 40, batch: 32, batches: 'uniform', learningRate: { rate: 1 } },
+  training: { steps: 40, batch: 32, batches: 'uniform', momentum: 0, learningRate: { rate: 0.3 } },
   evaluation: { everySteps: 4, members: 1 },
   outsideProof: true,
   agreement: { rule: ['median', 'multikrum'] },

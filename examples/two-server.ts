@@ -4,6 +4,9 @@
  * Each worker splits its gradient into two secret shares. Two servers run Multi-Krum on the shares, and neither sees a
  * gradient. The table shows the price, in bytes.
  *
+ * From the paper: five workers, MNIST, and the Multi-Krum of its Algorithm 2. Its experiment measures only time, with 1.2
+ * million parameters. The attack, the batch size and the learning rate are our choices.
+ *
  *     npx node examples/two-server.ts
  *
  * examples/README.md compares the result with the paper.
@@ -35,8 +38,9 @@ const claim: ScenarioClaim = {
 export const scenario = defineScenario({
   name: 'Two-server aggregation',
   claim,
+  seed: [1, 2, 3],
   edition: 3,
-  n: 7,
+  n: 5,
   f: 1,
   attack: ['none', 'reverse:scale=10'],
   model: 'mlp:hidden=16',

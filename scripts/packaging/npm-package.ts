@@ -15,6 +15,7 @@ export const npmManual = (): Entry[] => manual(['js', 'mjs', 'ts'])
 
 const exampleData = [
   'examples/fall-of-empires.onnx',
+  'examples/trimmed-mean.onnx',
   'examples/hospitals/model.onnx',
   'examples/own-data/wages.csv',
 ]

@@ -10,6 +10,7 @@ import { readScenarioFile } from '../../../src/commands/research/scenario-file.t
 import { judgeClaim } from '../../../src/research/report/judge-claim.ts'
 import type { RunResult } from '../../../src/research/results.ts'
 import { runArm } from '../../../src/research/runs/run-arm.ts'
+import type { ArmSettings } from '../../../src/research/scenarios/scenario-schema.ts'
 
 const folder = join(import.meta.dirname, '../../../examples')
 const read = (file: string) => readFileSync(join(folder, file), 'utf8')
@@ -36,10 +37,11 @@ test('the commands in examples use the Node.js of the clone, because Node.js 20 
 /** Returns the final loss of the arm with a label. It is infinite if the arm diverged. */
 type Losses = (label: string) => number
 
-async function simulate(file: string, steps: number): Promise<Losses> {
+async function simulate(file: string, { rounds: steps, change = (same) => same }: Claim): Promise<Losses> {
   const losses = new Map<string, number>()
   const { scenario } = await readScenarioFile(join(folder, file))
-  for (const { label, settings } of scenario.arms) {
+  for (const { label, settings: original } of scenario.arms) {
+    const settings = change(original)
     const {
       outcome,
       sentence,
@@ -63,17 +65,25 @@ async function simulate(file: string, steps: number): Promise<Losses> {
 
 interface Claim {
   readonly rounds: number
+  readonly change?: (settings: ArmSettings) => ArmSettings
   /** Two arms, of which the first must end with less than half the loss of the second. */
   readonly beats?: readonly [string, string]
   /** Two arms that must end with the same loss, up to rounding. */
   readonly equals?: readonly [string, string]
 }
 
+/** The quadratic loss has no labels to flip, and needs a learning rate below 2. */
+const withoutLabels = ({ attack, training, ...settings }: ArmSettings): ArmSettings => ({
+  ...settings,
+  attack: attack === 'label-flip' ? 'reverse:scale=10' : attack,
+  training: { ...training, learningRate: { ...training.learningRate, rate: 0.3 } },
+})
+
 const claims: Readonly<Record<string, Claim>> = {
   'learn-mda.ts': { rounds: 6, beats: ['LEARN with MDA, ipm', 'average, ipm'] },
   'krum-paper.ts': { rounds: 4, beats: ['Krum, random', 'average, random'] },
-  'trimmed-mean.ts': { rounds: 4, beats: ['trimmed mean, reverse:scale=10', 'average, reverse:scale=10'] },
-  'bulyan.ts': { rounds: 12, beats: ['Bulyan, one poisoned coordinate', 'Krum, one poisoned coordinate'] },
+  'trimmed-mean.ts': { rounds: 4, change: withoutLabels, beats: ['trimmed mean', 'average, label-flip'] },
+  'bulyan.ts': { rounds: 12, beats: ['Bulyan', 'Krum, one poisoned coordinate'] },
   'fall-of-empires-small.ts': {
     rounds: 40,
     beats: ['median (f = 12), none', 'median (f = 12), ipm:tau=10,from=31'],
@@ -81,10 +91,10 @@ const claims: Readonly<Record<string, Claim>> = {
   'draco.ts': { rounds: 4, equals: ['DRACO, cyclic code, constant', 'DRACO, repetition code, none'] },
   'kardam.ts': {
     rounds: 120,
-    beats: ['Kardam (f = 2), gradient times -100', 'trusting all workers (f = 0), gradient times -100'],
+    beats: ['Kardam, gradient times -10', 'trusting all workers (f = 0)'],
   },
   'lossy-links.ts': { rounds: 4, equals: ['fill=nan, multikrum', 'fill=drop-vector, multikrum'] },
-  'lying-server.ts': { rounds: 6, beats: ['guanyu, sign-flip', 'aggregathor, sign-flip'] },
+  'lying-server.ts': { rounds: 6, beats: ['LiuBei', 'one server, sign-flip'] },
   'two-server.ts': {
     rounds: 4,
     equals: ['Multi-Krum, two servers, reverse:scale=10', 'Multi-Krum, one server, reverse:scale=10'],
@@ -101,9 +111,10 @@ test('every experiment in the table of papers is tested here, and has its comman
   }
 })
 
-for (const [file, { rounds, beats, equals }] of Object.entries(claims))
+for (const [file, claim] of Object.entries(claims))
   test(`every arm of examples/${file} runs, and the arms compare as expected`, async () => {
-    const lossOf = await simulate(file, rounds)
+    const { beats, equals } = claim
+    const lossOf = await simulate(file, claim)
     const ratioOf = ([first, second]: readonly [string, string]) => lossOf(first) / lossOf(second)
     if (beats) assert.ok(ratioOf(beats) < 0.5, `ratio ${ratioOf(beats)}`)
     if (equals) assert.ok(Math.abs(ratioOf(equals) - 1) < 1e-4, `ratio ${ratioOf(equals)}`)
@@ -114,6 +125,8 @@ for (const file of [...Object.keys(claims), 'fall-of-empires.ts', 'non-iid.ts'])
     assert.ok(read(file).includes(`{ out: 'results/${file.replace('.ts', '')}' }`))
     const { scenario } = await readScenarioFile(join(folder, file))
     const guessing = { outcome: 'done', final: { accuracy: 0.1, spread: 0 } }
-    const results = scenario.arms.map(({ number, seeds }) => ({ arm: number, seed: seeds[0], ...guessing }))
+    const results = scenario.arms.flatMap(({ number, seeds }) =>
+      seeds.map((seed) => ({ arm: number, seed, ...guessing })),
+    )
     assert.match(`${judgeClaim(scenario, results as RunResult[]).at(-1)}`, /^This run does not support/)
   })
