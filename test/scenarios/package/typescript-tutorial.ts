@@ -4,18 +4,24 @@
  * The WebGPU step needs a driver, so run this file under test/harness/lavapipe.
  */
 import assert from 'node:assert/strict'
-import { readFileSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { root } from '../../harness/markdown.ts'
 import { temporaryDirectory } from '../e2e/daemons.ts'
-import { blocksOf, figuresIn, fileNameOf, follow, readLogs } from '../tutorials/follow-page.ts'
+import { blocksOf, figuresIn, fileNameOf, follow, readLogs, warningsIn } from '../tutorials/follow-page.ts'
 
 const blocks = blocksOf('docs/start/typescript.md')
 
 test('the tutorial shows the files of examples/tutorial as they are', () => {
-  const shown = blocks.filter(({ language }) => language === 'ts')
-  assert.deepEqual(shown.map(fileNameOf), ['model.ts', 'train.ts', 'reverse.ts', 'predict.ts'])
+  const shown = blocks.filter(fileNameOf)
+  assert.deepEqual(shown.map(fileNameOf), [
+    'model.ts',
+    'train.ts',
+    'reverse.ts',
+    'predict.ts',
+    'compare.yaml',
+  ])
   for (const block of shown)
     assert.equal(block.code, readFileSync(join(root, `examples/tutorial/${fileNameOf(block)}`), 'utf8'))
 })
@@ -26,7 +32,7 @@ test('a new project trains a TensorFlow.js model under attack, and the loaded mo
     export npm_config_offline=false npm_config_prefer_offline=true npm_config_audit=false npm_config_fund=false\n`
   // The reader has copied the files. ../tensorflow/client.ts runs the block with the native binding.
   const typed = blocks
-    .filter(({ language, code }) => language !== 'ts' && !code.includes('tfjs-node-gpu'))
+    .filter((block) => !fileNameOf(block) && !block.code.includes('tfjs-node-gpu'))
     .map(({ language, code }) => ({
       language,
       code: TARBALL ? code.replace(/^npm pack .*\n/m, 'cp "$TARBALL" .\n') : code,
@@ -44,7 +50,15 @@ test('a new project trains a TensorFlow.js model under attack, and the loaded mo
   assert.match(logs, /^attack +forged [1-9]/m)
   assert.match(logs, /^record .*: [34] vouch for this model/m)
   assert.match(readFileSync(join(folder, 'digits/founder.log'), 'utf8'), /FINDING_(?:LEFT_OUT|OVERSIZED)/)
-  assert.doesNotMatch(logs, /FINDING_UPDATES/)
+  assert.deepEqual(
+    warningsIn(output).filter((line) => !/FINDING_(?:LEFT_OUT|OVERSIZED)/.test(line)),
+    [],
+  )
+
+  const [robust = 0, averaged = 1] = figuresIn(printed, /^\d +(?:median|averaging) +([\d.]+)/gm)
+  t.diagnostic(`simulated, ${robust} with the median and ${averaged} with averaging`)
+  assert.ok(robust > 0.7 && averaged < 0.5, printed)
+  assert.ok(existsSync(join(folder, 'digits/results/accuracy.svg')))
 
   assert.match(printed, /^Training on the backend webgpu$/m)
   assert.ok(onWebgpu > 0.7, printed)

@@ -124,6 +124,9 @@ export function readLogs(folder: string): string[] {
   )
 }
 
+/** Returns medoid's warnings, both printed and logged. */
+export const warningsIn = (text: string): string[] => text.match(/^(?:warning|[\d:]+ warn)\b.*/gm) ?? []
+
 /** Returns the number in the first group of each match. */
 export const figuresIn = (text: string, pattern: RegExp): number[] =>
   Array.from(text.matchAll(pattern), ([, figure]) => Number(figure))

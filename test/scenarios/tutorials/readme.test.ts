@@ -4,7 +4,15 @@ import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { root } from '../../harness/markdown.ts'
-import { type Block, blocksOf, figuresIn, follow, makeReaderFolder, readLogs } from './follow-page.ts'
+import {
+  type Block,
+  blocksOf,
+  figuresIn,
+  follow,
+  makeReaderFolder,
+  readLogs,
+  warningsIn,
+} from './follow-page.ts'
 
 const blocks = blocksOf('README.md')
 
@@ -58,6 +66,10 @@ test('in the other blocks, four daemons withstand an adversary that ruins averag
   assert.ok(Math.min(...daemons) > 0.75, output)
   assert.match(output, /^attack +forged [1-9]/m)
   assert.match(printed, /^warning +FINDING_LEFT_OUT/m)
+  assert.deepEqual(
+    warningsIn(output).filter((line) => !line.includes('FINDING_LEFT_OUT')),
+    [],
+  )
 
   const [robust = 0, averaged = 1] = figuresIn(printed, /^\d +(?:LEARN with MDA|averaging) +([\d.]+)/gm)
   assert.ok(robust > 0.75 && averaged < 0.5, printed)
