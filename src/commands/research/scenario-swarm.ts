@@ -3,6 +3,7 @@ import { basename, dirname, resolve } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { daemonError } from '../../daemon/errors.ts'
 import { exampleTrainer } from '../../model/trainer/script-language.ts'
+import { defaultWireLimits } from '../../peer/limits.ts'
 import { scenarioError } from '../../research/errors.ts'
 import { scenarioRows } from '../../research/scenarios/scenario-schema.ts'
 import { mergeSections, type Section } from '../../research/scenarios/sweep.ts'
@@ -27,6 +28,12 @@ type IsSet = (...paths: readonly string[]) => boolean
 /** These do not change a round. Any other setting that scenarios lack is refused, unless it has its default. */
 const withoutEffect =
   /^(?:name|saveEverySteps|config|membership\.(?:policy|peers|names|roles)|limits\.(?:inlineBytes|readyTimeoutMs|lingerMs))$/
+
+/** `medoid init` writes these values unasked, so the user needs no note on them. */
+const writtenByInit: Readonly<Record<string, number>> = {
+  saveEverySteps: 2,
+  'limits.inlineBytes': defaultWireLimits.inlineLimit,
+}
 
 /** These have a counterpart that differs in name or values. */
 const translated = /^(?:task\.(?:data|split)|model)$/
@@ -126,6 +133,7 @@ function sortSettings(
     const names = path.split('.')
     const value = valueAt(settings, names)
     if (allowed === undefined || value === undefined || translated.test(path)) continue
+    if (value === writtenByInit[path]) continue
     if (fields.has(path) && (hasScript || !forScripts.test(path)))
       shared = mergeSections(shared, sectionWith(names, value))
     else if (path !== 'training.scriptMomentum' && !isDeepStrictEqual(value, fallback)) others.push(path)

@@ -1,5 +1,6 @@
 /** Says under a table which values of the scenario had no effect. */
 import { didNothing } from '../../attack/attack-log.ts'
+import { describeUnfitRate } from '../../settings/rate-for-optimiser.ts'
 import type { RunResult } from '../results.ts'
 import { isIdleSetting } from '../scenarios/idle-values.ts'
 import { differingPaths, settingAt } from '../scenarios/labels.ts'
@@ -34,6 +35,17 @@ export function idleValueNotes(arms: readonly Arm[], shown: readonly Arm[]): str
     Map.groupBy(sentences, ({ text }) => text),
     ([text, found]) =>
       `warning: ${found.length === shown.length ? '' : `${nameArms(found.map(({ arm }) => arm))}: `}${text}`,
+  )
+}
+
+/** Warns of learning rates that seem meant for another optimiser. Scripts and the task quadratic have other scales. */
+export function unfitRateNotes(arms: readonly Arm[]): string[] {
+  const networks = arms.filter(
+    ({ settings }) => settings.trainer === undefined && settings.task.data !== 'quadratic',
+  )
+  const bySentence = Map.groupBy(networks, ({ settings }) => describeUnfitRate(settings.training))
+  return [...bySentence].flatMap(([sentence, some]) =>
+    sentence === undefined ? [] : `warning: ${nameArms(some)}: ${sentence}`,
   )
 }
 

@@ -8,7 +8,7 @@ import type { MeasuredContraction, WorkCounts } from '../run-measurements.ts'
 import { differingPaths, settingAt } from '../scenarios/labels.ts'
 import { describeSites } from '../scenarios/same-sites.ts'
 import type { Arm, Scenario } from '../scenarios/scenario.ts'
-import { equalArmNotes, idleValueNotes, unusedOf } from './idle-notes.ts'
+import { equalArmNotes, idleValueNotes, unfitRateNotes, unusedOf } from './idle-notes.ts'
 
 /** Mean, minimum and maximum of a figure over the seeds of an arm. */
 export interface MeanMinMax {
@@ -162,6 +162,7 @@ export function tableNotes({ arms }: Scenario, results: readonly RunResult[]): s
   return [
     ...describeSites(arms.map(({ settings }) => settings)),
     ...idleValueNotes(arms, shown.length > 0 ? shown : arms),
+    ...unfitRateNotes(shown),
     ...equalArmNotes(arms, results),
     ...earlierRoundsNote(results),
     ...new Set(lines),

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { summaryTable } from '../../../src/commands/research/sweep-output.ts'
+import { unfitRateNotes } from '../../../src/research/report/idle-notes.ts'
 import { drawSweep } from '../../../src/research/report/pictures.ts'
 import { relabelResult, selectRuns } from '../../../src/research/report/runs.ts'
 import { summarise, tableNotes } from '../../../src/research/report/summary.ts'
@@ -89,4 +90,10 @@ test('arms with equal results are named, with the setting whose values made no d
 test('a baseline without an attack may share the number of attackers with the other arms', async () => {
   assert.deepEqual((await simulate({ byzantine: 1, attack: ['none', 'ipm'] })).notes, [])
   assert.match(`${(await simulate({ byzantine: 1 })).notes}`, /byzantine has no effect/)
+})
+
+test('an arm whose learning rate suits another optimiser gets a warning', () => {
+  const training = { optimiser: { kind: ['sgd', 'adam'] }, learningRate: { rate: 0.2 } }
+  const { arms } = checkScenario({ ...tiny, task: { data: 'mnist' }, training })
+  assert.match(unfitRateNotes(arms).join('\n'), /^warning: arm 2: .* suits sgd\..*$/)
 })

@@ -48,8 +48,9 @@ test('a scenario gets the settings of its swarm file, and names those that it le
   ] as const)
     assert.deepEqual(first[name], settings[name], name)
   assert.deepEqual([first.task.data, first.task.split, first.task.alpha], ['mnist', 'dirichlet', 0.2])
-  assert.deepEqual(notes, [
-    'swarm.yaml: the simulation ignores these settings: saveEverySteps, limits.inlineBytes',
+  assert.deepEqual(notes, [])
+  assert.deepEqual((await read(swarmFile('saveEverySteps=7'))).notes, [
+    'swarm.yaml: the simulation ignores these settings: saveEverySteps',
   ])
 })
 
