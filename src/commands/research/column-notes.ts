@@ -3,17 +3,15 @@ import { alignColumns } from '../../util/format.ts'
 
 const meanings: Readonly<Record<string, string>> = {
   'over seeds': 'the lowest and the highest result',
-  'backdoor success':
-    "the share of other classes' test samples that the trigger moves to the attacker's class",
+  'backdoor success': "the share of other classes' samples that a trigger moves to the target class",
   epsilon: 'the most privacy budget that an honest member has spent',
   members: 'those that train, plus any servers',
   standing: 'whether a proof covers these settings',
   gradients: 'how many the honest members computed',
   'by the busiest': 'the bytes of the member that sent most',
   'honest spread': 'the largest distance between two honest models at the end',
-  'left of gradients':
-    'the share of the distance between honest gradients that remains after agreeing on them',
-  'left of models': 'the share of the distance between honest models that remains after agreeing on them',
+  'left of gradients': 'the share of the distance between honest gradients that an agreement leaves',
+  'left of models': 'the share of the distance between honest models that an agreement leaves',
   poisoned: 'the rounds in which attackers trained on poisoned data',
   forged: "how many of the attackers' updates the attack replaced",
   'honest seen': 'how many honest updates the attackers saw, summed over the rounds',

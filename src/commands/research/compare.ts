@@ -10,7 +10,8 @@ import {
 import { drawComparison } from '../../research/report/comparison-pictures.ts'
 import { metricTables } from '../../research/report/script-metrics.ts'
 import { curvesCsv, summarise, summaryCsv, tableNotes } from '../../research/report/summary.ts'
-import { alignColumns, formatBytes } from '../../util/format.ts'
+import { fitColumns } from '../../util/fit-columns.ts'
+import { formatBytes } from '../../util/format.ts'
 import { columnNotes } from './column-notes.ts'
 import { readScenarioFile } from './scenario-file.ts'
 import { type Presentation, type SimulateContext, type SimulateFlags, simulateScenario } from './simulate.ts'
@@ -55,7 +56,9 @@ export const comparisonPresentation: Presentation = {
 export function comparisonLines(points: readonly ComparisonPoint[]): string[] {
   return points.flatMap((point) => [
     `f = ${point.f}`,
-    ...alignColumns([headOf(point), ...point.systems.map(rowOf)]).map((line) => `  ${line}`),
+    ...fitColumns([headOf(point), ...point.systems.map(rowOf)], { indent: 2 }).map(
+      (line) => line && `  ${line}`,
+    ),
     ...[`virtual time: ${linksOf(point)}`, ...notesOf(point), ...refusalsOf(point)].map(
       (line) => `  ${line}`,
     ),

@@ -102,7 +102,7 @@ const asSweep: Presentation = {
     return [
       ...table,
       ...metricTables(summaries),
-      ...columnNotes(table.slice(0, 1)),
+      ...columnNotes(table.filter((line) => line.startsWith('arm '))),
       ...tableNotes(scenario, results),
     ]
   },

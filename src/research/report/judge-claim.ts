@@ -1,5 +1,5 @@
 /** Says whether the results of a scenario support its claim. The exit code does not depend on the answer. */
-import { alignColumns } from '../../util/format.ts'
+import { fitColumns } from '../../util/fit-columns.ts'
 import type { FinalMeasurement, RunResult } from '../results.ts'
 import type { Criterion, FinalFigures, ScenarioClaim } from '../scenarios/claim.ts'
 import type { Arm, Scenario } from '../scenarios/scenario.ts'
@@ -29,7 +29,7 @@ export function judgeClaim({ arms, claim }: Scenario, results: readonly RunResul
     ...(hasSeeds ? [formatValue(worstSeed(one, seeds))] : []),
   ])
   const header = ['criterion', 'measured', 'needed', 'met', ...(hasSeeds ? ['worst seed'] : [])]
-  const table = alignColumns([header, ...rows])
+  const table = fitColumns([header, ...rows])
   return ['', ...table, '', conclusion(claim, measured)]
 }
 

@@ -160,7 +160,8 @@ test('a row has the number of steps taken, and a note below the table has the re
   const rows = lines.filter((line) => /^ {2}[ab] /.test(line)).map((line) => line.split(/ {2,}/).slice(1))
   assert.deepEqual(rows[0]?.slice(0, 7), ['a', '11', 'proven', '0.010', 'diverged at 8', '0.030', '20'])
   assert.deepEqual(rows[1]?.slice(3, 7), ['diverged at 5', 'diverged at 6', 'diverged at 7', '4 of 20'])
-  assert.deepEqual(rows[1]?.slice(7, 11), ['220', '80', '25 MB', '30 MB'])
+  assert.equal(rows[1]?.[7], '220')
+  assert.deepEqual(rows[3]?.slice(0, 4), ['b', '80', '25 MB', '30 MB'], 'a second table continues the row')
   assert.ok(lines.includes('  a, nobody attacking: 3 of 20 rounds refused, which left the model unchanged'))
 })
 
