@@ -12,9 +12,9 @@ export const journalFile = 'bench/results/journal.jsonl'
 
 /** What a repetition of the run must give again. */
 export interface Result
-  extends Omit<Outcome, 'failure' | 'curve' | 'attackers' | 'rounds' | 'scriptSeconds'>,
+  extends Omit<Outcome, 'failure' | 'curve' | 'attackers' | 'warnings' | 'rounds' | 'scriptSeconds'>,
     Partial<Pick<Outcome, 'curve'>> {
-  /** `diverged` or `stalled`, and the codes of the attackers' warnings. */
+  /** `diverged` or `stalled`, and the codes of the attackers' and scripts' warnings. */
   readonly notes?: readonly string[]
 }
 
@@ -22,6 +22,8 @@ export interface Line extends PlannedRun {
   /** The digest of all settings: those of `medoid init`, with the changes of the task and the method. */
   readonly settings: string
   readonly commit: string
+  /** Whether one process imitated the sites, whose task now runs real scripts. Only `commit` repeats such a run. */
+  readonly imitated?: true
   readonly cpuSeconds: number
   readonly result: Result
 }

@@ -39,7 +39,14 @@ export class Runner implements AsyncDisposable {
 }
 
 function resultOf(planned: PlannedRun, outcome: Outcome): Result {
-  const { failure: _failure, attackers: _attackers, rounds: _rounds, curve, ...figures } = outcome
+  const {
+    failure: _failure,
+    attackers: _attackers,
+    warnings: _warnings,
+    rounds: _rounds,
+    curve,
+    ...figures
+  } = outcome
   const notes = [...new Set(doubtsAbout({ ...planned, ...outcome }).map((text) => text.split(':')[0]))]
   const result = { ...figures, ...(notes.length > 0 && { notes }), ...(isPlotted(planned) && { curve }) }
   const rounded = (_: string, value: unknown) =>

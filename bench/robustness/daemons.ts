@@ -15,6 +15,7 @@ import { keyPath, makeStateDirectory } from '../../src/state/state-directory.ts'
 import { setFlags } from '../../test/harness/medoid-process.ts'
 import { RestartableSwarm } from '../../test/harness/restartable-swarm.ts'
 import { describeSeeds, inTemporaryFolder } from '../real-data/run.ts'
+import { python, scriptPath } from './python.ts'
 
 const { values, positionals } = parseArgs({
   options: {
@@ -32,8 +33,8 @@ const honest = n - f
 /** More than f, so that the others pause. They would otherwise finish before PyTorch has started again. */
 const killed = [1, 2, 3]
 const cli = join(import.meta.dirname, '../../bin/medoid.js')
-const script = [process.env.PYTHON ?? 'python3', '-B', join(import.meta.dirname, 'scripts/member.py')]
-const task = ['satellite', resolve(data, 'satellite')]
+const script = `"${python}" -B "${scriptPath('train.py')}" satellite --sites ${n}`
+const up = ['--threads', '1', '--dataset', resolve(data, 'satellite')]
 
 async function peerOf(directory: string): Promise<string> {
   await makeStateDirectory(directory)
@@ -45,14 +46,20 @@ function train(seed: number, attack: string): Promise<number> {
   return inTemporaryFolder(async (directory) => {
     const attackers: string[] = []
     const upOf = (member: number) => {
-      const trainer = [...script, ...task, seed, n, member].map((word) => `"${word}"`).join(' ')
+      const trainer = `MEDOID_MEMBER=${member + 1} ${script}`
       const isAttacker = member >= honest && attack !== 'none'
       const colluders = attackers.filter((_, i) => honest + i !== member).join()
       return ['--trainer', trainer, ...(isAttacker ? ['--attack', attack, '--colluders', colluders] : [])]
     }
-    const settings = [`f=${f}`, `training.steps=${rounds}`, 'evaluation.everySteps=0', ...values.set]
+    const settings = [
+      `f=${f}`,
+      `seed=${seed}`,
+      `training.steps=${rounds}`,
+      'evaluation.everySteps=0',
+      ...values.set,
+    ]
     const init = ['--script', ...setFlags(settings)]
-    await using swarm = new RestartableSwarm({ directory, cli, n, init, up: ['--threads', '1'], upOf })
+    await using swarm = new RestartableSwarm({ directory, cli, n, init, up, upOf })
     for (const member of swarm.members.slice(honest)) attackers.push(await peerOf(swarm.dataOf(member)))
     await swarm.found()
     await swarm.untilAllTrain(8)

@@ -1,24 +1,12 @@
 /** A Python process that trains all sites of a task, for any number of runs. scripts/serve.py is the other end. */
 import { type ChildProcessByStdio, spawn } from 'node:child_process'
 import type { Readable, Writable } from 'node:stream'
-import { fileURLToPath } from 'node:url'
 import { bytesOf } from '../../src/util/typed-array.ts'
+import { python, pythonEnvironment, scriptPath } from './python.ts'
 
 export interface Answer<Fields> {
   readonly fields: Fields
   readonly vector: Float32Array
-}
-
-/**
- * PyTorch and NumPy choose their kernels by the processor, and each kernel rounds in its own way. An attack's search
- * amplifies that into another accuracy. These variables select kernels that every x86-64 processor with AVX2 can run.
- */
-const fixedKernels = {
-  ATEN_CPU_CAPABILITY: 'avx2',
-  ONEDNN_MAX_CPU_ISA: 'AVX2',
-  MKL_CBWR: 'COMPATIBLE',
-  OPENBLAS_CORETYPE: 'Haswell',
-  NPY_DISABLE_CPU_FEATURES: 'X86_V4 AVX512_ICL AVX512_SPR',
 }
 
 export class PythonSites {
@@ -30,10 +18,9 @@ export class PythonSites {
 
   /** @param task a module of the folder `scripts` */
   constructor(task: string, folder: string) {
-    const server = fileURLToPath(new URL('scripts/serve.py', import.meta.url))
-    this.#child = spawn(process.env.PYTHON ?? 'python3', ['-B', server, task, folder], {
+    this.#child = spawn(python, ['-B', scriptPath('serve.py'), task, folder], {
       stdio: ['pipe', 'pipe', 'inherit'],
-      env: { ...process.env, OMP_NUM_THREADS: '1', ...(process.arch === 'x64' && fixedKernels) },
+      env: pythonEnvironment,
     })
     // After either error the output ends, and the waiting call fails.
     for (const emitter of [this.#child, this.#child.stdin])

@@ -1,4 +1,4 @@
-/** Tasks that Python trains, while the simulator runs the swarm of `medoid init --script`. */
+/** Tasks without BatchNorm that one Python process trains, while the simulator runs the swarm of `medoid init --script`. */
 import { join } from 'node:path'
 import type { TensorRange } from '../../src/gar/leeway.ts'
 import type { Layout } from '../../src/model/flatten.ts'
@@ -8,42 +8,23 @@ import { runSimulatedSwarm } from '../../src/research/runs/simulated-swarm.ts'
 import { simulationOptions } from '../../src/research/runs/simulation-options.ts'
 import { resolveSwarm } from '../../src/swarm-file/resolve-swarm.ts'
 import { isCodedError } from '../../src/util/coded-error.ts'
-import {
-  differenceLearner,
-  newScriptSwarm,
-  type ScriptShape,
-  scriptLearner,
-  withScriptTables,
-} from '../fedavg/script-swarm.ts'
+import { differenceLearner, scriptLearner, withScriptTables } from '../fedavg/script-swarm.ts'
 import { digestOf } from './journal.ts'
-import { assignmentsOf, changeSettings, type Method, withExplicitOptimiser } from './methods.ts'
+import type { Method } from './methods.ts'
 import { PythonSites } from './python-sites.ts'
 import { RoundRecorder } from './round-recorder.ts'
+import { type ScriptSwarmOptions, scriptSettings } from './script-settings.ts'
 import type { Outcome, Run, Task } from './task.ts'
 
-export interface ScriptOptions {
+export interface ScriptOptions extends ScriptSwarmOptions {
   /** The module in the folder `scripts`. */
   readonly module: string
-  /** The name of the data set's folder. */
-  readonly folder: string
-  readonly n: number
-  /** The number of attackers, and the setting `f` unless `init` derives that. */
-  readonly f: number
-  readonly derivesF?: boolean
-  readonly rounds: number
-  /** Whether the sites train with `medoid.balanced_loss`. */
-  readonly balanced?: boolean
-  /** The round after which the sites freeze the statistics of BatchNorm, as with `freeze_batch_norm`. */
-  readonly frozenAfter?: number
-  /** The number of rounds between two points of the curve. @default 2 */
-  readonly scoredEvery?: number
 }
 
 interface Started {
   readonly sizes: readonly number[]
   readonly layout: Layout
   readonly tables: readonly TensorRange[]
-  readonly buffers: number
 }
 
 export class ScriptTask implements Task {
@@ -58,19 +39,12 @@ export class ScriptTask implements Task {
     return this.#options.n - this.#options.f
   }
 
-  /** Only Python knows the model's shape. It is the same in all runs, so any shape can stand for it here. */
-  settings(method: Method, shape: ScriptShape = { dimension: 1, buffers: 0 }) {
-    if (method.hasLowAttackerIds)
-      throw new Error(`The method ${method.label} needs a task with a built-in model.`)
-    const { n, f, derivesF, rounds } = this.#options
-    const set = [`n=${n}`, ...(derivesF ? [] : [`f=${f}`]), `training.steps=${rounds}`]
-    const written = newScriptSwarm(assignmentsOf(method, set, true), shape)
-    const members = { all: n, honest: n - f - (method.lacksHonestSite ? 1 : 0), pooled: 1 }[method.sites]
-    return { ...changeSettings(withExplicitOptimiser(written.settings), method), n: members }
+  settings(method: Method) {
+    return scriptSettings(this.#options, method)
   }
 
   async run({ method, seed, attack, ignoredSite, records }: Run, data: string): Promise<Outcome> {
-    const { module, folder, n, f, balanced = false, frozenAfter, scoredEvery = 2 } = this.#options
+    const { module, folder, n, f, balanced = false, scoredEvery = 2 } = this.#options
     if (attack?.poison) throw new Error(`${attack.text} changes the data, which only Python has.`)
     this.#python ??= new PythonSites(module, join(data, folder))
     const python = this.#python
@@ -81,11 +55,10 @@ export class ScriptTask implements Task {
       honest: n - f,
       pooled: method.sites === 'pooled',
       balanced,
-      frozen_after: frozenAfter,
     }
     const { fields, vector: first } = await python.call<Started>(start)
-    const { sizes, layout, tables, buffers } = fields
-    const written = resolveSwarm(this.settings(method, { dimension: first.length, buffers }))
+    const { sizes, layout, tables } = fields
+    const written = resolveSwarm(scriptSettings(this.#options, method, first.length))
     const swarm = withScriptTables(written, tables)
     const createLearner = method.learn ? differenceLearner : scriptLearner
     const learners = sizes

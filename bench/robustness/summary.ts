@@ -85,10 +85,12 @@ export function doubtsAbout({
   attack,
   attackers,
   failure,
-}: Pick<Finished, 'attack' | 'attackers' | 'failure'>): string[] {
+  warnings = [],
+}: Pick<Finished, 'attack' | 'attackers' | 'failure' | 'warnings'>): string[] {
   return [
     ...(failure === undefined ? [] : [failure]),
     ...(attack === 'none' || attackers.length > 0 ? [] : ['The run had no attacker.']),
+    ...warnings,
     ...new Set(attackers.flatMap(({ warnings }) => warnings)),
   ]
 }

@@ -36,6 +36,8 @@ export interface Outcome {
   /** Pairs of a round and the score after it. */
   readonly curve: readonly (readonly [number, number])[]
   readonly attackers: readonly AttackerResult[]
+  /** The simulator's warnings about the training scripts. */
+  readonly warnings?: readonly string[]
   /** The rounds as the first site saw them. */
   readonly rounds?: readonly ObservedRound[]
   /** The CPU time of another process. */

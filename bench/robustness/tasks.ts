@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { heartRows, writeLetters, writeSite } from '../real-data/rows.ts'
 import { writeScannerSites } from '../real-data/scanners.ts'
 import { writeSmallImages } from '../real-data/small-images.ts'
+import { batchNormTasks } from './batch-norm-tasks.ts'
 import { type BuiltInOptions, BuiltInTask } from './built-in-task.ts'
 import { absentForFirstSite } from './feigned-outage.ts'
 import { type ScriptOptions, ScriptTask } from './script-task.ts'
@@ -115,13 +116,7 @@ const withBothLosses = (name: string, options: ScriptOptions) => ({
   [`${name}-balanced`]: new ScriptTask({ ...options, balanced: true }),
 })
 
-/** Adds `NAME-frozen` with `freeze_batch_norm=True`, for both losses. */
-const withFreezing = (name: string, options: ScriptOptions) => ({
-  ...withBothLosses(name, options),
-  ...withBothLosses(`${name}-frozen`, { ...options, frozenAfter: Math.ceil(options.rounds / 2) }),
-})
-
-const smallImages = { folder: 'fashion-mnist', n: 7, f: 2, rounds: 20, scoredEvery: 10 }
+const smallImages = { folder: 'fashion-mnist', rounds: 20, scoredEvery: 10 }
 
 export const tasks: Readonly<Record<string, Task>> = {
   fashion: fashion(0.1),
@@ -131,13 +126,8 @@ export const tasks: Readonly<Record<string, Task>> = {
   ...withBothLosses('words', { module: 'embeddings', folder: 'banking', n: 5, f: 1, rounds: 20 }),
   ...withBothLosses('bert', { module: 'pretrained', folder: 'banking', n: 7, f: 2, rounds: 12 }),
   letters,
-  ...withFreezing('satellite', { module: 'satellite', folder: 'satellite', n: 7, f: 2, rounds: 20 }),
+  ...batchNormTasks,
   ...withBothLosses('sizes-script', { ...smallImages, module: 'sizes', n: 4, f: 1 }),
-  ...withFreezing('clothes', { ...smallImages, module: 'clothes' }),
-  'five-scripts': new ScriptTask({ ...smallImages, module: 'clothes', n: 5, f: 1 }),
-  ...withFreezing('resnet', { ...smallImages, module: 'resnet' }),
-  'resnet-frozen-0': new ScriptTask({ ...smallImages, module: 'resnet', frozenAfter: 0 }),
-  'resnet-long-frozen': new ScriptTask({ ...smallImages, module: 'resnet', rounds: 40, frozenAfter: 10 }),
   ...withBothLosses('cifar', { module: 'cifar', folder: 'cifar', n: 7, f: 2, rounds: 20 }),
   ...withBothLosses('landmine', { module: 'landmine', folder: 'landmine', n: 29, f: 5, rounds: 20 }),
   'fashion-0.5': fashion(0.5),

@@ -32,7 +32,7 @@ def describe(sites: Sites) -> dict[str, object]:
         start, end = end, end + math.prod(shape)
         layout.append({"name": name, "shape": list(shape), "start": start, "end": end})
     tables = [{key: one[key] for key in ("name", "start", "end")} for one in layout if one["name"] in sites.tables]
-    return {"sizes": [len(one) for one in sites.shares], "layout": layout, "tables": tables, "buffers": sites.buffers}
+    return {"sizes": [len(one) for one in sites.shares], "layout": layout, "tables": tables}
 
 
 def draw_rows(sites: Sites, members: list[int], draw: int, samples: int) -> numpy.ndarray:

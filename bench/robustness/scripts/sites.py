@@ -26,8 +26,6 @@ class Run:
     pooled: bool
     #: Whether the sites train with `medoid.balanced_loss`.
     balanced: bool = False
-    #: The round after which the sites freeze the statistics of BatchNorm, if they do.
-    frozen_after: int | None = None
 
 
 def deal(
@@ -42,7 +40,7 @@ def deal(
 
 
 class Sites(ABC):
-    """All sites of one run. Models are flat float32 arrays that end with their buffers."""
+    """All sites of one run. Models are flat float32 arrays."""
 
     first: numpy.ndarray
     #: The indices of each site's training samples.
@@ -52,7 +50,6 @@ class Sites(ABC):
     #: The class of each sample, if the task has classes.
     labels: numpy.ndarray | None = None
     tables: Sequence[str] = ()
-    buffers = 0
 
     @abstractmethod
     def train(self, site: int, model: numpy.ndarray) -> numpy.ndarray:

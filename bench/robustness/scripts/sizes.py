@@ -7,7 +7,7 @@ from typing import Sequence
 
 import numpy
 import torch
-from clothes import read
+from images import read_clothes
 from sites import Run
 from torch import Tensor, nn
 from torch_sites import TorchSites
@@ -30,7 +30,7 @@ def deal_by_size(labels: numpy.ndarray, random: numpy.random.Generator) -> list[
 
 class Task(TorchSites):
     def __init__(self, run: Run) -> None:
-        train, test = read(run.folder, "train", 8400), read(run.folder, "t10k", 4200)
+        train, test = read_clothes(run.folder, "train", 8400), read_clothes(run.folder, "t10k", 4200)
         torch.manual_seed(run.seed)
         model = nn.Sequential(nn.Flatten(), nn.Linear(14 * 14, 24), nn.ReLU(), nn.Linear(24, 10))
         shares = deal_by_size(train[1].numpy(), numpy.random.default_rng(run.seed))

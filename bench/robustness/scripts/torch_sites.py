@@ -1,4 +1,4 @@
-"""Classifiers in PyTorch. In a round, each site trains one epoch with an optimiser whose state it keeps."""
+"""Classifiers in PyTorch, without buffers. A round is one epoch, and each site keeps its optimiser's state."""
 
 from __future__ import annotations
 
@@ -9,8 +9,6 @@ import medoid
 import numpy
 import torch
 from calibration import calibration_error, mean_auc
-from medoid._batch_norm import norm_layers
-from medoid._held_layers import HeldLayer, held_in_eval_mode
 from sites import TEMPERATURE, Run, Sites, deal
 from torch import Tensor, nn
 
@@ -22,16 +20,12 @@ def trained(model: nn.Module) -> dict[str, Tensor]:
     return {name: one for name, one in model.named_parameters() if one.requires_grad}
 
 
-def shared(model: nn.Module) -> dict[str, Tensor]:
-    return {**trained(model), **{name: one for name, one in model.named_buffers() if one.is_floating_point()}}
-
-
 def flatten(model: nn.Module) -> numpy.ndarray:
-    return torch.cat([one.detach().flatten() for one in shared(model).values()]).numpy()
+    return torch.cat([one.detach().flatten() for one in trained(model).values()]).numpy()
 
 
 def loaded(model: nn.Module, vector: numpy.ndarray) -> nn.Module:
-    tensors = shared(model).values()
+    tensors = trained(model).values()
     for tensor, part in zip(tensors, torch.from_numpy(vector).split([one.numel() for one in tensors])):
         tensor.data.copy_(part.view(tensor.shape))
     return model
@@ -61,10 +55,9 @@ class TorchSites(Sites):
         self.orders = [numpy.random.default_rng([run.seed, index + 1]) for index in range(len(self.shares))]
         self.models = [copy.deepcopy(model) for _ in self.shares]
         self.optimizers = [self.optimizer(one, rate) for one in self.models]
-        self.frozen_after, self.rounds = run.frozen_after, [0] * len(self.shares)
+        self.rounds = [0] * len(self.shares)
         self.first = flatten(model)
-        self.shapes = {name: one.shape for name, one in shared(model).items()}
-        self.buffers = self.first.size - sum(one.numel() for one in trained(model).values())
+        self.shapes = {name: one.shape for name, one in trained(model).items()}
 
     def optimizer(self, model: nn.Module, rate: float) -> torch.optim.Optimizer:
         return torch.optim.AdamW(trained(model).values(), rate, fused=True)
@@ -72,18 +65,13 @@ class TorchSites(Sites):
     def counts(self, rows: numpy.ndarray) -> Tensor:
         return self.y[rows].bincount(minlength=int(self.y.max()) + 1)
 
-    def train(self, site: int, model: numpy.ndarray) -> numpy.ndarray:
-        self.rounds[site] += 1
-        is_frozen = self.frozen_after is not None and self.rounds[site] > self.frozen_after
-        with held_in_eval_mode(map(HeldLayer, norm_layers(self.models[site]).values()) if is_frozen else ()):
-            return self.train_epoch(site, model)
-
     def batches(self, site: int) -> Sequence[Tensor]:
         """Returns the samples' indices for each step of a site's next round."""
         rows = torch.from_numpy(self.orders[site].permutation(self.shares[site]))
         return rows.tensor_split(-(-len(rows) // BATCH))
 
-    def train_epoch(self, site: int, model: numpy.ndarray) -> numpy.ndarray:
+    def train(self, site: int, model: numpy.ndarray) -> numpy.ndarray:
+        self.rounds[site] += 1
         network, optimizer = loaded(self.models[site], model).train(), self.optimizers[site]
         loss = medoid.balanced_loss(self.counts(self.shares[site])) if self.is_balanced else plain_loss
         for batch in self.batches(site):
@@ -100,7 +88,7 @@ class TorchSites(Sites):
         else:
             value = nn.functional.cross_entropy(logits, labels)
         gradients = torch.autograd.grad(value, list(trained(self.model).values()))
-        return value.item(), torch.cat([*(one.flatten() for one in gradients), torch.zeros(self.buffers)]).numpy()
+        return value.item(), torch.cat([one.flatten() for one in gradients]).numpy()
 
     @torch.no_grad()
     def test_logits(self, model: numpy.ndarray) -> Tensor:

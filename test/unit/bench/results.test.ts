@@ -7,6 +7,7 @@ import { nameOf, outdated, readLines, root } from '../../../bench/results/lines.
 import { leads, Measurements, type Seeds } from '../../../bench/results/measurements.ts'
 import { learnRuns, lowIds, plan, predicted, signFlip, undefended } from '../../../bench/results/plan.ts'
 import { generatedQuote, generatedTable, publishedFiles } from '../../../bench/results/publish.ts'
+import { batchNormTasks } from '../../../bench/robustness/batch-norm-tasks.ts'
 
 const lines = await readLines()
 const read = (path: string) => readFileSync(join(root, path), 'utf8')
@@ -29,6 +30,17 @@ test('the journal has exactly the planned runs, and no attacker warned that its 
     for (const note of line.result.notes ?? []) assert.equal(note, 'diverged', nameOf(line))
   }
   assert.deepEqual([...planned], [])
+})
+
+test('exactly the lines of BatchNorm tasks that no real script produced are marked, and the page says so', () => {
+  const scored = lines.filter(({ task, result }) => task in batchNormTasks && result.score !== null)
+  // Only the imitation measured an AUC.
+  for (const line of scored) assert.equal(line.imitated === true, 'auc' in line.result, nameOf(line))
+
+  assert.equal(
+    read('docs/results.md').includes('`imitated`'),
+    lines.some(({ imitated }) => imitated),
+  )
 })
 
 test('docs/results.md has no typed score before the figures that it marks as outside the journal', () => {
