@@ -18,14 +18,16 @@ import { readCodeInputs } from '../../util/code-inputs.ts'
 import { isModulePath } from '../../util/module-file.ts'
 import { readFormerRemark } from './former-remark.ts'
 import type { ScenarioFile } from './scenario-file.ts'
+import { digestTrainerFiles } from './trainer-files.ts'
 
 type Journal = ReadonlyMap<string, JournalLine>
 
 /** @param out the directory for results. Without it nothing is stored, so the data need no digest */
 export async function readSweepInputs(
-  { path, scripts = [], scenario }: ScenarioFile,
+  file: ScenarioFile,
   out: string | undefined,
 ): Promise<Required<SweepInputs>> {
+  const { path, scripts = [], scenario } = file
   const arms = scenario.arms.map(({ settings }) => settings)
   const code = await readCodeInputs(isModulePath(path) ? [path, ...scripts] : scripts)
   const [, program, _out, ...programArguments] = process.argv
@@ -34,6 +36,7 @@ export async function readSweepInputs(
     programArguments: program === path ? programArguments : [],
     formerRemark: await readFormerRemark(Object.keys(code.files)),
     files: out === undefined ? new Map() : await digestInputFiles(arms, out),
+    trainers: out === undefined ? new Map() : await digestTrainerFiles(file, out),
   }
 }
 
@@ -69,12 +72,14 @@ export function addedRunsToRepeat(
 
 /** Returns one line on the `reused` runs that have code of the user, whose inputs medoid cannot know in full. */
 export function reuseLines(reused: readonly Run[]): string[] {
-  const withCode = reused.filter(({ settings }) => codeOf(settings).length > 0)
+  const withCode = reused.filter(
+    ({ settings }) => settings.trainer !== undefined || codeOf(settings).length > 0,
+  )
   if (withCode.length === 0) return []
 
   const arms = [...new Set(withCode.map(({ arm }) => arm.number))]
   return [
-    `results of your code are reused in ${listed('arm', arms)}. If a package or a file that the code opens has changed, pass --rerun to medoid simulate`,
+    `results of your code are reused in ${listed('arm', arms)}. If a package, an environment variable or a file that the code opens has changed, pass --rerun to medoid simulate`,
   ]
 }
 
@@ -121,6 +126,7 @@ export function repetitionLines(
 function reasonToRepeat({ settings }: Run): string | undefined {
   const suspects = [
     ...(codeOf(settings).length > 0 ? ['your code, its imports, arguments and environment variables'] : []),
+    ...(settings.trainer === undefined ? [] : ['the script, other code or configuration in this directory']),
     ...(inputPaths(settings).length > 0 ? ['the data and model files'] : []),
   ]
   const change = suspects.length > 0 ? `${suspects.join(', ')} or the settings may have changed` : undefined

@@ -9,18 +9,19 @@ import type { ProjectEntry } from './project-copy.ts'
 export type Inputs = Readonly<Record<string, string>>
 
 /** Other files of the working directory, such as logs and notebooks, change while a test runs. */
-const codeOrConfiguration = /\.(?:py|sh|[cm]?[jt]s|toml|ya?ml|cfg|ini)$/
+export const codeOrConfiguration = /\.(?:py|sh|[cm]?[jt]s|toml|ya?ml|cfg|ini)$/
+
+export function codeFilesOf(project: readonly ProjectEntry[]): string[] {
+  return project.flatMap(({ path, kind }) => (kind === 'file' && codeOrConfiguration.test(path) ? path : []))
+}
 
 export async function describeInputs(
   values: Readonly<Record<string, Json>>,
   paths: readonly string[],
   project: readonly ProjectEntry[],
 ): Promise<Inputs> {
-  const code = project.flatMap(({ path, kind }) =>
-    kind === 'file' && codeOrConfiguration.test(path) ? path : [],
-  )
   const described = Object.entries(values)
-  for (const path of [...paths, ...code])
+  for (const path of [...paths, ...codeFilesOf(project)])
     described.push([relative('.', resolve(path)), await versionOf(path)])
   return Object.fromEntries(described.map(([name, value]) => [name, toHex(sha256(canonicalJson(value)))]))
 }

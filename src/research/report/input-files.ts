@@ -9,9 +9,12 @@ import { isModelFile } from '../../model/training/open-model.ts'
 import { isCodedError } from '../../util/coded-error.ts'
 import { sha256, toHex } from '../../util/digest.ts'
 import type { ArmSettings } from '../scenarios/scenario-schema.ts'
+import { scriptDatasets } from '../scenarios/script-arm.ts'
 
 /** Returns the paths of the files and directories that an arm reads. */
-export function inputPaths({ task, model }: ArmSettings): string[] {
+export function inputPaths(arm: ArmSettings): readonly string[] {
+  const { task, model, trainer } = arm
+  if (trainer !== undefined) return scriptDatasets(arm)
   if (task.data === 'quadratic') return []
   const data = (task.datasets ?? [task.data]).filter((source) => source !== 'mnist')
   return isModelFile(model) ? [...data, model] : data
@@ -35,7 +38,11 @@ export async function digestInputFiles(
       const parts = [await describe(path, /./, [skipped])]
       if (isModelFile(path)) for (const file of await weightFiles(path)) parts.push(await digestFile(file))
       // A table of images names files beside it.
-      else if (arm.data.kind === 'images' && (await stat(path).catch(() => undefined))?.isFile())
+      else if (
+        arm.trainer === undefined &&
+        arm.data.kind === 'images' &&
+        (await stat(path).catch(() => undefined))?.isFile()
+      )
         parts.push(await describe(dirname(path), picturePattern, [skipped]))
       digests.set(path, toHex(sha256(JSON.stringify(parts))))
     }

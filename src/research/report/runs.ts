@@ -31,6 +31,8 @@ export interface SweepInputs {
   readonly formerRemark?: string | undefined
   /** The digests of data and model files, by their paths in the settings. */
   readonly files?: ReadonlyMap<string, string>
+  /** The digests of the training scripts' code, by their commands. */
+  readonly trainers?: ReadonlyMap<string, string>
 }
 
 export interface RunSelection {
@@ -90,8 +92,8 @@ export function storedSeeds(journal: ReadonlyMap<string, JournalLine>): number[]
  * Returns a digest of all settings except the label, as 16 hexadecimal digits. Stored results are looked up by it.
  *
  * A custom rule or attack is code, which the settings do not show. So if the settings have one, the digest also covers
- * the text of the scenario file, `source`, and the inputs of that code. It covers data and model files, and corrections
- * of medoid, too. A run that has none of these keeps the digest that earlier releases gave it.
+ * the text of the scenario file, `source`, and the inputs of that code. It covers data, model files and training
+ * scripts, and corrections of medoid, too. A run that has none of these keeps its digest of earlier releases.
  */
 export function digestSettings(settings: ArmSettings, source = '', inputs: SweepInputs = {}): string {
   return digestWith(settings, source, inputsOf(settings, inputs))
@@ -104,12 +106,13 @@ export function digestWithoutInputs(settings: ArmSettings, source: string): stri
 
 function inputsOf(
   settings: ArmSettings,
-  { code, programArguments = [], files }: SweepInputs,
+  { code, programArguments = [], files, trainers }: SweepInputs,
   remark?: string,
 ): string[] {
   return [
     ...(codeOf(settings).length > 0 ? [code?.digest, remark, ...programArguments] : []),
     ...inputPaths(settings).map((path) => files?.get(path)),
+    settings.trainer && trainers?.get(settings.trainer),
     correctionOf(settings),
   ].filter((input) => input !== undefined)
 }

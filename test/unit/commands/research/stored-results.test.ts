@@ -1,7 +1,7 @@
 /** A stored result is reused only for the same inputs. */
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
-import { mkdir, mkdtemp, readFile, writeFile } from 'node:fs/promises'
+import { cp, mkdir, mkdtemp, readFile, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { test } from 'node:test'
@@ -88,6 +88,31 @@ test('the digest covers the contents of data and model files', async () => {
     digests.push(await digestOf(path))
   }
   assert.equal(new Set(digests).size, 3)
+})
+
+test("the digest of a script's run covers its code and data, but no results, other arms or place", async (t) => {
+  const original = process.cwd()
+  t.after(() => process.chdir(original))
+
+  const scenario = 'name: x\nn: 2\nf: 0\ntrainer: python ../train.py\ntask: { datasets: [a.csv, b] }\n'
+  const inputs = ['../train.py', 'lib/model.py', 'config.yaml', 'a.csv', 'b/images.npy']
+  for (const name of inputs) await write(`project/${name}`, '1')
+  process.chdir(dirname(await write('project/s.yaml', scenario)))
+
+  const digests = [await digestOf('s.yaml')]
+  for (const name of inputs) {
+    await writeFile(name, '2')
+    digests.push(await digestOf('s.yaml'))
+  }
+  assert.equal(new Set(digests).size, 1 + inputs.length)
+
+  for (const name of ['model.pt', 'loss.png', 'shards/1/runs.jsonl', '.editor/model.py'])
+    await write(`project/${name}`, '1')
+  await writeFile('mine.mjs', attack)
+  await writeFile('s.yaml', `${scenario}arms: [{}, { attack: ./mine.mjs }]`)
+  await cp('.', '../elsewhere', { recursive: true })
+  process.chdir('../elsewhere')
+  assert.equal(await digestOf('s.yaml'), digests.at(-1))
 })
 
 test('runs keep the digests of 0.8.0, unless their behaviour was corrected', async () => {
