@@ -5,6 +5,7 @@ from __future__ import annotations
 import itertools
 import numbers
 from typing import Any, Callable, Collection, Hashable, Mapping, NamedTuple, Sequence
+from unittest.mock import patch
 
 import torch
 from torch import Tensor, nn
@@ -70,7 +71,9 @@ class TapeRecorder(TorchFunctionMode):
         self.__exit__(None, None, None)
         try:
             if self.is_on and any(map(self._is_weight, itertools.chain(module.parameters(), module.buffers()))):
-                return self._record(unwrapped(module), args, kwargs, lambda: call(module, *args, **kwargs))
+                # torch.compile must not meet this method within a compiled module.
+                with patch.object(nn.Module, "__call__", call):
+                    return self._record(unwrapped(module), args, kwargs, lambda: call(module, *args, **kwargs))
             if not self._depends_on_model((args, kwargs)):
                 return call(module, *args, **kwargs)
         finally:
@@ -91,6 +94,10 @@ class TapeRecorder(TorchFunctionMode):
         return tensor.is_leaf and storage_of(tensor) is not None and TorchTensor(tensor).identity() in self._weights
 
     def _depends_on_model(self, arguments: object) -> bool:
+        # The compiler of PyTorch 2.3 does not report itself, but runs under a dispatch mode.
+        if torch._C._len_torch_dispatch_stack() > 0:
+            return False
+
         has_grad = torch.is_grad_enabled()
         # An optimiser's many operations end here.
         if not has_grad and not self._origins:

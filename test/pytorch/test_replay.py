@@ -170,6 +170,7 @@ def test_probes_repeat_for_a_draw_and_change_no_bit_of_the_training(play: Any) -
         lambda model: steps(GradSampleModule(model)),
         lambda model: steps(model, forward=lambda x: checkpoint(model[1:], model[0](x), use_reentrant=True)),
         lambda model: torch.compile(lambda: plain_loss(model).backward(), backend="aot_eager"),
+        lambda model: lambda: torch.compile(plain_loss, backend="aot_eager", fullgraph=True)(model).backward(),
     ],
 )
 def test_a_script_that_cannot_replay_says_so_and_gives_raw_gradients(play: Any, make_step: Any) -> None:
