@@ -2,10 +2,9 @@
  * Swarm files and the daemon, for the programs of all releases. In 8ddb182 a swarm was its settings. Since f7370257 it
  * is a `ResolvedSwarm`, which holds them.
  */
-import { runDaemon } from '../daemon/daemon.ts'
+import { type EmbeddedPeerOptions, runEmbeddedPeer } from '../commands/swarm/embedded-peer.ts'
 import type { AttackChoice } from '../daemon/learner/attacker.ts'
 import type { SwarmOrigin } from '../daemon/membership/find-swarm.ts'
-import type { DaemonOptions } from '../daemon/start/options.ts'
 import type { DaemonReport } from '../status/status.ts'
 import { withDirectory } from '../swarm-file/data-directory.ts'
 import type { ResolvedSwarm } from '../swarm-file/resolve-swarm.ts'
@@ -67,7 +66,7 @@ export type AnyAttackChoice = Changed<AttackChoice, { readonly kind: AttackChoic
   readonly kind: Unchecked
 }
 
-export interface AnyDaemonOptions extends Omit<DaemonOptions, 'origin' | 'attack'> {
+export interface AnyDaemonOptions extends Omit<EmbeddedPeerOptions, 'origin' | 'attack'> {
   /** Where the peer gets the description of its swarm. */
   readonly origin: AnyOrigin
   /** The attack that this peer runs, to test a swarm's resilience. */
@@ -85,9 +84,9 @@ export interface AnyDaemonOptions extends Omit<DaemonOptions, 'origin' | 'attack
  */
 export async function runAnyDaemon({ origin, attack, ...rest }: AnyDaemonOptions): Promise<DaemonReport> {
   const options = { ...rest, attack: attack && { ...attack, kind: runnableAttack(attack.kind) } }
-  if (origin.kind !== 'found') return runDaemon({ ...options, origin })
+  if (origin.kind !== 'found') return runEmbeddedPeer({ ...options, origin })
   if ('swarm' in origin)
-    return runDaemon({ ...options, origin: { ...origin, swarm: withoutMembershipOnTop(origin.swarm) } })
+    return runEmbeddedPeer({ ...options, origin: { ...origin, swarm: withoutMembershipOnTop(origin.swarm) } })
   const swarm = resolveOldSettings(origin.settings)
-  return runDaemon({ ...options, origin: { kind: 'found', swarm } }).catch(throwWithOldCode)
+  return runEmbeddedPeer({ ...options, origin: { kind: 'found', swarm } }).catch(throwWithOldCode)
 }

@@ -20,10 +20,9 @@ import { digestOfFile } from '../../record/weights.ts'
 import { isScriptPath, readScriptFile } from '../../settings/script-file.ts'
 import { isForeignModel, keptForeignFiles } from '../../state/foreign-files.ts'
 import { readRunState, type StoredRunState } from '../../state/run-state.ts'
-import { StaleLocalTensors } from '../../state/stale-local-tensors.ts'
 import { makeStateDirectory } from '../../state/state-directory.ts'
 import { hasUncalibratedModel } from '../../state/stored-model.ts'
-import type { DaemonReport, DaemonStatus } from '../../status/status.ts'
+import type { DaemonReport } from '../../status/status.ts'
 import { relayPollsToSupervisor } from '../../study/poll-relay.ts'
 import { hasBehaviour } from '../../util/behaviours.ts'
 import { reasonOf } from '../../util/coded-error.ts'
@@ -43,6 +42,7 @@ import {
   withRunToContinue,
 } from './continue-run.ts'
 import { type NetworkFlags, readNetwork } from './network-options.ts'
+import { PeerScript, scriptReport } from './peer-script.ts'
 import {
   lostOptionsWarning,
   recallFlags,
@@ -51,7 +51,7 @@ import {
   rememberWithdrawal,
 } from './remembered-flags.ts'
 import { takeOverMember } from './take-over.ts'
-import { chooseDirectory, prepareScript, requireScript } from './up-trainer.ts'
+import { chooseDirectory, requireScript } from './up-trainer.ts'
 import { PeerWatch } from './up-watch.ts'
 
 /** The options of the command line, unparsed. */
@@ -135,9 +135,9 @@ export async function up(words: UpFlags, context: UpContext): Promise<DaemonRepo
   const output = openPeerOutput(typed, screen, stderr)
   const { log } = output
   for (const warning of joinWarnings(typed)) log.warn(...logLineOf(warning))
-  let trainer: Trainer | undefined
+  let script: PeerScript | undefined
   const roundStop: RoundStop = new RoundStop(context.signal, (ms) => {
-    if (trainer?.health() === 'restarting') return roundStop.release()
+    if (script?.trainer?.health() === 'restarting') return roundStop.release()
     log.info(`this peer has ${ms / 1000} s to finish its round`)
     for (const name of ['SIGINT', 'SIGTERM']) process.once(name, () => roundStop.release())
   })
@@ -147,13 +147,10 @@ export async function up(words: UpFlags, context: UpContext): Promise<DaemonRepo
   await using watch = new PeerWatch(output, screen)
   const runsScript = typed.trainer !== undefined && phase === undefined
   await using folderUse = runsScript ? await useFolder(process.cwd(), 'swarm') : undefined
-  let directory: string | undefined
-  let localTensors: StaleLocalTensors | undefined
   try {
     const data = await findDirectory(origin, { flags: typed, output, signal })
     await makeStateDirectory(data)
     output.keepIn(data)
-    directory = data
     const state = await readRunState(data)
     rememberWithdrawal(typed, state, log)
     const flags = await completeFlags(typed, state, origin, log)
@@ -162,19 +159,13 @@ export async function up(words: UpFlags, context: UpContext): Promise<DaemonRepo
       log.warn(...logLineOf(origin.swarm.weakenedRule))
     const options = await readDaemonOptions(flags)
     const { trainer: command, dataset, name } = flags
-    if (command !== undefined) localTensors = new StaleLocalTensors(data, log)
-    const onStart = (started: Trainer) => {
-      trainer = started
-      trainer.onTrained = (round, metrics) => {
-        watch.addTraining(round, metrics)
-        if (started.trainsLocal) localTensors?.afterTraining(true)
-      }
-    }
-    const script = { timeoutMs: timeoutOf(flags), log, signal, data, dataset, name, phase, onStart }
-    const run =
-      command === undefined
-        ? { origin }
-        : await prepareScript(origin, { ...script, command, gpu: flags.gpu, onWarning: watch.warn })
+    if (command !== undefined)
+      script = new PeerScript({
+        ...{ command, timeoutMs: timeoutOf(flags), gpu: flags.gpu, log, signal, data, dataset, name, phase },
+        onWarning: watch.warn,
+        onTrained: (round, metrics) => watch.addTraining(round, metrics),
+      })
+    const run = (await script?.prepare(origin)) ?? { origin }
     // The report's folder may be the state directory, or one that a founder's script creates.
     const { learnerFor }: Pick<DaemonOptions, 'origin' | 'learnerFor'> = run
     const checkReport = () => checkOutputFile(flags.report)
@@ -198,41 +189,25 @@ export async function up(words: UpFlags, context: UpContext): Promise<DaemonRepo
         watch.start(state, flags, status)
       },
       onFinished: (ofDaemon) =>
-        conclude(ofDaemon, { flags, output, signal, data, trainer, watch, screen, folderUse }),
+        conclude(ofDaemon, {
+          flags,
+          output,
+          signal,
+          data,
+          trainer: script?.trainer,
+          watch,
+          screen,
+          folderUse,
+        }),
     })
   } catch (error) {
     output.end(error)
     watch.noteFailure(error)
-    const status = watch.status()
-    if (signal.aborted && trainer && directory && status && status.step > 0)
-      await interruptScript(trainer, directory, status, log)
-    else await trainer?.abort(reasonOf(error))
+    await script?.interrupt(error, watch.status())
     throw error
   } finally {
-    await trainer?.close()
-    localTensors?.afterLoop()
+    await script?.close()
   }
-}
-
-/** Ends the script of a member that was stopped. The code after its loop takes any model for the final one. */
-async function interruptScript(
-  trainer: Trainer,
-  data: string,
-  status: DaemonStatus,
-  log: Log,
-): Promise<void> {
-  if (status.phase === 'done') return trainer.close()
-  const { run } = await readRunState(data)
-  // In edition 1, scripts rely on that code to save the latest model.
-  const endsLoop = run !== undefined && !hasBehaviour(run, 'abortedScriptLoop')
-  const notice = daemonError({
-    code: 'DAEMON_INTERRUPTED',
-    step: status.step,
-    steps: status.swarm.steps,
-    endsLoop,
-  })
-  log.warn(...logLineOf(notice))
-  await (endsLoop ? trainer.close() : trainer.abort(notice.message))
 }
 
 const foundsStudyRun = (origin: SwarmOrigin) =>
@@ -362,10 +337,7 @@ async function conclude(
     evaluation,
     ...(failure && { failure }),
     ...(warnings && { warnings }),
-    ...(trainer?.validates && { validates: true }),
-    ...(trainer?.keepsWeights && { keepsWeights: true }),
-    ...(trainer?.movesStatistics && { movesStatistics: true }),
-    ...(trainer && { scriptUsage: trainer.usage }),
+    ...(trainer && scriptReport(trainer)),
   }
   for (const line of conclusionLines(report)) say(line)
 
