@@ -15,6 +15,7 @@ export {
   simulateSwarm,
 } from './commands/research/simulate-swarm.ts'
 export {
+  type InitOptions,
   type InitScenario,
   type InitSettings,
   initScenario,

@@ -28,6 +28,11 @@ export interface AttackCounts {
   readonly blind: number
   /** The rounds in which it trained on poisoned data. Present only for an attack on data, at a member that trains. */
   readonly poisoned?: number | undefined
+  /**
+   * The rounds in which the rule got its update, at the honest member with the most such rounds. Rehearsals and
+   * simulations count them under the wait policies `quorum` and `reliable`.
+   */
+  readonly reachedRule?: number | undefined
   /** Present if the honest updates that it saw were those of earlier rounds, because members commit first. */
   readonly sawEarlierRounds?: true | undefined
 }
@@ -261,6 +266,18 @@ export function attackWarnings(
   return warnings
 }
 
+/** Returns a warning if the members had their quorum before most of the attacker's updates. */
+export function afterQuorumWarnings(
+  attack: string,
+  { counts, notFinite }: AttackLog,
+  reachedRule: number,
+): CodedError[] {
+  const { updates, forged, withheld } = counts
+  const rounds = updates - withheld - notFinite - reachedRule
+  if (forged === 0 || 2 * rounds <= forged) return []
+  return [attackError({ code: 'ATTACK_LATE', attack, rounds, updates, isAfterQuorum: true })]
+}
+
 /** Whether an attacker behaved like an honest member. @param warnings the codes or messages of `attackWarnings` */
 export function didNothing({ forged, withheld }: AttackCounts, warnings: readonly string[]): boolean {
   return (
@@ -275,5 +292,7 @@ export function describeCounts(counts: AttackCounts): string {
   const silent = withheld > 0 ? `, withheld ${withheld}` : ''
   const data =
     poisoned === undefined ? '' : `poisoned its data in ${poisoned} ${poisoned === 1 ? 'round' : 'rounds'}, `
-  return `${data}forged ${forged} of ${updates} updates${silent}, and saw ${honestSeen} honest ones${earlier}`
+  const reached =
+    counts.reachedRule === undefined ? '' : `; ${counts.reachedRule} of its updates reached the rule`
+  return `${data}forged ${forged} of ${updates} updates${silent}, and saw ${honestSeen} honest ones${earlier}${reached}`
 }

@@ -22,6 +22,8 @@ export interface AttackRow {
   readonly keepsUpdates?: true
   /** Whether the attack never waits for the honest vectors, so that `rush` changes nothing. */
   readonly isBlind?: true
+  /** Whether members refuse its vectors, so that these never reach the rule. */
+  readonly isRefused?: true
   /** Whether the attack changes messages. Only such attacks take the parameters `rush` and `view`. */
   readonly changesMessages: boolean
   /**

@@ -294,8 +294,11 @@ export const attackTable: Readonly<Record<string, AttackRow>> = {
   ),
   zero: commonVector('sends zero', {}, () => constantVector(0)),
   // Receivers reject the vectors of `inf` and `nan` before they apply a rule.
-  inf: individualVector('sends Infinity', {}, () => constantVector(Number.POSITIVE_INFINITY)),
-  nan: individualVector('sends NaN', {}, () => constantVector(Number.NaN)),
+  inf: {
+    ...individualVector('sends Infinity', {}, () => constantVector(Number.POSITIVE_INFINITY)),
+    isRefused: true,
+  },
+  nan: { ...individualVector('sends NaN', {}, () => constantVector(Number.NaN)), isRefused: true },
   dissensus: vectorPerRecipient(
     "sends each recipient the recipient's own vector, pushed away from the others",
     { epsilon: number(1.5) },

@@ -59,6 +59,7 @@ export type AttackProblem =
     }
   | {
       readonly code: 'ATTACK_LATE'
+      readonly isAfterQuorum?: boolean
       readonly attack: string
       readonly rounds: number
       readonly updates: number
@@ -121,9 +122,11 @@ export const attackSentences: Sentences<AttackProblem> = {
   /** Warning: The attacker got no gradient, so the strongest attack was not tried. */
   ATTACK_NO_GRADIENT: ({ attack, asked, failed, reason }) =>
     `${printable(attack, 80)} got no gradient for ${failed} of ${asked} requests: ${withFullStop(reason, 200)} So the strongest known attack was not tried${failed < asked ? ' in those rounds' : ''}, and the result may understate the harm. Gradients come from built-in and ONNX models, PyTorch scripts, and learners with the method probe. Under privacy, only the simulator computes them.`,
-  /** Warning: The attacker committed too late, so some rounds left it out. */
-  ATTACK_LATE: ({ attack, rounds, updates }) =>
-    `${printable(attack, 80)} missed the commitments in ${rounds} of ${updates} rounds, so those rounds left out its update and do not test the rule. With agreement.commitReveal, an attack must send one update to all, without waiting for the honest ones of the round. Set agreement.commitReveal=false to let it see them.`,
+  /** Warning: The attacker was too late, so some rounds left it out. */
+  ATTACK_LATE: ({ attack, rounds, updates, isAfterQuorum }) =>
+    isAfterQuorum
+      ? `${printable(attack, 80)} did not reach the rule in ${rounds} of ${updates} rounds, because members go on with the first n - f valid vectors. Those rounds do not test the rule. Rehearsals and simulations deliver a forged vector first, unless rush, network.order or an adversary script sets the timing. Under medoid up, try rush=0.`
+      : `${printable(attack, 80)} missed the commitments in ${rounds} of ${updates} rounds, so those rounds left out its update and do not test the rule. With agreement.commitReveal, an attack must send one update to all, without waiting for the honest ones of the round. Set agreement.commitReveal=false to let it see them.`,
   /** Warning: The attacker saw no honest update. */
   ATTACK_BLIND: ({ attack, blind, updates }) =>
     `${printable(attack, 80)} saw no honest update in ${blind} of ${updates} rounds, and took its own instead, so the result may understate the attack. Let a built-in attack wait longer with rush=MILLISECONDS. Only the simulator shows an attacker the private messages of others.`,

@@ -57,6 +57,8 @@ export interface Attack {
   readonly readsModel?: boolean
   /** The samples of a built-in attack's gradients. Simulated attackers pool them. A daemon has only `own`. */
   readonly samples?: ProbedSamples
+  /** Whether the attack waits for all honest vectors, and so needs the help of attackers-first.ts. */
+  readonly isRushing?: boolean
   /** Whether a user wrote the attack. */
   readonly isOwn?: boolean
   /** Whether the attack works without changing an update, as poisoned data and delays do. */
@@ -101,12 +103,14 @@ export function attackOfRow(name: string, row: AttackRow, parameters: string): A
   const isPlainSilence = name === 'silent' && claim === undefined && every === 1
   const isScheduledAt = (step: Step, rank: number) =>
     step >= from && step <= until && (step + rank) % every === 0
+  const isRushing = row.changesMessages && !row.isBlind && !row.isRefused && rushMs === undefined
   const share = typeof values.share === 'number' ? values.share : undefined
   return {
     name,
     text: written.length === 0 ? name : `${name}:${written.join(',')}`,
     isForgedOnce: row.isForgedOnce && schedule === undefined && rushMs === undefined,
     ...(row.poison && { poison: row.poison, poisonOptions: { share, isScheduled: schedule !== undefined } }),
+    ...(isRushing && { isRushing }),
     ...(schedule && { isScheduledAt }),
     ...((row.keepsUpdates || row.poison) && { keepsUpdates: true }),
     ...(row.skipsNoise && { skipsNoise: true }),

@@ -30,6 +30,7 @@ import type { CodedError } from '../util/coded-error.ts'
 import { withoutCredentials } from '../util/credentials.ts'
 import { logLineOf } from '../util/log.ts'
 import { daemonError } from './errors.ts'
+import { lateAttackWarnings } from './learner/attacker.ts'
 import { compareStatedFacts, requireSignedFacts } from './learner/compare-stated-facts.ts'
 import { makeFirstModel } from './learner/first-model.ts'
 import { type OwnFirstModel, openOwnFirstModel } from './learner/own-first-model.ts'
@@ -216,7 +217,7 @@ async function run(options: CompleteOptions, cleanup: Cleanup): Promise<DaemonRe
 
 /** Attendance is judged over the whole run, and so only at its end. */
 function warningsOf(
-  { options: { learner }, names }: PeerContext,
+  { options: { learner }, names, identity }: PeerContext,
   swarm: KnownSwarm,
   tracker: StatusTracker,
   further: readonly CodedError[],
@@ -226,10 +227,13 @@ function warningsOf(
   const run = {
     steps,
     howToPause: howToPause(swarm),
+    isAsynchronous: swarm.plan.policy !== 'synchronous',
     hasRoundLimit: hasTimetable(swarm.settings),
     absent: tracker.attendance()?.absentThroughout,
   }
-  const ofRun = tracker.isDone ? tracker.histories.missWarnings(run) : []
+  const ofRun = tracker.isDone
+    ? [...tracker.histories.missWarnings(run), ...lateAttackWarnings(swarm, tracker, identity.peer)]
+    : []
   const ofScript = learner instanceof Trainer ? learner.warnings.all : []
   const others = [...ofRun, ...further, ...ofScript].map(({ code, message }) => ({ code, message }))
   return [...others, ...tracker.findings.all].map(({ message, ...rest }) => ({

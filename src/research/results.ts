@@ -195,6 +195,7 @@ const fields = z.strictObject({
         withheld: z.int(),
         honestSeen: z.int(),
         blind: z.int(),
+        reachedRule: z.int().optional(),
         poisoned: z.int().optional(),
         sawEarlierRounds: z.literal(true).optional(),
         member: z.int(),

@@ -86,6 +86,7 @@ export async function startMember(
         MEDOID_NAME: name,
         MEDOID_REHEARSAL: '1',
         MEDOID_REHEARSAL_MEMBERS: `${members}`,
+        MEDOID_REHEARSAL_FIRST: member.firstSenders?.join() || undefined,
         MEDOID_REHEARSAL_NO_PAUSE: neverPauses ? '1' : undefined,
         // Nothing leaves this machine, so the real ledgers are neither read nor charged.
         MEDOID_LEDGERS: `${data}-ledgers`,

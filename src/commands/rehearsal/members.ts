@@ -1,13 +1,14 @@
 /** The members of a rehearsal: their keys, roles, data and attacks. */
 import { rename } from 'node:fs/promises'
 import { join } from 'node:path'
+import { takesFirstVectors } from '../../attack/attackers-first.ts'
 import { forEachAttacker, parseAttack, splitAttacks } from '../../attack/parse-attack.ts'
 import type { PeerId } from '../../messaging/mesh.ts'
 import { createIdentity } from '../../peer/identity.ts'
 import { listRosterRoles } from '../../peer/membership/roster.ts'
 import { Ledger } from '../../privacy/ledger.ts'
 import { peersWithRole } from '../../protocols/roles.ts'
-import { isScriptPath } from '../../settings/script-file.ts'
+import { isScriptPath, readScriptFile } from '../../settings/script-file.ts'
 import { keyPath, publicLedgerPath } from '../../state/state-directory.ts'
 import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
 import type { SwarmSettings } from '../../swarm-file/swarm-schema.ts'
@@ -28,6 +29,8 @@ export interface RehearsalMember {
   readonly ledger?: string | undefined
   /** The attack, as on the command line. Undefined for an honest member. */
   readonly attack: string | undefined
+  /** The attackers whose vectors an honest member gets before all others (attack/attackers-first.ts). */
+  readonly firstSenders?: readonly PeerId[]
 }
 
 export interface MemberChoices {
@@ -66,7 +69,7 @@ export async function createMembers(
     }),
   )
   const attacksFrom = firstAttacker ?? roles.length - attacks.length + 1
-  return Promise.all(
+  const members = await Promise.all(
     keys
       .sort((a, b) => (a.peer < b.peer ? -1 : 1))
       .map(async ({ directory, peer }, i) => {
@@ -94,6 +97,17 @@ export async function createMembers(
         }
       }),
   )
+  return takesFirstVectors(swarm) ? withFirstSenders(members) : members
+}
+
+async function withFirstSenders(members: readonly RehearsalMember[]): Promise<RehearsalMember[]> {
+  const firstSenders: PeerId[] = []
+  for (const { peer, attack: text } of members) {
+    if (text === undefined) continue
+    const attack = isScriptPath(text) ? (await readScriptFile(text)).attack : parseAttack(text)
+    if (attack.isRushing) firstSenders.push(peer)
+  }
+  return members.map((member) => (member.attack === undefined ? { ...member, firstSenders } : member))
 }
 
 /** Returns the settings with `members` in place of any peers that they name. Only these members may join. */

@@ -1,5 +1,6 @@
 /** The result of a rehearsal, which `--report` writes to a file. */
 
+import type { AttackCounts } from '../../attack/attack-log.ts'
 import type { MemberVerdict } from '../../baseline/compare-with-swarm.ts'
 import type { OwnModel } from '../../baseline/personalised-model.ts'
 import type { DaemonReport, DaemonStatus, TestResult } from '../../status/status.ts'
@@ -32,7 +33,7 @@ export interface MemberReport {
   readonly honest: boolean
   readonly attack: string | null
   /** How many updates an attacker forged and saw. Absent for an honest member. */
-  readonly attackCounts?: DaemonStatus['attackCounts']
+  readonly attackCounts?: AttackCounts | undefined
   /** How often an attacker asked for a gradient, and got none. Absent if it never asked. */
   readonly attackGradients?: DaemonStatus['attackGradients']
   /** Null if the model does not predict classes, or if the script reports no accuracy. */
@@ -122,6 +123,16 @@ export function reportMember(
     ...measured,
     ...{ steps: step, bytesIn, bytesOut, rssBytes, stepMs: median(stepMs) },
   }
+}
+
+/** Adds `reachedRule` to an attacker's counts. Only the honest members know what their rule got. */
+export function withReachedRule(report: MemberReport, honest: readonly FinalStatus[]): MemberReport {
+  if (report.attackCounts === undefined) return report
+  const counts = honest.map(({ step, members }) => {
+    const attacker = members.find(({ peer }) => peer === report.peer)
+    return attacker === undefined ? 0 : step - attacker.missed
+  })
+  return { ...report, attackCounts: { ...report.attackCounts, reachedRule: Math.max(0, ...counts) } }
 }
 
 function median(values: readonly number[]): number {

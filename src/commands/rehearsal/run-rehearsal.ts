@@ -4,6 +4,7 @@ import { globSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
 import { availableParallelism } from 'node:os'
 import { dirname, join } from 'node:path'
+import { takesFirstVectors } from '../../attack/attackers-first.ts'
 import { parseAttack, requireOwnSamples } from '../../attack/parse-attack.ts'
 import { showVerdict } from '../../baseline/compare-with-swarm.ts'
 import type { Warn } from '../../baseline/file-backup.ts'
@@ -38,7 +39,7 @@ import {
   withMembers,
 } from './members.ts'
 import { demoResultLines, introduction, resultLines } from './output.ts'
-import { type FinalStatus, type RehearsalReport, reportMember } from './report.ts'
+import { type FinalStatus, type RehearsalReport, reportMember, withReachedRule } from './report.ts'
 import { backdoorSuccessAt, keepModel, modelSpread } from './trained-models.ts'
 import { findVerdicts } from './verdicts.ts'
 
@@ -251,6 +252,7 @@ async function reportOf(
   { swarm, ruleFile }: Rehearsal,
   { members, endings, seconds, kept, hasBackdoor, verdicts }: EndedRun,
 ): Promise<RehearsalReport> {
+  const honest = endings.filter(({ attack }) => attack === undefined)
   const peers = []
   for (const [i, member] of members.entries()) {
     const ending = endings[i] as FinalStatus
@@ -259,9 +261,9 @@ async function reportOf(
     const { verdict = null, ownModel: own } = verdicts?.get(member) ?? {}
     const modelPath = kept[i] ?? null
     const ownModel = own && modelPath !== null ? { ...own, path: ownPath(dirname(modelPath)) } : null
-    peers.push(reportMember(member, ending, { backdoorSuccess, verdict, modelPath, ownModel }))
+    const report = reportMember(member, ending, { backdoorSuccess, verdict, modelPath, ownModel })
+    peers.push(takesFirstVectors(swarm) ? withReachedRule(report, honest) : report)
   }
-  const honest = endings.filter(({ attack }) => attack === undefined)
   const failure = honest.find(({ failure }) => failure !== undefined)?.failure ?? null
   const hasDiverged = honest.some(({ failure }) => failure?.code === 'AGREEMENT_DIVERGED')
   const { n, f, rule, modelRule, steps, model } = (endings[0] as FinalStatus).swarm

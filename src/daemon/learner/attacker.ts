@@ -7,6 +7,8 @@
 
 import { requireEffect } from '../../attack/attack-conditions.ts'
 import type { AttackContext } from '../../attack/attack-context.ts'
+import { afterQuorumWarnings } from '../../attack/attack-log.ts'
+import { attackersFirst, takesFirstVectors } from '../../attack/attackers-first.ts'
 import type { Attack } from '../../attack/parse-attack.ts'
 import { createAttackLog, StagedAttacker } from '../../attack/staged-attacker.ts'
 import { fixedDeadlineMs } from '../../messaging/deadlines/adaptive-deadline.ts'
@@ -18,6 +20,7 @@ import { membersAggregate } from '../../protocols/members-aggregate.ts'
 import type { RunOptions } from '../../protocols/protocol.ts'
 import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
 import type { Cleanup } from '../../util/cleanup.ts'
+import type { CodedError } from '../../util/coded-error.ts'
 import type { StatusTracker } from '../status/status-tracker.ts'
 
 export interface AttackChoice {
@@ -81,6 +84,22 @@ export function wrapForAttack(
     learner: decoder ? wrapLearner(learner, decoder.observe(learner)) : learner,
     onStart: decoder?.onStart,
   }
+}
+
+/** In a rehearsal, lets an honest member get the forged vectors first. Otherwise returns `mesh`. */
+export function inRehearsedOrder(mesh: Mesh, swarm: ResolvedSwarm): Mesh {
+  return attackersFirst(mesh, process.env.MEDOID_REHEARSAL_FIRST?.split(',') ?? [], swarm)
+}
+
+/** Warns an attacker if the other members say that most of its updates came after their quorum. */
+export function lateAttackWarnings(
+  swarm: ResolvedSwarm,
+  { attack, histories }: Pick<StatusTracker, 'attack' | 'histories'>,
+  self: PeerId,
+): CodedError[] {
+  if (attack === undefined || !takesFirstVectors(swarm)) return []
+  const { late = 0 } = histories.of(self).missedBy ?? {}
+  return afterQuorumWarnings(attack.kind.text, attack.log, attack.log.counts.updates - late)
 }
 
 /** Lets an attacker wait for honest members that train longer than it does, without being late or blocking the swarm. */

@@ -16,6 +16,7 @@ import { logLineOf, silentLog } from '../../util/log.ts'
 import type { RoundWaiting } from '../../waiting/interfaces.ts'
 import type { Wait } from '../../waiting/round-wait.ts'
 import { daemonError } from '../errors.ts'
+import { inRehearsedOrder } from '../learner/attacker.ts'
 import type { ModelReason, Start } from '../recovery/choose-model.ts'
 import { startTimeoutMs } from '../recovery/handover.ts'
 import type { Recovery } from '../recovery/open-recovery.ts'
@@ -80,44 +81,49 @@ function protocolRunner(
   const adaptive = wait.policy === 'synchronous' ? wait.adaptive : undefined
   let trainedStep: Step = 0
   return (mesh, { start, lastStep, onAwaiting, onReplayed, onDiverged, signal }) =>
-    protocol.run(mesh, start?.isBehind || start?.isTransferred ? withoutOldMomentum(learner) : learner, {
-      ...round,
-      ...startOptions(start),
-      returns: isHonest ? recovery?.returns && { ...recovery.returns, onReplayed, onDiverged } : undefined,
-      saver: recovery?.resuming,
-      wait: pace.rounds.isInUse ? reportingStalls(wait, onAwaiting) : wait,
-      ...(recovery && startModels(recovery)),
-      steps: lastStep,
-      layout,
-      heldTensors,
-      ruleContext,
-      onStart,
-      ...blockwise,
-      onProgress(progress) {
-        if (!pace.rounds.isInUse) {
-          if (adaptive !== undefined) recovery?.rules.setRoundMs(adaptive.stallMs)
-          // A step that waits for working members is not stuck, so recovery must not give it up.
-          const isPatient = pace.patience.limits.size > 0 && !progress.stalled
-          onAwaiting(progress.doing === 'exchange' && !isPatient)
-        }
-        if (progress.doing === 'compute') trainedStep = progress.step
-        // Under local steps, a member that catches up publishes the model that it has taken over.
-        else if (
-          traitsOf(protocol).keepsPositions &&
-          !plan.evaluators?.has(mesh.self) &&
-          progress.phase === 'gradient' &&
-          progress.step > trainedStep &&
-          !(start?.resumed?.update && progress.step === start.step) &&
-          progress.doing === 'exchange'
-        )
-          tracker.histories.addUntrained(progress.step, 'behind')
-        tracker.updateProgress(progress)
-        if (!signal.aborted) stop?.follow(progress)
-        // An exchange that recovery has just given up still reports the returning member as missing.
-        if (!signal.aborted) logStall({ ...progress, step: Math.min(progress.step, settings.training.steps) })
+    protocol.run(
+      inRehearsedOrder(mesh, swarm),
+      start?.isBehind || start?.isTransferred ? withoutOldMomentum(learner) : learner,
+      {
+        ...round,
+        ...startOptions(start),
+        returns: isHonest ? recovery?.returns && { ...recovery.returns, onReplayed, onDiverged } : undefined,
+        saver: recovery?.resuming,
+        wait: pace.rounds.isInUse ? reportingStalls(wait, onAwaiting) : wait,
+        ...(recovery && startModels(recovery)),
+        steps: lastStep,
+        layout,
+        heldTensors,
+        ruleContext,
+        onStart,
+        ...blockwise,
+        onProgress(progress) {
+          if (!pace.rounds.isInUse) {
+            if (adaptive !== undefined) recovery?.rules.setRoundMs(adaptive.stallMs)
+            // A step that waits for working members is not stuck, so recovery must not give it up.
+            const isPatient = pace.patience.limits.size > 0 && !progress.stalled
+            onAwaiting(progress.doing === 'exchange' && !isPatient)
+          }
+          if (progress.doing === 'compute') trainedStep = progress.step
+          // Under local steps, a member that catches up publishes the model that it has taken over.
+          else if (
+            traitsOf(protocol).keepsPositions &&
+            !plan.evaluators?.has(mesh.self) &&
+            progress.phase === 'gradient' &&
+            progress.step > trainedStep &&
+            !(start?.resumed?.update && progress.step === start.step) &&
+            progress.doing === 'exchange'
+          )
+            tracker.histories.addUntrained(progress.step, 'behind')
+          tracker.updateProgress(progress)
+          if (!signal.aborted) stop?.follow(progress)
+          // An exchange that recovery has just given up still reports the returning member as missing.
+          if (!signal.aborted)
+            logStall({ ...progress, step: Math.min(progress.step, settings.training.steps) })
+        },
+        signal,
       },
-      signal,
-    })
+    )
 }
 
 /** @param start undefined if the protocol does not let members return */

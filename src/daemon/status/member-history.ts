@@ -40,6 +40,9 @@ const recentSteps = 30
 /** A restart costs at most two blocks, and no protocol's block has more than eight steps. */
 const maxRejoiningSteps = 16
 
+/** Under an asynchronous policy, a member of average speed is late in less than a third of the steps. */
+const maxRoutineShare = 2 / 3
+
 export const isMiss = (mark: Mark | undefined): mark is MissCause => missCauses.includes(mark as MissCause)
 export const isIgnored = (mark: Mark | undefined): boolean => mark === 'ignored' || mark === 'dropped'
 /** Whether a member's own `cause` says more about a step than the `mark` that others have seen. */
@@ -53,6 +56,8 @@ interface FinishedRun {
   /** The advice for a member that was mostly away. */
   readonly howToPause?: string | undefined
   readonly hasRoundLimit?: boolean
+  /** Whether members go on with the first n - f vectors, so that some are late in every step. */
+  readonly isAsynchronous?: boolean
   /** The members that were there for no step. The report names them in one line of its own. */
   readonly absent?: readonly PeerId[] | undefined
 }
@@ -70,12 +75,14 @@ function countRejoining(marks: History['marks']): number {
 function adviceOn(
   missedBy: Partial<Record<MissCause, number>>,
   rejoining: number,
-  { howToPause, hasRoundLimit = false }: FinishedRun,
+  { howToPause, hasRoundLimit = false, isAsynchronous }: FinishedRun,
 ) {
   const { slow = 0, late = 0, behind = 0, away = 0, silent = 0, failed = 0 } = missedBy
   // Patience does not wait for a member that is out.
   if (away + silent + failed + rejoining > slow + late + behind - rejoining) return howToPause
   if (slow + late + behind === 0) return undefined
+  if (isAsynchronous)
+    return 'Members go on with the first n - f vectors. To wait for all, start a new run with synchrony.policy: synchronous.'
   return `Members can wait longer by a vote during a run: ${voteToWaitLonger(hasRoundLimit)}`
 }
 
@@ -168,7 +175,8 @@ export class MemberHistories {
         missed + sum([totals.counted ?? 0, totals.ignored ?? 0, totals.dropped ?? 0, totals.heard ?? 0])
       // A restarted peer has seen only the last steps, but the others have told it its misses of the whole run.
       const steps = peer === this.#self ? Math.max(seen, run.steps ?? 0) : seen
-      if (!isMany(missed, steps) || run.absent?.includes(peer)) return []
+      const routine = run.isAsynchronous && missed <= maxRoutineShare * steps ? (missedBy.late ?? 0) : 0
+      if (!isMany(missed - routine, steps) || run.absent?.includes(peer)) return []
       const member = peer === this.#self ? undefined : peer
       return daemonError({
         code: 'DAEMON_MISSED_STEPS',

@@ -204,5 +204,13 @@ function attackerOptions(
     rushMs: fixedDeadlineMs(synchrony.deadlineMs) / 2,
     aggregateOf: (phase) => membersAggregate(protocol, plan, phase),
   })
-  return { adversary: { attackers: [...attacks.keys()], script, name: first.text, idle: true } }
+  return {
+    adversary: {
+      attackers: [...attacks.keys()],
+      script,
+      name: first.text,
+      idle: true,
+      isRushing: first.isRushing,
+    },
+  }
 }

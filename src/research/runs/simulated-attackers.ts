@@ -2,8 +2,11 @@
  * The attackers of a simulated swarm. Usually an attacker runs the honest protocol code, and a wrapper around its mesh
  * or learner forges the vectors. Alternatively, a script controls a group of attackers.
  */
+
+import type { StepReport } from '../../agreement/step-report.ts'
 import { type AttackContext, SharedVectors } from '../../attack/attack-context.ts'
-import { attackWarnings } from '../../attack/attack-log.ts'
+import { afterQuorumWarnings, attackWarnings } from '../../attack/attack-log.ts'
+import { attackersFirst, takesFirstVectors } from '../../attack/attackers-first.ts'
 import { attackError } from '../../attack/errors.ts'
 import { AttackTeam, needsTwins } from '../../attack/gradient/attack-team.ts'
 import { pooledProbe } from '../../attack/gradient/probing.ts'
@@ -19,7 +22,7 @@ import { membersAggregate } from '../../protocols/members-aggregate.ts'
 import type { Protocol, ProtocolPlan, RunOptions } from '../../protocols/protocol.ts'
 import type { AttackerResult } from '../results.ts'
 import { wiretap } from '../simulator/wiretap.ts'
-import type { SimWorld } from '../simulator/world.ts'
+import type { SimOptions, SimWorld } from '../simulator/world.ts'
 import { withoutCache } from './memoized-rule.ts'
 
 /** Attackers that one script controls. */
@@ -34,9 +37,11 @@ export interface Adversary {
    * scripts that only forge vectors.
    */
   readonly idle?: boolean
+  /** Whether members get its vectors before the honest ones, under `quorum` and `reliable`. @default false */
+  readonly isRushing?: boolean | undefined
 }
 
-export interface SimulatedAttackerOptions {
+export interface SimulatedAttackerOptions extends Pick<SimOptions, 'asynchronous'> {
   readonly protocol: Protocol
   readonly plan: ProtocolPlan
   readonly steps: number
@@ -59,6 +64,8 @@ export interface SimulatedAttackers {
   readonly learner: (position: number, own: Learner) => Learner
   /** Returns `RunOptions.onStart` for the member at index `position`. */
   readonly onStart: (position: number) => RunOptions['onStart']
+  /** Records which attackers' updates the rule of the honest member at index `position` got. */
+  readonly addReport: (position: number, report: StepReport) => void
   /** Rejects if a script or a user's attack fails. */
   readonly failure: Promise<never>
   /** Returns what each attacker has done so far. */
@@ -102,7 +109,9 @@ export function startAttackers(world: SimWorld, options: SimulatedAttackerOption
     const { hold } = world.clock.forMember(position)
     const context = { ...conspiracy, hold, log: createAttackLog(protocol) }
     const staging = { attack, protocol, context, decoder }
-    return { ...staging, attacker: new StagedAttacker(mesh, staging) }
+    // For each honest member, the number of rounds in which its rule got this attacker's update.
+    const reached = new Map<number, number>()
+    return { ...staging, reached, attacker: new StagedAttacker(mesh, staging) }
   })
   for (const { script, attackers } of [
     ...(adversary ? [adversary] : []),
@@ -111,9 +120,15 @@ export function startAttackers(world: SimWorld, options: SimulatedAttackerOption
     const controlled = attackers.flatMap((position) => staged[position]?.attacker ?? [])
     runAdversary(script, controlled, world, { colluders, signal }).catch(failure.reject)
   }
+  // A chosen order of messages already decides whose vectors come first.
+  const rushing = options.asynchronous
+    ? []
+    : meshes.filter((_, i) => attacks.get(i)?.isRushing).map(({ self }) => self)
   const board = new GradientBoard(meshes.length)
   return {
-    meshes: meshes.map((mesh, position) => staged[position]?.attacker.mesh ?? mesh),
+    meshes: meshes.map(
+      (mesh, position) => staged[position]?.attacker.mesh ?? attackersFirst(mesh, rushing, options),
+    ),
     learner(position, own) {
       learners.set(position, own)
       const { attacker, decoder } = staged[position] ?? {}
@@ -125,13 +140,23 @@ export function startAttackers(world: SimWorld, options: SimulatedAttackerOption
     },
     // A simulated attacker takes part from the first round, so only the vectors of the round before need this.
     onStart: (position) => (plan.commitReveal ? staged[position]?.decoder?.onStart : undefined),
+    addReport(position, { gradient, model }) {
+      const { received = [] } = (gradient?.rounds ? gradient : model) ?? {}
+      for (const one of staged)
+        if (one !== undefined && received.includes(one.attacker.mesh.self))
+          one.reached.set(position, (one.reached.get(position) ?? 0) + 1)
+    },
     failure: failure.promise,
     results: () =>
       staged.flatMap((one, member) => {
         if (one === undefined) return []
-        const { counts } = one.context.log
-        const warnings = attackWarnings(one.attack, one.context.log).map(({ message }) => message)
-        return { member, attack: one.attack.text, ...counts, warnings }
+        const { attack, context, reached } = one
+        const reachedRule = takesFirstVectors(options) ? Math.max(0, ...reached.values()) : undefined
+        const late =
+          reachedRule === undefined ? [] : afterQuorumWarnings(attack.text, context.log, reachedRule)
+        const warnings = [...attackWarnings(attack, context.log), ...late].map(({ message }) => message)
+        const counts = { ...context.log.counts, ...(reachedRule !== undefined && { reachedRule }) }
+        return { member, attack: attack.text, ...counts, warnings }
       }),
   }
 }
@@ -156,8 +181,11 @@ function twinsOfHonest(
   return twinTraining({ create, localSteps, buffers: plan.buffers ?? 0, hasOneBatch: samples === 'batch' })
 }
 
-function attacksOf({ attackers, script, name = 'script' }: Adversary): [number, Attack][] {
-  return attackers.map((position) => [position, { name, text: name, script, wrapMesh: (mesh) => mesh }])
+function attacksOf({ attackers, script, name = 'script', isRushing = false }: Adversary): [number, Attack][] {
+  return attackers.map((position) => [
+    position,
+    { name, text: name, script, isRushing, wrapMesh: (mesh) => mesh },
+  ])
 }
 
 /**

@@ -233,6 +233,7 @@ export async function runSimulatedSwarm(options: SimulatedSwarmOptions): Promise
       if (!isHonest(position)) continue
       steps += 1
       restarts.addReport(report)
+      played.addReport(position, report)
       observer?.onStep(report)
       if (steady.has(position)) {
         steady.set(position, steps)

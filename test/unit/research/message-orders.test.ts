@@ -23,7 +23,8 @@ function armWith(network: object, input: object = {}): ArmSettings {
     name: 'x',
     n,
     f,
-    attack: 'sign-flip:from=1',
+    // With `rush`, only the network decides whose vectors come first.
+    attack: 'sign-flip:rush=500',
     task: { data: 'quadratic', dimension: 6 },
     training: { steps, momentum: 0, learningRate: { rate: 0.2 } },
     agreement: { rule: 'trmean', modelRule: 'trmean' },

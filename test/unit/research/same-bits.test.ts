@@ -56,6 +56,11 @@ test('a run of LEARN has the same trace and results on every JavaScript engine',
 })
 
 test('a run over reliable broadcast has the same trace and results on every JavaScript engine', async () => {
-  const reliable = { ...eventful, training: { steps: 3 }, synchrony: { policy: 'reliable' } } as const
+  const reliable = {
+    ...eventful,
+    attack: 'alie:rush=500,equivocate',
+    training: { steps: 3 },
+    synchrony: { policy: 'reliable' },
+  } as const
   assert.deepEqual(await recorded(reliable), { trace: 'd7e1759b1b26f060', figures: '46de5709d89480e4' })
 })

@@ -106,3 +106,12 @@ test("a member's own word takes no ignored step out of the record", () => {
   histories.addStep(1, new Map([['b', 'ignored']]))
   assert.deepEqual(heard, [[2, 'late', 'counted']])
 })
+
+test('under an asynchronous policy, only a member that is mostly late is named, and no vote is advised', () => {
+  const warningsAfter = (marks: readonly Mark[]) =>
+    after('b', [...marks, ...times(10 - marks.length, 'counted')]).missWarnings({ isAsynchronous: true })
+
+  assert.deepEqual(warningsAfter(times(4, 'late')), [])
+  assert.equal(warningsAfter(times(4, 'away')).length, 1)
+  assert.match(warningsAfter(times(9, 'late')).join(), /synchrony.policy: synchronous\.$/)
+})
