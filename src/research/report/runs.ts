@@ -184,7 +184,7 @@ export function relabelResult(
   // The keys have a fixed order, so that a new result and a result from the journal give the same bytes.
   const { outcome, sentence, standing, final, curve } = result
   const { steps, unprovenRounds, fallbackRounds, refusedSteps, contraction } = result
-  const { work, virtualMs, traceHash, epsilon, attackers } = result
+  const { work, virtualMs, traceHash, epsilon, attackers, warnings } = result
   const unused = unusedOf(arm, [result])
   return {
     digest,
@@ -207,5 +207,6 @@ export function relabelResult(
     ...(epsilon !== undefined && { epsilon }),
     ...(attackers && { attackers }),
     ...(unused.length > 0 && { unused }),
+    ...(warnings && { warnings }),
   }
 }

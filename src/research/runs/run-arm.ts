@@ -52,6 +52,7 @@ const outcomes: Readonly<Record<string, RunOutcome>> = {
   AGREEMENT_DIVERGED: 'diverged',
   // Huge forged vectors can make a sound rule overflow.
   GAR_OWN_RULE_NOT_FINITE: 'diverged',
+  MODEL_TRAINER_NOT_FINITE: 'diverged',
   SIM_STALLED: 'stalled',
 }
 

@@ -90,7 +90,7 @@ test('a sweep gives scripts their inputs, shows their metrics, and keeps results
 
 test("a hanging script fails the run, even an attacker's", async () => {
   const pids = join(await temporaryDirectory(), 'pids')
-  const hanging = simulate({ config: { fault: 'hang', pids }, attack: 'sign-flip', byzantine: 1 }, 5000)
+  const hanging = simulate({ config: { fault: 'hang', pids }, attack: 'reverse', byzantine: 1 }, 5000)
   await assert.rejects(hanging, /peer 4 .*MODEL_TRAINER_TOO_SLOW.*\n {2}\| about to hang$/)
   await assertEnded(pids)
 })

@@ -2,7 +2,6 @@
  * The training script of one simulated member. A daemon restarts a script that fails. Here, the first failure ends the
  * run, because a restart takes real time, on which no simulated result may depend.
  */
-import { agreementError } from '../../../agreement/errors.ts'
 import { modelError } from '../../../model/errors.ts'
 import type { ScriptRunFacts } from '../../../model/trainer/messages.ts'
 import { startTrainer, type Trainer } from '../../../model/trainer/trainer.ts'
@@ -40,7 +39,6 @@ export class MemberScript {
   readonly #signal: AbortSignal
   #trainer: Trainer | undefined
   #starting: Promise<unknown> = Promise.resolve()
-  #trainedRounds = 0
 
   constructor(options: MemberScriptOptions) {
     this.#options = options
@@ -81,9 +79,6 @@ export class MemberScript {
       onFailure: (error) => this.#onFailure(error),
     })
 
-    this.#trainer.onTrained = (round) => {
-      this.#trainedRounds = round
-    }
     void this.#trainer.wantsToEnd.then(() =>
       this.#notes.add('The script asked for an early end, but simulated members take all rounds.'),
     )
@@ -137,9 +132,8 @@ export class MemberScript {
   #onFailure(error: CodedError): void {
     if (error.code !== 'MODEL_TRAINER_NOT_FINITE') return void this.#fail(error)
 
-    const step = this.#trainedRounds + 1
-    this.#notes.add(`The model of ${this.#options.run.name} diverged in round ${step}, so it fell silent.`)
-    this.#divergence.abort(agreementError({ code: 'AGREEMENT_DIVERGED', step, phase: 'model' }))
+    this.#notes.add(`The script of ${this.#options.run.name} returned numbers that are not finite, and was stopped.`)
+    this.#divergence.abort(error)
   }
 
   /** Returns the run's first failure, which may be another member's. */
