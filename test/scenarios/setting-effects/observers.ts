@@ -6,7 +6,13 @@ import { scriptFacts } from '../../../src/daemon/learner/script-facts.ts'
 import { checkScriptStatistics } from '../../../src/daemon/start/script-fit.ts'
 import { roundTimes } from '../../../src/local-steps/commitments/round-times.ts'
 import { formatTag } from '../../../src/messaging/tag.ts'
-import { type ExternalLearner, type Learner, wrapLearner } from '../../../src/model/learner.ts'
+import { layoutOf } from '../../../src/model/flatten.ts'
+import {
+  type ExternalLearner,
+  type Learner,
+  type ScriptModel,
+  wrapLearner,
+} from '../../../src/model/learner.ts'
 import { quadraticLearner } from '../../../src/model/quadratic-learner.ts'
 import { scriptEnvironment } from '../../../src/model/trainer/script-environment.ts'
 import type { Trainer } from '../../../src/model/trainer/trainer.ts'
@@ -32,9 +38,11 @@ export function swarmWith(set: readonly string[], peers = anyPeers): ResolvedSwa
   return newSwarm([...common, ...withIds])
 }
 
-export function asScript(learner: Learner): ExternalLearner {
-  const layout = [{ name: 'w', shape: [dimension], start: 0, end: dimension }]
-  return { ...learner, layout, firstModel: 'a'.repeat(64) }
+/** @param script if given, its buffers are a running variance */
+export function asScript(learner: Learner, script?: ScriptModel): ExternalLearner {
+  const variances = script ? [{ name: 'running_var', shape: [script.buffers] }] : []
+  const layout = layoutOf([{ name: 'w', shape: [dimension - (script?.buffers ?? 0)] }, ...variances])
+  return { ...learner, layout, script, firstModel: 'a'.repeat(64) }
 }
 
 /** Each member pulls the model in another direction, so that rules differ. */
@@ -76,6 +84,7 @@ const daemons =
                 return learner.evaluate({})
               },
             }),
+            founded.settings.scriptModel,
           ),
         })
         machine.start(i === 0 ? { kind: 'found', swarm: founded } : swarm.at(0).invitation)

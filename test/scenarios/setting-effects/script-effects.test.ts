@@ -85,6 +85,7 @@ const trials: readonly (readonly [change: string, observe: Observer, base?: read
   ['agreement.modelRule=median', training, [...learn, 'n=5', 'agreement.rounds=0']],
   ['agreement.equalModels=true', training, learn],
   ['agreement.tableLeeway=true', foundTables, [...learn, 'lookupTables=auto']],
+  ['agreement.measuringRound=true', training, ['scriptModel.buffers=1', 'training.steps=5']],
   ['agreement.commitReveal=false', training],
   // Nesterov momentum needs a few rounds to warm up.
   ['agreement.serverOptimiser=none', outage, hurried],

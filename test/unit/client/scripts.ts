@@ -43,7 +43,7 @@ export async function startScript(t: TestContext, command: string, { run, ...opt
     train: (
       model: ArrayLike<number>,
       round = 1,
-      more: { last?: true; probe?: true; keepBatches?: true } = {},
+      more: { last?: true; measure?: true; probe?: true; keepBatches?: true } = {},
     ) =>
       script.train(Float32Array.from(model), { step: round, round, ...more }, async (training) => ({
         model: await training.read(new Float32Array(model.length)),

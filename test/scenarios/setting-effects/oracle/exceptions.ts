@@ -9,7 +9,7 @@ export interface Exception {
 export const exceptions: readonly Exception[] = [
   {
     trials:
-      /^(?:agreement\.(?:commitReveal|equalModels|tableLeeway)|synchrony\.waitForSlow|lookupTables|data\.normalise)=(?:auto|false|none) /,
+      /^(?:agreement\.(?:commitReveal|equalModels|measuringRound|tableLeeway)|synchrony\.waitForSlow|lookupTables|data\.normalise)=(?:auto|false|none) /,
     reason: 'the value asks for nothing, or for something wherever that is possible',
   },
   {
