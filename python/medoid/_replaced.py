@@ -51,6 +51,11 @@ class ReplacedConstants:
         if self._changes >= _CHANGES_TO_JUDGE:
             self.report()
 
+    def conclude(self) -> None:
+        """Call it before a measuring round. To a script that restarts in it, all weights would look like constants."""
+        self.report()
+        self._suspects = {}
+
     def report(self) -> None:
         """Warns once. A model that has never changed says nothing about its constants."""
         if not self._suspects or self._changes == 0:

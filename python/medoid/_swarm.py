@@ -407,9 +407,15 @@ class Swarm:
         if self.__checkpoints is not None:
             self.__checkpoints.begin_pass()
         self.__begin_probe(request)
-        self.__facts.is_measuring = request.get("measure", False)
-        self.__measuring = MeasuringPass(self.__given, self.__model.is_sharded) if request.get("measure") else None
+        self.__begin_measuring(request)
         self.__is_training, self.__is_last = True, request.get("last", False)
+
+    def __begin_measuring(self, request: Request) -> None:
+        self.__facts.is_measuring = request.get("measure", False)
+        self.__measuring = None
+        if self.__facts.is_measuring:
+            self.__replaced.conclude()
+            self.__measuring = MeasuringPass(self.__given, self.__model.is_sharded)
 
     def __end_measuring(self) -> None:
         if self.__measuring is not None:

@@ -6,7 +6,6 @@
  * attacker widens that gap, and each layer multiplies it.
  */
 import type { Step } from '../messaging/mesh.ts'
-import type { Layout } from '../model/flatten.ts'
 import type { GradientOptions, Learner } from '../model/learner.ts'
 import type { BufferOptions } from './combine-buffers.ts'
 
@@ -15,6 +14,8 @@ export const minMeasuredRounds = 5
 
 /** The names of a running variance in PyTorch, in Keras and TensorFlow.js, and in Flax. A plain `var` may be a scaler's. */
 const variancePattern = /\b(?:running_var|moving_variance(?:_\d+)?|batch_stats\..*\bvar)$/
+
+type Layout = readonly { readonly name: string; readonly start: number }[]
 
 export interface MeasuringOptions extends Pick<BufferOptions, 'buffers' | 'exact'> {
   /** The step that measures. So do all later ones, which repeat the last round after a restart. @default none */
