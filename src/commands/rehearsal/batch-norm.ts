@@ -1,8 +1,9 @@
-/** Suggests freezing the running statistics of BatchNorm, which the rule cannot defend. */
+/** Advises on running statistics of BatchNorm that a run has neither measured nor frozen. The rule cannot defend them. */
+import { balancedLossName } from './label-skew.ts'
 import type { FinalStatus } from './report.ts'
 
-export const batchNormAdvice =
-  "advice: attackers can shift this model's BatchNorm statistics. Freeze them, in PyTorch with medoid.join(..., freeze_batch_norm=True): docs/guides/scripts.md#batchnorm"
+export const batchNormAdvice = (trainer?: string): string =>
+  `advice: attackers can shift this model's BatchNorm statistics. Train with ${balancedLossName(trainer)}, and prefer LEARN with agreement.measuringRound: docs/guides/scripts.md#batchnorm`
 
 export function needsFrozenBatchNorm(
   f: number,

@@ -2,13 +2,18 @@
  * Suggests the balanced loss if the class frequencies of a rehearsal's sites differ. It counts only the `labels` from
  * the honest sites' `evaluate`, and no masks. A common test set therefore hides the skew.
  */
+import { startsJavaScript } from '../../model/trainer/script-language.ts'
 import type { FinalStatus } from './report.ts'
 
 /** In Cramér's V. Two equally large sites with 40 % and 60 % of a class have this much, and so have 2 % and 12 %. */
 const minSkew = 0.2
 
-export const labelSkewAdvice =
-  "advice: the sites' class frequencies differ, which gives attackers room. Try the balanced loss: docs/guides/scripts.md#unequal-class-frequencies"
+/** @param trainer the command that starts the script */
+export const balancedLossName = (trainer = ''): string =>
+  startsJavaScript(trainer) ? 'medoid.balancedLoss' : 'medoid.balanced_loss'
+
+export const labelSkewAdvice = (trainer?: string): string =>
+  `advice: the sites' class frequencies differ, which gives attackers room. Try the balanced loss, ${balancedLossName(trainer)}: docs/guides/scripts.md#unequal-class-frequencies`
 
 /** A script reports no counts if it uses the balanced loss. A private swarm would refuse that loss. */
 export function needsBalancedLoss(endings: readonly Pick<FinalStatus, 'labelCounts' | 'privacy'>[]): boolean {

@@ -134,8 +134,8 @@ export async function runRehearsal(
     const report = await reportOf(rehearsal, { members, endings, seconds, kept, hasBackdoor, verdicts })
     const claims = endings.find(({ attack }) => attack === undefined)?.members ?? []
     const advice = trainer === undefined ? [] : dominantSiteAdvice(report.swarm.f, report.peers, claims)
-    if (report.suggestsBalancedLoss) advice.push(labelSkewAdvice)
-    if (report.suggestsFrozenBatchNorm) advice.push(batchNormAdvice)
+    if (report.suggestsBalancedLoss) advice.push(labelSkewAdvice(trainer))
+    if (report.suggestsFrozenBatchNorm) advice.push(batchNormAdvice(trainer))
     const [founder] = members
     if (kind === 'rehearsal' && founder !== undefined)
       advice.push(...roundLimitAdvice([await readMeasuredRun(founder.data, endings)]))

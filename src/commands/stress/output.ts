@@ -27,7 +27,7 @@ const formatCell = (cell: SummaryCell) => (typeof cell === 'number' ? cell.toPre
 const heading = ({ metric, honestSites }: Summary) =>
   `${printable(metric.name)} of the final model, as the mean of the honest sites (${honestSites.join(', ')})`
 
-export function summaryLines(summary: Summary, runs: readonly StressRun[]): string[] {
+export function summaryLines(summary: Summary, runs: readonly StressRun[], trainer?: string): string[] {
   const { rows, attacker } = summary
   const table = fitColumns([
     ['run', ...methods],
@@ -51,8 +51,8 @@ export function summaryLines(summary: Summary, runs: readonly StressRun[]): stri
     ...warnings,
     ...worst,
     ...describeStrongestAttack(summary.strongestAttack),
-    ...(runs[0]?.suggestsBalancedLoss ? [labelSkewAdvice] : []),
-    ...(runs[0]?.suggestsFrozenBatchNorm ? [batchNormAdvice] : []),
+    ...(runs[0]?.suggestsBalancedLoss ? [labelSkewAdvice(trainer)] : []),
+    ...(runs[0]?.suggestsFrozenBatchNorm ? [batchNormAdvice(trainer)] : []),
     ...methodNotes(summary, runs),
     caution,
   ]

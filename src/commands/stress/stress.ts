@@ -88,7 +88,7 @@ export async function stress(
     attackerSees: usesCommitments(swarm.plan) ? 'earlier rounds' : 'this round',
     strongestAttack: strongestAttack(plannedRuns(), swarm.settings.privacy !== undefined),
   }
-  for (const line of summaryLines(summary, plannedRuns())) screen.print(line)
+  for (const line of summaryLines(summary, plannedRuns(), setup.trainer)) screen.print(line)
   const plot = join(out, 'medoid-stress.svg')
   await writeOutputFile(plot, await drawSummary(summary))
   await writeJson(join(out, reportName), { summary, ...report })

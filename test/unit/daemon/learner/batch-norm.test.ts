@@ -1,18 +1,18 @@
 /** What the daemon makes of a script's running statistics. test/pytorch/test_batch_norm.py tests the freezing itself. */
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
-import { needsFrozenBatchNorm } from '../../../../src/commands/rehearsal/batch-norm.ts'
+import { batchNormAdvice, needsFrozenBatchNorm } from '../../../../src/commands/rehearsal/batch-norm.ts'
 import { newSwarm } from '../../../../src/commands/swarm/init.ts'
 import { requireSignedFacts } from '../../../../src/daemon/learner/compare-stated-facts.ts'
 import { startTrainer, type Trainer } from '../../../../src/model/trainer/trainer.ts'
 import { silentLog } from '../../../../src/util/log.ts'
-import { quoted } from '../../client/scripts.ts'
+import { quoted, startScript } from '../../client/scripts.ts'
 import { withPython } from '../../model/trainer/line-trainer.ts'
 
 /** A loop's body that changes the variance only in round 1. */
 const freezingBody = 'model["w"][0] += 1; model["norm.running_var"][0] += swarm.round == 1'
 
-async function start(t: TestContext, freeze: 'None' | 'True' | '1', body = freezingBody) {
+function commandOf(freeze: string, body: string): string {
   const program = `
 import medoid
 model = {"w": [0.0], "norm.running_var": [1.0]}
@@ -20,8 +20,12 @@ with medoid.join(model, facts={"medoid.freeze_batch_norm": ${freeze}}) as swarm:
     while swarm.receive():
         ${body}
         swarm.send()`
+  return `python3 -c ${quoted(program)}`
+}
+
+async function start(t: TestContext, freeze: 'None' | 'True' | '1', body = freezingBody) {
   const { signal } = new AbortController()
-  const trainer = await startTrainer({ command: `python3 -c ${quoted(program)}`, log: silentLog, signal })
+  const trainer = await startTrainer({ command: commandOf(freeze, body), log: silentLog, signal })
   t.after(() => trainer.abort())
   return trainer
 }
@@ -39,18 +43,19 @@ test('a member is refused unless it freezes as the founder does', withPython, as
       else await assert.rejects(join(member, founder), /DAEMON_OTHER_FREEZE/)
 })
 
-test(
-  'freezing is suggested only with f > 0, if the last round has changed statistics',
-  withPython,
-  async (t) => {
-    const trainer = await start(t, 'None')
-    await trainer.gradient({ step: 1 })
-    assert.ok(needsFrozenBatchNorm(1, [trainer]))
-    assert.ok(!needsFrozenBatchNorm(0, [trainer]))
-    await trainer.gradient({ step: 2 })
-    assert.ok(!needsFrozenBatchNorm(1, [trainer]))
-  },
-)
+test('advice is given only with f > 0, if the last round has changed statistics', withPython, async (t) => {
+  const trainer = await start(t, 'None')
+  await trainer.gradient({ step: 1 })
+  assert.ok(needsFrozenBatchNorm(1, [trainer]))
+  assert.ok(!needsFrozenBatchNorm(0, [trainer]))
+  await trainer.gradient({ step: 2 })
+  assert.ok(!needsFrozenBatchNorm(1, [trainer]))
+})
+
+test("the advice names the balanced loss in the script's language", () => {
+  assert.match(batchNormAdvice('node train.mjs'), /medoid\.balancedLoss/)
+  assert.match(batchNormAdvice('python train.py'), /medoid\.balanced_loss/)
+})
 
 const variance = 'model["norm.running_var"][0]'
 
@@ -79,3 +84,22 @@ for (const [does, body, warnings] of [
       assert.ok(!trainer.hasSkipped)
     },
   )
+
+test(
+  'a script that restarts in the measuring round does not take its weights for constants',
+  withPython,
+  async (t) => {
+    const trainer = await start(t, 'None', `${variance} += swarm.is_measuring`)
+    await trainer.load(Float32Array.of(5, 2))
+    await trainer.gradient({ step: 9, isMeasuring: true })
+    await trainer.finish()
+
+    assert.deepEqual(trainer.warnings.all, [])
+  },
+)
+
+test('a script that freezes and diverges is told of the lower learning rate', withPython, async (t) => {
+  const { train } = await startScript(t, commandOf('True', 'model["w"][0] = float("nan")'))
+
+  await assert.rejects(train([0, 1]), /frozen, .* a tenth of the learning rate/)
+})
