@@ -9,7 +9,7 @@ const meanings: Readonly<Record<string, string>> = {
   standing: 'whether a proof covers these settings',
   gradients: 'how many the honest members computed',
   'by the busiest': 'the bytes of the member that sent most',
-  'honest spread': 'the largest distance between two honest models at the end',
+  spread: 'the largest distance between two honest models at the end',
   'left of gradients': 'the share of the distance between honest gradients that an agreement leaves',
   'left of models': 'the share of the distance between honest models that an agreement leaves',
   poisoned: 'the rounds in which attackers trained on poisoned data',

@@ -106,7 +106,7 @@ function headOf({ attacks }: ComparisonPoint): string[] {
     'gradients',
     ...perMember,
     'virtual time',
-    'honest spread',
+    'spread',
   ]
 }
 

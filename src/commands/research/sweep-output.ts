@@ -3,7 +3,7 @@
 import type { Run } from '../../research/report/runs.ts'
 import type { ArmSummary, MeanMinMax } from '../../research/report/summary.ts'
 import type { MeasuredContraction } from '../../research/run-measurements.ts'
-import { alignColumns } from '../../util/format.ts'
+import { fitColumns } from '../../util/fit-columns.ts'
 import type { Screen } from '../shared/terminal.ts'
 import type { RunEnding } from './run-pool.ts'
 
@@ -117,7 +117,7 @@ export function summaryTable(summaries: readonly ArmSummary[]): string[] {
     'backdoor success',
     'epsilon',
     'loss',
-    'honest spread',
+    'spread',
     ...left,
     'rounds',
     'poisoned',
@@ -125,7 +125,7 @@ export function summaryTable(summaries: readonly ArmSummary[]): string[] {
     'reached rule',
     'honest seen',
     'unproven',
-    '',
+    'notes',
   ]
   const rows = summaries.map((row) => [
     `${row.arm}`,
@@ -146,7 +146,7 @@ export function summaryTable(summaries: readonly ArmSummary[]): string[] {
     row.standing === 'proven' && row.unprovenRounds > 0 ? `${row.unprovenRounds} exchanges` : '',
     notesOf(row),
   ])
-  return alignColumns([head, ...rows])
+  return fitColumns([head, ...rows], { keys: 2 })
 }
 
 function seedsOf({ accuracy, loss, runs }: ArmSummary): string {

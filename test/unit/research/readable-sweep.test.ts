@@ -35,10 +35,14 @@ test('an exploding loss neither stretches the axis nor lengthens its labels', as
 })
 
 test('the notes explain the columns that the table has, and no others', () => {
-  const titles = columnNotes(summaryTable(summarise(scenario, results)).slice(0, 1)).map((line) =>
+  const titles = columnNotes(summaryTable(summarise(scenario, results))).map((line) =>
     line.split(':', 1).join().trim(),
   )
-  for (const title of ['honest spread', 'left of gradients', 'honest seen'])
-    assert.ok(titles.includes(title), title)
+  for (const title of ['spread', 'left of gradients', 'honest seen']) assert.ok(titles.includes(title), title)
   assert.ok(!titles.includes('epsilon'))
+})
+
+test('the table and its notes fit 100 columns', () => {
+  const table = summaryTable(summarise(scenario, results))
+  for (const line of [...table, ...columnNotes(table)]) assert.ok(line.length <= 100, line)
 })
