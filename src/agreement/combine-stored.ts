@@ -53,7 +53,7 @@ export async function combineStored(
     return measured()
   }
 
-  const inputs: StoredInputs = { origins, d: source.d, start, kernels }
+  let inputs: StoredInputs = { origins, d: source.d, start, kernels }
   const run = async <Input>(pass: BlockPass<Input, Float64Array | undefined>, input: Input) => {
     const sums = await (scratch?.run(pass, input) ?? withPauses(pass.run(input)))
     if (sums !== undefined) return sums
@@ -66,6 +66,7 @@ export async function combineStored(
   while (next.done !== true) {
     const known = areEqual ? distancesAmongEqual(next.value) : undefined
     next = passes.next(known ?? (await run(reduceStored, { ...inputs, pass: next.value })))
+    if (known === undefined) inputs = { ...inputs, areChecked: true }
   }
 
   const single = areEqual ? passOverOne(next.value) : undefined

@@ -27,6 +27,8 @@ export interface StoredInputs {
   readonly d: number
   readonly start: Float32Array | undefined
   readonly kernels: Kernels['name'] | undefined
+  /** Whether an earlier pass has found all `origins` finite. @default false */
+  readonly areChecked?: boolean
 }
 
 /** Returns where the vectors come from; undefined if one of them can only be read through its own function. */
@@ -82,7 +84,8 @@ export const combineStoredInto: BlockPass<
       const result = blockMemory().row(0, Math.min(rowLength, inputs.d - from))
       if (!kernelsOf(inputs).combine(pass.combination, rows, 0, result.length, result)) return undefined
       const vectors = [result, ...rows.vectors.slice(0, n)]
-      if (!addDistances(inputs, { reduction }, { ...rows, vectors, mixes: [] }, total)) return undefined
+      if (!addDistances(inputs, { reduction }, { ...rows, vectors, mixes: [], checked: false }, total))
+        return undefined
       yield copyInto(bytesOf(result), bytesOf(into.subarray(from)))
     }
     return total.subarray(1)
@@ -172,7 +175,7 @@ function addDistances(
 }
 
 function readRows(
-  { origins, d, start }: Omit<StoredInputs, 'kernels'>,
+  { origins, d, start, areChecked = false }: Omit<StoredInputs, 'kernels'>,
   { mixes, withStart }: ReductionPass | CombinationPass,
   from: number,
   stride = 1,
@@ -180,7 +183,7 @@ function readRows(
   const all = withStart && start !== undefined ? [...origins, { bytes: bytesOf(start) }] : origins
   const length = Math.min(rowLength, d - from)
   const vectors = stride === 1 ? readOrigins(all, from, length) : sampleOrigins(all, { from, length }, stride)
-  return { vectors, mixes, isCached: true }
+  return { vectors, mixes, isCached: true, checked: areChecked && !withStart }
 }
 
 /** Like `readOrigins`, for the coordinates `from`, `from + stride`, and so on. */
