@@ -18,7 +18,7 @@ import { allFiniteBySimd } from '../gar/kernels/block-memory.ts'
 import { type Codec, streamedF32 } from '../messaging/codec.ts'
 import { type ExchangeResult, exchange, type WaitPolicy } from '../messaging/exchange.ts'
 import type { Mesh, PeerId, Step, Tag } from '../messaging/mesh.ts'
-import { lazy } from '../util/lazy.ts'
+import { lazy, withGetters } from '../util/lazy.ts'
 import type { Vector } from '../util/stored-data.ts'
 import { assessExchange, type KnownFaults } from './assess-exchange.ts'
 import { combineGathered, isSpreadNegligible, reportExchange } from './combine-gathered.ts'
@@ -47,6 +47,9 @@ export type ExchangeVectors = (
   own: Float32Array,
   codec: Codec<Vector>,
 ) => Promise<ExchangeResult<Vector>>
+
+/** Returns a vector with the same bits, whose memory other members may have too. Nobody may change either afterwards. */
+export type ShareVector = (vector: Float32Array) => Float32Array
 
 export interface AgreementOptions {
   readonly step: Step
@@ -78,6 +81,8 @@ export interface AgreementOptions {
    * then no longer has in `before`. @default a new vector for each exchange
    */
   readonly into?: Float32Array | undefined
+  /** Saves memory where members run in one process. Not for reused vectors. @default nothing is shared */
+  readonly share?: ShareVector | undefined
   readonly timer?: StepTimer
   readonly onProgress?: OnProgress
   /**
@@ -138,11 +143,12 @@ export async function averagingAgreement(
     // Distances exist only for a finite result.
     if (combined.distances === undefined) requireFinite(combined.vector)
 
-    last = reportExchange(gathered, combined, { before: own, f })
+    const result = options.share?.(combined.vector) ?? combined.vector
+    last = reportExchange(gathered, { ...combined, vector: result }, { before: own, f })
     first ??= last
     exchanges.push(assessExchange(gathered, { ...options, n, policy: options.wait.policy }))
     if (combined.isFallback) fallbackRounds += 1
-    own = combined.vector
+    own = result
   }
 
   const hasShrunk = lazy(() => {
@@ -150,25 +156,21 @@ export async function averagingAgreement(
     if (spreadAfter === undefined) return undefined
     return spreadAfter < spreadBefore || isSpreadNegligible(spreadBefore, own)
   })
-  const report: AgreementReport = {
+  const known = {
     rounds,
     received: last?.received ?? [mesh.self],
     missing: last?.missing ?? [],
     before: vector,
     after: own,
-    get spreadBefore() {
-      return first?.spreadBefore ?? 0
-    },
-    get spreadAfter() {
-      return rounds < 2 ? undefined : last?.spreadBefore
-    },
-    get hasShrunk() {
-      return hasShrunk()
-    },
     exchanges,
     unprovenRounds: exchanges.filter(({ factor }) => f > 0 && factor >= 1).length,
     fallbackRounds,
   }
+  const report: AgreementReport = withGetters(known, {
+    spreadBefore: () => first?.spreadBefore ?? 0,
+    spreadAfter: () => (rounds < 2 ? undefined : last?.spreadBefore),
+    hasShrunk,
+  })
   // The caller may overwrite the result before anybody reads the report.
   if (own === into) hasShrunk()
   return report

@@ -1,7 +1,7 @@
 import { radius, squaredDistancesTo } from '../gar/spread.ts'
 import type { ExchangeResult } from '../messaging/exchange.ts'
 import type { Mesh } from '../messaging/mesh.ts'
-import { lazy } from '../util/lazy.ts'
+import { lazy, withGetters } from '../util/lazy.ts'
 import { isInMemory, loadVector, type Vector } from '../util/stored-data.ts'
 import { combineStored } from './combine-stored.ts'
 import { fallbackRule } from './guard.ts'
@@ -80,22 +80,20 @@ export function reportExchange(
   const spread = lazy(() =>
     radius(distances ?? squaredDistancesTo(vector, vectors.map(loadVector)), Math.max(1, vectors.length - f)),
   )
-  return {
+  const report = {
     rounds: 1,
     received: received.map(({ peer }) => peer),
     ...(sizes && { sizes }),
     missing,
     before,
     after: vector,
-    get spreadBefore() {
-      return spread()
-    },
     spreadAfter: undefined,
     hasShrunk: undefined,
     exchanges: [{ late: missing.length - invalid.length, factor: 1 }],
     unprovenRounds: 0,
     fallbackRounds: isFallback ? 1 : 0,
   }
+  return withGetters(report, { spreadBefore: spread })
 }
 
 /** Vectors count as equal if they differ by at most this fraction of their norm. Float32 rounds at about 1e-7. */

@@ -35,7 +35,7 @@ import { StepTimer } from './step-timer.ts'
 
 export interface LearnOptions
   extends Pick<FaultModel, 'f' | 'late'>,
-    Pick<AgreementOptions, 'isAbsent' | 'knownFaults' | 'exchange'>,
+    Pick<AgreementOptions, 'isAbsent' | 'knownFaults' | 'exchange' | 'share'>,
     ProfileOptions,
     MeasuringOptions,
     RareRowOptions {
@@ -75,6 +75,8 @@ export async function* learn(
   options: LearnOptions,
 ): AsyncGenerator<StepReport, void, undefined> {
   const { steps, firstStep = 1, f, late, rule, modelRule, wait, window = defaultWindow, signal } = options
+  const { share } = options
+  const loading = share && { isLent: true }
   const faults: FaultModel = { n: mesh.members.length, f, late, policy: wait.policy }
   const rounds = roundsPerStep(options, rule, modelRule, faults)
   const timer = new StepTimer(mesh.clock)
@@ -109,13 +111,15 @@ export async function* learn(
       combineFirst: combineGradients(step),
       // A separate view, because the members' influence is recorded for each result object.
       into: spare?.subarray(),
+      share: isMeasuring ? undefined : share,
     })
     gradient.after.fill(0, 0, held)
 
     // Before `apply`, so that the gradient's memory can hold the next model.
     if (buffers !== undefined && gradient.after !== g) learner.releaseGradient?.(g)
     await timer.compute(() => learner.apply(gradient.after, step))
-    const theta = await timer.compute(() => learner.parameters(spare))
+    let theta = await timer.compute(() => learner.parameters(spare))
+    theta = share?.(theta) ?? theta
 
     const model = await averagingAgreement(mesh, theta, {
       ...common,
@@ -124,7 +128,7 @@ export async function* learn(
       rule: modelRule,
       into: spare,
     })
-    await timer.compute(() => buffers?.lend(model.after, learner) ?? learner.load(model.after))
+    await timer.compute(() => buffers?.lend(model.after, learner) ?? learner.load(model.after, loading))
     buffers?.report(model.after)
 
     yield { step, gradient, model, ...(isMeasuring && { isMeasuring }), times: timer.take() }

@@ -47,6 +47,7 @@ import { OwnBase } from './returning/own-base.ts'
 import { takeRound } from './round.ts'
 import { memoryStore, type RoundStore } from './round-store.ts'
 import { RuleMemory } from './rule-memory.ts'
+import { sharingStore } from './sharing-store.ts'
 import type { LocalStepsOptions, LocalStepsRun } from './stages.ts'
 import { errorFeedback } from './updates/error-feedback.ts'
 import { PublishedPositions } from './updates/positions.ts'
@@ -62,7 +63,8 @@ export async function* localSteps(
   const end = new AbortController()
   const signal = AbortSignal.any([options.signal, end.signal])
   const timer = new StepTimer(mesh.clock)
-  const w = options.streamed?.model ?? (await timer.compute(() => learner.parameters()))
+  let w = options.streamed?.model ?? (await timer.compute(() => learner.parameters()))
+  w = options.share?.(w) ?? w
   const format = updateFormatOf(bits, options)
   const store = openStore(mesh, w, format, options)
   const first = await store.adopt(options.streamed?.firstModel ?? options.firstModel ?? w)
@@ -111,5 +113,6 @@ function openStore(mesh: Mesh, model: Float32Array, format: UpdateFormat, option
   if (mesh.scratch !== undefined) return diskStore(mesh.scratch, model, format)
   if (options.worksInBlocks)
     return pausingStore(mesh, model, format, options.allocateModel, stateVectorCount(options.serverOptimiser))
+  if (options.share) return sharingStore(model.length, format, options.share)
   return memoryStore(model.length, format)
 }

@@ -15,7 +15,7 @@ import type { Mesh, Step } from '../messaging/mesh.ts'
 import type { Learner } from '../model/learner.ts'
 import { learnerSize } from '../protocols/learner-size.ts'
 import { type RunOptions, usesCommitments } from '../protocols/protocol.ts'
-import { difference } from '../protocols/vectors.ts'
+import { difference, lazyDifference } from '../protocols/vectors.ts'
 import type { StoredBytes } from '../util/stored-data.ts'
 import type { MemberOptimiser } from './optimiser/member-optimiser.ts'
 import { omitRepeatedModels } from './repeated-models.ts'
@@ -205,11 +205,18 @@ async function applyRule(
   const after = store.models.inPlaceOf(change.vector)
   const terms = isIdle ? { minuend: w, vector: after.fill(0) } : { minuend: origin, vector: change.vector }
   await timer.rule(() => store.run(subtractFrom, { ...terms, into: after }))
-  const report = reportExchange(differences, change, { before: w, f, sizes })
+  // A report lives on while the member waits for others, and hardly anybody reads its spread.
+  const received = moved.map(({ peer, vector }) => ({ peer, value: lazyDifference(origin, vector) }))
+  const aggregate = options.share?.(change.vector) ?? change.vector
+  const report = reportExchange(
+    { ...differences, received },
+    { ...change, vector: aggregate },
+    { before: w, f, sizes },
+  )
   // A copy of the report would compute its spread.
   return Object.assign(
     report,
-    { after, aggregate: change.vector },
+    { after: options.share?.(after) ?? after, aggregate },
     uncommitted.length > 0 && { uncommitted },
     isIdle && { isIdle },
   )
@@ -223,7 +230,8 @@ export async function* finishRound(
   aggregate: Float32Array,
 ): AsyncGenerator<StepReport, Float32Array, undefined> {
   const { optimiser, timer } = run
-  const optimised = await timer.rule(() => optimiser.apply(step, round, aggregate))
+  let optimised = await timer.rule(() => optimiser.apply(step, round, aggregate))
+  optimised = run.options.share?.(optimised) ?? optimised
   const model = await agreeIfDue(run, step, optimised)
   const w = model?.after ?? optimised
   await loadModel(run, w)
@@ -271,6 +279,7 @@ export async function agreeIfDue(
       knownFaults: options.knownFaults,
       combine,
       into,
+      share: options.share,
       timer,
       onProgress,
       ...way,

@@ -13,7 +13,7 @@
 
 import { getOrCreate } from '../util/get-or-create.ts'
 import { abortable } from '../util/signal.ts'
-import type { BytesOrFile } from '../util/stored-data.ts'
+import type { BytesOrFile, StoredBytes } from '../util/stored-data.ts'
 import { copyBytes } from '../util/typed-array.ts'
 import { meshError } from './errors.ts'
 import type { PeerId, Step, Tag } from './mesh.ts'
@@ -23,7 +23,7 @@ export type Offer = Uint8Array | ((asker: PeerId) => BytesOrFile | undefined)
 
 interface OutboxEntry {
   readonly payloads: Map<PeerId, BytesOrFile>
-  payloadForAll: Uint8Array | undefined
+  payloadForAll: BytesOrFile | undefined
   offer: Offer | undefined
   readonly waiting: Set<() => void>
 }
@@ -89,6 +89,13 @@ export class Outbox {
     const ofStep = getOrCreate(this.#lossyRecipients, tag.step, () => new Map())
     ofStep.set(formatTag(tag), [...this.#lossyRecipientsOf(tag), ...recipients])
     return stored
+  }
+
+  /** From now on, answers with `file` in place of the stored `payload`. Both must have the same bytes. */
+  replaceByFile(tag: Tag, payload: Uint8Array, file: StoredBytes): void {
+    const entry = this.#entry(tag)
+    if (entry.payloadForAll === payload) entry.payloadForAll = file
+    for (const [peer, stored] of entry.payloads) if (stored === payload) entry.payloads.set(peer, file)
   }
 
   offer(tag: Tag, offer: Offer): void {

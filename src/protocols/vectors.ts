@@ -1,4 +1,5 @@
-import { isInMemory, type Vector } from '../util/stored-data.ts'
+import { isInMemory, storedVector, type Vector } from '../util/stored-data.ts'
+import { bytesOf } from '../util/typed-array.ts'
 
 /** Number of coordinates that are summed at a time, so that the sums stay in the processor's cache. */
 const blockLength = 1024
@@ -40,6 +41,11 @@ export function difference(a: Float32Array, b: Vector): Vector {
     },
     origin: b.origin && b.origin.minuend === undefined ? { ...b.origin, minuend: a } : undefined,
   }
+}
+
+/** Like `difference`, but takes no memory until it is read. Neither vector may change before that. */
+export function lazyDifference(a: Float32Array, b: Vector): Vector {
+  return difference(a, isInMemory(b) ? storedVector(bytesOf(b)) : b)
 }
 
 /** Writes a - b to `into`. A shorter `a` continues with zeros. */

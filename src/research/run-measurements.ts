@@ -35,10 +35,12 @@ export type SpreadMeasure = 'both' | 'diameter' | 'box' | 'nothing'
 
 const phases = ['gradient', 'model'] as const
 
-interface Taken {
-  readonly self: PeerId
-  readonly report: StepReport
+/** Less than a report, which would keep all inputs of the rule in memory. */
+interface Aggregation extends Pick<AgreementReport, 'before' | 'after'> {
+  readonly includesOwn: boolean
 }
+
+type Taken = Readonly<Record<(typeof phases)[number], Aggregation | undefined>>
 
 /**
  * Records how far apart the honest members' vectors are, before and after they exchange and aggregate them. The vectors
@@ -88,21 +90,20 @@ export class SpreadLog {
     if (this.#measure === 'nothing') return
     const taken = this.#open.get(report.step) ?? []
     this.#open.set(report.step, taken)
-    taken.push({ self, report })
+    taken.push({ gradient: aggregationOf(self, report.gradient), model: aggregationOf(self, report.model) })
     if (taken.length < this.#honest) return
     this.#open.delete(report.step)
     for (const phase of phases) this.#record(report.step, phase, taken)
   }
 
   #record(step: Step, phase: 'gradient' | 'model', taken: readonly Taken[]): void {
-    const agreements = taken.map(({ report }) => report[phase]).filter((one) => one !== undefined)
+    const agreements = taken.map((one) => one[phase]).filter((one) => one !== undefined)
     if (agreements.length === 0) return
     const before = this.#spread(agreements.map((agreement) => agreement.before))
     const after = this.#spread(agreements.map((agreement) => agreement.after))
     this.#records.push({ step, phase, before, after })
     const [first] = agreements
-    const isTogether =
-      taken.length > 1 && taken.every(({ self, report }) => includesOwnVector(self, report[phase]))
+    const isTogether = taken.length > 1 && taken.every((one) => one[phase]?.includesOwn)
     if (first !== undefined && isTogether && this.#measure !== 'box')
       this.#tallies[phase].add(
         before.diameter,
@@ -121,9 +122,14 @@ export class SpreadLog {
   }
 }
 
+function aggregationOf(self: PeerId, agreement: AgreementReport | undefined): Aggregation | undefined {
+  if (agreement === undefined) return undefined
+  return { before: agreement.before, after: agreement.after, includesOwn: includesOwnVector(self, agreement) }
+}
+
 /** Whether the member's own vector was among those it aggregated. False for a server that only collects vectors. */
-function includesOwnVector(self: PeerId, agreement: AgreementReport | undefined): boolean {
-  return agreement !== undefined && agreement.rounds > 0 && agreement.received.includes(self)
+function includesOwnVector(self: PeerId, agreement: AgreementReport): boolean {
+  return agreement.rounds > 0 && agreement.received.includes(self)
 }
 
 /** Whether all vectors have the same bits. */
@@ -205,13 +211,26 @@ export class WorkLog {
     this.#honest = honest
   }
 
-  /** Returns a learner that does the same as `learner` and counts the computed gradients. */
-  counting(learner: Learner): Learner {
+  /**
+   * Returns a learner that does the same as `learner` and counts the computed gradients.
+   *
+   * @param takesSteps whether it keeps `learner.takeSteps`, which may round differently
+   */
+  counting(learner: Learner, { takesSteps = false } = {}): Learner {
+    const takeSteps = takesSteps ? learner.takeSteps?.bind(learner) : undefined
     return wrapLearner(learner, {
       gradient: (options) => {
         this.#gradients += 1
         return learner.gradient(options)
       },
+      takeSteps:
+        takeSteps &&
+        (async (options) => {
+          for (const batch of options.batches) {
+            this.#gradients += 1
+            await takeSteps({ ...options, batches: [batch] })
+          }
+        }),
     })
   }
 

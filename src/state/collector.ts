@@ -18,11 +18,15 @@ const youngAfterBytes = 2 ** 22
 /** V8 does not count shared memory. So a collection precedes each allocation of this much, and frees its predecessors. */
 const fullAfterSharedBytes = 2 ** 24
 
+/** About four vectors of 2 million parameters. A full collection takes as long as filling them. */
+const fullAfterBufferBytes = 2 ** 25
+
 export class Collector {
   readonly #collect: (options?: { readonly type: 'minor' }) => void
   #added = { bytes: 0, files: 0 }
   #moved = 0
   #shared = 0
+  #leastBufferBytes = 0
 
   constructor() {
     setFlagsFromString('--expose-gc')
@@ -34,6 +38,23 @@ export class Collector {
   collectAll(): void {
     this.#added = { bytes: 0, files: 0 }
     this.#collect()
+  }
+
+  /** Frees young buffers, and also old ones if all buffers together have grown since the last such collection. */
+  collectBuffers(): void {
+    const bytes = this.#collectYoungBuffers()
+    this.#leastBufferBytes = Math.min(this.#leastBufferBytes, bytes)
+    if (bytes < this.#leastBufferBytes + fullAfterBufferBytes) return
+
+    this.collectAll()
+    this.#leastBufferBytes = this.#collectYoungBuffers()
+  }
+
+  /** Returns the remaining bytes. V8 frees buffers in the background, and each collection waits for the one before. */
+  #collectYoungBuffers(): number {
+    this.#collect({ type: 'minor' })
+    this.#collect({ type: 'minor' })
+    return process.memoryUsage().arrayBuffers
   }
 
   /** @param onCollect lets other threads drop their references too */

@@ -1,6 +1,7 @@
 /** A process of `medoid simulate`: takes one run after another from its parent, and returns the results. */
 import { createWriteStream } from 'node:fs'
 import { finished } from 'node:stream/promises'
+import { setFlagsFromString } from 'node:v8'
 import { selectRuns } from '../../research/report/runs.ts'
 import type { CurvePoint } from '../../research/results.ts'
 import type { ArmResult, SimulatedScriptOptions } from '../../research/runs/run-arm.ts'
@@ -51,6 +52,10 @@ async function run(request: RunRequest): Promise<ArmResult> {
   const { scenario, source } = scenarioFile
   const [chosen] = selectRuns(scenario, source, { arm, seed })
   if (chosen === undefined) throw new RangeError(`there is no arm ${arm}`)
+
+  // A run with scripts makes few objects, but V8's young generation would still grow to 64 MB.
+  if (chosen.settings.trainer !== undefined) setFlagsFromString('--semi-space-growth-factor=1')
+
   const file = trace === undefined ? undefined : createWriteStream(trace)
   const result = await runAnyArm(chosen.settings, {
     ...request.scripts,

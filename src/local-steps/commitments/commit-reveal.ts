@@ -137,6 +137,8 @@ export class CommitReveal {
     const [step, wait] = [this.#step, this.wait]
     for (const { peer, value } of updates.holding) positions.take(peer, step, value)
     positions.committed.admit(step, updates.holding)
+    // No closure may refer to `updates`: `wait` would keep their payloads for a whole window.
+    const senders = updates.holding.map(({ peer }) => peer)
 
     wait.awaitPositions(() => new Set(positions.movedIn(step).map(({ peer }) => peer)), mesh.clock.now())
     return this.#waitWhile(tag, async (waiting) => {
@@ -144,7 +146,6 @@ export class CommitReveal {
       await positions.after(step, rules.updateQuorum, signal)
       wait.addQuorumOfPositions()
       onChange()
-      const senders = updates.holding.map(({ peer }) => peer)
       const present = senders.filter((peer) => !rules.members.isAbsent(peer, step))
       await positions.waitForDownloads(step, present, waiting)
     })

@@ -7,7 +7,7 @@ import type { AgreementReport } from '../../agreement/step-report.ts'
 import type { Step } from '../../messaging/mesh.ts'
 import { agreedStatePhases, stateVectorCount } from '../../protocols/parse-optimiser.ts'
 import type { RunOptions } from '../../protocols/protocol.ts'
-import { contentOf, readInto, type StoredBytes } from '../../util/stored-data.ts'
+import { type BytesOrFile, contentOf, readInto, type StoredBytes } from '../../util/stored-data.ts'
 import { bytesOf } from '../../util/typed-array.ts'
 import type { RoundStore } from '../round-store.ts'
 import type { PublishedPositions } from '../updates/positions.ts'
@@ -37,6 +37,7 @@ type Options = Pick<
   | 'exact'
   | 'measuringStep'
   | 'layout'
+  | 'share'
 >
 
 type Round = Pick<AgreementReport, 'before' | 'received' | 'isIdle'>
@@ -125,7 +126,8 @@ export class MemberOptimiser {
       const exempt = await this.#constrainedTensors(round.before, aggregate, coefficients)
       norm = await store.run(nesterovPass, { ...input, ...coefficients, exempt })
     }
-    this.#setState(nextState.length > 0 ? new StoredOptimiserState(nextState, store) : undefined)
+    const kept = nextState.map((bytes) => this.#shared(bytes))
+    this.#setState(kept.length > 0 ? new StoredOptimiserState(kept, store) : undefined)
     const [lead] = nextState
     // A member without a lead finds that of the others in its result. Otherwise it would never regain its own.
     const share = input.state.length === 0 && optimiser.kind === 'nesterov' ? 1 - optimiser.momentum : 1
@@ -209,6 +211,12 @@ export class MemberOptimiser {
     if (!this.#store.format.hasTrainedNorm) return false
     const trainedNorms = received.map((peer) => this.#positions.trainedNormOf(peer))
     return norm > maxResultNorm(trainedNorms, this.#options.f)
+  }
+
+  #shared(bytes: BytesOrFile): BytesOrFile {
+    const { share } = this.#options
+    if (share === undefined || !(bytes instanceof Uint8Array)) return bytes
+    return bytesOf(share(new Float32Array(bytes.buffer, bytes.byteOffset, bytes.length / 4)))
   }
 
   #setState(state: StoredOptimiserState | undefined): void {

@@ -6,6 +6,7 @@ import { diameter } from '../../gar/spread.ts'
 import { metricNames, metricOf } from '../metrics.ts'
 import type { CurvePoint, FinalMeasurement, Measurement } from '../results.ts'
 import type { ArmLearners, ModelScore } from './arm-learners.ts'
+import { DistinctVectors } from './distinct-vectors.ts'
 
 export interface LearningCurveOptions {
   readonly swarm: Pick<ArmLearners, 'learners' | 'measure' | 'measureBackdoor' | 'hasOwnTests'>
@@ -43,6 +44,7 @@ export class LearningCurve {
   readonly #options: LearningCurveOptions
   readonly #measured: ReadonlySet<number>
   readonly #visits = new Map<number, Visit>()
+  readonly #models = new DistinctVectors()
   readonly points: CurvePoint[] = []
 
   constructor(options: LearningCurveOptions) {
@@ -77,7 +79,7 @@ export class LearningCurve {
       scores.push(scores[alike] ?? (await swarm.measure(position)))
       if (swarm.measureBackdoor && isCounted(position))
         backdoorSuccess.push(backdoorSuccess[alike] ?? (await swarm.measureBackdoor(position)))
-      models.push(model)
+      models.push(this.#models.share(model))
     }
     const byMember = scores.map((score) => ({
       loss: finiteOrNull(score.loss),
@@ -109,7 +111,7 @@ export class LearningCurve {
     // One member stands for all, because this measurement reads all test samples.
     const [first] = this.#measured
     if (position === first && swarm.measureBackdoor) visit.backdoor = await swarm.measureBackdoor(position)
-    visit.models.push(model)
+    visit.models.push(this.#models.share(model))
     if (visit.models.length < honest.length) return
     this.#visits.delete(step)
     const { scores, models, ...backdoor } = visit

@@ -12,6 +12,9 @@ import type { AgreementRule } from '../../agreement/rule.ts'
  */
 const remembered = 8
 
+/** The cache keeps its inputs alive. So it holds fewer results if they exceed this size together, but at least one. */
+const maxResultBytes = 2 ** 23
+
 const originals = new WeakMap<AgreementRule, AgreementRule>()
 
 interface Answer {
@@ -34,7 +37,8 @@ export function memoizeRule(rule: AgreementRule): AgreementRule {
       if (known !== undefined) return known.result.slice()
       const result = rule.aggregate(vectors, f)
       answers.unshift({ vectors, f, result: result.slice() })
-      answers.splice(remembered)
+      const fitting = Math.floor(maxResultBytes / result.byteLength)
+      answers.splice(Math.max(1, Math.min(remembered, fitting)))
       return result
     },
   }

@@ -95,6 +95,7 @@ export async function runWithLearners(
   plan: ProtocolPlan,
   swarm: ArmLearners,
   { onStep, onPoint, onTrained, onTrace, observer }: RunArmOptions,
+  memory?: SimulatedSwarmOptions['memory'],
 ): Promise<ArmResult> {
   const { settings, protocol, roles, attacks, measured } = arm
   const { standing } = protocol.assess(plan)
@@ -133,6 +134,7 @@ export async function runWithLearners(
       measure: 'diameter',
       onStep: (position, report) => curve.afterStep(position, report.step),
       observer,
+      memory,
       onEnd: (all) => {
         counts = { ...all, ...(swarm.privacy && { epsilon: swarm.privacy.spent() }) }
       },

@@ -5,7 +5,7 @@
  * Servers, if the protocol has any, get the lowest member indices; the members that train follow.
  */
 
-import type { AgreementWait } from '../../agreement/averaging-agreement.ts'
+import type { AgreementWait, ShareVector } from '../../agreement/averaging-agreement.ts'
 import { measuringStepOf } from '../../agreement/measuring-round.ts'
 import type { AgreementRule } from '../../agreement/rule.ts'
 import type { StepReport } from '../../agreement/step-report.ts'
@@ -32,6 +32,7 @@ import {
   type WorkCounts,
   WorkLog,
 } from '../run-measurements.ts'
+import type { StorePayload } from '../simulator/payload-files.ts'
 import {
   memberName,
   type ReportedFault,
@@ -43,7 +44,16 @@ import {
 import { RestartSteps } from './restart-steps.ts'
 import { type Adversary, startAttackers } from './simulated-attackers.ts'
 
-type WorldOptions = Omit<SimOptions, 'n' | 'seed' | 'roles' | 'describe' | 'limits' | 'forwards' | 'zeroCopy'>
+type WorldOptions = Omit<
+  SimOptions,
+  'n' | 'seed' | 'roles' | 'describe' | 'limits' | 'forwards' | 'zeroCopy' | 'storePayload'
+>
+
+/** What a simulation needs from its process to save memory. */
+export interface SimulationMemory {
+  readonly storePayload: StorePayload
+  readonly share: ShareVector
+}
 
 /** Watches the rounds of one member as its daemon would. It does not change the run's result. */
 export interface RoundObserver {
@@ -111,6 +121,11 @@ export interface SimulatedSwarmOptions extends WorldOptions, Partial<Omit<Protoc
   readonly measure?: SpreadMeasure
   /** Called after each step of each honest member. Virtual time stands still until a returned promise settles. */
   readonly onStep?: (position: number, report: StepReport) => Promise<void> | void
+  /**
+   * For a large model: honest members share equal vectors, and old payloads leave the memory. The result stays the same
+   * if learners write to no vector that they are given, and `takeSteps` gives the bits of `gradient` and `apply`.
+   */
+  readonly memory?: SimulationMemory | undefined
   /** Watches the first honest member. */
   readonly observer?: RoundObserver | undefined
   /** Called with the run's statistics when the run ends. If the run fails, it is called before the error is thrown. */
@@ -183,6 +198,9 @@ export async function runSimulatedSwarm(options: SimulatedSwarmOptions): Promise
   const attackerOptions = { ...options, protocol, plan, attacks, deadlineMs, signal: over.signal }
   const played = startAttackers(world, attackerOptions)
   const steady = new Map(excludeCrashing(measured, crashes).map((position) => [position, 0]))
+  const { memory } = options
+  // A user's function may reuse the vector that it returns.
+  const share = plan.rule.prepareStored && plan.modelRule.prepareStored && memory?.share
   const spreads = new SpreadLog(steady.size, options.measure ?? 'both')
   const work = new WorkLog(world, honest)
   // A daemon stores its rule's state, so that survives a crash here too.
@@ -205,7 +223,10 @@ export async function runSimulatedSwarm(options: SimulatedSwarmOptions): Promise
     if (process.mesh !== undefined) learners.set(position, renewed(position))
     const own = learners.get(position)
     if (mesh === undefined || own === undefined) return 0
-    const learner = played.learner(position, isHonest(position) ? work.counting(own) : own)
+    const learner = played.learner(
+      position,
+      isHonest(position) ? work.counting(own, { takesSteps: memory !== undefined }) : own,
+    )
     let steps = 0
     const ruleContext = {
       state: ruleStates[position] as RuleState,
@@ -222,6 +243,8 @@ export async function runSimulatedSwarm(options: SimulatedSwarmOptions): Promise
       firstStep,
       ruleContext,
       onStart,
+      // An attack may write to its vectors, and an observer recognises the rule's results by their identity.
+      share: isHonest(position) && !observer ? share : undefined,
       signal: over.signal,
     }
     // A script sees the intents of a plain member, which keeps to its deadline whatever the script withholds from it.
@@ -229,8 +252,8 @@ export async function runSimulatedSwarm(options: SimulatedSwarmOptions): Promise
     if (run.wait.policy === 'synchronous') run.wait.adaptive?.resume(mesh.clock.now())
     if (run.wait.policy === 'synchronous' && run.wait.usualTimes)
       run.wait = { ...run.wait, patience: simulatedPatience(mesh, plan.f) }
-    for await (const report of protocol.run(restarts.watch(mesh, firstStep), learner, run)) {
-      if (!isHonest(position)) continue
+
+    const noteStep = (report: StepReport): Promise<void> | void => {
       steps += 1
       restarts.addReport(report)
       played.addReport(position, report)
@@ -240,7 +263,14 @@ export async function runSimulatedSwarm(options: SimulatedSwarmOptions): Promise
         spreads.add(report, mesh.self)
         if (report.refusal !== undefined) refusedSteps += 1
       }
-      const pending = onStep?.(position, report)
+      return onStep?.(position, report)
+    }
+
+    let report: StepReport | undefined
+    for await (report of protocol.run(restarts.watch(mesh, firstStep), learner, run)) {
+      const pending = isHonest(position) ? noteStep(report) : undefined
+      // Otherwise the report's vectors would stay in memory throughout the next step.
+      report = undefined
       if (pending !== undefined) await world.clock.forMember(position).hold(pending)
     }
     return steps
@@ -276,7 +306,9 @@ export async function runSimulatedSwarm(options: SimulatedSwarmOptions): Promise
   const models = new Map<number, Float32Array>()
   for (const position of measured) {
     const learner = done.has(position) ? learners.get(position) : undefined
-    if (learner !== undefined) models.set(position, await learner.parameters())
+    if (learner === undefined) continue
+    const model = await learner.parameters()
+    models.set(position, share?.(model) ?? model)
   }
   return {
     models,
@@ -303,6 +335,7 @@ function worldOf(
     limits: { ...simLimits, window },
     describe: () => describe,
     forwards: isHonest,
+    storePayload: options.memory?.storePayload,
     zeroCopy: (position) => protocol.keepsSentVectors === true && isHonest(position),
   })
 }

@@ -13,6 +13,7 @@ import { Connections } from './connections.ts'
 import { relayByGossip } from './gossip-relay.ts'
 import type { Packet, Transport } from './links.ts'
 import { deriveSeed } from './message-random.ts'
+import { PayloadFiles, type StorePayload } from './payload-files.ts'
 import { Publications, type SimPublication } from './publications.ts'
 import type { Trace } from './trace.ts'
 import type { VirtualClock } from './virtual-clock.ts'
@@ -24,6 +25,7 @@ export interface NetworkOptions {
   readonly trace: Trace
   readonly clock: Pick<VirtualClock, 'atEndOfInstant' | 'after' | 'now'>
   readonly window: Step
+  readonly storePayload?: StorePayload | undefined
 }
 
 export interface NetworkMember extends Pick<Mesh, 'self' | 'presence'> {
@@ -44,6 +46,7 @@ export class Network {
   /** Messages that have arrived at the current virtual time and await delivery, by the receiver's index. */
   readonly #arrived = new Map<number, SimPublication[]>()
   readonly #window: Step
+  readonly #files: PayloadFiles | undefined
   readonly #positions: ReadonlyMap<PeerId, number>
   readonly #connections: Connections
   readonly #meshes: (NetworkMember | undefined)[]
@@ -59,10 +62,11 @@ export class Network {
    */
   #lastRequest: { readonly tagText: string; readonly seed: number } | undefined
 
-  constructor({ members, seed, transport, trace, clock, window }: NetworkOptions) {
+  constructor({ members, seed, transport, trace, clock, window, storePayload }: NetworkOptions) {
     const peers = members.map(({ peer }) => peer)
     this.trace = trace
-    this.publications = new Publications(seed, members.length)
+    this.#files = storePayload && new PayloadFiles(storePayload)
+    this.publications = new Publications(seed, members.length, this.#files)
     this.#seed = seed
     this.#transport = transport
     this.#clock = clock
@@ -215,6 +219,7 @@ export class Network {
   advance(step: Step): void {
     if (step <= this.#newestStep) return
     this.#newestStep = step
+    this.#files?.unloadBefore(step)
     this.publications.forgetBefore(step - 2 * this.#window)
   }
 

@@ -9,7 +9,9 @@
 import type { MessageClaim } from '../../messaging/inbox.ts'
 import type { Delivery, PeerId, Step, Tag } from '../../messaging/mesh.ts'
 import { formatTag } from '../../messaging/tag.ts'
+import type { StoredBytes } from '../../util/stored-data.ts'
 import { deriveSeed } from './message-random.ts'
+import type { PayloadFiles } from './payload-files.ts'
 import { digestPayload, type TraceEntry, traceEntry } from './trace.ts'
 
 export interface SimPublication extends MessageClaim, Delivery {
@@ -25,6 +27,8 @@ export interface SimPublication extends MessageClaim, Delivery {
   readonly lossy: boolean
   /** Members that have the publication or will certainly get it. */
   readonly reached: MemberSet
+  /** Present if reading `payload` may load it from this file. */
+  readonly file?: StoredBytes | undefined
 }
 
 export interface PublicationContent {
@@ -41,8 +45,10 @@ export class Publications {
   readonly #seed: number
   readonly #members: number
   readonly #bySender = new Map<Step, Map<string, SimPublication[]>>()
+  readonly #files: PayloadFiles | undefined
 
-  constructor(seed: number, members: number) {
+  constructor(seed: number, members: number, files?: PayloadFiles) {
+    this.#files = files
     this.#seed = seed
     this.#members = members
   }
@@ -75,6 +81,7 @@ export class Publications {
       byteLength,
     }
     const inTrace = traceEntry(`${name} ${identity} ${byteLength} ${digestPayload(payload)}`)
+    const inFile = this.#files?.add(payload, tag.step)
     const made: SimPublication = {
       ...kept,
       isOpen,
@@ -83,7 +90,9 @@ export class Publications {
       key,
       traceEntry: inTrace,
       reached: reach,
+      ...(inFile && { file: inFile.file }),
     }
+    if (inFile) Object.defineProperty(made, 'payload', { get: inFile.load })
     before.push(made)
     return made
   }
@@ -99,7 +108,7 @@ export class Publications {
 }
 
 function areEqual(a: Uint8Array, b: Uint8Array): boolean {
-  return a === b || (a.byteLength === b.byteLength && a.every((byte, i) => byte === b[i]))
+  return a === b || Buffer.compare(a, b) === 0
 }
 
 /**

@@ -80,6 +80,7 @@ export class SimMesh implements Mesh, NetworkMember {
     if (this.#options.process.hasEnded) return
     const frozen = this.#store(tag, payload, to, lossy)
     const publication = this.#publication(tag, frozen, lossy)
+    if (publication.file) this.#outbox.replaceByFile(tag, frozen, publication.file)
     if (to === undefined || to.includes(this.self)) this.receive(publication)
     this.#network.publish(publication, to, byGossip)
   }

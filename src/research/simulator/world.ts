@@ -15,6 +15,7 @@ import type { Transport } from './links.ts'
 import { checkLink, type Latency, type Link, type LinkOf, TimedTransport, uniform } from './links.ts'
 import { deriveSeed } from './message-random.ts'
 import { Network } from './network.ts'
+import type { StorePayload } from './payload-files.ts'
 import { SimMesh } from './sim-mesh.ts'
 import { Trace, type TraceSink } from './trace.ts'
 import { type ProcessState, VirtualClock } from './virtual-clock.ts'
@@ -48,6 +49,8 @@ export interface SimOptions {
    * afterwards. @default false
    */
   readonly zeroCopy?: (member: number) => boolean
+  /** Writes a large payload to a file. @default all payloads stay in memory */
+  readonly storePayload?: StorePayload | undefined
   /** Ticks of virtual time in a millisecond. Fewer ticks make the simulation faster. @default 1000 */
   readonly ticksPerMs?: number
   readonly onTrace?: TraceSink
@@ -103,6 +106,7 @@ export function simulate(options: SimOptions): SimWorld {
     trace,
     clock,
     window: limits.window,
+    storePayload: options.storePayload,
   })
   const blames: ReportedFault[] = []
   const processes: ProcessState[] = []

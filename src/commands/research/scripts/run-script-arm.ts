@@ -50,6 +50,7 @@ export async function runScriptArm(
 
 async function train(arm: ResolvedArm, swarm: SimulatedScripts, options: RunArmOptions): Promise<ArmResult> {
   const members = await swarm.start()
+  await using memory = swarm.openMemory()
 
   // Daemons evaluate the initial model too, which may advance a script's random numbers.
   if (arm.settings.evaluation.everySteps > 0)
@@ -62,7 +63,7 @@ async function train(arm: ResolvedArm, swarm: SimulatedScripts, options: RunArmO
     await options.onTrained?.(position, learner)
     await member.finish()
   }
-  const result = await runWithLearners(arm, swarm.plan, members, { ...options, onTrained })
+  const result = await runWithLearners(arm, swarm.plan, members, { ...options, onTrained }, memory)
   return result.final && model ? { ...result, final: { ...result.final, model } } : result
 }
 

@@ -3,6 +3,7 @@ import { mkdir, writeFile } from 'node:fs/promises'
 import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
 import { minMeasuredRounds, needsMeasuring } from '../../../agreement/measuring-round.ts'
+import { isLargeModel } from '../../../agreement/model-buffers.ts'
 import { daemonError } from '../../../daemon/errors.ts'
 import { requireSignedFacts } from '../../../daemon/learner/compare-stated-facts.ts'
 import { checkLearner } from '../../../daemon/learner/open-learner.ts'
@@ -14,7 +15,7 @@ import {
   checkScriptStatistics,
 } from '../../../daemon/start/script-fit.ts'
 import { modelError } from '../../../model/errors.ts'
-import { type Learner, wrapLearner } from '../../../model/learner.ts'
+import { type Learner, type StepsOptions, wrapLearner } from '../../../model/learner.ts'
 import { startPrivate } from '../../../model/private/own-learner.ts'
 import { encodeFeatureStatistics } from '../../../model/trainer/feature-statistics.ts'
 import type { Trainer } from '../../../model/trainer/trainer.ts'
@@ -33,6 +34,7 @@ import { foundingModel } from '../../swarm/founding-model.ts'
 import { withModelOf } from '../../swarm/up-trainer.ts'
 import { commonStatistics } from './common-statistics.ts'
 import { MemberScript, type MemberScriptOptions } from './member-script.ts'
+import { openSimulationMemory } from './simulation-memory.ts'
 
 type SharedOptions = Pick<MemberScriptOptions, 'command' | 'copy' | 'timeoutMs' | 'failure'>
 
@@ -100,6 +102,14 @@ export class SimulatedScripts implements AsyncDisposable {
     }
   }
 
+  /** Returns undefined for a small model. Call it after `start`. */
+  openMemory(): ReturnType<typeof openSimulationMemory> | undefined {
+    if (!isLargeModel(this.plan.dimension)) return undefined
+
+    const { copy, failure } = this.#options
+    return openSimulationMemory(copy.scratch, (error) => failure.abort(error))
+  }
+
   async [Symbol.asyncDispose](): Promise<void> {
     // Idle scripts are killed either way. The abort also ends those that still start or train.
     this.#options.failure.abort()
@@ -162,7 +172,7 @@ export class SimulatedScripts implements AsyncDisposable {
     const member = this.member(position)
     const { trainer } = member
 
-    await trainer.load(this.#firstModel)
+    await trainer.load(this.#firstModel, { isLent: true })
     await member.attempt(() => trainer.useStatistics(this.#statisticsPath))
 
     if (canBreakConstraints(this.#swarm)) trainer.watchConstraints()
@@ -171,7 +181,10 @@ export class SimulatedScripts implements AsyncDisposable {
     if (privacy !== undefined) await startPrivate(trainer, privacy)
 
     // The scripts end with this swarm, after their warnings have been read.
-    const learner = wrapLearner(trainer, { close: async () => {} })
+    const learner = wrapLearner(trainer, {
+      close: async () => {},
+      takeSteps: this.#arm.attacks.has(position) ? undefined : (options) => trainInPlace(trainer, options),
+    })
     const { momentum, scriptMomentum = momentum } = settings.training
     return withMomentumAt(protocol.momentum ?? 'worker', learner, {
       momentum: scriptMomentum,
@@ -185,6 +198,15 @@ export class SimulatedScripts implements AsyncDisposable {
     const opening = member.start().then(() => this.#openLearner(position))
     opening.catch((error: unknown) => this.#options.failure.abort(error))
     return { ...pendingLearner(opening, dimension), size: () => member.trainer.size(), close: async () => {} }
+  }
+}
+
+/** Leaves the trained model in the script's memory, as a daemon does, which saves three vectors. */
+async function trainInPlace(trainer: Trainer, { batches, signal }: StepsOptions): Promise<void> {
+  for (const batch of batches) {
+    signal?.throwIfAborted()
+    const unapplied = await trainer.descend(batch, () => false)
+    if (unapplied !== undefined) await trainer.apply(unapplied)
   }
 }
 
