@@ -68,6 +68,7 @@ class StepWatch:
     def place_schedules(self, optimizer: Optimizer) -> None:
         self._schedules.place(optimizer, self._round)
 
+    @torch.no_grad()
     def _check(self, optimizer: Optimizer) -> None:
         # The first steps of several optimisers count as one.
         if self._steps > 0 and id(optimizer) not in self._stepped:
@@ -151,6 +152,7 @@ with contextlib.suppress(ImportError):
     _watch_scaler(getattr(torch.amp, "GradScaler", None) or torch.cuda.amp.GradScaler)
 
 
+@torch.no_grad()
 def _sample(model: object, names: Collection[str]) -> Sample:
     values = dict(model) if isinstance(model, Mapping) else {}
     if isinstance(model, nn.Module):

@@ -59,7 +59,7 @@ class TapeRecorder(TorchFunctionMode):
         kwargs: Mapping[str, object] | None = None,
     ) -> object:
         kwargs = kwargs or {}
-        if is_traced() or not self.is_on or not self._depends_on_model((args, kwargs)):
+        if is_traced() or not self.is_on or _accesses_grad(function) or not self._depends_on_model((args, kwargs)):
             return function(*args, **kwargs)
         return self._record(function, args, kwargs, lambda: function(*args, **kwargs))
 
@@ -140,6 +140,11 @@ class TapeRecorder(TorchFunctionMode):
         if self._copied_bytes > MAX_BYTES:
             return NoReplayError(f"the model reads more than {MAX_BYTES >> 20} MiB for one backward pass")
         return value.detach().clone()
+
+
+def _accesses_grad(function: object) -> bool:
+    """`zero_grad` does that for each weight in each step. A stored gradient is a constant for the loss."""
+    return getattr(function, "__self__", None) is Tensor.grad
 
 
 def _state_of(tensor: Tensor) -> tuple[int, bool]:
