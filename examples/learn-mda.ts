@@ -48,8 +48,8 @@ export const scenario = defineScenario({
   model: 'mlp:hidden=16',
   training: { steps: 40, batch: 32, batches: 'uniform', momentum: 0, learningRate: { rate: 0.3 } },
   evaluation: { everySteps: 4, members: 1 },
+  // The simulator delivers forged vectors first, so that they are among the n - f.
   synchrony: { policy: 'quorum' },
-  network: { order: 'random' },
   arms: [
     // Averaging tolerates no attackers, so it must declare f = 0.
     { label: 'average', f: 0, byzantine: 1, agreement: { rule: 'average', modelRule: 'average' } },

@@ -30,7 +30,8 @@ export const exceptions: readonly Exception[] = [
   },
   {
     trials: /^agreement\.protocol liubei:contract=/,
-    reason: 'among four servers, the trimmed mean is the median',
+    reason:
+      'among four servers, the trimmed mean is the median, and so is MeaMed if the honest models are equal',
   },
   {
     trials: /^agreement\.protocol rpel:(?:delta|horizon)=/,
