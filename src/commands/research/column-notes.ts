@@ -14,6 +14,7 @@ const meanings: Readonly<Record<string, string>> = {
   'left of models': 'the share of the distance between honest models that an agreement leaves',
   poisoned: 'the rounds in which attackers trained on poisoned data',
   forged: "how many of the attackers' updates the attack replaced",
+  'reached rule': "how many of the attackers' updates came in time for an honest member's rule",
   'honest seen': 'how many honest updates the attackers saw, summed over the rounds',
   unproven: 'exchanges that missed too many vectors for the proof to apply',
 }

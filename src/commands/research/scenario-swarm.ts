@@ -13,6 +13,7 @@ import { parseSettingsYaml, parseSwarmFile, readSwarmFile } from '../../swarm-fi
 import { settingRows } from '../../swarm-file/swarm-schema.ts'
 import { isCodedError, printable, reworded } from '../../util/coded-error.ts'
 import { valueAt } from '../../util/settings-table.ts'
+import { withoutEffect } from '../swarm/unsimulated-settings.ts'
 
 export interface ScenarioSwarm {
   readonly swarmPath: string
@@ -24,10 +25,6 @@ export interface ScenarioSwarm {
 
 /** Whether each arm of the scenario sets at least one of these fields. */
 type IsSet = (...paths: readonly string[]) => boolean
-
-/** These do not change a round. Any other setting that scenarios lack is refused, unless it has its default. */
-const withoutEffect =
-  /^(?:name|saveEverySteps|config|membership\.(?:policy|peers|names|roles)|limits\.(?:inlineBytes|readyTimeoutMs|lingerMs))$/
 
 /** `medoid init` writes these values unasked, so the user needs no note on them. */
 const writtenByInit: Readonly<Record<string, number>> = {

@@ -147,6 +147,7 @@ function sumOfCounts(all: readonly AttackCounts[]): AttackCounts | undefined {
     honestSeen: sum('honestSeen'),
     blind: sum('blind'),
     ...(all.some(({ poisoned }) => poisoned !== undefined) && { poisoned: sum('poisoned') }),
+    ...(all.some(({ reachedRule }) => reachedRule !== undefined) && { reachedRule: sum('reachedRule') }),
   }
 }
 
@@ -230,6 +231,7 @@ const contractionFigures = ['agreements', 'unshrunk', 'factor', 'before', 'after
 export function summaryCsv(summaries: readonly ArmSummary[]): string {
   const ranged = ['accuracy', 'loss', 'spread'] as const
   const hasBackdoor = summaries.some(({ backdoorSuccess }) => backdoorSuccess !== undefined)
+  const hasReached = summaries.some((row) => row.attackCounts?.reachedRule !== undefined)
   const hasPoison = summaries.some(({ attackCounts }) => attackCounts?.poisoned !== undefined)
   const isPrivate = summaries.some(({ epsilon }) => epsilon !== undefined)
   const swept = Object.keys(summaries[0]?.swept ?? {})
@@ -268,6 +270,7 @@ export function summaryCsv(summaries: readonly ArmSummary[]): string {
     ...swept,
     ...(isEditionSwept ? [] : ['edition']),
     ...(hasPoison ? ['poisoned'] : []),
+    ...(hasReached ? ['reached_rule'] : []),
     ...metrics.map(metricColumn).flatMap((column) => [column, `${column}_least`, `${column}_most`]),
   ]
   const rows = summaries.map((row) => [
@@ -301,6 +304,7 @@ export function summaryCsv(summaries: readonly ArmSummary[]): string {
     ...swept.map((path) => row.swept?.[path] ?? null),
     ...(isEditionSwept ? [] : [row.edition]),
     ...(hasPoison ? [row.attackCounts?.poisoned ?? null] : []),
+    ...(hasReached ? [row.attackCounts?.reachedRule ?? null] : []),
     ...metrics.flatMap((name) => rangeCells(metricOf(row, name))),
   ])
   return csv([head, ...rows])

@@ -1,6 +1,9 @@
 import assert from 'node:assert/strict'
+import { readFile, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
 import { test } from 'node:test'
-import { readReport, startSwarm } from './daemons.ts'
+import type { RehearsalReport } from '../../../src/commands/rehearsal/report.ts'
+import { initScriptFile, MedoidProcess, readReport, startSwarm, temporaryDirectory } from './daemons.ts'
 
 const steps = 4
 const settings = [
@@ -41,4 +44,25 @@ test('four daemons learn over reliable broadcast, without a deadline, although o
     // A member that serves a copy of what the liar told it breaks no protocol.
     assert.ok(!codes.includes('PULL_BAD_FRAME'))
   }
+})
+
+const script = `import * as medoid from '${new URL('../../../src/client.ts', import.meta.url)}'
+const weights = new Float32Array(1)
+const swarm = await medoid.join({ weights })
+while (await swarm.receive()) {
+  weights[0] += medoid.member
+  await swarm.send({ samples: 100 })
+}`
+
+test('in a rehearsal, an attacker that waits for the honest vectors still reaches the rule', async () => {
+  const directory = await temporaryDirectory()
+  await writeFile(join(directory, 'train.mjs'), script)
+  await initScriptFile(join(directory, 'swarm.yaml'), 'synchrony.policy=reliable', 'training.steps=2')
+
+  const trainer = ['--trainer', `'${process.execPath}' train.mjs`]
+  const flags = ['--swarm', 'swarm.yaml', '--attack', 'ipm', '--report', 'report.json', '--no-page']
+  await new MedoidProcess(directory, 'rehearse', ...trainer, ...flags).succeeds()
+
+  const { peers }: RehearsalReport = JSON.parse(await readFile(join(directory, 'report.json'), 'utf8'))
+  assert.partialDeepStrictEqual(peers.at(-1)?.attackCounts, { forged: 2, reachedRule: 2 })
 })
