@@ -42,6 +42,7 @@ interface ProbeCounts {
   readonly asked: number
   readonly failed: number
   readonly reason: string
+  readonly ignoresMode?: boolean
 }
 
 interface WrongLength {
@@ -118,12 +119,13 @@ export class AttackLog {
   }
 
   /** Records a request for a gradient. @param failure why the attack got none */
-  addProbe(failure: string | undefined): void {
+  addProbe(failure: string | undefined, ignoresMode = false): void {
     const { asked, failed, reason } = this.#probes
     this.#probes = {
       asked: asked + 1,
       failed: failed + Number(failure !== undefined),
       reason: failure ?? reason,
+      ...((ignoresMode || this.#probes.ignoresMode) && { ignoresMode: true }),
     }
   }
 
@@ -258,6 +260,7 @@ export function attackWarnings(
     warnings.push(attackError({ code: 'ATTACK_SENT_NOTHING', attack, updates }))
   if (wrongLength) warnings.push(attackError({ code: 'ATTACK_WRONG_LENGTH', attack, ...wrongLength }))
   if (blind > 0) warnings.push(attackError({ code: 'ATTACK_BLIND', attack, blind, updates }))
+  if (probes.ignoresMode) warnings.push(attackError({ code: 'ATTACK_MODE_IGNORED', attack }))
   if (probes.failed > 0) warnings.push(attackError({ code: 'ATTACK_NO_GRADIENT', attack, ...probes }))
   if (late > 0) warnings.push(attackError({ code: 'ATTACK_LATE', attack, rounds: late, updates }))
   // The built-in attacks `nan` and `inf` do so on purpose.

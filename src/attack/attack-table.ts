@@ -231,7 +231,7 @@ export const attackTable: Readonly<Record<string, AttackRow>> = {
     'always',
   ),
   ascent: gradientAttackRow(
-    "steers the result up the gradient of the loss on 200 of the attackers' samples, and searches for the mix of honest vectors and that direction which moves the rule furthest. It takes the gradient `ahead` rounds ahead, and keeps the share `steady` of its last direction. In the simulator, `samples=all` draws from the data of all members, and `samples=twins` also predicts their updates by training on it (`batch`: on one batch of each member)",
+    "steers the result up the gradient of the loss on 200 of the attackers' samples, and searches for the mix of honest vectors and that direction which moves the rule furthest. It takes the gradient `ahead` rounds ahead, with a script's model in `mode`, and keeps the share `steady` of its last direction. In the simulator, `samples=all` draws from the data of all members, and `samples=twins` also predicts their updates by training on it (`batch`: on one batch of each member)",
     'loss',
   ),
   margin: gradientAttackRow(

@@ -50,6 +50,7 @@ export type AttackProblem =
       readonly rounds: number
       readonly updates: number
     }
+  | { readonly code: 'ATTACK_MODE_IGNORED'; readonly attack: string }
   | {
       readonly code: 'ATTACK_NO_GRADIENT'
       readonly attack: string
@@ -119,9 +120,12 @@ export const attackSentences: Sentences<AttackProblem> = {
   /** Warning: Your attack returned NaN or an infinity. */
   ATTACK_NOT_FINITE: ({ attack, rounds, updates }) =>
     `${printable(attack, 80)} returned NaN or an infinity in ${rounds} of ${updates} rounds. Members reject such updates before aggregation, so those rounds do not test the rule. Check the attack for a missing return or a division by zero.`,
+  /** Warning: The attack asked for train mode, which only training scripts have. */
+  ATTACK_MODE_IGNORED: ({ attack }) =>
+    `${printable(attack, 80)} asked for gradients in train mode, which has no effect: built-in and ONNX models exchange no running statistics, and have only one mode. Remove mode=train.`,
   /** Warning: The attacker got no gradient, so the strongest attack was not tried. */
   ATTACK_NO_GRADIENT: ({ attack, asked, failed, reason }) =>
-    `${printable(attack, 80)} got no gradient for ${failed} of ${asked} requests: ${withFullStop(reason, 200)} So the strongest known attack was not tried${failed < asked ? ' in those rounds' : ''}, and the result may understate the harm. Gradients come from built-in and ONNX models, PyTorch scripts, and learners with the method probe. Under privacy, only the simulator computes them.`,
+    `${printable(attack, 80)} got no gradient for ${failed} of ${asked} requests: ${withFullStop(reason, 200)} So the strongest known attack was not tried${failed < asked ? ' in those rounds' : ''}, and the result may understate the harm. Gradients come from built-in and ONNX models, PyTorch and TensorFlow.js scripts, and learners with the method probe. Under privacy, only the simulator computes them.`,
   /** Warning: The attacker was too late, so some rounds left it out. */
   ATTACK_LATE: ({ attack, rounds, updates, isAfterQuorum }) =>
     isAfterQuorum

@@ -31,6 +31,7 @@ export function pooledProbe(learners: () => readonly Learner[]): ProbeFunction {
         parts.map(({ gradient }) => gradient),
         parts.map(() => 1 / parts.length),
       ),
+      ...(parts.some(({ ignoresMode }) => ignoresMode) && { ignoresMode: true }),
     }
   }
 }
@@ -41,11 +42,12 @@ export function pooledProbe(learners: () => readonly Learner[]): ProbeFunction {
  */
 export function checkedProbe(probe: ProbeFunction, dimension: number, log: AttackLog): ProbeFunction {
   return async (options) => {
-    const { model, objective, draw = 0, samples = 1 } = options ?? {}
+    const { model, objective, mode = 'eval', draw = 0, samples = 1 } = options ?? {}
     if (!(model instanceof Float32Array) || model.length !== dimension)
       throw new TypeError(`probe needs a model that is a Float32Array of ${dimension} values`)
     if (objective !== 'loss' && objective !== 'margin')
       throw new TypeError('probe needs the objective "loss" or "margin"')
+    if (mode !== 'eval' && mode !== 'train') throw new TypeError('probe needs the mode "eval" or "train"')
     if (!Number.isSafeInteger(draw) || draw < 0) throw new TypeError('probe needs a whole draw from 0 on')
     if (!Number.isInteger(samples) || samples < 1 || samples > maxSamples)
       throw new TypeError(`probe takes 1 to ${maxSamples} samples`)
@@ -53,8 +55,10 @@ export function checkedProbe(probe: ProbeFunction, dimension: number, log: Attac
       (found) => faultOf(found, model.length) ?? found,
       (error) => `the learner failed: ${reasonOf(error)}`,
     )
-    log.addProbe(typeof answer === 'string' ? answer : undefined)
-    return typeof answer === 'string' ? undefined : answer
+    if (typeof answer === 'string') return void log.addProbe(answer)
+
+    log.addProbe(undefined, answer?.ignoresMode)
+    return answer
   }
 }
 

@@ -216,3 +216,31 @@ test("the attacks push BatchNorm's statistics as far as the trimmed mean allows"
   assert.deepEqual(await statisticsUnder('ascent:buffers=high'), [4, 4, 4, 4])
   assert.equal(parseAttack('margin').text, 'margin:ahead=2,steady=0.6,samples=own')
 })
+
+test('an attack probes in its mode, and never at a negative variance', async () => {
+  const layout = layoutOf(['weight', 'running_mean', 'running_var'].map((name) => ({ name, shape: [1] })))
+
+  for (const [attack, expected] of Object.entries({ margin: 'eval', 'best-response:mode=train': 'train' })) {
+    const asked: ProbeOptions[] = []
+    const probe = async (options: ProbeOptions) => void asked.push(options)
+    const shrink = async (model: Float32Array) => model.map((value) => value / 4)
+    const learner = () => wrapLearner(scriptLearner(Float32Array.of(1, 1, 1), 1, shrink), { probe })
+    await run(parseAttack(attack), {
+      learner,
+      layout,
+      buffers: 2,
+      steps: 2,
+      protocol: parseProtocol('learn'),
+    })
+
+    assert.ok(asked.some(({ model: [, mean = 0] }) => mean < 0))
+    assert.ok(asked.every(({ mode, model: [, , variance = 0] }) => mode === expected && variance >= 0))
+  }
+})
+
+test('a learner that ignores train mode causes a warning', async () => {
+  const probe = async () => ({ loss: 0, gradient: centerOf(0), ignoresMode: true })
+  const learner = (position: number) => wrapLearner(learnerAt(position), { probe })
+  const { attackers = [] } = await run(parseAttack('ascent:mode=train'), { learner })
+  assert.match(attackers.flatMap(({ warnings }) => warnings).join(), /^ATTACK_MODE_IGNORED/)
+})

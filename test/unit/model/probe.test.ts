@@ -120,6 +120,7 @@ test('a probe passes momentum and the worker thread, repeats its draws, and leav
   const [here, there] = [await createLearner(options), await startLearner(options)]
   t.after(() => Promise.all([here.close(), there.close()]))
   const model = normals(here.dimension, 'other').map((x) => 0.05 * x)
+  assert.ok((await probed(here, { model, objective: 'loss', mode: 'train', samples: 1 })).ignoresMode)
   for (const step of [1, 2]) {
     await probed(there, { model, objective: 'margin' })
     for (const learner of [here, there]) await learner.apply(await learner.gradient({ step }), step)
