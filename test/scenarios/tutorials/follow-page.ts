@@ -96,7 +96,7 @@ async function runShell(name: Shell, script: string, cwd: string, signal: AbortS
     detached: true,
   })
   // The shell reads the whole group before it runs a command, so no command can consume the later lines.
-  shell.stdin.end(`${preamble}{\ntrue\n${script}} < /dev/null\n`)
+  shell.stdin.end(`${preamble}{\ntrue\n${script}\n} < /dev/null\n`)
 
   const endGroup = () => {
     try {
