@@ -49,7 +49,8 @@ test("curves.csv has a backdoor's success", () => {
 
 test('a comparison names differences, the spread, backdoors, the reach of a proof and idle attacks', () => {
   const text = comparisonPresentation.lines(scenario, results).join('\n')
-  assert.match(text, /median, batch=8 +4 +proven +[\d.]+ ± [\d.]+, backdoor [\d.]+ /)
+  assert.match(text, /median, batch=8 +4 +proven$/m)
+  assert.match(text, /median, batch=8 +[\d.]+ ± [\d.]+, backdoor [\d.]+ /)
   assert.match(text, /mean, batch=16 +4 +proven for models only/)
   assert.match(text, /warning: arm 2: ATTACK_DID_NOTHING/)
 })
