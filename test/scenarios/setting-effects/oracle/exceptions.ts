@@ -34,6 +34,10 @@ export const exceptions: readonly Exception[] = [
       'among four servers, the trimmed mean is the median, and so is MeaMed if the honest models are equal',
   },
   {
+    trials: /^agreement\.protocol kardam:coefficient=latest \| kardam, dampening=none/,
+    reason: 'the parameter lowers a bound, and changes only a run with a gradient between both bounds',
+  },
+  {
     trials: /^agreement\.protocol rpel:(?:delta|horizon)=/,
     reason: 'the parameter enters a bound that is rounded to whole peers, and a small swarm pulls from all',
   },
