@@ -1,4 +1,5 @@
 // A seeded TensorFlow.js script with Adam. Sites differ in size and initial model, and evaluations draw numbers too.
+// With 2^18 weights, daemons and the simulator both take their paths for large models.
 import * as tf from '@tensorflow/tfjs-core'
 import '@tensorflow/tfjs-backend-cpu'
 import * as medoid from '../../../src/client.ts'
@@ -9,7 +10,7 @@ await registerTfjsGradients()
 
 let draws = 1000 * medoid.member + medoid.seed()
 const normal = (...shape) => tf.randomNormal(shape, 0, 1, 'float32', draws++)
-const model = { first: tf.variable(normal(64, 80)), second: tf.variable(normal(80, 64)) }
+const model = { first: tf.variable(normal(64, 2048)), second: tf.variable(normal(2048, 64)) }
 const optimizer = tf.train.adam(medoid.config.get('lr'))
 const samples = 8 * medoid.member
 
