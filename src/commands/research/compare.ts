@@ -10,6 +10,7 @@ import {
 import { drawComparison } from '../../research/report/comparison-pictures.ts'
 import { metricTables } from '../../research/report/script-metrics.ts'
 import { curvesCsv, summarise, summaryCsv, tableNotes } from '../../research/report/summary.ts'
+import { printable } from '../../util/coded-error.ts'
 import { fitColumns } from '../../util/fit-columns.ts'
 import { formatBytes } from '../../util/format.ts'
 import { columnNotes } from './column-notes.ts'
@@ -138,7 +139,8 @@ function cellText(cell: ComparisonCell | undefined): string {
   if (cell.kind === 'lost') return lostText(cell)
   const { accuracy, loss, deviation, backdoorSuccess } = cell
   const figure = accuracy ?? loss
-  if (figure === null) return 'lost'
+  if (figure === null)
+    return cell.metric ? `${printable(cell.metric.name)} ${brief(cell.metric.mean)}` : 'no figure'
   const format = accuracy === null ? brief : (value: number) => value.toFixed(3)
   return [
     accuracy === null ? 'loss ' : '',

@@ -157,7 +157,7 @@ export async function simulateScenario(
     const traceHash = runs.length === 1 ? [...done.values()][0]?.traceHash : undefined
     if (traceHash) surroundings.screen.print(`trace hash: ${traceHash}`)
     if (shown) for (const line of judgeClaim(file.scenario, shown)) surroundings.screen.print(line)
-    if (failures.length > 0) throw failed(file, runs, failures)
+    if (failures.length > 0) throw failed(file, runs, failures, trainerTimeout)
   }
   if (out === undefined) return sweep()
   await makeSweepDirectory(out)
@@ -291,9 +291,15 @@ async function show(
   return results
 }
 
-function failed({ path }: ScenarioFile, runs: readonly Run[], failures: readonly Run[]): Error {
+function failed(
+  { path }: ScenarioFile,
+  runs: readonly Run[],
+  failures: readonly Run[],
+  trainerTimeout?: number,
+): Error {
+  const limit = trainerTimeout === undefined ? [] : ['--trainer-timeout', `${trainerTimeout}`]
   const again = failures.map(({ arm, seed }) =>
-    medoidCommand('simulate', path, '--arm', `${arm.number}`, '--seed', `${seed}`),
+    medoidCommand('simulate', path, '--arm', `${arm.number}`, '--seed', `${seed}`, ...limit),
   )
   return commandError({ code: 'COMMAND_RUNS_FAILED', failed: failures.length, runs: runs.length, again })
 }

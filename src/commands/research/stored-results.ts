@@ -113,22 +113,27 @@ export function repetitionLines(
   const others = [...journal.values()].flatMap(({ digest, result }) =>
     taken.has(digest) ? [] : (result ?? []),
   )
-  const reasons = waiting
+  const repeated = waiting
     .filter(({ arm, seed }) =>
       others.some((other) => other.seed === seed && (other.label === arm.label || other.arm === arm.number)),
     )
-    .flatMap((run) => reasonToRepeat(run) ?? [])
-  if (reasons.length === 0) return []
-  const subject = reasons.length === 1 ? '1 run is' : `${reasons.length} runs are`
-  return [`${subject} repeated despite stored results: ${[...new Set(reasons)].join('; ')}`]
+    .filter((run) => reasonToRepeat([run]) !== '')
+  if (repeated.length === 0) return []
+  const subject = repeated.length === 1 ? '1 run is' : `${repeated.length} runs are`
+  return [`${subject} repeated despite stored results: ${reasonToRepeat(repeated)}`]
 }
 
-function reasonToRepeat({ settings }: Run): string | undefined {
-  const suspects = [
+function suspectsOf({ settings }: Run): string[] {
+  return [
     ...(codeOf(settings).length > 0 ? ['your code, its imports, arguments and environment variables'] : []),
     ...(settings.trainer === undefined ? [] : ['the script, other code or configuration in this directory']),
     ...(inputPaths(settings).length > 0 ? ['the data and model files'] : []),
   ]
+}
+
+function reasonToRepeat(runs: readonly Run[]): string {
+  const suspects = [...new Set(runs.flatMap(suspectsOf))]
+  const corrections = new Set(runs.map(({ settings }) => correctionOf(settings)))
   const change = suspects.length > 0 ? `${suspects.join(', ')} or the settings may have changed` : undefined
-  return [change, correctionOf(settings)].filter(Boolean).join(', and ') || undefined
+  return [change, ...corrections].filter(Boolean).join(', and ')
 }

@@ -25,6 +25,8 @@ export type ComparisonCell =
       readonly accuracy: number | null
       /** Mean final loss over the seeds. */
       readonly loss: number | null
+      /** The mean of a script's first further metric, if it has one. */
+      readonly metric?: { readonly name: string; readonly mean: number }
       /** The standard deviation over the seeds of the accuracy, or else of the loss. Absent with one seed. */
       readonly deviation?: number
       /** Mean success of the backdoor, if the attack plants one. */
@@ -185,11 +187,15 @@ function cellOf(ran: Ran | undefined): ComparisonCell | undefined {
   }
   const means = { accuracy: mean(accuracy), loss: mean(loss), spread: mean(spread) }
   const { backdoorSuccess } = ran.summary
+  const [metric] = Object.entries(ran.summary.metrics ?? {}).flatMap(([name, range]) =>
+    range ? { name, mean: range.mean } : [],
+  )
   const unusedAttacks = attacksAmong(ran.summary.unused)
   const deviation = ran.summary.deviation?.accuracy ?? ran.summary.deviation?.loss ?? null
   return {
     kind: 'done',
     ...means,
+    ...(metric && { metric }),
     ...(deviation !== null && { deviation }),
     ...(unusedAttacks.length > 0 && { unusedAttacks }),
     ...(backdoorSuccess && { backdoorSuccess: backdoorSuccess.mean }),

@@ -1,4 +1,5 @@
 /** Finds the values of an arm that have no effect, so that no report credits them. */
+import { isDeepStrictEqual } from 'node:util'
 import { parseAttacks } from '../../attack/parse-attack.ts'
 import {
   type Configuration,
@@ -116,7 +117,7 @@ const effectsOf = ({ trainer }: ArmSettings) => (trainer === undefined ? modelEf
 /** Values that ask for nothing, or leave the choice to medoid. */
 const neutralValues: readonly unknown[] = [undefined, false, 'auto', 'none', 'derived', 'declared']
 
-const paths = scenarioRows().flatMap(({ path, allowed }) => (allowed === undefined ? [] : path))
+const leaves = scenarioRows().filter(({ allowed }) => allowed !== undefined)
 
 type PlannedArm = ResolvedArm & Configuration<ArmSettings>
 
@@ -156,8 +157,12 @@ export function namedAttacks(settings: ArmSettings) {
 /** @param written the arm as the scenario states it. A default, or a setting of its swarm file, is no wish of the user */
 export function findIdleValues(settings: ArmSettings, written: unknown): IdleValue[] {
   const arm = plannedArm(settings)
-  const ofSettings = paths.flatMap((path) => {
-    if (neutralValues.includes(valueAt(written, path.split('.')))) return []
+  const ofSettings = leaves.flatMap(({ path, fallback }) => {
+    const value = valueAt(written, path.split('.'))
+    if (neutralValues.includes(value)) return []
+    // `initScenario` writes out every default, and a script needs few of them.
+    if (settings.trainer !== undefined && isDeepStrictEqual(value, fallback)) return []
+
     const reason = findIdleReason(effectsOf(settings), path, arm)
     return reason === undefined ? [] : { path, subject: path, reason }
   })

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { readdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { type ScenarioInput, simulateSwarm } from '../../../src/lab.ts'
+import { defineScenario, initScenario, type ScenarioInput, simulateSwarm } from '../../../src/lab.ts'
 import { openWeightFile } from '../../../src/record/weights.ts'
 import { quoteWord } from '../../../src/util/shell-command.ts'
 import { initScriptFile, MedoidProcess, temporaryDirectory } from './daemons.ts'
@@ -88,6 +88,29 @@ test('a sweep gives scripts their inputs, shows their metrics, and keeps results
   assert.match(resumed, /1 of which already have results.*scale=1.* 5\.5 /s)
 })
 
+test('a comparison shows the metric of a script that has neither loss nor accuracy', async () => {
+  const directory = await temporaryDirectory()
+  await writeFile(
+    join(directory, 'scenario.yaml'),
+    JSON.stringify({ name: 'mine', ...averaging, config: { fault: 'blind' } }),
+  )
+  assert.match(
+    await new MedoidProcess(directory, 'compare', 'scenario.yaml').succeeds(),
+    / train_accuracy 1\b/,
+  )
+})
+
+test("a script's arm warns of the user's idle settings, and not of those of initScenario", () => {
+  for (const learn of [undefined, 'mda'] as const) {
+    const fields = initScenario(['training.batch=7'], { script: true, learn })
+    const [arm] = defineScenario({ name: 'mine', ...fields, trainer: 'true' }).arms
+    assert.deepEqual(
+      arm?.idle?.map(({ path }) => path),
+      ['training.batch'],
+    )
+  }
+})
+
 test("a hanging script fails the run, even an attacker's", async () => {
   const pids = join(await temporaryDirectory(), 'pids')
   const hanging = simulate({ config: { fault: 'hang', pids }, attack: 'reverse', byzantine: 1 }, 5000)
@@ -107,7 +130,7 @@ test('a script that diverges, leaves or never evaluates gives no false figure', 
     runs.map(({ outcome }) => outcome),
     ['diverged', 'done', 'done'],
   )
-  assert.match(notes.join('\n'), /arm 2: The script asked for an early end/)
+  assert.match(notes.join('\n'), /arm 2: peer 4: The script asked for an early end/)
   assert.match(notes.join('\n'), /arm 3: The script passes no evaluate/)
   assert.equal(runs[2]?.final?.accuracy, null)
   assert.deepEqual(runs[2]?.final?.metrics, { train_accuracy: 1 })

@@ -132,7 +132,7 @@ export class MemberScript {
   #onFailure(error: CodedError): void {
     if (error.code !== 'MODEL_TRAINER_NOT_FINITE') return void this.#fail(error)
 
-    this.#notes.add(`The script of ${this.#options.run.name} returned numbers that are not finite, and was stopped.`)
+    this.#notes.add('The script returned numbers that are not finite, and was stopped.')
     this.#divergence.abort(error)
   }
 

@@ -63,8 +63,15 @@ export class SimulatedScripts implements AsyncDisposable {
     return { ...this.#swarm.plan, ...this.#arm.rules }
   }
 
+  /** Each warning stands once, with its members' names unless all honest ones have it. */
   get warnings(): string[] {
-    return [...new Set([...this.#warnings, ...this.#members.flatMap(({ warnings }) => warnings)])]
+    const byMember = this.#members.map(({ warnings }) => warnings)
+    const named = [...new Set(byMember.flat())].map((text) => {
+      const positions = byMember.flatMap((warnings, position) => (warnings.includes(text) ? position : []))
+      const isCommon = this.#arm.honest.every((position) => positions.includes(position))
+      return isCommon ? text : `${positions.map(simulatedName).join(', ')}: ${text}`
+    })
+    return [...new Set(this.#warnings), ...named]
   }
 
   member(position: number): MemberScript {

@@ -12,9 +12,8 @@ function upCommand(): Command {
   return program.commands[0] ?? assert.fail('up is not declared')
 }
 
-test('the help of up begins with the usual commands and a few options', () => {
-  const [, , commands = '', options = ''] = upCommand().helpInformation().split('\n\n')
-  assert.deepEqual(commands.match(/(?<=medoid up )\S+/g), ['--swarm', '--join', '--data'])
+test('the help of up begins with a few options', () => {
+  const [, , options = ''] = upCommand().helpInformation().split('\n\n')
   assert.equal(
     options.match(/(?<=^ {2})--\S+/gm)?.join(' '),
     '--swarm --join --data --trainer --dataset --listen --attack',
