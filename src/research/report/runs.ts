@@ -9,6 +9,7 @@ import { type JournalLine, journalFormat, type RunResult } from '../results.ts'
 import { codeOf } from '../scenarios/namesakes.ts'
 import type { Arm, Scenario } from '../scenarios/scenario.ts'
 import { type ArmSettings, isAttack, isRule } from '../scenarios/scenario-schema.ts'
+import { fileOfCode } from '../scenarios/with-scripts.ts'
 import { correctionOf } from './corrections.ts'
 import { unusedOf } from './idle-notes.ts'
 import { inputPaths } from './input-files.ts'
@@ -96,7 +97,13 @@ export function storedSeeds(journal: ReadonlyMap<string, JournalLine>): number[]
  * scripts, and corrections of medoid, too. A run that has none of these keeps its digest of earlier releases.
  */
 export function digestSettings(settings: ArmSettings, source = '', inputs: SweepInputs = {}): string {
-  return digestWith(settings, source, inputsOf(settings, inputs))
+  return digestWith(settings, codeTextOf(settings, source), inputsOf(settings, inputs))
+}
+
+/** With a script, an edit of the scenario spares code that has files of its own. Other arms must keep their digests. */
+function codeTextOf(settings: ArmSettings, source: string): string {
+  if (settings.trainer === undefined) return source
+  return JSON.stringify(codeOf(settings).map((code) => fileOfCode(code) ?? source))
 }
 
 /** Returns the digest that releases up to 0.8.0 gave a run. It covers no imports, data or model files. */

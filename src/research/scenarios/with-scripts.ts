@@ -1,5 +1,5 @@
 /** Loads the attacks and rules that a scenario names by their files. */
-import { dirname, resolve } from 'node:path'
+import { dirname, relative, resolve } from 'node:path'
 import { isScriptPath, readRuleFile, readScriptFile, splitParameters } from '../../settings/script-file.ts'
 import { isSection, type Section } from './sweep.ts'
 
@@ -11,6 +11,11 @@ export interface WithScripts {
   readonly scripts: readonly string[]
 }
 
+const origins = new WeakMap<object, string>()
+
+/** Returns the name and the text of the file from which a scenario has loaded an attack or a rule. */
+export const fileOfCode = (code: object): string | undefined => origins.get(code)
+
 /**
  * Loads the attacks and rules that a scenario gives as file names, such as `attack: './my-attack.ts'`. Returns a copy
  * of the scenario in which the loaded attacks and rules replace these file names.
@@ -20,7 +25,7 @@ export interface WithScripts {
  */
 export async function withScripts(scenario: unknown, scenarioPath: string): Promise<WithScripts> {
   const sources = new Map<string, string>()
-  const loader = (read: (file: string) => Promise<{ readonly source: string; readonly value: unknown }>) => {
+  const loader = (read: (file: string) => Promise<{ readonly source: string; readonly value: object }>) => {
     const loaded = new Map<string, ReturnType<typeof read>>()
     const load = async (setting: unknown): Promise<unknown> => {
       if (Array.isArray(setting)) return Promise.all(setting.map(load))
@@ -31,6 +36,7 @@ export async function withScripts(scenario: unknown, scenarioPath: string): Prom
       loaded.set(file, loading)
       const { source, value } = await loading
       sources.set(file, source)
+      origins.set(value, `${relative(dirname(scenarioPath), file)}\n${source}`)
       return value
     }
     return load

@@ -3,8 +3,10 @@ import assert from 'node:assert/strict'
 import { readdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
+import { readScenarioFile } from '../../../src/commands/research/scenario-file.ts'
 import { defineScenario, initScenario, type ScenarioInput, simulateSwarm } from '../../../src/lab.ts'
 import { openWeightFile } from '../../../src/record/weights.ts'
+import { selectRuns } from '../../../src/research/report/runs.ts'
 import { quoteWord } from '../../../src/util/shell-command.ts'
 import { initScriptFile, MedoidProcess, temporaryDirectory } from './daemons.ts'
 
@@ -109,6 +111,24 @@ test("a script's arm warns of the user's idle settings, and not of those of init
       ['training.batch'],
     )
   }
+})
+
+test('an edit of the scenario keeps the key of a run with an own attack, and an edit of the attack does not', async () => {
+  const directory = await temporaryDirectory()
+  const keyOf = async (seed: number[], factor: number) => {
+    const path = join(directory, 'scenario.yaml')
+    await writeFile(path, JSON.stringify({ name: 'mine', trainer: 'true', attack: './mine.mjs', seed }))
+    await writeFile(
+      join(directory, 'mine.mjs'),
+      `export const attack = () => ({ own }) => own.map((x) => ${factor} * x)`,
+    )
+    const { scenario, source } = await readScenarioFile(path)
+    return selectRuns(scenario, source)[0]?.digest
+  }
+
+  const first = await keyOf([1], -1)
+  assert.equal(await keyOf([1, 2], -1), first)
+  assert.notEqual(await keyOf([1], -2), first)
 })
 
 test("a hanging script fails the run, even an attacker's", async () => {

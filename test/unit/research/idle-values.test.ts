@@ -73,7 +73,10 @@ test("the user's own label stays, and the result and the row say what did not ac
   })
   assert.equal(results[0]?.label, 'robust')
   assert.deepEqual(results[0]?.unused, ['agreement.rule', 'the attack label-flip'])
-  assert.match(table.at(-1) ?? '', /^1 +robust +agreement\.rule did not act, the attack label-flip did not act/)
+  assert.match(
+    table.at(-1) ?? '',
+    /^1 +robust +agreement\.rule did not act, the attack label-flip did not act/,
+  )
   assert.match(await legend(), /robust \(rule and label-flip unused\)/)
   assert.match(notes[0] ?? '', /^warning: agreement\.rule has no effect, because the protocol ps-average/)
 })

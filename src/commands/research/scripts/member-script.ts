@@ -2,7 +2,7 @@
  * The training script of one simulated member. A daemon restarts a script that fails. Here, the first failure ends the
  * run, because a restart takes real time, on which no simulated result may depend.
  */
-import { modelError } from '../../../model/errors.ts'
+import { type ModelProblem, modelError } from '../../../model/errors.ts'
 import type { ScriptRunFacts } from '../../../model/trainer/messages.ts'
 import { startTrainer, type Trainer } from '../../../model/trainer/trainer.ts'
 import { scenarioError } from '../../../research/errors.ts'
@@ -17,6 +17,8 @@ export interface MemberScriptOptions {
   readonly command: string
   readonly copy: WorkingCopy
   readonly run: ScriptRunFacts
+  /** Whether the run has attackers. */
+  readonly isAttacked: boolean
   readonly environment: NodeJS.ProcessEnv
   /** The time limit for each answer. */
   readonly timeoutMs: number
@@ -29,6 +31,12 @@ const keptLines = 20
 
 /** All members import their frameworks at the same time, which can take longer than a round. */
 const minStartMs = 60_000
+
+/** A model that an attack has ruined may have no gradient. Advice on the script would then mislead. */
+function hasStoppedLearning(warning: CodedError): boolean {
+  const { problem } = warning as CodedError<ModelProblem>
+  return problem.code === 'MODEL_TRAINER_UNCHANGED' && problem.unchanged < problem.rounds
+}
 
 export class MemberScript {
   readonly #options: MemberScriptOptions
@@ -51,7 +59,9 @@ export class MemberScript {
   }
 
   get warnings(): string[] {
-    const ofScript = this.trainer.warnings.all.map(({ message }) => message)
+    const ofScript = this.trainer.warnings.all
+      .filter((warning) => !(this.#options.isAttacked && hasStoppedLearning(warning)))
+      .map(({ message }) => message)
     return [...ofScript.map(this.#options.copy.withOriginalPaths), ...this.#notes]
   }
 

@@ -138,7 +138,9 @@ export class SimulatedScripts implements AsyncDisposable {
       const identity = { member, name: simulatedName(position), dataset: datasets[position] }
       const run = { ...scriptFacts(this.#swarm, identity, 'swarm'), state }
       const environment = { ...(await sharedEnvironment(threads)), ...gpuVariablesOf(member) }
-      this.#members.push(new MemberScript({ ...this.#options, run, environment }))
+      this.#members.push(
+        new MemberScript({ ...this.#options, run, environment, isAttacked: this.#arm.attacks.size > 0 }),
+      )
     }
   }
 
