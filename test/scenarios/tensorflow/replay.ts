@@ -3,8 +3,11 @@ import assert from 'node:assert/strict'
 import { createRequire } from 'node:module'
 import { test } from 'node:test'
 import { findPackage } from '../../../src/model/engines/added-engines.ts'
+import { restoreUtilities } from '../../../src/model/engines/restore-utilities.ts'
 import { recordRound, smoothedError } from '../../unit/client/replay-check.ts'
 
+// A script gets this from its import of the client.
+restoreUtilities()
 const tf = createRequire(import.meta.url)(findPackage('tensorflow') ?? '@tensorflow/tfjs-node-gpu')
 
 const images = tf.randomNormal([12, 3, 3, 1], 0, 1, 'float32', 1)

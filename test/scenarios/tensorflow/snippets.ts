@@ -92,7 +92,8 @@ for (const [version, compiler] of Object.entries(compilers))
       for (const [i, program] of programs.entries()) files[`${page}-${i + 1}.mts`] = program
     }
     // `npm run check` leaves out the tutorial's files, because a clone lacks the layers of TensorFlow.js.
-    for (const name of await readdir(tutorial)) files[name] = await readFile(join(tutorial, name), 'utf8')
+    for (const name of await readdir(tutorial))
+      if (name.endsWith('.ts')) files[name] = await readFile(join(tutorial, name), 'utf8')
     // The declarations of TensorFlow.js have errors of their own.
     await compile(compiler, '--skipLibCheck --module nodenext --allowImportingTsExtensions', files)
   })
