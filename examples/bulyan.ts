@@ -5,7 +5,7 @@
  * be the most central one. Rules that compare only distances accept it. Bulyan also trims each coordinate.
  *
  * From the paper: MNIST, and n = 2f+3 for the attack on Krum, but n = 4f+3 for the comparison with Bulyan. Scaled down:
- * 11 workers for 57 and 39, 16 hidden units for 100, and batches of 16 for 83. Our choices: the coordinate, and a
+ * 11 workers for 57 and 39, 16 hidden units for 100, and batches of 32 for 83. Our choices: the coordinate, and a
  * learning rate between the paper's 0.2 and 1.
  *
  *     npx node examples/bulyan.ts
@@ -63,7 +63,7 @@ export const scenario = defineScenario({
   f: 2,
   attack: ['none', poisonedBias],
   model: 'mlp:hidden=16',
-  training: { steps: 120, batch: 16, batches: 'uniform', momentum: 0, learningRate: { rate: 0.3 } },
+  training: { steps: 120, batch: 32, batches: 'uniform', momentum: 0, learningRate: { rate: 0.5 } },
   evaluation: { everySteps: 8, members: 1 },
   agreement: { protocol: 'aggregathor' },
   outsideProof: true,
