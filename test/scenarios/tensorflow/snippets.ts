@@ -92,8 +92,10 @@ for (const [version, compiler] of Object.entries(compilers))
       for (const [i, program] of programs.entries()) files[`${page}-${i + 1}.mts`] = program
     }
     // `npm run check` leaves out the tutorial's files, because a clone lacks the layers of TensorFlow.js.
+    // Only the stage webgpu has the packages of use-webgpu.ts, and runs it.
     for (const name of await readdir(tutorial))
-      if (name.endsWith('.ts')) files[name] = await readFile(join(tutorial, name), 'utf8')
+      if (name.endsWith('.ts') && name !== 'use-webgpu.ts')
+        files[name] = await readFile(join(tutorial, name), 'utf8')
     // The declarations of TensorFlow.js have errors of their own.
     await compile(compiler, '--skipLibCheck --module nodenext --allowImportingTsExtensions', files)
   })
