@@ -29,7 +29,7 @@ export const ascent = 'ascent:claim=huge,samples=all'
 export const bestResponse = 'best-response:samples=all'
 export const splitting = `${bestResponse},split=0.4`
 export const fewCoordinates = `${bestResponse},coordinates=30,steady=0.9`
-/** Looking ahead would give BatchNorm negative variances, and the attacker no gradient. */
+/** The attacker takes its gradient at the current model. */
 export const withoutLookingAhead = `${bestResponse},ahead=0`
 export const twins = 'margin:claim=huge,samples=twins'
 export const trueSizes = 'margin:samples=all'
@@ -126,6 +126,10 @@ function learnComparison(task: string, attack: string, seeds: number[], attacked
   ]
 }
 
+/** An attacker that knows of the measuring round aims at the weights, with the statistics of its own batch. */
+const inTrainMode = (attack: string) => `${attack},mode=train`
+const inBothModes = (attack: string) => [attack, inTrainMode(attack)]
+
 const oneSeed = freshSeeds(1)
 
 /** LEARN's settings were chosen on `five-sites`, `five-scripts` and `words`. The other tasks played no part. */
@@ -138,6 +142,8 @@ export const learnRuns: readonly PlannedRun[] = [
   ...learnComparison('nine-sites', bestResponse, threeSeeds),
   ...learnComparison('landmine', bestResponse, threeSeeds, 'learn-mda'),
   ...learnComparison('five-scripts', withoutLookingAhead, threeSeeds, 'learn-mda'),
+  ...runs('five-scripts', learn, inBothModes(bestResponse), threeSeeds),
+  ...runs('five-scripts', ['learn-mda'], [inTrainMode(withoutLookingAhead)], threeSeeds),
   ...['hospitals', 'nine-sites', 'five-scripts'].flatMap((task) =>
     runs(task, ['reference'], ['none'], threeSeeds),
   ),
@@ -148,7 +154,31 @@ export const learnRuns: readonly PlannedRun[] = [
   ...runs('fashion', [lowIds], [fewCoordinates], oneSeed),
 ]
 
-const everyRun = [...freshRuns, ...learnRuns]
+export const unmeasured = 'learn-mda agreement.measuringRound=false'
+export const measuredDefault = 'default agreement.measuringRound=true'
+
+/** The measuring round of BatchNorm. Its design was chosen with the seeds 31 to 33. */
+export const measuringRuns: readonly PlannedRun[] = [
+  ...['five-scripts', 'residual'].flatMap((task) => [
+    ...runs(task, ['learn-mda'], inBothModes(bestResponse)),
+    ...runs(task, ['reference'], ['none']),
+  ]),
+  ...runs('stack', ['learn-mda'], inBothModes(bestResponse)),
+  ...runs('five-scripts', ['learn-mda'], inBothModes(withoutLookingAhead)),
+  ...runs('five-scripts', [unmeasured], [bestResponse], threeSeeds),
+  ...['five-scripts', 'stack'].flatMap((task) => runs(task, [unmeasured], [withoutLookingAhead], threeSeeds)),
+  ...['five-scripts', 'residual', 'five-resnet', 'five-scripts-scanners', 'five-scripts-0.1'].flatMap(
+    (task) => runs(task, ['learn-mda', unmeasured], ['none'], threeSeeds),
+  ),
+  ...['five-scripts-0.1', 'five-scripts-0.1-balanced'].flatMap((task) =>
+    runs(task, ['learn-mda'], inBothModes(bestResponse), threeSeeds),
+  ),
+  ...runs('five-scripts', ['default', measuredDefault], ['none', margin], threeSeeds),
+  ...runs('five-scripts', [measuredDefault], [inTrainMode(margin)], threeSeeds),
+  ...runs('five-scripts-balanced', ['default'], [margin], threeSeeds),
+]
+
+const everyRun = [...freshRuns, ...learnRuns, ...measuringRuns]
 
 export const plan: readonly PlannedRun[] = [
   ...new Map(everyRun.map((run) => [JSON.stringify(run), run])).values(),

@@ -5,7 +5,16 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { nameOf, outdated, readLines, root } from '../../../bench/results/lines.ts'
 import { leads, Measurements, type Seeds } from '../../../bench/results/measurements.ts'
-import { learnRuns, lowIds, plan, predicted, signFlip, undefended } from '../../../bench/results/plan.ts'
+import {
+  learnRuns,
+  lowIds,
+  measuringRuns,
+  plan,
+  predicted,
+  signFlip,
+  undefended,
+  unmeasured,
+} from '../../../bench/results/plan.ts'
 import { generatedQuote, generatedTable, publishedFiles } from '../../../bench/results/publish.ts'
 import { batchNormTasks } from '../../../bench/robustness/batch-norm-tasks.ts'
 
@@ -53,13 +62,17 @@ test('docs/results.md has no typed score before the figures that it marks as out
 test('the rankings that the pages state hold in every seed', () => {
   const runs = new Measurements(lines)
   const underLearn = new Measurements(lines, learnRuns)
+  const ofBatchNorm = new Measurements(lines, measuringRuns)
   const simple = (method: string) => runs.of('five-sites', method, signFlip)
   const amongSeven = (method: string) => runs.worst('seven-sites', predicted(method))
   const rankings: [better: Seeds, worse: Seeds][] = [
     [simple('learn-mda'), simple('fedavg')],
     [simple('learn-median'), simple('fedavg')],
     [simple('default'), simple('fedavg')],
-    [underLearn.worst('five-scripts', 'learn-median'), underLearn.worst('five-scripts', 'learn-mda')],
+    ...['five-scripts', 'stack'].map((task): [Seeds, Seeds] => [
+      ofBatchNorm.worst(task, 'learn-mda'),
+      ofBatchNorm.worst(task, unmeasured),
+    ]),
     ...['five-sites', 'hospitals', 'nine-sites', 'landmine'].map((task): [Seeds, Seeds] => [
       underLearn.worst(task, 'learn-mda', lowIds),
       underLearn.worst(task, undefended('learn-mda'), undefended(lowIds)),

@@ -1,0 +1,56 @@
+/** The tables of the section on the measuring round in docs/results.md. */
+import { code, table } from '../../scripts/reference/table.ts'
+import { meanOf } from '../robustness/summary.ts'
+import { lowest, spread } from './format.ts'
+import { leads, type Measurements, type Seeds } from './measurements.ts'
+import { measuredDefault, measuringRuns, unmeasured } from './plan.ts'
+
+/** Each protocol's methods without and with the measuring round. */
+const protocols = { MDA: [unmeasured, 'learn-mda'], default: ['default', measuredDefault] } as const
+
+/** Returns a row for each protocol and task whose planned runs include one with, or one without, an attack. */
+function casesOf(isAttacked: boolean) {
+  return Object.entries(protocols).flatMap(([protocol, methods]) => {
+    const planned = measuringRuns.filter(
+      ({ method, attack }) => methods.some((one) => one === method) && (attack !== 'none') === isAttacked,
+    )
+    const tasks = new Set(planned.map(({ task }) => task))
+    return Array.from(tasks, (task) => ({ label: `${protocol}, ${code(task)}`, task, methods }))
+  })
+}
+
+const cellOf = (seeds: Seeds) => (seeds.length === 0 ? '' : spread(seeds))
+
+function measuringHarm(runs: Measurements): string {
+  const hasReference = (task: string) =>
+    measuringRuns.some((run) => run.task === task && run.method === 'reference')
+  return table(
+    ['the worst attack', 'not measured', 'measured', 'reference'],
+    casesOf(true).map(({ label, task, methods }) => [
+      label,
+      ...methods.map((method) => cellOf(runs.worst(task, method))),
+      hasReference(task) ? spread(runs.of(task, 'reference')) : '',
+    ]),
+  )
+}
+
+function measuringPrice(runs: Measurements): string {
+  return table(
+    ['no attack', 'not measured', 'measured', 'mean change'],
+    casesOf(false).map(({ label, task, methods }) => {
+      const [before, after] = [runs.of(task, methods[0]), runs.of(task, methods[1])]
+      const change = Math.round(1000 * meanOf(leads(after, before))) / 1000
+      return [label, spread(before), spread(after), change.toFixed(3)]
+    }),
+  )
+}
+
+export const measuringTablesOf = (runs: Measurements): Record<string, string> => ({
+  measuringHarm: measuringHarm(runs),
+  measuringPrice: measuringPrice(runs),
+})
+
+export const measuringQuotesOf = (runs: Measurements): Record<string, string> => ({
+  worstUnmeasured: lowest(runs.worst('stack', unmeasured)),
+  worstMeasured: lowest(runs.worst('five-scripts-0.1', 'learn-mda')),
+})
