@@ -166,11 +166,13 @@ export function findIdleValues(settings: ArmSettings, written: unknown): IdleVal
     const reason = findIdleReason(effectsOf(settings), path, arm)
     return reason === undefined ? [] : { path, subject: path, reason }
   })
-  const whyNoBuffers =
-    settings.trainer === undefined ? { buffers: 'simulated members exchange no buffers' } : {}
+  const attackReasons = {
+    ...(settings.trainer === undefined && { buffers: 'simulated members exchange no buffers' }),
+    ...(settings.task.data === 'quadratic' && { mode: 'the task quadratic has no layers' }),
+  }
   const ofAttacks = namedAttacks(settings).flatMap(({ attack, whyIdle: reason }) =>
     reason === undefined
-      ? idleAttackValues(attack, arm, settings.training.steps, whyNoBuffers)
+      ? idleAttackValues(attack, arm, settings.training.steps, attackReasons)
       : { path: 'attack', subject: `the attack ${attack.text}`, reason },
   )
   return [...ofSettings, ...idleProtocolParameters(arm, parameterReasons(arm)), ...ofAttacks]

@@ -80,6 +80,8 @@ async function judgeOnce(trial: Trial): Promise<Verdict> {
 }
 
 function namesAsIdle(note: string, words: string): boolean {
+  if (note.includes('ATTACK_MODE_IGNORED')) return words === 'parameter mode'
+
   const [, subjects = ''] = /^warning: (.*?) ha(?:s|ve) no effect/.exec(note) ?? []
   return subjects.split(', ').some((named) => named.replace(/^the | of \S+$/g, '') === words)
 }
