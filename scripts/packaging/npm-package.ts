@@ -18,6 +18,7 @@ const exampleData = [
   'examples/trimmed-mean.onnx',
   'examples/hospitals/model.onnx',
   'examples/own-data/wages.csv',
+  'examples/tutorial/compare.yaml',
 ]
 
 /**
