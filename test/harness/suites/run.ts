@@ -1,7 +1,7 @@
 /**
  * Runs suites or stages of table.ts. With words, it runs the files whose path or stage contains one of them.
  *
- *     node test/harness/suites/run.ts GROUP[,GROUP...] [--list] [WORD ...]
+ *     node test/harness/suites/run.ts GROUP[,GROUP...] [--skip GROUP] [--list] [WORD ...]
  */
 import { execFileSync, spawnSync } from 'node:child_process'
 import { mkdirSync } from 'node:fs'
@@ -15,10 +15,16 @@ import { clock, describeResult, summaryOf } from './report.ts'
 import { table } from './table.ts'
 
 process.chdir(join(import.meta.dirname, '../../..'))
-const { values, positionals } = parseArgs({ allowPositionals: true, options: { list: { type: 'boolean' } } })
+const { values, positionals } = parseArgs({
+  allowPositionals: true,
+  options: { list: { type: 'boolean' }, skip: { type: 'string' } },
+})
 const [names = 'quick', ...words] = positionals
-// Who names a file need not know its suite.
-const groups = names === 'rest' && words.length > 0 ? ['quick', 'rest'] : names.split(',')
+const named = names.split(',')
+if (values.skip !== undefined && !named.includes(values.skip))
+  throw new Error(`--skip takes ${named.join(' or ')}, not ${values.skip}.`)
+
+const groups = named.filter((name) => name !== values.skip)
 const { jobs, problems } = planJobs('.', table, { groups, words })
 for (const problem of problems) console.log(`FAIL ${problem}`)
 if (problems.length > 0) process.exitCode = 1
