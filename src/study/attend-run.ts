@@ -1,7 +1,7 @@
 /** Takes this site through one run, from acceptance to the end. After a restart it continues where the history stands. */
 
 import { readFile } from 'node:fs/promises'
-import { requireGuarantee } from '../daemon/start/preflight.ts'
+import { requireGuarantee } from '../daemon/start/check-settings.ts'
 import type { PeerId } from '../messaging/mesh.ts'
 import { swarmIdOf } from '../peer/membership/swarm-document.ts'
 import { isPresent } from '../state/damage/unreadable-file.ts'

@@ -1,6 +1,6 @@
 /** Finds the mistakes in a study file that would otherwise show only at a later run, when the file can no longer change. */
 
-import { requireGuarantee } from '../daemon/start/preflight.ts'
+import { requireGuarantee } from '../daemon/start/check-settings.ts'
 import { swarmError } from '../swarm-file/errors.ts'
 import { idleSettingWarnings } from '../swarm-file/idle-settings.ts'
 import { checkPrivateSettings } from '../swarm-file/private-swarm.ts'

@@ -1,7 +1,7 @@
 /** Changes the founder's queue. It is a folder, so this works whether or not the supervisor is running. */
 
 import { rm } from 'node:fs/promises'
-import { requireGuarantee } from '../daemon/start/preflight.ts'
+import { requireGuarantee } from '../daemon/start/check-settings.ts'
 import type { PeerId } from '../messaging/mesh.ts'
 import type { ConfigValue } from '../settings/config.ts'
 import { writingDirectory } from '../state/state-directory.ts'

@@ -7,6 +7,7 @@ import { shortStanding } from '../../agreement/standing-text.ts'
 import type { DiskNeed, Need } from '../../daemon/cost/predict-cost.ts'
 import { daemonError } from '../../daemon/errors.ts'
 import { type TryModelOptions, tryModel } from '../../daemon/learner/try-model.ts'
+import { requireGuarantee } from '../../daemon/start/check-settings.ts'
 import { localLocksWarning } from '../../daemon/start/local-locks.ts'
 import {
   describeDiskNeed,
@@ -16,7 +17,7 @@ import {
   requireDisk,
   requireMemory,
 } from '../../daemon/start/machine.ts'
-import { checkOwnData, requireGuarantee, requireOneBatch } from '../../daemon/start/preflight.ts'
+import { checkOwnData, requireOneBatch } from '../../daemon/start/preflight.ts'
 import { checkData as checkAnyData } from '../../data/check-data.ts'
 import { dataSettings } from '../../data/data-settings.ts'
 import { guessKind } from '../../data/open-data.ts'

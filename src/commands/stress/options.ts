@@ -1,5 +1,5 @@
 /** The options of a stress test. They are checked before the first run, which may take hours. */
-import { requireGuarantee } from '../../daemon/start/preflight.ts'
+import { requireGuarantee } from '../../daemon/start/check-settings.ts'
 import { claimsSizes } from '../../protocols/protocol.ts'
 import { parseBestMetric } from '../../state/best-round.ts'
 import { poisonsOf, type Rehearsal } from '../rehearsal/run-rehearsal.ts'

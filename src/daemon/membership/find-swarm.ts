@@ -232,6 +232,19 @@ function describeForMembers(swarm: ResolvedSwarm, membership: StoredMembership |
   return needsUpgradeNotice(swarm) ? withUpgradeNotice(description) : description
 }
 
+/**
+ * Whether `origin` shows that this peer does not go on with its stored run. A founder's other settings do not show
+ * that, because they lack what it has yet to take from its model and data.
+ */
+export function asksForAnotherRun(origin: SwarmOrigin, membership: StoredMembership): boolean {
+  if (origin.kind === 'resume') return false
+  if (origin.kind === 'found')
+    return origin.swarm.settings.continues?.swarm === swarmIdOf(membership.document)
+  // An unknown address may be that of a member that was added later.
+  if (origin.swarmId === undefined && !origin.mayContinue) return false
+  return !isSameSwarm(origin, membership)
+}
+
 function isSameSwarm(
   { address, swarmId }: JoinOrigin,
   { document, addresses, signed }: StoredMembership,

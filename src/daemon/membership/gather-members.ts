@@ -21,7 +21,7 @@ import {
   type StoredMembership,
   writeMembership,
 } from '../../state/state-directory.ts'
-import { allowsAbsence, idleWaitWarning } from '../../swarm-file/absent-members.ts'
+import { allowsAbsence } from '../../swarm-file/absent-members.ts'
 import { MemberFeatures } from '../../swarm-file/features.ts'
 import { canChangeRoster, historyOf, requireAdmitted } from '../../swarm-file/resize-swarm.ts'
 import type { CodedError } from '../../util/coded-error.ts'
@@ -72,8 +72,6 @@ export async function gatherMembers(options: GatherMembersOptions): Promise<Gath
   const { swarm, identity, host, address, onPresent, onProblem } = options
   const { policy, peers } = swarm.settings.membership
   if (identity.peer === swarm.document.founder) onPresent(1, policy === 'listed' ? peers : [])
-  const idleWait = idleWaitWarning(swarm)
-  if (idleWait !== undefined) options.log.warn(...logLineOf(idleWait))
   // Members keep their names in a run that continues theirs.
   if (swarm.isContinuing)
     for (const { peer, name } of await readSignedNames(options.data)) options.names.set(peer, name)

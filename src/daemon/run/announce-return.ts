@@ -4,85 +4,147 @@
  */
 
 import { protocolId } from '../../gossip/wire.ts'
+import type { Milliseconds } from '../../messaging/mesh.ts'
 import { timeoutSignal } from '../../peer/base/own-time.ts'
 import { keepConnected } from '../../peer/host/connections.ts'
+import type { Host } from '../../peer/host/host.ts'
 import { notePauseMs } from '../../peer/limits.ts'
 import { attestationProtocol, exchangeAttestations } from '../../peer/services/attestations.ts'
 import { type Note, noteProtocol } from '../../peer/services/member-notes.ts'
-import { shareWithMembers } from '../../peer/services/share-with-members.ts'
+import { type Sharing, shareWithMembers } from '../../peer/services/share-with-members.ts'
 import { hasTimetable } from '../../settings/defences.ts'
 import { readAllChanges, readRunState } from '../../state/run-state.ts'
-import { readEndVote } from '../../state/state-directory.ts'
+import { readEndVote, type StoredMembership } from '../../state/state-directory.ts'
 import { ownFeatures } from '../../swarm-file/features.ts'
 import { canChangeRoster, historyOf } from '../../swarm-file/resize-swarm.ts'
-import type { KnownSwarm } from '../membership/find-swarm.ts'
-import { readVotes } from '../run/open-pace.ts'
+import { Cleanup } from '../../util/cleanup.ts'
+import { isCodedError } from '../../util/coded-error.ts'
+import type { Log } from '../../util/log.ts'
+import { asksForAnotherRun, findSwarm, type KnownSwarm } from '../membership/find-swarm.ts'
 import type { PeerContext } from '../start/open-peer.ts'
 import { startOverdueAfterMs } from '../waiting/overdue.ts'
+import { readVotes } from './open-pace.ts'
 
 /**
- * Returns the function that ends this, once the member can speak for itself. Undefined if nobody would wait.
- *
- * Without a round limit, the script may load for four training times, and at least two minutes.
+ * Returns undefined if nobody would wait. This reads only the state directory, so it is the same for a founder and a
+ * joiner, with a script or without. If stage 2 then refuses the start, the others are told to go on.
  */
-export async function announceReturn(
-  { data, openHost, cleanup, log, expectRosterChanges }: PeerContext,
-  swarm: KnownSwarm,
-): Promise<(() => Promise<void>) | undefined> {
+export async function announceReturn(peer: PeerContext): Promise<ReturnAnnouncement | undefined> {
+  const swarm = await findUnfinishedSwarm(peer)
+  if (swarm?.membership === undefined) return undefined
   const { membership, settings } = swarm
-  if (membership === undefined || (await readRunState(data)).kind === 'finished') return undefined
-  const changes = await readAllChanges(data, membership)
+
+  const changes = await readAllChanges(peer.data, membership)
   const { members, f } = historyOf(swarm, membership.signed.roster, changes).current
   if (!hasTimetable({ ...settings, f })) return undefined
+
   const { run } = membership.signed.roster
-  const note: Note = {
+  const note = await loadingNote(peer.data, swarm, run)
+  const addresses = Object.fromEntries(members.map(({ peer }) => [peer, membership.addresses[peer] ?? []]))
+  const host = await peer.openHost()
+  if (canChangeRoster(swarm)) peer.expectRosterChanges()
+  host.setMembers((member) => Object.hasOwn(addresses, member))
+
+  const announcement = new ReturnAnnouncement(host, swarm, note, peer.log)
+  await announcement.begin(run, addresses)
+  peer.cleanup.add(() => announcement.withdraw())
+  return announcement
+}
+
+/** Returns the stored swarm, if this start goes on with its run. */
+async function findUnfinishedSwarm(peer: PeerContext): Promise<KnownSwarm | undefined> {
+  const { kind, run } = await readRunState(peer.data)
+  if (run === undefined || kind === 'finished') return undefined
+  // A member that has missed the end of its run may start the next one, whose members must not get the old run's note.
+  if (asksForAnotherRun(peer.options.origin, run.membership)) return undefined
+
+  try {
+    return await findSwarm({ ...peer, origin: { kind: 'resume' } })
+  } catch (error) {
+    // Stage 2 reads the same files, and gives the error that fits the user's command.
+    if (isCodedError(error)) return undefined
+    throw error
+  }
+}
+
+async function loadingNote(data: string, { settings }: KnownSwarm, run: string): Promise<Note> {
+  return {
     size: settings.privacy === undefined ? null : 0,
-    ...{ isWorking: true, isMeasuring: true, untrained: [], yours: [], missedYou: 0 },
+    isWorking: true,
+    isMeasuring: true,
+    untrained: [],
+    yours: [],
+    missedYou: 0,
     ...(await readVotes(data, settings, run)),
     wantsEnd: await readEndVote(data, run),
     features: ownFeatures,
   }
-  const host = await openHost()
-  const addresses = Object.fromEntries(members.map(({ peer }) => [peer, membership.addresses[peer] ?? []]))
-  if (canChangeRoster(swarm)) expectRosterChanges()
-  host.setMembers((peer) => Object.hasOwn(addresses, peer))
-  let longestMs = 0
-  const notes = shareWithMembers(host, noteProtocol, {
-    valueFor: () => note,
-    onValue(_, { trainingMs = 0 }) {
-      longestMs = Math.max(longestMs, trainingMs)
-    },
-  })
-  await notes.serve()
-  // Without an answer, a member that has just restarted too would take this one for an earlier release.
-  await exchangeAttestations(host, run, async () => ({ unawareStep: 0 }))
-  notes.changed()
-  const connections = keepConnected(host, addresses)
+}
 
-  const giveUp = () => {
-    note.isWorking = false
-    notes.changed()
+/** Speaks for a member until it has notes of its own. */
+export class ReturnAnnouncement {
+  readonly #host: Host
+  readonly #swarm: KnownSwarm
+  readonly #note: Note
+  readonly #log: Log
+  readonly #notes: Sharing
+  readonly #resources = new Cleanup()
+  readonly #startedAt: Milliseconds = performance.now()
+  /** The longest training time that another member has stated. */
+  #longestTrainingMs: Milliseconds = 0
+
+  constructor(host: Host, swarm: KnownSwarm, note: Note, log: Log) {
+    this.#host = host
+    this.#swarm = swarm
+    this.#note = note
+    this.#log = log
+    this.#notes = shareWithMembers(host, noteProtocol, {
+      valueFor: () => note,
+      onValue: (_, { trainingMs = 0 }) => {
+        this.#longestTrainingMs = Math.max(this.#longestTrainingMs, trainingMs)
+      },
+    })
   }
-  const startedAt = performance.now()
-  const timer = setInterval(() => {
-    const overdueMs = startOverdueAfterMs(settings.synchrony, longestMs)
-    if (!note.isWorking || performance.now() - startedAt < overdueMs) return
-    log.warn('this member has still not joined its round, so the others no longer wait for it')
-    giveUp()
-  }, notePauseMs).unref()
-  const close = () => {
-    clearInterval(timer)
-    connections.close()
-    notes.close()
+
+  async begin(run: string, addresses: StoredMembership['addresses']): Promise<void> {
+    await this.#notes.serve()
+    // Without an answer, a member that has just restarted too would take this one for an earlier release.
+    await exchangeAttestations(this.#host, run, async () => ({ unawareStep: 0 }))
+    this.#notes.changed()
+
+    const connections = keepConnected(this.#host, addresses)
+    const timer = setInterval(() => this.#giveUpIfOverdue(), notePauseMs).unref()
+    this.#resources.add(() => {
+      clearInterval(timer)
+      connections.close()
+      this.#notes.close()
+    })
   }
-  // If the start fails, the others go on at once.
-  cleanup.add(async () => {
-    giveUp()
-    await notes.settled(timeoutSignal(notePauseMs))
-    close()
-  })
-  return () => {
-    close()
-    return host.node.unhandle([noteProtocol.name, attestationProtocol.name].map((name) => protocolId(name)))
+
+  /** Makes room for the member's own notes. The others go on waiting. */
+  async end(): Promise<void> {
+    await this.#resources.run()
+    await this.#host.node.unhandle([protocolId(noteProtocol.name), protocolId(attestationProtocol.name)])
+  }
+
+  /** Lets the others go on at once if the start has failed. They would take a closed connection for a broken link, and wait. */
+  async withdraw(): Promise<void> {
+    this.#giveUp()
+    await this.#notes.settled(timeoutSignal(notePauseMs))
+    await this.#resources.run()
+  }
+
+  /** A script that hangs while it loads would otherwise make each of the others' rounds last until its limit. */
+  #giveUpIfOverdue(): void {
+    const overdueMs = startOverdueAfterMs(this.#swarm.settings.synchrony, this.#longestTrainingMs)
+    if (!this.#note.isWorking || performance.now() - this.#startedAt < overdueMs) return
+
+    this.#log.warn('this member has still not joined its round, so the others no longer wait for it')
+    this.#giveUp()
+  }
+
+  #giveUp(): void {
+    this.#note.isWorking = false
+    this.#notes.changed()
   }
 }

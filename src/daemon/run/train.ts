@@ -1,6 +1,6 @@
 /**
- * Training. A member waits for the others, takes all steps, evaluates and saves the model, and stays until the others
- * have finished.
+ * Stages 6 and 7 of a daemon. A member waits for the others, takes all steps, evaluates and saves the model, and stays
+ * until the others have finished.
  *
  * Some members also evaluate and save at intervals during the run. These are the members whose model is the run's
  * output (`Protocol.resultRole`): a server if the protocol has servers, and otherwise all peers.
@@ -9,7 +9,6 @@
 import { waitForStart } from '../../protocols/rendezvous.ts'
 import { isEvaluationRun } from '../../swarm-file/evaluation-run.ts'
 import { type CodedError, isCodedError } from '../../util/coded-error.ts'
-import { withChildSignal } from '../../util/signal.ts'
 import { startTimeoutMs } from '../recovery/handover.ts'
 import { evaluateFirstModel } from './evaluate-first-model.ts'
 import { finishRun } from './finish-run.ts'
@@ -17,57 +16,59 @@ import { logMissing, rendezvousOptions } from './rendezvous-options.ts'
 import { takeStepsIfNeeded } from './take-steps.ts'
 import type { TrainOptions, TrainSignals } from './train-options.ts'
 
-/**
- * Trains the model, and returns undefined on success. If training diverges, returns the error AGREEMENT_DIVERGED. A
- * diverged model is evaluated but not saved.
- */
+/** Trains the model, and returns undefined on success. If training diverges, returns the error AGREEMENT_DIVERGED. */
 export async function train(
   options: TrainOptions,
   { signal, outdated }: TrainSignals,
 ): Promise<CodedError | undefined> {
-  // The signal must cover all phases, because the protocol continues to answer slower members after its last
-  // step.
-  return withChildSignal(signal, (signal) => runPhases(options, { signal, outdated }))
-}
+  const { swarm, tracker, saveInterrupted } = options
+  await waitUntilReady(options, signal)
 
-async function runPhases(
-  options: TrainOptions,
-  { signal, outdated }: TrainSignals,
-): Promise<CodedError | undefined> {
-  const { mesh, learner, swarm, tracker, log, role, isHonest, saveInterrupted, recovery, isRepeated } =
-    options
-  const { protocol, settings } = swarm
-  const followsModel = role === protocol.resultRole || role === protocol.trainer
-  const hasModel = isHonest && followsModel
-
-  tracker.enterPhase('ready', 'waiting for all to be ready')
-  // The members have met already, and no round follows that an absent one could miss.
-  const hasWaited = isEvaluationRun(settings) && options.attendance !== undefined
-  if (recovery === undefined && !isRepeated && !hasWaited) {
-    const notReady = await waitForStart(
-      mesh,
-      rendezvousOptions(options, startTimeoutMs(settings, mesh.members.length), signal),
-    )
-    logMissing(log, 'ready', notReady)
-    tracker.enterPhase('learning', 'starting')
+  const work = isEvaluationRun(swarm.settings) ? evaluateFirstModel : takeStepsIfNeeded
+  try {
+    return await work(options, AbortSignal.any([signal, outdated]))
+  } catch (error) {
+    if (signal.aborted && followsModel(options) && tracker.step > 0) await saveInterrupted(tracker.step)
+    if (isCodedError(error, 'AGREEMENT_DIVERGED')) return error
+    throw error
   }
-  if (isRepeated) log.info('this peer has taken part in the whole run already', { step: recovery?.savedStep })
-  const untilOutdated = AbortSignal.any([signal, outdated])
-  const work = isEvaluationRun(settings) ? evaluateFirstModel : takeStepsIfNeeded
-  const diverged = await work(options, untilOutdated).catch(async (error) => {
-    if (signal.aborted && followsModel && tracker.step > 0) await saveInterrupted(tracker.step)
-    return returnIfDiverged(error)
-  })
-  options.pace.onEnd()
-  tracker.enterPhase('done', 'measuring')
-  if (diverged === undefined) await finishRun(options, { hasModel, isRepeated }, { signal, outdated })
-  // After divergence, this peer has nothing to save, and no vector that another member needs.
-  else if (hasModel) tracker.recordEvaluation(tracker.step, await learner.evaluate())
-  if (diverged !== undefined) await recovery?.resuming?.discard()
-  return diverged
 }
 
-function returnIfDiverged(error: unknown): CodedError {
-  if (isCodedError(error, 'AGREEMENT_DIVERGED')) return error
-  throw error
+export async function finishTraining(
+  options: TrainOptions,
+  divergence: CodedError | undefined,
+  signals: TrainSignals,
+): Promise<void> {
+  const { learner, tracker, pace, recovery, isHonest, isRepeated } = options
+  const hasModel = isHonest && followsModel(options)
+
+  pace.onEnd()
+  tracker.enterPhase('done', 'measuring')
+  if (divergence === undefined) return finishRun(options, { hasModel, isRepeated }, signals)
+
+  // After divergence, this peer has nothing to save, and no vector that another member needs.
+  if (hasModel) tracker.recordEvaluation(tracker.step, await learner.evaluate())
+  await recovery?.resuming?.discard()
+}
+
+async function waitUntilReady(options: TrainOptions, signal: AbortSignal): Promise<void> {
+  const { mesh, swarm, tracker, log, recovery } = options
+  tracker.enterPhase('ready', 'waiting for all to be ready')
+
+  if (options.isRepeated) {
+    log.info('this peer has taken part in the whole run already', { step: recovery?.savedStep })
+    return
+  }
+  // If members may return, the rules of recovery decide when the first step begins.
+  if (recovery !== undefined) return
+  // The members have met already, and no round follows that an absent one could miss.
+  if (isEvaluationRun(swarm.settings) && options.attendance !== undefined) return
+
+  const timeoutMs = startTimeoutMs(swarm.settings, mesh.members.length)
+  logMissing(log, 'ready', await waitForStart(mesh, rendezvousOptions(options, timeoutMs, signal)))
+  tracker.enterPhase('learning', 'starting')
+}
+
+function followsModel({ role, swarm: { protocol } }: TrainOptions): boolean {
+  return role === protocol.resultRole || role === protocol.trainer
 }

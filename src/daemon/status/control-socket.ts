@@ -62,20 +62,15 @@ const timeoutMs = 5_000
 const voteTimeoutMs = 120_000
 
 export interface ControlSocket {
+  /** Until this call, votes are refused, because the swarm has no roster yet. */
+  acceptVotes(handler: RosterControl): void
   close(): Promise<void>
 }
 
-/**
- * Opens the control socket at `path`, which answers status requests and takes the operator's votes.
- *
- * @param roster returns the handler for votes, or undefined while the swarm has no roster yet
- */
-export async function serveControl(
-  path: string,
-  status: () => DaemonStatus,
-  roster: () => RosterControl | undefined = () => undefined,
-): Promise<ControlSocket> {
-  const server = createServer((socket) => answerRequest(socket, (line) => reply(line, status, roster())))
+/** Opens the control socket at `path`, which answers status requests and takes the operator's votes. */
+export async function serveControl(path: string, status: () => DaemonStatus): Promise<ControlSocket> {
+  let roster: RosterControl | undefined
+  const server = createServer((socket) => answerRequest(socket, (line) => reply(line, status, roster)))
   server.maxConnections = maxConnections
   // `listen` creates the socket. This mask prevents other users from opening it, even for a moment.
   const mask = process.umask(0o177)
@@ -88,6 +83,9 @@ export async function serveControl(
   // Ignore connections that cannot be accepted, for example because too many files are open.
   server.on('error', () => {})
   return {
+    acceptVotes(handler) {
+      roster = handler
+    },
     async close() {
       server.close()
       await once(server, 'close')

@@ -33,6 +33,16 @@ export interface StatusSources {
   readonly names?: ReadonlyMap<PeerId, string>
   readonly published?: PublishedMetrics
   readonly leadMetric?: string | undefined
+  /** Called after each measurement of the model. */
+  readonly onEvaluation?: (result: NonNullable<DaemonStatus['evaluation']>, evaluation: Evaluation) => void
+}
+
+/** The sources that exist only once this peer is a member. */
+interface MemberSources {
+  readonly roster: () => DaemonStatus['roster']
+  /** Returns the vote on an early end. */
+  readonly ending: () => DaemonStatus['ending']
+  readonly warnings: () => NonNullable<DaemonStatus['warnings']>
 }
 
 type UnusedEngine = Readonly<NonNullable<DaemonStatus['notUsed']>[number]>
@@ -54,15 +64,10 @@ const warmUpSteps = 20
 const stepsPerWarmUp = 100
 
 export class StatusTracker {
-  /** Called after each measurement of the model. */
-  onEvaluation: (result: NonNullable<DaemonStatus['evaluation']>, evaluation: Evaluation) => void = () => {}
   /** Called after each step, with the influence of each vector, and whether it has arrived. */
   onStep: (step: Step, influences: ReadonlyMap<PeerId, Influence>, marks: ReadonlyMap<PeerId, Mark>) => void =
     () => {}
   attendance: () => DaemonStatus['attendance'] = () => undefined
-  /** Returns the vote on an early end. */
-  ending: () => DaemonStatus['ending'] = () => undefined
-  warnings: () => NonNullable<DaemonStatus['warnings']> = () => []
   /** The attack that this peer runs, once it trains. */
   attack: { readonly kind: Attack; readonly log: AttackLog } | undefined
   readonly histories: MemberHistories
@@ -91,7 +96,7 @@ export class StatusTracker {
   #notUsed: readonly UnusedEngine[] = []
   #datagrams: () => DaemonStatus['datagrams'] = () => undefined
   #influencesOf: InfluenceObserver['of'] = () => undefined
-  #roster: () => DaemonStatus['roster'] = () => undefined
+  #ofMember: MemberSources | undefined
   #record: () => DaemonStatus['record'] = () => undefined
   #last: StepReport | undefined
   /** The step of the last model that this peer loaded, from disk or from other members. */
@@ -197,8 +202,8 @@ export class StatusTracker {
     this.#facts = facts
   }
 
-  setRosterSource(read: () => DaemonStatus['roster']): void {
-    this.#roster = read
+  setMemberSources(sources: MemberSources): void {
+    this.#ofMember = sources
   }
 
   /** Records that this peer has loaded the model that the other members had after `step`. */
@@ -319,19 +324,19 @@ export class StatusTracker {
     }
     this.#labelCounts = own.fromScript?.labelCounts
     this.findings.addEvaluation(step, own)
-    this.onEvaluation(this.#evaluation, own)
+    this.#sources.onEvaluation?.(this.#evaluation, own)
   }
 
   status(): DaemonStatus {
     const { gradient, model } = this.#last ?? {}
     const datagrams = this.#datagrams()
-    const roster = this.#roster()
+    const roster = this.#ofMember?.roster()
     const record = this.#record()
     const attendance = this.attendance()
     const former = Array.from(this.#former, ([peer, one]) => ({ peer, ...one, ...this.histories.of(peer) }))
-    const warnings = [...this.warnings(), ...this.#attackWarnings()]
+    const warnings = [...(this.#ofMember?.warnings() ?? []), ...this.#attackWarnings()]
     const { asked = 0, failed = 0 } = this.attack?.log.probes ?? {}
-    const ending = this.ending()
+    const ending = this.#ofMember?.ending()
     const influences = this.#influencesByPeer()
     const bytes = this.#sources.bytesByPeer?.()
     const privacy = this.#sources.privacy?.()

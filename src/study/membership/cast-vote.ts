@@ -1,7 +1,7 @@
 /** An operator's vote. It is a signed file, so this works whether or not the supervisor is running. */
 import { rm } from 'node:fs/promises'
 import { daemonError } from '../../daemon/errors.ts'
-import { requireGuarantee } from '../../daemon/start/preflight.ts'
+import { requireGuarantee } from '../../daemon/start/check-settings.ts'
 import { readIdentity } from '../../peer/identity.ts'
 import { keyPath, writingDirectory } from '../../state/state-directory.ts'
 import { resolveUncheckedSwarm } from '../../swarm-file/resolve-swarm.ts'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { newSwarm } from '../../../src/commands/swarm/init.ts'
-import { requireGuarantee } from '../../../src/daemon/start/preflight.ts'
+import { requireGuarantee } from '../../../src/daemon/start/check-settings.ts'
 import { resizeSwarm } from '../../../src/swarm-file/resize-swarm.ts'
 import { checkFounder } from '../../../src/swarm-file/resolve-swarm.ts'
 import { newKey } from '../peer/loopback.ts'

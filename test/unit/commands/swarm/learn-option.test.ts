@@ -9,7 +9,7 @@ import { planCases, swarmOfCase } from '../../../../src/commands/stress/cases.ts
 import { type DemoFlags, withLearnSizes, withQuickRounds } from '../../../../src/commands/swarm/demo.ts'
 import { type InitFlags, init, newSwarm, withLearnDefaults } from '../../../../src/commands/swarm/init.ts'
 import { initStudy } from '../../../../src/commands/swarm/init-study.ts'
-import { requireGuarantee } from '../../../../src/daemon/start/preflight.ts'
+import { requireGuarantee } from '../../../../src/daemon/start/check-settings.ts'
 import { readOrCreateIdentity } from '../../../../src/peer/identity.ts'
 import { chooseTables } from '../../../../src/swarm-file/choose-tables.ts'
 import { unknownTo } from '../../../../src/swarm-file/features.ts'

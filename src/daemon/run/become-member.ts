@@ -1,0 +1,168 @@
+/**
+ * Stage 3 of a daemon: gets the roster, and opens what its members tell each other beside the rounds. A restarted
+ * member, the founder too, reads the roster from its state directory, and waits for nobody.
+ */
+
+import { isLargeSwarm } from '../../messaging/relay-times.ts'
+import { watchDuplicateKeys } from '../../peer/membership/duplicate-key.ts'
+import type { BestRound } from '../../state/best-round.ts'
+import { writeChanges } from '../../state/state-directory.ts'
+import { allowsAbsence } from '../../swarm-file/absent-members.ts'
+import { canChangeRoster } from '../../swarm-file/resize-swarm.ts'
+import type { Cleanup } from '../../util/cleanup.ts'
+import { daemonError } from '../errors.ts'
+import { compareStatedFacts } from '../learner/compare-stated-facts.ts'
+import { type OwnFirstModel, openOwnFirstModel } from '../learner/own-first-model.ts'
+import type { MemberPrivacy } from '../learner/private-run.ts'
+import type { KnownSwarm } from '../membership/find-swarm.ts'
+import { type GatheredSwarm, gatherMembers } from '../membership/gather-members.ts'
+import { RosterService } from '../membership/roster-service.ts'
+import { warnBeforeAdmission } from '../start/check-settings.ts'
+import { admissionFault, type PeerContext } from '../start/open-peer.ts'
+import { openPrivacy } from '../start/open-privacy.ts'
+import { openStatus } from '../start/open-status.ts'
+import type { CheckedPeer } from '../start/settle-swarm.ts'
+import type { StatusTracker } from '../status/status-tracker.ts'
+import type { ReturnAnnouncement } from './announce-return.ts'
+import { limitOldGeneration, limitYoungGeneration } from './heap-growth.ts'
+import { type Ending, openEnding } from './open-ending.ts'
+import { openFindings } from './open-findings.ts'
+import { hasLargeModel } from './open-memory.ts'
+import { openNotes } from './open-notes.ts'
+import type { Pace } from './open-pace.ts'
+import { warningsOfRun } from './run-warnings.ts'
+
+/** A peer that has become a member. */
+export interface AdmittedPeer extends GatheredSwarm {
+  readonly peer: PeerContext
+  /** The swarm as its founder described it. */
+  readonly swarm: KnownSwarm
+  readonly tracker: StatusTracker
+  readonly rosters: RosterService
+  readonly privacy: MemberPrivacy | undefined
+  readonly pace: Pace
+  readonly ending: Ending
+  readonly best: BestRound | undefined
+  readonly ownFirstModel: OwnFirstModel | undefined
+}
+
+export async function becomeMember(
+  checked: CheckedPeer,
+  announcement: ReturnAnnouncement | undefined,
+): Promise<AdmittedPeer> {
+  const { peer, swarm, best, dataWarnings } = checked
+
+  const privacy = await openPrivacy(peer, swarm)
+  const { tracker, control } = await openStatus(checked, privacy)
+  warnBeforeAdmission(peer, swarm)
+  const ownFirstModel = await openOwnFirstModel(peer, swarm)
+  limitHeap(swarm, peer.cleanup)
+
+  const gathered = await admitMembers(peer, swarm, tracker, ownFirstModel)
+  const rosters = await openRosters(peer, swarm, gathered)
+  await compareStatedFacts(await peer.openHost(), swarm.settings, peer.options.learner)
+  const ending = await openEnding(peer, swarm, rosters, gathered)
+
+  // The announcement and the notes answer the same calls, and a host takes only one handler for each.
+  await announcement?.end()
+  const { pace, voteEnd } = await openNotes(peer, swarm, gathered, tracker, ending)
+  control.acceptVotes({
+    request: (change) => rosters.request(change),
+    withdraw: (id) => rosters.withdraw(id),
+    votePatience: (voteMs) => pace.vote({ voteMs }),
+    voteRoundLimit: (limitVoteMs) => pace.vote({ limitVoteMs }),
+    voteEnd,
+  })
+
+  await openFindings(peer, tracker.findings, rosters, {
+    run: gathered.membership.signed.roster.run,
+    previousRun: swarm.settings.continues?.run,
+    hasLeftStoredRun: swarm.isContinuing === true,
+  })
+  tracker.setMemberSources({
+    roster: () => rosters.status(),
+    ending: ending.status,
+    warnings: () =>
+      warningsOfRun(peer, swarm, tracker, [
+        ...dataWarnings,
+        ...pace.warnings,
+        ...(ownFirstModel?.warnings ?? []),
+      ]),
+  })
+
+  return { ...gathered, peer, swarm, tracker, rosters, privacy, pace, ending, best, ownFirstModel }
+}
+
+function limitHeap(swarm: KnownSwarm, cleanup: Cleanup): void {
+  if (!isLargeSwarm(swarm.settings.n) && !hasLargeModel(swarm)) return
+  cleanup.add(limitYoungGeneration())
+  if (!hasLargeModel(swarm)) cleanup.add(limitOldGeneration())
+}
+
+async function admitMembers(
+  peer: PeerContext,
+  swarm: KnownSwarm,
+  tracker: StatusTracker,
+  ownFirstModel: OwnFirstModel | undefined,
+): Promise<GatheredSwarm> {
+  const { options, data, identity, log, faults, cleanup, signal } = peer
+  const { origin } = options
+
+  const gathered = await gatherMembers({
+    swarm,
+    data,
+    identity,
+    log,
+    signal,
+    name: options.name,
+    names: peer.names,
+    host: await peer.openHost(),
+    ...(origin.kind === 'join' ? { address: origin.address } : {}),
+    onPresent: (present, absent) => tracker.setGathered(present, absent),
+    onProblem: (problem) => faults.add(admissionFault(problem)),
+    onLostRoster: ownFirstModel && (() => ownFirstModel.forget()),
+  })
+  cleanup.add(() => gathered.server.close())
+
+  const { members } = gathered.history.current
+  tracker.setMembers(members)
+  // Otherwise the roster may have absent members, for which `dialMembers` waits.
+  if (!allowsAbsence(swarm))
+    log.info('the swarm is complete', { members: members.length, role: tracker.role })
+  return gathered
+}
+
+/**
+ * Starts the service that tracks roster changes and lets the current members connect. Ends the run with an error if
+ * this peer is removed, or if another process uses its key.
+ */
+async function openRosters(
+  peer: PeerContext,
+  swarm: KnownSwarm,
+  { membership, history, requests }: GatheredSwarm,
+): Promise<RosterService> {
+  const { data, log, cleanup, fail } = peer
+  const host = await peer.openHost()
+
+  if (canChangeRoster(swarm)) peer.expectRosterChanges()
+  const rosters = new RosterService({
+    host,
+    swarm,
+    history,
+    requests,
+    log,
+    store: (state) => writeChanges(data, { run: membership.signed.roster.run, ...state }),
+    onRemoved: (successor) => fail(daemonError({ code: 'DAEMON_REMOVED', data, successor })),
+  })
+  cleanup.add(() => rosters.close())
+  await rosters.open()
+
+  const end = new AbortController()
+  cleanup.add(() => end.abort())
+  await watchDuplicateKeys(host, {
+    maxAttackers: () => history.current.f,
+    onDuplicate: () => fail(daemonError({ code: 'DAEMON_KEY_IN_USE', self: host.self })),
+    signal: end.signal,
+  })
+  return rosters
+}

@@ -1,0 +1,122 @@
+/**
+ * Stage 4 of a daemon. Each roster has its own mesh. When the roster changes, the member closes the old mesh and joins
+ * the new one as if returning from an absence. It keeps its connections, its learner and its model.
+ */
+
+import type { Mesh } from '../../messaging/mesh.ts'
+import { canReturn } from '../../protocols/recovery-method.ts'
+import { maxAttackersByRole } from '../../protocols/roles.ts'
+import { howToPause } from '../../swarm-file/pausing.ts'
+import { swarmUnder } from '../../swarm-file/resize-swarm.ts'
+import type { Cleanup } from '../../util/cleanup.ts'
+import { type Log, silentLog } from '../../util/log.ts'
+import { daemonError } from '../errors.ts'
+import type { KnownSwarm } from '../membership/find-swarm.ts'
+import { rosterChanged } from '../membership/roster-service.ts'
+import { checkBeforeStart } from '../start/check-settings.ts'
+import { openMesh } from '../start/open-mesh.ts'
+import { QuorumMonitor } from '../status/quorum.ts'
+import type { StatusTracker } from '../status/status-tracker.ts'
+import type { MemberRun, Term } from './open-run.ts'
+
+/**
+ * Calls `takePart` until it ends without being interrupted by a roster change.
+ *
+ * - After a change, members skip a block only if they stopped in different rounds and a required member stays silent.
+ * - Under `learn` and `monna`, a new member only receives during its first block. If too few members remain without it,
+ *   all skip the rest of that block.
+ * - A change after the last round makes finished members repeat that round, because slower ones may need them. They
+ *   keep their model, and give up if too few take part within `limits.lingerMs`.
+ *
+ * @throws DAEMON_REMOVED
+ */
+export async function repeatOnRosterChange<T>(run: MemberRun, takePart: () => Promise<T>): Promise<T> {
+  for (;;) {
+    run.peer.signal.throwIfAborted()
+    try {
+      return await takePart()
+    } catch (error) {
+      if (error !== rosterChanged) throw error
+    }
+    await run.termCleanup.run()
+  }
+}
+
+/** Opens the mesh of the current roster. A run that may start without absent members first waits a while for them. */
+export async function dialMembers(run: MemberRun): Promise<Term> {
+  const term = await openTerm(run)
+  run.term = term
+  await run.attendance?.waitToStart(term.swarm, term.mesh.members, term.lifetime.signal)
+  return term
+}
+
+async function openTerm(run: MemberRun): Promise<Term> {
+  const { peer, tracker, rosters, memory, scratch, termCleanup: cleanup } = run
+  const { current: roster, outdated } = rosters
+  const swarm = swarmUnder(run.swarm, roster)
+
+  tracker.setMembers(roster.members)
+  // The majority has decided on this roster, so this peer's own `outsideProof` does not count.
+  const shown = tracker.status().swarm
+  if (swarm.settings.n !== shown.n || swarm.settings.training.steps !== shown.steps)
+    tracker.setFacts(checkBeforeStart(swarm, peer.identity.peer, { ...peer.options, outsideProof: true }))
+
+  const mesh = await openMesh(
+    {
+      host: await peer.openHost(),
+      roster,
+      swarm,
+      memory,
+      scratch,
+      faults: peer.faults,
+      drops: peer.drops,
+      addresses: run.addresses(),
+      ...(peer.options.attack !== undefined && { attacker: peer.identity.peer }),
+      onTooFarBehind(theirStep) {
+        // If the protocol lets members return, `learnWithRecovery` brings this peer back. Otherwise the run
+        // fails.
+        if (canReturn(swarm)) return
+        const { window } = swarm
+        peer.fail(daemonError({ code: 'DAEMON_TOO_FAR_BEHIND', step: tracker.step + 1, window, theirStep }))
+      },
+    },
+    cleanup,
+  )
+
+  tracker.setDatagramSource(() => mesh.datagrams())
+  rosters.setEvidenceSource(roster, () => mesh.evidence())
+  watchPresence(peer.log, swarm, tracker, mesh, cleanup)
+  return { roster, swarm, mesh, lifetime: { cleanup, signal: AbortSignal.any([peer.signal, outdated]) } }
+}
+
+/** Tells the status tracker which members are connected, until the roster changes or the run ends. */
+function watchPresence(
+  log: Log,
+  swarm: KnownSwarm,
+  tracker: StatusTracker,
+  mesh: Mesh,
+  cleanup: Cleanup,
+): void {
+  const { standing, outsideProof, quorum } = tracker.status()
+  tracker.setQuorumMonitor(
+    new QuorumMonitor({
+      members: mesh.members,
+      maxAbsent: maxAttackersByRole(swarm.protocol, swarm.settings.f),
+      advice: howToPause(swarm),
+      standing,
+      lapses: quorum?.lapses,
+      // Outside the proof there is no guarantee to lose, so do not log a lost quorum.
+      log: outsideProof ? silentLog : log,
+    }),
+  )
+
+  const stop = new AbortController()
+  const watch = async () => {
+    for await (const peers of mesh.presence({ signal: stop.signal })) tracker.setPresent(peers)
+  }
+  const watching = watch()
+  cleanup.add(async () => {
+    stop.abort()
+    await watching
+  })
+}

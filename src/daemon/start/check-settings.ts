@@ -1,0 +1,211 @@
+/**
+ * The checks and warnings about a swarm's settings and a peer's options, in the order in which a daemon makes them.
+ * preflight.ts checks the machine and the data.
+ */
+
+import type { Guarantee } from '../../agreement/guard.ts'
+import { noEffectReason, requireEffect } from '../../attack/attack-conditions.ts'
+import { type Attack, requireOwnSamples } from '../../attack/parse-attack.ts'
+import type { PeerId } from '../../messaging/mesh.ts'
+import { isExternal } from '../../model/learner.ts'
+import { Trainer } from '../../model/trainer/trainer.ts'
+import { attackConditionsFor } from '../../protocols/attack-conditions.ts'
+import { type BestMetric, parseBestMetric } from '../../state/best-round.ts'
+import { stateError } from '../../state/errors.ts'
+import { idleWaitWarning } from '../../swarm-file/absent-members.ts'
+import { hardMaskWarning } from '../../swarm-file/class-mask.ts'
+import { describeEarlierMembers } from '../../swarm-file/earlier-members.ts'
+import { isEvaluationRun } from '../../swarm-file/evaluation-run.ts'
+import { fewRoundsWarning } from '../../swarm-file/few-rounds.ts'
+import { equalWeightsWarning, idleAttackWarnings, idleModelWarnings } from '../../swarm-file/idle-settings.ts'
+import { checkPrivateSwarm } from '../../swarm-file/private-swarm.ts'
+import { assessSwarm, type ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
+import type { CodedError } from '../../util/coded-error.ts'
+import { type Log, logLineOf } from '../../util/log.ts'
+import { daemonError } from '../errors.ts'
+import { requireSignedFacts } from '../learner/compare-stated-facts.ts'
+import { checkLearner, requiredBackend } from '../learner/open-learner.ts'
+import type { KnownSwarm } from '../membership/find-swarm.ts'
+import { tellOfOtherFact } from '../membership/stopped-joiner.ts'
+import type { RunFacts } from '../status/status-tracker.ts'
+import type { PeerContext } from './open-peer.ts'
+import type { CompleteOptions } from './options.ts'
+import { runFactsOf } from './run-facts.ts'
+import { checkLocalTensorsStay, checkScriptFit, checkScriptStatistics } from './script-fit.ts'
+import { warnOfOpenSwarm } from './warn-of-open-swarm.ts'
+
+type CheckedOptions = Pick<
+  CompleteOptions,
+  'learner' | 'backend' | 'attack' | 'outsideProof' | 'log' | 'evaluateOnly'
+>
+
+/** Checks what needs neither a swarm nor a state directory. @throws DAEMON_BAD_METRIC */
+export function checkOwnOptions({ best }: CompleteOptions): void {
+  if (best !== undefined) parseBestMetric(best)
+}
+
+/** Names the settings that have no effect with this peer's learner or attack. */
+export function warnOfIdleSettings(swarm: KnownSwarm, { learner, attack }: CompleteOptions, log: Log): void {
+  if (learner === undefined) {
+    if (swarm.settings.config !== undefined)
+      log.warn('the setting config has no effect, because only a script of --trainer reads it')
+    logWarnings(log, idleModelWarnings(swarm))
+  }
+
+  if (attack !== undefined) logWarnings(log, idleAttackWarnings(attack.kind, swarm))
+
+  // Members do not learn each other's sizes, which may well be equal. So this is no warning.
+  const ofWeights = learner instanceof Trainer ? equalWeightsWarning(swarm) : undefined
+  if (ofWeights !== undefined) log.info(...logLineOf(ofWeights))
+}
+
+/** Compares what a script states with what the founder has signed. Unless `isDry`, a joiner reports a fact that differs. */
+export async function checkOwnLearner(
+  { options: { learner, origin }, identity, openHost, log }: PeerContext,
+  swarm: KnownSwarm,
+  { isDry }: { readonly isDry: boolean },
+): Promise<void> {
+  if (learner instanceof Trainer) {
+    // Other columns also change the facts and the model's size, whose errors would hide the cause.
+    checkScriptStatistics(swarm, learner)
+    checkLocalTensorsStay(swarm, identity.peer, learner)
+  }
+
+  await requireSignedFacts(swarm.settings, learner, log, async (fact) => {
+    if (origin.kind === 'join' && !isDry) await tellOfOtherFact(await openHost(), origin.address, fact)
+  })
+}
+
+/** Returns the metric of `--best`, if there is one. @throws DAEMON_BAD_METRIC */
+export function checkBestMetric(
+  { settings }: KnownSwarm,
+  { best }: CompleteOptions,
+  log: Log,
+): BestMetric | undefined {
+  if (best === undefined) return undefined
+  const metric = parseBestMetric(best)
+
+  if (settings.evaluation.everySteps === 0) {
+    const reason =
+      'the swarm has evaluation.everySteps: 0, so only its last round is measured. Leave out --best'
+    throw stateError({ code: 'DAEMON_BAD_METRIC', metric: metric.name, reason })
+  }
+
+  if (settings.privacy !== undefined)
+    log.warn(
+      'the choice of the best round is NOT private, because it has no noise; share only the last round',
+    )
+  return metric
+}
+
+/**
+ * Checks that a run can work, before other members rely on this peer. Logs the guarantee of each phase.
+ *
+ * @throws AGREEMENT_IMPOSSIBLE if the swarm cannot run
+ * @throws AGREEMENT_OUTSIDE_PROOF, AGREEMENT_UNPROVEN_RULE if there is no proven guarantee and `outsideProof`
+ *   is not set
+ * @throws DAEMON_WRONG_BACKEND, DAEMON_WRONG_DIMENSION, DAEMON_NO_LEARNER, ATTACK_IDLE, PRIVACY_*
+ */
+export function checkBeforeStart(swarm: KnownSwarm, peer: PeerId, options: CheckedOptions): RunFacts {
+  const { learner, backend, attack, outsideProof, log } = options
+
+  checkPrivateSwarm(swarm)
+  checkLearner(swarm, learner)
+  checkEvaluator(swarm, peer, options)
+  if (learner instanceof Trainer) checkScriptFit(swarm, peer, learner)
+  if (learner === undefined) requiredBackend(swarm, backend)
+
+  const guarantee = requireGuarantee(swarm, outsideProof)
+  if (attack !== undefined) {
+    requireEffectInSomeRole(swarm, attack.kind)
+    requireOwnSamples(attack.kind)
+  }
+
+  const facts = runFactsOf(swarm, peer, guarantee, attack?.kind)
+  if (facts.outsideProof) log.warn(facts.standing)
+  logPhases(log, swarm.protocol.text, guarantee)
+  warnOfWeakTraining(swarm, options)
+  return facts
+}
+
+/** Says who can join, and whether the swarm waits for absent members. */
+export function warnBeforeAdmission({ options, log }: PeerContext, swarm: KnownSwarm): void {
+  const { settings, membership, document } = swarm
+
+  const isFounding = options.origin.kind === 'found' && membership === undefined && settings.n > 1
+  const ofReleases = isFounding && describeEarlierMembers(swarm, document.description)
+  // Only a swarm that names no edition may be meant for earlier releases. A joiner that is too old says so itself.
+  if (ofReleases) log[settings.edition === undefined ? 'info' : 'debug'](ofReleases)
+
+  warnOfOpenSwarm(swarm, options, log)
+  logWarnings(log, [idleWaitWarning(swarm)])
+}
+
+/** Returns a warning if `training.momentum`, which suits single batches, would apply to a script's whole passes. */
+export function momentumWarning({ settings }: ResolvedSwarm): CodedError | undefined {
+  const { momentum, scriptMomentum } = settings.training
+  if (momentum === 0 || scriptMomentum !== undefined) return undefined
+  return daemonError({ code: 'DAEMON_SCRIPT_MOMENTUM', momentum })
+}
+
+/**
+ * Returns what is proven for the swarm.
+ *
+ * @throws AGREEMENT_* if the swarm is impossible, or if nothing is proven and `outsideProof` is not set
+ * @throws DAEMON_EMPTY_SWARM_FILE in place of these, for the defaults of an empty file
+ */
+export function requireGuarantee(swarm: ResolvedSwarm, outsideProof: boolean): Guarantee {
+  const guarantee = assessSwarm(swarm)
+  if (guarantee.standing === 'proven') return guarantee
+  if (guarantee.standing === 'outside-proof' && outsideProof) return guarantee
+  throw swarm.isFileEmpty ? daemonError({ code: 'DAEMON_EMPTY_SWARM_FILE' }) : guarantee.error
+}
+
+/** @throws DAEMON_CANNOT_EVALUATE if this peer must evaluate but cannot, or must train but may only evaluate */
+function checkEvaluator(
+  { settings }: KnownSwarm,
+  peer: PeerId,
+  { learner, evaluateOnly }: CheckedOptions,
+): void {
+  const onlyEvaluates = settings.membership.evaluators?.includes(peer) === true || isEvaluationRun(settings)
+  const cannotEvaluate = learner instanceof Trainer && !learner.evaluates
+  if (onlyEvaluates ? cannotEvaluate : evaluateOnly)
+    throw daemonError({ code: 'DAEMON_CANNOT_EVALUATE', peer, isListed: onlyEvaluates })
+}
+
+/**
+ * Rejects an attack that would have no effect in any role. All roles are checked because this peer's role is not known
+ * yet.
+ */
+function requireEffectInSomeRole({ protocol, plan }: ResolvedSwarm, attack: Attack): void {
+  const conditions = [protocol.trainer, ...protocol.servers].map((role) =>
+    attackConditionsFor(protocol, role, plan),
+  )
+  const [first] = conditions
+  if (first !== undefined && conditions.every((one) => noEffectReason(attack, one) !== undefined))
+    requireEffect(attack, first)
+}
+
+function logPhases(log: Log, protocol: string, { phases }: Guarantee): void {
+  for (const { phase, rule, bound, needed, contraction, standing, sentence } of phases)
+    log.debug(`${protocol} on ${phase}s is ${standing}: ${sentence}`, {
+      rule,
+      bound,
+      needed,
+      factor: contraction?.factor,
+    })
+}
+
+function warnOfWeakTraining(swarm: KnownSwarm, { learner, attack, log }: CheckedOptions): void {
+  const ofMomentum = learner && isExternal(learner) ? momentumWarning(swarm) : undefined
+  logWarnings(log, [ofMomentum, fewRoundsWarning(swarm), hardMaskWarning(swarm)])
+
+  if (learner !== undefined && attack?.kind.poison !== undefined)
+    log.warn(
+      `${attack.kind.text} cannot poison the data of your own script or learner: that must do so itself`,
+    )
+}
+
+function logWarnings(log: Log, warnings: readonly (CodedError | undefined)[]): void {
+  for (const warning of warnings) if (warning !== undefined) log.warn(...logLineOf(warning))
+}
