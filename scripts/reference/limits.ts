@@ -1,24 +1,21 @@
 /** The tables of LIMITS.md. Each row has a constant's value, and the first sentence of its doc comment. */
-import { type Allowance, defaultHostLimits, defaultWireLimits } from '../../src/peer/limits.ts'
+import type { Allowance } from '../../src/peer/limits/allowance.ts'
+import { defaultHostLimits } from '../../src/peer/limits/connections.ts'
+import { defaultWireLimits } from '../../src/peer/limits/pulls.ts'
 import { constantComment, firstSentence, inClone, memberComments } from './doc-comments.ts'
 import { code, table } from './table.ts'
-
-const peerLimits = 'src/peer/limits.ts'
 
 /** The limits that users can meet, by section and by file. A name may select a field, as `memberAllowance.streams` does. */
 const sections: Readonly<Record<string, Readonly<Record<string, readonly string[]>>>> = {
   'A swarm and its run': {
-    [peerLimits]: [
+    'src/peer/limits/membership.ts': [
       'maxMembers',
       'maxDescriptionLength',
-      'maxAddresses',
-      'maxKnownAddresses',
-      'maxInvitedAddresses',
       'maxRosterChanges',
       'maxOpenVotes',
-      'maxPatienceMs',
-      'maxMetricNames',
     ],
+    'src/peer/limits/network.ts': ['maxAddresses', 'maxKnownAddresses', 'maxInvitedAddresses'],
+    'src/peer/limits/notes.ts': ['maxPatienceMs', 'maxMetricNames'],
     'src/swarm-file/swarm-schema.ts': ['maxModelBytes'],
     'src/settings/lookup-tables.ts': ['maxLookupTables'],
     'src/model/trainer/messages.ts': ['maxTrainerParameters', 'maxTensors', 'maxMessageLength'],
@@ -26,7 +23,7 @@ const sections: Readonly<Record<string, Readonly<Record<string, readonly string[
     'src/data/label-check.ts': ['maxCheckedClasses'],
   },
   'The record': {
-    [peerLimits]: ['maxRecordedRanges', 'statementGraceMs'],
+    'src/peer/limits/statements.ts': ['maxRecordedRanges', 'statementGraceMs'],
     'src/record/lineage.ts': ['maxEarlierMembers'],
   },
   Studies: {
@@ -34,7 +31,7 @@ const sections: Readonly<Record<string, Readonly<Record<string, readonly string[
     'src/study/membership/site-change.ts': ['maxSiteChanges', 'maxSitesInChange'],
   },
   Strangers: {
-    [peerLimits]: [
+    'src/peer/limits/connections.ts': [
       'maxStrangers',
       'strangerIdleMs',
       'handshakeTimeoutMs',
@@ -46,21 +43,30 @@ const sections: Readonly<Record<string, Readonly<Record<string, readonly string[
     ],
   },
   'Members and relays': {
-    [peerLimits]: [
+    'src/peer/limits/connections.ts': [
       'maxConnections',
       'maxConnectionsPerMember',
       'memberAllowance.streams',
       'maxUnsentBytes',
-      'maxCircuitBacklogBytes',
     ],
+    'src/peer/limits/relays.ts': ['maxCircuitBacklogBytes'],
   },
-  'CPU time': { [peerLimits]: ['workPerSecondMs', 'maxWorkCreditMs', 'quietAddressAllowance'] },
+  'CPU time': {
+    'src/peer/limits/connections.ts': ['workPerSecondMs'],
+    'src/peer/limits/cpu-time.ts': ['maxWorkCreditMs', 'quietAddressAllowance'],
+  },
   Pulls: {
-    [peerLimits]: ['headStartMs', 'stallTimeoutMs', 'chunkTimeoutMs', 'maxPullTimeouts', 'maxServedRequests'],
+    'src/peer/limits/pulls.ts': [
+      'headStartMs',
+      'stallTimeoutMs',
+      'chunkTimeoutMs',
+      'maxPullTimeouts',
+      'maxServedRequests',
+    ],
   },
   Datagrams: {
     'src/gossip/datagram.ts': ['maxDatagramBytes'],
-    [peerLimits]: ['datagramBytesPerSecond', 'datagramBufferBytes'],
+    'src/peer/limits/datagrams.ts': ['datagramBytesPerSecond', 'datagramBufferBytes'],
   },
 }
 

@@ -43,14 +43,11 @@ import { directReceiver } from './host/member-streams.ts'
 import {
   checkLimits,
   defaultWireLimits,
-  maxCallStreams,
-  maxDirectStreams,
   maxEarlyRequests,
-  maxHelloStreams,
   maxMirrorRequests,
-  maxPullStreams,
   type WireLimits,
-} from './limits.ts'
+} from './limits/pulls.ts'
+import { maxCallStreams, maxDirectStreams, maxHelloStreams, maxPullStreams } from './limits/streams.ts'
 import { CommittedPayload } from './messages/committed-payload.ts'
 import { type FaultCount, FaultLog } from './messages/fault-log.ts'
 import { GossipTopic } from './messages/gossip-topic.ts'

@@ -1,7 +1,7 @@
 /** Who was absent from a run that may start without some of its members, according to witnesses of whom f may lie. */
 import * as z from 'zod'
 import type { PeerId } from '../messaging/mesh.ts'
-import { maxMembers } from '../peer/limits.ts'
+import { maxMembers } from '../peer/limits/membership.ts'
 import { peerIdSchema } from '../peer/membership/swarm-document.ts'
 
 export const absentMembersSchema = z.array(peerIdSchema).max(maxMembers)

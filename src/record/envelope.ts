@@ -3,7 +3,7 @@ import * as z from 'zod'
 import type { Sign } from '../gossip/announcement.ts'
 import type { PeerId } from '../messaging/mesh.ts'
 import { createVerifier } from '../peer/identity.ts'
-import { maxStatementBytes } from '../peer/limits.ts'
+import { maxStatementBytes } from '../peer/limits/statements.ts'
 import { peerIdSchema, signatureSchema } from '../peer/membership/swarm-document.ts'
 
 const payloadType = 'application/vnd.in-toto+json'

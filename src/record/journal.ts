@@ -1,7 +1,7 @@
 /** What a member collects for its statement during a run. It is stored, so that it outlives restarts and removals. */
 import * as z from 'zod'
 import type { PeerId, Step } from '../messaging/mesh.ts'
-import { maxRecordedRanges } from '../peer/limits.ts'
+import { maxRecordedRanges } from '../peer/limits/statements.ts'
 import { digestSchema } from '../peer/membership/swarm-document.ts'
 import { measurementSchema, type PublishedCheck } from '../peer/services/published-metrics.ts'
 import { runLinkSchema } from './lineage.ts'

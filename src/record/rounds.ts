@@ -1,7 +1,7 @@
 /** Sets of rounds, as sorted ranges with gaps between them: `[[1, 5], [9, 20]]`. */
 import * as z from 'zod'
 import type { Step } from '../messaging/mesh.ts'
-import { maxRecordedRanges } from '../peer/limits.ts'
+import { maxRecordedRanges } from '../peer/limits/statements.ts'
 
 export const roundsSchema = z
   .array(z.tuple([z.int().min(1), z.int().max(2 ** 32)]))

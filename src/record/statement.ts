@@ -4,7 +4,7 @@
  */
 import * as z from 'zod'
 import type { Member, PeerId } from '../messaging/mesh.ts'
-import { maxMembers, maxRosterChanges } from '../peer/limits.ts'
+import { maxMembers, maxRosterChanges } from '../peer/limits/membership.ts'
 import { nameSchema } from '../peer/membership/names.ts'
 import { rosterDigest, rosterSchema } from '../peer/membership/roster.ts'
 import { equivocationSchema, provenChangesSchema } from '../peer/membership/roster-change.ts'

@@ -1,6 +1,6 @@
 /** The section `study` of a study file: what a site accepts beyond the settings of a single run. */
 import * as z from 'zod'
-import { maxMembers } from '../peer/limits.ts'
+import { maxMembers } from '../peer/limits/membership.ts'
 import { peerIdSchema } from '../peer/membership/swarm-document.ts'
 import { type ConfigValue, configValueSchema } from '../settings/config.ts'
 import { describeAllowed, numberAboveSetting, setting, wholeSetting } from '../util/settings-table.ts'

@@ -6,7 +6,7 @@
 import * as z from 'zod'
 import { dataSettings } from '../data/data-settings.ts'
 import { sharedFactsSchema } from '../model/trainer/stated-facts.ts'
-import { maxMembers } from '../peer/limits.ts'
+import { maxMembers } from '../peer/limits/membership.ts'
 import { nameRule, nameSchema } from '../peer/membership/names.ts'
 import { rolePattern } from '../peer/membership/roster.ts'
 import { peerIdSchema } from '../peer/membership/swarm-document.ts'

@@ -190,7 +190,7 @@ const protocolLists = ['src/protocols/protocol-table.ts', 'src/protocols/protoco
 /** The subfolders of a folder, from top to bottom. Each imports only those that follow it. */
 const subfolders: Readonly<Record<string, readonly string[]>> = {
   daemon: ['run', 'waiting', 'start', 'learner', 'attendance', 'membership', 'recovery', 'cost', 'status'],
-  peer: ['messages', 'services', 'datagrams', 'membership', 'pull', 'host', 'network', 'base'],
+  peer: ['messages', 'services', 'datagrams', 'membership', 'pull', 'host', 'network', 'base', 'limits'],
   model: [
     'thread',
     'use',

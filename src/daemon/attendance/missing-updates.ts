@@ -1,6 +1,6 @@
 /** Counts the members without an update in each recent round. Each of them uses up one of the f tolerated faults. */
 import type { PeerId, Step } from '../../messaging/mesh.ts'
-import { maxNotedSteps } from '../../peer/limits.ts'
+import { maxNotedSteps } from '../../peer/limits/notes.ts'
 import { isMiss, type Mark } from '../status/member-history.ts'
 
 export class MissingUpdates {

@@ -13,7 +13,7 @@ import {
 } from '../../model/trainer/stated-facts.ts'
 import { Trainer } from '../../model/trainer/trainer.ts'
 import type { Host } from '../../peer/host/host.ts'
-import { maxStatedFactsBytes } from '../../peer/limits.ts'
+import { maxStatedFactsBytes } from '../../peer/limits/notes.ts'
 import { shareWithMembers } from '../../peer/services/share-with-members.ts'
 import type { SwarmSettings } from '../../swarm-file/swarm-schema.ts'
 import type { Log } from '../../util/log.ts'

@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import { peerError } from '../../peer/errors.ts'
 import type { Host } from '../../peer/host/host.ts'
 import type { Identity } from '../../peer/identity.ts'
-import { maxDescriptionLength } from '../../peer/limits.ts'
+import { maxDescriptionLength } from '../../peer/limits/membership.ts'
 import { fetchDocument } from '../../peer/membership/admission-client.ts'
 import { verifyRoster } from '../../peer/membership/roster.ts'
 import {

@@ -6,7 +6,7 @@
 import { isSummarised } from '../../dashboard/large-swarm.ts'
 import type { PeerId } from '../../messaging/mesh.ts'
 import type { Identity } from '../../peer/identity.ts'
-import { maxAddresses } from '../../peer/limits.ts'
+import { maxAddresses } from '../../peer/limits/network.ts'
 import { join } from '../../peer/membership/admission-client.ts'
 import type { AddressBook, CompleteSwarm } from '../../peer/membership/admission-frames.ts'
 import { AdmissionServer } from '../../peer/membership/admission-server.ts'

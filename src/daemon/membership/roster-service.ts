@@ -5,7 +5,7 @@
 import type { Evidence } from '../../messaging/inbox.ts'
 import type { PeerId, Step } from '../../messaging/mesh.ts'
 import type { Host } from '../../peer/host/host.ts'
-import { maxOpenVotes, maxRosterChanges } from '../../peer/limits.ts'
+import { maxOpenVotes, maxRosterChanges } from '../../peer/limits/membership.ts'
 import {
   type Equivocation,
   isSameProposal,

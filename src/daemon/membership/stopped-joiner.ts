@@ -1,7 +1,7 @@
 /** A joiner that a signed fact stops says so, because the founder would wait for it without knowing why. */
 import { timeoutSignal } from '../../peer/base/own-time.ts'
 import type { Host } from '../../peer/host/host.ts'
-import { maxStrangers } from '../../peer/limits.ts'
+import { maxStrangers } from '../../peer/limits/connections.ts'
 import { fetchDocument } from '../../peer/membership/admission-client.ts'
 import type { SwarmSettings } from '../../swarm-file/swarm-schema.ts'
 import { printable } from '../../util/coded-error.ts'

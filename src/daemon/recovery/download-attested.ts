@@ -8,7 +8,7 @@
  */
 
 import type { Milliseconds, PeerId, Step } from '../../messaging/mesh.ts'
-import { callTimeoutMs } from '../../peer/limits.ts'
+import { callTimeoutMs } from '../../peer/limits/requests.ts'
 import { withChildSignal } from '../../util/signal.ts'
 import type { AttestationOptions } from './collect-attestations.ts'
 import type { DownloadOptions } from './download-models.ts'

@@ -1,6 +1,6 @@
 /** Asks members the same question again and again, until their answers settle it. */
 import type { Clock, Milliseconds, PeerId } from '../../messaging/mesh.ts'
-import { firstPauseMs } from '../../peer/limits.ts'
+import { firstPauseMs } from '../../peer/limits/requests.ts'
 import { answerOf, type CallResult } from '../../peer/membership/json-call.ts'
 import { withChildSignal } from '../../util/signal.ts'
 

@@ -1,6 +1,6 @@
 /** Sends this member's latest model to members that return. */
 import type { PeerId, Step } from '../../messaging/mesh.ts'
-import { fileFrameBytes } from '../../peer/limits.ts'
+import { fileFrameBytes } from '../../peer/limits/requests.ts'
 import { type BytesOrFile, readBytes } from '../../util/stored-data.ts'
 import { bytesOf, declareFrozen } from '../../util/typed-array.ts'
 import { stepBytes } from './handover.ts'

@@ -2,7 +2,7 @@
 import type { PeerId } from '../../messaging/mesh.ts'
 import { timeoutSignal } from '../../peer/base/own-time.ts'
 import { stretchFactor } from '../../peer/base/stretch-factor.ts'
-import { notePauseMs } from '../../peer/limits.ts'
+import { notePauseMs } from '../../peer/limits/notes.ts'
 import { type Note, noteProtocol } from '../../peer/services/member-notes.ts'
 import { shareWithMembers } from '../../peer/services/share-with-members.ts'
 import { hasTimetable } from '../../settings/defences.ts'

@@ -3,7 +3,7 @@
 import type { PeerId } from '../../messaging/mesh.ts'
 import type { Host } from '../../peer/host/host.ts'
 import type { Libp2pMesh } from '../../peer/libp2p-mesh.ts'
-import { maxAttestedRanges } from '../../peer/limits.ts'
+import { maxAttestedRanges } from '../../peer/limits/attestations.ts'
 import type { ChangedRoster } from '../../peer/membership/roster-history.ts'
 import {
   type AskForAttestation,

@@ -6,7 +6,7 @@
  * has missed a step if more than f members say so.
  */
 import type { PeerId, Step } from '../../messaging/mesh.ts'
-import { maxNotedSteps } from '../../peer/limits.ts'
+import { maxNotedSteps } from '../../peer/limits/notes.ts'
 import type { Note } from '../../peer/services/member-notes.ts'
 import type { DaemonStatus } from '../../status/status.ts'
 import type { CodedError } from '../../util/coded-error.ts'

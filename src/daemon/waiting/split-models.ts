@@ -4,7 +4,7 @@
  */
 import type { StepReport } from '../../agreement/step-report.ts'
 import type { PeerId, Step } from '../../messaging/mesh.ts'
-import { comparedRounds, maxNotedSteps } from '../../peer/limits.ts'
+import { comparedRounds, maxNotedSteps } from '../../peer/limits/notes.ts'
 import type { Note } from '../../peer/services/member-notes.ts'
 import type { CodedError } from '../../util/coded-error.ts'
 import { sha256, toHex } from '../../util/digest.ts'

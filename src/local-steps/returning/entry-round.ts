@@ -8,7 +8,7 @@ import { attestedStep, attestersOf, newestFirst } from '../../daemon/recovery/cl
 import type { RecoveryRules } from '../../daemon/recovery/recovery-rules.ts'
 import { otherTrainers, pollWitnesses, type Witnesses } from '../../daemon/recovery/witnesses.ts'
 import type { Milliseconds, PeerId, Step } from '../../messaging/mesh.ts'
-import { callTimeoutMs } from '../../peer/limits.ts'
+import { callTimeoutMs } from '../../peer/limits/requests.ts'
 import type { AttestationAnswer } from '../../peer/services/attestations.ts'
 
 export interface EntryOptions extends Witnesses {

@@ -2,7 +2,8 @@
 
 import { otherTrainers, pollWitnesses, type Witnesses } from '../../daemon/recovery/witnesses.ts'
 import type { Milliseconds, PeerId, Step } from '../../messaging/mesh.ts'
-import { callTimeoutMs, maxMembers } from '../../peer/limits.ts'
+import { maxMembers } from '../../peer/limits/membership.ts'
+import { callTimeoutMs } from '../../peer/limits/requests.ts'
 import type { AttestationAnswer, AttestedInputs } from '../../peer/services/attestations.ts'
 import type { RoundInputs } from './return-service.ts'
 

@@ -17,11 +17,7 @@ export const maxTrainerParameters = 500_000_000
 export const maxTensors = 50_000
 const tooManyTensors = `the model has more than ${maxTensors} tensors. Freeze some, or merge small ones`
 
-/**
- * The most characters in one message of a script.
- *
- * The longest line that medoid reads, in characters. This is enough for a list of about 50,000 tensors.
- */
+/** The most characters in one message of a script. This is enough for a list of about 50,000 tensors. */
 export const maxMessageLength = 8 * 1024 * 1024
 
 const tensor = z.object({

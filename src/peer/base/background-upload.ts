@@ -5,7 +5,7 @@
 import type { Connection, Stream } from '@libp2p/interface'
 import type { Milliseconds } from '../../messaging/mesh.ts'
 import { abortable } from '../../util/signal.ts'
-import { pieceBytes } from '../limits.ts'
+import { pieceBytes } from '../limits/pulls.ts'
 import { sendQueueOf } from './internals.ts'
 import { type Bytes, closeSignal } from './stream-io.ts'
 import { systemClock } from './system.ts'

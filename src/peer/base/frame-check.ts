@@ -3,7 +3,7 @@
  * neither the number of frames nor the number of protocol proposals, so a peer could waste CPU time with either.
  */
 
-import { maxLengthBytes, maxProposals } from '../limits.ts'
+import { maxLengthBytes, maxProposals } from '../limits/streams.ts'
 import type { Bytes } from './stream-io.ts'
 
 /**

@@ -1,6 +1,6 @@
 /** A leaky-bucket rate limiter. An `Allowance` gives the size of the bucket and the rate at which it drains. */
 import type { Milliseconds } from '../../messaging/mesh.ts'
-import type { Allowance } from '../limits.ts'
+import type { Allowance } from '../limits/allowance.ts'
 
 export class LeakyBucket {
   #used = 0

@@ -7,7 +7,7 @@
  */
 import type { Stream, StreamMuxer } from '@libp2p/interface'
 import type { Milliseconds } from '../../messaging/mesh.ts'
-import { maxDownloadWindowBytes, pieceBytes } from '../limits.ts'
+import { maxDownloadWindowBytes, pieceBytes } from '../limits/pulls.ts'
 import { controlWindow, grantWindow } from './internals.ts'
 import { systemClock } from './system.ts'
 

@@ -5,7 +5,7 @@ import { pipe } from 'it-pipe'
 import type { Uint8ArrayList } from 'uint8arraylist'
 import type { Milliseconds } from '../../messaging/mesh.ts'
 import { joinInto } from '../../util/typed-array.ts'
-import { maxLengthBytes } from '../limits.ts'
+import { maxLengthBytes } from '../limits/streams.ts'
 import { IdleTimer, timeoutSignal } from './own-time.ts'
 
 export type Bytes = Uint8Array | Uint8ArrayList

@@ -9,7 +9,8 @@
  */
 import type { Connection, Stream } from '@libp2p/interface'
 import type { PeerId } from '../../messaging/mesh.ts'
-import { connectionChangeAllowance, pieceBytes } from '../limits.ts'
+import { connectionChangeAllowance } from '../limits/connections.ts'
+import { pieceBytes } from '../limits/pulls.ts'
 import { unsentBytes } from './internals.ts'
 import { LeakyBucket } from './leaky-bucket.ts'
 import { systemClock } from './system.ts'

@@ -22,7 +22,7 @@ import {
   workPerMebibyteMs,
   workPerMessageMs,
   workPerSocketMs,
-} from '../limits.ts'
+} from '../limits/cpu-time.ts'
 import { ownTimeMs, threadTimeMs } from './own-time.ts'
 
 /**

@@ -29,7 +29,7 @@ import {
   maxDatagramBacklogBytes,
   minDatagramCostBytes,
   uselessDatagramAllowance,
-} from '../limits.ts'
+} from '../limits/datagrams.ts'
 
 export type Family = keyof UdpPorts
 

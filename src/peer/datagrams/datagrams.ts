@@ -25,14 +25,10 @@ import type { InboxLimits } from '../../messaging/inbox.ts'
 import type { Fault, Member, PeerId, Step, Tag } from '../../messaging/mesh.ts'
 import type { Host } from '../host/host.ts'
 import type { Presence } from '../host/presence.ts'
-import {
-  datagramBytesPerSecond,
-  firstPauseMs,
-  lastPauseMs,
-  maxDatagramFaults,
-  maxDatagramStreams,
-  type WireLimits,
-} from '../limits.ts'
+import { datagramBytesPerSecond, maxDatagramFaults } from '../limits/datagrams.ts'
+import type { WireLimits } from '../limits/pulls.ts'
+import { firstPauseMs, lastPauseMs } from '../limits/requests.ts'
+import { maxDatagramStreams } from '../limits/streams.ts'
 import { DatagramKeys, invitationHandler, invite, type ReceivingKey } from './datagram-keys.ts'
 import { DatagramQueue } from './datagram-queue.ts'
 import { type DatagramSockets, openDatagramSockets } from './datagram-sockets.ts'

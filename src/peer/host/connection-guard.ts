@@ -25,15 +25,13 @@ import type { WorkBudget } from '../base/work-budget.ts'
 import type { ConnectionRefusal } from '../errors.ts'
 import {
   allStrangersAllowance,
-  gossipFrameAllowance,
-  maxStreamsPerConnection,
-  maxStreamWindowBytes,
   maxUnsentBytes,
-  maxYamuxFrameBytes,
   memberAllowance,
   type PeerAllowance,
   strangerAllowance,
-} from '../limits.ts'
+} from '../limits/connections.ts'
+import { gossipFrameAllowance } from '../limits/gossip.ts'
+import { maxStreamsPerConnection, maxStreamWindowBytes, maxYamuxFrameBytes } from '../limits/streams.ts'
 import { relayOf } from '../network/addresses.ts'
 import { CircuitEnd } from '../network/circuit.ts'
 import { reuseKeyObjects, speedUpDecryption } from './libp2p-tuning.ts'

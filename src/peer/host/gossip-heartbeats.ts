@@ -6,7 +6,7 @@ import type { GossipSub } from '@chainsafe/libp2p-gossipsub'
 import { gossipHeartbeatMs, isLargeSwarm } from '../../messaging/relay-times.ts'
 import { skipHeartbeats } from '../base/internals.ts'
 import { ownTimeMs } from '../base/own-time.ts'
-import { maxSkippedHeartbeats } from '../limits.ts'
+import { maxSkippedHeartbeats } from '../limits/gossip.ts'
 
 /** A skipped heartbeat does not age the messages, so each is still listed equally often. */
 export function paceHeartbeats(gossip: Pick<GossipSub, 'getPeers'>, now = ownTimeMs): void {

@@ -6,7 +6,8 @@ import { gossipRequestDelayMs, isLargeSwarm } from '../../messaging/relay-times.
 import { copyBytes } from '../../util/typed-array.ts'
 import { hasSeen, interceptListedIds } from '../base/internals.ts'
 import { IdleTimer, ownTimeMs } from '../base/own-time.ts'
-import { listerDoublingMs, maxListedIds, maxMembers } from '../limits.ts'
+import { listerDoublingMs, maxListedIds } from '../limits/gossip.ts'
+import { maxMembers } from '../limits/membership.ts'
 
 interface ListedMessage {
   readonly topicID: string

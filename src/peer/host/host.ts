@@ -24,7 +24,7 @@ import {
   type HostLimits,
   maxConnections,
   maxConnectionsPerSecondPerHost,
-} from '../limits.ts'
+} from '../limits/connections.ts'
 import { ownAddresses } from '../network/address-scope.ts'
 import { lookupDialable } from '../network/addresses.ts'
 import type { Certificate } from '../network/certificate.ts'

@@ -17,7 +17,7 @@ import {
   transportOf,
   wrapCiphers,
 } from '../base/internals.ts'
-import { pieceBytes } from '../limits.ts'
+import { pieceBytes } from '../limits/pulls.ts'
 import { transportFor } from '../network/addresses.ts'
 
 /** libp2p's encryption (Noise) uses `node:crypto` for messages of at least this size, otherwise WebAssembly. */

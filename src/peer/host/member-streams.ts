@@ -14,7 +14,7 @@ import { type ProtocolName, protocolId } from '../../gossip/wire.ts'
 import type { Fault, Member, Milliseconds, PeerId } from '../../messaging/mesh.ts'
 import { IdleTimer, timeoutSignal } from '../base/own-time.ts'
 import { endReading, isInvalidFrame, openConnection, receiveFrames, sendFrames } from '../base/stream-io.ts'
-import type { WireLimits } from '../limits.ts'
+import type { WireLimits } from '../limits/pulls.ts'
 import type { Host } from './host.ts'
 import { openForRequest } from './open-stream.ts'
 

@@ -2,7 +2,7 @@
 import type { Connection } from '@libp2p/interface'
 import type { Milliseconds, PeerId } from '../../messaging/mesh.ts'
 import { IdleTimer } from '../base/own-time.ts'
-import { maxCircuitDials } from '../limits.ts'
+import { maxCircuitDials } from '../limits/relays.ts'
 import { relayOf } from '../network/addresses.ts'
 import { type Neighbours, neighboursOf } from '../network/relay-choice.ts'
 import type { Host } from './host.ts'

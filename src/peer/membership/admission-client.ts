@@ -18,11 +18,11 @@ import {
   candidatePauseMs,
   firstJoinPauseMs,
   lastJoinPauseMs,
-  maxAddresses,
   maxAdmissionAnswerBytes,
   maxMembers,
   maxRosterChanges,
-} from '../limits.ts'
+} from '../limits/membership.ts'
+import { maxAddresses } from '../limits/network.ts'
 import { dialableAddresses, isOnThisMachine } from '../network/addresses.ts'
 import { dialFirst } from '../network/dial-first.ts'
 import { parseAddress, parseAddresses } from '../network/invitation.ts'

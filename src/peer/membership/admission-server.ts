@@ -33,7 +33,8 @@ import { type CodedError, printable } from '../../util/coded-error.ts'
 import { closeWithin, endReading, tryOn } from '../base/stream-io.ts'
 import { peerError } from '../errors.ts'
 import { createSigner, type Identity, isPeerId } from '../identity.ts'
-import { admissionCloseTimeoutMs, admissionRequestTimeoutMs, maxAddresses } from '../limits.ts'
+import { admissionCloseTimeoutMs, admissionRequestTimeoutMs } from '../limits/membership.ts'
+import { maxAddresses } from '../limits/network.ts'
 import { dialableAddresses, isOnThisMachine } from '../network/addresses.ts'
 import {
   type AddressBook,

@@ -14,7 +14,7 @@ import * as z from 'zod'
 import type { PeerId } from '../../messaging/mesh.ts'
 import { systemClock } from '../base/system.ts'
 import type { Host } from '../host/host.ts'
-import { lastPauseMs } from '../limits.ts'
+import { lastPauseMs } from '../limits/requests.ts'
 import { answerOf, call, serveCalls } from './json-call.ts'
 
 export const processProtocol = {

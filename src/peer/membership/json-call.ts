@@ -7,7 +7,8 @@ import { abortable } from '../../util/signal.ts'
 import { timeoutSignal } from '../base/own-time.ts'
 import { closeWithin, endReading, sendFrame } from '../base/stream-io.ts'
 import type { Host } from '../host/host.ts'
-import { callTimeoutMs, maxCallStreams } from '../limits.ts'
+import { callTimeoutMs } from '../limits/requests.ts'
+import { maxCallStreams } from '../limits/streams.ts'
 import { receiveJson } from './admission-frames.ts'
 
 export interface CallProtocol<Request, Answer> {

@@ -6,7 +6,7 @@
 import type { Connection, Libp2p } from '@libp2p/interface'
 import type { Milliseconds, PeerId } from '../../messaging/mesh.ts'
 import { systemClock } from '../base/system.ts'
-import { admissionRequestTimeoutMs } from '../limits.ts'
+import { admissionRequestTimeoutMs } from '../limits/membership.ts'
 import { type JoinOptions, requestRoster } from './admission-client.ts'
 import type { CompleteSwarm } from './admission-frames.ts'
 

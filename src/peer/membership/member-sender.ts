@@ -7,7 +7,7 @@ import type { Connection } from '@libp2p/interface'
 import type { Milliseconds, PeerId } from '../../messaging/mesh.ts'
 import { systemClock } from '../base/system.ts'
 import type { Host } from '../host/host.ts'
-import { firstPauseMs, lastPauseMs } from '../limits.ts'
+import { firstPauseMs, lastPauseMs } from '../limits/requests.ts'
 
 export interface MemberSenderOptions {
   readonly isReceiver: (peer: PeerId) => boolean

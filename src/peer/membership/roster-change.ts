@@ -5,7 +5,7 @@ import * as z from 'zod'
 import { maxSignedBytes } from '../../gossip/announcement.ts'
 import { prefixes } from '../../gossip/wire.ts'
 import { canonicalJson, sha256, toHex } from '../../util/digest.ts'
-import { maxMembers, maxOpenVotes, maxRosterChanges } from '../limits.ts'
+import { maxMembers, maxOpenVotes, maxRosterChanges } from '../limits/membership.ts'
 import { digestSchema, peerIdSchema, signatureSchema } from './swarm-document.ts'
 
 export const proposalSchema = z.strictObject({

@@ -10,7 +10,7 @@ import { sameBytes } from '../../gossip/chunks.ts'
 import type { Member, PeerId, Step, Tag } from '../../messaging/mesh.ts'
 import { formatTag } from '../../messaging/tag.ts'
 import { sha256, toHex } from '../../util/digest.ts'
-import { maxMembers, maxRosterChanges } from '../limits.ts'
+import { maxMembers, maxRosterChanges } from '../limits/membership.ts'
 import { type Roster, rosterDigest } from './roster.ts'
 import {
   changeBytes,

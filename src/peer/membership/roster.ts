@@ -11,7 +11,7 @@ import type { Member, PeerId } from '../../messaging/mesh.ts'
 import { canonicalJson, sha256 } from '../../util/digest.ts'
 import { peerError } from '../errors.ts'
 import { type Identity, isSignedBy, signDocumentBytes } from '../identity.ts'
-import { maxMembers } from '../limits.ts'
+import { maxMembers } from '../limits/membership.ts'
 import {
   digestSchema,
   peerIdSchema,

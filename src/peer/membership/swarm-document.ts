@@ -8,7 +8,7 @@ import type { PeerId } from '../../messaging/mesh.ts'
 import { sha256, toHex } from '../../util/digest.ts'
 import { peerError } from '../errors.ts'
 import { type Identity, isPeerId, isSignedBy, signDocumentBytes } from '../identity.ts'
-import { maxDescriptionLength } from '../limits.ts'
+import { maxDescriptionLength } from '../limits/membership.ts'
 
 export interface SwarmDocument {
   /** The settings of the swarm, as canonical JSON. */

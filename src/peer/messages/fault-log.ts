@@ -5,7 +5,7 @@
 import type { FaultKind } from '../../messaging/fault.ts'
 import type { Fault, PeerId } from '../../messaging/mesh.ts'
 import { formatTag } from '../../messaging/tag.ts'
-import { maxCountedFaults } from '../limits.ts'
+import { maxCountedFaults } from '../limits/gossip.ts'
 
 /** All faults of one kind by one peer. */
 export interface FaultCount {

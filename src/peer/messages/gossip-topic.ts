@@ -13,7 +13,7 @@ import { cachedMessagesOf, cacheForListing, forgetSeen, gossipToOne, markSeen } 
 import { stretchFactor } from '../base/stretch-factor.ts'
 import { hasGossipStream } from '../host/gossip-streams.ts'
 import type { Host } from '../host/host.ts'
-import { maxCachedGossipBytes, maxListedIds } from '../limits.ts'
+import { maxCachedGossipBytes, maxListedIds } from '../limits/gossip.ts'
 
 export interface GossipTopicOptions {
   readonly host: Host

@@ -19,7 +19,7 @@ import { receiveFrames, sendFrame } from '../base/stream-io.ts'
 import { systemClock } from '../base/system.ts'
 import type { MemberStreams } from '../host/member-streams.ts'
 import type { Presence } from '../host/presence.ts'
-import { maxHelloBytes } from '../limits.ts'
+import { maxHelloBytes } from '../limits/gossip.ts'
 import { digestSchema } from '../membership/swarm-document.ts'
 import { RepeatedSends } from './repeated-sends.ts'
 

@@ -5,7 +5,7 @@
 import type { Clock } from '../../messaging/mesh.ts'
 import { gossipTargets } from '../../messaging/relay-times.ts'
 import { abortable } from '../../util/signal.ts'
-import { askPauseMs } from '../limits.ts'
+import { askPauseMs } from '../limits/gossip.ts'
 
 interface OverdueMessage {
   readonly hasArrived: () => boolean

@@ -3,7 +3,7 @@ import type { Milliseconds, PeerId } from '../../messaging/mesh.ts'
 import { isLargeSwarm } from '../../messaging/relay-times.ts'
 import { systemClock } from '../base/system.ts'
 import type { Presence } from '../host/presence.ts'
-import { lastResendPauseMs } from '../limits.ts'
+import { lastResendPauseMs } from '../limits/gossip.ts'
 
 export interface RepeatedSendsOptions {
   readonly memberCount: number

@@ -4,7 +4,7 @@ import { networkInterfaces } from 'node:os'
 import type { Libp2p } from '@libp2p/interface'
 import { CODE_P2P, type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import { componentsOf } from '../base/internals.ts'
-import { maxAddresses } from '../limits.ts'
+import { maxAddresses } from '../limits/network.ts'
 import { isInBlockList, loopback } from './addresses.ts'
 
 /** Where an address can be reached from: anywhere, the same private network, or this machine only. */

@@ -11,7 +11,7 @@ import { Uint8ArrayList } from 'uint8arraylist'
 import type { Milliseconds } from '../../messaging/mesh.ts'
 import { limitWindow, unsentBytes } from '../base/internals.ts'
 import { tryOn } from '../base/stream-io.ts'
-import { circuitWindowBytes, maxRelayBacklogBytes } from '../limits.ts'
+import { circuitWindowBytes, maxRelayBacklogBytes } from '../limits/relays.ts'
 
 /** Maximum number of bytes that one read delivers. A socket has the same limit. */
 const readBytes = 64 * 1024

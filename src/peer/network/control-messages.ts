@@ -6,7 +6,7 @@ import type { Stream } from '@libp2p/interface'
 import { byteStream } from '@libp2p/utils'
 import { reader, writer } from 'protons-runtime'
 import { sendFrame } from '../base/stream-io.ts'
-import { maxControlMessageBytes } from '../limits.ts'
+import { maxControlMessageBytes } from '../limits/network.ts'
 
 /** The fields of a message, keyed by field number. If a field is repeated, only its last value is kept. */
 export type Fields = Readonly<Record<number, number | Uint8Array>>

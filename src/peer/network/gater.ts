@@ -18,7 +18,7 @@ import { GreetingCheck } from '../base/frame-check.ts'
 import { inspectFirstBytes } from '../base/internals.ts'
 import type { SocketMeter } from '../base/traffic.ts'
 import type { ConnectionRefusal } from '../errors.ts'
-import { maxConnectionsPerMember, maxPendingHandshakes, maxStrangers } from '../limits.ts'
+import { maxConnectionsPerMember, maxPendingHandshakes, maxStrangers } from '../limits/connections.ts'
 
 export interface GaterOptions {
   readonly strangerIdleMs: Milliseconds

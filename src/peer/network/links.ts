@@ -12,7 +12,7 @@ import { IdleTimer } from '../base/own-time.ts'
 import { openConnection } from '../base/stream-io.ts'
 import { stretchFactor } from '../base/stretch-factor.ts'
 import { systemClock } from '../base/system.ts'
-import { maxAddresses, maxKnownAddresses } from '../limits.ts'
+import { maxAddresses, maxKnownAddresses } from '../limits/network.ts'
 import {
   dialableAddresses,
   isOnThisMachine,

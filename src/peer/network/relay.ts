@@ -27,7 +27,7 @@ import {
   relayedAllowance,
   rewardedCircuitAllowance,
   workPerCircuitMs,
-} from '../limits.ts'
+} from '../limits/relays.ts'
 import { circuitAddress, relayOf } from './addresses.ts'
 import { CircuitEnd, forward } from './circuit.ts'
 import {

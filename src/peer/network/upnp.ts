@@ -9,7 +9,7 @@ import { isIPv4 } from 'node:net'
 import { setInterval } from 'node:timers/promises'
 import type { Milliseconds } from '../../messaging/mesh.ts'
 import { withChildSignal } from '../../util/signal.ts'
-import { maxRouterAnswerBytes, maxRouterCandidates } from '../limits.ts'
+import { maxRouterAnswerBytes, maxRouterCandidates } from '../limits/network.ts'
 
 /** An IPv4 address and a port. */
 export interface Ipv4Endpoint {

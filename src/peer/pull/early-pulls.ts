@@ -12,7 +12,7 @@ import { formatTag } from '../../messaging/tag.ts'
 import { lineOf } from '../base/line.ts'
 import { sendFrame, tryOn } from '../base/stream-io.ts'
 import type { MemberStreams } from '../host/member-streams.ts'
-import { maxEarlyBytes } from '../limits.ts'
+import { maxEarlyBytes } from '../limits/pulls.ts'
 
 interface EarlyPull {
   readonly tag: string

@@ -17,7 +17,7 @@ import type { FaultKind } from '../../messaging/fault.ts'
 import type { Milliseconds } from '../../messaging/mesh.ts'
 import { IdleTimer } from '../base/own-time.ts'
 import { type Bytes, isInvalidFrame, receiveFrames, sendFrame } from '../base/stream-io.ts'
-import { maxPullTimeouts } from '../limits.ts'
+import { maxPullTimeouts } from '../limits/pulls.ts'
 import type { Transfer } from './payload.ts'
 import type { PullMeter } from './pull-rates.ts'
 

@@ -5,7 +5,7 @@
  */
 import type { Milliseconds, PeerId } from '../../messaging/mesh.ts'
 import type { Line } from '../base/line.ts'
-import { defaultWireLimits, pieceBytes } from '../limits.ts'
+import { defaultWireLimits, pieceBytes } from '../limits/pulls.ts'
 
 /**
  * A download counts as slow if its speed is below this fraction of the median speed from other members. The fraction is

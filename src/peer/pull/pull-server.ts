@@ -43,7 +43,7 @@ import {
   maxPullTimeouts,
   maxServedRequests,
   pieceBytes,
-} from '../limits.ts'
+} from '../limits/pulls.ts'
 import type { PackedChunks } from './packed-chunks.ts'
 import type { Payload } from './payload.ts'
 import { UploadWindow } from './upload-window.ts'

@@ -11,7 +11,7 @@
 import type { Stream } from '@libp2p/interface'
 import type { Uint8ArrayList } from 'uint8arraylist'
 import { onWindowUpdate, sendCreditOf } from '../base/internals.ts'
-import { pieceBytes } from '../limits.ts'
+import { pieceBytes } from '../limits/pulls.ts'
 
 /** Smaller pieces would cost more CPU time than they save in waiting. */
 export const minPieceBytes = 32 * 1024

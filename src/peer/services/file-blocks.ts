@@ -11,7 +11,7 @@ import { sha256, toHex } from '../../util/digest.ts'
 import { abortable, withChildSignal } from '../../util/signal.ts'
 import { sendFrame } from '../base/stream-io.ts'
 import type { Host } from '../host/host.ts'
-import { fileFrameBytes } from '../limits.ts'
+import { fileFrameBytes } from '../limits/requests.ts'
 import { answerOf, call, serveRequests } from '../membership/json-call.ts'
 import { fileFetcher, maxFileBlocks } from './member-files.ts'
 

@@ -9,7 +9,7 @@
  */
 import * as z from 'zod'
 import { missCauses } from '../../util/format.ts'
-import { comparedRounds, maxNoteBytes, maxNotedSteps, maxPatienceMs } from '../limits.ts'
+import { comparedRounds, maxNoteBytes, maxNotedSteps, maxPatienceMs } from '../limits/notes.ts'
 import { signedNameSchema } from '../membership/names.ts'
 
 const steps = z.array(z.tuple([z.int().min(1), z.enum(missCauses)])).max(maxNotedSteps)

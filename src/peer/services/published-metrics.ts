@@ -12,7 +12,7 @@ import { printable } from '../../util/coded-error.ts'
 import { abortable } from '../../util/signal.ts'
 import { timeoutSignal } from '../base/own-time.ts'
 import type { Host } from '../host/host.ts'
-import { maxMetricNames, maxMetricsBytes, metricsTimeoutMs } from '../limits.ts'
+import { maxMetricNames, maxMetricsBytes, metricsTimeoutMs } from '../limits/notes.ts'
 import { call, serveRequests } from '../membership/json-call.ts'
 import { shareWithMembers } from './share-with-members.ts'
 

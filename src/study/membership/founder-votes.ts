@@ -1,6 +1,6 @@
 /** The founder's part in a vote: it collects the signed votes, names the first run of a change, and passes both on. */
 import type { PeerId } from '../../messaging/mesh.ts'
-import { maxOpenVotes } from '../../peer/limits.ts'
+import { maxOpenVotes } from '../../peer/limits/membership.ts'
 import { hasEnded, type StudyRun } from '../history.ts'
 import type { StudySite } from '../site.ts'
 import { type Study, siteName } from '../study-file.ts'

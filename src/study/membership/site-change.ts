@@ -2,7 +2,7 @@
 import * as z from 'zod'
 import type { PeerId } from '../../messaging/mesh.ts'
 import { createSigner, createVerifier, type Identity } from '../../peer/identity.ts'
-import { maxMembers } from '../../peer/limits.ts'
+import { maxMembers } from '../../peer/limits/membership.ts'
 import { nameSchema } from '../../peer/membership/names.ts'
 import { digestSchema, peerIdSchema, signatureSchema } from '../../peer/membership/swarm-document.ts'
 import { canonicalJson, type Json, sha256, toHex } from '../../util/digest.ts'

@@ -1,7 +1,7 @@
 /** The files in which a site keeps the decided changes of the sites, the open votes, and its own vote. */
 
 import * as z from 'zod'
-import { maxMembers } from '../../peer/limits.ts'
+import { maxMembers } from '../../peer/limits/membership.ts'
 import { writeFileAtomic } from '../../util/write-file.ts'
 import { studyError } from '../errors.ts'
 import { readStudyJson, studyPaths, writeStudyJson } from '../study-directory.ts'

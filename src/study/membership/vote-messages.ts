@@ -1,6 +1,6 @@
 /** The part of a poll and of its answer that is about the list of sites. The release 0.5.0 neither sends nor reads it. */
 import * as z from 'zod'
-import { maxOpenVotes } from '../../peer/limits.ts'
+import { maxOpenVotes } from '../../peer/limits/membership.ts'
 import { digestSchema } from '../../peer/membership/swarm-document.ts'
 import { sha256, toHex } from '../../util/digest.ts'
 import {

@@ -5,7 +5,7 @@
  * changes of one list can both pass only with a vote that was withdrawn.
  */
 import type { PeerId } from '../../messaging/mesh.ts'
-import { maxMembers } from '../../peer/limits.ts'
+import { maxMembers } from '../../peer/limits/membership.ts'
 import { findLookAlike } from '../../peer/membership/names.ts'
 import { hasBehaviour } from '../../util/behaviours.ts'
 import { isCodedError, reasonOf } from '../../util/coded-error.ts'

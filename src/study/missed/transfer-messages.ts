@@ -3,7 +3,7 @@
  * through the founder. Either side may ask for one piece of a file, and gets it with the other side's next message.
  */
 import * as z from 'zod'
-import { maxMetricsBytes } from '../../peer/limits.ts'
+import { maxMetricsBytes } from '../../peer/limits/notes.ts'
 import { peerIdSchema, signatureSchema } from '../../peer/membership/swarm-document.ts'
 import { runNumberSchema } from '../history.ts'
 

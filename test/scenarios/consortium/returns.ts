@@ -1,7 +1,7 @@
 /** Checks what whole daemons promise a site that returns, and what its return may cost (test/README.md). */
 import assert from 'node:assert/strict'
 import type { Milliseconds, Step } from '../../../src/messaging/mesh.ts'
-import { fileFrameBytes } from '../../../src/peer/limits.ts'
+import { fileFrameBytes } from '../../../src/peer/limits/requests.ts'
 import { type Accident, checkpointName, hasFalseReturns, lastTrainedRound, sitesWith } from './consortium.ts'
 import { falseReturnRounds } from './false-returns.ts'
 import type { PlayedRun } from './on-daemons.ts'

@@ -5,7 +5,7 @@ import { fewExchanges, type ModelExchanges, shortExchanges } from '../../../src/
 import { deriveRounds } from '../../../src/agreement/profile.ts'
 import { type AgreementRule, parseAgreementRule } from '../../../src/agreement/rule.ts'
 import { wrapMesh } from '../../../src/messaging/wrap-mesh.ts'
-import { maxMembers } from '../../../src/peer/limits.ts'
+import { maxMembers } from '../../../src/peer/limits/membership.ts'
 import { seededRandom } from '../../../src/util/prng.ts'
 import { type Attacker, runProtocol } from '../protocols/protocol-swarm.ts'
 

@@ -12,7 +12,7 @@ import { createLibp2p } from 'libp2p'
 import { protocolId } from '../../../src/gossip/wire.ts'
 import { createHost } from '../../../src/peer/host/host.ts'
 import { type Identity, newIdentity } from '../../../src/peer/identity.ts'
-import { maxStrangers } from '../../../src/peer/limits.ts'
+import { maxStrangers } from '../../../src/peer/limits/connections.ts'
 import { fetchDocument, type JoinOptions, join } from '../../../src/peer/membership/admission-client.ts'
 import type { CompleteSwarm } from '../../../src/peer/membership/admission-frames.ts'
 import {

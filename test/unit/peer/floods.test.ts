@@ -12,12 +12,11 @@ import { FrameUsage } from '../../../src/peer/host/connection-guard.ts'
 import {
   allStrangersAllowance,
   maxConnectionsPerMember,
-  maxLengthBytes,
   maxPendingHandshakes,
-  maxProposals,
   maxStrangers,
   strangerAllowance,
-} from '../../../src/peer/limits.ts'
+} from '../../../src/peer/limits/connections.ts'
+import { maxLengthBytes, maxProposals } from '../../../src/peer/limits/streams.ts'
 import { HostilePeer, openSocket, yamuxHeader } from '../../harness/hostile-peer.ts'
 import { type Key, type Node, newKey, newKeys, rosterOf, startNode, stop } from './loopback.ts'
 

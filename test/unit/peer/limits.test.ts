@@ -8,10 +8,16 @@ import * as datagram from '../../../src/gossip/datagram.ts'
 import { maxGossipRpcBytes } from '../../../src/gossip/gossipsub.ts'
 import * as pullFrames from '../../../src/gossip/pull-frames.ts'
 import * as trainer from '../../../src/model/trainer/messages.ts'
-import * as peer from '../../../src/peer/limits.ts'
+import type { Allowance } from '../../../src/peer/limits/allowance.ts'
+import { defaultHostLimits } from '../../../src/peer/limits/connections.ts'
+import { checkLimits, defaultWireLimits } from '../../../src/peer/limits/pulls.ts'
 import { maxModelBytes } from '../../../src/swarm-file/swarm-schema.ts'
 import { isCodedError } from '../../../src/util/coded-error.ts'
 import { inlineCode, pageOf, root, tableRows } from '../../harness/markdown.ts'
+
+const peerLimits: object[] = await Promise.all(
+  globSync('src/peer/limits/*.ts', { cwd: root }).map((file) => import(`../../../${file}`)),
+)
 
 const exported: Readonly<Record<string, unknown>> = {
   maxGossipRpcBytes,
@@ -19,9 +25,9 @@ const exported: Readonly<Record<string, unknown>> = {
   ...trainer,
   ...datagram,
   ...pullFrames,
-  ...peer,
-  ...peer.defaultHostLimits,
-  ...peer.defaultWireLimits,
+  ...Object.fromEntries(peerLimits.flatMap(Object.entries)),
+  ...defaultHostLimits,
+  ...defaultWireLimits,
 }
 
 const sources = globSync('src/**/*.ts', { cwd: root })
@@ -42,9 +48,9 @@ function literalValue(name: string): number {
 function formatLimit(path: string): string {
   const [name = '', field] = path.split('.')
   const constant = exported[name] ?? literalValue(name)
-  const limit = field ? (constant as Record<string, peer.Allowance>)[field] : constant
+  const limit = field ? (constant as Record<string, Allowance>)[field] : constant
   if (typeof limit === 'number') return limit.toLocaleString('en')
-  const { atOnce, perSecond } = limit as peer.Allowance
+  const { atOnce, perSecond } = limit as Allowance
   return `${atOnce.toLocaleString('en')}, and ${perSecond.toLocaleString('en')} more each second`
 }
 
@@ -75,7 +81,7 @@ test('src/peer/README.md has the largest frame of each protocol without a named 
 })
 
 test('limits that contradict each other are rejected', () => {
-  peer.checkLimits(peer.defaultWireLimits)
+  checkLimits(defaultWireLimits)
   const wrong = [
     { inlineLimit: -1 },
     { inlineLimit: 1.5 },
@@ -87,7 +93,7 @@ test('limits that contradict each other are rejected', () => {
   ]
   for (const change of wrong)
     assert.throws(
-      () => peer.checkLimits({ ...peer.defaultWireLimits, ...change }),
+      () => checkLimits({ ...defaultWireLimits, ...change }),
       (error) => isCodedError(error, 'PEER_BAD_LIMITS'),
     )
 })

@@ -4,7 +4,7 @@ import { type TestContext, test } from 'node:test'
 import { decode, encode } from 'it-length-prefixed'
 import { decodeAnswer, encodeRequest } from '../../../src/gossip/pull-frames.ts'
 import { bytes } from '../../../src/messaging/codec.ts'
-import { maxOpenRequests, maxServedRequests } from '../../../src/peer/limits.ts'
+import { maxOpenRequests, maxServedRequests } from '../../../src/peer/limits/pulls.ts'
 import { HostilePeer, yamuxHeader } from '../../harness/hostile-peer.ts'
 import { eventually, isConnected, type Key, newKeys, rosterOf, startNode, stop } from './loopback.ts'
 

@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { createHost } from '../../../src/peer/host/host.ts'
 import { newIdentity } from '../../../src/peer/identity.ts'
-import { maxStrangers } from '../../../src/peer/limits.ts'
+import { maxStrangers } from '../../../src/peer/limits/connections.ts'
 import { openFounderChannel, servePolls } from '../../../src/peer/services/study-channel.ts'
 
 test('more sites than the limit on strangers all reach the founder, and nobody else answers for it', async (t) => {

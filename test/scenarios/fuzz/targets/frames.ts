@@ -13,7 +13,7 @@ import { decodeAnswer, decodeRequest, encodeRequest } from '../../../../src/goss
 import { formatTag, parseTag } from '../../../../src/messaging/tag.ts'
 import { FrameCheck, GreetingCheck } from '../../../../src/peer/base/frame-check.ts'
 import { FrameUsage } from '../../../../src/peer/host/connection-guard.ts'
-import { strangerAllowance } from '../../../../src/peer/limits.ts'
+import { strangerAllowance } from '../../../../src/peer/limits/connections.ts'
 import { decodeFields, encodeFields, type Fields } from '../../../../src/peer/network/control-messages.ts'
 import { oneOf, type Target } from '../target.ts'
 

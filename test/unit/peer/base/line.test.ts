@@ -5,7 +5,7 @@ import { muxerOf } from '../../../../src/peer/base/internals.ts'
 import { Line, lineOf } from '../../../../src/peer/base/line.ts'
 import { createHost } from '../../../../src/peer/host/host.ts'
 import { openForRequest } from '../../../../src/peer/host/open-stream.ts'
-import { maxDownloadWindowBytes, pieceBytes } from '../../../../src/peer/limits.ts'
+import { maxDownloadWindowBytes, pieceBytes } from '../../../../src/peer/limits/pulls.ts'
 import { connect, newKey } from '../loopback.ts'
 
 test('the window grows with the line, outlasts a pause, and shrinks without starving the sender', () => {

@@ -9,7 +9,16 @@ import { encodeRequest } from '../../../../src/gossip/pull-frames.ts'
 import { bytes } from '../../../../src/messaging/codec.ts'
 import { socketOf, unsentBytes } from '../../../../src/peer/base/internals.ts'
 import { WorkAccount, WorkBudget } from '../../../../src/peer/base/work-budget.ts'
-import * as limits from '../../../../src/peer/limits.ts'
+import type { HostLimits } from '../../../../src/peer/limits/connections.ts'
+import {
+  maxWorkCreditMs,
+  minCostPerMebibyteMs,
+  workPerMebibyteMs,
+  workPerSocketMs,
+} from '../../../../src/peer/limits/cpu-time.ts'
+import { gossipFrameAllowance } from '../../../../src/peer/limits/gossip.ts'
+import { maxPayloadBacklogBytes, maxServedRequests, pieceBytes } from '../../../../src/peer/limits/pulls.ts'
+import { maxYamuxFrameBytes } from '../../../../src/peer/limits/streams.ts'
 import { HostilePeer, openSocket, unlimitedWork, yamuxHeader } from '../../../harness/hostile-peer.ts'
 import { eventually, isConnected, type Key, newKeys, rosterOf, startNode, stop } from '../loopback.ts'
 
@@ -18,9 +27,9 @@ const tag = { step: 0, phase: 'note', kind: 'value', round: 0 }
 /** Accounts do not grow noticeably while a test runs. */
 const noIncome = { workPerSecondMs: 1e-9, handshakeTimeoutMs: 600_000 }
 /** The payload that is worth a full account. */
-const fullBytes = (limits.maxWorkCreditMs / limits.workPerMebibyteMs) * 2 ** 20
+const fullBytes = (maxWorkCreditMs / workPerMebibyteMs) * 2 ** 20
 
-async function twoMembers(t: TestContext, hostLimits: Partial<limits.HostLimits> = unlimitedWork) {
+async function twoMembers(t: TestContext, hostLimits: Partial<HostLimits> = unlimitedWork) {
   const keys = (await newKeys(2)) as [Key, Key]
   const roster = rosterOf(keys)
   const node = await startNode(keys[0], roster, { describe, hostLimits, wire: { frameTimeoutMs: 600_000 } })
@@ -39,7 +48,7 @@ async function twoMembers(t: TestContext, hostLimits: Partial<limits.HostLimits>
 test('an account saves up a bounded time, and pays off its debt at its share', () => {
   const account = new WorkAccount(0.25)
   account.add(1e9, 1e6)
-  account.add(-limits.maxWorkCreditMs - 100, 2e6)
+  account.add(-maxWorkCreditMs - 100, 2e6)
   assert.deepEqual(
     [0, 300, 400].map((ms) => account.waitMs(2e6 + ms)),
     [400, 100, 0],
@@ -48,7 +57,7 @@ test('an account saves up a bounded time, and pays off its debt at its share', (
 
 test('strangers gain nothing from having many addresses', () => {
   const budget = new WorkBudget(noIncome.workPerSecondMs, () => false)
-  const most = limits.maxWorkCreditMs / limits.workPerSocketMs + 1
+  const most = maxWorkCreditMs / workPerSocketMs + 1
   const admitted = Array.from({ length: 2 * most }, (_, i) => budget.admit(`address ${i}`))
   assert.equal(admitted.filter(Boolean).length, most)
 })
@@ -65,7 +74,7 @@ test('a sender pays for its bytes even if no time is measured for them', async (
   new WorkBudget(noIncome.workPerSecondMs, () => true).watch(socket, () => 'member')
   await setTimeout(1)
   assert.equal(socket.pause.mock.callCount(), 0)
-  socket.emit('data', { byteLength: (limits.maxWorkCreditMs / limits.minCostPerMebibyteMs + 1) * 2 ** 20 })
+  socket.emit('data', { byteLength: (maxWorkCreditMs / minCostPerMebibyteMs + 1) * 2 ** 20 })
   await setTimeout(1)
   socket.destroyed = true
   assert.ok(socket.pause.mock.callCount() > 0)
@@ -74,8 +83,7 @@ test('a sender pays for its bytes even if no time is measured for them', async (
 test('when strangers have used up their time, their sockets are refused, but a member connects again', async (t) => {
   const { node, member } = await twoMembers(t, noIncome)
   await member.open('pull')
-  for (let i = 0; i <= limits.maxWorkCreditMs / limits.workPerSocketMs; i++)
-    node.host.work.admit(`address ${i}`)
+  for (let i = 0; i <= maxWorkCreditMs / workPerSocketMs; i++) node.host.work.admit(`address ${i}`)
   await once(openSocket(node.host.addresses()[0], '127.0.0.3'), 'close')
   await member.dial()
 })
@@ -99,7 +107,7 @@ test('a member that wastes time is paused without blame, and is read again when 
 
 test('the header of a yamux frame that fits no window closes the connection', async (t) => {
   const { node, member } = await twoMembers(t)
-  member.muxed(yamuxHeader(0, 0, 999, 2 * limits.maxYamuxFrameBytes))
+  member.muxed(yamuxHeader(0, 0, 999, 2 * maxYamuxFrameBytes))
   await eventually(node.host, () => !isConnected(node.host, member.self))
   assert.equal(node.refusals.at(-1)?.code, 'PEER_FLOOD')
 })
@@ -108,7 +116,7 @@ test('too many gossip frames at once close their stream', async (t) => {
   const { member } = await twoMembers(t)
   await member.gossip(member.announcement(tag, Uint8Array.of(1)))
   const stream = await member.connection.newStream('/meshsub/1.1.0')
-  stream.send(new Uint8Array(limits.gossipFrameAllowance.atOnce + 1))
+  stream.send(new Uint8Array(gossipFrameAllowance.atOnce + 1))
   // The answer to this stream comes after the reset of the first one.
   await member.open('pull')
   assert.equal(stream.status, 'reset')
@@ -120,20 +128,16 @@ test('pulls whose answers are never read leave a bounded backlog', async (t) => 
   await node.mesh.publish(tag, payload)
   const digest = payloadDigest(hashPayload(payload), payload.length)
   const request = encodeRequest({ kind: 'pull', origin: node.host.self, tag, digest, firstChunk: 0 })
-  const streams = await Promise.all(
-    Array.from({ length: limits.maxServedRequests }, () => member.open('pull')),
-  )
+  const streams = await Promise.all(Array.from({ length: maxServedRequests }, () => member.open('pull')))
   member.stopReading()
   for (const stream of streams) stream.send(encode.single(request))
   // Each update of a window makes yamux pass on more, although the socket is full.
   const updates = Buffer.concat(streams.map(({ id }) => yamuxHeader(1, 0, Number(id), 1 << 20)))
-  for (let full = 0; full < 10; full += unsentBytes(connection) > limits.maxPayloadBacklogBytes ? 1 : 0) {
+  for (let full = 0; full < 10; full += unsentBytes(connection) > maxPayloadBacklogBytes ? 1 : 0) {
     assert.ok(member.muxed(updates), 'the backlog closed the connection')
     await setTimeout(5)
   }
-  assert.ok(
-    unsentBytes(connection) <= limits.maxPayloadBacklogBytes + (streams.length + 1) * limits.pieceBytes,
-  )
+  assert.ok(unsentBytes(connection) <= maxPayloadBacklogBytes + (streams.length + 1) * pieceBytes)
 })
 
 test('an address is served before other strangers only until it has cost 200 ms', () => {
@@ -141,6 +145,6 @@ test('an address is served before other strangers only until it has cost 200 ms'
   const admitted = (address: string) =>
     Array.from({ length: 3_000 }, () => budget.admit(address)).filter(Boolean).length
   admitted('a flooder')
-  const costMs = admitted('a new address') * limits.workPerSocketMs
+  const costMs = admitted('a new address') * workPerSocketMs
   assert.ok(costMs >= 200 && costMs < 220, `${costMs} ms`)
 })

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { AskedListers } from '../../../../src/peer/host/gossip-requests.ts'
-import { listerDoublingMs, maxListedIds } from '../../../../src/peer/limits.ts'
+import { listerDoublingMs, maxListedIds } from '../../../../src/peer/limits/gossip.ts'
 
 const peers = Array.from({ length: 24 }, (_, i) => `peer${i}`)
 

@@ -9,7 +9,11 @@ import { bytes } from '../../../../src/messaging/codec.ts'
 import type { ConnectionRefusal } from '../../../../src/peer/errors.ts'
 import { createHost } from '../../../../src/peer/host/host.ts'
 import { createLibp2pMesh } from '../../../../src/peer/libp2p-mesh.ts'
-import { type HostLimits, maxConnectionsPerMember, maxStrangers } from '../../../../src/peer/limits.ts'
+import {
+  type HostLimits,
+  maxConnectionsPerMember,
+  maxStrangers,
+} from '../../../../src/peer/limits/connections.ts'
 import { isCodedError } from '../../../../src/util/coded-error.ts'
 import { HostilePeer } from '../../../harness/hostile-peer.ts'
 import { eventually, type Key, type Node, newKey, newKeys, rosterOf, startNode, stop } from '../loopback.ts'

@@ -7,7 +7,7 @@ import { bytes } from '../../../../src/messaging/codec.ts'
 import type { DescribeTag, Tag } from '../../../../src/messaging/mesh.ts'
 import { gossipHeartbeats, gossipTargets } from '../../../../src/messaging/relay-times.ts'
 import { cachedMessagesOf } from '../../../../src/peer/base/internals.ts'
-import { maxCachedGossipBytes } from '../../../../src/peer/limits.ts'
+import { maxCachedGossipBytes } from '../../../../src/peer/limits/gossip.ts'
 import { connect, connectAll, type Node, newKeys, rosterOf, startNode, stop } from '../loopback.ts'
 
 const size = 60_000

@@ -11,11 +11,8 @@ import { multiaddr } from '@multiformats/multiaddr'
 import { createLibp2p } from 'libp2p'
 import { keepConnected } from '../../../../src/peer/host/connections.ts'
 import type { Host } from '../../../../src/peer/host/host.ts'
-import {
-  circuitWindowBytes,
-  maxCircuitsPerPair,
-  maxConnectionsPerMember,
-} from '../../../../src/peer/limits.ts'
+import { maxConnectionsPerMember } from '../../../../src/peer/limits/connections.ts'
+import { circuitWindowBytes, maxCircuitsPerPair } from '../../../../src/peer/limits/relays.ts'
 import { forward } from '../../../../src/peer/network/circuit.ts'
 import { receiveMessage, sendMessage } from '../../../../src/peer/network/control-messages.ts'
 import { punchProtocol } from '../../../../src/peer/network/hole-punch.ts'

@@ -5,7 +5,7 @@ import { once } from 'node:events'
 import { createServer, type RequestListener } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { type TestContext, test } from 'node:test'
-import { maxRouterAnswerBytes } from '../../../../src/peer/limits.ts'
+import { maxRouterAnswerBytes } from '../../../../src/peer/limits/network.ts'
 import { addMapping, findRouter } from '../../../../src/peer/network/upnp.ts'
 
 const host = '127.0.0.1'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { streamPair } from '@libp2p/utils'
-import { maxPullTimeouts } from '../../../../src/peer/limits.ts'
+import { maxPullTimeouts } from '../../../../src/peer/limits/pulls.ts'
 import { heapMemory, StepMemory, Transfer } from '../../../../src/peer/pull/payload.ts'
 import { pull, RequestLimiter } from '../../../../src/peer/pull/pull-client.ts'
 

@@ -5,7 +5,7 @@ import { Uint8ArrayList } from 'uint8arraylist'
 import { controlWindow, ping } from '../../../../src/peer/base/internals.ts'
 import { writeAll } from '../../../../src/peer/base/stream-io.ts'
 import { createHost } from '../../../../src/peer/host/host.ts'
-import { pieceBytes } from '../../../../src/peer/limits.ts'
+import { pieceBytes } from '../../../../src/peer/limits/pulls.ts'
 import { minPieceBytes, UploadWindow } from '../../../../src/peer/pull/upload-window.ts'
 import { connect, newKey } from '../loopback.ts'
 
