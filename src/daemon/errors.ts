@@ -35,12 +35,6 @@ export type DaemonProblem =
       readonly endsLoop: boolean
     }
   | { readonly code: 'DAEMON_LOST_FLOOR'; readonly data: string }
-  | {
-      readonly code: 'DAEMON_CANNOT_RECORD'
-      readonly data: string
-      readonly file?: string
-      readonly reason: string
-    }
   | { readonly code: 'DAEMON_LOST_MESSAGES'; readonly path: string; readonly reason: string }
   | { readonly code: 'DAEMON_NEW_KEY'; readonly data: string; readonly directories: readonly string[] }
   | { readonly code: 'DAEMON_OLD_STATE'; readonly data: string; readonly from: number }
@@ -245,9 +239,6 @@ export const daemonSentences: Sentences<DaemonProblem> = {
   /** Warning: This peer gets a new state directory and key. */
   DAEMON_NEW_KEY: ({ data, directories }) =>
     `This peer gets a new key in ${data}, because the runs in ${directories.join(', ')} are other runs. To resume one, name its directory with --data. To keep its peer id in a new run, copy its identity.key to a new directory and name that with --data.`,
-  /** The peer cannot record what it sends, so it publishes nothing. */
-  DAEMON_CANNOT_RECORD: ({ data, file = 'floor.json', reason }) =>
-    `Cannot write ${data}/${file}: ${printable(reason)}. The peer has published nothing that is not recorded there. Make room on the disk, and start the peer again with the same command.`,
   /**
    * Warning: The state directory is outdated. Unless you restored a backup, stop the other process that uses this key.
    */

@@ -31,6 +31,12 @@ export type StateProblem =
       readonly newest: number
     }
   | { readonly code: 'DAEMON_CANNOT_STREAM'; readonly data: string; readonly reason: string }
+  | {
+      readonly code: 'DAEMON_CANNOT_RECORD'
+      readonly data: string
+      readonly file?: string
+      readonly reason: string
+    }
   | { readonly code: 'DAEMON_ROUND_NOT_SAVED'; readonly data: string; readonly reason: string }
   | { readonly code: 'DAEMON_LOCAL_TENSORS_STALE'; readonly data: string }
   | { readonly code: 'DAEMON_ROUND_NOT_RESUMED'; readonly path: string }
@@ -80,6 +86,9 @@ export const stateSentences: Sentences<StateProblem> = {
   /** A member's vector cannot be kept on disk. */
   DAEMON_CANNOT_STREAM: ({ data, reason }) =>
     `Cannot keep the vectors of members in ${data}: ${printable(reason)}. Make room on the disk and start the peer again, or start it with --no-stream.`,
+  /** The peer cannot record what it sends, so it publishes nothing. */
+  DAEMON_CANNOT_RECORD: ({ data, file = 'floor.json', reason }) =>
+    `Cannot write ${data}/${file}: ${printable(reason)}. The peer has published nothing that is not recorded there. Make room on the disk, and start the peer again with the same command.`,
   /** Warning: The current round cannot be saved for a restart. */
   DAEMON_ROUND_NOT_SAVED: ({ data, reason }) =>
     `Cannot save the current round in ${data}: ${printable(reason, 400)}. The peer goes on, but a restart could cost a round. Make room on the disk.`,

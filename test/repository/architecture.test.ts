@@ -29,7 +29,6 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
   protocols: ['agreement', 'gar', 'messaging', 'util', 'waiting'],
   'local-steps': ['agreement', 'gar', 'messaging', 'protocols', 'util', 'waiting'],
   'local-steps in a daemon': [
-    'daemon',
     'local-steps',
     'messaging',
     'model',
@@ -334,11 +333,14 @@ test('a folder imports only the folders that the table allows', () => {
   )
 })
 
-test("local steps use only the daemon's recovery, its status and its errors", () => {
-  const used = imports.filter((item) => isLocal(item) && daemonSide.test(item.file)).map(resolved)
+test('local steps import nothing from the daemon, not even a type', () => {
+  const upwards = imports.filter(
+    (item) => item.file.startsWith('src/local-steps/') && folderOf(resolved(item)) === 'daemon',
+  )
   assert.deepEqual(
-    used.filter((file) => /^src\/daemon\/(?!recovery\/|status\/|errors\.ts)/.test(file)),
+    upwards.map(({ file, target }) => `${file} imports ${target}`),
     [],
+    'declare an interface in local-steps, and let the daemon implement it',
   )
 })
 

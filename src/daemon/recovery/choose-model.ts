@@ -3,14 +3,21 @@
  * model and the optimiser's state here. A first start is the case in which all members attest step 0.
  */
 import type { EntryRequest } from '../../local-steps/returning/entry-round.ts'
-import type { EarlierRound } from '../../local-steps/saved/earlier-round.ts'
 import type { ResumedRound } from '../../local-steps/saved/interfaces.ts'
+import type { SavedStart } from '../../local-steps/saved/open-resuming.ts'
 import type { Step } from '../../messaging/mesh.ts'
-import { type Attestations, attestedStep, attestersOf, type Claim, newestFirst } from './claims.ts'
+import {
+  type Attestation,
+  type Attestations,
+  attestedStep,
+  attestersOf,
+  type Claim,
+  newestFirst,
+} from '../../peer/services/claims.ts'
+import { otherTrainers, pollWitnesses, type Witnesses } from '../../peer/services/witnesses.ts'
 import { attestationOf } from './model-digest.ts'
-import type { Attestation, StepModel } from './model-source.ts'
+import type { StepModel } from './model-source.ts'
 import { keeping, type Resumption, type StateTransfer, type TransferRequest } from './state-transfer.ts'
-import { otherTrainers, pollWitnesses, type Witnesses } from './witnesses.ts'
 
 /**
  * - `saved`: the member's own model is the one for its round.
@@ -32,16 +39,6 @@ export interface Start extends Resumption {
   readonly resumed?: ResumedRound | undefined
   /** A model that the others hold already, and at which this member must arrive. */
   readonly expected?: Attestation | undefined
-}
-
-/** The round of an earlier process, with what is needed to check it against the others. */
-export interface SavedStart {
-  readonly earlier: Pick<EarlierRound, 'step' | 'hasUpdate' | 'resume'>
-  readonly witnesses: Witnesses
-  /** See the function of this name. */
-  readonly areModelsEqual: boolean
-  /** How many missed rounds this member computes from their updates, because that is no larger than a download. */
-  readonly maxReplayed: number
 }
 
 export interface StartRequest extends Omit<TransferRequest, 'wantedStep' | 'mayAskAgain'> {

@@ -4,11 +4,10 @@
  */
 
 import type { Milliseconds, PeerId } from '../../messaging/mesh.ts'
+import type { Attestation, Attestations } from '../../peer/services/claims.ts'
+import type { Witnesses } from '../../peer/services/witnesses.ts'
 import { withChildSignal } from '../../util/signal.ts'
-import type { Attestations } from './claims.ts'
 import type { ModelHolders } from './model-holders.ts'
-import type { Attestation } from './model-source.ts'
-import type { Witnesses } from './witnesses.ts'
 
 export interface AttestationOptions
   extends Pick<Witnesses, 'self' | 'trainers' | 'quorum' | 'graceMs' | 'clock'> {

@@ -1,10 +1,10 @@
 /** Downloads the models for a median. No member can hold it up for ever, and this member's link may be slow. */
 
 import type { Milliseconds, PeerId } from '../../messaging/mesh.ts'
+import type { Witnesses } from '../../peer/services/witnesses.ts'
 import { withChildSignal } from '../../util/signal.ts'
 import type { ModelHolders } from './model-holders.ts'
 import type { StepModel } from './model-source.ts'
-import type { Witnesses } from './witnesses.ts'
 
 export interface DownloadOptions extends Pick<Witnesses, 'f' | 'graceMs' | 'clock'> {
   readonly holders: Pick<ModelHolders, 'connected' | 'fetch'>

@@ -1,9 +1,11 @@
 /** The digest by which members attest a model and its optimiser's state. */
+
+import type { Attestation } from '../../peer/services/claims.ts'
 import { withPauses } from '../../util/block-pass.ts'
 import { sha256Bytes, sha256OfPieces, toHex } from '../../util/digest.ts'
 import { readBytes, storedPieceBytes } from '../../util/stored-data.ts'
 import { bytesOf } from '../../util/typed-array.ts'
-import type { Attestation, StepModel } from './model-source.ts'
+import type { StepModel } from './model-source.ts'
 
 const begun = new WeakMap<StepModel, Promise<string>>()
 const known = new WeakMap<StepModel, string>()

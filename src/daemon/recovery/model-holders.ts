@@ -3,13 +3,14 @@
 import type { PeerId } from '../../messaging/mesh.ts'
 import type { Greeter } from '../../peer/messages/greeter.ts'
 import type { AttestationAnswer } from '../../peer/services/attestations.ts'
+import type { Attestation } from '../../peer/services/claims.ts'
 import type { FetchFile } from '../../peer/services/member-files.ts'
+import { pollMembers } from '../../peer/services/poll-members.ts'
+import type { Witnesses } from '../../peer/services/witnesses.ts'
 import { withChildSignal } from '../../util/signal.ts'
 import { modelBytes, stepBytes } from './handover.ts'
 import { ModelDownload, type ModelRoomOptions } from './model-download.ts'
-import type { Attestation, StepModel } from './model-source.ts'
-import { pollMembers } from './poll-members.ts'
-import type { Witnesses } from './witnesses.ts'
+import type { StepModel } from './model-source.ts'
 
 export interface ModelHolders {
   /** Returns the other members that are connected. */

@@ -4,7 +4,6 @@
  */
 import type { ServerOptimiserState } from '../../agreement/step-report.ts'
 import type { Step } from '../../messaging/mesh.ts'
-import type { Rounds } from '../../record/rounds.ts'
 
 /** The model after a complete step. */
 export interface StepModel {
@@ -17,15 +16,6 @@ export interface StepModel {
    * member trains from it, but neither attests nor sends it.
    */
   readonly isBlend?: boolean
-}
-
-/** What a member says about the model that it holds. */
-export interface Attestation {
-  readonly step: Step
-  /** Undefined for a member of 0.5.0 or earlier, which only sends its model. */
-  readonly digest: string | undefined
-  /** The latest rounds that the swarm's model lacks, as far as the member knows. */
-  readonly lacking?: Rounds | undefined
 }
 
 export interface ModelSource {

@@ -7,6 +7,7 @@ import { maxAttestationGraceMs, minAttestationGraceMs } from '../../peer/limits/
 import { lastPauseMs } from '../../peer/limits/requests.ts'
 import type { Greeter } from '../../peer/messages/greeter.ts'
 import type { AskForAttestation } from '../../peer/services/attestations.ts'
+import type { Witnesses } from '../../peer/services/witnesses.ts'
 import { stateVectorCount } from '../../protocols/parse-optimiser.ts'
 import { maxAttackersByRole, peersWithRole } from '../../protocols/roles.ts'
 import { traitsOf } from '../../protocols/traits.ts'
@@ -17,7 +18,6 @@ import { daemonError } from '../errors.ts'
 import type { ModelHolders } from './model-holders.ts'
 import type { StepModel } from './model-source.ts'
 import { keeping, resumeModel, type StateTransfer } from './state-transfer.ts'
-import type { Witnesses } from './witnesses.ts'
 
 export interface StateTransferOptions {
   readonly swarm: ResolvedSwarm

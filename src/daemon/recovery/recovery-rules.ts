@@ -20,6 +20,7 @@
  * A member of local steps reserves single rounds. If it has also stored their messages, it skips nothing (local-steps/saved).
  * A member of LEARN reserves single steps while they are long.
  */
+import type { ResumableRound } from '../../local-steps/saved/interfaces.ts'
 import type { Milliseconds, PeerId, Step } from '../../messaging/mesh.ts'
 import { Quorums } from '../../messaging/quorums.ts'
 
@@ -101,8 +102,8 @@ export interface SavedState {
   readonly floor: Step | undefined
   /** The step after which the model was saved; 0 for the initial model. */
   readonly modelStep: Step
-  /** Present if this member can go on in `step`, because it has sent all its messages from the step `since` on again. */
-  readonly resumable?: { readonly step: Step; readonly since: Step } | undefined
+  /** Present if this member has a sound saved round. */
+  readonly resumable?: ResumableRound | undefined
 }
 
 /** What a member must do next. */

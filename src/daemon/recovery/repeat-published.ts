@@ -10,6 +10,7 @@ import * as z from 'zod'
 import type { Mesh } from '../../messaging/mesh.ts'
 import { formatTag } from '../../messaging/tag.ts'
 import { wrapMesh } from '../../messaging/wrap-mesh.ts'
+import { stateError } from '../../state/errors.ts'
 import { parseJson, readIfExists } from '../../state/stored-file.ts'
 import { withChecksum } from '../../util/checksums/json-checksum.ts'
 import { writeFileAtomic } from '../../util/write-file.ts'
@@ -29,7 +30,7 @@ export async function repeatPublished(mesh: Mesh, path: string): Promise<Mesh> {
   const sent = await readSent(path)
   const write = () =>
     writeFileAtomic(path, withChecksum(JSON.stringify(sent)), { mode: 0o600 }).catch((cause: Error) => {
-      throw daemonError(
+      throw stateError(
         { code: 'DAEMON_CANNOT_RECORD', data: dirname(path), file: basename(path), reason: cause.message },
         { cause },
       )

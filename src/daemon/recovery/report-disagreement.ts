@@ -1,11 +1,11 @@
 /** A state transfer must choose even among models that have equal support. It cannot know which is sound, so it says so. */
 import { copyFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { attestedStep, attestingGroups, type Claim } from '../../peer/services/claims.ts'
+import type { Witnesses } from '../../peer/services/witnesses.ts'
 import { checkpointPath } from '../../state/state-directory.ts'
 import { type Log, logLineOf } from '../../util/log.ts'
 import { daemonError } from '../errors.ts'
-import { attestedStep, attestingGroups, type Claim } from './claims.ts'
-import type { Witnesses } from './witnesses.ts'
 
 interface OwnFiles {
   readonly data: string

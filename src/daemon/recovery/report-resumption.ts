@@ -1,6 +1,7 @@
 /** Tells the log and the record which rounds the swarm's model lacks, whenever this member resumes training. */
 
 import type { Step } from '../../messaging/mesh.ts'
+import { attestedStep, usualLead } from '../../peer/services/claims.ts'
 import { maxAttackersByRole } from '../../protocols/roles.ts'
 import { traitsOf } from '../../protocols/traits.ts'
 import { confirmedRounds, type Rounds } from '../../record/rounds.ts'
@@ -8,7 +9,6 @@ import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
 import { type Log, logLineOf } from '../../util/log.ts'
 import { daemonError } from '../errors.ts'
 import type { Start } from './choose-model.ts'
-import { attestedStep, usualLead } from './claims.ts'
 
 export interface ResumingMember {
   readonly swarm: ResolvedSwarm

@@ -17,8 +17,8 @@
  *   among them. A median of 2f + 1 values lies within the range of any f + 1 of them.
  */
 import type { Milliseconds, Step } from '../../messaging/mesh.ts'
+import { attestedStep, attestersOf, type Claim, newestFirst, usualLead } from '../../peer/services/claims.ts'
 import { distance } from '../../protocols/vectors.ts'
-import { attestedStep, attestersOf, type Claim, newestFirst, usualLead } from './claims.ts'
 import {
   type AttestationOptions,
   collectAttestations,

@@ -8,18 +8,11 @@
  *
  * An offer reserves its step too. So a protocol must never publish or offer under a step that f members can choose.
  */
-import type { NewMessage } from '../../local-steps/saved/interfaces.ts'
+import type { MessageStore, NewMessage } from '../../local-steps/saved/interfaces.ts'
 import type { Mesh, Step, Tag } from '../../messaging/mesh.ts'
 import { wrapMesh } from '../../messaging/wrap-mesh.ts'
 import { copyBytes } from '../../util/typed-array.ts'
 import type { RecoveryRules } from './recovery-rules.ts'
-
-export interface MessageStore {
-  /** Resolves once `messages` may be signed. */
-  store(messages: readonly NewMessage[]): Promise<void>
-  /** Whether this process has sent a message of an earlier one under `tag`. It then sends no other. */
-  isResent(tag: Tag): boolean
-}
 
 /**
  * Returns the mesh of a member that can return. It drops the messages that `rules` forbid. For example, a peer that has

@@ -26,7 +26,7 @@ import { hasScriptStatistics, statisticsPath } from '../learner/script-statistic
 import type { KnownSwarm } from '../membership/find-swarm.ts'
 import { handoverFiles } from '../recovery/handover.ts'
 import { attestationOf } from '../recovery/model-digest.ts'
-import type { KeptState } from '../recovery/open-recovery.ts'
+import type { KeptState } from '../recovery/recovery-inputs.ts'
 import { ServedModels } from '../recovery/served-models.ts'
 import type { AdmittedPeer } from './become-member.ts'
 import { openMemory, type RunMemory } from './open-memory.ts'

@@ -9,6 +9,7 @@ import { callTimeoutMs } from '../../peer/limits/requests.ts'
 import { statementGraceMs } from '../../peer/limits/statements.ts'
 import { call } from '../../peer/membership/json-call.ts'
 import { fileFetcher } from '../../peer/services/member-files.ts'
+import { pollMembers } from '../../peer/services/poll-members.ts'
 import {
   agreedNames,
   decodeStatistics,
@@ -22,7 +23,6 @@ import { openWeightFile } from '../../record/weights.ts'
 import { modelPath } from '../../state/state-directory.ts'
 import { sha256, toHex } from '../../util/digest.ts'
 import { fileTimeoutMs } from '../recovery/handover.ts'
-import { pollMembers } from '../recovery/poll-members.ts'
 
 export interface Comparison {
   readonly host: Host

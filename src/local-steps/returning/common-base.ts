@@ -7,17 +7,22 @@
  * that stay. Any one of them can object, and the returning member then downloads positions.
  */
 
-import { digestOfModel } from '../../daemon/recovery/model-digest.ts'
-import type { StepModel } from '../../daemon/recovery/model-source.ts'
-import { pollWitnesses, type Witnesses } from '../../daemon/recovery/witnesses.ts'
 import type { PeerId, Step } from '../../messaging/mesh.ts'
+import { pollWitnesses, type Witnesses } from '../../peer/services/witnesses.ts'
 import type { RecentRounds } from './recent-rounds.ts'
 import type { BaseQuestion } from './return-service.ts'
+
+/** The model after this member's last complete round, at the time of each call. */
+export interface HeldModel {
+  step(): Step
+  /** Returns the digest by which members attest it. */
+  digest(): Promise<string>
+}
 
 export interface CommonBaseOptions extends Witnesses {
   readonly members: readonly PeerId[]
   readonly rounds: Pick<RecentRounds, 'own'>
-  readonly latestModel: () => StepModel
+  readonly ownModel: HeldModel
 }
 
 export class CommonBase {
@@ -50,14 +55,15 @@ export class CommonBase {
   }
 
   async #isModelCommon({ step, until, signal }: BaseQuestion): Promise<boolean> {
-    const { self, members, trainers, rounds, isConnected, firstStepOf, graceMs, clock } = this.#options
-    const own = this.#options.latestModel()
+    const { self, members, trainers, rounds, ownModel, isConnected, firstStepOf, graceMs, clock } =
+      this.#options
+    const ownStep = ownModel.step()
     const { senders = trainers } = rounds.own(step - 1) ?? {}
-    if (own.step !== step - 1) return false
+    if (ownStep !== step - 1) return false
     const isStaying = (peer: PeerId) =>
       isConnected(peer) && Math.max(firstStepOf(peer), this.#entries.get(peer) ?? 0) < step
     const peers = members.filter((peer) => peer !== self)
-    const digest = await digestOfModel(own)
+    const digest = await ownModel.digest()
     return pollWitnesses<boolean>(this.#options, {
       peers,
       // A member of 0.5.0 or earlier cannot read such updates, so it objects as one with another model does.
@@ -66,7 +72,7 @@ export class CommonBase {
       decide(answers, waitedMs) {
         const modelOf = (peer: PeerId) => answers.get(peer)?.model
         const open = peers.filter((peer) => isStaying(peer) && modelOf(peer)?.digest !== digest)
-        if (open.some((peer) => (modelOf(peer)?.step ?? 0) >= own.step)) return false
+        if (open.some((peer) => (modelOf(peer)?.step ?? 0) >= ownStep)) return false
         // The round would wait for these members anyway.
         if (open.some((peer) => senders.includes(peer)))
           return waitedMs < graceMs || clock.now() < until ? undefined : false

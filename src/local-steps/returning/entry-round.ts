@@ -4,16 +4,23 @@
  * - They have learnt of its return before they fixed their updates (common-base.ts).
  */
 
-import { attestedStep, attestersOf, newestFirst } from '../../daemon/recovery/claims.ts'
-import type { RecoveryRules } from '../../daemon/recovery/recovery-rules.ts'
-import { otherTrainers, pollWitnesses, type Witnesses } from '../../daemon/recovery/witnesses.ts'
 import type { Milliseconds, PeerId, Step } from '../../messaging/mesh.ts'
 import { callTimeoutMs } from '../../peer/limits/requests.ts'
 import type { AttestationAnswer } from '../../peer/services/attestations.ts'
+import { attestedStep, attestersOf, newestFirst } from '../../peer/services/claims.ts'
+import { otherTrainers, pollWitnesses, type Witnesses } from '../../peer/services/witnesses.ts'
+
+/** The daemon's conclusions from the members' hellos and messages. */
+export interface EntryRules {
+  /** The latest step that at least one honest member has certainly reached. */
+  readonly reached: Step
+  /** Whether this member can skip to `step` without making the others skip too. */
+  maySkipAlone(step: Step): boolean
+}
 
 export interface EntryOptions extends Witnesses {
   readonly steps: Step
-  readonly rules: Pick<RecoveryRules, 'reached' | 'maySkipAlone'>
+  readonly rules: EntryRules
   /** How long the others may take to attest a round's model, once some of them are past that round. */
   readonly settlingMs: Milliseconds
   /** Whether a member has signed a message of a recent round. Others forward it before that member is connected. */

@@ -1,16 +1,12 @@
 /** Connects the parts with which a member of local steps returns exactly, and helps others to. */
 
-import { fileTimeoutMs, modelBytes } from '../../daemon/recovery/handover.ts'
-import type { StepModel } from '../../daemon/recovery/model-source.ts'
-import type { RecoveryRules } from '../../daemon/recovery/recovery-rules.ts'
-import type { ServedModels } from '../../daemon/recovery/served-models.ts'
-import type { Witnesses } from '../../daemon/recovery/witnesses.ts'
-import type { Mesh, PeerId, Step } from '../../messaging/mesh.ts'
+import type { Mesh, Milliseconds, PeerId, Step } from '../../messaging/mesh.ts'
 import { callTimeoutMs } from '../../peer/limits/requests.ts'
 import type { Greeter } from '../../peer/messages/greeter.ts'
+import type { Witnesses } from '../../peer/services/witnesses.ts'
 import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
-import { CommonBase } from './common-base.ts'
-import { chooseEntryRound, type EntryRequest } from './entry-round.ts'
+import { CommonBase, type HeldModel } from './common-base.ts'
+import { chooseEntryRound, type EntryRequest, type EntryRules } from './entry-round.ts'
 import { RecentRounds } from './recent-rounds.ts'
 import type { ReturnService } from './return-service.ts'
 
@@ -27,19 +23,22 @@ interface ExactReturnsOptions {
   /** The number of changes of the roster so far. */
   readonly changes: number
   readonly witnesses: Witnesses
-  readonly rules: RecoveryRules
+  readonly rules: EntryRules
   readonly greeter: Pick<Greeter, 'states'>
-  readonly served: Pick<ServedModels, 'release'>
-  readonly latestModel: () => StepModel
+  /** The models that this member keeps for the downloads of returning members. */
+  readonly served: { release(isDone: (peer: PeerId) => boolean): void }
+  readonly ownModel: HeldModel
+  /** How long a member may take to send a whole model. */
+  readonly modelTimeoutMs: Milliseconds
 }
 
 export function openExactReturns(options: ExactReturnsOptions): ExactReturns {
-  const { swarm, mesh, changes, witnesses, rules, served, latestModel } = options
+  const { swarm, mesh, changes, witnesses, rules, served, ownModel } = options
   const { steps } = swarm.settings.training
   const members = mesh.members.map(({ peer }) => peer)
   const rounds = new RecentRounds(witnesses, changes, swarm.window)
-  const base = new CommonBase({ ...witnesses, members, rounds, latestModel })
-  const settlingMs = callTimeoutMs + fileTimeoutMs(modelBytes(swarm.plan.dimension))
+  const base = new CommonBase({ ...witnesses, members, rounds, ownModel })
+  const settlingMs = callTimeoutMs + options.modelTimeoutMs
   const isActive = (peer: PeerId) =>
     (options.greeter.states.get(peer)?.reached ?? 0) >= Math.max(1, rules.reached - 1)
   return {

@@ -1,10 +1,10 @@
 /** The inputs of the latest rounds of one roster: this member's own, and those that the others attest. */
 
-import { otherTrainers, pollWitnesses, type Witnesses } from '../../daemon/recovery/witnesses.ts'
 import type { Milliseconds, PeerId, Step } from '../../messaging/mesh.ts'
 import { maxMembers } from '../../peer/limits/membership.ts'
 import { callTimeoutMs } from '../../peer/limits/requests.ts'
 import type { AttestationAnswer, AttestedInputs } from '../../peer/services/attestations.ts'
+import { otherTrainers, pollWitnesses, type Witnesses } from '../../peer/services/witnesses.ts'
 import type { RoundInputs } from './return-service.ts'
 
 type Answers = ReadonlyMap<PeerId, AttestationAnswer>

@@ -33,6 +33,13 @@ export interface NewMessage {
   readonly bytes: Uint8Array
 }
 
+export interface MessageStore {
+  /** Resolves once `messages` may be signed. */
+  store(messages: readonly NewMessage[]): Promise<void>
+  /** Whether this process has sent a message of an earlier one under `tag`. It then sends no other. */
+  isResent(tag: Tag): boolean
+}
+
 export interface RoundSaver {
   /** Call this before the training. The round's model and update must then stay unchanged until `endExchange`. */
   beginRound(round: BegunRound): Promise<void>
@@ -40,6 +47,12 @@ export interface RoundSaver {
   store?(messages: readonly NewMessage[]): Promise<void>
   /** Call this when the round's updates have moved the positions, and before the model changes. */
   endExchange(round: BegunRound): Promise<void>
+}
+
+/** A member can go on in `step`, because it has sent all its messages from the step `since` on again. */
+export interface ResumableRound {
+  readonly step: Step
+  readonly since: Step
 }
 
 /** A round that an earlier process has begun. */

@@ -1,22 +1,28 @@
 /** Connects the parts with which a member of local steps goes on in its round after a restart. */
 
-import type { SavedStart } from '../../daemon/recovery/choose-model.ts'
-import type { SavedState } from '../../daemon/recovery/recovery-rules.ts'
-import type { Witnesses } from '../../daemon/recovery/witnesses.ts'
-import type { MessageStore } from '../../daemon/recovery/write-then-sign.ts'
-import type { MemberHistories } from '../../daemon/status/member-history.ts'
 import type { Step } from '../../messaging/mesh.ts'
+import type { Witnesses } from '../../peer/services/witnesses.ts'
 import { areModelsEqual } from '../../protocols/traits.ts'
 import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
 import type { Lifetime } from '../../util/cleanup.ts'
-import { type EarlierRoundOptions, findEarlierRound } from './earlier-round.ts'
-import type { RoundSaver } from './interfaces.ts'
+import { type EarlierRound, type EarlierRoundOptions, findEarlierRound } from './earlier-round.ts'
+import type { MessageStore, ResumableRound, RoundSaver } from './interfaces.ts'
 import { removeSavedRound } from './round-file.ts'
-import { SavedRounds, type SavedRoundsOptions } from './saved-rounds.ts'
+import { SavedRounds, type SavedRoundsOptions, type UntrainedRounds } from './saved-rounds.ts'
+
+/** The round of an earlier process, with what is needed to check it against the others. */
+export interface SavedStart {
+  readonly earlier: Pick<EarlierRound, 'step' | 'hasUpdate' | 'resume'>
+  readonly witnesses: Witnesses
+  /** See the function of this name. */
+  readonly areModelsEqual: boolean
+  /** How many missed rounds this member computes from their updates, because that is no larger than a download. */
+  readonly maxReplayed: number
+}
 
 export interface Resuming extends Omit<RoundSaver, 'store'>, MessageStore {
   /** The round of an earlier process in which this one may go on. */
-  readonly resumable: SavedState['resumable']
+  readonly resumable: ResumableRound | undefined
   readonly isSaving: () => boolean
   readonly saved: SavedStart | undefined
   /** Writes to disk that this member may have signed in the steps up to `floor`. */
@@ -31,7 +37,7 @@ interface ResumingOptions extends EarlierRoundOptions, Omit<SavedRoundsOptions, 
   readonly stateBytes: number
   readonly reserve: Resuming['reserve']
   readonly witnesses: Witnesses
-  readonly histories: MemberHistories
+  readonly histories: UntrainedRounds
 }
 
 export async function openResuming(options: ResumingOptions, { cleanup }: Lifetime): Promise<Resuming> {

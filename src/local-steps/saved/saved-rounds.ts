@@ -10,14 +10,13 @@
  * short to be worth saving (saving-cost.ts).
  */
 
-import { daemonError } from '../../daemon/errors.ts'
-import type { MemberHistories } from '../../daemon/status/member-history.ts'
 import type { Clock, Milliseconds, Step, Tag } from '../../messaging/mesh.ts'
 import { matchesTag } from '../../messaging/tag.ts'
 import type { WithheldRound } from '../../privacy/withheld-round.ts'
 import { updateTags } from '../../protocols/tags.ts'
 import { stateError } from '../../state/errors.ts'
 import { reasonOf } from '../../util/coded-error.ts'
+import type { MissCause } from '../../util/format.ts'
 import { type Log, logLineOf } from '../../util/log.ts'
 import { copyBytes } from '../../util/typed-array.ts'
 import { keepEarlierFiles } from './earlier-files.ts'
@@ -26,6 +25,12 @@ import { writePositions } from './positions-file.ts'
 import { maxInlineBytes, removePayload, removeSavedRound, roundFile, type StoredRound } from './round-file.ts'
 import { SavingCost } from './saving-cost.ts'
 import { SentMessages } from './sent-messages.ts'
+
+/** Remembers why an update of this member contains no training. */
+export interface UntrainedRounds {
+  addUntrained(step: Step, cause: MissCause): void
+  whyUntrained(step: Step): MissCause | undefined
+}
 
 export interface SavedRoundsOptions extends Pick<StoredRound, 'run' | 'changes'> {
   readonly data: string
@@ -39,8 +44,8 @@ export interface SavedRoundsOptions extends Pick<StoredRound, 'run' | 'changes'>
   /** Whether this member's model is exactly the result of `step`, and so worth going on from. */
   readonly hasModelOf: (step: Step) => boolean
   /** Writes the checkpoint, unless it is current. */
-  readonly saveModel: () => Promise<void>
-  readonly histories: Pick<MemberHistories, 'whyUntrained'>
+  readonly saveModel: (state: { readonly hasSavedRound: boolean }) => Promise<void>
+  readonly histories: Pick<UntrainedRounds, 'whyUntrained'>
   readonly withheld: WithheldRound | undefined
   readonly clock: Clock
   readonly log: Log
@@ -161,7 +166,7 @@ export class SavedRounds implements RoundSaver {
     const { step, isInHurry } = round
     if (this.#saved?.step === step || step < this.#messages.since) return
     await this.#savePositions(round, step - 1)
-    await saveModel()
+    await saveModel({ hasSavedRound: this.isSaving })
     if (!this.hasUpdateOf(step)) await withheld?.begin(step)
     this.#saved = { step, earlier: await keepEarlierFiles(data), untrained: isInHurry ? 'behind' : undefined }
     // The others may still lack the messages of the round before.
@@ -216,7 +221,7 @@ export class SavedRounds implements RoundSaver {
   async #giveUp(reason: string): Promise<void> {
     const { data, log } = this.#options
     await this.#remove().catch((cause: unknown) => {
-      throw daemonError({ code: 'DAEMON_CANNOT_RECORD', data, file: 'medoid-round.json', reason }, { cause })
+      throw stateError({ code: 'DAEMON_CANNOT_RECORD', data, file: 'medoid-round.json', reason }, { cause })
     })
     if (!this.#hasWarned) log.warn(...logLineOf(stateError({ code: 'DAEMON_ROUND_NOT_SAVED', data, reason })))
     this.#hasWarned = true

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { Claim } from '../../../../src/daemon/recovery/claims.ts'
 import { reportResumption } from '../../../../src/daemon/recovery/report-resumption.ts'
+import type { Claim } from '../../../../src/peer/services/claims.ts'
 import { createLog } from '../../../../src/util/log.ts'
 import { initSwarm } from '../../../harness/init-swarm.ts'
 

@@ -1,7 +1,8 @@
 /** A member with a saved round, among three others whose models a test chooses. */
-import type { SavedStart } from '../../../../src/daemon/recovery/choose-model.ts'
+
 import { attestationOf } from '../../../../src/daemon/recovery/model-digest.ts'
 import type { StepModel } from '../../../../src/daemon/recovery/model-source.ts'
+import type { SavedStart } from '../../../../src/local-steps/saved/open-resuming.ts'
 import type { Clock } from '../../../../src/messaging/mesh.ts'
 import { answered, failed } from '../../../../src/peer/membership/json-call.ts'
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { attestationOf } from '../../../../src/daemon/recovery/model-digest.ts'
+import { attestationOf, digestOfModel } from '../../../../src/daemon/recovery/model-digest.ts'
 import type { StepModel } from '../../../../src/daemon/recovery/model-source.ts'
 import { CommonBase } from '../../../../src/local-steps/returning/common-base.ts'
 import { answered, type CallResult, failed, unsupported } from '../../../../src/peer/membership/json-call.ts'
@@ -17,7 +17,7 @@ async function decide(thirdAt: (ms: number) => StepModel | CallResult<never>, re
   const base = new CommonBase({
     ...{ self: 'self', members, trainers: members, f: 1, quorum: 3, graceMs: 2_500, clock },
     rounds: { own: () => ({ senders: members.slice(0, 3), isOutage: true, digest: '' }) },
-    latestModel: () => modelOf(6),
+    ownModel: { step: () => 6, digest: () => digestOfModel(modelOf(6)) },
     isConnected: () => true,
     firstStepOf: (peer) => (peer === 'returning' ? returnsIn : 1),
     async ask(peer) {

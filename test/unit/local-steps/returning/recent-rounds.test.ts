@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { Witnesses } from '../../../../src/daemon/recovery/witnesses.ts'
 import { RecentRounds } from '../../../../src/local-steps/returning/recent-rounds.ts'
 import { answered, failed, unsupported } from '../../../../src/peer/membership/json-call.ts'
+import type { Witnesses } from '../../../../src/peer/services/witnesses.ts'
 import { VirtualClock } from '../../../../src/research/simulator/virtual-clock.ts'
 
 const trainers = ['self', 'a', 'b', 'c']

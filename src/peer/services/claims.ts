@@ -1,6 +1,14 @@
 /** What the attestations of the training members prove, if at most f of them lie. */
 import type { PeerId, Step } from '../../messaging/mesh.ts'
-import type { Attestation } from './model-source.ts'
+
+/** What a member says about the model that it holds. */
+export interface Attestation {
+  readonly step: Step
+  /** Undefined for a member of 0.5.0 or earlier, which only sends its model. */
+  readonly digest: string | undefined
+  /** The latest rounds that the swarm's model lacks, as far as the member knows. */
+  readonly lacking?: [from: Step, to: Step][] | undefined
+}
 
 /** An attestation that counts. */
 export interface Claim extends Attestation {

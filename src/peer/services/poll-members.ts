@@ -1,8 +1,8 @@
 /** Asks members the same question again and again, until their answers settle it. */
 import type { Clock, Milliseconds, PeerId } from '../../messaging/mesh.ts'
-import { firstPauseMs } from '../../peer/limits/requests.ts'
-import { answerOf, type CallResult } from '../../peer/membership/json-call.ts'
 import { withChildSignal } from '../../util/signal.ts'
+import { firstPauseMs } from '../limits/requests.ts'
+import { answerOf, type CallResult } from '../membership/json-call.ts'
 
 export interface Poll<Answer, Result> {
   readonly peers: readonly PeerId[]

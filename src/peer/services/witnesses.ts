@@ -1,10 +1,6 @@
 /** The other members, as those whom a member asks about models and rounds. */
 import type { Clock, Milliseconds, PeerId, Step } from '../../messaging/mesh.ts'
-import type {
-  AskForAttestation,
-  AttestationAnswer,
-  AttestationQuestion,
-} from '../../peer/services/attestations.ts'
+import type { AskForAttestation, AttestationAnswer, AttestationQuestion } from './attestations.ts'
 import { type Poll, pollMembers } from './poll-members.ts'
 
 export interface Witnesses {

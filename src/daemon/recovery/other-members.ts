@@ -1,0 +1,60 @@
+/** Connects the parts with which a member asks the others for their model. */
+import type { Witnesses } from '../../peer/services/witnesses.ts'
+import { stateVectorCount } from '../../protocols/parse-optimiser.ts'
+import { peersWithRole } from '../../protocols/roles.ts'
+import { traitsOf } from '../../protocols/traits.ts'
+import type { LatestModel } from './latest-model.ts'
+import { type ModelHolders, modelHolders } from './model-holders.ts'
+import { openStateTransfer, witnessesOf } from './open-state-transfer.ts'
+import type { OpenRecoveryOptions, RecoveringPeer } from './recovery-inputs.ts'
+import { reportDisagreement } from './report-disagreement.ts'
+import type { StateTransfer } from './state-transfer.ts'
+import type { StepPace } from './step-pace.ts'
+
+export interface OtherMembers {
+  readonly witnesses: Witnesses
+  readonly holders: ModelHolders
+  readonly transfer: StateTransfer
+}
+
+export function otherMembersOf(
+  { data, log }: RecoveringPeer,
+  options: OpenRecoveryOptions,
+  { latest, pace }: { readonly latest: LatestModel; readonly pace: StepPace | undefined },
+): OtherMembers {
+  const { swarm, mesh, record, askForAttestation, fetchFile } = options
+  const { protocol, plan } = swarm
+  const { greeter } = mesh
+
+  const witnesses = witnessesOf({
+    swarm,
+    mesh,
+    greeter,
+    askForAttestation,
+    isConnected: (peer) => record.exchange.connected().has(peer),
+  })
+  const holders = modelHolders({
+    ...witnesses,
+    dimension: plan.dimension,
+    stateVectors: stateVectorCount(plan.serverOptimiser),
+    peers: peersWithRole(mesh.members, protocol.resultRole).filter((peer) => peer !== mesh.self),
+    greeter,
+    fetchFile,
+  })
+  const download = openStateTransfer(options, witnesses, holders, log)
+
+  const transfer: StateTransfer = async (own, request) => {
+    const resumption = await download(own, request)
+
+    // Under the other protocols, honest members' models usually differ.
+    if (traitsOf(protocol).needsSameModel)
+      await reportDisagreement(resumption.claims, witnesses, { data, log, saveOwn: () => latest.write(own) })
+
+    latest.noteTransfer(own, resumption.model)
+    // The wait for the others must not make the next step look long.
+    pace?.beginStep()
+    return resumption
+  }
+
+  return { witnesses, holders, transfer }
+}
