@@ -5,7 +5,11 @@ import { declareAudit } from './commands/audit/declare.ts'
 import { declareDoctor } from './commands/doctor/declare.ts'
 import * as models from './commands/models/declare.ts'
 import * as research from './commands/research/declare.ts'
-import { type CommandContext, checkWaysBack, watchRepeatedOptions } from './commands/shared/declaration.ts'
+import {
+  type CommandContext,
+  checkCompatVariable,
+  watchRepeatedOptions,
+} from './commands/shared/declaration.ts'
 import { type ExitCode, exitCodeOf, exitCodes } from './commands/shared/exit-codes.ts'
 import { onStopRequest } from './commands/shared/stop-requests.ts'
 import { flushOutput, onOutputFailure, Screen } from './commands/shared/terminal.ts'
@@ -118,7 +122,7 @@ Train your own model, with TensorFlow.js or in Python:
   .configureHelp({ optionDescription, subcommandTerm: (command) => command.name() })
   .configureOutput({ outputError: (text, write) => write(withoutCredentials(text)) })
   .exitOverride()
-  .hook('preAction', checkWaysBack)
+  .hook('preAction', checkCompatVariable)
   .hook('preAction', (_, command) => {
     if (trainingCommands.has(command.name())) requireAddressSpace(leastAddressSpace)
   })

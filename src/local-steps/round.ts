@@ -23,16 +23,16 @@ interface MemberState {
 export async function* takeRound(
   run: LocalStepsRun,
   { memory, missedRounds, base }: MemberState,
-  { step, w: start, isInHurry }: RoundStart,
+  { step, w: start, isTooLateToTrain }: RoundStart,
 ): AsyncGenerator<StepReport, CatchUpProgress, undefined> {
   const { mesh, learner, positions, exchange, timer, store, options } = run
   const { saver, resumed } = options
-  const begun: BegunRound = { step, isInHurry, withPositions: (use) => positions.withSaved(step, use) }
+  const begun: BegunRound = { step, isTooLateToTrain, withPositions: (use) => positions.withSaved(step, use) }
   await saver?.beginRound(begun)
 
   // Train, unless an earlier process has.
   const stored = step === resumed?.step ? resumed.update : undefined
-  const trained = isInHurry || stored ? start : await takeLocalSteps(run, step, start)
+  const trained = isTooLateToTrain || stored ? start : await takeLocalSteps(run, step, start)
   const rebases = !stored && (await base.rebasesIn(step))
   positions.setStartModel(start)
   const update = stored ?? (await encodeTraining(run, { step, start, trained, rebases }))

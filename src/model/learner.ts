@@ -129,7 +129,7 @@ export interface Evaluation {
 
 /** Learners are older than their optional fields, and may use the names otherwise. medoid ignores a value of another kind. */
 // biome-ignore lint/suspicious/noExplicitAny: programs of 0.2.0 write any value, and those of 0.3.0 read a `T`
-type IfItIs<T> = T | any
+type LooselyTyped<T> = T | any
 
 export interface Learner {
   /** The number of parameters, d. All vectors of this interface have this length. */
@@ -140,7 +140,7 @@ export interface Learner {
    */
   gradient(options: GradientOptions): Promise<Float32Array>
   /** Takes back a result of `gradient` that nobody reads any more. Only medoid's own learners get this call. */
-  readonly releaseGradient?: IfItIs<(gradient: Float32Array) => void>
+  readonly releaseGradient?: LooselyTyped<(gradient: Float32Array) => void>
   /**
    * Changes the parameters: theta = theta - eta * (direction + weightDecay * theta). Here theta are the
    * parameters, and eta is the learning rate of `step`. Learners with their own optimiser may use another
@@ -153,7 +153,7 @@ export interface Learner {
    */
   readonly takeSteps?: ((options: StepsOptions) => Promise<void>) | undefined
   /** Returns the number of training records, or 0 if it is unknown. A rule that weighs sizes tells it to all members. */
-  readonly size?: IfItIs<() => number>
+  readonly size?: LooselyTyped<() => number>
   /** Returns a copy of the parameters, as one flat vector. A learner may fill and return `into` instead of a new vector. */
   parameters(into?: Float32Array): Promise<Float32Array>
   /** Calls `use` with the parameters where they are, such as in a script's shared memory. `use` must not change them, or call the learner. */
@@ -168,11 +168,11 @@ export interface Learner {
    */
   evaluate(options?: EvaluateOptions): Promise<Evaluation>
   /** True if the learner trains on poisoned samples, except for batches with `GradientOptions.isClean`. */
-  readonly poisonsData?: IfItIs<boolean>
+  readonly poisonsData?: LooselyTyped<boolean>
   /** For attacks: differentiates an objective. Resolves with undefined if the learner cannot. */
-  readonly probe?: IfItIs<ProbeFunction>
+  readonly probe?: LooselyTyped<ProbeFunction>
   /** Resolves when the learner asks for an early end of the run, as a script does that leaves its loop. Never rejects. */
-  readonly wantsToEnd?: IfItIs<Promise<void>>
+  readonly wantsToEnd?: LooselyTyped<Promise<void>>
   close(): Promise<void>
 }
 

@@ -119,7 +119,7 @@ export function decimalNumber(value: string): number {
   return Number(value)
 }
 
-export function checkWaysBack(): void {
+export function checkCompatVariable(): void {
   const value = listedWaysBack().find((word) => !waysBack.some((way) => way === word))
   const allowed = `one of ${waysBack.join(', ')}`
   if (value)

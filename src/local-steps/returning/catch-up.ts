@@ -11,7 +11,7 @@ export interface RoundStart {
   readonly step: Step
   readonly w: Float32Array
   /** True if the others would not wait for this member's local steps, so that it must skip them. */
-  readonly isInHurry: boolean
+  readonly isTooLateToTrain: boolean
 }
 
 interface Place extends Pick<RoundStart, 'step' | 'w'> {
@@ -57,7 +57,11 @@ export async function catchUp(
   if (replayed.step < next) place = await estimateModel(run, { step: next, w: own })
   else if (replayed.step > first || hasTransfer) place = { ...replayed, joined: exchange.reached }
   while (exchange.reached > place.step + 1) place = await estimateModel(run, place)
-  const start = { step: place.step, w: place.w, isInHurry: !exchange.beginTraining(place.step, place.joined) }
+  const start = {
+    step: place.step,
+    w: place.w,
+    isTooLateToTrain: !exchange.beginTraining(place.step, place.joined),
+  }
 
   // The agreement after the previous step belongs to this step, so the others may be waiting for this member.
   if (start.step !== firstStep || firstStep === 1 || hasTransfer || (place.joined ?? 0) >= firstStep)
@@ -79,7 +83,7 @@ async function resume(
   // The exchange must first read the closings that lie in the inbox.
   await mesh.clock.sleep(1, { signal: options.signal })
   options.signal.throwIfAborted()
-  return { ...place, isInHurry: !exchange.beginTraining(place.step, undefined) }
+  return { ...place, isTooLateToTrain: !exchange.beginTraining(place.step, undefined) }
 }
 
 /** Aggregates the others' latest positions. */

@@ -20,8 +20,7 @@ export interface SavedPosition extends PositionFacts {
 
 export interface BegunRound {
   readonly step: Step
-  /** Whether this member is too late to train. */
-  readonly isInHurry: boolean
+  readonly isTooLateToTrain: boolean
   /** Keeps the positions unchanged while `use` runs. */
   readonly withPositions: (use: (positions: readonly SavedPosition[]) => Promise<void>) => Promise<void>
 }

@@ -163,12 +163,16 @@ export class SavedRounds implements RoundSaver {
   /** In this order, the files fit together after a crash between any two writes. */
   async #saveRound(round: BegunRound): Promise<void> {
     const { data, saveModel, withheld } = this.#options
-    const { step, isInHurry } = round
+    const { step, isTooLateToTrain } = round
     if (this.#saved?.step === step || step < this.#messages.since) return
     await this.#savePositions(round, step - 1)
     await saveModel({ hasSavedRound: this.isSaving })
     if (!this.hasUpdateOf(step)) await withheld?.begin(step)
-    this.#saved = { step, earlier: await keepEarlierFiles(data), untrained: isInHurry ? 'behind' : undefined }
+    this.#saved = {
+      step,
+      earlier: await keepEarlierFiles(data),
+      untrained: isTooLateToTrain ? 'behind' : undefined,
+    }
     // The others may still lack the messages of the round before.
     const outdated = this.#messages.forgetBefore(step - 1)
     await this.#writeFile()

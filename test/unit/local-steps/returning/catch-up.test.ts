@@ -23,8 +23,8 @@ function resume(missedUntil: number | undefined, replayedUntil: number, isClosin
 }
 
 test('a member takes its saved round without a replay, and without training if the round is closing', async () => {
-  assert.deepEqual(await resume(undefined, 8), { step: 5, w, isInHurry: false })
-  assert.deepEqual(await resume(undefined, 8, true), { step: 5, w, isInHurry: true })
+  assert.deepEqual(await resume(undefined, 8), { step: 5, w, isTooLateToTrain: false })
+  assert.deepEqual(await resume(undefined, 8, true), { step: 5, w, isTooLateToTrain: true })
 })
 
 test('a member with a saved round replays all that it has missed, or leaves; it never estimates', async () => {
