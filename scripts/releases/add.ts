@@ -8,17 +8,24 @@ import { cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node
 import { basename, join, resolve } from 'node:path'
 import { makeTemporaryDirectory } from '../../src/util/temporary-directory.ts'
 import { recordBehaviour } from '../../test/releases/behaviour/recordings.ts'
-import { folderOf, type ReleaseRecord, wordsOf } from '../../test/releases/releases.ts'
+import { withSeparateFiles } from '../../test/releases/equal-files.ts'
+import { releaseFolders, versionOf, folderOf, type ReleaseRecord, wordsOf } from '../../test/releases/releases.ts'
 import { readUsage } from '../usage.ts'
 import { recordState } from './record-state.ts'
 import { recordStudy } from './record-study.ts'
+import { recordSweep } from './record-sweep.ts'
 import { recordTypes } from './record-types.ts'
 
 const [name, given, ...probes] = process.argv.slice(2)
 if (name === undefined || given === undefined)
   throw new Error('usage: node scripts/releases/add.ts NAME CLONE [PROBE ...]')
-if (probes.length === 0) await recordNamesAndFiles(name, resolve(given))
-await recordBehaviour(name, resolve(given), probes)
+
+console.log(`Recording ${versionOf(name)}.`)
+mkdirSync(folderOf(name), { recursive: true })
+await withSeparateFiles(releaseFolders, async () => {
+  if (probes.length === 0) await recordNamesAndFiles(name, resolve(given))
+  await recordBehaviour(name, resolve(given), probes)
+})
 
 async function recordNamesAndFiles(name: string, clone: string): Promise<void> {
   const folder = folderOf(name)
@@ -46,6 +53,7 @@ async function recordNamesAndFiles(name: string, clone: string): Promise<void> {
   const filter = (path: string) => !/(?:\.md|__pycache__)$/.test(path) && !isInternal(path)
   cpSync(join(clone, 'examples'), join(folder, 'examples'), { recursive: true, filter })
   if (!existsSync(join(folder, 'stored/finished'))) await recordState(cli, join(folder, 'stored'))
+  if (!existsSync(join(folder, 'stored/sweep'))) await recordSweep(cli, join(folder, 'stored'))
   if (record.commands.includes('medoid init --all-settings'))
     await recordSettings(cli, join(folder, 'stored'))
   if (record.commands.includes('medoid study up') && !existsSync(join(folder, 'stored/study')))

@@ -3,12 +3,11 @@ import { writeFile } from 'node:fs/promises'
 import { resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { writtenByInit } from '../../test/releases/init-cases.ts'
-import { folderOf } from '../../test/releases/releases.ts'
+import { withSeparateFiles } from '../../test/releases/equal-files.ts'
+import { releaseFolders, folderOf } from '../../test/releases/releases.ts'
 
 const [name, clone] = process.argv.slice(2)
 if (name === undefined || clone === undefined) throw new Error('Pass the name of a release, and its clone.')
 const { init } = await import(pathToFileURL(resolve(clone, 'src/commands/swarm/init.ts')).href)
-await writeFile(
-  folderOf(name, 'stored/init.json'),
-  `${JSON.stringify(await writtenByInit(init), undefined, 2)}\n`,
-)
+const text = `${JSON.stringify(await writtenByInit(init), undefined, 2)}\n`
+await withSeparateFiles(releaseFolders, () => writeFile(folderOf(name, 'stored/init.json'), text))

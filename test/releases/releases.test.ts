@@ -1,7 +1,7 @@
 /** What every release offered still works. The type check holds its types and its examples. */
 import assert from 'node:assert/strict'
 import { globSync, readFileSync } from 'node:fs'
-import { mkdtemp, rm } from 'node:fs/promises'
+import { mkdir, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { describe, test } from 'node:test'
@@ -14,22 +14,12 @@ import { readFirstReleaseRun } from '../../src/state/first-release.ts'
 import { keyPath, modelPath, readMembership } from '../../src/state/state-directory.ts'
 import { releaseOfCommit } from '../../src/swarm-file/features.ts'
 import { parseSwarmDescription, readSwarmFile } from '../../src/swarm-file/swarm-file.ts'
-import { folderOf, readRecord, releases, restoreDirectory, wordsOf } from './releases.ts'
+import { makeTemporaryDirectory } from '../../src/util/temporary-directory.ts'
+import { digestOfExample } from './example-digest.ts'
+import { restoreFiles, versionOf, folderOf, readRecord, releases, restoreDirectory, wordsOf } from './releases.ts'
 
-test('the releases are found', () => {
-  for (const release of [
-    '8ddb182',
-    'f7370257',
-    'c2db4067',
-    'bcc3c1fb',
-    'b1114abd',
-    '7105fb2c',
-    '1942febc',
-    '616f8cde',
-    '2bb7ed15',
-    'ce0d7e40',
-  ])
-    assert.ok(releases.includes(release), release)
+test('every recorded release is listed', () => {
+  assert.deepEqual(globSync('*/stored', { cwd: import.meta.dirname }).map(dirname).sort(), releases)
 })
 
 test('every command, flag and choice of every release still exists', async () => {
@@ -44,8 +34,22 @@ test('every command, flag and choice of every release still exists', async () =>
   )
 })
 
+/** Returns the folder of the copies. A linked example would import the neighbours that it had in an older release. */
+async function copyExamples(release: string, project: string): Promise<string> {
+  const examples = join(project, 'examples')
+  await restoreFiles(release, 'examples', examples)
+
+  await writeFile(join(project, 'package.json'), '{ "type": "module" }')
+  await mkdir(join(project, 'node_modules'))
+  await symlink(join(import.meta.dirname, '../..'), join(project, 'node_modules/medoid'))
+  await symlink(join(import.meta.dirname, '../../src'), join(project, 'src'))
+  return examples
+}
+
+const loadedExamples = new Set<string>()
+
 for (const release of releases)
-  describe(release, () => {
+  describe(versionOf(release), () => {
     test('every value is still exported', async () => {
       for (const [entry, names] of Object.entries(readRecord(release).values)) {
         const exported = await import(`../../src/${entry}.ts`)
@@ -64,11 +68,20 @@ for (const release of releases)
     })
 
     test('the scenarios among its examples load', async () => {
-      const files = globSync(folderOf(release, 'examples/*.ts')).filter((file) =>
+      await using project = await makeTemporaryDirectory('medoid-release-')
+      const examples = await copyExamples(release, project.path)
+      const files = globSync(join(examples, '*.ts')).filter((file) =>
         readFileSync(file, 'utf8').includes('export const scenario'),
       )
       assert.ok(files.length >= 10)
-      for (const file of files) assert.ok((await readScenarioFile(file)).scenario.arms.length > 3, file)
+
+      for (const file of files) {
+        const digest = digestOfExample(examples, file)
+        if (loadedExamples.has(digest)) continue
+
+        assert.ok((await readScenarioFile(file)).scenario.arms.length > 3, file)
+        loadedExamples.add(digest)
+      }
     })
 
     test('its swarm file and its state directories open: key, settings and model', async (t) => {

@@ -1,7 +1,7 @@
 /** The releases that scripts/releases/add.ts has recorded. Their keys protect nothing. */
 import { globSync, readFileSync } from 'node:fs'
 import { chmod, cp, readFile, writeFile } from 'node:fs/promises'
-import { dirname, join } from 'node:path'
+import { join } from 'node:path'
 import type { Command } from '../../scripts/usage.ts'
 
 export interface ReleaseRecord {
@@ -11,14 +11,38 @@ export interface ReleaseRecord {
   readonly commands: readonly string[]
 }
 
-export const releases: readonly string[] = globSync('*/stored', { cwd: import.meta.dirname })
-  .map(dirname)
-  .sort()
+/** A release's folder is named after its commit. The oldest comes first. */
+const versions = new Map([
+  ['8ddb182', 'the preview'],
+  ['f7370257', '0.1.0'],
+  ['c2db4067', '0.2.0'],
+  ['bcc3c1fb', '0.3.0'],
+  ['b1114abd', '0.4.0'],
+  ['7105fb2c', '0.5.0'],
+  ['1942febc', '0.6.0'],
+  ['616f8cde', '0.7.0'],
+  ['2bb7ed15', '0.8.0'],
+  ['ce0d7e40', '0.9.0'],
+])
+
+/** Seeded searches draw from this list, so its order matters. */
+export const releases: readonly string[] = [...versions.keys()].sort()
+
+/** Returns the name of a release for messages and the titles of tests. */
+export function versionOf(release: string): string {
+  const version = versions.get(release)
+  if (version === undefined) throw new Error(`Add ${release} to the versions in test/releases/releases.ts.`)
+  return version
+}
 
 /** Where a release writes its state directories. Ledgers and remembered options hold paths within it. */
 export const recordedIn = '/tmp/medoid-release'
 
+/** The path may be a link to an equal file: see equal-files.ts. */
 export const folderOf = (release: string, ...path: string[]) => join(import.meta.dirname, release, ...path)
+
+/** The oldest comes first. */
+export const releaseFolders: readonly string[] = [...versions.keys()].map((release) => folderOf(release))
 
 export const readRecord = (release: string): ReleaseRecord =>
   JSON.parse(readFileSync(folderOf(release, 'stored/release.json'), 'utf8'))
@@ -36,13 +60,13 @@ export function wordsOf({ name, options }: Command): string[] {
 
 /** Copies a state directory. Git does not keep the key's permissions. */
 export async function restoreDirectory(release: string, name: string, to: string): Promise<void> {
-  await cp(folderOf(release, 'stored', name), to, { recursive: true })
+  await cp(folderOf(release, 'stored', name), to, { recursive: true, dereference: true })
   await chmod(join(to, 'identity.key'), 0o600)
 }
 
 /** Copies a folder of a release's files, as if the release had run in `directory`. */
 export async function restoreFiles(release: string, folder: string, directory: string): Promise<void> {
-  await cp(folderOf(release, folder), directory, { recursive: true })
+  await cp(folderOf(release, folder), directory, { recursive: true, dereference: true })
   for (const key of globSync(join(directory, '**/identity.key'))) await chmod(key, 0o600)
   for (const file of globSync(join(directory, '**/*.json'))) {
     const text = await readFile(file, 'utf8')

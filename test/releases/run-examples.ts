@@ -23,7 +23,7 @@ import { basename, dirname, join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { parseArgs } from 'node:util'
 import { digestOfExample } from './example-digest.ts'
-import { folderOf, releases } from './releases.ts'
+import { releases, restoreFiles } from './releases.ts'
 
 const { values, positionals: words } = parseArgs({
   options: { short: { type: 'boolean' } },
@@ -79,10 +79,9 @@ function reexportsFor(file: string): string {
   return successors.map((successor) => `export * from '${moduleFor(successor)}'\n`).join('')
 }
 
-/** Copies the examples, and gives them a `src` that leads to the package. Returns those that are programs. */
+/** Gives the copied examples a `src` that leads to the package. Returns those that are programs. */
 function prepare(release: string): string[] {
   const folder = join(project, release)
-  cpSync(folderOf(release, 'examples'), join(folder, 'examples'), { recursive: true })
   cpSync(join(installed, 'python'), join(folder, 'python'), { recursive: true })
   const files = globSync(join(folder, 'examples/**/*.ts')).sort()
   for (const file of files)
@@ -112,6 +111,7 @@ function commandFor(file: string): string[] {
 }
 
 install()
+for (const release of releases) await restoreFiles(release, 'examples', join(project, release, 'examples'))
 const examples = releases.flatMap((release) =>
   prepare(release).map((file) => ({
     file,

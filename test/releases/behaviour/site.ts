@@ -1,6 +1,7 @@
 /** A temporary directory in which a probe uses one build of medoid as a program would, and notes what it sees. */
 import { once } from 'node:events'
 import {
+  copyFileSync,
   cpSync,
   existsSync,
   globSync,
@@ -22,8 +23,8 @@ import { columnsOf, curvesOf, type Fact, type Facts, metricsOf, shapeOf, without
 export interface Probe {
   /** A command with flags, such as `up --trainer`. A release without them has no recording of this probe. */
   readonly needs?: string
-  /** It starts from files that the release wrote, so it runs once for each release. */
-  readonly usesStoredFiles?: true
+  /** The release's file or folder from which it starts. Only releases that share this file share a run. */
+  readonly startsFrom?: string
   /** Programs of releases before the contradiction get this way back. */
   readonly wayBack?: WayBack
   run(site: Site): Promise<void>
@@ -77,7 +78,7 @@ export class Site {
   private constructor(visit: Visit) {
     this.visit = visit
     cpSync(join(import.meta.dirname, 'programs'), this.#root, { recursive: true })
-    cpSync(folderOf('c2db4067', 'stored/table.csv'), this.path('table.csv'))
+    copyFileSync(folderOf('c2db4067', 'stored/table.csv'), this.path('table.csv'))
     mkdirSync(this.path('node_modules'))
     symlinkSync(visit.clone, this.path('node_modules/medoid'))
   }

@@ -1,12 +1,12 @@
 /** Begins a sequence: with `init` and `key`, or with the directories of an earlier release. */
 import { once } from 'node:events'
-import { cpSync, mkdirSync, writeFileSync } from 'node:fs'
+import { copyFileSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs'
 import { type AddressInfo, createServer } from 'node:net'
 import { basename, join } from 'node:path'
 import { readIdentity } from '../../../src/peer/identity.ts'
 import { placesOf } from '../../../src/privacy/bookmarks.ts'
 import { setFlags } from '../../harness/medoid-process.ts'
-import { folderOf, recordedIn, restoreDirectory } from '../../releases/releases.ts'
+import { folderOf, recordedIn, restoreDirectory, versionOf } from '../../releases/releases.ts'
 import { filesUnder, readText } from './files.ts'
 import type { Life } from './life.ts'
 import type { Site, Spelling } from './site.ts'
@@ -77,7 +77,7 @@ async function restore(life: Life, release: string): Promise<void> {
   for (const name of stored) {
     const site = life.addSite()
     life.members.push(site)
-    life.transcript.push(`# ${site.name} has the directory "${name}" of ${release}`)
+    life.transcript.push(`# ${site.name} has the directory "${name}" of ${versionOf(release)}`)
     await restoreDirectory(release, name, site.state())
     // Two sequences with the same stored keys must never meet at the stored ports.
     for (const [port] of readText(site.state('swarm.json')).matchAll(/\/tcp\/\d+/g))
@@ -99,10 +99,10 @@ function restoreLedger(site: Site, release: string): void {
   mkdirSync(site.file('ledgers'))
   const from = folderOf(release, 'stored/ledgers')
   const bookmark = site.file(join('ledgers', basename(placesOf(site.file('table.csv')).bookmark)))
-  for (const name of filesUnder(from))
+  for (const name of readdirSync(from))
     if (name.endsWith('.json'))
       writeFileSync(bookmark, readText(join(from, name)).replaceAll(recordedIn, site.home))
-    else cpSync(join(from, name), site.file(join('ledgers', name)))
+    else copyFileSync(join(from, name), site.file(join('ledgers', name)))
 }
 
 async function freePort(): Promise<number> {

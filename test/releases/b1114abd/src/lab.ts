@@ -1,1 +1,1 @@
-export * from '../../../../src/lab.ts'
+../../f7370257/src/lab.ts

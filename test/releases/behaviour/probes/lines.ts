@@ -66,7 +66,7 @@ export const lineProbes: Record<string, Probe> = {
 
   'lines-of-a-study': {
     needs: 'study add',
-    usesStoredFiles: true,
+    startsFrom: 'stored/study',
     async run(site) {
       await seeLines(site, 'init', 'init s.yaml --study --data a', ['study file', 'key', 'founder'])
       await restoreFiles(site.visit.release, 'stored/study', site.path('study'))

@@ -106,7 +106,7 @@ export const modelProbes: Record<string, Probe> = {
   },
 
   'stored-swarm-file': {
-    usesStoredFiles: true,
+    startsFrom: 'stored',
     wayBack: 'status-fails',
     async run(site) {
       const { release } = site.visit

@@ -85,7 +85,7 @@ export const scriptProbes: Record<string, Probe> = {
 
   'stored-script-file': {
     needs,
-    usesStoredFiles: true,
+    startsFrom: 'stored/script.yaml',
     async run(site) {
       const stored = folderOf(site.visit.release, 'stored/script.yaml')
       if (site.visit.isRecording) {

@@ -1,1 +1,1 @@
-export * from '../../../../src/protocol.ts'
+../../f7370257/src/protocol.ts

@@ -1,1 +1,1 @@
-export * from '../../../../src/client.ts'
+../../1942febc/src/client.ts

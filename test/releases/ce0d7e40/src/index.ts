@@ -1,1 +1,1 @@
-export * from '../../../../src/index.ts'
+../../8ddb182/src/index.ts

@@ -1,6 +1,6 @@
 /** What `medoid track` reads, and its errors. test/pytorch/test_tracking.py tests it with the real trackers. */
 import assert from 'node:assert/strict'
-import { chmodSync, cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs'
+import { chmodSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
@@ -13,6 +13,7 @@ import { shortPeer } from '../../../../src/dashboard/member-view.ts'
 import type { PlottedPoint, SwarmState } from '../../../../src/status/run-content.ts'
 import { RunRecord } from '../../../../src/status/run-record.ts'
 import type { DaemonStatus } from '../../../../src/status/status.ts'
+import { restoreDirectory } from '../../../releases/releases.ts'
 import { sampleSwarm, statusOf } from '../../dashboard/sample-swarm.ts'
 
 function stateDirectory(t: TestContext) {
@@ -250,7 +251,7 @@ test('a read-only directory has its curves', async (t) => {
 test('a stored run gets its seed from its swarm, and an unfinished run before it is cancelled', async (t) => {
   const data = mkdtempSync(join(tmpdir(), 'medoid-track-'))
   t.after(() => rmSync(data, { recursive: true }))
-  cpSync(new URL('../../../releases/616f8cde/stored/finished', import.meta.url), data, { recursive: true })
+  await restoreDirectory('616f8cde', 'finished', data)
   const read = async () => (await (await findRunFolders(data))[0]?.read()) ?? []
   assert.equal((await read())[0]?.parameters.seed, 1)
   using record = new RunRecord(join(data, 'runs.sqlite'))

@@ -1,4 +1,1 @@
-// reverse.ts: sends each vector reversed, and ten times as large.
-import type { AttackFactory } from 'medoid/protocol'
-
-export const attack: AttackFactory = () => (view) => view.own.map((x) => -10 * x)
+../../../2bb7ed15/examples/tutorial/reverse.ts
