@@ -48,12 +48,12 @@ export class RestartableSwarm implements AsyncDisposable {
     return join(this.#plan.directory, `member-${member}`)
   }
 
-  /** Runs `init`, and starts all members. */
-  async found(): Promise<void> {
+  /** Runs `init`, and starts all members. Only the founder's first `up` gets `options`. */
+  async found(options: readonly string[] = []): Promise<void> {
     const { cli, directory: cwd, n, init } = this.#plan
     const words = ['init', 'swarm.yaml', '--data', this.dataOf(0), ...setFlags([`n=${n}`]), ...init]
     await new Medoid(words, { cli, cwd }).succeeds()
-    this.#invitation = await this.#up(0, '--swarm', 'swarm.yaml', ...onLoopback).invitation()
+    this.#invitation = await this.#up(0, '--swarm', 'swarm.yaml', ...options, ...onLoopback).invitation()
     for (const member of this.members.slice(1)) this.#up(member, ...this.#invitation, ...onLoopback)
   }
 
