@@ -7,7 +7,7 @@
  * --lines MBIT@MS  bandwidth and round-trip time of each site's link. Without it: loopback. `--tcp bbr` replaces CUBIC
  * --only WORDS     parts of the frameworks' names, such as medoid,hivemind
  * --earlier CLONE  adds medoid from another built clone
- * --samples N      the number of measurements behind each median
+ * --samples N      the number of measurements behind each median. On loopback each takes two rounds, which --rounds counts
  * --out FOLDER     gets results.json, tables.md and round-time.svg after each measurement
  * --resume         keeps the results in that folder, and measures only the missing ones
  * --python PATH    Python 3.11, for which the requirements are pinned
@@ -32,6 +32,7 @@ const { values } = parseArgs({
   options: {
     parameters: { type: 'string', default: '2e6' },
     samples: { type: 'string', default: '3' },
+    rounds: { type: 'string' },
     sites: { type: 'string', default: '4' },
     lines: { type: 'string' },
     tcp: { type: 'string', default: 'cubic' },
@@ -46,8 +47,9 @@ const { values } = parseArgs({
     verbose: { type: 'boolean', default: false },
   },
 })
-const samples = Number(values.samples)
-if (!Number.isInteger(samples) || samples < 1) throw new Error('--samples takes a whole number from 1.')
+const samples = values.rounds === undefined ? Number(values.samples) : Number(values.rounds) / 2
+if (!Number.isInteger(samples) || samples < 1)
+  throw new Error('--samples takes a whole number from 1, and --rounds an even one.')
 const baseline = values.earlier === undefined ? undefined : earlier(values.earlier)
 const serverless = [today, baseline, fastest.hivemind].filter((contender) => contender !== undefined)
 const withServer = [fastest.flower, fastest.nvflare]

@@ -38,7 +38,8 @@ export function planJobs(root: string, table: readonly Row[], { groups, words }:
     ({ row }) => groups.includes(row.suite) || groups.includes(row.stage),
   )
   const matches = (words.length > 0 ? words : ['']).flatMap((word) => {
-    const found = offered.filter(({ file, row }) => `${row.stage} ${file}`.includes(word))
+    const exact = offered.filter(({ file, row }) => `${row.stage} ${file}`.includes(word))
+    const found = exact.length > 0 ? exact : offered.filter(({ file }) => matchesWithoutFolder(file, word))
     if (found.length === 0) problems.push(`No test of ${groups.join(' or ')} matches "${word}".`)
     return found
   })
@@ -51,6 +52,12 @@ export function planJobs(root: string, table: readonly Row[], { groups, words }:
       jobs.push({ stage, command, files: taken.map(({ file }) => file), expectedSeconds })
     }
   return { jobs: jobs.sort((a, b) => b.expectedSeconds - a.expectedSeconds), problems }
+}
+
+/** A word still finds tests that have moved into a folder: `test/data/` finds those of `test/unit/data/`. */
+function matchesWithoutFolder(file: string, word: string): boolean {
+  const parts = file.split('/')
+  return parts.some((_, omitted) => parts.toSpliced(omitted, 1).join('/').includes(word))
 }
 
 /** Returns the files that are named like a test, or that declare one at their top level. */

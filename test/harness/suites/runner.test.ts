@@ -45,6 +45,16 @@ test('a file runs once, in the first row that matches it, and the longest job co
   assert.deepEqual(filesOf(['quick'], 'c.test', '/c'), ['test/c.test.ts'])
 })
 
+test('a word may omit a folder', () => {
+  const rows = table.slice(0, 1).map((row) => ({ ...row, files: { 'test/**/*.test.ts': 1 } }))
+  const { jobs } = planJobs(root, rows, { groups: ['quick', 'rest'], words: ['test/lost'] })
+
+  assert.deepEqual(
+    jobs.flatMap(({ files }) => files),
+    ['test/new/lost.test.ts'],
+  )
+})
+
 test('a test in no suite is a problem, and so is a pattern or a word without a file', () => {
   const { problems } = planJobs(root, table, { groups: ['quick'], words: ['b.test'] })
   assert.deepEqual(
