@@ -9,7 +9,7 @@ ARG PIP_BREAK_SYSTEM_PACKAGES=1
 COPY requirements.txt /app/
 RUN python3 -m pip install --no-cache-dir --requirement /app/requirements.txt
 COPY medoid-*.whl /wheels/
-RUN python3 -m pip install --no-cache-dir --no-index --force-reinstall /wheels/*_"$(uname -m)".whl \
+RUN python3 -m pip install --no-cache-dir --no-index --force-reinstall --find-links /wheels medoid \
     && useradd --uid 10001 --create-home --home-dir /state medoid
 # Only code: data and keys stay out of the image.
 COPY --chown=medoid *.py /app/

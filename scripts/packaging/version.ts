@@ -15,7 +15,8 @@ export const manifest: {
 const copies = {
   'python/pyproject.toml': /(?<=^version = ")[^"]+/gm,
   'python/medoid/__init__.py': /(?<=^__version__ = ")[^"]+/gm,
-  '{README.md,docs/**/!(upgrading).md}': /(?<=\bmedoid(?:-|==))\d+\.\d+\.\d+/g,
+  '{README.md,docs/**/!(upgrading).md,scripts/require-dependencies.js}':
+    /(?<=\bmedoid(?:-|==))\d+\.\d+\.\d+/g,
 }
 
 /** Returns the files that state another version than `version`, each with its corrected text. */
