@@ -9,7 +9,13 @@ import { basename, join, resolve } from 'node:path'
 import { makeTemporaryDirectory } from '../../src/util/temporary-directory.ts'
 import { recordBehaviour } from '../../test/releases/behaviour/recordings.ts'
 import { withSeparateFiles } from '../../test/releases/equal-files.ts'
-import { releaseFolders, versionOf, folderOf, type ReleaseRecord, wordsOf } from '../../test/releases/releases.ts'
+import {
+  folderOf,
+  type ReleaseRecord,
+  releaseFolders,
+  versionOf,
+  wordsOf,
+} from '../../test/releases/releases.ts'
 import { readUsage } from '../usage.ts'
 import { recordState } from './record-state.ts'
 import { recordStudy } from './record-study.ts'

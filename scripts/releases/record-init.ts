@@ -2,9 +2,9 @@
 import { writeFile } from 'node:fs/promises'
 import { resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import { writtenByInit } from '../../test/releases/init-cases.ts'
 import { withSeparateFiles } from '../../test/releases/equal-files.ts'
-import { releaseFolders, folderOf } from '../../test/releases/releases.ts'
+import { writtenByInit } from '../../test/releases/init-cases.ts'
+import { folderOf, releaseFolders } from '../../test/releases/releases.ts'
 
 const [name, clone] = process.argv.slice(2)
 if (name === undefined || clone === undefined) throw new Error('Pass the name of a release, and its clone.')

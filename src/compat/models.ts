@@ -85,7 +85,7 @@ async function warnOfUnreadTensors(
   const unread = names.filter((name) => !read.has(name) && !/\.running_(?:mean|var)$/.test(name))
   if (unread.length === 0) return
   process.emitWarning(
-    `${path} also has ${printable(unread.join(', '))}, which the layout lacks and the release f7370257 may have trained. For the whole model, pass the model.onnx beside it to startLearner.`,
+    `${path} also has ${printable(unread.join(', '))}, which the layout lacks and medoid 0.1.0 may have trained. For the whole model, pass the model.onnx beside it to startLearner.`,
     { code: 'MODEL_UNREAD_TENSORS' },
   )
 }

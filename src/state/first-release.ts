@@ -73,7 +73,7 @@ export function describeFirstReleaseRun(run: FirstReleaseRun): string[] {
   const { name, n, f, agreement } = settings
   const accuracy = model?.accuracy === undefined ? '' : `, accuracy ${model.accuracy}`
   return [
-    `release    ${data} was written by medoid 0.1.0 (commit 8ddb182), which recorded no page and could not resume a run`,
+    `release    ${data} was written by medoid 0.1.0 (the preview), which recorded no page and could not resume a run`,
     `peer       ${peer ?? 'its key is missing'}`,
     `swarm      ${printable(name)} ${swarmId}`,
     `settings   ${agreement.protocol}: n = ${n}, f = ${f}, ${agreement.rule}, ${settings.model}`,

@@ -68,7 +68,7 @@ export function forMembersOf(name: EarlierRelease, given: ResolvedSwarm): Resolv
   const settings = withoutLaterDefaults(release, withEarlierLearn(release, plainMda ?? given.settings))
   const later = unknownTo(release, settings)
   if (later !== undefined) {
-    const allowed = `a later release, because ${name} does not know ${later}`
+    const allowed = `a later release, because ${release} does not know ${later}`
     throw swarmError({ code: 'SWARM_BAD_VALUE', field: '--oldest-member', value: name, allowed })
   }
   // The founder must follow the same plan as the members, who derive theirs from the signed settings.
@@ -137,5 +137,5 @@ export function describeEarlierMembers(swarm: ResolvedSwarm, description: string
   const { task, model } = swarm.settings
   if (swarm.oldestMember !== 'f7370257' || (task.data !== 'own' && typeof model !== 'number'))
     return undefined
-  return 'this swarm reads data and treats buffers as the release f7370257 did, so its members can join; a new swarm gets the corrections with --oldest-member 0.2.0'
+  return 'this swarm reads data and treats buffers as medoid 0.1.0 did, so its members can join; a new swarm gets the corrections with --oldest-member 0.2.0'
 }

@@ -35,7 +35,9 @@ test('recording a file again changes none that was equal to it', async () => {
   await write(['a', 'c'], 'new')
 
   assert.deepEqual(
-    filesIn(folders).map((path) => (isLink(path) ? `link to ${readlinkSync(path)}` : readFileSync(path, 'utf8'))),
+    filesIn(folders).map((path) =>
+      isLink(path) ? `link to ${readlinkSync(path)}` : readFileSync(path, 'utf8'),
+    ),
     ['new', 'old', 'link to a', 'link to b', 'old'],
   )
 })

@@ -3,7 +3,16 @@
  * A test may read through a link. To change or import a file, it must use a copy from releases.ts.
  */
 import { hash } from 'node:crypto'
-import { copyFileSync, lstatSync, readdirSync, readFileSync, realpathSync, rmSync, statSync, symlinkSync } from 'node:fs'
+import {
+  copyFileSync,
+  lstatSync,
+  readdirSync,
+  readFileSync,
+  realpathSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+} from 'node:fs'
 import { dirname, join, relative } from 'node:path'
 
 /** Lists files and links, in the order of `folders`. */
@@ -31,7 +40,10 @@ export function requiredLinks(folders: readonly string[]): Map<string, string> {
 }
 
 /** Runs `change` while no file is a link, so that it changes only the files that it names. Then links equal files. */
-export async function withSeparateFiles(folders: readonly string[], change: () => Promise<void>): Promise<void> {
+export async function withSeparateFiles(
+  folders: readonly string[],
+  change: () => Promise<void>,
+): Promise<void> {
   for (const path of filesIn(folders).filter(isLink)) {
     const original = realpathSync(path)
     rmSync(path)

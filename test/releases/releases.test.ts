@@ -16,10 +16,23 @@ import { releaseOfCommit } from '../../src/swarm-file/features.ts'
 import { parseSwarmDescription, readSwarmFile } from '../../src/swarm-file/swarm-file.ts'
 import { makeTemporaryDirectory } from '../../src/util/temporary-directory.ts'
 import { digestOfExample } from './example-digest.ts'
-import { restoreFiles, versionOf, folderOf, readRecord, releases, restoreDirectory, wordsOf } from './releases.ts'
+import {
+  folderOf,
+  readRecord,
+  releases,
+  restoreDirectory,
+  restoreFiles,
+  versionOf,
+  wordsOf,
+} from './releases.ts'
 
 test('every recorded release is listed', () => {
-  assert.deepEqual(globSync('*/stored', { cwd: import.meta.dirname }).map(dirname).sort(), releases)
+  assert.deepEqual(
+    globSync('*/stored', { cwd: import.meta.dirname })
+      .map(dirname)
+      .sort(),
+    releases,
+  )
 })
 
 test('every command, flag and choice of every release still exists', async () => {

@@ -36,14 +36,17 @@ const chosen = values.release?.map((name) => releases.find((release) => versionO
 for (const release of chosen ?? releases) {
   const recording = readRecording(release)
   for (const [name, probe] of probesOf(release, words)) {
-    if (!(name in recording)) throw new Error(`${versionOf(release)} has no recording of ${name}: see scripts/README.md`)
+    if (!(name in recording))
+      throw new Error(`${versionOf(release)} has no recording of ${name}: see scripts/README.md`)
     const startedAt = performance.now()
     const problems = await observe(name, probe, release).then(
       (facts) => unexcused(release, name, differences(recording[name], facts, name)),
       (error: Error) => [error.message],
     )
     const seconds = ((performance.now() - startedAt) / 1000).toFixed(0)
-    console.log(`${problems.length === 0 ? 'ok    ' : 'FAILED'}  ${versionOf(release)} ${name} (${seconds} s)`)
+    console.log(
+      `${problems.length === 0 ? 'ok    ' : 'FAILED'}  ${versionOf(release)} ${name} (${seconds} s)`,
+    )
     for (const problem of problems) console.log(`  ${problem}`)
     if (problems.length === 0) passed++
     else failed++

@@ -18,7 +18,7 @@
  */
 
 export interface Row {
-  /** `npm test` runs `quick`, and `npm run test:all` runs `rest`. A `manual` check has a command of its own. */
+  /** `npm test` runs `quick`, and `npm run test:all` adds `rest`. A `manual` check has a command of its own. */
   readonly suite: 'quick' | 'rest' | 'manual'
   readonly stage: string
   /** A shell command, in which `"$@"` stands for the files. */
@@ -85,7 +85,7 @@ export const table: readonly Row[] = [
     'test/unit/peer/hostile.test.ts': 40,
   }),
   row('rest', 'unit', batched, {
-    'test/{scenarios/operator/coverage,releases/releases}.test.ts': 8,
+    'test/{scenarios/operator/coverage,releases/releases,releases/sweeps}.test.ts': 8,
     'test/repository/stale-build.test.ts': 4,
     'test/repository/examples.test.ts': 40,
     'test/repository/docs-site.test.ts': 2,
@@ -199,7 +199,7 @@ export const table: readonly Row[] = [
     'test/unit/state/checksum-formats.test.ts': 4,
   }),
   row('quick', 'fast', shared, {
-    'test/repository/{architecture,doc-comments,protocol-pages,shell-syntax}.test.ts': 1,
+    'test/repository/{architecture,doc-comments,protocol-pages,release-names,shell-syntax}.test.ts': 1,
     'test/scenarios/{chaos,lost-training,package}/**/*.test.ts': 1,
     'test/{releases,unit}/**/*.test.ts': 1,
   }),

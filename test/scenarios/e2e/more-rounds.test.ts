@@ -11,7 +11,7 @@ import { askEnd, askPatience } from '../../../src/daemon/status/control-socket.t
 import { decodeSampleFormat } from '../../../src/data/decode-facts.ts'
 import { readTensorFile } from '../../../src/model/files/model-file.ts'
 import { RunRecord } from '../../../src/status/run-record.ts'
-import { folderOf, restoreDirectory } from '../../releases/releases.ts'
+import { folderOf, restoreDirectory, versionOf } from '../../releases/releases.ts'
 import { normalisedTrainer } from '../../unit/model/trainer/line-trainer.ts'
 import {
   assertNoFaults,
@@ -311,7 +311,7 @@ for (const [release, table] of [
   ['2bb7ed15', folderOf('2bb7ed15', 'stored/table.csv')],
   ['ce0d7e40', folderOf('ce0d7e40', 'stored/table.csv')],
 ] as const)
-  test(`the finished run of ${release} goes on, and starts a new swarm`, async () => {
+  test(`the finished run of ${versionOf(release)} goes on, and starts a new swarm`, async () => {
     const directory = await temporaryDirectory()
     const [from = '', next = '', file = ''] = ['old', 'next', 'next.yaml'].map((name) =>
       join(directory, name),

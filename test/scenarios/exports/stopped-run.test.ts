@@ -20,7 +20,7 @@ async function found(folder: string, signal: AbortSignal) {
   return (await makeFirstModel(swarm, options)).settings
 }
 
-test('a founder continues a run of f7370257 with the same parameters and the same id', async (t) => {
+test('a founder continues a run of 0.1.0 with the same parameters and the same id', async (t) => {
   const folder = await copyOfRun(t)
   const { document } = JSON.parse(await readFile(join(folder, 'swarm.json'), 'utf8'))
   const settings = await found(folder, t.signal)
@@ -34,7 +34,7 @@ test('a new swarm with the same file does not train the buffer', async (t) => {
   assert.equal((await found(folder, t.signal)).modelFile.parameters, 8)
 })
 
-test('a new swarm trains the buffer only for members of f7370257, and otherwise knows that they cannot follow', async (t) => {
+test('a new swarm trains the buffer only for members of 0.1.0, and otherwise knows that they cannot follow', async (t) => {
   const folder = await copyOfRun(t)
   const { document } = JSON.parse(await readFile(join(folder, 'swarm.json'), 'utf8'))
   await rm(join(folder, 'swarm.json'))

@@ -40,7 +40,7 @@ function unknownToFirst(signed: object, known: Record<string, object> = parse(fi
 const signedOf = (file: string, release?: 'f7370257' | 'c2db4067') =>
   formatSwarmDescription(parseSwarmFile(file, release).settings)
 
-test('a file that f7370257 wrote is signed with its settings alone, and so is any file on request', () => {
+test('a file that 0.1.0 wrote is signed with its settings alone, and so is any file on request', () => {
   for (const [file, release] of [
     [firstTableFile],
     [`\uFEFF---\r\n${firstTableFile.replaceAll('\n', '\r\n')}`],
@@ -60,7 +60,7 @@ test('all other files get the newest reading', () => {
     assert.deepEqual(unknownToFirst(JSON.parse(signed)), ['data.reading'])
 })
 
-test('a run that c2db4067 began with a file of f7370257 keeps its reading', () => {
+test('a run that 0.2.0 began with a file of 0.1.0 keeps its reading', () => {
   const stored = signedOf(firstTableFile, 'c2db4067')
   assert.equal(
     formatSwarmDescription(withStoredReading(stored, parseSwarmFile(firstTableFile)).settings),
@@ -81,7 +81,7 @@ test("where only the founder's additions are new, an earlier member first meets 
   }
 })
 
-test('members of c2db4067 get no notice if the file is theirs, and nobody does if nothing is added', () => {
+test('members of 0.2.0 get no notice if the file is theirs, and nobody does if nothing is added', () => {
   const theirs = ['swarm', 'private'].map((name) =>
     readFileSync(folderOf('c2db4067', `stored/${name}.yaml`), 'utf8'),
   )
@@ -92,10 +92,10 @@ test('members of c2db4067 get no notice if the file is theirs, and nobody does i
   assert.equal(needsUpgradeNotice(parseSwarmFile(byHand, 'c2db4067')), false)
 })
 
-test('a file with a later setting cannot be signed for f7370257', () => {
+test('a file with a later setting cannot be signed for 0.1.0', () => {
   assert.throws(() => parseSwarmFile(`${byHand}training: {weightPrior: 3}`, 'f7370257'), {
     code: 'SWARM_BAD_VALUE',
-    message: /f7370257 does not know training\.weightPrior/,
+    message: /0\.1\.0 does not know training\.weightPrior/,
   })
 })
 

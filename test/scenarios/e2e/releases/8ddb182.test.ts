@@ -10,7 +10,7 @@ import { MedoidProcess, temporaryDirectory } from '../daemons.ts'
 
 const listen = '/ip4/127.0.0.1/tcp/0'
 
-test('a run goes on from the key and the model of 8ddb182, and no daemon loads src/compat', async (t) => {
+test('a run goes on from the key and the model of the preview, and no daemon loads src/compat', async (t) => {
   const { NODE_OPTIONS = '' } = process.env
   process.env.NODE_OPTIONS = `${NODE_OPTIONS} --import ${new URL('../../../releases/refuse-compat.ts', import.meta.url)}`
   t.after(() => Object.assign(process.env, { NODE_OPTIONS }))
@@ -43,7 +43,7 @@ test('a run goes on from the key and the model of 8ddb182, and no daemon loads s
   assert.equal(await checkStateFormat(join(directory, '.medoid', 'founder-2')), stateFormat)
 })
 
-test('a program of 8ddb182 trains on the directory of its swarm file, and reads the model', async () => {
+test('a program of the preview trains on the directory of its swarm file, and reads the model', async () => {
   const directory = await temporaryDirectory()
   const train = async (name: string, labels?: Buffer) => {
     const digits = await writeDigits(join(directory, `${name}-digits`), labels && { labels })

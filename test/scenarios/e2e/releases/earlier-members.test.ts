@@ -26,7 +26,7 @@ async function founder(file: string) {
   }
 }
 
-test('a founder with a script and a file of f7370257 signs what f7370257 signed', async () => {
+test('a founder with a script and a file of 0.1.0 signs what 0.1.0 signed', async () => {
   const edited = (text: string) =>
     text
       .replace(/\bn(: |":)4/, 'n$11')
@@ -42,7 +42,7 @@ test('a founder with a script and a file of f7370257 signs what f7370257 signed'
   )
 })
 
-test('a run that c2db4067 signed with a file by hand goes on, and a new one carries the notice to upgrade', async () => {
+test('a run that 0.2.0 signed with a file by hand goes on, and a new one carries the notice to upgrade', async () => {
   const file = '{n: 1, f: 0, training: {steps: 1, momentum: 0}, agreement: {protocol: local-steps}}'
   for (const [flags, hasNotice] of [
     [['--oldest-member', 'c2db4067'], false],

@@ -9,7 +9,7 @@ import { assertNoFaults, MedoidProcess, readReport, temporaryDirectory } from '.
 const pathOf = (name: string) => fileURLToPath(new URL(name, import.meta.url))
 const local = ['--listen', '/ip4/127.0.0.1/tcp/0', '--no-page']
 
-test('a run that f7370257 stopped after round 4 goes on, with its swarm file and a trainer of version 1', async () => {
+test('a run that 0.1.0 stopped after round 4 goes on, with its swarm file and a trainer of version 1', async () => {
   const directory = await temporaryDirectory()
   const data = ['founder', 'peer-1', 'peer-2', 'peer-3'].map((name) => join(directory, '.medoid', name))
   for (const [i, path] of data.entries()) await restoreDirectory('f7370257', `stopped/${i + 1}`, path)
@@ -42,7 +42,7 @@ test('a run that f7370257 stopped after round 4 goes on, with its swarm file and
   }
 })
 
-test('a run that f7370257 finished gives the same error on the same table, and is not trained again', async () => {
+test('a run that 0.1.0 finished gives the same error on the same table, and is not trained again', async () => {
   const directory = await temporaryDirectory()
   const data = join(directory, 'finished')
   await restoreDirectory('f7370257', 'finished', data)

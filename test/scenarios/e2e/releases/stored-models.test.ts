@@ -9,7 +9,7 @@ import type { DaemonOptions } from '../../../../src/daemon/start/options.ts'
 import { quadraticLearner } from '../../../../src/model/quadratic-learner.ts'
 import { parseSwarmFile } from '../../../../src/swarm-file/swarm-file.ts'
 import { sha256, toHex } from '../../../../src/util/digest.ts'
-import { folderOf, restoreDirectory } from '../../../releases/releases.ts'
+import { folderOf, restoreDirectory, versionOf } from '../../../releases/releases.ts'
 import { temporaryDirectory } from '../daemons.ts'
 
 const table = folderOf('c2db4067', 'stored/table.csv')
@@ -43,7 +43,7 @@ for (const [release, dataset] of [
   ['2bb7ed15', table],
   ['ce0d7e40', table],
 ] as const)
-  test(`a finished run of ${release} keeps its bytes: with other flags, another swarm file, or no checkpoint`, async () => {
+  test(`a finished run of ${versionOf(release)} keeps its bytes: with other flags, another swarm file, or no checkpoint`, async () => {
     const data = await restored(release, 'finished')
     const before = modelsIn(data)
     const report = await start(data, { dataset, calibration: false })

@@ -4,7 +4,7 @@ import { appendFile, readFile, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { placesOf } from '../../../../src/privacy/bookmarks.ts'
-import { recordedIn, restoreFiles } from '../../../releases/releases.ts'
+import { recordedIn, restoreFiles, versionOf } from '../../../releases/releases.ts'
 import { assertNoFaults, MedoidProcess, readReport, temporaryDirectory } from '../daemons.ts'
 
 /** Copies all that the release stored, as if it had run in the new directory. */
@@ -37,7 +37,7 @@ for (const release of [
   '2bb7ed15',
   'ce0d7e40',
 ]) {
-  test(`a run that ${release} finished predicts as it did, also after a start in its directory`, async () => {
+  test(`a run that ${versionOf(release)} finished predicts as it did, also after a start in its directory`, async () => {
     const directory = await restore(release)
     const expected = await readFile(join(directory, 'predictions.csv'), 'utf8')
     const rowsOf = (text: string) =>
@@ -68,7 +68,7 @@ for (const release of [
     assert.deepEqual(await readFile(join(directory, 'finished/model.safetensors')), weights)
   })
 
-  test(`a run that ${release} stopped goes on, with its swarm file`, async () => {
+  test(`a run that ${versionOf(release)} stopped goes on, with its swarm file`, async () => {
     const directory = await restore(release)
     const founder = up(directory, 'stopped/1', '--swarm', 'swarm.yaml')
     const joining = await founder.invitation()
@@ -81,7 +81,7 @@ for (const release of [
     }
   })
 
-  test(`a private run that ${release} stopped goes on with its ledger, and keeps its epsilon`, async () => {
+  test(`a private run that ${versionOf(release)} stopped goes on with its ledger, and keeps its epsilon`, async () => {
     const directory = await restore(release)
     await useLedger(directory)
     const [ledger = ''] = globSync(join(directory, 'ledgers/*.ledger'))

@@ -28,7 +28,7 @@ import { formatSwarmDescription } from '../../../../src/swarm-file/swarm-file.ts
 import { isCodedError } from '../../../../src/util/coded-error.ts'
 import { loadSqlite } from '../../../../src/util/file-lock.ts'
 import { silentLog } from '../../../../src/util/log.ts'
-import { releases, restoreDirectory } from '../../../releases/releases.ts'
+import { releases, restoreDirectory, versionOf } from '../../../releases/releases.ts'
 import { dryUp, temporaryFolder } from './dry-up.ts'
 
 type Edit = (data: string) => Promise<unknown>
@@ -175,7 +175,7 @@ const previewRows: readonly Row[] = [
 
 for (const release of releases)
   for (const [title, stored, edits, expected] of release === '8ddb182' ? previewRows : rows)
-    test(`${release}, ${title}`, async (t) => {
+    test(`${versionOf(release)}, ${title}`, async (t) => {
       const data = await temporaryFolder(t)
       await restoreDirectory(release, stored, data)
       for (const edit of edits) await edit(data)
