@@ -10,6 +10,7 @@ const reasons: Readonly<Record<string, string>> = {
   'large-learn.test.ts': 'it compares the bits of LEARN with the simulator, so no vector may be late',
   'learn-limit.test.ts': 'the limit on a round is its subject',
   'own-adversary.test.ts': 'it counts missed exchanges under LEARN without waitForSlow',
+  'private/learn-messages.test.ts': 'it checks what LEARN sends under a round limit',
   'protocols.test.ts': 'it counts the bytes of protocols that have no waitForSlow',
   'script-model.test.ts': 'it compares exact values under LEARN and with f = 0, without waitForSlow',
   'swarm.test.ts': 'a wait for the killed member must outlast the test',
