@@ -15,7 +15,7 @@ const meanings: Readonly<Record<string, string>> = {
   MEDOID_COMMAND: "the command's name in hints",
   'MEDOID_MEMBER MEDOID_NAME PYTHONPATH': 'passed to scripts, like all other variables',
   MEDOID_ROUNDS: 'the rounds of a script without a daemon',
-  'MEDOID_TENSORS MEDOID_WATCH': "a script's [exchanged tensors and watchers](../guides/scripts.md)",
+  'MEDOID_TENSORS MEDOID_WATCH': "a script's [exchanged tensors and watchers](../../python/README.md)",
   'MEDOID_PYTHON MLFLOW_EXPERIMENT_NAME': 'the Python and experiment of `medoid track`',
   'MEDOID_COMPAT MEDOID_WRAPPED_ORDER': '[compatibility](../upgrading.md)',
   NOTIFY_SOCKET: "systemd's socket for readiness",

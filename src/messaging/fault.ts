@@ -37,10 +37,11 @@ export const faultKinds = {
    */
   MESH_TOO_MANY_PENDING: ['reject', 'sent more within the window of steps than a member may'],
   /**
-   * The message is too many rounds ahead, and is postponed.
+   * The message is too many rounds ahead, and is postponed. If more than f members are that far ahead, this peer has
+   * fallen behind, and must return like a restarted one.
    *
    * The window covers `limits.window` rounds before and after this peer's own, and at least 8 under the default
-   * protocol. If more than f members are beyond it, this peer has fallen behind, and must return like a restarted one.
+   * protocol.
    */
   MESH_TOO_FAR_AHEAD: ['ignore', 'sent a message for a step after the window'],
   /** The message is too many rounds old, and is dropped. */

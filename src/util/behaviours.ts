@@ -1,6 +1,6 @@
 /**
  * The behaviours that depend on a swarm's edition. A stricter check or a safer default could break a program that works
- * today, so it applies only from the edition that introduces it. docs/upgrading.md lists each one, and
+ * today, so it applies only from the edition that introduces it. docs/upgrading.md summarises them, and
  * python/medoid/_edition.py repeats those that the Python package implements.
  */
 
@@ -8,7 +8,7 @@ export const editions = [1, 2, 3] as const
 
 export type Edition = (typeof editions)[number]
 
-/** Each behaviour, and the edition that introduces it. The manual shows the first sentence of each comment. */
+/** Each behaviour, and the edition that introduces it. */
 export const behaviours = {
   /**
    * Training pauses while more than f members are missing. In edition 1, 2f + 1 members keep training with a warning,

@@ -120,6 +120,19 @@ test('the reference is up to date, and lists every setting, command and option',
   }
 })
 
+test('a page to which the reference sends readers for an environment variable names that variable', () => {
+  const page = pageOf('docs/reference/CLI.md')
+  const entries = [...section(page, 'Environment variables').text.matchAll(/^- (`.+?`): (.*\]\(.*)/gm)]
+  assert.ok(entries.length > 0)
+
+  for (const [, names = '', meaning = ''] of entries)
+    for (const link of linksIn({ ...page, text: meaning })) {
+      const target = pageOf(join(dirname(page.path), link.replace(/#.*/, '')))
+      for (const name of inlineCode({ text: names }))
+        assert.ok(target.text.includes(name), `${target.path} does not mention ${name}`)
+    }
+})
+
 test('the help shows at most one default for an option, and none that is empty or off', () => {
   for (const { name, options } of usage)
     for (const { flags, about } of options)

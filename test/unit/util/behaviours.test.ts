@@ -3,7 +3,7 @@ import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { behaviours, hasBehaviour } from '../../../src/util/behaviours.ts'
-import { pageOf, root } from '../../harness/markdown.ts'
+import { root } from '../../harness/markdown.ts'
 
 const pythonTable = 'python/medoid/_edition.py'
 
@@ -66,15 +66,6 @@ test('only the tables of behaviours compare an edition', () => {
 test('the code asks for every behaviour', () => {
   const used = namesInSources(/has(?:Behaviour|_behaviour)\([^'"()]*['"](\w+)['"]/g)
   assert.deepEqual(used, new Set(Object.keys(behaviours)))
-})
-
-test('docs/upgrading.md lists each behaviour once, under the edition that introduces it', () => {
-  const { text } = pageOf('docs/upgrading.md')
-  const lists = text.matchAll(/Edition (\d+) introduces these behaviours:\n\n(.*?)\n\n/gs)
-  const listed = [...lists].flatMap(([, edition, list = '']) =>
-    [...list.matchAll(/^- (?:`(\w+)`: )?/gm)].map(([, name]) => [name, Number(edition)]),
-  )
-  assert.deepEqual(listed.sort(), Object.entries(behaviours).sort())
 })
 
 test("the Python package's table has the behaviours that it asks for, with the same editions", () => {
