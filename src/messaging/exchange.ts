@@ -10,8 +10,8 @@
  *   The deadline is fixed, or adapts to the pace of the swarm (adaptive-deadline.ts). Members that still work on more
  *   data, or at their usual speed, get longer (patience.ts).
  *
- * Rounds with commitments, and those of LEARN with a limit, do not use this file.
- * They wait by waiting/round-wait.ts.
+ * exchange-wait.ts decides when an exchange ends, also under LEARN without a round limit. Rounds with commitments, and
+ * those of LEARN with a limit, do not use this file. They wait by waiting/round-wait.ts.
  *
  * Assumes: at most f of the n members attack or stay silent for good.
  *
@@ -22,21 +22,19 @@
  * - Attackers can make some members wait longer than others. If all members send, the pacemaker keeps that gap within
  *   the next deadline (pacemaker.ts, src/agreement/PROOFS.md 6).
  */
-import { abortable, withChildSignal } from '../util/signal.ts'
+import { withChildSignal } from '../util/signal.ts'
 import type { RoundWaiting } from '../waiting/interfaces.ts'
 import type { WaitSettings } from '../waiting/wait-times.ts'
-import { type Codec, type Decoder, decodeDelivery } from './codec.ts'
-import {
-  AdaptiveDeadline,
-  exchangeKind,
-  fixedDeadlineMs,
-  movableTimer,
-} from './deadlines/adaptive-deadline.ts'
+import type { Codec, Decoder } from './codec.ts'
+import { AdaptiveDeadline, fixedDeadlineMs } from './deadlines/adaptive-deadline.ts'
 import { Attendance } from './deadlines/attendance.ts'
+import { ExchangeDeadline } from './deadlines/exchange-deadline.ts'
 import { Pacemaker } from './deadlines/pacemaker.ts'
 import type { Patience } from './deadlines/patience.ts'
 import { UsualTimes } from './deadlines/usual-times.ts'
-import type { Delivery, Mesh, Milliseconds, PeerId, Tag } from './mesh.ts'
+import { ExchangeWait } from './exchange-wait.ts'
+import type { Mesh, Milliseconds, PeerId, Tag } from './mesh.ts'
+import { SenderTable } from './sender-table.ts'
 
 export type WaitPolicy =
   | { readonly policy: 'quorum' }
@@ -156,29 +154,6 @@ export interface ExchangeResult<T> {
   readonly invalid: readonly PeerId[]
 }
 
-/** Holds the values of one exchange, however it waits. */
-export function gatherValues<T>(mesh: Pick<Mesh, 'blame'>, codec: Decoder<T>) {
-  const received = new Map<PeerId, T>()
-  const invalid = new Set<PeerId>()
-  /** Returns whether the value is valid. Otherwise its sender is blamed. */
-  const add = (delivery: Delivery): boolean => {
-    const { from, tag } = delivery
-    const decoded = decodeDelivery(codec, delivery)
-    if ('value' in decoded) received.set(from, decoded.value)
-    else {
-      invalid.add(from)
-      mesh.blame({ peer: from, kind: decoded.fault, tag })
-    }
-    return 'value' in decoded
-  }
-  const resultOf = (senders: readonly PeerId[]): ExchangeResult<T> => ({
-    received: senders.flatMap((peer) => (received.has(peer) ? { peer, value: received.get(peer) as T } : [])),
-    missing: senders.filter((peer) => !received.has(peer)),
-    invalid: senders.filter((peer) => invalid.has(peer)),
-  })
-  return { received, invalid, add, resultOf }
-}
-
 /** Publishes `mine` under `tag` and gathers the values of all members. Rejects when `signal` aborts. */
 export async function exchange<T>(
   mesh: Mesh,
@@ -196,214 +171,14 @@ export async function collect<T>(
   tag: Tag,
   options: CollectOptions<T>,
 ): Promise<ExchangeResult<T>> {
-  const {
-    from: senders,
-    codec,
-    wait,
-    quorum,
-    quorumAmong,
-    maySkip = false,
-    busy,
-    onWaiting,
-    signal: parent,
-  } = options
-  const { received, invalid, add, resultOf } = gatherValues(mesh, codec)
-  const ahead = new Set<PeerId>()
-  const excused = new Set<PeerId>()
-  let present: ReadonlySet<PeerId> | undefined
-  /** The members that were connected at any time during this exchange. */
-  const wasPresent = new Set<PeerId>()
-  /** The senders that were disconnected at any time during this exchange. */
-  const wasAway = new Set<PeerId>()
-  let isLate = false
-  /** Whether a member that lost its connection for a moment has had time to reconnect. */
-  let isHalfTime = false
-  /** The number of received values that count towards the quorum. */
-  let counted = 0
-  const adaptive = wait.policy === 'synchronous' ? wait.adaptive : undefined
-  const beganAt = mesh.clock.now()
-  let quorumAt: Milliseconds | undefined
-  const isAmongAll = senders.length === mesh.members.length
-  const pacemaker = wait.policy === 'synchronous' && isAmongAll ? wait.pacemaker : undefined
-  adaptive?.begin(exchangeKind(tag), beganAt, pacemaker !== undefined)
-  // Under a fixed deadline, servers and workers count on each other's timing.
-  const patience = wait.policy === 'synchronous' && (adaptive || isAmongAll) ? wait.patience : undefined
-  const paced = pacemaker?.begin(mesh, tag, adaptive?.graceMs(patience?.ownRatio))
-  // Without a pacemaker, attackers could multiply such waits from round to round.
-  const usualTimes = wait.policy === 'synchronous' && pacemaker ? wait.usualTimes : undefined
-  const patient = patience?.begin({ tag, quorum, usualTimes })
-  const hasMovingEnd = adaptive !== undefined || paced !== undefined || patient !== undefined
+  const senders = new SenderTable(mesh, options)
+  const deadline = new ExchangeDeadline(mesh, tag, options)
 
-  const isSender = membership(mesh, senders)
-  const counts = quorumAmong === undefined ? isSender : membership(mesh, quorumAmong)
-  /** Returns the disconnected members if there can be no quorum without them, and otherwise none. */
-  const neededButAway = () => {
-    if (quorumAmong === undefined || !isHalfTime) return []
-    const away = quorumAmong.filter((peer) => !received.has(peer) && present?.has(peer) === false)
-    return quorumAmong.length - away.length < quorum ? away : []
-  }
-  /** Returns the excused members if there can be no quorum without them, and otherwise none. */
-  const neededButExcused = () => {
-    const lacking = [...excused].filter((peer) => counts(peer) && !received.has(peer))
-    return (quorumAmong ?? senders).length - lacking.length < quorum ? lacking : []
-  }
-  const isAwaited = (peer: PeerId) => {
-    if (received.has(peer) || invalid.has(peer) || ahead.has(peer) || excused.has(peer)) return false
-    if (options.isAbsent?.(peer)) return false
-    if (wait.policy !== 'synchronous') return true
-    return (present === undefined || present.has(peer)) && wait.attendance.isWaitedFor(peer)
-  }
-  const awaited = () => senders.filter(isAwaited)
-  /**
-   * The index of the first sender that the exchange may still have to wait for. Remembering it avoids rescanning all
-   * `senders` after every message, which would cost O(n^2).
-   */
-  let settled = 0
-  const isEnough = () => {
-    if (counted < quorum) return false
-    if (wait.policy === 'quorum' || (isLate && !hasMovingEnd)) return true
-    while (settled < senders.length && !isAwaited(senders[settled] ?? '')) settled += 1
-    return settled === senders.length
-  }
-  const take = (delivery: Delivery) => {
-    const { from } = delivery
-    if (!isSender(from)) return mesh.blame({ peer: from, kind: 'AGREEMENT_WRONG_ROLE', tag })
-    adaptive?.arrived(from, mesh.clock.now())
-    paced?.arrived(from)
-    const isNew = !received.has(from)
-    if (!add(delivery)) return
-    if (counts(from) && isNew) counted += 1
-    patient?.arrived(from, wasAway.has(from))
-  }
-
-  await withChildSignal(parent, async (signal) => {
-    const { promise: end, resolve, reject } = Promise.withResolvers<void>()
-    let isOver = false
-    const endAt = movableTimer(mesh.clock, signal, () => {
-      isOver = true
-      resolve()
-    })
-    const check = () => {
-      isOver ||= isEnough()
-      /** The members that are expected to complete the quorum, although it is late. */
-      let working = 0
-      if (hasMovingEnd && 'deadlineMs' in wait && counted >= quorum) {
-        const [missing, now] = [awaited(), mesh.clock.now()]
-        if (quorumAt === undefined && !isOver) watchOvertaking().catch(reject)
-        quorumAt ??= now
-        const usual = adaptive?.endsAt(missing, now) ?? fixedEnd(wait.deadlineMs, beganAt, quorumAt)
-        const deadline = Math.max(usual, ...(patient?.extend(missing, usual) ?? []))
-        if (!isOver) endAt(Math.min(deadline, paced?.endsAt(missing) ?? deadline)).catch(reject)
-      } else if (patient !== undefined && 'deadlineMs' in wait)
-        working = patient.extend(awaited(), beganAt + (adaptive?.stallMs ?? wait.deadlineMs)).length
-      const stillBusy = (isHalfTime && busy?.among(awaited().filter((peer) => !wasAway.has(peer)))) || []
-      const away = [...new Set([...neededButAway(), ...neededButExcused()])]
-      if (isOver) resolve()
-      else if (away.length > 0) onWaiting?.(away, true, quorum)
-      else if (isLate && counted + working + stillBusy.length < quorum)
-        // Include disconnected members: a value from any missing member can end the stall.
-        onWaiting?.(
-          senders.filter((peer) => counts(peer) && !received.has(peer) && !stillBusy.includes(peer)),
-          true,
-          quorum,
-        )
-      else onWaiting?.(awaited(), false)
-    }
-    const watchDeliveries = async () => {
-      for await (const delivery of mesh.listen(tag, { signal })) {
-        if (isOver) return
-        take(delivery)
-        check()
-      }
-    }
-    const watchPresence = async () => {
-      for await (const now of mesh.presence({ signal })) {
-        if (isOver) return
-        present = now
-        for (const peer of now) wasPresent.add(peer)
-        if (patient || busy) for (const peer of senders) if (!now.has(peer)) wasAway.add(peer)
-        settled = 0
-        check()
-      }
-    }
-    const watchLaterSteps = async () => {
-      const { step, ...pattern } = tag
-      for await (const delivery of mesh.listen(pattern, { signal })) {
-        if (isOver) return
-        // The next message of a member that keeps up can overtake the current one, whose download may be slow.
-        if (delivery.tag.step <= step + (adaptive?.hasAnsweredBefore(delivery.from) ? 1 : 0)) continue
-        ahead.add(delivery.from)
-        check()
-      }
-    }
-    const watchExcused = async (peers: AsyncIterable<PeerId>) => {
-      for await (const peer of peers) {
-        if (isOver || signal.aborted) return
-        if (!isSender(peer) || excused.has(peer)) continue
-        excused.add(peer)
-        adaptive?.excuse(peer, mesh.clock.now())
-        paced?.arrived(peer)
-        check()
-      }
-    }
-    const watchOvertaking = async () => {
-      if (paced === undefined) return
-      await paced.watch(signal)
-      if (!isOver && !signal.aborted) check()
-    }
-    const watchDeadline = async (ms: Milliseconds) => {
-      await mesh.clock.sleep(ms / 2, { signal })
-      if (!signal.aborted) askDirectly(mesh, tag, awaited(), signal)
-      isHalfTime = true
-      if (!signal.aborted && neededButAway().length > 0) check()
-      await mesh.clock.sleep((options.stallMs ?? adaptive?.stallMs ?? ms) - ms / 2, { signal })
-      if (signal.aborted) return
-      isLate = true
-      check()
-    }
-    const onClaim = () => {
-      settled = 0
-      if (!isOver) check()
-    }
-    const watchers = [watchDeliveries(), watchPresence()]
-    if (patient !== undefined) watchers.push(patient.watch(onClaim, signal))
-    if (busy !== undefined) watchers.push(busy.watch(onClaim, signal))
-    if (maySkip && adaptive !== undefined) watchers.push(watchLaterSteps())
-    if (options.excused) watchers.push(watchExcused(options.excused(signal)))
-    if ('deadlineMs' in wait) watchers.push(watchDeadline(wait.deadlineMs))
-    for (const watcher of watchers) watcher.catch(reject)
-    await abortable(end, signal)
-  })
-
-  adaptive?.end(mesh.clock.now())
-  paced?.end()
-  patient?.end(
-    senders.filter((peer) => !received.has(peer) && !wasAway.has(peer) && !excused.has(peer)),
-    awaited(),
+  await withChildSignal(options.signal, (signal) =>
+    new ExchangeWait({ mesh, tag, options, senders, deadline, signal }).run(),
   )
-  if (wait.policy === 'synchronous')
-    for (const peer of senders) {
-      if (received.has(peer)) wait.attendance.recordReceived(peer)
-      else if (adaptive !== undefined && !isAwaited(peer)) wait.attendance.recordSkipped(peer)
-      // A member that was disconnected all the time has delayed nobody.
-      else if (!invalid.has(peer) && !excused.has(peer) && wasPresent.has(peer))
-        wait.attendance.recordMissed(peer)
-    }
-  return resultOf(senders)
-}
 
-/** A quorum overtakes the members that attackers hold up. These then need time to finish and to send. */
-function fixedEnd(deadlineMs: Milliseconds, beganAt: Milliseconds, quorumAt: Milliseconds): Milliseconds {
-  return Math.max(beganAt + deadlineMs, quorumAt + 0.75 * deadlineMs)
-}
-
-function membership(mesh: Mesh, peers: readonly PeerId[]): (peer: PeerId) => boolean {
-  if (peers.length === mesh.members.length) return () => true
-  const set = new Set(peers)
-  return (peer) => set.has(peer)
-}
-
-/** Asks these peers for their messages, in case gossip lost them. The answers arrive through `listen`. */
-export function askDirectly(mesh: Mesh, tag: Tag, peers: readonly PeerId[], signal: AbortSignal): void {
-  for (const peer of peers) mesh.ask(peer, tag, { isResultUnused: true, signal }).catch(() => {})
+  deadline.end(senders.silent(), senders.awaited())
+  senders.recordAttendance()
+  return senders.result()
 }

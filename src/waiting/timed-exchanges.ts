@@ -6,12 +6,8 @@
  * n - f closings on, the second and all later exchanges follow the timetable for models.
  */
 
-import {
-  askDirectly,
-  type ExchangeOptions,
-  type ExchangeResult,
-  gatherValues,
-} from '../messaging/exchange.ts'
+import type { ExchangeOptions, ExchangeResult } from '../messaging/exchange.ts'
+import { askDirectly, gatherValues } from '../messaging/gather-values.ts'
 import type { Mesh, Milliseconds, PeerId, Step, Tag } from '../messaging/mesh.ts'
 import { quorumsOf } from '../messaging/quorums.ts'
 import { abortable, withChildSignal } from '../util/signal.ts'

@@ -14,7 +14,8 @@
  * `RoundWait` decides when each step happens. This file tells it what has arrived, and carries out its decisions.
  */
 import type { Codec } from '../../messaging/codec.ts'
-import { askDirectly, type ExchangeResult, gatherValues } from '../../messaging/exchange.ts'
+import type { ExchangeResult } from '../../messaging/exchange.ts'
+import { askDirectly, gatherValues } from '../../messaging/gather-values.ts'
 import type { Delivery, Mesh, Milliseconds, PeerId, Step, Tag } from '../../messaging/mesh.ts'
 import { abortable, withChildSignal } from '../../util/signal.ts'
 import { type Action, type RoundRules, RoundWait, type Wait } from '../../waiting/round-wait.ts'
