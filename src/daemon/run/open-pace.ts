@@ -1,11 +1,9 @@
-/** A member's waiting (messaging/deadlines/patience.ts, mesh/waiting), and its counts of the steps in which it has trained. */
+/** Connects a member's waiting to its notes, its operator's votes, its script and its status. */
 
-import { Patience, type WorkClaim } from '../../messaging/deadlines/patience.ts'
-import type { Milliseconds, PeerId, Step } from '../../messaging/mesh.ts'
+import { Patience } from '../../messaging/deadlines/patience.ts'
+import type { PeerId, Step } from '../../messaging/mesh.ts'
 import { isExternal } from '../../model/learner.ts'
-import { Trainer } from '../../model/trainer/trainer.ts'
 import { systemClock } from '../../peer/base/system.ts'
-import { peerError } from '../../peer/errors.ts'
 import type { Note } from '../../peer/services/member-notes.ts'
 import type { Sharing } from '../../peer/services/share-with-members.ts'
 import { learnerSize } from '../../protocols/learner-size.ts'
@@ -14,7 +12,6 @@ import { hasTimetable } from '../../settings/defences.ts'
 import { readPatience, type WaitVotes, writePatience } from '../../state/state-directory.ts'
 import { isLeftOut } from '../../swarm-file/fold.ts'
 import type { CodedError } from '../../util/coded-error.ts'
-import type { MissCause } from '../../util/format.ts'
 import { logLineOf } from '../../util/log.ts'
 import { daemonError } from '../errors.ts'
 import type { ScriptOutcome } from '../learner/slow-trainer.ts'
@@ -25,12 +22,16 @@ import type { StatusTracker } from '../status/status-tracker.ts'
 import { WaitStatus } from '../status/wait-status.ts'
 import { DaemonWaiting } from '../waiting/daemon-waiting.ts'
 import { startOverdueAfterMs } from '../waiting/overdue.ts'
-import { openPaceFile } from '../waiting/pace-file.ts'
+import { OwnClaim } from '../waiting/own-claim.ts'
+import { openPaceFile, type PaceFile } from '../waiting/pace-file.ts'
+import { ScriptSteps } from '../waiting/script-steps.ts'
 import { SplitModels } from '../waiting/split-models.ts'
-import { WaitWarnings } from '../waiting/wait-warnings.ts'
+import { patienceWarnings, WaitWarnings, type WarningOutlet } from '../waiting/wait-warnings.ts'
 
 export interface Pace {
+  /** Has all members' claims. Without a timetable, it also extends the deadlines of messaging/exchange.ts. */
   readonly patience: Patience
+  /** Serves the rounds with a timetable (waiting/round-wait.ts). */
   readonly rounds: DaemonWaiting
   /** Undefined if the members' models may differ by design. */
   readonly models: SplitModels | undefined
@@ -48,174 +49,30 @@ export interface Pace {
   readonly hear: (member: PeerId, note: Note) => void
 }
 
+interface PaceContext {
+  readonly peer: PeerContext
+  readonly swarm: KnownSwarm
+  readonly gathered: GatheredSwarm
+  readonly tracker: StatusTracker
+  readonly notes: Pick<Sharing, 'changed' | 'ask'>
+  readonly paceFile: PaceFile
+}
+
 export async function openPace(
   peer: PeerContext,
-  { settings, plan, protocol }: KnownSwarm,
-  { membership, history }: GatheredSwarm,
+  swarm: KnownSwarm,
+  gathered: GatheredSwarm,
   tracker: StatusTracker,
-  notes: Pick<Sharing, 'changed' | 'ask'>,
+  notes: PaceContext['notes'],
 ): Promise<Pace> {
-  const { data, identity, options, log } = peer
-  const { run } = membership.signed.roster
-  const { learner } = options
-  const script = learner && isExternal(learner) ? learner : undefined
-  // A built-in model takes the same number of batches at every member, so there a size explains no delay.
-  const followsSizes = learner !== undefined && settings.synchrony.deadlineMs === 'auto'
-  // A private member tells neither its size nor that its script fails, because both depend on its records.
-  const isPrivate = settings.privacy !== undefined
-  const tellsSize =
-    followsSizes && !isPrivate && !plan.sizes?.has(identity.peer) && !plan.evaluators?.has(identity.peer)
-  let hasLeft = false
-  let hasToldMeasuring = false
-  let votes = await readVotes(data, settings, run)
-  const paceFile = await openPaceFile(data, run)
+  const { run } = gathered.membership.signed.roster
+  const votes = await readVotes(peer.data, swarm.settings, run)
+  const paceFile = await openPaceFile(peer.data, run)
   peer.cleanup.add(paceFile.settle)
-  let answeredStep: Step = 0
-  let trainedStep: Step = 0
-  let hadSkipped = false
-  /** The last step that has gone on without the script, until the script answers. */
-  let overtaken: { readonly step: Step; readonly cause: MissCause } | undefined
-  // This peer skips steps when it catches up. Meanwhile the script is still the cause.
-  const markSkippedUpTo = (last: Step) => {
-    if (overtaken === undefined) return
-    for (let step = overtaken.step + 1; step <= last; step++)
-      tracker.histories.addUntrained(step, overtaken.cause)
-  }
 
-  const isRestarting = () => !isPrivate && script?.health?.() === 'restarting'
-  const isTimed = () => hasTimetable({ ...settings, f: history.current.f })
-  const isWorking = () => {
-    if (hasLeft || isRestarting()) return false
-    // Otherwise the staged attack `silent` would also claim to be a slow site, and hold up the rounds.
-    const isSilent = options.attack?.kind.isSilentIn?.(tracker.step + 1) === true
-    // A start is work too. The others take a member that is idle and not yet in their rounds for one that has stopped.
-    if (rounds.isInUse || (isTimed() && !tracker.isTakingPart)) return !isSilent && rounds.isWorking
-    return !(isSilent && settings.synchrony.waitForSlow) && tracker.isTakingPart && overtaken === undefined
-  }
-  // A restarted member greets only once it has loaded. Until then, the others would take it for disconnected.
-  const loadsUntil =
-    systemClock.now() + startOverdueAfterMs(settings.synchrony, paceFile.earlier?.trainingMs ?? 0)
-  const isReturning = () =>
-    membership.hasBegun && isTimed() && tracker.isLoading && systemClock.now() < loadsUntil
-  const isMeasuring = () => rounds.isMeasuring || isReturning()
-  const ownClaim = (): WorkClaim => ({
-    size: !tellsSize ? 0 : script && answeredStep === 0 ? null : learnerSize(learner),
-    isWorking: isWorking(),
-    ...votes,
-    ...(rounds.isAgreeing && !tracker.isDone && { isAgreeing: true }),
-    ...(isMeasuring() && { isMeasuring: true }),
-    trainingMs: isPrivate ? undefined : statedMs(rounds.work.longestMs),
-  })
-  const warnings: CodedError[] = []
-  const votesToStop = () => history.current.members.length - history.current.f - protocol.serverF
-  const roster = () => ({
-    members: history.current.members.map(({ peer }) => peer),
-    f: history.current.f + protocol.serverF,
-  })
-  const patience = new Patience({
-    self: identity.peer,
-    clock: systemClock,
-    roster,
-    ownClaim,
-    sizeOf: (member, claimed) => (followsSizes ? (plan.sizes?.get(member) ?? claimed) : 0),
-    ask: (member) => notes.ask(member),
-    onLargeMember: (member, records) =>
-      log.info('rounds wait for a member that claims far more records than others', {
-        peer: member,
-        records,
-      }),
-    onLongWait(member, size) {
-      const warning = peerError({ code: 'PEER_LONG_WAIT', peer: member, size, votes: votesToStop() })
-      warnings.push(warning)
-      log.warn(...logLineOf(warning))
-    },
-    onSlowMember: (wait) =>
-      log.warn(...logLineOf(peerError({ code: 'PEER_SLOW_MEMBER', ...wait, votes: votesToStop() }))),
-  })
-  const rounds: DaemonWaiting = new DaemonWaiting({
-    self: identity.peer,
-    settings: settings.synchrony,
-    roster,
-    isRestarting,
-    patience,
-    paceFile,
-    onMeasured: () => hasToldMeasuring && notes.changed(),
-    faults: peer.faults,
-    tracker,
-    warnings: new WaitWarnings({
-      sizes: patience,
-      votes: votesToStop,
-      keep: (one) => warnings.push(one),
-      log,
-    }),
-  })
-  const models =
-    areModelsEqual({ protocol, plan }) && options.attack === undefined
-      ? new SplitModels({ roster, warn: (one) => log.warn(...logLineOf(one)) })
-      : undefined
-  tracker.setWaitStatus(new WaitStatus(patience, rounds))
-  return {
-    patience,
-    rounds,
-    models,
-    warnings,
-    onScriptStep(step, outcome) {
-      const hasAnswered = outcome !== 'overtaken'
-      markSkippedUpTo(step - 1)
-      // A private script that fails answers with zeros.
-      const health = script?.health?.() ?? 'sound'
-      const cause = health === 'sound' ? 'slow' : health === 'left' ? 'left' : 'failed'
-      const isSound = hasAnswered && health === 'sound'
-      const hasSkipped = isSound && !isPrivate && script instanceof Trainer && script.hasSkipped
-      if (isSound) answeredStep = step
-      if (isSound && !hasSkipped && outcome !== 'late') trainedStep = step
-      if (trainedStep === step) tracker.histories.addTrained(step)
-      // Earlier releases drop a note with an unknown cause, so a skipped round has none of its own.
-      else tracker.histories.addUntrained(step, hasSkipped ? 'left' : cause)
-      // The others must know of a skipped round before they sign their statements.
-      const isNews = hasSkipped || hadSkipped || (overtaken === undefined) !== hasAnswered
-      hadSkipped = hasSkipped
-      overtaken = hasAnswered ? undefined : { step, cause }
-      rounds.work.isOvertaken = !hasAnswered
-      if (isNews) notes.changed()
-    },
-    onEnd() {
-      markSkippedUpTo(tracker.step)
-      tracker.histories.addStep(tracker.step, new Map())
-      notes.changed()
-    },
-    noteFor(member) {
-      hasToldMeasuring ||= isMeasuring()
-      const { untrained, ...missed } = tracker.histories.noteFor(member)
-      return {
-        ...ownClaim(),
-        ...missed,
-        models: models?.fingerprints,
-        untrained: untrained.map(([step, cause]) => [step, isPrivate ? 'late' : cause]),
-      }
-    },
-    hear(member, note) {
-      tracker.histories.hear(member, note)
-      models?.hear(member, note.models)
-      patience.hear(
-        member,
-        isLeftOut(settings, member) ? { ...note, size: 0, voteMs: null, limitVoteMs: undefined } : note,
-      )
-      rounds.update()
-    },
-    async vote(change) {
-      if (change.limitVoteMs !== undefined && !isTimed()) throw daemonError({ code: 'DAEMON_NO_ROUND_LIMIT' })
-      await writePatience(data, { run, ...votes, ...change })
-      votes = { ...votes, ...change }
-      patience.update()
-      rounds.update()
-      notes.changed()
-    },
-    leave() {
-      hasLeft = true
-      notes.changed()
-    },
-  }
+  const pace = new MemberPace({ peer, swarm, gathered, tracker, notes, paceFile }, votes)
+  tracker.setWaitStatus(new WaitStatus(pace.patience, pace.rounds))
+  return pace
 }
 
 /** Votes also hold for more rounds, and for the next runs of a study. */
@@ -223,13 +80,186 @@ export function readVotes(data: string, settings: KnownSwarm['settings'], run: s
   return readPatience(data, settings.continues || settings.studyRun ? undefined : run)
 }
 
-/**
- * Rounds up to two significant digits and at least 0.1 s, because each change costs a note to every member.
- *
- * Private and simulated members state no training time.
- */
-function statedMs(ms: Milliseconds | undefined): Milliseconds | undefined {
-  if (ms === undefined) return undefined
-  const unit = 10 ** Math.max(2, Math.floor(Math.log10(ms)) - 1)
-  return unit * Math.ceil(ms / unit)
+class MemberPace implements Pace {
+  readonly patience: Patience
+  readonly rounds: DaemonWaiting
+  readonly models: SplitModels | undefined
+  readonly warnings: CodedError[] = []
+  readonly #context: PaceContext
+  readonly #script: ScriptSteps
+  readonly #claim: OwnClaim
+  /** Whether a note has said that this member measures. The others then wait for a note that takes it back. */
+  #hasToldMeasuring = false
+
+  constructor(context: PaceContext, votes: WaitVotes) {
+    this.#context = context
+    this.#script = createScriptSteps(context)
+    this.#claim = createOwnClaim(context, this.#script, votes)
+    this.patience = this.#createPatience()
+    this.rounds = this.#createRounds()
+    this.models = createSplitModels(context)
+  }
+
+  readonly onScriptStep = (step: Step, outcome: ScriptOutcome): void => {
+    const isUrgent = this.#script.record(step, outcome)
+    this.rounds.work.isOvertaken = this.#script.isOvertaken
+    if (isUrgent) this.#context.notes.changed()
+  }
+
+  readonly onEnd = (): void => {
+    const { tracker, notes } = this.#context
+    this.#script.recordMissedUpTo(tracker.step)
+    tracker.histories.addStep(tracker.step, new Map())
+    notes.changed()
+  }
+
+  readonly noteFor = (member: PeerId): Note => {
+    const claim = this.#claim.current(this.rounds)
+    this.#hasToldMeasuring ||= claim.isMeasuring === true
+
+    const { untrained, ...missed } = this.#context.tracker.histories.noteFor(member)
+    return {
+      ...claim,
+      ...missed,
+      models: this.models?.fingerprints,
+      untrained: untrained.map(([step, cause]) => [step, isPrivate(this.#context) ? 'late' : cause]),
+    }
+  }
+
+  readonly hear = (member: PeerId, note: Note): void => {
+    const { swarm, tracker } = this.#context
+    tracker.histories.hear(member, note)
+    this.models?.hear(member, note.models)
+
+    const hasSay = !isLeftOut(swarm.settings, member)
+    this.patience.hear(member, hasSay ? note : { ...note, size: 0, voteMs: null, limitVoteMs: undefined })
+    this.rounds.update()
+  }
+
+  readonly vote = async (change: Partial<WaitVotes>): Promise<void> => {
+    const { peer, gathered, notes } = this.#context
+    if (change.limitVoteMs !== undefined && !isTimed(this.#context))
+      throw daemonError({ code: 'DAEMON_NO_ROUND_LIMIT' })
+
+    // The disk comes first. Otherwise a note could carry the vote, and a crash before the write would withdraw it.
+    const { run } = gathered.membership.signed.roster
+    await writePatience(peer.data, { run, ...this.#claim.votes, ...change })
+    this.#claim.vote(change)
+
+    this.patience.update()
+    this.rounds.update()
+    notes.changed()
+  }
+
+  readonly leave = (): void => {
+    this.#claim.leave()
+    this.#context.notes.changed()
+  }
+
+  #createPatience(): Patience {
+    const context = this.#context
+    const { peer, swarm, notes } = context
+    return new Patience({
+      self: peer.identity.peer,
+      clock: systemClock,
+      roster: () => rosterOf(context),
+      ownClaim: () => this.#claim.current(this.rounds),
+      sizeOf: (member, claimed) => (followsSizes(context) ? (swarm.plan.sizes?.get(member) ?? claimed) : 0),
+      ask: (member) => notes.ask(member),
+      ...patienceWarnings(this.#warningOutlet()),
+    })
+  }
+
+  #createRounds(): DaemonWaiting {
+    const { peer, swarm, tracker, notes, paceFile } = this.#context
+    return new DaemonWaiting({
+      self: peer.identity.peer,
+      settings: swarm.settings.synchrony,
+      roster: () => rosterOf(this.#context),
+      isRestarting: () => this.#script.isRestarting,
+      patience: this.patience,
+      paceFile,
+      onMeasured: () => this.#hasToldMeasuring && notes.changed(),
+      faults: peer.faults,
+      tracker,
+      warnings: new WaitWarnings({ ...this.#warningOutlet(), sizes: this.patience }),
+    })
+  }
+
+  #warningOutlet(): WarningOutlet {
+    return {
+      votes: () => votesToWaitLess(this.#context),
+      keep: (warning) => this.warnings.push(warning),
+      log: this.#context.peer.log,
+    }
+  }
+}
+
+function createScriptSteps(context: PaceContext): ScriptSteps {
+  const { learner } = context.peer.options
+  return new ScriptSteps({
+    script: learner && isExternal(learner) ? learner : undefined,
+    isPrivate: isPrivate(context),
+    histories: context.tracker.histories,
+  })
+}
+
+function createOwnClaim(context: PaceContext, script: ScriptSteps, votes: WaitVotes): OwnClaim {
+  const { peer, swarm, gathered, tracker, paceFile } = context
+  const { synchrony } = swarm.settings
+  return new OwnClaim({
+    clock: systemClock,
+    tracker,
+    script,
+    votes,
+    isPrivate: isPrivate(context),
+    waitsForSlow: synchrony.waitForSlow === true,
+    maxLoadingMs: startOverdueAfterMs(synchrony, paceFile.earlier?.trainingMs ?? 0),
+    size: () => claimedSize(context, script),
+    hasBegun: () => gathered.membership.hasBegun,
+    isTimed: () => isTimed(context),
+    isSilentIn: (step) => peer.options.attack?.kind.isSilentIn?.(step) === true,
+  })
+}
+
+function createSplitModels(context: PaceContext): SplitModels | undefined {
+  const { options, log } = context.peer
+  if (!areModelsEqual(context.swarm) || options.attack !== undefined) return undefined
+
+  return new SplitModels({ roster: () => rosterOf(context), warn: (one) => log.warn(...logLineOf(one)) })
+}
+
+/** Returns 0 if this member tells no size, and null until its script has reported one. */
+function claimedSize(context: PaceContext, script: ScriptSteps): number | null {
+  const { identity, options } = context.peer
+  const { sizes, evaluators } = context.swarm.plan
+  if (options.learner === undefined || !followsSizes(context) || isPrivate(context)) return 0
+  if (sizes?.has(identity.peer) || evaluators?.has(identity.peer)) return 0
+
+  return script.isInFirstTraining ? null : learnerSize(options.learner)
+}
+
+/** A built-in model takes the same number of batches at every member, so there a size explains no delay. */
+function followsSizes({ peer, swarm }: PaceContext): boolean {
+  return peer.options.learner !== undefined && swarm.settings.synchrony.deadlineMs === 'auto'
+}
+
+/** A private member tells neither its size nor that its script fails, because both depend on its records. */
+function isPrivate({ swarm }: PaceContext): boolean {
+  return swarm.settings.privacy !== undefined
+}
+
+/** Whether the rounds of the current roster have a timetable. */
+function isTimed({ swarm, gathered }: PaceContext): boolean {
+  return hasTimetable({ ...swarm.settings, f: gathered.history.current.f })
+}
+
+function rosterOf({ swarm, gathered }: PaceContext): { readonly members: PeerId[]; readonly f: number } {
+  const { members, f } = gathered.history.current
+  return { members: members.map(({ peer }) => peer), f: f + swarm.protocol.serverF }
+}
+
+function votesToWaitLess(context: PaceContext): number {
+  const { members, f } = rosterOf(context)
+  return members.length - f
 }

@@ -3,7 +3,12 @@
  * member, and only while a quorum has answered. So neither their victims are named, nor the peers of a bad own link.
  */
 import { delayBudgetMs } from '../../messaging/deadlines/adaptive-deadline.ts'
-import { hugeRatio, type Patience, tolerance } from '../../messaging/deadlines/patience.ts'
+import {
+  hugeRatio,
+  type Patience,
+  type PatienceOptions,
+  tolerance,
+} from '../../messaging/deadlines/patience.ts'
 import type { Milliseconds, PeerId } from '../../messaging/mesh.ts'
 import { peerError } from '../../peer/errors.ts'
 import type { CodedError } from '../../util/coded-error.ts'
@@ -18,13 +23,34 @@ const nearlyAll = 0.75
 /** Below 1, because members whose limit runs out a moment earlier end the wait for all. */
 const wholeLimit = 0.98
 
-export interface WaitWarningsOptions {
-  readonly sizes: Pick<Patience, 'claimOf' | 'sizeOf' | 'sizeRatioOf'>
+const largeMemberText = 'rounds wait for a member that claims far more records than others'
+
+export interface WarningOutlet {
   /** Returns the number of votes that lower the limit. */
   readonly votes: () => number
   /** Gets the warnings that the status and the report keep. */
   readonly keep: (warning: CodedError) => void
   readonly log: Log
+}
+
+export interface WaitWarningsOptions extends WarningOutlet {
+  readonly sizes: Pick<Patience, 'claimOf' | 'sizeOf' | 'sizeRatioOf'>
+}
+
+type PatienceWarnings = Required<Pick<PatienceOptions, 'onLargeMember' | 'onLongWait' | 'onSlowMember'>>
+
+/** Returns the warnings for rounds without a timetable. There, `Patience` decides when they are due. */
+export function patienceWarnings({ votes, keep, log }: WarningOutlet): PatienceWarnings {
+  return {
+    onLargeMember: (peer, records) => log.info(largeMemberText, { peer, records }),
+    onLongWait(peer, size) {
+      const warning = peerError({ code: 'PEER_LONG_WAIT', peer, size, votes: votes() })
+      keep(warning)
+      log.warn(...logLineOf(warning))
+    },
+    onSlowMember: (wait) =>
+      log.warn(...logLineOf(peerError({ code: 'PEER_SLOW_MEMBER', ...wait, votes: votes() }))),
+  }
 }
 
 export class WaitWarnings {
@@ -56,7 +82,7 @@ export class WaitWarnings {
     const [size, ratio, votes] = [sizes.sizeOf(peer), sizes.sizeRatioOf(peer), this.#options.votes()]
     const isLarge = ratio >= hugeRatio
     if (isLarge && size !== null && this.#isNew(peer, 'large'))
-      log.info('rounds wait for a member that claims far more records than others', { peer, records: size })
+      log.info(largeMemberText, { peer, records: size })
     if (isNearLimit || ms > tolerance * ratio * othersMs)
       this.#warn(
         peer,
