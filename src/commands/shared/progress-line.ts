@@ -99,7 +99,9 @@ function scriptMetricsText({ accuracy, loss, metrics, fromScript }: TestResult, 
 
 /** Describes what the peer is doing, and which members it waits for. */
 export function describeActivity(status: DaemonStatus): string {
-  const { doing, waitingFor, stalled, members } = status
+  const { doing, stalled, members } = status
+  // A daemon of an early release lists itself too.
+  const waitingFor = status.waitingFor.filter((peer) => peer !== status.peer)
   if (waitingFor.length === 0) return doing
   const who = listNames(waitingFor.map(namesIn(status)))
   const leftMs = Math.max(0, ...members.map(({ patienceLeftMs = 0 }) => patienceLeftMs))

@@ -8,12 +8,12 @@ import { stallLogger } from '../status/stall-log.ts'
 import type { TrainOptions } from './train-options.ts'
 
 export function rendezvousOptions(
-  { swarm, tracker, log, unreached }: TrainOptions,
+  { mesh, swarm, tracker, log, unreached }: TrainOptions,
   timeoutMs: number,
   signal: AbortSignal,
 ): RendezvousOptions {
   const { protocol, settings, roles } = swarm
-  const logStall = stallLogger(log, memberCount(roles) - settings.f - protocol.serverF, unreached)
+  const logStall = stallLogger(log, mesh.self, memberCount(roles) - settings.f - protocol.serverF, unreached)
   return {
     maxAttackers: maxAttackersByRole(protocol, settings.f),
     timeoutMs,

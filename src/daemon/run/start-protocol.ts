@@ -56,6 +56,7 @@ export function startProtocol(options: TrainOptions, signal: AbortSignal): Async
 /** Returns a function that runs the protocol from a given step. Recovery calls it again after each interruption. */
 function protocolRunner(
   {
+    mesh: { self },
     learner,
     swarm,
     tracker,
@@ -77,7 +78,13 @@ function protocolRunner(
   const { protocol, settings, plan } = swarm
   const { wait } = round
   // An attacker that withholds its update runs ahead, and would report a stall while the others wait for it.
-  const logStall = stallLogger(isHonest ? log : silentLog, settings.n - settings.f, unreached, stallAdvice)
+  const logStall = stallLogger(
+    isHonest ? log : silentLog,
+    self,
+    settings.n - settings.f,
+    unreached,
+    stallAdvice,
+  )
   const adaptive = wait.policy === 'synchronous' ? wait.adaptive : undefined
   let trainedStep: Step = 0
   return (mesh, { start, lastStep, onAwaiting, onReplayed, onDiverged, signal }) =>
@@ -194,6 +201,7 @@ function recoveryReports(
 ) {
   const logStall = stallLogger(
     log,
+    mesh.self,
     memberCount(swarm.roles) - swarm.settings.f - swarm.protocol.serverF,
     unreached,
     stallAdvice,

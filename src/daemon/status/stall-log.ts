@@ -1,6 +1,6 @@
 /** Logs the beginning and the end of a stall. */
 
-import type { Step } from '../../messaging/mesh.ts'
+import type { PeerId, Step } from '../../messaging/mesh.ts'
 import type { AddressBook } from '../../peer/membership/admission-frames.ts'
 import { type Log, logLineOf } from '../../util/log.ts'
 import { daemonError } from '../errors.ts'
@@ -18,12 +18,14 @@ const adviceDelayMs = 5 * 60_000
 /**
  * Returns a function that logs when the swarm stalls and when it continues.
  *
+ * @param self is never named as missing, although a wait lists it until it has read its own message
  * @param usual the number of members that must answer before a step can end, unless the exchange names its quorum
  * @param unreached returns the addresses at which this peer dials the members that are not connected
  * @param advice returns how to go on without the missing members, or undefined if this peer no longer waits for them
  */
 export function stallLogger(
   log: Log,
+  self: PeerId,
   usual: number,
   unreached: () => AddressBook = () => ({}),
   advice: () => string | undefined = () => undefined,
@@ -36,9 +38,8 @@ export function stallLogger(
   }
   return ({ step, waitingFor, stalled, quorum: least = usual }) => {
     if (stalled && !wasStalled) {
-      const [text, fields] = logLineOf(
-        daemonError({ code: 'DAEMON_STALLED', step, missing: shorten(waitingFor), least }),
-      )
+      const missing = shorten(waitingFor.filter((peer) => peer !== self))
+      const [text, fields] = logLineOf(daemonError({ code: 'DAEMON_STALLED', step, missing, least }))
       log.warn(text + adviceOn(unreached()), fields)
       adviceTimer = setTimeout(advise, adviceDelayMs).unref()
     }

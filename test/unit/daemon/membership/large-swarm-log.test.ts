@@ -47,8 +47,15 @@ test('the warning of a stall keeps its advice if many members are missing', () =
   const lines: string[] = []
   const log = createLog({ level: 'info', format: 'text', write: (line) => lines.push(line) })
   const unreached = () => Object.fromEntries(others.map((peer) => [peer, ['/ip4/192.0.2.1/tcp/4001']]))
-  stallLogger(log, 57, unreached)({ step: 3, waitingFor: others, stalled: true })
+  stallLogger(log, 'self', 57, unreached)({ step: 3, waitingFor: others, stalled: true })
   assert.match(`${lines}`, /and 66 more \(see medoid status\)\. Training resumes when they return\..*--join/)
+})
+
+test('the warning of a stall never names this member as missing', () => {
+  const lines: string[] = []
+  const log = createLog({ level: 'info', format: 'text', write: (line) => lines.push(line) })
+  stallLogger(log, 'a', 3)({ step: 3, waitingFor: ['a', 'b', 'c'], stalled: true })
+  assert.match(`${lines}`, /Missing: b, c\./)
 })
 
 test('the warning of members that are not done has a code, and says what the result lacks', () => {
