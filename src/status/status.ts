@@ -275,11 +275,15 @@ const currentStatus = z.object({
   model: agreement.optional(),
   /** The bounds that votes set on the extra time of a working member. Absent while sizes alone decide. */
   patience: z.object({ leastMs: z.number(), mostMs: z.number().optional() }).optional(),
-  /** With commitments: the limit on a member's training. Unless it is agreed, it follows the training times. */
+  /** With commitments or a round limit: the limit on a member's training. Unless agreed, it follows the training times. */
   roundLimit: z.object({ ms: z.number(), isAgreed: z.boolean() }).optional(),
-  /** With commitments: this process's longest work in one round, with evaluating and saving. */
+  /** With commitments or under LEARN: this process's longest work in one round, with evaluating and saving. */
   longestTrainingMs: z.number().optional(),
-  /** With commitments: what this peer awaits from `waitingFor`, and for how much longer at most if it has a quorum. */
+  /**
+   * With commitments or a round limit: what this peer awaits from `waitingFor`, and for how much longer at most if it
+   * has a quorum. Under LEARN, `commitments` means a round's first vectors, `closings` a quorum of its second, and
+   * `models` all others.
+   */
   wait: z
     .object({
       why: z.enum(['commitments', 'closings', 'updates', 'positions', 'models']),

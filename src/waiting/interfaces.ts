@@ -9,7 +9,7 @@ import type { WorkTimer } from './work-timer.ts'
 export interface AnnouncedSkips {
   /** Returns the members that skip `step`. */
   of(step: Step): readonly PeerId[]
-  /** Call this if `peer` has committed under `tag`, provably after it said that it skips that step. */
+  /** Call this if `peer` has sent under `tag`, provably after it said that it skips that step. */
   refute(peer: PeerId, tag: Tag): void
 }
 
@@ -34,7 +34,7 @@ export interface RoundWaiting {
   readonly measuring?: () => readonly PeerId[]
   /** @default no member sends hellos */
   readonly skips?: AnnouncedSkips | undefined
-  /** How much later than this member another one may begin the first round, which no reveal precedes. @default 0 */
+  /** How much later than this member another one may begin the first round, which no timetable precedes. @default 0 */
   readonly startSpreadMs?: Milliseconds
   /** @default a timer that ends with this call of the protocol */
   readonly work?: WorkTimer

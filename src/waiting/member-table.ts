@@ -31,8 +31,8 @@ interface Row {
   heardAt: Milliseconds
   /** Since when it has been connected and idle. */
   idleSince: Milliseconds | undefined
-  /** The latest step in which it has committed to an update. */
-  committed: Step
+  /** The latest step in which it has trained. */
+  trained: Step
 }
 
 export const never = Number.POSITIVE_INFINITY
@@ -51,12 +51,12 @@ export class MemberTable {
       lostAt: longAgo,
       heardAt: longAgo,
       idleSince: undefined,
-      committed: 0,
+      trained: 0,
     }
     this.#rows = new Map(options.quorums.members.map((peer) => [peer, { ...unknown }]))
   }
 
-  /** The latest step in which an honest trainer has certainly committed. */
+  /** The latest step in which an honest trainer has certainly trained. */
   get reached(): Step {
     return this.#reached
   }
@@ -64,7 +64,7 @@ export class MemberTable {
   /** Whether f + 1 honest trainers have certainly ended `step`. */
   isSettled(step: Step): boolean {
     const { trainers, honestMajority } = this.#options.quorums
-    return trainers.filter((peer) => this.#rowOf(peer).committed > step).length >= honestMajority
+    return trainers.filter((peer) => this.#rowOf(peer).trained > step).length >= honestMajority
   }
 
   /** When a pause for lack of connections has ended. The other members may be about to reconnect too. */
@@ -96,10 +96,10 @@ export class MemberTable {
     this.#rowOf(peer).heardAt = now
   }
 
-  addCommitment(peer: PeerId, step: Step): void {
+  addTrained(peer: PeerId, step: Step): void {
     const row = this.#rowOf(peer)
-    row.committed = Math.max(row.committed, step)
-    this.#reached = this.#options.quorums.vouched((one) => this.#rowOf(one).committed)
+    row.trained = Math.max(row.trained, step)
+    this.#reached = this.#options.quorums.vouched((one) => this.#rowOf(one).trained)
   }
 
   /** Call this before `silenceMs` changes, so that a dead member costs only one wait. */
@@ -122,13 +122,13 @@ export class MemberTable {
    */
   awaitedUntil(peer: PeerId, round: Step, step: Step = round): Milliseconds {
     const { statementOf, graceMs, silenceMs } = this.#options
-    const { isConnected, lostAt, heardAt, idleSince = never, committed } = this.#rowOf(peer)
+    const { isConnected, lostAt, heardAt, idleSince = never, trained } = this.#rowOf(peer)
     const statement = statementOf(peer, step)
     // A member that stops cleanly says that it is idle, and then disconnects. Several may be restarting together.
     if (!isConnected && statement === 'idle') return Math.min(lostAt, this.#resumedAt) + graceMs
     if (!isConnected) return statement === 'working' ? Math.max(lostAt, heardAt) + silenceMs() : longAgo
     if (statement === 'skips') return longAgo
-    return committed >= round ? never : idleSince + graceMs
+    return trained >= round ? never : idleSince + graceMs
   }
 
   /** Returns the time until which a broken connection to `peer`, or its restart, is worth a wait. */

@@ -1,23 +1,41 @@
 /**
- * Decides all waits of one round with commitments, or of LEARN with a limit (timed-exchanges.ts). This is a state
- * machine without a clock, sockets or vectors.
+ * Decides all waits of one round, which is one step of a protocol. This is a state machine without a clock, sockets or
+ * vectors. The default protocol drives it in commit-reveal.ts, and LEARN with a round limit in timed-exchanges.ts.
  *
- *   1. Close when n - f trainers have committed, and either all awaited members have, or the limit has passed.
- *   2. Follow: close delta after f + 1 trainers have closed, even while this member trains or catches up.
- *   3. Reveal when n - f trainers have closed. All honest members reach this moment within 3 delta.
- *   4. Aggregate when the updates of all awaited trainers hold, or X after the reveal. If too few hold by then, take
- *      late ones. Each exchange of models that follows is due Y later.
+ * A member has *trained* once its first message of the round has arrived. It has *closed* once it no longer waits for
+ * the others' training. Each protocol shows both by messages of its own.
+ *
+ *   1. Close when n - f trainers have trained, and either all awaited members have, or the limit has passed.
+ *   2. Follow: close delta after f + 1 trainers have closed.
+ *   3. Start the timetable when n - f trainers have closed. All honest members reach this moment within 3 delta.
+ *   4. Aggregate when a quorum of vectors is accepted, and either none is awaited or they are due. Updates are due X
+ *      after the timetable's start; if too few hold by then, take late ones. Each exchange that follows is due Y later.
  *   5. Rejoin if the others have moved on, and this member cannot aggregate.
  *
- * All deadlines count from a reveal, and none depends on an earlier wait. So a member that attackers hold until one
- * deadline is still in time for the next. src/waiting/README.md has the proof.
+ * LEARN sends its gradient as the first message. So it has no stages `updates` and `positions`, and no rule 5 either.
+ *
+ * All deadlines count from the start of a timetable, and none depends on an earlier wait. So a member that attackers
+ * hold until one deadline is still in time for the next. src/waiting/README.md has the proof.
  */
 import type { Milliseconds, PeerId, Step } from '../messaging/mesh.ts'
 import type { Quorums } from '../messaging/quorums.ts'
 import { type MemberTable, never } from './member-table.ts'
 import type { WaitTimes } from './wait-times.ts'
 
-export type WaitCause = 'commitments' | 'closings' | 'updates' | 'positions' | 'models'
+/**
+ * The stages of a round, each with its public name in `wait.why` of the status. Those names come from the default
+ * protocol. An `exchange` gathers whole vectors: models, or under LEARN also gradients after their first exchange.
+ */
+export const causes = {
+  training: 'commitments',
+  closing: 'closings',
+  updates: 'updates',
+  positions: 'positions',
+  exchange: 'models',
+} as const
+
+export type Stage = keyof typeof causes
+export type WaitCause = (typeof causes)[Stage]
 
 export interface Wait {
   readonly is: 'wait'
@@ -38,13 +56,14 @@ export interface Wait {
   readonly isStalled: boolean
 }
 
-export type Action = 'close' | 'reveal' | 'admit-late' | 'aggregate' | 'rejoin'
+export type Action = 'close' | 'start-timetable' | 'admit-late' | 'aggregate' | 'rejoin'
 
-/** With `idle`, this member does not wait for anybody in this round: it has not committed yet, or has moved on. */
+/** With `idle`, this member does not wait for anybody in this round: it has not trained yet, or has moved on. */
 export type Decision =
   { readonly is: 'go'; readonly to: Action } | { readonly is: 'idle'; readonly until: Milliseconds } | Wait
 
 export interface RoundRules {
+  readonly self: PeerId
   readonly quorums: Quorums
   readonly members: MemberTable
   readonly times: WaitTimes
@@ -57,8 +76,10 @@ export interface RoundRules {
   readonly takesEveryStep?: boolean
 }
 
+type Terms = Pick<Wait, 'why' | 'lateSince' | 'dueAt' | 'quorum'>
+
 /** The messages of one kind that a round gathers. */
-interface Gathering extends Pick<Wait, 'why' | 'lateSince' | 'dueAt' | 'quorum'> {
+interface Gathering extends Terms {
   readonly received: ReadonlySet<PeerId>
   /** Returns the time until which a member's message is worth a wait; undefined if it is not. */
   readonly awaitedUntil: (peer: PeerId) => Milliseconds | undefined
@@ -69,19 +90,19 @@ const go = (to: Action): Decision => ({ is: 'go', to })
 export class RoundWait {
   readonly #step: Step
   readonly #rules: RoundRules
-  #stage: WaitCause | undefined
+  #stage: Stage | undefined
   #stageSince: Milliseconds = 0
   /** The latest time of the timetable: first the start of the training, and then the deadline of each transfer. */
   #dueAt: Milliseconds | undefined
-  readonly #committed = new Set<PeerId>()
+  readonly #trained = new Set<PeerId>()
   readonly #closed = new Set<PeerId>()
-  /** The trainers that have revealed a well-formed update, in time or not. */
-  readonly #revealed = new Set<PeerId>()
+  /** The trainers that have sent a well-formed update, in time or not. */
+  readonly #updateSenders = new Set<PeerId>()
   /** The members whose update or model may be used, and those of which none can come any more. */
   #accepted = new Set<PeerId>()
   #refused = new Set<PeerId>()
   #followsSince: Milliseconds = never
-  #revealedAt: Milliseconds | undefined
+  #timetableSince: Milliseconds | undefined
   #overtakenAt: Milliseconds = never
   #hasClosed = false
   #admitsLate = false
@@ -99,21 +120,21 @@ export class RoundWait {
     return this.#followsSince !== never
   }
 
-  hasCommitted(peer: PeerId): boolean {
-    return this.#committed.has(peer)
+  hasTrained(peer: PeerId): boolean {
+    return this.#trained.has(peer)
   }
 
-  addCommitment(peer: PeerId): void {
-    this.#committed.add(peer)
+  addTrained(peer: PeerId): void {
+    this.#trained.add(peer)
   }
 
-  addClosing(trainer: PeerId, now: Milliseconds): void {
+  addClosed(trainer: PeerId, now: Milliseconds): void {
     if (this.#closed.add(trainer).size === this.#rules.quorums.oneHonest && !this.isClosing)
       this.#followsSince = now
   }
 
   addUpdate(trainer: PeerId): void {
-    this.#revealed.add(trainer)
+    this.#updateSenders.add(trainer)
   }
 
   /** Records that the update of `peer` holds, or that its model is valid. */
@@ -127,13 +148,13 @@ export class RoundWait {
   }
 
   /**
-   * Call this when this member has committed, and again if it was cut off at `aggregate`. Only a pause then renews X.
+   * Call this when this member has trained, and again if it was cut off at `aggregate`. Only a pause then renews X.
    *
    * @param startedBy the time by which all honest members have begun to train: the end of the previous timetable
    */
-  awaitCommitments(startedBy: Milliseconds, now: Milliseconds): void {
+  awaitTraining(startedBy: Milliseconds, now: Milliseconds): void {
     this.#dueAt = startedBy
-    this.#enter(this.#hasClosed ? 'closings' : 'commitments', now)
+    this.#enter(this.#hasClosed ? 'closing' : 'training', now)
   }
 
   /**
@@ -151,15 +172,15 @@ export class RoundWait {
     this.#hasPositions = true
   }
 
-  /** @param isLast whether this is the closing agreement, which a member never gives up */
-  awaitModels(isLast: boolean, now: Milliseconds): void {
+  /** @param isLast whether this is the final agreement, which a member never gives up */
+  awaitExchange(isLast: boolean, now: Milliseconds): void {
     const { updatesMs, modelsMs } = this.#rules.times
-    // A member that returns joins the exchange without having seen the reveal.
+    // A member that returns joins the exchange without having seen the timetable start.
     this.#dueAt = (this.#dueAt ?? now + updatesMs) + modelsMs
     this.#accepted = new Set()
     this.#refused = new Set()
     this.#mayRejoin = !isLast
-    this.#enter('models', now)
+    this.#enter('exchange', now)
   }
 
   /** Ends the current wait. Returns the end of the timetable so far, which a pause moves. */
@@ -182,47 +203,47 @@ export class RoundWait {
 
   #decideStage(now: Milliseconds): Decision {
     switch (this.#stage) {
-      case 'commitments':
-        return this.#decideCommitments(now)
-      case 'closings':
-        return this.#revealIfSafe(now) ?? this.#gather(this.#closings(), now)
+      case 'training':
+        return this.#decideTraining(now)
+      case 'closing':
+        return this.#startTimetableIfSafe(now) ?? this.#gather(this.#closing(), now)
       case 'updates':
         return this.#decideUpdates(now)
       case 'positions':
         return this.#decidePositions(now)
-      case 'models':
-        return this.#decideModels(now)
+      case 'exchange':
+        return this.#decideExchange(now)
       case undefined:
         return { is: 'idle', until: never }
     }
   }
 
-  #decideCommitments(now: Milliseconds): Decision {
+  #decideTraining(now: Milliseconds): Decision {
     const { members, updateQuorum, limitMs } = this.#rules
     const startedBy = Math.max(this.#timetable, members.resumedAt)
     const wait = this.#gather(
       {
-        why: 'commitments',
-        received: this.#committed,
+        why: causes.training,
+        received: this.#trained,
         quorum: updateQuorum,
         lateSince: startedBy,
         dueAt: startedBy + limitMs(),
-        // A member whose link is down after its commitment could not reveal in time.
+        // A member whose link is down after its first message could not send the next in time.
         awaitedUntil: (peer) =>
-          this.#committed.has(peer)
+          this.#trained.has(peer)
             ? members.reconnectsUntil(peer, this.#step)
             : members.awaitedUntil(peer, this.#step),
       },
       now,
     )
-    return isComplete(wait, now) ? this.#close(now) : (this.#revealIfSafe(now) ?? wait)
+    return isComplete(wait, now) ? this.#close(now) : (this.#startTimetableIfSafe(now) ?? wait)
   }
 
-  /** The others may have a longer limit, so closings are due only once rule 2 applies. */
-  #closings(): Gathering {
+  /** The others may have a longer limit, so they must close only once rule 2 applies. */
+  #closing(): Gathering {
     const { quorums, members, times } = this.#rules
     return {
-      why: 'closings',
+      why: causes.closing,
       received: this.#closed,
       quorum: quorums.allButF,
       lateSince: never,
@@ -234,22 +255,22 @@ export class RoundWait {
     }
   }
 
-  /** Among f + 1 trainers that have revealed, an honest one has seen n - f closings. */
-  #revealIfSafe(now: Milliseconds): Decision | undefined {
+  /** Among f + 1 trainers that have sent their updates, an honest one has seen n - f trainers close. */
+  #startTimetableIfSafe(now: Milliseconds): Decision | undefined {
     const { quorums, times } = this.#rules
-    if (this.#closed.size < quorums.allButF && this.#revealed.size < quorums.oneHonest) return undefined
-    this.#revealedAt ??= now
-    this.#dueAt = this.#revealedAt + times.updatesMs
+    if (this.#closed.size < quorums.allButF && this.#updateSenders.size < quorums.oneHonest) return undefined
+    this.#timetableSince ??= now
+    this.#dueAt = this.#timetableSince + times.updatesMs
     this.#enter('updates', now)
-    return go('reveal')
+    return go('start-timetable')
   }
 
   #decideUpdates(now: Milliseconds): Decision {
     const { quorums, members, times, updateQuorum } = this.#rules
     const wait = this.#gather(
       {
-        why: 'updates',
-        received: this.#admitsLate ? this.#revealed : this.#accepted,
+        why: causes.updates,
+        received: this.#admitsLate ? this.#updateSenders : this.#accepted,
         quorum: updateQuorum,
         lateSince: Math.max(this.#stageSince, members.resumedAt),
         dueAt: Math.max(this.#timetable, members.resumedAt + times.updatesMs),
@@ -272,7 +293,7 @@ export class RoundWait {
     return (
       this.#admitLateIfDue(now) ?? {
         is: 'wait',
-        why: 'positions',
+        why: causes.positions,
         peers: quorums.trainers.filter((peer) => !usable.has(peer)),
         until: nextOf([this.#timetable, dueAt], now),
         lateSince: never,
@@ -293,13 +314,13 @@ export class RoundWait {
     return go('admit-late')
   }
 
-  #decideModels(now: Milliseconds): Decision {
+  #decideExchange(now: Milliseconds): Decision {
     const { members, times, modelQuorum } = this.#rules
     // A member that enters after this round waits for its result, unless all have skipped the round.
     const step = this.#hasClosed && this.#mayRejoin ? this.#step : this.#step + 1
     const wait = this.#gather(
       {
-        why: 'models',
+        why: causes.exchange,
         received: this.#accepted,
         quorum: modelQuorum,
         lateSince: this.#timetable - times.modelsMs,
@@ -312,13 +333,15 @@ export class RoundWait {
     return isComplete(wait, now) ? this.#leave('aggregate') : wait
   }
 
-  #gather({ received, awaitedUntil, ...terms }: Gathering, now: Milliseconds): Wait {
-    const { quorums, members, times } = this.#rules
+  #gather({ received, awaitedUntil, ...planned }: Gathering, now: Milliseconds): Wait {
+    const { self, quorums, members, times } = this.#rules
     const awaited = new Map<PeerId, Milliseconds>()
     for (const peer of quorums.members) {
       const until = awaitedUntil(peer) ?? now
       if (until > now) awaited.set(peer, until)
     }
+
+    const terms = awaited.has(self) ? this.#whileReadingInbox(planned, now) : planned
     const lacking = quorums.trainers.filter((peer) => !received.has(peer))
     const count = quorums.trainers.length - lacking.length
     const hasQuorum = count >= terms.quorum
@@ -337,13 +360,27 @@ export class RoundWait {
     }
   }
 
+  /**
+   * A slow member can begin a wait after its deadline, with all messages already in its inbox. It reads them one by one,
+   * and decides after each. It would report a stall after the first, and at the quorum blame and drop the rest.
+   *
+   * Its own message is the last of that backlog, so nobody is late until that is read. This lasts at most delta,
+   * because a staged attack may withhold the member's own message.
+   */
+  #whileReadingInbox(terms: Terms, now: Milliseconds): Terms {
+    const readBy = this.#stageSince + this.#rules.times.messageMs
+    if (now >= readBy) return terms
+
+    return { ...terms, lateSince: never, dueAt: Math.max(terms.dueAt, readBy) }
+  }
+
   /** What the others have used in this round gets the time of one transfer to arrive here too. */
   #rejoinAt({ why, hasQuorum }: Wait, now: Milliseconds): Milliseconds {
     const { members, times, takesEveryStep } = this.#rules
     if (takesEveryStep || !this.#mayRejoin || members.reached <= this.#step) return never
     if (members.reached > this.#step + 1) return now
     this.#overtakenAt = Math.min(this.#overtakenAt, now)
-    const transferMs = why === 'positions' || why === 'models' ? times.modelsMs : times.updatesMs
+    const transferMs = why === causes.positions || why === causes.exchange ? times.modelsMs : times.updatesMs
     return hasQuorum ? never : this.#overtakenAt + transferMs
   }
 
@@ -357,11 +394,11 @@ export class RoundWait {
 
   #close(now: Milliseconds): Decision {
     this.#hasClosed = true
-    if (this.#stage === 'commitments') this.#enter('closings', now)
+    if (this.#stage === 'training') this.#enter('closing', now)
     return go('close')
   }
 
-  #enter(stage: WaitCause, now: Milliseconds): void {
+  #enter(stage: Stage, now: Milliseconds): void {
     this.#stage = stage
     this.#stageSince = now
     this.#overtakenAt = never

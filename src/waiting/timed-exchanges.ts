@@ -1,21 +1,24 @@
 /**
- * Lets a protocol without commitments wait by the rules of round-wait.ts. Each of its steps must be a training and then
- * a series of exchanges among all members, as under LEARN.
+ * Lets LEARN with a round limit wait by the rules of round-wait.ts. Each step is a training, and then a series of
+ * exchanges among all members. One `RoundWait` decides all exchanges of a step.
  *
- * A vector of the step's first exchange takes the place of a commitment, and one of the second that of a closing. From
- * n - f closings on, the second and all later exchanges follow the timetable for models.
+ * A vector of the step's first exchange shows that its sender has trained. Any later vector shows that it has closed.
+ *
+ * No exchange ends without a quorum of valid vectors. With one, it ends when no member is awaited (member-table.ts), or:
+ * - the first exchange: L + 4 delta after all honest members have begun to train, or delta after f + 1 have closed;
+ * - the k-th exchange after it: X + k Y after n - f members have closed.
  */
 
 import type { ExchangeOptions, ExchangeResult } from '../messaging/exchange.ts'
 import { askDirectly, gatherValues } from '../messaging/gather-values.ts'
-import type { Mesh, Milliseconds, PeerId, Step, Tag } from '../messaging/mesh.ts'
+import type { Delivery, Mesh, Milliseconds, PeerId, Step, Tag, TagPattern } from '../messaging/mesh.ts'
 import { quorumsOf } from '../messaging/quorums.ts'
 import { abortable, withChildSignal } from '../util/signal.ts'
 import { Alarm } from './alarm.ts'
 import type { RoundWaiting } from './interfaces.ts'
 import { MemberTable, never } from './member-table.ts'
 import { RoundPace } from './round-pace.ts'
-import { type RoundRules, RoundWait, type Wait } from './round-wait.ts'
+import { type RoundRules, RoundWait, type Stage, type Wait } from './round-wait.ts'
 import { lagDelays, type WaitTimes } from './wait-times.ts'
 
 export interface TimedExchangesOptions {
@@ -27,12 +30,14 @@ export interface TimedExchangesOptions {
   readonly signal: AbortSignal
 }
 
-interface Round {
+interface StepState {
   readonly step: Step
   readonly wait: RoundWait
   readonly since: Milliseconds
-  /** What the current exchange gathers. */
-  stage: 'commitments' | 'closings' | 'models'
+  /** Whether the previous step had only one exchange, so that it started no timetable. */
+  readonly followsSingleExchange: boolean
+  /** `training` is the first exchange. `closing` is the second, until n - f members have closed. */
+  stage: Extract<Stage, 'training' | 'closing' | 'exchange'>
 }
 
 interface OpenExchange {
@@ -40,12 +45,17 @@ interface OpenExchange {
   readonly received: ReadonlyMap<PeerId, unknown>
   readonly invalid: ReadonlySet<PeerId>
   readonly onWaiting: ExchangeOptions<unknown>['onWaiting']
+  /** Returns whether the vector is valid. */
+  readonly add: (delivery: Delivery) => boolean
   readonly end: () => void
+  readonly fail: (error: unknown) => void
+  /** Aborts after the exchange. */
+  readonly signal: AbortSignal
   awaited: readonly PeerId[]
 }
 
-/** Returns the members whose closings of `step` have arrived. Each has sent in more than one exchange. */
-export async function findClosings(mesh: Mesh, step: Step, parent: AbortSignal): Promise<PeerId[]> {
+/** Returns the members that have sent in more than one exchange of `step`, and so have closed it. */
+export async function findClosedMembers(mesh: Mesh, step: Step, parent: AbortSignal): Promise<PeerId[]> {
   const senders: PeerId[] = []
   await withChildSignal(parent, (signal) => {
     const read = async () => {
@@ -67,7 +77,7 @@ export class TimedExchanges {
   #startedBy: Milliseconds
   /** The time at which the latest exchange has ended here. */
   #endedAt: Milliseconds
-  #round: Round | undefined
+  #current: StepState | undefined
   #open: OpenExchange | undefined
 
   /**
@@ -93,6 +103,7 @@ export class TimedExchanges {
     this.#waiting = waiting
     this.#pace = pace
     this.#rules = {
+      self: mesh.self,
       quorums,
       members,
       times,
@@ -120,93 +131,129 @@ export class TimedExchanges {
   ): Promise<ExchangeResult<T>> {
     const mesh = this.#mesh
     await mesh.publish(tag, codec.encode(own))
-    const round = this.#beginExchange(tag.step)
+    const current = this.#beginExchange(tag.step)
     const { received, invalid, add, resultOf } = gatherValues(mesh, codec)
+
     await withChildSignal(this.#signal, (signal) => {
-      const { promise, resolve, reject } = Promise.withResolvers<void>()
-      const receive = async () => {
-        for await (const delivery of mesh.listen(tag, { signal })) {
-          if (this.#open !== open) return
-          if (add(delivery)) {
-            this.#addVector(round, delivery.from)
-            // Without a quorum, this member could not follow the others.
-            if (round.stage === 'commitments' && received.size === this.#rules.updateQuorum)
-              this.#followClosings(round, tag, signal).catch(reject)
-          }
-          this.#alarm.ringSoon()
-        }
-      }
-      const open: OpenExchange = { tag, received, invalid, onWaiting, end: resolve, awaited: [] }
+      const { promise, resolve: end, reject: fail } = Promise.withResolvers<void>()
+      const open: OpenExchange = { tag, received, invalid, add, onWaiting, end, fail, signal, awaited: [] }
       this.#open = open
-      receive().catch(reject)
-      this.#askIfLost(open, signal).catch(reject)
+      this.#receive(current, open).catch(fail)
+      this.#askIfLost(open).catch(fail)
       return abortable(promise, signal)
     }).finally(() => {
       this.#open = undefined
       this.#waiting.onWait?.(undefined)
     })
-    this.#endExchange(round)
+
+    this.#endExchange(current)
     return resultOf(this.#rules.quorums.members)
   }
 
   /** A member that has missed the first exchange, and is not back yet, will find the step closed and let it pass. */
   #returnsTooLate(peer: PeerId): boolean {
-    if (this.#round?.stage !== 'models') return false
-    return !this.#round.wait.hasCommitted(peer) && !this.#rules.members.isConnected(peer)
+    if (this.#current?.stage !== 'exchange') return false
+    return !this.#current.wait.hasTrained(peer) && !this.#rules.members.isConnected(peer)
   }
 
-  #beginExchange(step: Step): Round {
+  #beginExchange(step: Step): StepState {
     const now = this.#mesh.clock.now()
-    const round = this.#round?.step === step ? this.#round : this.#beginRound(step, now)
-    if (round.stage === 'models') round.wait.awaitModels(false, now)
-    else round.wait.awaitCommitments(this.#startedBy, now)
-    return round
+    const current = this.#current?.step === step ? this.#current : this.#beginStep(step, now)
+
+    if (current.stage === 'exchange') current.wait.awaitExchange(false, now)
+    // In the second exchange this member has closed, so the same call waits for the others to close.
+    else current.wait.awaitTraining(this.#startedBy, now)
+    return current
   }
 
-  #beginRound(step: Step, now: Milliseconds): Round {
-    if (this.#round !== undefined) {
-      this.#rules.members.forgetSilent(now)
-      this.#pace.addRound(this.#endedAt - this.#round.since)
-      // A step with only one exchange has no closings, so its deadline is all that the members have in common.
-      if (this.#round.stage === 'closings') this.#startedBy += this.#rules.limitMs()
+  #beginStep(step: Step, now: Milliseconds): StepState {
+    const { members, limitMs } = this.#rules
+    const previous = this.#current
+    if (previous !== undefined) {
+      members.forgetSilent(now)
+      this.#pace.addRound(this.#endedAt - previous.since)
     }
-    this.#round = { step, wait: new RoundWait(step, this.#rules), since: this.#endedAt, stage: 'commitments' }
-    return this.#round
+
+    // Attackers can hold an honest member until the previous step's limit, and a stall can hold all beyond it.
+    const followsSingleExchange = previous?.stage === 'closing'
+    if (followsSingleExchange) {
+      const dueAt = Math.max(this.#startedBy, members.resumedAt) + limitMs()
+      this.#startedBy = Math.max(dueAt, this.#endedAt)
+    }
+
+    const wait = new RoundWait(step, this.#rules)
+    this.#current = { step, wait, since: this.#endedAt, followsSingleExchange, stage: 'training' }
+    return this.#current
   }
 
-  #endExchange(round: Round): void {
+  #endExchange(current: StepState): void {
     this.#endedAt = this.#mesh.clock.now()
-    const timetableEnd = round.wait.end(this.#endedAt)
-    if (round.stage === 'commitments') round.stage = 'closings'
+    const timetableEnd = current.wait.end(this.#endedAt)
+    if (current.stage === 'training') current.stage = 'closing'
     else this.#startedBy = timetableEnd
   }
 
-  #addVector({ step, wait, stage }: Round, sender: PeerId): void {
+  async #receive(current: StepState, open: OpenExchange): Promise<void> {
+    for await (const delivery of this.#mesh.listen(open.tag, { signal: open.signal })) {
+      if (this.#open !== open) return
+
+      if (open.add(delivery)) {
+        this.#addVector(current, delivery.from)
+        if (current.stage === 'training' && open.received.size === this.#rules.updateQuorum)
+          this.#onQuorumTrained(current, open)
+      }
+      this.#alarm.ringSoon()
+    }
+  }
+
+  #addVector({ step, wait, stage }: StepState, sender: PeerId): void {
     const { members } = this.#rules
     const now = this.#mesh.clock.now()
     members.addSignOfLife(sender, now)
-    members.addCommitment(sender, step)
-    if (stage === 'commitments') wait.addCommitment(sender)
-    else if (stage === 'closings') wait.addClosing(sender, now)
+    members.addTrained(sender, step)
+
+    if (stage === 'training') wait.addTrained(sender)
+    else if (stage === 'closing') wait.addClosed(sender, now)
     else wait.accept(sender)
+  }
+
+  #onQuorumTrained({ step, wait, followsSingleExchange }: StepState, open: OpenExchange): void {
+    // Following the others ends this exchange, so it must not begin before the quorum.
+    // If the step has no second exchange, only the next step's first vectors show that they have closed.
+    const { phase, round } = open.tag
+    for (const pattern of [{ step }, { step: step + 1, phase, round }])
+      this.#followOthers(wait, pattern, open).catch(open.fail)
+
+    // Without timetables, `#startedBy` grows by a whole limit in each step, and a silent member could use up that sum.
+    // But this quorum has f + 1 honest members, whom all others follow out of the previous step within X.
+    // The earlier time holds only for this step, because attackers can give another member its quorum much later.
+    if (followsSingleExchange) {
+      const now = this.#mesh.clock.now()
+      wait.awaitTraining(Math.min(this.#startedBy, now + this.#rules.times.updatesMs), now)
+    }
   }
 
   /** Carries out all decisions that are due. Returns the time of the next one. */
   #proceed(now: Milliseconds): Milliseconds {
-    const [round, open] = [this.#round, this.#open]
+    const [current, open] = [this.#current, this.#open]
     const { members } = this.#rules
     for (const peer of this.#waiting.measuring?.() ?? []) members.addSignOfLife(peer, now)
-    members.readStatements(round?.step ?? 0, now)
-    if (round === undefined || open === undefined) return never
-    const decision = round.wait.decide(now)
+    members.readStatements(current?.step ?? 0, now)
+    if (current === undefined || open === undefined) return never
+
+    const decision = current.wait.decide(now)
     if (decision.is === 'wait') this.#report(decision, open)
     if (decision.is !== 'go') return decision.until
-    if (decision.to === 'reveal') {
-      round.stage = 'models'
-      round.wait.awaitModels(false, now)
-      for (const peer of open.received.keys()) round.wait.accept(peer)
+
+    // The second exchange goes on, now with a deadline.
+    if (decision.to === 'start-timetable') {
+      current.stage = 'exchange'
+      current.wait.awaitExchange(false, now)
+      for (const peer of open.received.keys()) current.wait.accept(peer)
       return this.#proceed(now)
     }
+
+    // `close` ends the first exchange, and `aggregate` any other.
     this.#open = undefined
     open.end()
     return never
@@ -219,19 +266,21 @@ export class TimedExchanges {
     open.onWaiting?.(peers, isStalled, isStalled ? quorum : undefined)
   }
 
-  /** Counts the f + 1 closings that end the first exchange. More would end it before the missing vectors can arrive. */
-  async #followClosings({ step, wait }: Round, first: Tag, signal: AbortSignal): Promise<void> {
+  /** Counts f + 1 members that have closed. n - f would start the timetable before the missing vectors can arrive. */
+  async #followOthers(wait: RoundWait, pattern: TagPattern, first: OpenExchange): Promise<void> {
     const mesh = this.#mesh
-    for await (const { from, tag } of mesh.listen({ step }, { signal })) {
+    for await (const { from, tag } of mesh.listen(pattern, { signal: first.signal })) {
       if (wait.isClosing) return
-      if (tag.phase === first.phase && tag.round === first.round) continue
-      wait.addClosing(from, mesh.clock.now())
+      if (isSameExchange(tag, first.tag)) continue
+
+      wait.addClosed(from, mesh.clock.now())
       this.#alarm.ringSoon()
     }
   }
 
   /** Asks for the vectors that are still missing after a while, in case gossip has lost them. */
-  async #askIfLost(open: OpenExchange, signal: AbortSignal): Promise<void> {
+  async #askIfLost(open: OpenExchange): Promise<void> {
+    const { signal } = open
     const { graceMs, updatesMs } = this.#rules.times
     await this.#mesh.clock.sleep(Math.min(graceMs, updatesMs) / 2, { signal })
     const missing = open.awaited.filter((peer) => !open.received.has(peer))
@@ -244,4 +293,8 @@ export class TimedExchanges {
       this.#alarm.ringSoon()
     }
   }
+}
+
+function isSameExchange(one: Tag, other: Tag): boolean {
+  return one.step === other.step && one.phase === other.phase && one.round === other.round
 }

@@ -41,7 +41,7 @@ const usualMessageMs: Milliseconds = 4_000
 /** Every member verifies the messages of all others, so delta grows with each further group of this size. */
 const membersPerDelay = 10
 
-/** Honest members reveal within three delays of each other, and a request for a closing's list takes two more. */
+/** Honest timetables start within three delays. The default protocol needs two more to request a closing's list. */
 const delaysPerTransfer = 5
 
 export function waitTimes(settings: WaitSettings, { n, updateBytes, modelBytes }: SwarmSize): WaitTimes {
@@ -69,7 +69,7 @@ export function exchangeTimes(settings: WaitSettings, size: Omit<SwarmSize, 'upd
   const downloadsMs = usual.modelsMs - usual.updatesMs
   const messageMs =
     settings.deadlineMs === 'auto' ? usual.messageMs + downloadsMs : settings.deadlineMs / lagDelays
-  // All honest closings arrive within two delays of the (f+1)-th.
+  // Two delays after f + 1 members have closed, all honest ones are known to have closed.
   return { messageMs, updatesMs: 2 * messageMs, modelsMs: lagDelays * messageMs, graceMs: usual.graceMs }
 }
 

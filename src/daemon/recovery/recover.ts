@@ -13,7 +13,7 @@ import type { Learner } from '../../model/learner.ts'
 import type { Greeter } from '../../peer/messages/greeter.ts'
 import type { PostponedPayloads } from '../../peer/pull/postponed-payloads.ts'
 import { withChildSignal } from '../../util/signal.ts'
-import { findClosings } from '../../waiting/timed-exchanges.ts'
+import { findClosedMembers } from '../../waiting/timed-exchanges.ts'
 import { AwaitedMembers } from './awaited-members.ts'
 import {
   chooseModel,
@@ -303,7 +303,7 @@ class Recovery {
   async #isClosed(step: Step): Promise<boolean> {
     const { mesh, rules, hasClosings } = this.#options
     if (!hasClosings || this.#yielded > 0 || rules.reached < step) return false
-    return rules.isClosedBy(await findClosings(mesh, step, this.#signal))
+    return rules.isClosedBy(await findClosedMembers(mesh, step, this.#signal))
   }
 
   async #load(start: Start, interruption: AbortSignal): Promise<void> {

@@ -3,7 +3,7 @@
 import type { Patience } from '../../messaging/deadlines/patience.ts'
 import type { Milliseconds, PeerId } from '../../messaging/mesh.ts'
 import type { DaemonStatus } from '../../status/status.ts'
-import type { Wait } from '../../waiting/round-wait.ts'
+import { causes, type Wait } from '../../waiting/round-wait.ts'
 import type { WorkTimer } from '../../waiting/work-timer.ts'
 
 /** The waiting of rounds with a timetable. */
@@ -48,7 +48,7 @@ export class WaitStatus {
   ofMember(peer: PeerId, isConnected: boolean): MemberFields {
     const { wait } = this.#rounds
     const isTraining =
-      isConnected && wait?.why === 'commitments' && !wait.isStalled && wait.peers.includes(peer)
+      isConnected && wait?.why === causes.training && !wait.isStalled && wait.peers.includes(peer)
     const limit = isTraining ? wait.endsBy : this.#patience.limits.get(peer)
     const waitedMs = this.#rounds.waitedMs.get(peer) ?? this.#patience.waitedMs.get(peer)
     const { voteMs = null, limitVoteMs } = this.#patience.claimOf(peer) ?? {}

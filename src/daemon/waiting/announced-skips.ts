@@ -1,6 +1,6 @@
 /**
  * Nobody waits for a member that says that it skips a round. If it could take part anyway, it could choose at no cost
- * which members use its update. So its commitment cancels that hello, and is a fault.
+ * which members use its update. So under the default protocol, its commitment cancels that hello, and is a fault.
  *
  * An honest commitment can arrive after a later announcement. So a member is blamed (AGREEMENT_FALSE_SKIP) only if its
  * announcement preceded the receiver's own commitment of the previous round. That commitment must hold, and not be one

@@ -1,5 +1,5 @@
 /**
- * Connects the rounds with a timetable (mesh/waiting) to a daemon. The members' hellos, notes and votes go in. The current
+ * Connects the rounds with a timetable (src/waiting) to a daemon. The members' hellos, notes and votes go in. The current
  * wait comes out, for the status and the warnings.
  */
 
@@ -11,7 +11,7 @@ import { systemClock } from '../../peer/base/system.ts'
 import type { RoundWaiting } from '../../waiting/interfaces.ts'
 import type { WorkStatement } from '../../waiting/member-table.ts'
 import { RoundPace } from '../../waiting/round-pace.ts'
-import type { RoundWait, Wait } from '../../waiting/round-wait.ts'
+import { causes, type RoundWait, type Wait } from '../../waiting/round-wait.ts'
 import {
   agreedLimitMs,
   type LimitWishes,
@@ -110,11 +110,11 @@ export class DaemonWaiting implements WaitSource {
 
   /** Whether this member's latest wait was in an agreement on models. */
   get isAgreeing(): boolean {
-    return this.#lastWait?.why === 'models'
+    return this.#lastWait?.why === causes.exchange
   }
 
   /**
-   * Whether `peer` was still in the closing agreement after the time `since`. Attackers can hold it there until the end
+   * Whether `peer` was still in the final agreement after the time `since`. Attackers can hold it there until the end
    * of the timetable, and it needs the others' statements afterwards.
    */
   wasAgreeing(peer: PeerId, since: Milliseconds): boolean {
@@ -272,8 +272,8 @@ export class DaemonWaiting implements WaitSource {
     const [wait, now] = [this.#wait, systemClock.now()]
     const ms = now - this.#reviewedAt
     this.#reviewedAt = now
-    // A member whose closing is missing waits for another one itself.
-    if (wait === undefined || wait.why === 'closings' || this.#term === undefined) return
+    // A member that has not closed waits for another one itself.
+    if (wait === undefined || wait.why === causes.closing || this.#term === undefined) return
     const { trainingMs } = this.#term.pace
     for (const peer of wait.peers.filter((one) => one !== self)) {
       this.waitedMs.set(peer, (this.waitedMs.get(peer) ?? 0) + ms)

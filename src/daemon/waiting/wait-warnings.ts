@@ -14,7 +14,7 @@ import { peerError } from '../../peer/errors.ts'
 import type { CodedError } from '../../util/coded-error.ts'
 import { type Log, logLineOf } from '../../util/log.ts'
 import { never } from '../../waiting/member-table.ts'
-import type { Wait } from '../../waiting/round-wait.ts'
+import { causes, type Wait } from '../../waiting/round-wait.ts'
 import { daemonError } from '../errors.ts'
 
 /** A member that has used this share of its time is named, so an attacker cannot hide by being just in time. */
@@ -72,7 +72,7 @@ export class WaitWarnings {
     if (!hasQuorum || lateSince === never) return
     const limitMs = dueAt - lateSince
     const isNearLimit = now - lateSince >= nearlyAll * limitMs
-    if (why !== 'commitments') {
+    if (why !== causes.training) {
       if (isNearLimit) this.#warn(peer, peerError({ code: 'PEER_SLOW_TRANSFER', peer, limitMs }))
       return
     }

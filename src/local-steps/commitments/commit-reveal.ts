@@ -75,7 +75,7 @@ export class CommitReveal {
 
   addCommitment(delivery: Delivery): void {
     this.#lists.addCommitment(delivery)
-    this.wait.addCommitment(delivery.from)
+    this.wait.addTrained(delivery.from)
     this.#reportFalseSkips()
   }
 
@@ -87,7 +87,7 @@ export class CommitReveal {
 
   addClosing(delivery: Delivery): void {
     if (!this.#closings.add(delivery)) return
-    this.wait.addClosing(delivery.from, this.#context.mesh.clock.now())
+    this.wait.addClosed(delivery.from, this.#context.mesh.clock.now())
     this.#lists.add(delivery)
   }
 
@@ -118,7 +118,7 @@ export class CommitReveal {
     // An outage can outlast the deadline. If all were cut off, each would then use the updates that it happened to have.
     do {
       this.#updates = updates
-      wait.awaitCommitments(startedBy, mesh.clock.now())
+      wait.awaitTraining(startedBy, mesh.clock.now())
       const isComplete = await this.#waitWhile(
         tag,
         (signal) => Promise.all([updates.follow(signal), positions.applyOnArrival(step, signal)]),
@@ -172,7 +172,7 @@ export class CommitReveal {
         onChange()
       }
     }
-    this.wait.awaitModels(isLast, mesh.clock.now())
+    this.wait.awaitExchange(isLast, mesh.clock.now())
     return (await this.#waitWhile(tag, receive)) ? models.resultOf(rules.quorums.trainers) : undefined
   }
 
@@ -205,7 +205,7 @@ export class CommitReveal {
         mesh.offer({ ...closingListTags, step }, list)
         return mesh.publish({ ...closingTags, step }, closingFor(rules.quorums.trainers, list))
       }
-      case 'reveal':
+      case 'start-timetable':
         if (open) this.#lists.startAsking(open.signal)
         return open?.reveal?.()
       case 'admit-late':
@@ -219,7 +219,7 @@ export class CommitReveal {
 
   #reportFalseSkips(): void {
     for (const peer of this.#skipping)
-      if (this.wait.hasCommitted(peer) && this.#skipping.delete(peer))
+      if (this.wait.hasTrained(peer) && this.#skipping.delete(peer))
         this.#context.onFalseSkip(peer, this.#step)
   }
 

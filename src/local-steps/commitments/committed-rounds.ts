@@ -74,6 +74,7 @@ export class CommittedRounds implements RoundExchange {
       mesh,
       positions,
       rules: {
+        self: mesh.self,
         quorums,
         members: this.#members,
         times,
@@ -255,7 +256,7 @@ export class CommittedRounds implements RoundExchange {
     const { mesh, onChange, signal } = this.#context
     for await (const delivery of mesh.listen(commitTags, { signal })) {
       const { from, tag } = delivery
-      this.#members.addCommitment(from, tag.step)
+      this.#members.addTrained(from, tag.step)
       this.#receivingRound(from, tag.step)?.addCommitment(delivery)
       this.#commitment.resolve()
       this.#commitment = Promise.withResolvers()

@@ -92,7 +92,7 @@ test('the 8 s of a member that returns count from its return', () => {
 
 test('a member whose script crashes after its commitment stays awaited in that round', () => {
   const table = tableOf(() => 'idle')
-  table.addCommitment('b', 3)
+  table.addTrained('b', 3)
   table.readStatements(3, 100)
   assert.deepEqual([table.awaitedUntil('b', 3), table.awaitedUntil('b', 4)], [never, 100 + grace])
 })
@@ -116,11 +116,11 @@ test('only members that are disconnected or not awaited are absent', () => {
 test('a round is reached once f + 1 trainers have committed in it or later', () => {
   const table = tableOf()
   assert.equal(table.reached, 0)
-  table.addCommitment('b', 9)
-  table.addCommitment('z', 9)
+  table.addTrained('b', 9)
+  table.addTrained('z', 9)
   assert.equal(table.reached, 0)
-  table.addCommitment('c', 4)
-  table.addCommitment('c', 2)
+  table.addTrained('c', 4)
+  table.addTrained('c', 2)
   assert.equal(table.reached, 4)
 })
 

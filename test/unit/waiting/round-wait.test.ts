@@ -28,6 +28,7 @@ class Round {
     silenceMs: () => silence,
   })
   readonly wait = new RoundWait(step, {
+    self: 'a',
     quorums,
     members: this.members,
     times,
@@ -50,13 +51,13 @@ class Round {
 
   commit(peers: string, inStep = step): void {
     for (const peer of peers) {
-      this.members.addCommitment(peer, inStep)
-      if (inStep === step) this.wait.addCommitment(peer)
+      this.members.addTrained(peer, inStep)
+      if (inStep === step) this.wait.addTrained(peer)
     }
   }
 
   close(peers: string, now = t0): void {
-    for (const peer of peers) this.wait.addClosing(peer, now)
+    for (const peer of peers) this.wait.addClosed(peer, now)
   }
 
   reveal(peers: string): void {
@@ -95,7 +96,7 @@ class Round {
 function awaitingCommitments(committed: string): Round {
   const round = new Round()
   round.commit(committed)
-  round.wait.awaitCommitments(X, t0)
+  round.wait.awaitTraining(X, t0)
   return round
 }
 
@@ -108,7 +109,7 @@ function awaitingClosings(): Round {
 function awaitingUpdates(holding: string): Round {
   const round = awaitingClosings()
   round.close('abcde')
-  round.assertGoes('reveal')
+  round.assertGoes('start-timetable')
   round.reveal(holding)
   round.accept(holding)
   return round
@@ -128,7 +129,7 @@ function awaitingPositions(usable: string): Round {
 
 function awaitingModels(valid: string, { isLast = false } = {}): Round {
   const round = aggregated()
-  round.wait.awaitModels(isLast, t0)
+  round.wait.awaitExchange(isLast, t0)
   round.accept(valid)
   return round
 }
@@ -195,7 +196,7 @@ test('rule 2: a member that has closed during its training does not close again'
   round.assertGoes('close', now)
   round.assertIdle(now)
   round.commit('abcdefgz')
-  round.wait.awaitCommitments(X, now)
+  round.wait.awaitTraining(X, now)
   round.assertWaits({ why: 'closings' }, now)
 })
 
@@ -205,7 +206,7 @@ test('rule 3: a member reveals when n - f have closed, and no deadline replaces 
   round.assertWaits({ why: 'closings', peers: 'efg', quorum: 5, lateSince: never })
   round.assertWaits({ why: 'closings', until: never }, 2 * L)
   round.close('e', 2 * L)
-  round.assertGoes('reveal', 2 * L)
+  round.assertGoes('start-timetable', 2 * L)
 })
 
 test('rule 3: f + 1 revealed updates allow a reveal, and f do not', () => {
@@ -213,14 +214,14 @@ test('rule 3: f + 1 revealed updates allow a reveal, and f do not', () => {
     round.reveal('fg')
     round.assertWaits({ hasQuorum: false })
     round.reveal('e')
-    round.assertGoes('reveal')
+    round.assertGoes('start-timetable')
   }
 })
 
 test('rule 3: a member that reveals before it has closed still follows', () => {
   const round = awaitingCommitments('a')
   round.close('cdefg')
-  round.assertGoes('reveal')
+  round.assertGoes('start-timetable')
   round.assertGoesOnlyAt('close', t0 + delta)
   round.assertWaits({ why: 'updates' }, t0 + delta)
 })
@@ -315,7 +316,7 @@ test('the k-th exchange of models is due X + k Y after the reveal, however early
   for (const k of [1, 2, 3]) {
     const previousDue = t0 + X + (k - 1) * Y
     assert.equal(round.wait.end(t0), previousDue)
-    round.wait.awaitModels(false, t0)
+    round.wait.awaitExchange(false, t0)
     round.accept('abcde')
     round.assertWaits({ why: 'models', peers: 'fgz', lateSince: previousDue, dueAt: t0 + X + k * Y })
     round.refuse('fgz')
@@ -331,7 +332,7 @@ test('the models after a round do not await a restarted member, which needs thei
 
 test('the models after the last or a skipped round await a restarted member that may sign in the next one', () => {
   const skipped = new Round()
-  skipped.wait.awaitModels(false, t0)
+  skipped.wait.awaitExchange(false, t0)
   skipped.accept('abcdez')
   for (const round of [skipped, awaitingModels('abcdez', { isLast: true })]) {
     round.firstSteps.set('f', step + 1).set('g', step + 2)
@@ -345,7 +346,7 @@ test('a pause moves the timetable', () => {
 
 test('a member that has not seen the reveal counts the timetable from its own start', () => {
   const round = new Round()
-  round.wait.awaitModels(false, t0)
+  round.wait.awaitExchange(false, t0)
   round.assertWaits({ dueAt: t0 + X + Y })
 })
 
@@ -364,9 +365,10 @@ test('a wait that needs a member that is disconnected or not awaited is stalled 
   round.assertWaits({ isStalled: true, peers: 'efg' }, t0 + grace)
 })
 
-test('a wait that begins at its deadline without a quorum is stalled at once', () => {
+test('a wait that begins at its deadline without a quorum is stalled once the inbox is read', () => {
   const round = new Round()
-  round.wait.awaitCommitments(X, closingDue)
+  round.commit('a')
+  round.wait.awaitTraining(X, closingDue)
   round.assertWaits({ isStalled: true }, closingDue)
 })
 
@@ -400,15 +402,33 @@ test('after a shared outage beyond the deadline, the first quorum waits for the 
     const { why, peers, lateSince, dueAt } = round.wait.decide(until) as Wait
     return [why, peers, lateSince - until, dueAt - until]
   }
-  round.wait.awaitCommitments(X, t0)
+  round.wait.awaitTraining(X, t0)
   round.commit('abcdefz')
   const healedAt = 3 * closingDue
   assert.deepEqual(waitAfterOutage(healedAt), ['commitments', ['g'], 0, L])
   round.close('bcdef', healedAt)
-  round.assertGoes('reveal', healedAt)
+  round.assertGoes('start-timetable', healedAt)
   round.assertGoes('close', healedAt + delta)
   round.assertGoes('admit-late', healedAt + X)
   round.reveal('abcdef')
   round.accept('abcdef')
   assert.deepEqual(waitAfterOutage(2 * healedAt), ['updates', ['g'], 0, X])
+})
+
+test('nobody is late until a member has read its own message, or delta has passed', () => {
+  const lateAt = 2 * closingDue
+  const beginLate = () => {
+    const round = new Round()
+    round.wait.awaitTraining(X, lateAt)
+    round.assertWaits({ isStalled: false }, lateAt)
+    round.commit('bcdef')
+    round.assertWaits({ hasQuorum: true, lateSince: never }, lateAt)
+    return round
+  }
+
+  beginLate().assertGoesOnlyAt('close', lateAt + delta)
+
+  const round = beginLate()
+  round.commit('a')
+  round.assertGoes('close', lateAt)
 })

@@ -337,3 +337,16 @@ test('slow answers without a lost connection give a withheld update no further t
   await regainContact()
   assert.deepEqual([outcome, positions.isSettled(d)], [{ value: true }, false])
 })
+
+test('a member that begins an exchange after its deadline takes all models in its inbox, and reports no stall', async () => {
+  const stalls: unknown[] = []
+  const { swarm, complete, exchangeModels } = await scriptedRounds({
+    waiting: { onWait: (wait) => wait?.isStalled && stalls.push(wait.peers) },
+  })
+  await complete()
+  await swarm.send(others, 'model', modelBytes)
+  await swarm.passUntil(2 * (X + Y))
+
+  const { value } = await exchangeModels()
+  assert.deepEqual([stalls, value?.missing], [[], []])
+})
