@@ -9,7 +9,7 @@
 import { abortable } from '../util/signal.ts'
 import { type AdaptiveDeadline, movableTimer } from './deadlines/adaptive-deadline.ts'
 import type { ExchangeDeadline } from './deadlines/exchange-deadline.ts'
-import type { CollectOptions } from './exchange.ts'
+import type { CollectOptions } from './exchange-types.ts'
 import { askDirectly } from './gather-values.ts'
 import type { Delivery, Mesh, Milliseconds, PeerId, Tag } from './mesh.ts'
 import type { SenderTable } from './sender-table.ts'

@@ -1,6 +1,6 @@
 /** The parts of an exchange that do not depend on how it waits. */
 import { type Decoder, decodeDelivery } from './codec.ts'
-import type { ExchangeResult } from './exchange.ts'
+import type { ExchangeResult } from './exchange-types.ts'
 import type { Delivery, Mesh, PeerId, Tag } from './mesh.ts'
 
 /** Holds the values of one exchange, however it waits. */

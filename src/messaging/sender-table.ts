@@ -1,5 +1,5 @@
 /** What one exchange knows about its senders: who has answered, and who is still *awaited*. It has no clock. */
-import type { CollectOptions, ExchangeResult } from './exchange.ts'
+import type { CollectOptions, ExchangeResult } from './exchange-types.ts'
 import { gatherValues } from './gather-values.ts'
 import type { Delivery, Mesh, PeerId } from './mesh.ts'
 

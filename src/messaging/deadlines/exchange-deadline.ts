@@ -1,5 +1,5 @@
 /** The deadline of one exchange. It is fixed or adaptive, patience can extend it, and the pacemaker can cut it short. */
-import type { CollectOptions } from '../exchange.ts'
+import type { CollectOptions } from '../exchange-types.ts'
 import type { Clock, Mesh, Milliseconds, PeerId, Tag } from '../mesh.ts'
 import { type AdaptiveDeadline, exchangeKind } from './adaptive-deadline.ts'
 import type { PacedExchange } from './pacemaker.ts'
