@@ -40,7 +40,7 @@ class FileWatch:
 
     def begin(self, round: int) -> None:
         if self._round == 0:
-            sys.addaudithook(self._on_event)
+            _subscribe(self)
         tensors = self._model.tensors()
         own = self._own if self._written and not self._has_warned else {}
         self._own = {name: one for name, one in own.items() if tensors[name].checksum() != one}
@@ -51,9 +51,7 @@ class FileWatch:
         tensors = self._model.tensors() if self._written else {}
         self._own = {name: tensors[name].checksum() for name in self._names if name in tensors}
 
-    def _on_event(self, event: str, arguments: tuple[object, ...]) -> None:
-        if event not in ("open", "os.rename"):
-            return
+    def on_file_event(self, event: str, arguments: tuple[object, ...]) -> None:
         path, flags = (arguments[0], arguments[2]) if event == "open" else (arguments[1], os.O_WRONLY)
         if isinstance(flags, int) and flags & (os.O_WRONLY | os.O_RDWR):
             if len(self._written) < _MAX_FILES:
@@ -87,6 +85,22 @@ class FileWatch:
         self._lines_left = 0
         if sys.gettrace() is _skip_call:
             sys.settrace(None)
+
+
+_watches: list[FileWatch] = []
+
+
+def _subscribe(watch: FileWatch) -> None:
+    """All watches share one audit hook. Python cannot remove a hook, and calls each one even for `id()`."""
+    if not _watches:
+        sys.addaudithook(_on_event)
+    _watches.append(watch)
+
+
+def _on_event(event: str, arguments: tuple[object, ...]) -> None:
+    if event in ("open", "os.rename"):
+        for watch in _watches:
+            watch.on_file_event(event, arguments)
 
 
 def _skip_call(frame: FrameType, event: str, argument: object) -> None:
