@@ -1,3 +1,4 @@
+import contextlib
 import gc
 import json
 import os
@@ -7,6 +8,7 @@ import threading
 
 import numpy
 import pytest
+from preloaded import Preloaded
 
 try:
     import torch
@@ -22,6 +24,18 @@ def pytest_collection_finish():
     """`medoid.join` searches the heap. Hides the objects of the imported frameworks, and collects as usual again."""
     gc.freeze()
     gc.set_threshold(700)
+
+
+def pytest_runtest_setup():
+    """Also hides what earlier tests have imported or left behind."""
+    gc.collect()
+    gc.freeze()
+
+
+@pytest.fixture(scope="session")
+def preloaded():
+    with contextlib.ExitStack() as stack:
+        yield Preloaded(stack)
 
 
 class Daemon:

@@ -3,7 +3,6 @@
 import os
 import pickle
 import subprocess
-import sys
 from collections import Counter
 
 import medoid
@@ -146,9 +145,9 @@ for activation, label, remedy in mistakes:
 """
 
 
-def test_keras_has_the_same_loss_and_refuses_a_softmax(tmp_path):
+def test_keras_has_the_same_loss_and_refuses_a_softmax(tmp_path, preloaded):
     environment = {**os.environ, "KERAS_BACKEND": "jax", "KERAS_HOME": str(tmp_path)}
-    printed = subprocess.check_output([sys.executable, "-c", KERAS], env=environment, text=True)
+    printed = subprocess.check_output([preloaded.keras("jax"), "-c", KERAS], env=environment, text=True)
     expected = medoid.balanced_loss([50, 3])(torch.tensor([0.5, -1, 2]), torch.tensor([0, 1, 1])).item()
     assert numpy.array(printed.split(), float) == pytest.approx([expected] * 3, rel=1e-5)
 

@@ -17,7 +17,7 @@ import pytest
 import torch
 import transformers
 from test_lightning import DATA, QUIET, module_of
-from test_torchrun import TORCHRUN
+from test_torchrun import torchrun_with
 from torch import nn
 from torch.optim.swa_utils import AveragedModel, update_bn
 
@@ -240,7 +240,7 @@ def test_a_resnet_in_the_trainer_of_transformers(daemon, monkeypatch, tmp_path):
     assert changes(mock, "running_var") == [True, True, False, False] and all(changes(mock, "normalization.bias"))
 
 
-def test_every_rank_of_ddp_freezes(daemon, tmp_path):
+def test_every_rank_of_ddp_freezes(daemon, tmp_path, preloaded):
     script = """
 import medoid, torch
 
@@ -255,11 +255,11 @@ torch.distributed.destroy_process_group()
 """
     (tmp_path / "train.py").write_text(script)
     mock = daemon(*rounds(2, 3))
-    subprocess.run(TORCHRUN, cwd=tmp_path, check=True, timeout=300)
+    subprocess.run(torchrun_with(preloaded.torch()), cwd=tmp_path, check=True, timeout=300)
     assert changes(mock, "running_var") == [True, False]
 
 
-def test_every_rank_of_ddp_measures(daemon, tmp_path):
+def test_every_rank_of_ddp_measures(daemon, tmp_path, preloaded):
     script = """
 import medoid, torch
 
@@ -277,7 +277,7 @@ torch.distributed.destroy_process_group()
 """
     (tmp_path / "train.py").write_text(script)
     mock = daemon(*rounds(4, measure=True))
-    subprocess.run(TORCHRUN, cwd=tmp_path, check=True, timeout=300)
+    subprocess.run(torchrun_with(preloaded.torch()), cwd=tmp_path, check=True, timeout=300)
     assert list(mock.returned[0]) == [1, 0, 3, 2]
 
 
@@ -312,17 +312,18 @@ def train_one_epoch(tree, use_running_average):
     [("jax", KERAS_MODEL + KERAS_RECIPE), ("torch", KERAS_MODEL + KERAS_RECIPE), ("", JAX_MODEL + JAX_RECIPE)],
     ids=["Keras on JAX", "Keras on PyTorch", "JAX"],
 )
-def test_the_recipes_as_printed(daemon, tmp_path, backend, script):
+def test_the_recipes_as_printed(daemon, tmp_path, backend, script, preloaded):
     mock = daemon(*rounds(10, 11, 12, of=20))
     environment = {**os.environ, "KERAS_BACKEND": backend, "KERAS_HOME": str(tmp_path)}
-    done = subprocess.run([sys.executable, "-c", script], cwd=tmp_path, env=environment, capture_output=True, text=True)
+    python = preloaded.keras(backend) if backend else sys.executable
+    done = subprocess.run([python, "-c", script], cwd=tmp_path, env=environment, capture_output=True, text=True)
     assert done.returncode == 0 and "medoid: warning" not in done.stderr, done.stderr
     assert changes(mock, tuple(mock.buffers)) == [True, False, False] and all(changes(mock, ("gamma", "scale")))
     assert list(mock.hello["facts"]) == ["medoid.freeze_batch_norm"]
 
 
 @pytest.mark.parametrize("backend", ["jax", "torch"])
-def test_keras_measures(daemon, tmp_path, backend):
+def test_keras_measures(daemon, tmp_path, backend, preloaded):
     loop = """
 with medoid.join(model) as swarm:
     while swarm.receive():
@@ -332,5 +333,5 @@ with medoid.join(model) as swarm:
 """
     mock = daemon("train", {"kind": "train", "step": 2, "measure": True}, *rounds(3))
     environment = {**os.environ, "KERAS_BACKEND": backend, "KERAS_HOME": str(tmp_path)}
-    subprocess.run([sys.executable, "-c", KERAS_MODEL + loop], cwd=tmp_path, env=environment, check=True)
+    subprocess.run([preloaded.keras(backend), "-c", KERAS_MODEL + loop], cwd=tmp_path, env=environment, check=True)
     assert changes(mock, ("gamma", "kernel")) == [True, False, True] and mock.reports[1]["measured"]

@@ -1,11 +1,11 @@
 """What `up --rounds` and `init --from` keep of a script's tensors, with real daemons."""
 
-import sys
 from pathlib import Path
 
 import pytest
 import torch
 from medoid import load_weights
+from preloaded import Preloaded
 from test_daemons import medoid
 
 #: Saves its tensors as they are in its first round, and after its last one.
@@ -60,7 +60,7 @@ def check_load_weights(state: Path, trained: dict[str, torch.Tensor], capfd: pyt
 
 
 def test_more_rounds_and_a_new_swarm_begin_with_the_last_tensors(
-    tmp_path: Path, capfd: pytest.CaptureFixture[str]
+    tmp_path: Path, capfd: pytest.CaptureFixture[str], preloaded: Preloaded
 ) -> None:
     (tmp_path / "train.py").write_text(SCRIPT)
 
@@ -70,7 +70,7 @@ def test_more_rounds_and_a_new_swarm_begin_with_the_last_tensors(
 
     def train(*arguments: str) -> tuple[dict[str, torch.Tensor], dict[str, torch.Tensor]]:
         options = ["--listen=/ip4/127.0.0.1/tcp/0", "--no-page", "--no-baseline", "--threads=1"]
-        run("up", *arguments, *options, f"--trainer='{sys.executable}' train.py")
+        run("up", *arguments, *options, f"--trainer='{preloaded.torch()}' train.py")
         return torch.load(tmp_path / "first.pt"), torch.load(tmp_path / "last.pt")
 
     def differing(one: dict[str, torch.Tensor], other: dict[str, torch.Tensor]) -> set[str]:

@@ -54,19 +54,19 @@ def test_a_swarm_of_one_ends_with_the_model_of_the_script_alone(tmp_path):
     torch.testing.assert_close(saved, {name: alone[name] for name in saved}, rtol=0, atol=0)
 
 
-def test_a_member_with_other_frozen_weights_is_refused_and_saves_nothing(tmp_path):
+def test_a_member_with_other_frozen_weights_is_refused_and_saves_nothing(tmp_path, preloaded):
     (tmp_path / "train.py").write_text(SCRIPT)
     medoid(tmp_path, "init", "swarm.yaml", "--set=n=2", "--set=f=0")
     done = medoid(
-        tmp_path, "rehearse", "--swarm=swarm.yaml", "--no-page", f"--trainer='{sys.executable}' train.py other"
+        tmp_path, "rehearse", "--swarm=swarm.yaml", "--no-page", f"--trainer='{preloaded.torch()}' train.py other"
     )
     assert done.returncode != 0 and "DAEMON_OTHER_FROZEN_WEIGHTS" in done.stdout + done.stderr, done
     assert not list(tmp_path.rglob("final.pt"))
 
 
-def test_the_example_for_lightning_learns_beside_an_attacker(tmp_path):
+def test_the_example_for_lightning_learns_beside_an_attacker(tmp_path, preloaded):
     medoid(tmp_path, "init", "swarm.yaml", "--set=training.steps=8")
-    trainer = f"--trainer='{sys.executable}' '{ROOT}/examples/trainer/train_lightning.py'"
+    trainer = f"--trainer='{preloaded.python('lightning')}' '{ROOT}/examples/trainer/train_lightning.py'"
     options = ["--attack=sign-flip", "--no-baseline", "--no-page", "--report=report.json"]
     done = medoid(tmp_path, "rehearse", "--swarm=swarm.yaml", trainer, *options)
     assert done.returncode == 0, done
@@ -75,9 +75,9 @@ def test_the_example_for_lightning_learns_beside_an_attacker(tmp_path):
     assert len(accuracies) == 3 and min(accuracies) > 0.9
 
 
-def test_the_private_example_learns_beside_an_attacker_and_spends_its_epsilon(tmp_path):
+def test_the_private_example_learns_beside_an_attacker_and_spends_its_epsilon(tmp_path, preloaded):
     medoid(tmp_path, "init", "swarm.yaml", "--private", "--set=privacy.epsilon=8", "--set=training.steps=10")
-    trainer = f"--trainer='{sys.executable}' '{ROOT}/examples/trainer/train_private.py'"
+    trainer = f"--trainer='{preloaded.torch()}' '{ROOT}/examples/trainer/train_private.py'"
     options = ["--attack=sign-flip", "--no-baseline", "--no-page", "--report=report.json"]
     done = medoid(tmp_path, "rehearse", "--swarm=swarm.yaml", trainer, *options)
     assert done.returncode == 0, done
@@ -165,11 +165,11 @@ with open(f"final-{medoid.member}", "a") as file:
 
 
 @pytest.mark.parametrize("kind", ["plain", "private"])
-def test_a_script_that_validates_gets_an_own_model_and_its_last_lines_see_only_the_swarms(tmp_path, kind):
+def test_a_script_that_validates_gets_an_own_model_and_its_last_lines_see_only_the_swarms(tmp_path, kind, preloaded):
     (tmp_path / "train.py").write_text(OWN)
     size = ["--private", "--set=n=1"] if kind == "private" else ["--set=n=2"]
     medoid(tmp_path, "init", "swarm.yaml", *size, "--set=f=0", "--set=training.steps=8")
-    options = [f"--trainer='{sys.executable}' train.py {kind}", "--no-page", "--report=report.json"]
+    options = [f"--trainer='{preloaded.torch()}' train.py {kind}", "--no-page", "--report=report.json"]
     done = medoid(tmp_path, "rehearse", "--swarm=swarm.yaml", *options)
     assert done.returncode == 0, done
     assert ("A personalised model is NOT private" in done.stdout) == (kind == "private")

@@ -3,7 +3,6 @@
 import json
 import os
 import subprocess
-import sys
 
 import numpy
 import pytest
@@ -57,7 +56,7 @@ def own_settings(monkeypatch, tmp_path):
     monkeypatch.setenv("KERAS_HOME", str(tmp_path))
 
 
-def test_two_members_without_a_seed_end_with_one_model_on_jax(monkeypatch, tmp_path):
+def test_two_members_without_a_seed_end_with_one_model_on_jax(monkeypatch, tmp_path, preloaded):
     monkeypatch.setenv("KERAS_BACKEND", "jax")
     end = """
 train(medoid.join(model, stable_names=True, exchange=["w7.bias"]))
@@ -66,7 +65,8 @@ print("final", json.dumps([error, [one.tolist() for one in model.get_weights()]]
 """
     (tmp_path / "train.py").write_text(MODEL + FINDS_TABLE + HAS_STABLE_NAMES + end)
     medoid(tmp_path, "init", "swarm.yaml", "--set=n=2", "--set=f=0", "--set=training.steps=3")
-    done = medoid(tmp_path, "rehearse", "--swarm=swarm.yaml", "--no-page", f"--trainer='{sys.executable}' train.py")
+    trainer = f"--trainer='{preloaded.keras('jax')}' train.py"
+    done = medoid(tmp_path, "rehearse", "--swarm=swarm.yaml", "--no-page", trainer)
     output = done.stdout + done.stderr
     assert done.returncode == 0 and "MODEL_TRAINER" not in output, done
     (error, one), (_, other) = [json.loads(x.split("| final")[1]) for x in output.splitlines() if "| final" in x]
@@ -75,7 +75,7 @@ print("final", json.dumps([error, [one.tolist() for one in model.get_weights()]]
     assert one[0] == [[1, 0], [0, 1]] and min(one[4]) > 0.3
 
 
-def test_on_pytorch_statistics_travel_and_a_run_of_an_earlier_release_goes_on(daemon):
+def test_on_pytorch_statistics_travel_and_a_run_of_an_earlier_release_goes_on(daemon, preloaded):
     script = """
 from medoid._exchange import Exchange
 from medoid._modules import Module
@@ -88,7 +88,7 @@ for socket in sys.argv[1:]:
     os.environ["MEDOID_FROZEN"] = Exchange(Module(model, False), (), ()).frozen_digest()
 """
     new, earlier = daemon(("train", numpy.ones_like), "end"), daemon()
-    command = [sys.executable, "-c", MODEL + script + FINDS_TABLE + HAS_STABLE_NAMES, new.path, earlier.path]
+    command = [preloaded.keras("torch"), "-c", MODEL + script + FINDS_TABLE + HAS_STABLE_NAMES, new.path, earlier.path]
     done = subprocess.run(command, env={**os.environ, "KERAS_BACKEND": "torch"}, capture_output=True, text=True)
     assert done.returncode == 0, done.stderr
     assert [name.split("/")[-1] for name in new.names] == [
@@ -104,7 +104,7 @@ for socket in sys.argv[1:]:
     assert earlier.names == [name for name in new.names if name not in new.buffers]
 
 
-def test_constants_are_facts_and_local_weights_are_restored(daemon, tmp_path):
+def test_constants_are_facts_and_local_weights_are_restored(daemon, tmp_path, preloaded):
     script = """
 import pytest
 from medoid._facts import stated_facts
@@ -138,4 +138,5 @@ assert heads[0] == heads[1] != 0
     first = daemon({"kind": "train", "step": 1, "swarms": ["id"]}, "end")
     restarted = daemon({"kind": "end", "swarms": ["id"]})
     environment = {**os.environ, "KERAS_BACKEND": "jax", "MEDOID_EDITION": "2", "MEDOID_STATE": str(tmp_path)}
-    subprocess.run([sys.executable, "-c", MODEL + script, first.path, restarted.path], env=environment, check=True)
+    command = [preloaded.keras("jax"), "-c", MODEL + script, first.path, restarted.path]
+    subprocess.run(command, env=environment, check=True)

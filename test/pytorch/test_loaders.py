@@ -2,7 +2,6 @@
 
 import re
 import runpy
-import sys
 
 import pytest
 import torch
@@ -49,20 +48,21 @@ def script(tmp_path, monkeypatch):
     return runpy.run_path("train.py")
 
 
-def train_one_round(builder, *settings):
+def train_one_round(preloaded, builder, *settings):
     """Returns the script's outputs before and after the round."""
+    python = preloaded.python("transformers.models.gpt2.modeling_gpt2")
     assignments = [f"--set={one}" for one in ("n=1", "f=0", "training.steps=1", *settings)]
     medoid(".", "init", "swarm.yaml", "--script", "--data=.medoid/founder", *assignments)
     options = ["--data=.medoid/founder", "--listen=/ip4/127.0.0.1/tcp/0", "--no-page", "--no-baseline"]
-    done = medoid(".", "up", "--swarm=swarm.yaml", *options, f"--trainer='{sys.executable}' train.py {builder}")
+    done = medoid(".", "up", "--swarm=swarm.yaml", *options, f"--trainer='{python}' train.py {builder}")
     assert done.returncode == 0, done.stderr
     first, final = torch.load("first.pt"), torch.load("final.pt")
     assert not torch.allclose(first, final, atol=0.01)
     return first, final
 
 
-def test_accelerate_and_transformers_load_a_model_with_tied_weights(script):
-    _, final = train_one_round("new_base")
+def test_accelerate_and_transformers_load_a_model_with_tied_weights(script, preloaded):
+    _, final = train_one_round(preloaded, "new_base")
     model = script["new_base"]()
     load_checkpoint_in_model(model, ".medoid/founder/model.safetensors")
     assert_close(script["outputs"](model), final)
@@ -70,11 +70,11 @@ def test_accelerate_and_transformers_load_a_model_with_tied_weights(script):
     assert_close(script["outputs"](type(model).from_pretrained(".medoid/founder")), final)
 
 
-def test_an_adapter_of_peft_starts_a_swarm_and_the_guide_turns_the_result_into_one(script):
+def test_an_adapter_of_peft_starts_a_swarm_and_the_guide_turns_the_result_into_one(script, preloaded):
     model = script["new_adapted"]()
     script["train"](model)
     model.save_pretrained("start")
-    first, final = train_one_round("new_adapted", "weights=start/adapter_model.safetensors")
+    first, final = train_one_round(preloaded, "new_adapted", "weights=start/adapter_model.safetensors")
     assert_close(first, script["outputs"](model))
 
     blocks = re.findall(r"```python\n(.*?)```", (ROOT / "docs/guides/models.md").read_text(), re.S)

@@ -26,13 +26,13 @@ os._exit(0)
 """
 
 
-def test_every_rank_gets_its_shard_of_the_stored_tensors(daemon, tmp_path, monkeypatch):
+def test_every_rank_gets_its_shard_of_the_stored_tensors(daemon, tmp_path, monkeypatch, preloaded):
     path = tmp_path / "medoid-local.safetensors"
     save_file({"bias": numpy.float32([1, 2, 3])}, path, {"swarm": "id"})
     (tmp_path / "train.py").write_text(SCRIPT)
     monkeypatch.setenv("MEDOID_STATE", str(tmp_path))
     daemon({"kind": "train", "step": 2, "swarms": ["id"]}, "end")
-    with machines(tmp_path, "train.py") as outcome:
+    with machines(tmp_path, preloaded.torch()) as outcome:
         for errors, code in map(outcome, (0, 1)):
             assert code == 0, errors
     assert load_file(path)["bias"].tolist() == [2, 4, 6]

@@ -3,7 +3,6 @@
 import copy
 import os
 import subprocess
-import sys
 
 import lightning
 import medoid
@@ -18,7 +17,7 @@ from medoid.transformers import SwarmCallback as TransformersCallback
 from opacus import GradSampleModule
 from test_lightning import QUIET
 from test_private import train as private_request
-from test_torchrun import TORCHRUN
+from test_torchrun import torchrun_with
 from test_transformers import DATA, llama
 from torch import nn
 from torch.nn import functional
@@ -324,7 +323,7 @@ def test_the_trainer_of_transformers(daemon, tmp_path):
         numpy.testing.assert_allclose(handed_over(mock)[name], gradient_of(first, value, mock.names), atol=1e-6)
 
 
-def test_under_torchrun_the_gradients_are_those_of_rank_0(daemon, tmp_path):
+def test_under_torchrun_the_gradients_are_those_of_rank_0(daemon, tmp_path, preloaded):
     (tmp_path / "train.py").write_text("""
 import medoid, torch, torch.distributed as dist
 dist.init_process_group("gloo")
@@ -337,11 +336,11 @@ with medoid.join(model) as swarm:
 dist.destroy_process_group()
 """)
     mock = daemon((PROBE, numpy.zeros_like), "end")
-    subprocess.run(TORCHRUN, cwd=tmp_path, check=True, timeout=300)
+    subprocess.run(torchrun_with(preloaded.torch()), cwd=tmp_path, check=True, timeout=300)
     assert mock.appended[0].tolist() == [-0.5, 0.5, -0.125, 0.125]
 
 
-def test_keras_on_pytorch_gives_the_loss(daemon):
+def test_keras_on_pytorch_gives_the_loss(daemon, preloaded):
     script = """
 import keras, medoid, numpy
 model = keras.Sequential([keras.Input([2]), keras.layers.Dense(1)])
@@ -353,7 +352,7 @@ with medoid.join(model) as swarm:
 """
     mock = daemon((PROBE, numpy.ones_like), "end")
     environment = {**os.environ, "KERAS_BACKEND": "torch"}
-    subprocess.run([sys.executable, "-c", script], env=environment, check=True, timeout=300)
+    subprocess.run([preloaded.keras("torch"), "-c", script], env=environment, check=True, timeout=300)
     assert [tensor["shape"] for tensor in mock.hello["tensors"]] == [[1], [2, 1]]
     assert mock.appended[0].tolist() == [8, 8, 16]
 

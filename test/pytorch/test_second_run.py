@@ -1,7 +1,6 @@
 """A script's second run and its files in the state directory, with real daemons."""
 
 import json
-import sys
 
 import pytest
 from test_daemons import OWN, medoid
@@ -25,7 +24,7 @@ def test_a_run_alone_on_other_samples_gives_no_verdict(tmp_path, kind):
     assert "verdict" not in json.loads((tmp_path / "report.json").read_text())
 
 
-def test_no_file_without_noise_takes_the_place_of_a_private_one(tmp_path, monkeypatch):
+def test_no_file_without_noise_takes_the_place_of_a_private_one(tmp_path, monkeypatch, preloaded):
     monkeypatch.setenv("MEDOID_LEDGERS", str(tmp_path / "ledgers"))
     saves = "    open(__file__ + '.pt', 'w').write(medoid.phase)\n    swarm.send("
     (tmp_path / "train.py").write_text(OWN.replace("    swarm.send(", saves))
@@ -33,7 +32,7 @@ def test_no_file_without_noise_takes_the_place_of_a_private_one(tmp_path, monkey
     medoid(tmp_path, "init", "swarm.yaml", "--data=state", "--private", *size)
     up = ["up", "--swarm=swarm.yaml", "--data=state", "--listen=/ip4/127.0.0.1/tcp/0", "--no-page", "--threads=1"]
     (tmp_path / "records").mkdir()
-    up += [f"--trainer='{sys.executable}' train.py private", "--dataset=records", "--report=report.json"]
+    up += [f"--trainer='{preloaded.torch()}' train.py private", "--dataset=records", "--report=report.json"]
     done = medoid(tmp_path, *up)
     assert "add --baseline" in done.stdout and not (tmp_path / "state/own.safetensors").exists(), done
     done = medoid(tmp_path, *up, "--baseline")

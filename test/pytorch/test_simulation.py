@@ -1,7 +1,6 @@
 """PyTorch scripts in the simulator, beside real daemons."""
 
 import json
-import sys
 
 import pytest
 from test_daemons import medoid
@@ -37,15 +36,19 @@ save_file(model.state_dict(), f"{sys.argv[1]}-{medoid.member}")
 
 
 @pytest.mark.parametrize("flags", [[], ["--learn=mda"]])
-def test_a_simulation_ends_with_the_bits_of_a_rehearsal(tmp_path, flags):
+def test_a_simulation_ends_with_the_bits_of_a_rehearsal(tmp_path, flags, preloaded):
     (tmp_path / "train.py").write_text(SCRIPT)
-    trainer = f"'{sys.executable}' train.py '{tmp_path}'/"
-    scenario = {"name": "bits", "swarm": "swarm.yaml", "trainer": trainer + "simulated"}
+
+    def trainer(name, hash_seed):
+        python = preloaded.python("torch", PYTHONHASHSEED=hash_seed)
+        return f"'{python}' train.py '{tmp_path}'/{name}"
+
+    scenario = {"name": "bits", "swarm": "swarm.yaml", "trainer": trainer("simulated", hash_seed="1")}
     (tmp_path / "scenario.yaml").write_text(json.dumps(scenario))
 
     for command in [
         ["init", "swarm.yaml", "--script", *flags, "--set=training.steps=6", "--set=seed=2"],
-        ["rehearse", "--swarm=swarm.yaml", "--no-page", f"--trainer={trainer}rehearsed"],
+        ["rehearse", "--swarm=swarm.yaml", "--no-page", "--trainer", trainer("rehearsed", hash_seed="2")],
         ["simulate", "scenario.yaml", "--no-page"],
     ]:
         done = medoid(tmp_path, *command)

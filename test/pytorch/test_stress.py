@@ -1,7 +1,6 @@
 """A rehearsal stages the attack with gradients on an unchanged script."""
 
 import json
-import sys
 
 from test_daemons import medoid
 
@@ -25,11 +24,11 @@ with medoid.join(model, lambda: {"loss": nn.functional.cross_entropy(model(x), y
 """
 
 
-def test_the_attacker_gets_the_margin_in_every_round_and_is_in_time(tmp_path):
+def test_the_attacker_gets_the_margin_in_every_round_and_is_in_time(tmp_path, preloaded):
     (tmp_path / "train.py").write_text(SCRIPT)
     medoid(tmp_path, "init", "swarm.yaml", "--script", "--set=training.steps=4")
     options = ["--attack=margin:claim=huge", "--report=report.json", "--no-page"]
-    done = medoid(tmp_path, "rehearse", "--swarm=swarm.yaml", *options, f"--trainer='{sys.executable}' train.py")
+    done = medoid(tmp_path, "rehearse", "--swarm=swarm.yaml", *options, f"--trainer='{preloaded.torch()}' train.py")
     assert done.returncode == 0, done
     assert done.stdout.count("agreement.measuringRound") == 1
     *honest, attacker = json.loads((tmp_path / "report.json").read_text())["peers"]

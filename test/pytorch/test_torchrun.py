@@ -16,8 +16,8 @@ import pytest
 import torch
 from safetensors.torch import load_file, save_file
 
-TORCHRUN = [sys.executable, "-m", "torch.distributed.run", "--standalone", "--local-addr=127.0.0.1"]
-TORCHRUN += ["--nproc-per-node=2", "train.py"]
+ONE_MACHINE = ["--standalone", "--local-addr=127.0.0.1", "--nproc-per-node=2"]
+TORCHRUN = [sys.executable, "-m", "torch.distributed.run", *ONE_MACHINE, "train.py"]
 
 SCRIPT = """
 import json, os, time
@@ -37,6 +37,11 @@ def wrap():
     dist.init_process_group("gloo")
     return torch.nn.parallel.DistributedDataParallel(net)
 """
+
+
+def torchrun_with(python, options=ONE_MACHINE):
+    """Like `TORCHRUN`, with another Python for the launcher and its ranks."""
+    return [python, "-m", "torch.distributed.run", *options, "--no-python", python, "train.py"]
 
 
 def test_all_ranks_get_each_model_and_evaluate(daemon, tmp_path):
@@ -122,7 +127,7 @@ def test_rank_and_world_size_without_a_launcher_are_one_process(play, monkeypatc
 
 
 @contextlib.contextmanager
-def machines(folder, *arguments, medoid_at=0, ranks=(1, 1)):
+def machines(folder, python, *arguments, medoid_at=0, ranks=(1, 1)):
     """Runs one torchrun for each machine on loopback. Only one has medoid's variables, and they share no TMPDIR."""
     with socket.socket() as free:
         free.bind(("127.0.0.1", 0))
@@ -132,7 +137,7 @@ def machines(folder, *arguments, medoid_at=0, ranks=(1, 1)):
         (folder / str(node)).mkdir()
         kept = {name: value for name, value in os.environ.items() if node == medoid_at or "MEDOID" not in name}
         options = dict(env={**kept, "TMPDIR": str(folder / str(node)), "GLOO_SOCKET_IFNAME": "lo"}, cwd=folder)
-        command = [*TORCHRUN[:3], *place, f"--node-rank={node}", f"--nproc-per-node={count}", *arguments]
+        command = [*torchrun_with(python, [*place, f"--node-rank={node}", f"--nproc-per-node={count}"]), *arguments]
         started.append(subprocess.Popen(command, stderr=subprocess.PIPE, text=True, **options))
     try:
         yield lambda node: (started[node].communicate(timeout=600)[1], started[node].returncode)
@@ -224,7 +229,7 @@ distributed.destroy_process_group()
 """
 
 
-def test_two_machines_with_ddp_or_fsdp_are_one_member_like_a_single_process(daemon, tmp_path, monkeypatch):
+def test_two_machines_with_ddp_or_fsdp_are_one_member_like_a_single_process(daemon, tmp_path, monkeypatch, preloaded):
     first, second, left = ({"kind": "train", "step": step, "swarms": ["id"]} for step in (1, 2, 3))
     requests = [(first, lambda x: x + 0.1), ("evaluate", lambda x: x * 0.5), (second, lambda x: -x), left]
     requests.append(("end", lambda x: x + 0.2))
@@ -247,7 +252,7 @@ def test_two_machines_with_ddp_or_fsdp_are_one_member_like_a_single_process(daem
 
     mocks = [restarted() for _ in range(4)]
     (tmp_path / "train.py").write_text(NETWORK + SHARDED)
-    with machines(tmp_path, "train.py", *(mock.path for mock in mocks), ranks=(2, 1)) as outcome:
+    with machines(tmp_path, preloaded.torch(), *(mock.path for mock in mocks), ranks=(2, 1)) as outcome:
         for errors, code in map(outcome, (0, 1)):
             assert code == 0, errors
     for mock in mocks:
@@ -261,10 +266,10 @@ def test_two_machines_with_ddp_or_fsdp_are_one_member_like_a_single_process(daem
         assert json.loads((tmp_path / f"{rank}.json").read_text()) == [[pytest.approx(loss, rel=1e-4), 3, 2]] * 4
 
 
-def test_medoid_on_another_machine_than_rank_0_is_refused_before_joining(daemon, tmp_path):
+def test_medoid_on_another_machine_than_rank_0_is_refused_before_joining(daemon, tmp_path, preloaded):
     mock = daemon()
     (tmp_path / "train.py").write_text("import medoid")
-    with machines(tmp_path, "train.py", medoid_at=1) as outcome:
+    with machines(tmp_path, preloaded.torch(), medoid_at=1) as outcome:
         errors, code = outcome(1)
     assert code != 0 and "Give torchrun --node-rank 0 there" in errors and not hasattr(mock, "hello")
 

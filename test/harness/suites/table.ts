@@ -205,7 +205,7 @@ export const table: readonly Row[] = [
   }),
 
   row('rest', 'pytorch', pytest, {
-    'test/pytorch/test_{daemons,endings,first_model,keras,record,second_run,tracking}.py': 70,
+    'test/pytorch/test_{daemons,endings,first_model,record,second_run,tracking}.py': 70,
   }),
   row('rest', 'pytorch', pytest, { 'test/pytorch/test_*.py': 15 }),
   row('rest', 'pytorch', '"$PYTHON" "$@"', { 'test/pytorch/pytorch_round_trip.py': 15 }),
