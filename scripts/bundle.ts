@@ -39,6 +39,18 @@ export async function bundleSources(out: string, pageInputs: readonly string[]):
   const groups = [[...libraries, ...hostsOfUserCode], [client], ...started.map((file) => [file])]
   const inputs = await Promise.all(groups.map((group) => bundleGroup(out, group)))
   listPackages(out, [...inputs.flat(), ...pageInputs])
+
+  for (const chunk of globSync('chunks/*.mjs', { cwd: out })) escapeToAscii(join(out, chunk))
+}
+
+/**
+ * One character beyond ASCII makes Node.js convert a whole chunk to UTF-16 and back at each start. esbuild leaves such
+ * characters in comments and regular expressions, where an escape means the same. It also leaves them in `String.raw`,
+ * so use them there only for a regular expression.
+ */
+function escapeToAscii(path: string): void {
+  const escaped = (unit: string) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`
+  writeFileSync(path, readFileSync(path, 'utf8').replaceAll(/[\u0080-\uffff]/g, escaped))
 }
 
 /** Writes the bundles of entry points that share their chunks. Returns the paths of the bundled files. */

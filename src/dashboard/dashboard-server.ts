@@ -9,13 +9,15 @@
  */
 import { randomBytes, timingSafeEqual } from 'node:crypto'
 import { once } from 'node:events'
-import { createServer, type ServerResponse } from 'node:http'
+import type { ServerResponse } from 'node:http'
 import type { AddressInfo, Socket } from 'node:net'
 import { readBuilt } from '../util/module-file.ts'
 import { formatCsv } from './figures.ts'
 import { curveNames } from './member-view.ts'
-import { formatMetrics } from './metrics.ts'
 import type { RunWatcher } from './run-watcher.ts'
+
+// An `import` reads every export of the module, and `WebSocket` then loads Node's whole HTTP client.
+const { createServer } = process.getBuiltinModule('node:http')
 
 export interface PageOptions {
   readonly watcher: RunWatcher
@@ -148,6 +150,8 @@ export async function answerForRun({ response, path }: PageRequest, watcher: Run
   if (name === 'events') return sendEvents(response, watcher)
   if (name === 'runs') return sendRun(response, watcher, argument)
   if (name === 'metrics') {
+    // The Prometheus client is slow to load, and most daemons are never scraped.
+    const { formatMetrics } = await import('./metrics.ts')
     const state = watcher.state()
     const { contentType, text } = await formatMetrics(state?.kind === 'swarm' ? state.peers : [])
     response.setHeader('content-type', contentType)

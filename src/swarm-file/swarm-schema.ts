@@ -17,6 +17,7 @@ import { lookupTablesSchema } from '../settings/lookup-tables.ts'
 import { aboutPrivacy, privacySettings } from '../settings/privacy.ts'
 import { alphaSetting, evaluationSchema, modelSetting } from '../settings/task.ts'
 import { trainingSettings } from '../settings/training.ts'
+import { lazy } from '../util/lazy.ts'
 import {
   choiceSetting,
   describeAllowed,
@@ -305,4 +306,4 @@ export type SwarmSettings = z.infer<typeof swarmSchema>
 export type SwarmInput = z.input<typeof swarmSchema>
 
 /** Lists all settings, each with its meaning, allowed values and default. */
-export const settingRows = (): SettingRow[] => rowsOf(swarmSchema)
+export const settingRows: () => readonly SettingRow[] = lazy(() => rowsOf(swarmSchema))

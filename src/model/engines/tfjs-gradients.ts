@@ -13,10 +13,11 @@ async function load(): Promise<void> {
   const file = import.meta.resolve('@tensorflow/tfjs-core/dist/register_all_gradients.js')
   const folder = new URL('.', file).href
   // The package has the formulas as modules for bundlers, which import each other without file extensions.
+  // Node's own resolver would double the time of loading them.
   const hooks = registerHooks({
     resolve: (specifier, context, next) =>
       context.parentURL?.startsWith(folder) && specifier.startsWith('.')
-        ? { ...next(`${specifier}.js`, context), format: 'module' }
+        ? { url: new URL(`${specifier}.js`, context.parentURL).href, format: 'module', shortCircuit: true }
         : next(specifier, context),
   })
   try {

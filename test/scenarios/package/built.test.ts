@@ -1,5 +1,6 @@
 /** Users run the bundles of dist/, as do the daemons of test/scenarios/e2e. `npm test` builds them first. */
 import assert from 'node:assert/strict'
+import { isAscii } from 'node:buffer'
 import { execFile } from 'node:child_process'
 import { mkdir, mkdtempDisposable, readdir, readFile, rm, symlink, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -35,6 +36,14 @@ test('the entry points share their classes', async () => {
         try { refuse() } catch (error) { console.log(error instanceof CodedError) }`,
   })
   assert.equal(await user.node('program.mjs'), 'true\ntrue\n')
+})
+
+test('the bundles are ASCII, which Node.js loads without a conversion', async () => {
+  const folder = join(clone, 'dist/chunks')
+  const chunks = (await readdir(folder)).filter((name) => name.endsWith('.mjs'))
+
+  assert.ok(chunks.length > 0)
+  for (const name of chunks) assert.ok(isAscii(await readFile(join(folder, name))), name)
 })
 
 test('the command line caches its compiled code in dist/', async () => {
