@@ -70,9 +70,13 @@ for (const release of [
 
   test(`a run that ${versionOf(release)} stopped goes on, with its swarm file`, async () => {
     const directory = await restore(release)
-    const founder = up(directory, 'stopped/1', '--swarm', 'swarm.yaml')
+    // Training alone afterwards costs more than the run. Only the oldest founder does it.
+    const baseline = release === 'c2db4067' ? [] : ['--no-baseline']
+    const founder = up(directory, 'stopped/1', '--swarm', 'swarm.yaml', ...baseline)
     const joining = await founder.invitation()
-    await Promise.all([founder.succeeds(), up(directory, 'stopped/2', ...joining).succeeds()])
+    const joiner = up(directory, 'stopped/2', ...joining, '--no-baseline')
+    await Promise.all([founder.succeeds(), joiner.succeeds()])
+
     for (const data of ['stopped/1', 'stopped/2']) {
       const report = await readReport(join(directory, data))
       assertNoFaults(report)
