@@ -1,6 +1,6 @@
 /**
  * With `FULL=1`, this tries every point. `POINTS=3,4` tries only those, and `CASES` is a pattern for the names.
- * `SHARD=0/8` runs every eighth case. The full run needs that, because the process keeps memory of each played swarm.
+ * `SHARD=0/8` runs every eighth case.
  */
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'

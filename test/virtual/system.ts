@@ -69,7 +69,8 @@ export function installSystem(system: VirtualSystem, { cheapCrypto = true }: Sys
 }
 
 /**
- * Node.js keeps a result of `AbortSignal.any` alive while it has a listener, and with it the whole simulation. Returns
+ * Node.js keeps the listeners of two kinds of signal alive, and with them the whole simulation: a result of
+ * `AbortSignal.any`, and the option `signal` of `addEventListener`. A killed process never aborts its signals. Returns
  * the function that removes these listeners.
  */
 function trackSignals(replace: Replace): () => void {
@@ -80,7 +81,16 @@ function trackSignals(replace: Replace): () => void {
     signals.push(new WeakRef(signal))
     return signal
   })
+
+  const { addEventListener } = EventTarget.prototype
+  EventTarget.prototype.addEventListener = function (type, listener, options) {
+    const signal = typeof options === 'object' ? options?.signal : undefined
+    if (signal !== undefined && currentProcess() !== undefined) signals.push(new WeakRef(signal))
+    addEventListener.call(this, type, listener, options)
+  }
+
   return () => {
+    EventTarget.prototype.addEventListener = addEventListener
     for (const signal of signals.flatMap((reference) => reference.deref() ?? []))
       for (const listener of getEventListeners(signal, 'abort'))
         signal.removeEventListener('abort', listener as () => void)

@@ -65,7 +65,7 @@ function playSeed(seed: number): Promise<Outcome> {
 /** A schedule takes seconds. After this much real time, it is in an endless loop. */
 const maxScheduleMs = 600_000
 
-/** Each schedule on daemons leaves about 20 MB behind, so one process cannot play a long search. */
+/** A new process after this many schedules bounds the memory that a long search can leave behind. */
 const schedulesPerPlayer = 100
 
 /** A child process that plays one schedule after another. If it crashes, its schedule counts as violated. */
