@@ -35,6 +35,7 @@ import {
   repetitionLines,
   reusableResults,
   reuseLines,
+  weakAttackLines,
 } from './stored-results.ts'
 import {
   journalPath,
@@ -208,6 +209,7 @@ async function runMissing(
   const waiting = runs.filter((run) => !done.has(run))
   screen.print(introduction(file, runs, done.size))
   for (const line of reuseLines([...done.keys()])) screen.print(line)
+  for (const line of weakAttackLines(done)) screen.print(line)
   for (const line of repetitionLines(waiting, file, file.inputs, journal)) screen.print(line)
   for (const line of [...editionLines(runs, file.swarmPath), ...(file.notes ?? [])]) screen.print(line)
 

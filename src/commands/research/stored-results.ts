@@ -1,4 +1,5 @@
 /** Decides which stored results a sweep reuses, and explains why it repeats the others. */
+import { takesFirstVectors } from '../../attack/attackers-first.ts'
 import { correctionOf } from '../../research/report/corrections.ts'
 import { digestInputFiles, inputPaths } from '../../research/report/input-files.ts'
 import {
@@ -14,6 +15,7 @@ import {
 } from '../../research/report/runs.ts'
 import type { JournalLine, RunResult } from '../../research/results.ts'
 import { codeOf } from '../../research/scenarios/namesakes.ts'
+import { resolveArm } from '../../research/scenarios/resolve-arm.ts'
 import { readCodeInputs } from '../../util/code-inputs.ts'
 import { isModulePath } from '../../util/module-file.ts'
 import { readFormerRemark } from './former-remark.ts'
@@ -80,6 +82,23 @@ export function reuseLines(reused: readonly Run[]): string[] {
   const arms = [...new Set(withCode.map(({ arm }) => arm.number))]
   return [
     `results of your code are reused in ${listed('arm', arms)}. If a package, an environment variable or a file that the code opens has changed, pass --rerun to medoid simulate`,
+  ]
+}
+
+/** Returns one line on the `reused` results whose attack an earlier release staged too weakly. They lack `reachedRule`. */
+export function weakAttackLines(reused: ReadonlyMap<Run, RunResult>): string[] {
+  const arms = new Set<number>()
+  for (const [{ arm, settings }, { outcome, attackers }] of reused) {
+    if (outcome !== 'done' || attackers?.some(({ reachedRule }) => reachedRule !== undefined)) continue
+    const { protocol, attacks } = resolveArm(settings)
+    const plan = { policy: settings.synchrony.policy, f: settings.f }
+    if (takesFirstVectors({ protocol, plan }) && attacks.values().some(({ isRushing }) => isRushing))
+      arms.add(arm.number)
+  }
+  if (arms.size === 0) return []
+
+  return [
+    `the stored results of ${listed('arm', [...arms])} understate the attack, because medoid up to 0.9.0 delivered forged vectors too late. Pass --rerun to medoid simulate`,
   ]
 }
 

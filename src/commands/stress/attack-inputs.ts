@@ -1,7 +1,7 @@
 /** Finds the stored runs of a stress test whose attack may no longer be the same. */
 
 import { correctionOfAttack } from '../../attack/corrected-attacks.ts'
-import { parseAttack } from '../../attack/parse-attack.ts'
+import { type Attack, parseAttack } from '../../attack/parse-attack.ts'
 import { isScriptPath, readScriptFile, splitParameters } from '../../settings/script-file.ts'
 import { readCodeInputs } from '../../util/code-inputs.ts'
 import type { StressRun } from './report.ts'
@@ -13,15 +13,35 @@ export interface AttackInputs {
   readonly reason: string
 }
 
-export async function readAttackInputs(text: string): Promise<AttackInputs> {
+/** What decides, beside the attack itself, whether an earlier release staged it too weakly. */
+interface AttackedSwarm {
+  readonly hasTrainer?: boolean
+  readonly takesFirstVectors?: boolean
+}
+
+export async function readAttackInputs(text: string, swarm: AttackedSwarm = {}): Promise<AttackInputs> {
   const isScript = isScriptPath(text)
-  const correction = correctionOfAttack(isScript ? (await readScriptFile(text)).attack : parseAttack(text))
+  const attack = isScript ? (await readScriptFile(text)).attack : parseAttack(text)
+  const correction = correctionOfStaging(attack, swarm) ?? correctionOfAttack(attack)
   const { digest } = await readCodeInputs(isScript ? [splitParameters(text).path] : [])
   const change = digest && 'its imports or environment variables may have changed'
   return {
     stamp: [correction, digest].filter(Boolean).join(' ') || undefined,
-    reason: change ?? correction ?? 'its inputs have changed',
+    reason: [change, correction].filter(Boolean).join(', and ') || 'its inputs have changed',
   }
+}
+
+/** Runs store this text, so rewording it repeats them. */
+function correctionOfStaging(
+  { samples, isOwn, isRushing }: Attack,
+  swarm: AttackedSwarm,
+): string | undefined {
+  if (swarm.takesFirstVectors && isRushing) return 'medoid up to 0.9.0 delivered forged vectors too late'
+
+  const mayProbe = samples !== undefined || isOwn
+  if (swarm.hasTrainer && mayProbe)
+    return "medoid up to 0.9.0 gave attacks a script's gradient at the wrong model"
+  return undefined
 }
 
 /** Returns the stored runs that can be reused, and a line for each attack whose runs cannot, or that is a file. */

@@ -1,6 +1,7 @@
 /** `medoid rehearse --stress`: measures how much one site can hurt the model, under the swarm's rule and FedAvg. */
 
 import { join } from 'node:path'
+import { takesFirstVectors } from '../../attack/attackers-first.ts'
 import { claimsSizes, usesCommitments } from '../../protocols/protocol.ts'
 import { isScriptPath } from '../../settings/script-file.ts'
 import { parseBestMetric } from '../../state/best-round.ts'
@@ -48,7 +49,8 @@ export async function stress(
   const attacks = attacksToTry(swarm, flags)
   const cases = planCases(swarm, attacks)
   const attackInputs = new Map<string, AttackInputs>()
-  for (const attack of attacks) attackInputs.set(attack, await readAttackInputs(attack))
+  const attacked = { hasTrainer: setup.trainer !== undefined, takesFirstVectors: takesFirstVectors(swarm) }
+  for (const attack of attacks) attackInputs.set(attack, await readAttackInputs(attack, attacked))
   const reusable = reusableRuns(report.runs, attackInputs)
   report.runs = reusable.runs
   const plannedRuns = () => cases.flatMap((one) => report.runs.filter((run) => isSameCase(run, one)))

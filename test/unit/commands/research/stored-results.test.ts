@@ -158,6 +158,31 @@ test('results of code that opens files are reused, also those of 0.9.0, until --
   assert.notEqual(await read('opens/summary.csv'), table)
 })
 
+test('a sweep names the stored results whose forged vectors came too late, and no others', async () => {
+  const swarm = 'n: 7\nf: 1\noutsideProof: true\ntask: { data: quadratic }\ntraining: { steps: 2 }'
+  const agreement =
+    'agreement: { protocol: learn, rule: median }\nsynchrony: { policy: [synchronous, quorum] }'
+  await write('late.yaml', `name: x\nattack: ipm\n${swarm}\n${agreement}`)
+  await simulate('late')
+  assert.doesNotMatch(await simulate('late'), /understate/)
+
+  await write('late/runs.jsonl', (await read('late/runs.jsonl')).replace(/"reachedRule":\d+,/g, ''))
+  assert.match(await simulate('late'), /the stored results of arm 2 understate the attack/)
+})
+
+test('a stress test repeats only the attacks that 0.9.0 staged too weakly', async () => {
+  const stored = ['margin', 'ipm', 'label-flip'].map((behaviour) => ({ behaviour }) as StressRun)
+  const reused = async (swarm: Parameters<typeof readAttackInputs>[1]) => {
+    const inputs = new Map()
+    for (const { behaviour } of stored) inputs.set(behaviour, await readAttackInputs(behaviour, swarm))
+    return reusableRuns(stored, inputs).runs.map(({ behaviour }) => behaviour)
+  }
+
+  assert.deepEqual(await reused({}), ['margin', 'ipm', 'label-flip'])
+  assert.deepEqual(await reused({ hasTrainer: true }), ['ipm', 'label-flip'])
+  assert.deepEqual(await reused({ takesFirstVectors: true }), ['label-flip'])
+})
+
 test('a seed that was added to a sweep of 0.8.0 on a data file stays in the tables', async () => {
   const rows = Array.from({ length: 400 }, (_, i) => `${Math.sin(i)},${Math.cos(i)},${i % 2}\n`)
   await write('rows.csv', `a,b,label\n${rows.join('')}`)
