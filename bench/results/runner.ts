@@ -38,6 +38,9 @@ export class Runner implements AsyncDisposable {
   }
 }
 
+/** Returns the code or the first word of a doubt, without the peers that it names first. */
+const kindOf = (doubt: string) => doubt.replace(/^peers? [^:]*: /, '').split(':')[0]
+
 function resultOf(planned: PlannedRun, outcome: Outcome): Result {
   const {
     failure: _failure,
@@ -47,7 +50,7 @@ function resultOf(planned: PlannedRun, outcome: Outcome): Result {
     curve,
     ...figures
   } = outcome
-  const notes = [...new Set(doubtsAbout({ ...planned, ...outcome }).map((text) => text.split(':')[0]))]
+  const notes = [...new Set(doubtsAbout({ ...planned, ...outcome }).map(kindOf))]
   const result = { ...figures, ...(notes.length > 0 && { notes }), ...(isPlotted(planned) && { curve }) }
   const rounded = (_: string, value: unknown) =>
     typeof value === 'number' ? Number(value.toFixed(4)) : value
