@@ -73,3 +73,12 @@ test('only a start that names another run is no return to the stored one', () =>
       others,
     )
   }))
+
+test('without a timetable, a restarted founder announces nothing', () =>
+  simulateDaemons(1, async (swarm) => {
+    const untimed = { n: 2, f: 0 }
+    await killFounderInTraining(swarm, untimed)
+
+    const result = await failToRestart(swarm, founding({ ...untimed, seed: 99 }))
+    assert.deepEqual(result, { code: 'DAEMON_ANOTHER_SWARM', hasListened: false })
+  }))
