@@ -55,7 +55,8 @@ async function runStages(options: CompleteOptions, cleanup: Cleanup): Promise<Da
   const peer = await openPeer(options, cleanup)
   const announcement = await announceReturn(peer)
 
-  // 2. Get the settings, and check them.
+  // 2. Get the settings, and check them. A script starts here too, except that of a new founder, which the caller has
+  //    started to learn its model (commands/swarm/up-trainer.ts).
   const checked = await settleSwarm(peer)
 
   // 3. Gather the members.
@@ -71,7 +72,7 @@ async function takePart(run: MemberRun): Promise<TrainingOutcome> {
   // 4. Dial the members.
   const term = await dialMembers(run)
 
-  // 5. Load data and model.
+  // 5. Load data and model. A restarted member then loads its checkpoint, and sends its saved messages again.
   const opened = await loadLearner(run, term)
   if (hasLostLastCheckpoint(run, term)) return keepStoredModel(run, term)
   const training = await openTraining(run, term, opened)
@@ -97,8 +98,8 @@ export interface CheckedStart {
 }
 
 /**
- * Does what `runDaemon` does before it asks for admission, and throws the same errors. It writes to the state directory,
- * but to no ledger.
+ * Makes the checks of stages 1 and 2, and that of the privacy budget. It announces no return. It writes to the state
+ * directory, but to no ledger.
  */
 export async function checkStart(options: DaemonOptions): Promise<CheckedStart> {
   const cleanup = new Cleanup()

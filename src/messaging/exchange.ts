@@ -4,7 +4,7 @@
  *
  * An exchange needs valid values from a quorum of members, usually n - f, including this peer. The wait policy decides
  * whether it waits for more:
- * - `quorum` does not wait. Up to f honest values can be missing, and the aggregation rule must tolerate that.
+ * - `quorum` waits no longer. Up to f honest values can be missing, and the aggregation rule must tolerate that.
  * - `everyone` waits for all members until a deadline. Peers use it to start training together.
  * - `synchronous` waits until a deadline too, but not for members that are disconnected or often late (attendance.ts).
  *   The deadline is fixed, or adapts to the pace of the swarm (adaptive-deadline.ts). Members that still work on more

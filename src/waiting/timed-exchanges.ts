@@ -162,8 +162,18 @@ export class TimedExchanges {
 
     if (current.stage === 'exchange') current.wait.awaitExchange(false, now)
     // In the second exchange this member has closed, so the same call waits for the others to close.
-    else current.wait.awaitTraining(this.#startedBy, now)
+    else current.wait.awaitTraining(this.#startedByBeforeQuorum(current), now)
     return current
+  }
+
+  /**
+   * Before the quorum, a deadline ends nothing, and only decides when a stall is reported. Unused limits must not delay
+   * that report, but the others may still spend one limit in the previous step.
+   */
+  #startedByBeforeQuorum({ followsSingleExchange, since }: StepState): Milliseconds {
+    const { times, limitMs } = this.#rules
+    if (!followsSingleExchange) return this.#startedBy
+    return Math.min(this.#startedBy, since + times.updatesMs + limitMs())
   }
 
   #beginStep(step: Step, now: Milliseconds): StepState {

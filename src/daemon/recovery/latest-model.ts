@@ -16,7 +16,7 @@ export class LatestModel {
   /** The step of the model that a restart would find. After a change of the roster, it is unknown until the next write. */
   #stepOnDisk: Step | undefined
 
-  /** From now on, this member attests its model to the others, who read it from `kept`. */
+  /** From now on, this member attests its model to the others, because `kept` has it. */
   constructor(data: string, { model, origin }: FoundModel, options: OpenRecoveryOptions) {
     this.#data = data
     this.#options = options

@@ -49,8 +49,8 @@ export interface PeerContext {
    */
   readonly drops: FaultCounter
   /**
-   * Returns the libp2p host. It starts only on the first call, so that a founder can check its swarm before any socket
-   * is opened.
+   * Returns the libp2p host. It starts only on the first call, so that a founder can check a new swarm before any
+   * socket is opened.
    */
   readonly openHost: () => Promise<Host>
   /**

@@ -94,3 +94,19 @@ test('with one exchange in a step, the step after a stall has one whole limit', 
   send([1, 2], note(2), 1_000)
   assert.equal((await exchange(note(2))).endedAt, 6 * limit)
 })
+
+test('with one exchange in a step, unused limits do not delay the report of a stall', async () => {
+  for (const [quorumAt, hasStalled] of [
+    [2 * limit, false],
+    [3 * limit, true],
+  ] as const) {
+    const { send, exchange } = member()
+    for (let step = 1; step <= 5; step++) {
+      send([1, 2, 3], note(step))
+      await exchange(note(step))
+    }
+
+    send([1, 2], note(6), quorumAt)
+    assert.deepEqual(await exchange(note(6)), { endedAt: quorumAt + X + limit, count: 3, hasStalled })
+  }
+})
