@@ -7,6 +7,7 @@
  */
 import { inFirstEdition, isLaterThan } from '../settings/edition.ts'
 import { withoutTableKeyword } from '../settings/lookup-tables.ts'
+import type { CodedError } from '../util/coded-error.ts'
 import { canonicalJson } from '../util/digest.ts'
 import { type Release, releases } from '../util/settings-table.ts'
 import { swarmError } from './errors.ts'
@@ -44,6 +45,25 @@ function withEarlierLearn(release: Release, settings: SwarmSettings): SwarmSetti
   return { ...settings, agreement: { ...agreement, ...(isAskedFor && { tableLeeway }) } }
 }
 
+const plainMdaWarning = (release: Release): CodedError =>
+  swarmError({
+    code: 'DAEMON_PLAIN_MDA',
+    reason: `members of medoid ${release} do not know it`,
+    remedy: 'Upgrade them, and start a new swarm without --oldest-member',
+  })
+
+/** Says what `withEarlierLearn` costs the swarm, if anything. */
+function earlierLearnWarning(release: Release, { agreement }: SwarmSettings): CodedError | undefined {
+  const losses = [
+    agreement.measuringRound &&
+      'Without agreement.measuringRound, one attacker can ruin a model with BatchNorm.',
+    agreement.tableLeeway && 'Without agreement.tableLeeway, rare embedding rows hardly learn.',
+    agreement.equalModels && 'Without agreement.equalModels, members download more.',
+  ].filter(Boolean)
+  if (!isBefore(release, '0.10.0') || losses.length === 0) return undefined
+  return swarmError({ code: 'SWARM_OLD_MEMBERS', release, losses: losses.join(' ') })
+}
+
 function needingAllMembers(settings: SwarmSettings): SwarmSettings {
   const { waitForAbsentMs, ...membership } = settings.membership
   return { ...settings, membership }
@@ -71,17 +91,12 @@ export function forMembersOf(name: EarlierRelease, given: ResolvedSwarm): Resolv
     const allowed = `a later release, because ${release} does not know ${later}`
     throw swarmError({ code: 'SWARM_BAD_VALUE', field: '--oldest-member', value: name, allowed })
   }
+  const weakenedRule = plainMda ? plainMdaWarning(release) : earlierLearnWarning(release, given.settings)
   // The founder must follow the same plan as the members, who derive theirs from the signed settings.
   const swarm = {
     ...given,
     ...resolveUncheckedSwarm(settings),
-    ...(plainMda && {
-      weakenedRule: swarmError({
-        code: 'DAEMON_PLAIN_MDA',
-        reason: `members of medoid ${release} do not know it`,
-        remedy: 'Upgrade them, and start a new swarm without --oldest-member',
-      }),
-    }),
+    ...(weakenedRule && { weakenedRule }),
   }
   if (release === '0.1.0') return { ...withReadingOf({}, swarm), oldestMember: 'f7370257' }
   if (release === '0.2.0') return { ...swarm, oldestMember: 'c2db4067' }

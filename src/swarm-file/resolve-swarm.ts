@@ -61,7 +61,7 @@ export interface ResolvedSwarm {
   readonly keepsJointReading?: boolean
   /** The earliest release whose members must be able to join. The founder then signs the settings as that release did. */
   readonly oldestMember?: 'f7370257' | 'c2db4067' | undefined
-  /** The warning for a founder whose oldest member has cost the swarm a part of its rule. It is not signed. */
+  /** The warning for a founder whose oldest member has cost the swarm a defence. It is not signed. */
   readonly weakenedRule?: CodedError
   /** Whether the founder's model file marks tensors as buffers or constants that the release f7370257 would train. */
   readonly hasTensorRoles?: boolean

@@ -149,7 +149,9 @@ export async function chooseDirectory(
   const { command, timeoutMs, log, signal, name = 'probe', dataset } = options
   for (const isPlain of new Set(runs.map(isPlainSwarm))) {
     if (given.settings.privacy !== undefined) await turnTf32Off()
-    log.info('the trainer starts once to show its model, and which stored run it belongs to')
+    log.info(
+      'the trainer starts once to show its model, and which stored run it belongs to; no member waits meanwhile, so restart with --data',
+    )
     const probe = await withTemporaryScript(
       scriptFacts(
         { settings: given.settings, oldestMember: oldestAdmitted(given), runs },
