@@ -1,6 +1,6 @@
 /** The tables of the README and docs/results.md, and the figures that their sentences quote. */
 import { code, table } from '../../scripts/reference/table.ts'
-import { largestLead, lowest, mean, percent, spread } from './format.ts'
+import { largestLead, percent, spread } from './format.ts'
 import { type Measurements, valuesOf } from './measurements.ts'
 import {
   ascent,
@@ -171,8 +171,7 @@ export function quotesOf(runs: Measurements): Record<string, string> {
     sizesGap: largestLead(runs.of('sizes', 'fedavg'), runs.of('sizes', 'default')),
     hospitalsFedAvgAuc: spread(runs.of('hospitals', 'fedavg'), 'auc'),
     hospitalsLeftOutAuc: spread(runs.of('hospitals', 'left-out'), 'auc'),
-    satellite: mean(runs.of('satellite', 'default')),
-    worstSatellite: lowest(runs.worst('satellite', 'default')),
+    skewedStack: spread(runs.of('stack-0.1', 'learn-mda')),
     outageMedian: spread(runs.worst('outage', 'median')),
     timed: spread(timed),
     untimed: spread(untimed),

@@ -43,7 +43,7 @@ function learnAttacks(runs: Measurements): string {
     ['against `--learn mda` on `five-sites`', 'accuracy'],
     [
       row('`margin`', 'learn-mda', margin),
-      row('`best-response` with the lowest peer id; it also chooses the median norm', lowIds, bestResponse),
+      row('`best-response` with the lowest peer id', lowIds, bestResponse),
       row('the same, with different gradients and models for two halves (`split=0.4`)', lowIds, splitting),
     ],
   )

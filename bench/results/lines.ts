@@ -22,8 +22,6 @@ export interface Line extends PlannedRun {
   /** The digest of all settings: those of `medoid init`, with the changes of the task and the method. */
   readonly settings: string
   readonly commit: string
-  /** Whether one process imitated the sites, whose task now runs real scripts. Only `commit` repeats such a run. */
-  readonly imitated?: true
   readonly cpuSeconds: number
   readonly result: Result
 }

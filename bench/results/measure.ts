@@ -3,7 +3,7 @@
  *
  *     npx node bench/results/measure.ts DATA [--tasks TASK,...] [--journal FILE]
  *
- * A line with outdated settings, or marked as `imitated`, is measured again.
+ * A line with outdated settings is measured again.
  * After a change of the code that alters results, delete their lines.
  * docs/results.md describes the folder DATA.
  */
@@ -39,7 +39,7 @@ const lines = new Map((await readLines(values.journal)).map((line) => [nameOf(li
 const stale = new Set(outdated([...lines.values()]).map(nameOf))
 const lacking = plan
   .filter(({ task }) => tasks.includes(task))
-  .filter((run) => !lines.has(nameOf(run)) || stale.has(nameOf(run)) || lines.get(nameOf(run))?.imitated)
+  .filter((run) => !lines.has(nameOf(run)) || stale.has(nameOf(run)))
 
 await using runner = new Runner(data)
 for (const [i, run] of lacking.entries()) {

@@ -1,7 +1,7 @@
 /** The tables of the section on the measuring round in docs/results.md. */
 import { code, table } from '../../scripts/reference/table.ts'
 import { meanOf } from '../robustness/summary.ts'
-import { lowest, spread } from './format.ts'
+import { spread } from './format.ts'
 import { leads, type Measurements, type Seeds } from './measurements.ts'
 import { measuredDefault, measuringRuns, unmeasured } from './plan.ts'
 
@@ -48,9 +48,4 @@ function measuringPrice(runs: Measurements): string {
 export const measuringTablesOf = (runs: Measurements): Record<string, string> => ({
   measuringHarm: measuringHarm(runs),
   measuringPrice: measuringPrice(runs),
-})
-
-export const measuringQuotesOf = (runs: Measurements): Record<string, string> => ({
-  worstUnmeasured: lowest(runs.worst('stack', unmeasured)),
-  worstMeasured: lowest(runs.worst('five-scripts-0.1', 'learn-mda')),
 })

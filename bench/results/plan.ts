@@ -107,6 +107,7 @@ export const freshRuns: readonly PlannedRun[] = [
   ...runs('resnet-frozen-balanced', ['default'], [lowStatistics], threeSeeds),
   ...runs('landmine', ['default'], ['none', margin], threeSeeds),
   ...runs('landmine-balanced', ['default'], ['none', margin], threeSeeds),
+  ...runs('stack-0.1', ['learn-mda'], ['none'], threeSeeds),
 
   // Other rules, and larger models.
   ...runs('seven-sites', ['trmean', 'krum', 'mda'].map(predicted), [margin]),
@@ -142,6 +143,7 @@ export const learnRuns: readonly PlannedRun[] = [
   ...learnComparison('nine-sites', bestResponse, threeSeeds),
   ...learnComparison('landmine', bestResponse, threeSeeds, 'learn-mda'),
   ...learnComparison('five-scripts', withoutLookingAhead, threeSeeds, 'learn-mda'),
+  ...runs('five-scripts', [undefended('learn-median')], [bestResponse], threeSeeds),
   ...runs('five-scripts', learn, inBothModes(bestResponse), threeSeeds),
   ...runs('five-scripts', ['learn-mda'], [inTrainMode(withoutLookingAhead)], threeSeeds),
   ...['hospitals', 'nine-sites', 'five-scripts'].flatMap((task) =>
@@ -176,6 +178,10 @@ export const measuringRuns: readonly PlannedRun[] = [
   ...runs('five-scripts', ['default', measuredDefault], ['none', margin], threeSeeds),
   ...runs('five-scripts', [measuredDefault], [inTrainMode(margin)], threeSeeds),
   ...runs('five-scripts-balanced', ['default'], [margin], threeSeeds),
+  ...runs('stack', ['default', measuredDefault], ['none', margin], threeSeeds),
+  ...runs('stack', [measuredDefault], [inTrainMode(margin)], threeSeeds),
+  ...runs('seven-residual', ['default'], [margin], threeSeeds),
+  ...runs('stack-0.1', ['learn-mda'], [inTrainMode(bestResponse)], threeSeeds),
 ]
 
 const everyRun = [...freshRuns, ...learnRuns, ...measuringRuns]

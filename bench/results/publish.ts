@@ -9,9 +9,10 @@ import { quotesOf, tablesOf } from './figures.ts'
 import { learnQuotesOf, learnTablesOf } from './learn-figures.ts'
 import { type Line, readLines, root } from './lines.ts'
 import { Measurements } from './measurements.ts'
-import { measuringQuotesOf, measuringTablesOf } from './measuring-figures.ts'
+import { measuringTablesOf } from './measuring-figures.ts'
 import { drawPicture } from './picture.ts'
 import { learnRuns, measuringRuns } from './plan.ts'
+import { worstQuotesOf } from './worst-runs.ts'
 
 export const generatedTable = /(?<=<!-- (\w+): generated -->).*?(?=<!-- \1: end -->)/gs
 /** A figure within a sentence. It must not start a line, which Markdown would then take for HTML. */
@@ -29,7 +30,7 @@ export async function publishedFiles(lines: readonly Line[]): Promise<Map<string
   const underLearn = new Measurements(lines, learnRuns)
   const ofBatchNorm = new Measurements(lines, measuringRuns)
   const tables = { ...tablesOf(measured), ...learnTablesOf(underLearn), ...measuringTablesOf(ofBatchNorm) }
-  const quotes = { ...quotesOf(measured), ...learnQuotesOf(underLearn), ...measuringQuotesOf(ofBatchNorm) }
+  const quotes = { ...quotesOf(measured), ...learnQuotesOf(underLearn), ...worstQuotesOf(lines) }
   const files = new Map([['docs/pictures/one-attacker.svg', await drawPicture(measured)]])
   for (const path of ['README.md', 'docs/results.md']) {
     const text = (await readFile(join(root, path), 'utf8'))

@@ -30,8 +30,6 @@ function drawNumbers(count: number): Set<number> {
 }
 
 async function reproduce(line: Line, runner: Runner): Promise<void> {
-  if (line.imitated)
-    console.log(`  This task now runs real scripts. To get the same bits, check out ${line.commit}.`)
   const { settings, result } = await runner.run(line)
   if (settings === line.settings && isDeepStrictEqual(result, line.result)) {
     console.log(`  reproduced: score ${result.score}, model ${result.model ?? 'none'}`)

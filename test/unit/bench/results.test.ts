@@ -8,6 +8,7 @@ import { leads, Measurements, type Seeds } from '../../../bench/results/measurem
 import {
   learnRuns,
   lowIds,
+  measuredDefault,
   measuringRuns,
   plan,
   predicted,
@@ -16,7 +17,7 @@ import {
   unmeasured,
 } from '../../../bench/results/plan.ts'
 import { generatedQuote, generatedTable, publishedFiles } from '../../../bench/results/publish.ts'
-import { batchNormTasks } from '../../../bench/robustness/batch-norm-tasks.ts'
+import { worstQuotesOf } from '../../../bench/results/worst-runs.ts'
 
 const lines = await readLines()
 const read = (path: string) => readFileSync(join(root, path), 'utf8')
@@ -33,23 +34,25 @@ test('every run has the settings that follow from medoid init', () => {
 })
 
 test('the journal has exactly the planned runs, and no attacker warned that its attack was weakened', () => {
+  // docs/results.md names the run in which an honest script was wrongly warned.
+  const effectsOfAttacks = ['diverged', 'MODEL_TRAINER_IGNORES_MODEL']
   const planned = new Set(plan.map(nameOf))
   for (const line of lines) {
     assert.ok(planned.delete(nameOf(line)), nameOf(line))
-    for (const note of line.result.notes ?? []) assert.equal(note, 'diverged', nameOf(line))
+    for (const note of line.result.notes ?? [])
+      assert.ok(effectsOfAttacks.includes(note), `${nameOf(line)}: ${note}`)
   }
   assert.deepEqual([...planned], [])
 })
 
-test('exactly the lines of BatchNorm tasks that no real script produced are marked, and the page says so', () => {
-  const scored = lines.filter(({ task, result }) => task in batchNormTasks && result.score !== null)
-  // Only the imitation measured an AUC.
-  for (const line of scored) assert.equal(line.imitated === true, 'auc' in line.result, nameOf(line))
+test("a worse run on any task becomes the README's worst case of its protocol", () => {
+  const run = { ...(lines[0] ?? assert.fail()), task: 'new', result: { score: 0.01 } }
+  const before = worstQuotesOf(lines)
+  const withRunOf = (method: string) => worstQuotesOf([...lines, { ...run, method }])
 
-  assert.equal(
-    read('docs/results.md').includes('`imitated`'),
-    lines.some(({ imitated }) => imitated),
-  )
+  assert.deepEqual(withRunOf('default'), { ...before, worstDefault: '0.01' })
+  assert.deepEqual(withRunOf('learn-median'), { ...before, worstLearn: '0.01' })
+  for (const name of Object.keys(before)) assert.ok(read('README.md').includes(`<!--${name}-->`), name)
 })
 
 test('docs/results.md has no typed score before the figures that it marks as outside the journal', () => {
@@ -77,6 +80,7 @@ test('the rankings that the pages state hold in every seed', () => {
       underLearn.worst(task, 'learn-mda', lowIds),
       underLearn.worst(task, undefended('learn-mda'), undefended(lowIds)),
     ]),
+    [ofBatchNorm.worst('stack', measuredDefault), ofBatchNorm.worst('stack', 'default')],
     [amongSeven('default'), amongSeven('median')],
     [amongSeven('default'), amongSeven('trmean')],
     [amongSeven('default'), amongSeven('mda')],
