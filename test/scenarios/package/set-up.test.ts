@@ -20,7 +20,14 @@ const npm = `#!/bin/sh
 echo 'npm warn EBADENGINE' >&2
 rm -rf node_modules/* node_modules/.bin node_modules/.package-lock.json
 [ -e "$CLONE/offline" ] && { echo 'npm error code ENOTFOUND'; seq 100; exit 1; } >&2
-[ -e "$CLONE/signal" ] && { kill -s "$(cat "$CLONE/signal")" "$(cat "$CLONE/pid")"; exit 1; }
+if [ -e "$CLONE/signal" ]; then
+  pid=$(cat "$CLONE/pid")
+  exec > /dev/null 2>&1
+  kill -s "$(cat "$CLONE/signal")" "$pid"
+  # The set-up must stop this step. An exit at once could reach it before the signal does.
+  while kill -0 "$pid"; do sleep 0.1; done
+  exit 1
+fi
 mkdir -p node_modules/a && cp package-lock.json node_modules/.package-lock.json`
 
 const nodeInstaller = `import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
