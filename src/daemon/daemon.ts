@@ -10,7 +10,7 @@ import type { DaemonReport } from '../status/status.ts'
 import { Cleanup } from '../util/cleanup.ts'
 import { withChildSignal } from '../util/signal.ts'
 import type { KnownSwarm } from './membership/find-swarm.ts'
-import { announceReturn } from './run/announce-return.ts'
+import { announceReturn, findUnfinishedSwarm } from './run/announce-return.ts'
 import { becomeMember } from './run/become-member.ts'
 import { loadLearner } from './run/load-learner.ts'
 import { type MemberRun, openRun, type TrainingOutcome } from './run/open-run.ts'
@@ -53,11 +53,12 @@ async function runStages(options: CompleteOptions, cleanup: Cleanup): Promise<Da
   // 1. Lock the state directory, and read or create the key. The others give up a disconnected member within seconds,
   //    whereas stage 2 can take minutes. So a restarted member says that it is back before it does anything slow.
   const peer = await openPeer(options, cleanup)
-  const announcement = await announceReturn(peer)
+  const stored = await findUnfinishedSwarm(peer)
+  const announcement = await announceReturn(peer, stored)
 
   // 2. Get the settings, and check them. A script starts here too, except that of a new founder, which the caller has
   //    started to learn its model (commands/swarm/up-trainer.ts).
-  const checked = await settleSwarm(peer)
+  const checked = await settleSwarm(peer, { stored })
 
   // 3. Gather the members.
   const admitted = await becomeMember(checked, announcement)

@@ -69,6 +69,8 @@ export interface KnownSwarm extends ResolvedSwarm {
 
 export interface FindSwarmOptions {
   readonly origin: SwarmOrigin
+  /** Saves resolving the settings again, if it has the same ones. */
+  readonly known?: ResolvedSwarm | undefined
   readonly data: string
   readonly identity: Identity
   /** Starts this peer's libp2p node. Called only when joining, to request the description of the swarm. */
@@ -93,7 +95,7 @@ export async function findSwarm(options: FindSwarmOptions): Promise<KnownSwarm> 
     throw stateError({ code: 'DAEMON_BAD_STATE', path, reason: cause.message }, { cause })
   }
   if (membership !== undefined) await verifyDocument(membership.document).catch(damaged)
-  let resolved = origin.kind === 'found' ? origin.swarm : undefined
+  let resolved = origin.kind === 'found' ? origin.swarm : options.known
   if (membership?.hasBegun) {
     resolved = resolveDocument(membership.document, resolved)
     checkReturn(data, membership, resolved)

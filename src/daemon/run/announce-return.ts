@@ -29,8 +29,10 @@ import { readVotes } from './open-pace.ts'
  * Returns undefined if nobody would wait. This reads only the state directory, so it is the same for a founder and a
  * joiner, with a script or without. If stage 2 then refuses the start, the others are told to go on.
  */
-export async function announceReturn(peer: PeerContext): Promise<ReturnAnnouncement | undefined> {
-  const swarm = await findUnfinishedSwarm(peer)
+export async function announceReturn(
+  peer: PeerContext,
+  swarm: KnownSwarm | undefined,
+): Promise<ReturnAnnouncement | undefined> {
   if (swarm?.membership === undefined) return undefined
   const { membership, settings } = swarm
 
@@ -52,14 +54,16 @@ export async function announceReturn(peer: PeerContext): Promise<ReturnAnnouncem
 }
 
 /** Returns the stored swarm, if this start goes on with its run. */
-async function findUnfinishedSwarm(peer: PeerContext): Promise<KnownSwarm | undefined> {
+export async function findUnfinishedSwarm(peer: PeerContext): Promise<KnownSwarm | undefined> {
   const { kind, run } = await readRunState(peer.data)
   if (run === undefined || kind === 'finished') return undefined
   // A member that has missed the end of its run may start the next one, whose members must not get the old run's note.
   if (asksForAnotherRun(peer.options.origin, run.membership)) return undefined
 
+  const { origin } = peer.options
+  const known = origin.kind === 'found' ? origin.swarm : undefined
   try {
-    return await findSwarm({ ...peer, origin: { kind: 'resume' } })
+    return await findSwarm({ ...peer, origin: { kind: 'resume' }, known })
   } catch (error) {
     // Stage 2 reads the same files, and gives the error that fits the user's command.
     if (isCodedError(error)) return undefined

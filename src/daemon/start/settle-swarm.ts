@@ -33,9 +33,12 @@ export interface CheckedPeer {
 }
 
 /** With `isDry`, no member is told why this peer cannot join. */
-export async function settleSwarm(opened: PeerContext, { isDry = false } = {}): Promise<CheckedPeer> {
+export async function settleSwarm(
+  opened: PeerContext,
+  { isDry = false, stored }: { readonly isDry?: boolean; readonly stored?: KnownSwarm | undefined } = {},
+): Promise<CheckedPeer> {
   const located = await findMembersNearby(opened)
-  const found = await findSwarm({ ...located, origin: await withFoundersModel(located) })
+  const found = await findSwarm({ ...located, origin: await withFoundersModel(located), known: stored })
   if (found.settings.privacy !== undefined) await turnTf32Off()
 
   const peer = await withNameAndLearner(located, found)

@@ -85,10 +85,12 @@ test("a founder resolves a second time only to add its model file's digest to th
     (text) => ['--set', text],
   )
   await new MedoidProcess(directory, 'init', 'swarm.yaml', ...set).succeeds()
-  for (const who of ['founder with a model file', 'its restart without --data']) {
+  // A restart also resolves the stored settings, because it announces its return before it has that digest.
+  const starts = { 'founder with a model file': 2, 'its restart without --data': 3 }
+  for (const [who, resolutions] of Object.entries(starts)) {
     const daemon = new MedoidProcess(directory, 'up', '--swarm', 'swarm.yaml', ...listen)
     await daemon.says(/the swarm is complete/)
     await waitForStatus(join(directory, '.medoid', 'founder'), ({ step }) => step > 0)
-    await assertCounts(t, who, daemon, 1, 2)
+    await assertCounts(t, who, daemon, 1, resolutions)
   }
 })
