@@ -12,6 +12,8 @@ export interface Session {
   readonly name: string
   readonly runtime: Runtime
   readonly session: ort.InferenceSession
+  /** Makes each call of `session`. */
+  readonly call: <T>(action: () => Promise<T>) => Promise<T>
 }
 
 export function programOf(session: Session): CompiledGraph {
@@ -19,7 +21,7 @@ export function programOf(session: Session): CompiledGraph {
   return { run: async (feeds, into) => (await run(feeds, new Map(), into)).outputs, close }
 }
 
-export function deviceProgramOf({ name, runtime, session }: Session): DeviceProgram<ort.Tensor> {
+export function deviceProgramOf({ name, runtime, session, call }: Session): DeviceProgram<ort.Tensor> {
   /** Returns the tensor for the runtime; null for an output that the runtime must allocate. */
   const find = (tensors: NamedTensors | undefined, key: string) => {
     const tensor = tensors?.get(key)
@@ -33,7 +35,7 @@ export function deviceProgramOf({ name, runtime, session }: Session): DeviceProg
           return tensor === null ? [] : [[input, tensor] as const]
         })
         const places = Object.fromEntries(session.outputNames.map((output) => [output, find(into, output)]))
-        const made = await session.run(Object.fromEntries(inputs), places)
+        const made = await call(() => session.run(Object.fromEntries(inputs), places))
         const outputs = new Map<string, Tensor>()
         const next = new Map<string, ort.Tensor>()
         for (const output of session.outputNames) {
@@ -43,7 +45,7 @@ export function deviceProgramOf({ name, runtime, session }: Session): DeviceProg
         }
         return { outputs, next }
       }),
-    close: () => session.release(),
+    close: () => call(() => session.release()),
   }
 }
 

@@ -3,6 +3,7 @@
  *
  * The runtime blocks the event loop while it compiles or runs a graph, so use it in a worker thread.
  */
+import type { InferenceSession } from 'onnxruntime-node'
 import { takingTurns } from '../../util/in-turn.ts'
 import type { Graph } from '../graph/graph.ts'
 import { writeGraph } from '../graph/write.ts'
@@ -18,6 +19,7 @@ import {
 } from './engine.ts'
 import { attempt } from './errors.ts'
 import { describeMissingBinaries } from './missing-software.ts'
+import { callNative } from './native-calls.ts'
 import { programOf, type Runtime, type Session } from './onnxruntime-session.ts'
 import { webgpuEngine } from './webgpu.ts'
 import { widenConvolutions } from './wide-convolutions.ts'
@@ -54,7 +56,7 @@ async function loadRuntime(device: Device): Promise<Runtime> {
     if (missing !== undefined) throw new Error(missing)
     await turnTelemetryOff()
     // A process can load only one copy of the runtime. So the copy with CUDA, if it is installed, serves all devices.
-    return loadPackage('cuda') as Runtime
+    return callNative(() => loadPackage('cuda') as Runtime)
   }
   const runtime = await import('onnxruntime-web')
   runtime.env.wasm.numThreads = 1
@@ -71,12 +73,14 @@ export function onnxruntimeEngine({
 }: OnnxruntimeOptions = {}): Engine {
   const device = wanted === 'cpu' && hasOnlyWasm ? 'wasm' : wanted
   const name = `onnxruntime on ${device}`
+  // A thread can be ended in the middle of WebAssembly code.
+  const call: Session['call'] = device === 'wasm' ? (action) => action() : callNative
   const open = (graph: Graph, { once = false }: CompileOptions = {}) =>
     attempt(name, async (): Promise<Session> => {
       const runtime = await loadRuntime(device)
       const bytes = writeGraph(device === 'cpu' ? widenConvolutions(graph) : graph)
       const kept = device === 'webgpu' ? graph.outputs.filter((output) => carriedInput(output.name)) : []
-      const session = await runtime.InferenceSession.create(bytes, {
+      const options: InferenceSession.SessionOptions = {
         executionProviders: [providers[device]],
         graphOptimizationLevel: once ? 'disabled' : 'all',
         intraOpNumThreads: device === 'cpu' ? threads : 1,
@@ -87,8 +91,9 @@ export function onnxruntimeEngine({
         ...(kept.length > 0 && {
           preferredOutputLocation: Object.fromEntries(kept.map((output) => [output.name, 'gpu-buffer'])),
         }),
-      })
-      return { name, runtime, session }
+      }
+      const session = await call(() => runtime.InferenceSession.create(bytes, options))
+      return { name, runtime, session, call }
     })
   const compile = async (graph: Graph, options?: CompileOptions) => programOf(await open(graph, options))
   switch (device) {

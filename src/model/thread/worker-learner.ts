@@ -5,11 +5,13 @@ import { parseDataSettings } from '../../data/data-settings.ts'
 import { siblingModule } from '../../util/module-file.ts'
 import { abortable } from '../../util/signal.ts'
 import { freeArray } from '../../util/typed-array.ts'
+import { guardNativeCalls, newNativeCallState } from '../engines/native-calls.ts'
 import { turnTf32Off } from '../engines/tf32.ts'
 import { modelError } from '../errors.ts'
 import type { Evaluation, GradientOptions, Probe, ProbeOptions, StepsOptions } from '../learner.ts'
 import type { LearnerOptions, LearnerSummary, LocalLearner } from '../learner-options.ts'
 import { turnTelemetryOff } from '../telemetry.ts'
+import type { LearnerWorkerData } from './learner-worker.ts'
 import {
   decodeError,
   type LearnerAnswers,
@@ -38,12 +40,16 @@ export async function startLearner(
   { signal }: StartOptions = {},
 ): Promise<LocalLearner> {
   signal?.throwIfAborted()
-  const workerData = [options, parseDataSettings(options.data.samples)]
+  const workerData: LearnerWorkerData = {
+    learner: [options, parseDataSettings(options.data.samples)],
+    nativeCalls: newNativeCallState(),
+  }
   await turnTelemetryOff()
   if (options.privacy !== undefined) await turnTf32Off()
+
   // Engines set variables for their native libraries, which read the environment of the process.
   const worker = new Worker(siblingModule(import.meta.url, 'learner-worker'), { workerData, env: SHARE_ENV })
-  const line = new WorkerConnection<LearnerSummary>(worker)
+  const line = new WorkerConnection<LearnerSummary>(worker, workerData.nativeCalls)
   try {
     const summary = await (signal ? abortable(line.ready, signal) : line.ready)
     return new WorkerLearner(line, summary)
@@ -143,14 +149,16 @@ interface PendingCall {
  */
 export class WorkerConnection<Summary> {
   readonly #worker: Worker
+  readonly #finishNativeCalls: () => Promise<void>
   readonly #ready = Promise.withResolvers<Summary>()
   readonly #pending = new Map<number, PendingCall>()
   #nextId = 0
   /** The error with which all calls reject; undefined while the thread answers calls. */
   #ended: Error | undefined
 
-  constructor(worker: Worker) {
+  constructor(worker: Worker, nativeCalls = newNativeCallState()) {
     this.#worker = worker
+    this.#finishNativeCalls = guardNativeCalls(worker, nativeCalls)
     worker.on('message', (reply: WorkerReply<Summary>) => this.#receive(reply))
     worker.on('error', (error: Error) => this.#end(error.message))
     worker.on('exit', (exitCode) => this.#end(`exit code ${exitCode}`))
@@ -181,6 +189,7 @@ export class WorkerConnection<Summary> {
   /** Ends the thread. Pending and later calls reject with MODEL_CLOSED. */
   async close(): Promise<void> {
     this.#fail(modelError({ code: 'MODEL_CLOSED' }))
+    await this.#finishNativeCalls()
     await this.#worker.terminate()
   }
 
