@@ -273,5 +273,5 @@ export const refusalVerdicts: Readonly<Record<ConnectionRefusal['code'], Verdict
 function howToWaitLess(votes: number, limitMs: number | undefined): string {
   if (limitMs === undefined)
     return `To stop waiting, run at ${votes} members: ${medoidCommand('members', 'patience', '0s')}`
-  return `A round leaves out a member that trains for more than ${formatDuration(limitMs)}. Members can vote to change that, and ${votes} votes lower it: ${medoidCommand('members', 'round-limit', 'TIME')}`
+  return `A round leaves out a member that trains for more than ${formatDuration(limitMs)} (under LEARN, the round limit plus the time for transfers). Members can vote to change that, and ${votes} votes lower it: ${medoidCommand('members', 'round-limit', 'TIME')}`
 }
