@@ -35,8 +35,8 @@ import {
   rejectDatasetAsStateDirectory,
 } from '../swarm/choose-state-directory.ts'
 import { recallFlags, recallInterfaces } from '../swarm/remembered-flags.ts'
+import { chooseDirectory } from '../swarm/script-directory.ts'
 import { up } from '../swarm/up.ts'
-import { chooseDirectory } from '../swarm/up-trainer.ts'
 import type { DoctorFlags, ReportFinding } from './checks.ts'
 import { ScriptWatch, type TrialRound, tryRound } from './trainer.ts'
 

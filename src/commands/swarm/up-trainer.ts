@@ -3,12 +3,7 @@ import { basename, resolve } from 'node:path'
 import { settleAbandonedBackups } from '../../baseline/file-backup.ts'
 import { noteFirstStart } from '../../baseline/script-notes.ts'
 import { daemonError } from '../../daemon/errors.ts'
-import {
-  type ScriptSwarm,
-  scriptFacts,
-  scriptProtocol,
-  withTemporaryScript,
-} from '../../daemon/learner/script-facts.ts'
+import { type ScriptSwarm, scriptFacts, scriptProtocol } from '../../daemon/learner/script-facts.ts'
 import { keepInheritedStatistics } from '../../daemon/learner/script-statistics.ts'
 import type { SwarmOrigin } from '../../daemon/membership/find-swarm.ts'
 import { ownName } from '../../daemon/membership/member-names.ts'
@@ -32,8 +27,7 @@ import type { SwarmSettings } from '../../swarm-file/swarm-schema.ts'
 import type { CodedError } from '../../util/coded-error.ts'
 import { logLineOf } from '../../util/log.ts'
 import { commandError } from '../shared/errors.ts'
-import { type ChoiceOptions, chooseStateDirectory, readFoundedRuns } from './choose-state-directory.ts'
-import { awaitsScript, environmentForWeights, type FoundingModel, foundingModel } from './founding-model.ts'
+import { environmentForWeights, type FoundingModel, foundingModel } from './founding-model.ts'
 
 export interface TrainerFlags
   extends Pick<TrainerOptions, 'command' | 'timeoutMs' | 'gpu' | 'log' | 'signal'> {
@@ -132,53 +126,8 @@ async function found(given: ResolvedSwarm, options: TrainerFlags) {
   return { origin: { kind: 'found', swarm: withModelOf(model, given) } as const, learner }
 }
 
-/**
- * Returns the directory of the run that has this swarm file and this script's model, or else a free one. Only the
- * script knows its model. So if a stored run may fit, the script first starts in a temporary directory, where it cannot
- * touch the files of another run.
- */
-export async function chooseDirectory(
-  given: ResolvedSwarm,
-  options: Omit<TrainerFlags, 'data' | 'onStart'> & ChoiceOptions,
-): Promise<string> {
-  const places = (await readFoundedRuns()).flatMap(({ data, membership }) => {
-    const stored = storedSettings(membership)
-    return stored && asStoredRun(given, stored) ? [{ data, stored }] : []
-  })
-  const runs = places.map(({ stored }) => stored)
-  const { command, timeoutMs, log, signal, name = 'probe', dataset } = options
-  for (const isPlain of new Set(runs.map(isPlainSwarm))) {
-    if (given.settings.privacy !== undefined) await turnTf32Off()
-    log.info(
-      'the trainer starts once to show its model, and which stored run it belongs to; no member waits meanwhile, so restart with --data',
-    )
-    const probe = await withTemporaryScript(
-      scriptFacts(
-        { settings: given.settings, oldestMember: oldestAdmitted(given), runs },
-        { member: 1, name, dataset },
-        'probe',
-      ),
-      (run) => startTrainer({ command, timeoutMs, log, signal, isPlain, run }),
-      (trainer) => trainer,
-    )
-    // A run with this very model comes first.
-    for (const isExact of [true, false])
-      for (const { data, stored } of places) {
-        if (
-          isExact
-            ? given.settings.weights === 'none' && probe.firstModel !== stored.firstModel
-            : !(await awaitsScript(data, stored, probe))
-        )
-          continue
-        const swarm = withModelOf(await foundingModel(probe, given, { stored }), given)
-        if (isRunOf(swarm, stored)) return await chooseStateDirectory({ kind: 'found', swarm }, options)
-      }
-  }
-  return chooseStateDirectory({ kind: 'found', swarm: given }, { ...options, belongs: () => false })
-}
-
 /** Completes the swarm file with the model of a stored run. Returns undefined if that run has another file. */
-function asStoredRun(given: ResolvedSwarm, stored: SwarmSettings): ResolvedSwarm | undefined {
+export function asStoredRun(given: ResolvedSwarm, stored: SwarmSettings): ResolvedSwarm | undefined {
   if (typeof stored.model !== 'number') return undefined
   const model = {
     ...stored,
@@ -192,12 +141,12 @@ function asStoredRun(given: ResolvedSwarm, stored: SwarmSettings): ResolvedSwarm
 }
 
 /** Whether the settings name a first model whose buffers count as parameters. */
-function isPlainSwarm({ firstModel, scriptModel }: SwarmSettings): boolean {
+export function isPlainSwarm({ firstModel, scriptModel }: SwarmSettings): boolean {
   return firstModel !== 'any' && scriptModel === undefined
 }
 
 /** Returns undefined if the settings are damaged. The daemon reports that. */
-function storedSettings({ document }: StoredMembership): SwarmSettings | undefined {
+export function storedSettings({ document }: StoredMembership): SwarmSettings | undefined {
   try {
     return parseSwarmDescription(document.description).settings
   } catch {
@@ -205,7 +154,7 @@ function storedSettings({ document }: StoredMembership): SwarmSettings | undefin
   }
 }
 
-function isRunOf({ settings }: ResolvedSwarm, stored: SwarmSettings): boolean {
+export function isRunOf({ settings }: ResolvedSwarm, stored: SwarmSettings): boolean {
   return formatSwarmDescription(settings) === formatSwarmDescription(stored)
 }
 

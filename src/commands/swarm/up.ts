@@ -50,8 +50,9 @@ import {
   rememberFlags,
   rememberWithdrawal,
 } from './remembered-flags.ts'
+import { chooseDirectory } from './script-directory.ts'
 import { takeOverMember } from './take-over.ts'
-import { chooseDirectory, requireScript } from './up-trainer.ts'
+import { requireScript } from './up-trainer.ts'
 import { PeerWatch } from './up-watch.ts'
 
 /** The options of the command line, unparsed. */

@@ -33,6 +33,14 @@ export async function storedAddresses(
   return [...new Set([...learned, ...(addresses[peer] ?? [])])]
 }
 
+/** Gives `host` the stored addresses, and returns them. */
+export async function recallAddresses(data: string, { links }: Host): Promise<AddressBook> {
+  const stored = await readAddresses(data)
+  for (const [peer, texts] of Object.entries(stored))
+    if (isPeerId(peer)) links.remember(peer, dialableAddresses(peer, texts, true))
+  return stored
+}
+
 /**
  * Gives `host` the stored addresses, and saves new ones periodically. Returns a function that saves once more and stops.
  *
@@ -44,9 +52,9 @@ export async function keepAddresses(
   given: readonly string[],
 ): Promise<() => Promise<void>> {
   const { links, gater, self } = host
-  const stored = await readAddresses(data)
+  const stored = await recallAddresses(data, host)
   const byPeer = Map.groupBy(given, (text) => text.slice(text.lastIndexOf('/') + 1))
-  for (const [peer, texts] of [...Object.entries(stored), ...byPeer])
+  for (const [peer, texts] of byPeer)
     if (isPeerId(peer)) links.remember(peer, dialableAddresses(peer, texts, true))
   const file = fileIn(data)
   let saved = JSON.stringify(stored)

@@ -25,12 +25,21 @@ import type { PeerContext } from '../start/open-peer.ts'
 import { startOverdueAfterMs } from '../waiting/overdue.ts'
 import { readVotes } from './open-pace.ts'
 
+/** What an announcement needs of a peer. */
+interface ReturningPeer
+  extends Pick<
+    PeerContext,
+    'data' | 'identity' | 'log' | 'signal' | 'cleanup' | 'openHost' | 'expectRosterChanges'
+  > {
+  readonly options: Pick<PeerContext['options'], 'origin'>
+}
+
 /**
  * Returns undefined if nobody would wait. This reads only the state directory, so it is the same for a founder and a
  * joiner, with a script or without. If stage 2 then refuses the start, the others are told to go on.
  */
 export async function announceReturn(
-  peer: PeerContext,
+  peer: ReturningPeer,
   swarm: KnownSwarm | undefined,
 ): Promise<ReturnAnnouncement | undefined> {
   if (swarm?.membership === undefined) return undefined
@@ -54,7 +63,7 @@ export async function announceReturn(
 }
 
 /** Returns the stored swarm, if this start goes on with its run. */
-export async function findUnfinishedSwarm(peer: PeerContext): Promise<KnownSwarm | undefined> {
+export async function findUnfinishedSwarm(peer: ReturningPeer): Promise<KnownSwarm | undefined> {
   const { kind, run } = await readRunState(peer.data)
   if (run === undefined || kind === 'finished') return undefined
   // A member that has missed the end of its run may start the next one, whose members must not get the old run's note.
