@@ -104,8 +104,11 @@ export class DaemonWaiting implements WaitSource {
     return this.isInUse && this.#round?.isClosing === true
   }
 
+  /** The current wait, for the status. A member that still loads keeps speaking, so its silence will not end the wait. */
   get wait(): Wait | undefined {
-    return this.#wait
+    const wait = this.#wait
+    if (!wait?.peers.some((peer) => this.#measures(peer))) return wait
+    return { ...wait, endsBy: Math.max(wait.endsBy, wait.dueAt) }
   }
 
   /** Whether this member's latest wait was in an agreement on models. */

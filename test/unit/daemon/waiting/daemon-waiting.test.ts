@@ -226,3 +226,15 @@ test("neither a stall nor the script's restart counts as training time", (t) => 
   })
   assert.deepEqual(elapsed, [500, 0, 0])
 })
+
+test('the status gives the whole limit to a member that still loads, because each of its notes extends the wait', () => {
+  const shownEnd = (situation: Situation) => {
+    const { daemon, rounds } = daemonIn(situation)
+    rounds.onWait?.({ ...waitForD, endsBy: X + times.graceMs })
+    return daemon.wait?.endsBy
+  }
+  const claims = { d: { isMeasuring: true } }
+  assert.equal(shownEnd({ claims }), X + L)
+  assert.equal(shownEnd({ claims, tracker: { isConnected: (peer) => peer !== 'd' } }), X + times.graceMs)
+  assert.equal(shownEnd({ claims: { c: { isMeasuring: true } } }), X + times.graceMs)
+})
