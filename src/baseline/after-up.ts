@@ -96,6 +96,8 @@ async function trainAlone(
     return outcome
   } catch (error) {
     if (isWithheld(error)) script?.onWarning(error)
+    else if (signal?.aborted)
+      log.warn('there is no verdict, because training alone was stopped; a restart repeats it')
     else log.warn('there is no verdict, because training alone ended early', { reason: reasonOf(error) })
     return {}
   }

@@ -3,7 +3,7 @@
  * script, because only the script's model shows to which stored run it belongs. That can take minutes.
  *
  * The directory may turn out to belong to another script, whose founder may be restarting too. So the announcement takes
- * no lock, writes no file and opens no port. It only dials the members, and ends once a daemon takes the directory.
+ * no lock, stores nothing and opens no port. It only dials the members, and ends once a daemon takes the directory.
  */
 
 import { isDeepStrictEqual } from 'node:util'
