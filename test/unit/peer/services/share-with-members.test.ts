@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import * as z from 'zod'
+import { answerOf, call, serveCalls } from '../../../../src/peer/membership/json-call.ts'
 import { shareWithMembers } from '../../../../src/peer/services/share-with-members.ts'
 import { connect } from '../loopback.ts'
 import { dialOnly, startMembers, webSocket } from '../network/members.ts'
@@ -61,4 +62,58 @@ test('a member that lacks the protocol is tried once, and then only on request',
   sender.ask(b.self)
   await sender.settled(t.signal)
   assert.deepEqual(state.received, [3])
+})
+
+test('a value that an answer has replaced is sent again when it returns', async (t) => {
+  const { a, state, sender, receiver, tell } = await pair(t)
+  await sender.serve()
+  await tell(1)
+
+  state.value = 2
+  receiver.ask(a.self)
+  await receiver.settled(t.signal)
+  await tell(1)
+  assert.deepEqual(state.received, [1, 2, 1])
+})
+
+test('an answer with the value of the last call causes no further call', async (t) => {
+  const { a, state, sender, receiver, tell } = await pair(t)
+  await sender.serve()
+  await tell(1)
+
+  receiver.ask(a.self)
+  await receiver.settled(t.signal)
+  await tell(1)
+  assert.deepEqual(state.received, [1, 1])
+})
+
+test('a value is sent again if an answer has replaced it during its own call', async (t) => {
+  const { a, b, state, sender, tell } = await pair(t, false)
+  await sender.serve()
+  await serveCalls(b, protocol, async (value) => {
+    if (state.received.push(value) > 1) return 0
+
+    state.value = 2
+    state.received.push(answerOf(await call(b.links.connection(a.self), protocol, 0)) ?? -1)
+    state.value = 1
+    sender.changed()
+    return 0
+  })
+
+  await tell(1)
+  assert.deepEqual(state.received, [1, 2, 1])
+})
+
+test('an answer that a later call has overtaken does not stay', { timeout: 20_000 }, async (t) => {
+  const { a, b, state, receiver } = await pair(t)
+  await serveCalls(a, protocol, async () => {
+    const answer = state.value
+    state.value = 2
+    if (answer === 1) await call(a.links.connection(b.self), protocol, state.value)
+    return answer
+  })
+
+  receiver.changed()
+  await receiver.settled(t.signal, { isAwaited: () => state.received.at(-1) !== 2 })
+  assert.deepEqual(state.received, [2, 1, 2])
 })
