@@ -78,7 +78,9 @@ export function describeRecord(findings: RecordFindings, isPinned: boolean, isBr
     lackingRounds.length > 0 &&
       `The model lacks ${lacking} ${lacking === 1 ? 'round' : 'rounds'} (${roundsText(lackingRounds)}), which a restart has lost or skipped.`,
     unobservedRounds.length > 0 &&
-      `Who trained in the rounds ${roundsText(unobservedRounds)} is unknown: too few signers have observed them. If a restart has skipped them, nobody did.`,
+      (countRounds(unobservedRounds) === 1
+        ? `Who trained in round ${roundsText(unobservedRounds)} is unknown: too few signers have observed it. If a restart has skipped it, nobody did.`
+        : `Who trained in the rounds ${roundsText(unobservedRounds)} is unknown: too few signers have observed them. If a restart has skipped them, nobody did.`),
     firstWeights && `The initial weights were ${firstWeights}.`,
     ...texts.observations,
     !isBrief &&
