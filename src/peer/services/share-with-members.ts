@@ -1,8 +1,8 @@
 /**
  * Shares a value that changes with each member. A call carries the caller's value, and its answer the receiver's.
  *
- * After the last `changed`, each connected member ends up with the current value, in whichever order calls and answers
- * arrive. A round can wait for its whole limit because of one outdated note.
+ * After the last `changed`, each connected member that has ever answered ends up with the current value, in whichever
+ * order calls and answers arrive. A round can wait for its whole limit because of one outdated note.
  */
 import type { Connection } from '@libp2p/interface'
 import type { PeerId } from '../../messaging/mesh.ts'
@@ -57,7 +57,7 @@ export function shareWithMembers<Value>(
     // Recorded before the call, so that an answer with another value during the call undoes it.
     told.set(connection, text)
     crossing.delete(connection)
-    const result = await call(connection, protocol, value)
+    const result = await call(connection, protocol, structuredClone(value))
     if (result.kind !== 'failed') asked.delete(connection)
     if (result.kind === 'unsupported') refusing.add(connection)
     if (result.kind !== 'answered') {
@@ -85,6 +85,16 @@ export function shareWithMembers<Value>(
   }
 
   const sender = new MemberSender(host, { isReceiver: (peer) => host.gater.isMember(peer), deliver })
+
+  // A member's last value may have come over the closed connection: an older one, or that of a second process with its
+  // key (daemon/run/announce-early.ts). A call on the remaining ones corrects both sides.
+  host.node.addEventListener('connection:close', ({ detail }) => {
+    for (const connection of host.node.getConnections(detail.remotePeer)) {
+      told.delete(connection)
+      sender.update(connection)
+    }
+  })
+
   return {
     serve: () => serveCalls(host, protocol, answer),
     changed() {

@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import * as z from 'zod'
+import { createHost } from '../../../../src/peer/host/host.ts'
 import { answerOf, call, serveCalls } from '../../../../src/peer/membership/json-call.ts'
 import { shareWithMembers } from '../../../../src/peer/services/share-with-members.ts'
-import { connect } from '../loopback.ts'
+import { connect, newKeys } from '../loopback.ts'
 import { dialOnly, startMembers, webSocket } from '../network/members.ts'
 
 const protocol = { name: 'note', request: z.int(), answer: z.int(), maxBytes: 16 } as const
@@ -33,7 +34,9 @@ async function pair(t: TestContext, isServing = true) {
   return { a, b, state, sender, receiver, tell, calls }
 }
 
-test('only the latest news are sent, and again after a failure and on a new connection', async (t) => {
+test('only the latest news are sent, and again after a failure and on a new connection', {
+  timeout: 20_000,
+}, async (t) => {
   const { a, b, state, tell, calls } = await pair(t)
   await tell(1, 2, 3)
   await tell(3)
@@ -116,4 +119,60 @@ test('an answer that a later call has overtaken does not stay', { timeout: 20_00
   receiver.changed()
   await receiver.settled(t.signal, { isAwaited: () => state.received.at(-1) !== 2 })
   assert.deepEqual(state.received, [2, 1, 2])
+})
+
+test('an answer that no call has crossed is not asked for again', async (t) => {
+  const { a, state, sender, receiver, tell } = await pair(t)
+  await sender.serve()
+  await tell(1)
+
+  state.value = 2
+  receiver.ask(a.self)
+  await receiver.settled(t.signal)
+  receiver.changed()
+  await receiver.settled(t.signal)
+  assert.deepEqual(state.received, [1, 2])
+})
+
+test('a call carries the value from its start, even if that changes in place', async (t) => {
+  const [a, b] = await startMembers(t, dialOnly, webSocket)
+  await connect(a, b)
+  const lists = { ...protocol, request: z.array(z.int()), answer: z.array(z.int()) }
+  const [own, received]: [number[], number[][]] = [[1], []]
+  await shareWithMembers(b, lists, { valueFor: () => [], onValue: (_, list) => received.push(list) }).serve()
+
+  const sender = shareWithMembers(a, lists, { valueFor: () => own, onValue() {} })
+  sender.changed()
+  own.push(2)
+  await sender.settled(t.signal)
+  assert.deepEqual(received, [[1]])
+})
+
+test('the value of a second process with the same key ends with it', { timeout: 20_000 }, async (t) => {
+  const [member] = await startMembers(t, webSocket)
+  member.setMembers(() => true)
+  const received: number[] = []
+  const sharing = shareWithMembers(member, protocol, {
+    valueFor: () => 0,
+    onValue: (_, value) => received.push(value),
+  })
+  await sharing.serve()
+  sharing.changed()
+
+  const [{ key } = assert.fail()] = await newKeys(1)
+  const startTwin = async (value: number) => {
+    const host = await createHost({ key, listen: [] })
+    t.after(() => host.close())
+    host.setMembers(() => true)
+    await shareWithMembers(host, protocol, { valueFor: () => value, onValue() {} }).serve()
+    await connect(host, member)
+    await sharing.settled(t.signal, { isAwaited: () => !received.includes(value) })
+    return host
+  }
+  await startTwin(1)
+  const second = await startTwin(2)
+
+  await second.close()
+  await sharing.settled(t.signal, { isAwaited: () => received.at(-1) !== 1 })
+  assert.deepEqual(received, [1, 2, 1])
 })
