@@ -52,7 +52,8 @@ async function runStages(options: CompleteOptions, cleanup: Cleanup): Promise<Da
 
   // 1. Lock the state directory, and read or create the key. The others give up a disconnected member within seconds,
   //    whereas stage 2 can take minutes. So a restarted member says that it is back before it does anything slow.
-  //    A founder that needs its script to find this directory has said so meanwhile too (run/announce-early.ts).
+  //    A founder that needs its script to find this directory has said so meanwhile too
+  //    (commands/swarm/script-directory.ts, with run/announce-early.ts).
   const peer = await openPeer(options, cleanup)
   const stored = await findUnfinishedSwarm(peer)
   const announcement = await announceReturn(peer, stored)

@@ -52,7 +52,7 @@ export class EarlyAnnouncement {
     return this.#ended
   }
 
-  /** Lets the others go on at once, unless `handOver` came first. */
+  /** Lets the others go on at once, unless `handOver` came first. `announceReturn` has added that to the resources. */
   withdraw(): Promise<void> {
     this.#ended ??= this.#resources.run()
     return this.#ended
@@ -100,7 +100,7 @@ export class EarlyAnnouncement {
 
   async #fallSilent(): Promise<void> {
     try {
-      await this.#announcement?.end()
+      await this.#announcement?.handOver()
     } finally {
       await this.#resources.run()
     }

@@ -135,7 +135,7 @@ export class ReturnAnnouncement {
   }
 
   /** Makes room for the member's own notes. The others go on waiting. */
-  async end(): Promise<void> {
+  async handOver(): Promise<void> {
     await this.#resources.run()
     await this.#host.node.unhandle([protocolId(noteProtocol.name), protocolId(attestationProtocol.name)])
   }

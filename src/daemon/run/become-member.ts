@@ -64,7 +64,7 @@ export async function becomeMember(
   const ending = await openEnding(peer, swarm, rosters, gathered)
 
   // The announcement and the notes answer the same calls, and a host takes only one handler for each.
-  await announcement?.end()
+  await announcement?.handOver()
   const { pace, voteEnd } = await openNotes(peer, swarm, gathered, tracker, ending)
   control.acceptVotes({
     request: (change) => rosters.request(change),
