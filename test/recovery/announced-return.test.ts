@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { mock, test } from 'node:test'
+import { setTimeout } from 'node:timers/promises'
 import { asksForAnotherRun, type SwarmOrigin } from '../../src/daemon/membership/find-swarm.ts'
 import { swarmIdOf } from '../../src/peer/membership/swarm-document.ts'
 import { readMembership } from '../../src/state/state-directory.ts'
@@ -81,4 +82,21 @@ test('without a timetable, a restarted founder announces nothing', () =>
 
     const result = await failToRestart(swarm, founding({ ...untimed, seed: 99 }))
     assert.deepEqual(result, { code: 'DAEMON_ANOTHER_SWARM', hasListened: false })
+  }))
+
+test("a loading member may take four times the longest of the others' trainings", () =>
+  simulateDaemons(1, async (swarm) => {
+    await swarm.gather({ n: 4, f: 1 })
+    const [founder, slow, observer] = [swarm.at(0), swarm.at(1), swarm.at(3)]
+    slow.gradientMs = 50_000
+    await swarm.until(() => observer.step >= 3, 600_000)
+    founder.kill()
+
+    // The script hangs before the daemon has notes of its own.
+    founder.optionsFor = () => ({ learnerFor: () => new Promise(() => {}) })
+    founder.start()
+    const hasGivenUp = () => founder.life.log.includes('the others no longer wait for it')
+    await setTimeout(190_000)
+    assert.equal(hasGivenUp(), false)
+    await swarm.until(hasGivenUp, 30_000)
   }))

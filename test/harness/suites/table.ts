@@ -103,7 +103,7 @@ export const table: readonly Row[] = [
     'test/unit/commands/swarm/{check,choose-state-directory,defences,private,remembered-flags,run-state}.test.ts': 4,
     'test/unit/baseline/script-files.test.ts': 4,
     'test/unit/daemon/{damaged-state,names,record,return}.test.ts': 15,
-    'test/unit/daemon/roster-changes.test.ts': 15,
+    'test/unit/daemon/{announce-early,roster-changes}.test.ts': 15,
     'test/unit/daemon/learner/batch-norm.test.ts': 4,
     'test/unit/daemon/membership/{absent-members,dishonest-founder,large-swarm-log,moved-members}.test.ts': 4,
     'test/unit/daemon/start/{open-peer,preflight,warn-of-open-swarm}.test.ts': 4,

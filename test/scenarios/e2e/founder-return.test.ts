@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
+import { isDeepStrictEqual } from 'node:util'
 import { onLoopback } from '../../harness/medoid-process.ts'
 import { initScriptFile, MedoidProcess, readReport, temporaryDirectory, waitForStatus } from './daemons.ts'
 
@@ -13,7 +14,7 @@ const pacedScript = [process.execPath, join(import.meta.dirname, 'paced-script.t
 /** It loads for as long as the test wants if it only shows its model. Its first round lasts until the file `go` exists. */
 const script = `while [ "$MEDOID_PHASE" = probe ] && [ ! -e loaded ]; do sleep 0.1; done; exec ${pacedScript} 1 go 0`
 
-test('the others see a restarted founder while its script shows which run it belongs to', async () => {
+test('the others wait for a restarted founder while its script shows which run it belongs to', async () => {
   const directory = await temporaryDirectory()
   await initScriptFile(join(directory, 'swarm.yaml'), 'n=4', 'training.steps=2')
   const up = (...flags: string[]) =>
@@ -53,9 +54,11 @@ test('the others see a restarted founder while its script shows which run it bel
   await untilFounderIs('connected')
   assert.doesNotMatch(restarted.errors, /ready to train/)
 
-  await writeFile(join(directory, 'loaded'), '')
-  await restarted.says(/ready to train/)
   for (const data of [founderData, ...joinerData]) await writeFile(join(data, 'go'), '')
+  for (const data of joinerData)
+    await waitForStatus(data, ({ waitingFor }) => isDeepStrictEqual(waitingFor, [founderId]))
+
+  await writeFile(join(directory, 'loaded'), '')
   for (const peer of [restarted, ...joiners]) await peer.succeeds()
 
   assert.match(restarted.output, /^model .*\.medoid\/founder\//m)

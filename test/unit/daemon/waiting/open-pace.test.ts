@@ -94,3 +94,19 @@ test('the end of a measurement needs a note only if one has told of it, and leav
   pace.leave()
   assert.deepEqual([countNotes(), pace.noteFor('b').isWorking], [2, false])
 })
+
+test('the site that a fold leaves out has neither a size nor a vote', async (t) => {
+  const membership = { ...usual.settings.membership, evaluators: ['b'] }
+  const { pace } = await open(t, { settings: { studyRun: {}, membership } })
+  const note = { ...pace.noteFor('b'), size: 100, voteMs: 5, limitVoteMs: 7 }
+
+  const heard = ['b', 'c'].map((member) => {
+    pace.hear(member, note)
+    const { size, voteMs, limitVoteMs } = pace.patience.claimOf(member) ?? assert.fail()
+    return { size, voteMs, limitVoteMs }
+  })
+  assert.deepEqual(heard, [
+    { size: 0, voteMs: null, limitVoteMs: undefined },
+    { size: 100, voteMs: 5, limitVoteMs: 7 },
+  ])
+})
