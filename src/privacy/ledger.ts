@@ -26,6 +26,15 @@ import {
 
 export type StoredRun = Extract<LedgerEntry, { readonly kind: 'run' }>
 
+/** What one run has cost so far, and all runs together. */
+export interface Spending {
+  readonly epsilon: number
+  readonly total: number
+  readonly totalDelta: number
+  readonly runsLeft: number
+  readonly steps: number
+}
+
 /** Only the holder of the ledger's lock may call `create` and `charge`. */
 export class Ledger {
   readonly path: string
@@ -94,6 +103,20 @@ export class Ledger {
   /** Returns how many runs like `run` fit beside the other runs, `run` itself included. */
   countFitting(run: PlannedRun): number {
     return countFitting(this.#beside(run), run, this.#terms(run))
+  }
+
+  spendingOf(run: PlannedRun): Spending {
+    const stored = this.runOf(run.swarm)
+    const { epsilon: total, delta: totalDelta } = this.total
+    // This counts the present run at its full epsilon. After missed rounds, `medoid check` may find room for more runs.
+    const runsLeft = Math.max(0, this.countFitting(run) - 1)
+    return {
+      epsilon: stored ? epsilonOfRun(stored) : 0,
+      total,
+      totalDelta,
+      runsLeft,
+      steps: stored?.charged ?? 0,
+    }
   }
 
   runOf(swarm: string): StoredRun | undefined {

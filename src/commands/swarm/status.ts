@@ -37,6 +37,7 @@ import {
   swarmLine,
 } from '../shared/progress-line.ts'
 import { underLabel } from '../shared/terminal.ts'
+import { readLatestSpending } from './latest-spending.ts'
 
 export interface StatusFlags {
   /** The state directory of one peer. @default all peers under `.medoid` */
@@ -71,6 +72,8 @@ export interface ShownStatus extends DaemonStatus {
   /** Present if the peer does not answer. `failed` has taken all steps. An `unknown` peer may run out of reach. */
   readonly ended?: 'finished' | 'failed' | 'stopped' | 'unknown'
   readonly verdictText?: string | undefined
+  /** Whether a stopped member may have spent more than `privacy` says, because its ledger does not confirm it. */
+  readonly isSpendingUnconfirmed?: true
 }
 
 /** Returns the status of the peer in `data`, whether it runs or not, without the messages that may quote its data. */
@@ -94,7 +97,11 @@ async function recordedStatus(data: string): Promise<ShownStatus | undefined> {
   const { status, verdict } = lastStart.peer
   const { ended } = lastStart
   const mayRun = (await findSilent([data])) !== undefined && (ended === 'stopped' || isInUse(data))
-  return { ...status, ended: mayRun ? 'unknown' : ended, verdictText: verdict?.sentence }
+  const shown: ShownStatus = { ...status, ended: mayRun ? 'unknown' : ended, verdictText: verdict?.sentence }
+  if (status.privacy === undefined || ended !== 'stopped') return shown
+
+  const privacy = await readLatestSpending(status.privacy, status.swarm.id)
+  return privacy === undefined ? { ...shown, isSpendingUnconfirmed: true } : { ...shown, privacy }
 }
 
 /** Of directories whose peers have not answered, explains the first whose peer may run all the same. */
@@ -163,6 +170,9 @@ export function formatStatus(directory: string, status: ShownStatus, all = false
     ...quorumText(status),
     ...attendanceLines(status, 'absent     ', isBrief),
     ...(privacy ? [`privacy    ${privacyText(privacy)}`, `ledger     ${privacy.ledger}`] : []),
+    ...(status.isSpendingUnconfirmed
+      ? ['           that ledger is missing, damaged or outdated here, so more may have been spent']
+      : []),
     ...(status.attack === undefined ? [] : [`attack     ${status.attack}`]),
     `step       ${shownStep(status)} of ${swarm.steps}: ${ended === 'finished' || ended === 'failed' ? 'done' : `${status.phase}, ${describeActivity(status)}`}`,
     ...(isLarge ? overviewLines(status, all) : []),

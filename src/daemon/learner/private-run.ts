@@ -5,8 +5,8 @@ import { withBudget } from '../../model/private/budget.ts'
 import type { RealPrivacy } from '../../model/private/options.ts'
 import { maxSafeNoiseRatio, noiseRatio } from '../../privacy/accountant.ts'
 import { privacyError } from '../../privacy/errors.ts'
-import type { Ledger } from '../../privacy/ledger.ts'
-import { epsilonOfRun, noiseWarning, type PlannedRun } from '../../privacy/spending.ts'
+import type { Ledger, Spending } from '../../privacy/ledger.ts'
+import { noiseWarning, type PlannedRun } from '../../privacy/spending.ts'
 import { WithheldRound } from '../../privacy/withheld-round.ts'
 import type { PrivacyStatus } from '../../status/status.ts'
 import { reasonOf } from '../../util/coded-error.ts'
@@ -40,7 +40,7 @@ export interface PrivateRunOptions {
   readonly log: Log
 }
 
-type Spent = Pick<PrivacyStatus, 'epsilon' | 'total' | 'totalDelta' | 'runsLeft' | 'isSpent' | 'steps'>
+type Spent = Spending & Pick<PrivacyStatus, 'isSpent'>
 
 export class PrivateRun implements MemberPrivacy {
   readonly mechanism: RealPrivacy
@@ -58,7 +58,7 @@ export class PrivateRun implements MemberPrivacy {
     this.mechanism = { sampling, noise, countNoise, clip, counts, heldOutKey: ledger.heldOutKey }
     this.withheld = new WithheldRound(ledger, run.swarm)
     this.#options = options
-    this.#spent = this.#readSpent()
+    this.#spent = ledger.spendingOf(run)
   }
 
   guard(learner: Learner, counts: readonly number[]): Learner {
@@ -119,24 +119,9 @@ export class PrivateRun implements MemberPrivacy {
       this.#spent = { ...this.#spent, isSpent: true }
       return false
     }
-    this.#spent = this.#readSpent()
+    this.#spent = ledger.spendingOf(run)
     await mark()
     return true
-  }
-
-  #readSpent(): Spent {
-    const { ledger, run } = this.#options
-    const stored = ledger.runOf(run.swarm)
-    const { epsilon: total, delta: totalDelta } = ledger.total
-    // This counts the present run at its full epsilon. After missed rounds, `medoid check` may find room for more runs.
-    const runsLeft = Math.max(0, ledger.countFitting(run) - 1)
-    return {
-      epsilon: stored ? epsilonOfRun(stored) : 0,
-      total,
-      totalDelta,
-      runsLeft,
-      steps: stored?.charged ?? 0,
-    }
   }
 
   #judgeNoise(dimension: number, counts: readonly number[]): void {

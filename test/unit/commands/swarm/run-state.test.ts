@@ -1,11 +1,11 @@
 /** Each state of a run, made from each release's stored directories, under each command. */
 import assert from 'node:assert/strict'
 import { existsSync } from 'node:fs'
-import { rm, stat, truncate } from 'node:fs/promises'
+import { rm, stat, truncate, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { findSwarmToCheck } from '../../../../src/commands/doctor/checks.ts'
-import { latestStatus } from '../../../../src/commands/swarm/status.ts'
+import { formatStatus, latestStatus } from '../../../../src/commands/swarm/status.ts'
 import { readEarlierRun } from '../../../../src/commands/swarm/take-over.ts'
 import { findSwarm } from '../../../../src/daemon/membership/find-swarm.ts'
 import { readTensorFile, writeModelFile } from '../../../../src/model/files/model-file.ts'
@@ -14,6 +14,8 @@ import { newIdentity } from '../../../../src/peer/identity.ts'
 import { rosterOf, signRoster } from '../../../../src/peer/membership/roster.ts'
 import { changeBytes } from '../../../../src/peer/membership/roster-change.ts'
 import { signDocument, swarmIdOf } from '../../../../src/peer/membership/swarm-document.ts'
+import { Ledger } from '../../../../src/privacy/ledger.ts'
+import { planRun } from '../../../../src/privacy/spending.ts'
 import { openKey } from '../../../../src/state/key.ts'
 import { readRunState } from '../../../../src/state/run-state.ts'
 import {
@@ -237,4 +239,34 @@ test('--from keeps a voted limit, and says so if other votes end', async (t) => 
   assert.match(await takenOver(), /^undefined: the votes on waiting have ended/)
   await recorded('status.roundLimit', { ms: 60_000, isAgreed: true })(data)
   assert.match(await takenOver(), /^60000: .* voted for a round limit of 60 s/)
+})
+
+test("a killed member's status has the spending of its ledger, or says that it may be more", async (t) => {
+  const data = await temporaryFolder(t)
+  await restoreDirectory('ce0d7e40', 'stopped/1', data)
+  const swarm = swarmIdOf((await membershipIn(data)).document)
+  const run = planRun({ swarm, unit: 'row', epsilon: 3, delta: 1e-5, sampling: 0.1, steps: 40 })
+  const path = join(data, 'ledger')
+  const chargeAnew = async (steps: number) => {
+    const ledger = await Ledger.create(path, { budget: 5 })
+    await ledger.charge({ ...run, counts: [] }, steps, 3)
+  }
+  const shown = async () => {
+    const lines = formatStatus(data, (await latestStatus(data)) ?? assert.fail()).join('\n')
+    return [/epsilon (\S+) of 3 spent/.exec(lines)?.[1], lines.includes('more may have been spent')]
+  }
+  await recorded('status.privacy', {
+    ...{ epsilon: 2, total: 2, steps: 20, limit: 3, budget: 5, delta: 1e-5, unit: 'row' },
+    ...{ plannedSteps: 40, noise: run.noise, isDeclared: false, ledger: path },
+  })(data)
+  assert.deepEqual(await shown(), ['2.00', true], 'a missing ledger')
+
+  await chargeAnew(10)
+  assert.deepEqual(await shown(), ['2.00', true], 'an older copy')
+
+  await chargeAnew(40)
+  assert.deepEqual(await shown(), ['3.00', false], 'all planned steps cost the planned epsilon')
+
+  await writeFile(path, 'no ledger\n')
+  assert.deepEqual(await shown(), ['2.00', true], 'a damaged ledger')
 })
