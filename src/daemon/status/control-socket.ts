@@ -119,7 +119,10 @@ async function reply(
     const request = requestSchema.parse(JSON.parse(line))
     if (request.ask === 'status') return status()
     if (roster === undefined)
-      throw daemonError({ code: 'DAEMON_BAD_CHANGE', reason: 'this peer has no roster yet' })
+      throw daemonError({
+        code: 'DAEMON_BAD_CHANGE',
+        reason: 'this peer has no roster yet, and takes no vote of any kind until it has one',
+      })
     if (request.ask === 'change') return await roster.request(request.change)
     if (request.ask === 'end') await roster.voteEnd(request.isWanted)
     else if (request.ask === 'round-limit') await roster.voteRoundLimit(request.ms)
