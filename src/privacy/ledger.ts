@@ -27,7 +27,7 @@ import {
 export type StoredRun = Extract<LedgerEntry, { readonly kind: 'run' }>
 
 /** What one run has cost so far, and all runs together. */
-export interface Spending {
+export interface LedgerSpending {
   readonly epsilon: number
   readonly total: number
   readonly totalDelta: number
@@ -105,7 +105,7 @@ export class Ledger {
     return countFitting(this.#beside(run), run, this.#terms(run))
   }
 
-  spendingOf(run: PlannedRun): Spending {
+  spendingOf(run: PlannedRun): LedgerSpending {
     const stored = this.runOf(run.swarm)
     const { epsilon: total, delta: totalDelta } = this.total
     // This counts the present run at its full epsilon. After missed rounds, `medoid check` may find room for more runs.

@@ -5,7 +5,7 @@ import { withBudget } from '../../model/private/budget.ts'
 import type { RealPrivacy } from '../../model/private/options.ts'
 import { maxSafeNoiseRatio, noiseRatio } from '../../privacy/accountant.ts'
 import { privacyError } from '../../privacy/errors.ts'
-import type { Ledger, Spending } from '../../privacy/ledger.ts'
+import type { Ledger, LedgerSpending } from '../../privacy/ledger.ts'
 import { noiseWarning, type PlannedRun } from '../../privacy/spending.ts'
 import { WithheldRound } from '../../privacy/withheld-round.ts'
 import type { PrivacyStatus } from '../../status/status.ts'
@@ -40,7 +40,7 @@ export interface PrivateRunOptions {
   readonly log: Log
 }
 
-type Spent = Spending & Pick<PrivacyStatus, 'isSpent'>
+type Spent = LedgerSpending & Pick<PrivacyStatus, 'isSpent'>
 
 export class PrivateRun implements MemberPrivacy {
   readonly mechanism: RealPrivacy
