@@ -23,10 +23,25 @@ const versions = new Map([
   ['616f8cde', '0.7.0'],
   ['2bb7ed15', '0.8.0'],
   ['ce0d7e40', '0.9.0'],
+  ['868da163', '0.10.0'],
 ])
 
 /** Seeded searches draw from this list, so its order matters. */
 export const releases: readonly string[] = [...versions.keys()].sort()
+
+export const newestRelease = [...versions.keys()].at(-1) as string
+
+/** The newest release of each stored format. */
+const oneForEachFormat = ['8ddb182', 'f7370257', 'c2db4067', newestRelease]
+
+/** Returns the releases from `first` on whose stored runs the daemons open. The short run takes one of each format. */
+export function storedSince(first: string): string[] {
+  const all = [...versions.keys()]
+  if (!all.includes(first)) throw new Error(`${first} is no release.`)
+
+  const since = all.slice(all.indexOf(first))
+  return process.env.ONE_RELEASE_PER_FORMAT ? since.filter((name) => oneForEachFormat.includes(name)) : since
+}
 
 /** Returns the name of a release for messages and the titles of tests. */
 export function versionOf(release: string): string {

@@ -11,7 +11,7 @@ import { askEnd, askPatience } from '../../../src/daemon/status/control-socket.t
 import { decodeSampleFormat } from '../../../src/data/decode-facts.ts'
 import { readTensorFile } from '../../../src/model/files/model-file.ts'
 import { RunRecord } from '../../../src/status/run-record.ts'
-import { folderOf, restoreDirectory, versionOf } from '../../releases/releases.ts'
+import { folderOf, restoreDirectory, storedSince, versionOf } from '../../releases/releases.ts'
 import { normalisedTrainer } from '../../unit/model/trainer/line-trainer.ts'
 import {
   assertNoFaults,
@@ -300,18 +300,11 @@ test('private members keep key, name, epsilon and ledger after an early end, and
   await assertKept(run(...joining, '--ledger', ended.privacy?.ledger ?? ''), founder)
 })
 
-for (const [release, table] of [
-  ['f7370257', join(import.meta.dirname, '../../../examples/own-data/wages.csv')],
-  ['c2db4067', folderOf('c2db4067', 'stored/table.csv')],
-  ['bcc3c1fb', folderOf('bcc3c1fb', 'stored/table.csv')],
-  ['b1114abd', folderOf('b1114abd', 'stored/table.csv')],
-  ['7105fb2c', folderOf('7105fb2c', 'stored/table.csv')],
-  ['1942febc', folderOf('1942febc', 'stored/table.csv')],
-  ['616f8cde', folderOf('616f8cde', 'stored/table.csv')],
-  ['2bb7ed15', folderOf('2bb7ed15', 'stored/table.csv')],
-  ['ce0d7e40', folderOf('ce0d7e40', 'stored/table.csv')],
-] as const)
+const wages = join(import.meta.dirname, '../../../examples/own-data/wages.csv')
+
+for (const release of storedSince('f7370257'))
   test(`the finished run of ${versionOf(release)} goes on, and starts a new swarm`, async () => {
+    const table = release === 'f7370257' ? wages : folderOf(release, 'stored/table.csv')
     const directory = await temporaryDirectory()
     const [from = '', next = '', file = ''] = ['old', 'next', 'next.yaml'].map((name) =>
       join(directory, name),

@@ -42,4 +42,17 @@ export const researchProbes: Record<string, Probe> = {
       site.seeFiles('compare.json', 'break.json')
     },
   },
+
+  'simulated-scripts': {
+    // The field `trainer` came with this flag.
+    needs: 'simulate --rerun',
+    async run(site) {
+      await site.see(
+        'init swarm.yaml --data a --script --learn mda --set training.steps=2 --set config.gains=[1,2]',
+      )
+      site.write('s.yaml', 'name: script\nswarm: swarm.yaml\ntrainer: node client.mjs\n')
+      await site.see('simulate s.yaml --jobs 1 --rerun --out out --json simulate.json')
+      site.seeFiles('simulate.json', 'out/', 'out/runs.jsonl', 'out/curves.csv', 'out/summary.csv')
+    },
+  },
 }

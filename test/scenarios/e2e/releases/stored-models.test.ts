@@ -9,7 +9,7 @@ import type { DaemonOptions } from '../../../../src/daemon/start/options.ts'
 import { quadraticLearner } from '../../../../src/model/quadratic-learner.ts'
 import { parseSwarmFile } from '../../../../src/swarm-file/swarm-file.ts'
 import { sha256, toHex } from '../../../../src/util/digest.ts'
-import { folderOf, restoreDirectory, versionOf } from '../../../releases/releases.ts'
+import { folderOf, restoreDirectory, storedSince, versionOf } from '../../../releases/releases.ts'
 import { temporaryDirectory } from '../daemons.ts'
 
 const table = folderOf('c2db4067', 'stored/table.csv')
@@ -32,18 +32,9 @@ async function restored(release: string, name: string): Promise<string> {
   return data
 }
 
-for (const [release, dataset] of [
-  ['f7370257', wages],
-  ['c2db4067', table],
-  ['bcc3c1fb', table],
-  ['b1114abd', table],
-  ['7105fb2c', table],
-  ['1942febc', table],
-  ['616f8cde', table],
-  ['2bb7ed15', table],
-  ['ce0d7e40', table],
-] as const)
+for (const release of storedSince('f7370257'))
   test(`a finished run of ${versionOf(release)} keeps its bytes: with other flags, another swarm file, or no checkpoint`, async () => {
+    const dataset = release === 'f7370257' ? wages : table
     const data = await restored(release, 'finished')
     const before = modelsIn(data)
     const report = await start(data, { dataset, calibration: false })

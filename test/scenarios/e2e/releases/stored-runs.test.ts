@@ -4,7 +4,7 @@ import { appendFile, readFile, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { placesOf } from '../../../../src/privacy/bookmarks.ts'
-import { recordedIn, restoreFiles, versionOf } from '../../../releases/releases.ts'
+import { recordedIn, restoreFiles, storedSince, versionOf } from '../../../releases/releases.ts'
 import { assertNoFaults, MedoidProcess, readReport, temporaryDirectory } from '../daemons.ts'
 
 /** Copies all that the release stored, as if it had run in the new directory. */
@@ -27,16 +27,7 @@ const common = ['--dataset', 'table.csv', '--listen', '/ip4/127.0.0.1/tcp/0', '-
 const up = (directory: string, data: string, ...words: string[]) =>
   new MedoidProcess(directory, 'up', '--data', data, ...common, '--report', `${data}/report.json`, ...words)
 
-for (const release of [
-  'c2db4067',
-  'bcc3c1fb',
-  'b1114abd',
-  '7105fb2c',
-  '1942febc',
-  '616f8cde',
-  '2bb7ed15',
-  'ce0d7e40',
-]) {
+for (const release of storedSince('c2db4067')) {
   test(`a run that ${versionOf(release)} finished predicts as it did, also after a start in its directory`, async () => {
     const directory = await restore(release)
     const expected = await readFile(join(directory, 'predictions.csv'), 'utf8')

@@ -8,7 +8,7 @@ import { modelPath } from '../../../../src/state/state-directory.ts'
 import { hasEnded, readStudyRuns } from '../../../../src/study/history.ts'
 import { runPaths } from '../../../../src/study/study-directory.ts'
 import { Medoid } from '../../../harness/medoid-process.ts'
-import { restoreFiles, versionOf } from '../../../releases/releases.ts'
+import { restoreFiles, storedSince, versionOf } from '../../../releases/releases.ts'
 import { startStudySites, studySites } from '../../../releases/study-sites.ts'
 import { temporaryDirectory } from '../daemons.ts'
 
@@ -17,7 +17,7 @@ async function finalWeight(data: string, run: number): Promise<number> {
   return tensors[0]?.values[0] ?? Number.NaN
 }
 
-for (const release of ['7105fb2c', '1942febc', '616f8cde', '2bb7ed15', 'ce0d7e40'])
+for (const release of storedSince('7105fb2c'))
   test(`a study of ${versionOf(release)} lists its finished run, and trains its queued run from that model`, async (t) => {
     const cwd = await temporaryDirectory()
     await restoreFiles(release, 'stored/study', cwd)
