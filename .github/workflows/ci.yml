@@ -6,7 +6,9 @@ on:
     branches: [main]
   pull_request:
   schedule:
+    # Every night runs all tests. Monday's run adds the long searches.
     - cron: '17 3 * * 1'
+    - cron: '17 3 * * 0,2-6'
   workflow_dispatch:
 
 permissions:
@@ -19,7 +21,7 @@ concurrency:
 jobs:
   test:
     runs-on: ubuntu-24.04
-    timeout-minutes: 120
+    timeout-minutes: 180
     steps:
       - uses: actions/checkout@v5
         with:
@@ -30,7 +32,7 @@ jobs:
           node-version: 20
       - uses: mamba-org/setup-micromamba@v3
       # The checks install system packages and create network namespaces, which needs root on Ubuntu.
-      - run: sudo env "PATH=$PATH" .ci/run
+      - run: sudo env "PATH=$PATH" .ci/run ${{ (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && '--all' || '' }}
       - if: failure()
         uses: actions/upload-artifact@v6
         with:
@@ -76,7 +78,7 @@ jobs:
 
   # About three hours on two slow cores, by calculation from samples.
   long:
-    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    if: github.event.schedule == '17 3 * * 1' || github.event_name == 'workflow_dispatch'
     runs-on: ubuntu-24.04
     timeout-minutes: 360
     steps:

@@ -15,22 +15,32 @@ export interface Selection {
   readonly groups: readonly string[]
   /** If there are any, a file's path or stage must contain one. */
   readonly words: readonly string[]
+  /** Makes this the short run: it leaves out these patterns, by their kind, and takes each row's `short` command. */
+  readonly omitted?: Readonly<Record<string, readonly string[]>> | undefined
+}
+
+interface Place {
+  readonly file: string
+  readonly row: Row
+  readonly seconds: number
 }
 
 export const nameOf = ({ files }: Job): string =>
   `${files[0]}${files.length > 1 ? ` and ${files.length - 1} more` : ''}`
 
-/** Returns the selected jobs, longest first, and what is wrong with the table or the selection. */
-export function planJobs(root: string, table: readonly Row[], { groups, words }: Selection) {
+/** Returns the selected jobs, longest first, what they leave out, and what is wrong with the table or the selection. */
+export function planJobs(root: string, table: readonly Row[], { groups, words, omitted }: Selection) {
   const problems: string[] = []
-  const places = new Map<string, { file: string; row: Row; seconds: number }>()
+  const filesOf = (pattern: string) => {
+    const files = globSync(pattern, { cwd: root }).sort()
+    if (files.length === 0) problems.push(`No file matches ${pattern}. Correct test/harness/suites/table.ts.`)
+    return files
+  }
+
+  const places = new Map<string, Place>()
   for (const row of table)
-    for (const [pattern, seconds] of Object.entries(row.files)) {
-      const files = globSync(pattern, { cwd: root }).sort()
-      if (files.length === 0)
-        problems.push(`No file matches ${pattern}. Correct test/harness/suites/table.ts.`)
-      for (const file of files) if (!places.has(file)) places.set(file, { file, row, seconds })
-    }
+    for (const [pattern, seconds] of Object.entries(row.files))
+      for (const file of filesOf(pattern)) if (!places.has(file)) places.set(file, { file, row, seconds })
   for (const file of testFiles(root))
     if (!places.has(file)) problems.push(`${file} is in no suite. Add it to test/harness/suites/table.ts.`)
 
@@ -44,14 +54,29 @@ export function planJobs(root: string, table: readonly Row[], { groups, words }:
     return found
   })
 
+  const chosen = new Map(matches.map((place) => [place.file, place]))
+  const leftOut: string[] = []
+  for (const [kind, patterns] of Object.entries(omitted ?? {})) {
+    const files = patterns.flatMap(filesOf).filter((file) => chosen.has(file))
+    for (const file of files) chosen.delete(file)
+    if (files.length > 0) leftOut.push(`${kind}: ${files.join(' ')}`)
+  }
+
   const jobs: Job[] = []
-  for (const [{ stage, command, filesPerJob = 1 }, left] of Map.groupBy(new Set(matches), ({ row }) => row))
-    while (left.length > 0) {
-      const taken = left.splice(0, filesPerJob)
-      const expectedSeconds = taken.reduce((sum, { seconds }) => sum + seconds, 0)
-      jobs.push({ stage, command, files: taken.map(({ file }) => file), expectedSeconds })
-    }
-  return { jobs: jobs.sort((a, b) => b.expectedSeconds - a.expectedSeconds), problems }
+  for (const [row, ofRow] of Map.groupBy(chosen.values(), ({ row }) => row)) {
+    const short = omitted && row.short
+    if (short) leftOut.push(`${row.stage}: ${short.leavesOut}`)
+    jobs.push(...jobsOf({ ...row, ...short }, ofRow))
+  }
+  return { jobs: jobs.sort((a, b) => b.expectedSeconds - a.expectedSeconds), leftOut, problems }
+}
+
+function* jobsOf({ stage, command, filesPerJob = 1 }: Row, places: readonly Place[]): Generator<Job> {
+  for (let first = 0; first < places.length; first += filesPerJob) {
+    const taken = places.slice(first, first + filesPerJob)
+    const expectedSeconds = taken.reduce((sum, { seconds }) => sum + seconds, 0)
+    yield { stage, command, files: taken.map(({ file }) => file), expectedSeconds }
+  }
 }
 
 /** A word still finds tests that have moved into a folder: `test/data/` finds those of `test/unit/data/`. */

@@ -1,7 +1,9 @@
 /**
  * Runs suites or stages of table.ts. With words, it runs the files whose path or stage contains one of them.
  *
- *     node test/harness/suites/run.ts GROUP[,GROUP...] [--skip GROUP] [--list] [WORD ...]
+ *     node test/harness/suites/run.ts GROUP[,GROUP...] [--skip GROUP] [--short] [--list] [WORD ...]
+ *
+ * `--short` leaves out the table's nightly checks.
  */
 import { execFileSync, spawnSync } from 'node:child_process'
 import { mkdirSync } from 'node:fs'
@@ -12,12 +14,12 @@ import { builtCli } from '../medoid-process.ts'
 import { nameOf, planJobs } from './jobs.ts'
 import { type Result, runJob, runQueue } from './queue.ts'
 import { clock, describeResult, summaryOf } from './report.ts'
-import { table } from './table.ts'
+import { nightly, table } from './table.ts'
 
 process.chdir(join(import.meta.dirname, '../../..'))
 const { values, positionals } = parseArgs({
   allowPositionals: true,
-  options: { list: { type: 'boolean' }, skip: { type: 'string' } },
+  options: { list: { type: 'boolean' }, short: { type: 'boolean' }, skip: { type: 'string' } },
 })
 const [names = 'quick', ...words] = positionals
 const named = names.split(',')
@@ -25,12 +27,23 @@ if (values.skip !== undefined && !named.includes(values.skip))
   throw new Error(`--skip takes ${named.join(' or ')}, not ${values.skip}.`)
 
 const groups = named.filter((name) => name !== values.skip)
-const { jobs, problems } = planJobs('.', table, { groups, words })
+const omitted = values.short ? nightly : undefined
+const { jobs, leftOut, problems } = planJobs('.', table, { groups, words, omitted })
 for (const problem of problems) console.log(`FAIL ${problem}`)
 if (problems.length > 0) process.exitCode = 1
 
 if (values.list) for (const { stage, files } of jobs) console.log(`${stage}: ${files.join(' ')}`)
 else if (jobs.length > 0) await runAll()
+else reportOmissions()
+
+function reportOmissions(): void {
+  for (const text of leftOut) console.log(`LEFT OUT ${text}`)
+  if (leftOut.length > 0) console.log('`npm run test:all` and `.ci/run --all` include these.')
+  if (!groups.includes('rest') || words.length > 0) return
+
+  const manual = table.filter(({ suite }) => suite === 'manual').map(({ stage }) => stage)
+  console.log(`LEFT OUT \`npm run test:long\`, and the table's manual checks: ${manual.join(', ')}`)
+}
 
 /** The folder of the real python3, if there is one. The shim of a version manager takes three times as long to start. */
 function pythonFolder(): string[] {
@@ -81,5 +94,6 @@ async function runAll(): Promise<void> {
     say(describeResult(result))
     if (result.failure !== undefined) process.exitCode = 1
   })
+  reportOmissions()
   console.log(summaryOf(results, problems, process.uptime()))
 }

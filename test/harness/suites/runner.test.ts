@@ -45,6 +45,26 @@ test('a file runs once, in the first row that matches it, and the longest job co
   assert.deepEqual(filesOf(['quick'], 'c.test', '/c'), ['test/c.test.ts'])
 })
 
+test('only the short run omits files and takes cheaper commands, and it names both', () => {
+  const short = { command: 'one seed', leavesOut: 'further seeds' }
+  const rows = table.map((row) => ({ ...row, command: 'all seeds', short }))
+  const selection = { groups: ['quick', 'rest'], words: [] }
+  const describe = ({ command, files }: Job) => `${command}: ${files.join(' ')}`
+
+  const whole = planJobs(root, rows, selection)
+  assert.deepEqual(whole.jobs.map(describe), [
+    'all seeds: test/a.test.ts test/c.test.ts',
+    'all seeds: test/b.test.ts',
+  ])
+  assert.deepEqual(whole.leftOut, [])
+
+  const omitted = { searches: ['test/b.test.ts', 'test/c.*', 'test/moved.ts'] }
+  const { jobs, leftOut, problems } = planJobs(root, rows, { ...selection, omitted })
+  assert.deepEqual(jobs.map(describe), ['one seed: test/a.test.ts'])
+  assert.deepEqual(leftOut, ['searches: test/b.test.ts test/c.test.ts', 'fast: further seeds'])
+  assert.match(problems.join(), /No file matches test\/moved/)
+})
+
 test('a word may omit a folder', () => {
   const rows = table.slice(0, 1).map((row) => ({ ...row, files: { 'test/**/*.test.ts': 1 } }))
   const { jobs } = planJobs(root, rows, { groups: ['quick', 'rest'], words: ['test/lost'] })

@@ -8,6 +8,8 @@
  * - of the suite `rest` with `shared`, if it trains or searches for more than about three seconds;
  * - with `inTurn`, if it starts daemons from a release's stored directories, which have fixed keys and ports.
  *
+ * A new file is part of the short run, which checks every change, unless you add it to `nightly` below.
+ *
  * The stages need these tools:
  * - lint, types, pytorch, exports, package: `PYTHON`, an interpreter with the packages that .ci/install lists;
  * - operator, replay: python3;
@@ -17,12 +19,16 @@
  * - cuda, tensorflow: pip, gcc, g++, binutils, micromamba.
  */
 
+import { newestRelease } from '../../releases/releases.ts'
+
 export interface Row {
   /** `npm test` runs `quick`, and `npm run test:all` adds `rest`. A `manual` check has a command of its own. */
   readonly suite: 'quick' | 'rest' | 'manual'
   readonly stage: string
   /** A shell command, in which `"$@"` stands for the files. */
   readonly command: string
+  /** The short run's cheaper form of `command`, with what that leaves out. */
+  readonly short?: { readonly command: string; readonly leavesOut: string }
   /** @default 1 */
   readonly filesPerJob?: number
   /** Patterns of files, with the rough seconds of one file on one core. The longest jobs start first. */
@@ -38,7 +44,19 @@ const batched = { command: 'node --test-reporter=spec test/harness/suites/batch.
 const separate = { ...batched, filesPerJob: 1 }
 
 /** Daemons from the same stored directory have the same keys and ports, and must never meet. */
-const inTurn = { ...batched, filesPerJob: Number.POSITIVE_INFINITY }
+const inTurn = {
+  ...batched,
+  filesPerJob: Number.POSITIVE_INFINITY,
+  short: {
+    command: `ONE_RELEASE_PER_FORMAT=1 ${batched.command}`,
+    leavesOut: 'stored runs of all but the newest release of each format',
+  },
+}
+
+const replay = {
+  command: 'node "$@"',
+  short: { command: `node "$@" --release ${newestRelease}`, leavesOut: 'all but the newest release' },
+}
 
 /** Refuses sockets and processes, and is twice as fast in simulations. */
 const sealed = { command: `${nodeTest} test/harness/suites/in-process.ts "$@"` }
@@ -52,7 +70,7 @@ const pytest = { command: 'test/pytorch/run "$@"', filesPerJob: Number.POSITIVE_
 const row = (
   suite: Row['suite'],
   stage: string,
-  way: string | Pick<Row, 'command' | 'filesPerJob'>,
+  way: string | Pick<Row, 'command' | 'short' | 'filesPerJob'>,
   files: Row['files'],
 ): Row => ({ suite, stage, files, ...(typeof way === 'string' ? { command: way } : way) })
 
@@ -239,7 +257,7 @@ export const table: readonly Row[] = [
     { 'test/scenarios/package/life.ts': 230, 'test/scenarios/package/typescript-tutorial.ts': 100 },
   ),
   row('rest', 'package', 'node --test-reporter=spec "$@"', { 'test/scenarios/package/tutorial.ts': 150 }),
-  row('rest', 'replay', 'node "$@"', { 'test/releases/replay.ts': 280 }),
+  row('rest', 'replay', replay, { 'test/releases/replay.ts': 280 }),
   row('rest', 'hosts', 'node "$@"', { 'test/scenarios/hosts/{any-network,isolation}.ts': 90 }),
 
   // `npm run test:long` has the full form of these searches.
@@ -268,3 +286,8 @@ export const table: readonly Row[] = [
   row('manual', 'restarts', 'node "$@"', { 'test/recovery/real-restarts.ts': 150 }),
   row('manual', 'processes', 'npm run test:recovery:processes', { 'test/recovery/real-processes.ts': 600 }),
 ]
+
+/** The files that the short run leaves out, by their kind. `npm run test:all` and `.ci/run --all` run them. */
+export const nightly: Readonly<Record<string, readonly string[]>> = {
+  'long searches': ['test/scenarios/{chaos/chaos,operator/operator,life-cycle/*life-cycle}.ts'],
+}
