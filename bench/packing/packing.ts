@@ -8,9 +8,9 @@
 import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { quantisedRanges } from '../../src/gar/kernels/quantisation.ts'
 import { chunkAt, chunkCount } from '../../src/gossip/chunks.ts'
 import { packChunk, unpackChunk } from '../../src/gossip/packing.ts'
-import { quantisedRanges } from '../../src/local-steps/updates/quantisation.ts'
 import { updateHeaderBytes } from '../../src/local-steps/updates/update-passes.ts'
 import { makeTemporaryDirectory } from '../../src/util/temporary-directory.ts'
 

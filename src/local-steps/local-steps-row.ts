@@ -4,6 +4,8 @@ import { type ModelExchanges, shortExchanges } from '../agreement/model-exchange
 import { deriveRounds } from '../agreement/profile.ts'
 import { provenStanding } from '../agreement/standing-text.ts'
 import { clampedText, splitClamp } from '../gar/clamp.ts'
+import type { Bits } from '../gar/kernels/quantisation.ts'
+import { fewRounds, maxExactParameters } from '../gar/kernels/quantisation.ts'
 import { bytes, f32, fixedBytes } from '../messaging/codec.ts'
 import type { DescribeTag, TagDescription } from '../messaging/mesh.ts'
 import { assessUnlessReliable } from '../protocols/guard.ts'
@@ -28,18 +30,11 @@ import { localSteps } from './local-steps.ts'
 import { omitRepeatedModels } from './repeated-models.ts'
 import { asInRounds, isOutage } from './round-rule.ts'
 import type { LocalStepsOptions } from './stages.ts'
-import { choosesCompressibleScales, fewRounds } from './updates/error-feedback.ts'
+import { choosesCompressibleScales } from './updates/error-feedback.ts'
 import { positionTags } from './updates/fetch-position.ts'
 import { updateTags, updateWindow } from './updates/positions.ts'
-import type { Bits } from './updates/quantisation.ts'
 import { quantisedLength } from './updates/update-passes.ts'
-import {
-  maxExactParameters,
-  sendsExactParameters,
-  updateBytes,
-  updateDecoder,
-  updateFormatOf,
-} from './updates/updates.ts'
+import { sendsExactParameters, updateBytes, updateDecoder, updateFormatOf } from './updates/updates.ts'
 
 export const localStepsRow = protocolRow(
   'Robust local steps: peers train alone for several steps, and then exchange quantised updates. `training.steps` counts these rounds.',

@@ -9,6 +9,7 @@ import { isMeasuringStep, measureStatistics } from '../agreement/measuring-round
 import type { ModelExchanges } from '../agreement/model-exchanges.ts'
 import { type AgreementReport, reportWork, type StepReport } from '../agreement/step-report.ts'
 import type { StepTimer } from '../agreement/step-timer.ts'
+import type { Bits } from '../gar/kernels/quantisation.ts'
 import { leewayPass, watchClamp } from '../gar/leeway.ts'
 import { subtractFrom } from '../gar/threads/stored-passes.ts'
 import type { Mesh, Step } from '../messaging/mesh.ts'
@@ -26,7 +27,6 @@ import type { RoundStore } from './round-store.ts'
 import type { RuleMemory } from './rule-memory.ts'
 import type { ErrorFeedback } from './updates/error-feedback.ts'
 import { type PublishedPositions, updateTags } from './updates/positions.ts'
-import type { Bits } from './updates/quantisation.ts'
 import type { Position } from './updates/updates.ts'
 
 export interface LocalStepsOptions extends ModelExchanges {

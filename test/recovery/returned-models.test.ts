@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setTimeout } from 'node:timers/promises'
-import { maxExactParameters } from '../../src/local-steps/updates/updates.ts'
+import { maxExactParameters } from '../../src/gar/kernels/quantisation.ts'
 import { quadraticLearner } from '../../src/model/quadratic-learner.ts'
 import { returningSwarms } from '../virtual/schedule.ts'
 import { simulateDaemons } from '../virtual/swarm.ts'

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { conclusionLines } from '../../src/commands/shared/peer-lines.ts'
-import { maxExactParameters } from '../../src/local-steps/updates/updates.ts'
+import { maxExactParameters } from '../../src/gar/kernels/quantisation.ts'
 import { wrapLearner } from '../../src/model/learner.ts'
 import { quadraticLearner } from '../../src/model/quadratic-learner.ts'
 import type { SwarmInput } from '../../src/swarm-file/swarm-schema.ts'

@@ -1,6 +1,6 @@
 /** A learner whose weights count the rounds, so that lost training shows, however soon a model converges again. */
 
-import { maxExactParameters } from '../../src/local-steps/updates/updates.ts'
+import { maxExactParameters } from '../../src/gar/kernels/quantisation.ts'
 import type { Learner } from '../../src/model/learner.ts'
 
 /** A dimension for each encoding of updates (src/local-steps/README.md). */

@@ -2,7 +2,7 @@
  * The invariant of recovery: no honest member trains from a model older than the newest one that f + 1 reachable honest
  * members hold.
  */
-import { maxExactParameters } from '../../src/local-steps/updates/updates.ts'
+import { maxExactParameters } from '../../src/gar/kernels/quantisation.ts'
 import { plainRounds } from '../scenarios/lost-training/round-length.ts'
 import { countersOf, speeds } from './counting-learner.ts'
 import type { Life, Machine } from './machine.ts'

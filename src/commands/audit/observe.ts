@@ -1,6 +1,6 @@
 /** What the other members see of a member. */
 
-import type { Bits } from '../../local-steps/updates/quantisation.ts'
+import type { Bits } from '../../gar/kernels/quantisation.ts'
 import { encodeUpdate, movePosition, positionAt, updateDecoder } from '../../local-steps/updates/updates.ts'
 import type { Learner } from '../../model/learner.ts'
 

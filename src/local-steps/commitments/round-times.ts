@@ -1,8 +1,8 @@
 import type { AgreementWait } from '../../agreement/averaging-agreement.ts'
+import type { Bits } from '../../gar/kernels/quantisation.ts'
 import type { ProtocolPlan } from '../../protocols/protocol.ts'
 import type { RoundWaiting } from '../../waiting/interfaces.ts'
 import { type WaitSettings, type WaitTimes, waitTimes } from '../../waiting/wait-times.ts'
-import type { Bits } from '../updates/quantisation.ts'
 import { updateBytes, updateFormatOf } from '../updates/updates.ts'
 
 export function roundTimes(settings: WaitSettings, plan: ProtocolPlan, bits: Bits): WaitTimes {

@@ -7,10 +7,10 @@
  * src/agreement/PROOFS.md 13 has the bound that follows.
  */
 import { type BlockMemory, blockMemory, rowLength } from '../../gar/kernels/block-memory.ts'
+import { scaleGroupLength, sumGroupSquares } from '../../gar/kernels/quantisation.ts'
 import type { BlockPass } from '../../util/block-pass.ts'
 import type { BytesOrFile } from '../../util/stored-data.ts'
 import { sumOf } from '../../util/typed-array.ts'
-import { scaleGroupLength, sumGroupSquares } from '../updates/quantisation.ts'
 
 /** The default rule stays below 1. The margin is for quantisation errors, and for other rules. */
 const maxResultPerTrained = 2

@@ -6,6 +6,7 @@
  * model can compute that update, and compares the two. So nobody can claim to be idle, and send something else.
  */
 import { blockMemoryFor } from '../../gar/kernels/block-memory.ts'
+import { quantiseInto } from '../../gar/kernels/quantisation.ts'
 import type { ProtocolPlan } from '../../protocols/protocol.ts'
 import type { BlockPass } from '../../util/block-pass.ts'
 import {
@@ -19,7 +20,6 @@ import {
 import { bytesOf } from '../../util/typed-array.ts'
 import type { RoundStore } from '../round-store.ts'
 import type { Feedback } from '../updates/encode-pass.ts'
-import { quantiseInto } from '../updates/quantisation.ts'
 import { blocksOf, type Move, sameBytesPass, updateHeaderBytes } from '../updates/update-passes.ts'
 import type { Position, Update } from '../updates/updates.ts'
 

@@ -10,6 +10,7 @@
  * already has.
  */
 import type { AgreementReport, StepReport } from '../../agreement/step-report.ts'
+import { type Bits, dequantise, quantise } from '../../gar/kernels/quantisation.ts'
 import type { Step } from '../../messaging/mesh.ts'
 import { distance, subtract } from '../../protocols/vectors.ts'
 import { hasBehaviour } from '../../util/behaviours.ts'
@@ -17,7 +18,6 @@ import type { BlockPass } from '../../util/block-pass.ts'
 import { type BytesOrFile, readInto, readLength } from '../../util/stored-data.ts'
 import { bytesOf } from '../../util/typed-array.ts'
 import { agreeIfDue, type LocalStepsRun, loadModel } from '../stages.ts'
-import { type Bits, dequantise, quantise } from './quantisation.ts'
 
 /** The rule withstands f coarse positions, and f attackers could fake a restart. So only more than f count. */
 export const isCoarse = ({ positions, options }: LocalStepsRun, step: Step): boolean =>

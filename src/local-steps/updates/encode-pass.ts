@@ -1,10 +1,15 @@
 /** The pass that encodes an update (updates.ts has the format). Each block takes all its steps while it is in the cache. */
 import { type BlockMemory, blockMemoryFor } from '../../gar/kernels/block-memory.ts'
+import {
+  addQuantised,
+  quantiseInto,
+  scaleGroupLength,
+  sumGroupSquares,
+} from '../../gar/kernels/quantisation.ts'
 import type { BlockPass } from '../../util/block-pass.ts'
 import { sha256OfPieces, toHex } from '../../util/digest.ts'
 import { type BytesOrFile, readInto } from '../../util/stored-data.ts'
 import { allFinite, bytesOf, copyInto, sumOf } from '../../util/typed-array.ts'
-import { addQuantised, quantiseInto, scaleGroupLength, sumGroupSquares } from './quantisation.ts'
 import {
   blocksOf,
   type Move,

@@ -7,15 +7,13 @@
  *
  * The error is not saved. A restart loses at most half a scale in each coordinate, and so does a late update.
  */
+import { fewRounds } from '../../gar/kernels/quantisation.ts'
 import type { Step } from '../../messaging/mesh.ts'
 import type { RunOptions } from '../../protocols/protocol.ts'
 import { hasBehaviour } from '../../util/behaviours.ts'
 import type { RoundStore } from '../round-store.ts'
 import type { Feedback } from './encode-pass.ts'
 import { quantisedLength, type UpdateFormat } from './update-passes.ts'
-
-/** In a run of at most this many rounds, the last quantisation error is a notable part of all training. */
-export const fewRounds = 3
 
 /** Only compression turns larger scales into fewer bytes. An update with fewer values is gossiped uncompressed. */
 const minCompressedLength = 2 ** 17

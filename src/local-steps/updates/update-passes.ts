@@ -9,11 +9,6 @@ import {
   blockMemoryFor,
   rowLength,
 } from '../../gar/kernels/block-memory.ts'
-import type { FaultKind } from '../../messaging/fault.ts'
-import type { BlockPass } from '../../util/block-pass.ts'
-import { sha256Bytes, sha256OfPieces, toHex } from '../../util/digest.ts'
-import { type BytesOrFile, type ReservedFile, readInto } from '../../util/stored-data.ts'
-import { allFinite, bytesOf } from '../../util/typed-array.ts'
 import {
   addQuantised,
   type Bits,
@@ -21,7 +16,12 @@ import {
   quantisedFault,
   quantisedRanges,
   scaleGroupLength,
-} from './quantisation.ts'
+} from '../../gar/kernels/quantisation.ts'
+import type { FaultKind } from '../../messaging/fault.ts'
+import type { BlockPass } from '../../util/block-pass.ts'
+import { sha256Bytes, sha256OfPieces, toHex } from '../../util/digest.ts'
+import { type BytesOrFile, type ReservedFile, readInto } from '../../util/stored-data.ts'
+import { allFinite, bytesOf } from '../../util/typed-array.ts'
 
 /** How the members of a swarm encode their updates. */
 export interface UpdateFormat {

@@ -18,6 +18,7 @@
  * block-store.ts has those in files.
  */
 
+import { maxExactParameters, quantisedBytes } from '../../gar/kernels/quantisation.ts'
 import type { Decoded, Decoder } from '../../messaging/codec.ts'
 import { guardsMomentum } from '../../protocols/parse-optimiser.ts'
 import { claimsSizes, type ProtocolPlan } from '../../protocols/protocol.ts'
@@ -33,7 +34,6 @@ import {
 } from '../../util/stored-data.ts'
 import { bytesOf, declareFrozen } from '../../util/typed-array.ts'
 import { encodeUpdatePass, type Feedback } from './encode-pass.ts'
-import { quantisedBytes } from './quantisation.ts'
 import {
   applyUpdatePass,
   type Move,
@@ -73,9 +73,6 @@ export interface EncodedUpdate {
 }
 
 const maxSize = 2 ** 32 - 1
-
-/** As float32, this many parameters take 40 kB. They fit into one gossip message, whose latency outweighs its size. */
-export const maxExactParameters = 10_000
 
 export function updateBytes(dimension: number, format: UpdateFormat): number {
   const quantised = quantisedLength(dimension, format)

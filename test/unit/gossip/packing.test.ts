@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { zstdCompressSync } from 'node:zlib'
+import { quantise } from '../../../src/gar/kernels/quantisation.ts'
 import { chunkBytes } from '../../../src/gossip/chunks.ts'
 import { packChunk, unpackChunk } from '../../../src/gossip/packing.ts'
-import { quantise } from '../../../src/local-steps/updates/quantisation.ts'
 import { seededRandom } from '../../../src/util/prng.ts'
 
 const random = seededRandom(1, 'packing')

@@ -1,7 +1,7 @@
 /** Members resume together, but one of them from another model. So the others must download its position. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { maxExactParameters } from '../../../../src/local-steps/updates/updates.ts'
+import { maxExactParameters } from '../../../../src/gar/kernels/quantisation.ts'
 import { synchronousWait } from '../../../../src/messaging/exchange.ts'
 import { wrapMesh } from '../../../../src/messaging/wrap-mesh.ts'
 import { quadraticLearner } from '../../../../src/model/quadratic-learner.ts'

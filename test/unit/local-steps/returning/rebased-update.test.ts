@@ -1,10 +1,11 @@
 /** The first update after a restart, at a receiver that began the round with the same model or with another one. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { maxExactParameters } from '../../../../src/gar/kernels/quantisation.ts'
 import { baseAt } from '../../../../src/local-steps/returning/rebased-update.ts'
 import { memoryStore } from '../../../../src/local-steps/round-store.ts'
 import { PublishedPositions } from '../../../../src/local-steps/updates/positions.ts'
-import { encodeUpdate, maxExactParameters, positionAt } from '../../../../src/local-steps/updates/updates.ts'
+import { encodeUpdate, positionAt } from '../../../../src/local-steps/updates/updates.ts'
 import { Attendance } from '../../../../src/messaging/deadlines/attendance.ts'
 import type { Mesh } from '../../../../src/messaging/mesh.ts'
 import { wrapMesh } from '../../../../src/messaging/wrap-mesh.ts'

@@ -4,17 +4,18 @@ import { tmpdir } from 'node:os'
 import { test } from 'node:test'
 import { quantisationRatio } from '../../../../src/dashboard/update-norm.ts'
 import { blockMemory } from '../../../../src/gar/kernels/block-memory.ts'
-import { packChunk } from '../../../../src/gossip/packing.ts'
-import { diskStore } from '../../../../src/local-steps/block-store.ts'
-import { distancePass } from '../../../../src/local-steps/optimiser/gap-guard.ts'
-import { memoryStore } from '../../../../src/local-steps/round-store.ts'
-import { errorFeedback, fewRounds } from '../../../../src/local-steps/updates/error-feedback.ts'
 import {
+  fewRounds,
   quantise,
   quantisedBytes,
   quantiseInto,
   sumGroupSquares,
-} from '../../../../src/local-steps/updates/quantisation.ts'
+} from '../../../../src/gar/kernels/quantisation.ts'
+import { packChunk } from '../../../../src/gossip/packing.ts'
+import { diskStore } from '../../../../src/local-steps/block-store.ts'
+import { distancePass } from '../../../../src/local-steps/optimiser/gap-guard.ts'
+import { memoryStore } from '../../../../src/local-steps/round-store.ts'
+import { errorFeedback } from '../../../../src/local-steps/updates/error-feedback.ts'
 import { trainedNormIn } from '../../../../src/local-steps/updates/updates.ts'
 import { distance, subtract } from '../../../../src/protocols/vectors.ts'
 import { ScratchFiles } from '../../../../src/state/scratch-files.ts'

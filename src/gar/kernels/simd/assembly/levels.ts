@@ -1,5 +1,5 @@
 /**
- * Quantisation in groups of 256 values, with the same bits as local-steps/updates/quantisation.ts, which describes
+ * Quantisation in groups of 256 values, with the same bits as gar/kernels/quantisation.ts, which describes
  * the format. `scales` and `packed` are the addresses of the groups' scales and of their packed levels.
  */
 import { allFinite, greater, widenLower, widenUpper } from './lanes'

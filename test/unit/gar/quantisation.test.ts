@@ -2,12 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import fc from 'fast-check'
-import {
-  type Bits,
-  dequantise,
-  quantise,
-  quantisedBytes,
-} from '../../../../src/local-steps/updates/quantisation.ts'
+import { type Bits, dequantise, quantise, quantisedBytes } from '../../../src/gar/kernels/quantisation.ts'
 
 const largestLevels = new Map<Bits, number>([
   [4, 7],

@@ -8,10 +8,11 @@
  * A payload holds all scales (float32, little-endian), followed by all values. Each byte is filled from its lowest bit.
  * Decoding gives exactly the same float32 numbers on every machine.
  */
-import type { Kernel } from '../../gar/kernels/simd/binary.ts'
+
 import type { Decoded } from '../../messaging/codec.ts'
 import type { FaultKind } from '../../messaging/fault.ts'
 import { allFinite, largestSize } from '../../util/typed-array.ts'
+import type { Kernel } from './simd/binary.ts'
 
 export type Bits = 1 | 4 | 8
 
@@ -19,6 +20,12 @@ const blockLength = 256
 /** The number of values that share a scale. */
 export const scaleGroupLength = blockLength
 const scaleBytes = 4
+
+/** As float32, this many parameters take 40 kB. They fit into one gossip message, whose latency outweighs its size. */
+export const maxExactParameters = 10_000
+
+/** In a run of at most this many rounds, the last quantisation error is a notable part of all training. */
+export const fewRounds = 3
 
 export function quantisedBytes(length: number, bits: Bits): number {
   return scaleBytes * countBlocks(length) + Math.ceil((length * bits) / 8)
