@@ -66,6 +66,18 @@ export interface VectorOrigin {
   readonly bytes: BytesOrFile
   /** If present, the vector is `minuend` minus these coordinates. A shorter `minuend` continues with zeros. */
   readonly minuend?: Float32Array
+  /** If present, `bytes` hold the coordinates in this form instead. */
+  readonly quantised?: QuantisedForm
+}
+
+/** The parts of a quantised vector (gar/kernels/quantised-vector.ts). */
+export interface QuantisedForm {
+  readonly bits: 4 | 8
+  readonly dimension: number
+  /** How many of the first coordinates are quantised. */
+  readonly parameters: number
+  /** The groups among these that also come as float32, in ascending order. */
+  readonly exactGroups: readonly number[]
 }
 
 export type Vector = Float32Array | StoredVector

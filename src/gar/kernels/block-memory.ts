@@ -34,6 +34,7 @@ export class BlockMemory {
   readonly #memory = createSharedMemory(1, 2 ** 16)
   readonly #space = new Workspace(this.#memory)
   readonly #addresses: number[] = []
+  readonly #spareAddresses: number[] = []
   /** The SIMD functions, which take a row's `byteOffset` as its address. Undefined if they cannot run. */
   readonly simd: Kernel | undefined
   /** Kernels of the rules that read and write rows in place. */
@@ -53,6 +54,12 @@ export class BlockMemory {
     this.#addresses[index] ??= this.#keep(index, 4 * rowLength)
     // The kernels recognise a row by the memory's current buffer.
     return new Float32Array(this.#memory.buffer, this.#addresses[index], length)
+  }
+
+  /** Like `row`, for a function that a pass calls while its own rows are in use. */
+  spareRow(index: number, length: number): Float32Array {
+    this.#spareAddresses[index] ??= this.#keep(index, 4 * rowLength)
+    return new Float32Array(this.#memory.buffer, this.#spareAddresses[index], length)
   }
 
   /** Returns a block of `vector`, which the caller must not change. A vector outside this memory is copied to `row`. */

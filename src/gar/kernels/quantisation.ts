@@ -9,12 +9,13 @@
  * Decoding gives exactly the same float32 numbers on every machine.
  */
 
-import type { Decoded } from '../../messaging/codec.ts'
-import type { FaultKind } from '../../messaging/fault.ts'
 import { allFinite, largestSize } from '../../util/typed-array.ts'
 import type { Kernel } from './simd/binary.ts'
 
 export type Bits = 1 | 4 | 8
+
+/** What can be wrong with a payload. Each is the fault of its sender. */
+export type PayloadFault = 'CODEC_WRONG_LENGTH' | 'CODEC_OUT_OF_RANGE' | 'CODEC_NOT_FINITE'
 
 const blockLength = 256
 /** The number of values that share a scale. */
@@ -76,7 +77,7 @@ export function quantise(vector: Float32Array, bits: Bits, minScales?: Float32Ar
   return payload
 }
 
-function scaleOf(block: Float32Array, bits: Bits, minScale: number | undefined): number {
+export function scaleOf(block: Float32Array, bits: Bits, minScale: number | undefined): number {
   if (bits === 1) return meanSize(block)
   const smallest = Math.fround(largestSize(block) / largestLevel(bits))
   return minScale === undefined ? smallest : roundScaleUp(Math.max(smallest, minScale))
@@ -92,7 +93,11 @@ function roundScaleUp(scale: number): number {
   return scaleView.getFloat32(0)
 }
 
-export function dequantise(payload: Uint8Array, length: number, bits: Bits): Decoded<Float32Array> {
+export function dequantise(
+  payload: Uint8Array,
+  length: number,
+  bits: Bits,
+): { readonly value: Float32Array } | { readonly fault: PayloadFault } {
   if (payload.length !== quantisedBytes(length, bits)) return { fault: 'CODEC_WRONG_LENGTH' }
   const scales = new DataView(payload.buffer, payload.byteOffset)
   const packed = payload.subarray(scaleBytes * countBlocks(length))
@@ -114,10 +119,18 @@ export function dequantise(payload: Uint8Array, length: number, bits: Bits): Dec
   return { fault: value.includes(Number.NaN) ? 'CODEC_OUT_OF_RANGE' : 'CODEC_NOT_FINITE' }
 }
 
+/** Returns one value of a valid payload of `length` values. */
+export function dequantiseOne(payload: DataView, length: number, bits: Bits, index: number): number {
+  const perByte = 8 / bits
+  const scale = payload.getFloat32(scaleBytes * Math.floor(index / blockLength), true)
+  const byte = payload.getUint8(scaleBytes * countBlocks(length) + Math.floor(index / perByte))
+  return scale * (levelsByByte[bits][256 * (index % perByte) + byte] as number)
+}
+
 /**
  * Like `quantise`, into `payload`. Returns false if a value is not finite.
  *
- * Here and in the next three functions, the arrays must lie in the memory of `simd`. Without `simd`, or with a last block
+ * Here and in the next four functions, the arrays must lie in the memory of `simd`. Without `simd`, or with a last block
  * of fewer than 256 values, plain loops do the work.
  */
 export function quantiseInto(
@@ -173,13 +186,29 @@ export function addQuantised(
   return allFinite(sums)
 }
 
+/** Like `dequantise`, for a valid payload. */
+export function dequantiseInto(
+  payload: Uint8Array,
+  bits: Bits,
+  into: Float32Array,
+  simd: Kernel | undefined,
+): void {
+  if (simd !== undefined && into.length % blockLength === 0) {
+    simd.unpackLevels(into.byteOffset, ...levelsIn(payload, into.length, bits))
+    return
+  }
+  const decoded = dequantise(payload, into.length, bits)
+  if ('fault' in decoded) throw new TypeError(`a payload that was checked has the fault ${decoded.fault}`)
+  into.set(decoded.value)
+}
+
 /** Returns the fault that `dequantise` would find. Decodes the payload only if it is unusual. */
 export function quantisedFault(
   payload: Uint8Array,
   length: number,
   bits: Bits,
   simd: Kernel | undefined,
-): FaultKind | undefined {
+): PayloadFault | undefined {
   if (length % blockLength === 0 && simd?.areOrdinaryLevels(...levelsIn(payload, length, bits)))
     return undefined
   const decoded = dequantise(payload, length, bits)
@@ -214,7 +243,7 @@ function countBlocks(length: number): number {
   return Math.ceil(length / blockLength)
 }
 
-function largestLevel(bits: Bits): number {
+export function largestLevel(bits: Bits): number {
   return (1 << (bits - 1)) - 1
 }
 

@@ -1,12 +1,6 @@
 /** The passes of a rule over vectors in files. They give the same bits as those over vectors in memory. */
 import type { BlockPass } from '../../util/block-pass.ts'
-import {
-  type BytesOrFile,
-  isInMemory,
-  readInto,
-  type Vector,
-  type VectorOrigin,
-} from '../../util/stored-data.ts'
+import { isInMemory, readInto, type Vector, type VectorOrigin } from '../../util/stored-data.ts'
 import { bytesOf, copyInto } from '../../util/typed-array.ts'
 import {
   type BlockMemory,
@@ -16,6 +10,7 @@ import {
   rowLength,
 } from '../kernels/block-memory.ts'
 import { type Kernels, type Rows, stripeLength } from '../kernels/kernels.ts'
+import { readQuantised } from '../kernels/quantised-vector.ts'
 import { referenceKernels } from '../kernels/reference.ts'
 import type { DifferenceKernel, DifferenceKernels, Differences } from '../kernels/simd/difference-kernels.ts'
 import { type CombinationPass, distanceCount, mirrorDistances, type ReductionPass } from '../plan.ts'
@@ -129,7 +124,9 @@ function fusedKernels(
   { origins, kernels }: StoredInputs,
   { mixes, withStart }: ReductionPass | CombinationPass,
 ): DifferenceKernels | undefined {
-  const areDifferences = origins.every(({ minuend }) => minuend && minuend === origins[0]?.minuend)
+  const areDifferences = origins.every(
+    ({ minuend, quantised }) => !quantised && minuend && minuend === origins[0]?.minuend,
+  )
   const arePlain = mixes.length === 0 && !withStart
   return areDifferences && arePlain && kernels !== 'reference' ? memoryOf(origins).fused : undefined
 }
@@ -192,8 +189,12 @@ function sampleOrigins(origins: readonly VectorOrigin[], block: BlockRange, stri
   const count = Math.ceil(block.length / stride)
   const first = memory.row(0, count)
   let loaded: Float32Array | undefined
-  return origins.map(({ bytes, minuend }, i) => {
-    const row = sample(blockMemoryFor([bytes]).read(bytes, block, 1 + i), stride, memory.row(1 + i, count))
+  return origins.map((origin, i) => {
+    const { bytes, minuend, quantised } = origin
+    const values = quantised
+      ? readRow(origin, block.from, memory.row(1 + i, block.length))
+      : blockMemoryFor([bytes]).read(bytes, block, 1 + i)
+    const row = sample(values, stride, memory.row(1 + i, count))
     if (minuend === undefined) return row
     if (minuend !== loaded) sample(minuend.subarray(block.from), stride, first)
     loaded = minuend
@@ -214,8 +215,9 @@ function readOrigins(origins: readonly VectorOrigin[], from: number, length: num
   const memory = blockMemory()
   const first = memory.row(0, length)
   let loaded: Float32Array | undefined
-  return origins.map(({ bytes, minuend }, i) => {
-    const row = readRow(bytes, from, memory.row(1 + i, length))
+  return origins.map((origin, i) => {
+    const { minuend } = origin
+    const row = readRow(origin, from, memory.row(1 + i, length))
     if (minuend === undefined) return row
     if (minuend !== loaded) readMinuend(minuend, from, first)
     loaded = minuend
@@ -224,8 +226,9 @@ function readOrigins(origins: readonly VectorOrigin[], from: number, length: num
   })
 }
 
-function readRow(bytes: BytesOrFile, from: number, row: Float32Array): Float32Array {
-  readInto(bytes, 4 * from, bytesOf(row))
+function readRow({ bytes, quantised }: VectorOrigin, from: number, row: Float32Array): Float32Array {
+  if (quantised) readQuantised(bytes, quantised, from, row)
+  else readInto(bytes, 4 * from, bytesOf(row))
   return row
 }
 

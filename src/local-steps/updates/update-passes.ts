@@ -15,8 +15,8 @@ import {
   quantisedBytes,
   quantisedFault,
   quantisedRanges,
-  scaleGroupLength,
 } from '../../gar/kernels/quantisation.ts'
+import { blocksBetween } from '../../gar/kernels/quantised-vector.ts'
 import type { FaultKind } from '../../messaging/fault.ts'
 import type { BlockPass } from '../../util/block-pass.ts'
 import { sha256Bytes, sha256OfPieces, toHex } from '../../util/digest.ts'
@@ -162,10 +162,7 @@ export function* blocksOf(
   const { bits } = format
   const parameters = quantisedLength(dimension, format)
   const row = bytesOf(memory.row(0, rowLength))
-  // A last, shorter group is a block of its own, because the SIMD functions take only whole groups.
-  const whole = parameters - (parameters % scaleGroupLength)
-  for (let from = 0, length = 0; from < parameters; from += length) {
-    length = from < whole ? Math.min(rowLength, whole - from) : parameters - from
+  for (const { from, length } of blocksBetween(0, parameters)) {
     const content = row.subarray(0, quantisedBytes(length, bits))
     const ranges = quantisedRanges(parameters, from, length, bits)
     yield { from, length, memory, isExact: false, content, ranges }

@@ -69,6 +69,8 @@ export interface Kernel {
     out: number,
   ): void
   subtractRows(a: number, b: number, bytes: number, out: number): void
+  roundStochastically(row: number, groups: number, bits: number, scales: number, counter: number): void
+  unpackLevels(out: number, groups: number, bits: number, scales: number, packed: number): void
   /** These three work on quantised groups of 256 values; assembly/levels.ts describes them. */
   packLevels(
     row: number,

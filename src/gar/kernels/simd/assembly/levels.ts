@@ -78,24 +78,15 @@ function sumOfLanes(x: v128): f32 {
 /** Quantises the float32 values at `row`. Returns false if one is not finite. `minScales` is 0 if there are none. */
 export function packLevels(row: usize, groups: i32, bits: i32, scales: usize, packed: usize, minScales: usize): bool {
   for (let group: i32 = 0; group < groups; group++, row += groupBytes, scales += 4, packed += 32 * bits) {
-    let seen = i32x4.splat(0)
-    for (let k: usize = 0; k < groupBytes; k += 64) {
-      seen = greater(greater(seen, v128.load(row + k)), v128.load(row + k, 16))
-      seen = greater(greater(seen, v128.load(row + k, 32)), v128.load(row + k, 48))
-    }
+    const seen = greatestOfGroup(row)
     if (!allFinite(seen)) return false
     if (bits == 1) {
       store<f32>(scales, packSigns(row, packed))
       continue
     }
-    seen = i32x4.max_u(seen, i32x4.shuffle(seen, seen, 2, 3, 0, 1))
-    seen = i32x4.max_u(seen, i32x4.shuffle(seen, seen, 1, 0, 3, 2))
     const largest = (1 << (bits - 1)) - 1
-    let scale = reinterpret<f32>(i32x4.extract_lane(seen, 0) >>> 1) / <f32>largest
-    if (minScales != 0) {
-      const unrounded = reinterpret<u32>(max(scale, load<f32>(minScales + 4 * group)))
-      scale = reinterpret<f32>((unrounded + droppedScaleBits) & ~droppedScaleBits)
-    }
+    let scale = largestSize(seen) / <f32>largest
+    if (minScales != 0) scale = roundScaleUp(max(scale, load<f32>(minScales + 4 * group)))
     store<f32>(scales, scale)
     // A scale of 0 gives the level 0.
     if (scale == 0) scale = Infinity
@@ -114,6 +105,60 @@ export function packLevels(row: usize, groups: i32, bits: i32, scales: usize, pa
     }
   }
   return true
+}
+
+/** Rounds the finite values at `row` in place, as stochastic-rounding.ts does, and stores each group's scale. */
+export function roundStochastically(row: usize, groups: i32, bits: i32, scales: usize, counter: i32): void {
+  const largest = <f32>((1 << (bits - 1)) - 1)
+  const lowest = f32x4.splat(-largest)
+  const highest = f32x4.splat(largest)
+  let counters = i32x4.add(i32x4.splat(counter), i32x4(0, 1, 2, 3))
+  for (; groups > 0; groups--, scales += 4) {
+    const scale = roundScaleUp(largestSize(greatestOfGroup(row)) / largest)
+    store<f32>(scales, scale)
+    const factor = f32x4.splat(scale)
+    const divisor = f32x4.splat(scale == 0 ? Infinity : scale)
+    for (const end = row + groupBytes; row < end; row += 16) {
+      const levels = f32x4.floor(f32x4.add(f32x4.div(v128.load(row), divisor), uniformAt(counters)))
+      v128.store(row, f32x4.mul(f32x4.pmin(f32x4.pmax(levels, lowest), highest), factor))
+      counters = i32x4.add(counters, i32x4.splat(4))
+    }
+  }
+}
+
+// @ts-expect-error: decorator
+@inline
+function uniformAt(counters: v128): v128 {
+  const first = i32x4.mul(v128.xor(counters, i32x4.shr_u(counters, 16)), i32x4.splat(0x7feb352d))
+  const second = i32x4.mul(v128.xor(first, i32x4.shr_u(first, 15)), i32x4.splat(0x846ca68b))
+  const odd = v128.or(i32x4.shr_u(second, 15), i32x4.splat(1))
+  return f32x4.mul(f32x4.convert_i32x4_s(odd), f32x4.splat(1.0 / 131072.0))
+}
+
+/** Folds all values of a group by `greater`. */
+// @ts-expect-error: decorator
+@inline
+function greatestOfGroup(row: usize): v128 {
+  let seen = i32x4.splat(0)
+  for (let k: usize = 0; k < groupBytes; k += 64) {
+    seen = greater(greater(seen, v128.load(row + k)), v128.load(row + k, 16))
+    seen = greater(greater(seen, v128.load(row + k, 32)), v128.load(row + k, 48))
+  }
+  return seen
+}
+
+// @ts-expect-error: decorator
+@inline
+function largestSize(seen: v128): f32 {
+  const ofPairs = i32x4.max_u(seen, i32x4.shuffle(seen, seen, 2, 3, 0, 1))
+  const ofAll = i32x4.max_u(ofPairs, i32x4.shuffle(ofPairs, ofPairs, 1, 0, 3, 2))
+  return reinterpret<f32>(i32x4.extract_lane(ofAll, 0) >>> 1)
+}
+
+// @ts-expect-error: decorator
+@inline
+function roundScaleUp(scale: f32): f32 {
+  return reinterpret<f32>((reinterpret<u32>(scale) + droppedScaleBits) & ~droppedScaleBits)
 }
 
 /** Returns 16 rounded quotients as signed bytes. `divisor` has float64 lanes. */
@@ -186,6 +231,22 @@ export function addLevelsInto(out: usize, row: usize, groups: i32, bits: i32, sc
     }
   }
   return allFinite(seen)
+}
+
+/** Stores level times scale at `out`. */
+export function unpackLevels(out: usize, groups: i32, bits: i32, scales: usize, packed: usize): void {
+  for (; groups > 0; groups--, scales += 4) {
+    const scale = v128.load32_splat(scales)
+    for (const end = out + groupBytes; out < end; out += 64, packed += 2 * bits) {
+      const levels = sixteenLevels(packed, bits)
+      const first = i16x8.extend_low_i8x16_s(levels)
+      const second = i16x8.extend_high_i8x16_s(levels)
+      v128.store(out, f32x4.mul(f32x4.convert_i32x4_s(i32x4.extend_low_i16x8_s(first)), scale))
+      v128.store(out, f32x4.mul(f32x4.convert_i32x4_s(i32x4.extend_high_i16x8_s(first)), scale), 16)
+      v128.store(out, f32x4.mul(f32x4.convert_i32x4_s(i32x4.extend_low_i16x8_s(second)), scale), 32)
+      v128.store(out, f32x4.mul(f32x4.convert_i32x4_s(i32x4.extend_high_i16x8_s(second)), scale), 48)
+    }
+  }
 }
 
 /** Unpacks 16 levels into signed bytes. */
