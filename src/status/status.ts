@@ -216,10 +216,16 @@ const currentStatus = z.object({
        * - `distance`: the vector's distance from the aggregate, divided by the median of all vectors' distances. A
        *   typical vector has a value near 1.
        * - `length`: its own length, divided by the median length.
+       * - `cosine`: its cosine with the mean direction of the other vectors.
        * - `weight`: the vector's weight in the aggregate. Absent if the weight differs between coordinates.
        */
       influence: z
-        .object({ distance: z.number(), length: z.number().optional(), weight: z.number().optional() })
+        .object({
+          distance: z.number(),
+          length: z.number().optional(),
+          cosine: z.number().optional(),
+          weight: z.number().optional(),
+        })
         .optional(),
       /** What happened to the member since this peer started. */
       history: z

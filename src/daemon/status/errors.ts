@@ -86,9 +86,9 @@ export const findingSentences: Sentences<SiteFinding> = {
    */
   FINDING_UPDATES: ({ member, ratio, rounds }) =>
     `${member === undefined ? 'This peer' : `The member ${member}`} has sent updates of about ${rounded(ratio)} times the median norm or ${ratio < 1 ? 'less' : 'more'}, in ${rounds} rounds in a row. ${findingAdvice.FINDING_UPDATES}`,
-  /** A member's updates are [far larger than its number of samples explains](docs/guides/monitoring.md). */
-  FINDING_OVERSIZED: ({ member, oversized, steps }) =>
-    `${member === undefined ? 'This peer' : `The member ${member}`} has sent updates over ${oversizedFactor} times as large as its number of samples explains, in ${oversized} of the first ${steps} rounds. ${findingAdvice.FINDING_OVERSIZED}`,
+  /** A member's updates are [far larger than its number of samples explains](docs/guides/monitoring.md). Under LEARN, they must also point against all others. */
+  FINDING_OVERSIZED: ({ member, oversized, steps, isReversed }) =>
+    `${member === undefined ? 'This peer' : `The member ${member}`} has sent updates over ${oversizedFactor} times as large as ${isReversed ? "the others', and in the opposite direction" : 'its number of samples explains'}, in ${oversized} of the first ${steps} rounds. ${findingAdvice.FINDING_OVERSIZED}`,
   /**
    * The rule mostly ignores another member, which may be a victim of attackers. The thresholds are those of
    * `DAEMON_MOSTLY_IGNORED`.

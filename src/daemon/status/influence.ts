@@ -7,11 +7,13 @@
  * differ from those that the others sign in the record.
  */
 
+import { norm, scalarProduct } from '../../attack/vector-attack.ts'
 import { watchWeights } from '../../gar/explain.ts'
+import { quantisedSampler } from '../../gar/kernels/quantised-vector.ts'
 import type { Pipeline } from '../../gar/pipeline.ts'
 import type { Plan } from '../../gar/plan.ts'
 import { cappedShares } from '../../gar/rules/lenient.ts'
-import { distance as distanceBetween } from '../../protocols/vectors.ts'
+import { distance as distanceBetween, subtract, weightedSum } from '../../protocols/vectors.ts'
 import { blockReader, isInMemory, type Vector } from '../../util/stored-data.ts'
 
 type Prepare = Pipeline['prepare']
@@ -25,6 +27,8 @@ export interface Influence {
   readonly distance: number
   /** The vector's own length, divided and estimated in the same way. */
   readonly length?: number
+  /** The cosine between the vector and the mean direction of all others, estimated in the same way. 0 without a direction. */
+  readonly cosine?: number
   /**
    * The weight of the vector in the aggregate. Absent if the weight differs between coordinates, as for a
    * median.
@@ -121,9 +125,15 @@ export class InfluenceObserver {
     const center = sampleOf(aggregate, aggregate.length)
     const samples = vectors.map((vector) => sampleOf(vector, aggregate.length))
     const lengths = relativeDistances(samples, new Float32Array(center.length))
+    const cosines = cosinesToOthers(samples)
     const influences = relativeDistances(samples, center).map((distance, i) => {
       const weight = weights?.[i]
-      return { distance, length: lengths[i] ?? 1, ...(weight !== undefined && { weight }) }
+      return {
+        distance,
+        length: lengths[i] ?? 1,
+        cosine: cosines[i] ?? 0,
+        ...(weight !== undefined && { weight }),
+      }
     })
     this.#influences.set(aggregate, influences)
     return aggregate
@@ -155,13 +165,31 @@ function sampleOf(vector: Vector, length: number): Float32Array {
 /** Reads positions in memory directly, because `read` creates several views for each coordinate. */
 function coordinateReader(vector: Vector): (k: number) => number {
   if (isInMemory(vector)) return (k) => vector[k] ?? 0
-  const { bytes, minuend } = vector.origin ?? {}
+  const { bytes, minuend, quantised } = vector.origin ?? {}
+  if (bytes instanceof Uint8Array && quantised !== undefined) return quantisedSampler(bytes, quantised)
   if (bytes instanceof Uint8Array && minuend !== undefined) {
     const values = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
     return (k) => (minuend[k] ?? 0) - values.getFloat32(4 * k, true)
   }
   const read = blockReader(vector, 1)
   return (k) => read(k)[0] ?? 0
+}
+
+/** Each vector counts with the length 1, so that a long one cannot decide the others' direction. */
+function cosinesToOthers(samples: readonly Float32Array[]): number[] {
+  const length = samples[0]?.length ?? 0
+  const directions = samples.map((vector) =>
+    weightedSum([{ weight: 1 / (norm(vector) || 1), vector }], length),
+  )
+  const sum = weightedSum(
+    directions.map((vector) => ({ weight: 1, vector })),
+    length,
+  )
+
+  return directions.map((direction) => {
+    const others = subtract(sum, direction)
+    return scalarProduct(direction, others) / norm(others) || 0
+  })
 }
 
 function relativeDistances(samples: readonly Float32Array[], center: Float32Array): number[] {

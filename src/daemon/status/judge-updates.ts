@@ -18,6 +18,8 @@ export interface MeasuredUpdate {
   readonly length: number
   /** The member's number of samples, or 0 if it is unknown. */
   readonly size: number
+  /** `Influence.cosine`. Only for the gradients of LEARN, which has no sizes. */
+  readonly cosine?: number | undefined
 }
 
 export interface UpdateComparison {

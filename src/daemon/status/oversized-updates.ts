@@ -4,9 +4,11 @@
  * Only the start counts. Once the others have converged, an honest site with unusual data can send ten times their norm.
  * And the median is no reference, because attackers can lower the median norm while they raise the median size.
  *
- * The check needs a rule that weighs sizes. It misses an attacker that claims no size, claims one that explains its
+ * Outside LEARN, the check needs a rule that weighs sizes. It misses an attacker that claims no size, claims one that explains its
  * norm, or starts after round 4. A daemon that restarts before the finding can miss it too. bench/robustness/naming
  * measures it.
+ *
+ * LEARN has no sizes, so a large site may send any norm. There, an update must also point against all others.
  */
 import type { PeerId, Step } from '../../messaging/mesh.ts'
 import type { MeasuredUpdate, UpdateComparison } from './judge-updates.ts'
@@ -19,8 +21,12 @@ const [firstVerdictStep, lastVerdictStep] = [10, 30]
 const minOversizedShare = 0.9
 /** The most that a member gains by claiming a small size. */
 const maxSmallSiteAllowance = 2
+/** Honest gradients of non-IID sites are about orthogonal at the start, and a reversed mean has nearly -1. */
+const maxReversedCosine = -0.7
 
 export interface OversizedEvidence {
+  /** Whether the direction stood in for the number of samples. */
+  readonly isReversed?: true
   readonly oversized: number
   readonly steps: Step
 }
@@ -37,17 +43,24 @@ export class OversizedUpdates {
   readonly #tallies = new Map<PeerId, Tally>()
 
   add(step: Step, update: MeasuredUpdate, comparison: UpdateComparison): void {
-    const factor = unexplainedFactor(update, comparison)
+    const { cosine } = update
+    const factor =
+      cosine === undefined ? unexplainedFactor(update, comparison) : plainFactor(update, comparison)
     if (factor === undefined) return
     const before = this.of(update.peer)
-    const oversized = before.oversized + (factor > oversizedFactor ? 1 : 0)
-    const soundInRow = factor < soundFactor ? before.soundInRow + 1 : 0
+    const isReversed = cosine !== undefined && cosine < maxReversedCosine
+    const isOversized = factor > oversizedFactor && (cosine === undefined || isReversed)
+    const oversized = before.oversized + (isOversized ? 1 : 0)
+    const isSound = cosine === undefined ? factor < soundFactor : cosine > 0
+    const soundInRow = isSound ? before.soundInRow + 1 : 0
     const isDue = step >= firstVerdictStep && step <= lastVerdictStep
     const isNamed = isDue && oversized >= minOversizedShare * step
     this.#tallies.set(update.peer, {
       oversized,
       soundInRow,
-      ...(isNamed && { evidence: { oversized, steps: step } }),
+      ...(isNamed && {
+        evidence: { oversized, steps: step, ...(cosine !== undefined && { isReversed: true }) },
+      }),
     })
   }
 
@@ -71,6 +84,12 @@ function unexplainedFactor(
   // With fewer updates, attackers could supply the reference.
   if (size === 0 || explained.length < 2 * rank) return undefined
   return length / Number(explained.sort((a, b) => b - a)[rank - 1])
+}
+
+/** Like `unexplainedFactor`, as if all members had the same size. */
+function plainFactor(update: MeasuredUpdate, comparison: UpdateComparison): number | undefined {
+  const others = comparison.others.map((other) => ({ ...other, size: 1 }))
+  return unexplainedFactor({ ...update, size: 1 }, { ...comparison, others })
 }
 
 /** Returns the ratio of two honest norms that the ratio of their sites' sizes explains. */

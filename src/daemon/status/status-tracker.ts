@@ -302,9 +302,10 @@ export class StatusTracker {
     this.onStep(report.step, influences, marks)
     this.findings.addUpdates(
       report.step,
-      Array.from(influences, ([peer, { length = 1 }]) => ({
+      Array.from(influences, ([peer, { length = 1, cosine }]) => ({
         peer,
         length,
+        cosine: this.#facts.swarm.protocol === 'learn' && report.gradient?.rounds === 1 ? cosine : undefined,
         size: this.#members.get(peer)?.size ?? 0,
       })),
     )

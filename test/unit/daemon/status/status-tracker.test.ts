@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { AgreementReport, StepReport } from '../../../../src/agreement/step-report.ts'
+import { InfluenceObserver } from '../../../../src/daemon/status/influence.ts'
 import { viewMembers } from '../../../../src/dashboard/attention.ts'
 import { statusSchema } from '../../../../src/status/status.ts'
 import { learnTogether } from '../../agreement/learn-swarm.ts'
@@ -191,6 +192,31 @@ test('under LEARN, drops of a vector that is no outlier are counted, but name no
 test('under LEARN, an outlier is named at once, and any member that a long run never uses', () => {
   assert.deepEqual(afterDrops(10, 4), { ignored: 10, isIgnored: true, findings: ['FINDING_LEFT_OUT'] })
   assert.deepEqual(afterDrops(200, 2).findings, ['FINDING_LEFT_OUT'])
+})
+
+/** Returns the findings after ten rounds with each of these vectors of p3, to which the rule gives its full weight. */
+async function afterVectors(...vectors: number[][]) {
+  const made = threeMemberTracker()
+  const observer = new InfluenceObserver()
+  const all = agreement(['p1', 'p2', 'p3'], [])
+  for (const [i, vector] of vectors.entries()) {
+    const inputs = [[1, 0, 0], [0, 1, 0], vector].map((values) => Float32Array.from(values))
+    const aggregate = await observer.observePlan(inputs, async () => new Float32Array(3))
+    made.setInfluenceSource(() => observer.of(aggregate)?.map((one) => ({ ...one, weight: 1 / 3 })))
+    for (let round = 1; round <= 10; round++) made.recordStep(step(10 * i + round, all, all), 0)
+  }
+  return made.findings.all.map(({ about, code }) => `${about} ${code}`)
+}
+
+test('under LEARN, -10 times the mean is named although the rule uses it, until the member turns round', async () => {
+  assert.deepEqual(await afterVectors([-5, -5, 0], [-1, -1, 0]), ['p3 FINDING_OVERSIZED'])
+  assert.deepEqual(await afterVectors([-5, -5, 0], [5, 5, 0]), [])
+})
+
+test('under LEARN, neither a large site nor an opposed one is named, nor both after the start', async () => {
+  assert.deepEqual(await afterVectors([-2, -2, 9]), [])
+  assert.deepEqual(await afterVectors([-1, -1, 0]), [])
+  assert.deepEqual(await afterVectors([1, 1, 1], [-5, -5, 0], [-5, -5, 0]), [])
 })
 
 test('under LEARN, a member that has restarted is named only if it remains an outlier', () => {
