@@ -2,7 +2,7 @@
 import { readFile, rename, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { digestOf } from '../robustness/journal.ts'
-import { parseMethod } from '../robustness/methods.ts'
+import { changeSettings, parseMethod } from '../robustness/methods.ts'
 import type { Outcome } from '../robustness/task.ts'
 import { taskNamed } from '../robustness/tasks.ts'
 import type { Case, PlannedRun } from './plan.ts'
@@ -29,7 +29,15 @@ export interface Line extends PlannedRun {
 export const nameOf = ({ task, method, attack, seed }: PlannedRun): string =>
   `${task}, ${method}, ${attack}, seed ${seed}`
 
-export const settingsOf = ({ task, method }: Case): unknown => taskNamed(task).settings(parseMethod(method))
+/** The tasks of LEARN whose models have at most `maxExactParameters`, so that their gradients are never quantised. */
+const tinyTasks = /^(?:five-(?:sites|mild|resnet|scripts.*)|nine-sites|hospitals|landmine)$/
+
+export function settingsOf({ task, method }: Case): unknown {
+  const settings = taskNamed(task).settings(parseMethod(method)) as object
+  return tinyTasks.test(task)
+    ? changeSettings(settings, { overrides: [], without: ['agreement.gradientBits'] })
+    : settings
+}
 
 /** Returns the lines whose settings differ from those that follow from today's `medoid init`. */
 export function outdated(lines: readonly Line[]): Line[] {

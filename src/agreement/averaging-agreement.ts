@@ -72,6 +72,8 @@ export interface AgreementOptions {
   readonly knownFaults?: KnownFaults | undefined
   /** Runs a rule, for example on other threads. By default, rules run on the calling thread. */
   readonly combine?: Combine | undefined
+  /** The codec of the first exchange. Not for the wait policy `reliable`. @default float32 */
+  readonly firstCodec?: Codec<Vector> | undefined
   /** Combines the vectors of the first exchange. @default combineGathered */
   readonly combineFirst?: typeof combineGathered | undefined
   /** Whether the rule reads vectors in memory block by block, as it reads files. @default false */
@@ -180,10 +182,19 @@ function exchangeVectors(
   mesh: Mesh,
   tag: Tag,
   own: Float32Array,
-  { f, wait, exchange: ownExchange, evaluators, onProgress, signal, helpSignal = signal }: AgreementOptions,
+  {
+    f,
+    wait,
+    exchange: ownExchange,
+    firstCodec,
+    evaluators,
+    onProgress,
+    signal,
+    helpSignal = signal,
+  }: AgreementOptions,
 ): Promise<ExchangeResult<Vector>> {
   const common = {
-    codec: streamedF32(own.length, allFiniteBySimd),
+    codec: (tag.round === 0 && firstCodec) || streamedF32(own.length, allFiniteBySimd),
     ...waitingCallback(onProgress, tag),
     signal,
   }

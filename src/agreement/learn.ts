@@ -24,6 +24,8 @@ import type { Learner } from '../model/learner.ts'
 import { type AgreementOptions, type AgreementWait, averagingAgreement } from './averaging-agreement.ts'
 import { computeGradient } from './compute-gradient.ts'
 import type { FaultModel } from './contraction.ts'
+import { gradientFormatOf } from './gradients/format.ts'
+import { type QuantiserOptions, quantiseGradient } from './gradients/quantiser.ts'
 import { heldLength, isMeasuringStep, type MeasuringOptions } from './measuring-round.ts'
 import { ModelBuffers } from './model-buffers.ts'
 import { type ProfileOptions, roundsPerStep } from './profile.ts'
@@ -38,6 +40,7 @@ export interface LearnOptions
     Pick<AgreementOptions, 'isAbsent' | 'knownFaults' | 'exchange' | 'share'>,
     ProfileOptions,
     MeasuringOptions,
+    QuantiserOptions,
     RareRowOptions {
   /** Number of the last step. */
   readonly steps: Step
@@ -84,6 +87,12 @@ export async function* learn(
   const buffers = modelBuffers(learner.dimension, options)
   const combineGradients = gradientCombiner(options, faults.n)
   const keepsModelsEqual = options.equalModels && faults.n > 1
+  const format = gradientFormatOf({
+    ...options,
+    ...faults,
+    policy: wait.policy,
+    dimension: learner.dimension,
+  })
 
   for (let step = firstStep; step <= steps; step++) {
     mesh.advance(step)
@@ -108,6 +117,7 @@ export async function* learn(
       phase: 'gradient',
       rounds: rounds.gradient(step),
       rule,
+      firstCodec: format && (await quantiseGradient(mesh, g, format, common)),
       combineFirst: combineGradients(step),
       // A separate view, because the members' influence is recorded for each result object.
       into: spare?.subarray(),

@@ -44,7 +44,7 @@ export interface AdversaryWorld {
   /**
    * Yields the messages that honest members publish to all under matching tags, including those of recent rounds. The
    * simulator adds the gradients and models that go to single members, but never secret shares. Messages come as they
-   * were sent, even for a script that is `decoded`.
+   * were sent, even for a script that is `decoded`. LEARN's gradients always come as float32.
    */
   overhear(pattern: TagPattern): AsyncIterable<OverheardMessage>
   /**

@@ -2,7 +2,8 @@
  * Puts an attack between a member's protocol code and its mesh. The daemon and the simulator both use this class, so an
  * attack sees the same vectors in either.
  */
-import type { Mesh, Step, Tag } from '../messaging/mesh.ts'
+import type { Mesh, Step, Tag, TagPattern } from '../messaging/mesh.ts'
+import type { PlainView } from '../messaging/plain-view.ts'
 import { matchesTag } from '../messaging/tag.ts'
 import type { UpdateControl } from '../messaging/update-control.ts'
 import { wrapMesh } from '../messaging/wrap-mesh.ts'
@@ -41,6 +42,7 @@ interface Staging {
   readonly context: AttackContext & { readonly log: AttackLog }
   /** Converts between messages and vectors, under a protocol that encodes its updates. */
   readonly decoder: Decoding | undefined
+  readonly plainView?: PlainView | undefined
 }
 
 const isPayload = ({ kind }: Tag) => kind !== 'word'
@@ -98,9 +100,11 @@ export class StagedAttacker {
     options: ScriptOptions,
   ): Promise<void> {
     const [first, ...others] = attackers
+    const { overhear = (pattern: TagPattern) => first.#honest.listen(pattern, options) } = options
+    const { plainView } = first.#staging
     const { meshes, done } = runScript(script, [first.#outgoing, ...others.map((one) => one.#outgoing)], {
-      overhear: (pattern) => first.#honest.listen(pattern, options),
       ...options,
+      overhear: plainView ? (pattern) => plainView.decodeAll(overhear(pattern)) : overhear,
       onOverheard(tag, from) {
         for (const one of attackers) one.#context.log?.saw(tag, [from])
       },
@@ -181,8 +185,9 @@ export class StagedAttacker {
   }
 
   #stage(isDecoded: boolean, attack: Layer): Mesh {
-    const { decoder, context } = this.#staging
+    const { decoder, plainView, context } = this.#staging
     const watched: Layer = (mesh, updates) => context.log.watch(mesh, (mesh) => attack(mesh, updates))
+    if (plainView) return plainView.forProtocol(watched(plainView.forAttack(this.#honest)))
     if (decoder === undefined) return watched(this.#honest)
     decoder.onLate = () => context.log.addLate()
     return isDecoded ? decoder.wrapMesh(watched) : (decoder.wrapEncoded?.(watched) ?? watched(this.#honest))

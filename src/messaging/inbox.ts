@@ -119,6 +119,18 @@ export class Inbox<D extends Delivery = Delivery> {
     return this.#claims.get(tag.step)?.get(formatTag(tag))?.get(from)
   }
 
+  isDelivered(from: PeerId, tag: Tag): boolean {
+    const claim = this.claimed(from, tag)
+    return claim !== undefined && !this.#undelivered.has(claim)
+  }
+
+  /** Whether somebody listens for just this tag, as an open exchange does. */
+  isAwaited({ step, phase, kind, round }: Tag): boolean {
+    const isSame = (pattern: TagPattern) =>
+      pattern.step === step && pattern.phase === phase && pattern.kind === kind && pattern.round === round
+    return this.#listeners.values().some(({ pattern }) => isSame(pattern))
+  }
+
   outsideWindow(step: Step): 'MESH_STALE' | 'MESH_TOO_FAR_AHEAD' | undefined {
     if (step < this.#step - this.#limits.window) return 'MESH_STALE'
     return step > this.#step + this.#limits.window ? 'MESH_TOO_FAR_AHEAD' : undefined

@@ -206,6 +206,12 @@ export interface TagDescription {
    */
   readonly overtakenBy?: number
   /**
+   * With `overtakenBy`: the tag of that previous exchange. The wait goes on while the exchange is about to end by itself,
+   * or has ended.
+   * @default none
+   */
+  readonly follows?: Tag | undefined
+  /**
    * True if a lossless code shortens the payload enough to be worth its time. A mesh over sockets then pulls it packed.
    * @default false
    */

@@ -2,13 +2,16 @@
  * Describes the protocol LEARN to the rest of medoid: its roles, messages and costs. The algorithm is in
  * agreement/learn.ts.
  */
+
+import { gradientFormatOf, isFirstGradient } from '../agreement/gradients/format.ts'
 import { assessLearn } from '../agreement/guard.ts'
 import { memberSetBytes } from '../agreement/member-set.ts'
 import { isLargeModel } from '../agreement/model-buffers.ts'
 import { roundsPerStep } from '../agreement/profile.ts'
 import { asOnGradients } from '../agreement/rare-rows.ts'
-import { f32, fixedBytes } from '../messaging/codec.ts'
-import type { DescribeTag, Member, PeerId, Step, TagDescription } from '../messaging/mesh.ts'
+import { baseBytes } from '../gar/kernels/quantised-vector.ts'
+import { bytes as anyBytes, f32, fixedBytes } from '../messaging/codec.ts'
+import type { DescribeTag, Member, PeerId, Step, Tag, TagDescription } from '../messaging/mesh.ts'
 import { sha256Bytes } from '../util/digest.ts'
 import { type ProtocolPlan, protocolRow, type Traffic } from './protocol.ts'
 import { describeRendezvous } from './rendezvous.ts'
@@ -34,13 +37,13 @@ export const learnRow = protocolRow(
     attackedRule: asOnGradients,
     describe: (plan, members) => {
       const describe = describeLearn(plan.dimension, broadcastOrigins(plan.policy, members))
-      return sharesEqualVectors(plan) ? withEqualVectors(describe, plan.f) : describe
+      return withEqualVectors(withQuantisedGradients(describe, plan), plan)
     },
     maxTraffic: trafficToOneMember,
     cost: (plan, step) => {
       const { messages, bytes } = trafficToOneMember(plan, step)
       const links = plan.n * (plan.n - 1)
-      return { messages: messages * links, bytes: bytes * links }
+      return { messages: messages * links, bytes: (bytes - savedByQuantisation(plan)) * links }
     },
     recovery: {
       kind: 'exchange',
@@ -55,20 +58,46 @@ export const learnRow = protocolRow(
   }),
 )
 
-/**
- * Whether a member downloads only the vectors that differ from those it has. Members that wait for all gradients get the
- * same aggregate, so their vectors in later exchanges are usually equal. A short download is not worth any wait.
- */
-const sharesEqualVectors = ({ policy, dimension }: ProtocolPlan): boolean =>
-  policy === 'synchronous' && isLargeModel(dimension)
+/** The size limit stays that of float32, which a sender may still choose. */
+function withQuantisedGradients(describe: DescribeTag, plan: ProtocolPlan): DescribeTag {
+  const format = gradientFormatOf(plan)
+  if (format === undefined) return describe
 
-function withEqualVectors(describe: DescribeTag, f: number): DescribeTag {
+  const gradient: TagDescription = {
+    maxBytes: 4 * plan.dimension,
+    codec: anyBytes,
+    audience: 'all',
+    isPackable: true,
+    // A smaller gradient may come inside its announcement, and an early request would fetch it twice.
+    ...(isLargeModel(format.parameters) && { priority: 'urgent' }),
+  }
+  return (tag) => (isFirstGradient(tag) ? gradient : describe(tag))
+}
+
+function savedByQuantisation(plan: ProtocolPlan): number {
+  const format = gradientFormatOf(plan)
+  return format ? 4 * plan.dimension - baseBytes(format) : 0
+}
+
+/**
+ * Lets a member download only the vectors that differ from those it has. Members that wait for all gradients get the
+ * same aggregate, so their vectors in later exchanges are usually equal.
+ */
+function withEqualVectors(describe: DescribeTag, plan: ProtocolPlan): DescribeTag {
+  if (plan.policy !== 'synchronous') return describe
+
+  const rounds = roundsPerStep(plan, plan.rule, plan.modelRule, plan)
+  const exchangeBefore = (tag: Tag): Tag | undefined => {
+    if (tag.round > 0) return { ...tag, round: tag.round - 1 }
+
+    const ofGradients = tag.phase === 'model' && tag.step > 0 ? rounds.gradient(tag.step) : 0
+    return ofGradients > 0 ? { ...tag, phase: 'gradient', round: ofGradients - 1 } : undefined
+  }
+
   return (tag) => {
     const description = describe(tag)
-    const isAggregate = tag.phase === 'model' || (tag.phase === 'gradient' && tag.round > 0)
-    return description && isAggregate
-      ? { ...description, isOftenEqual: true, overtakenBy: f + 1 }
-      : description
+    const follows = description && exchangeBefore(tag)
+    return follows ? { ...description, isOftenEqual: true, overtakenBy: plan.f + 1, follows } : description
   }
 }
 

@@ -40,6 +40,8 @@ export interface ProtocolPlan extends AgreementPlan {
   readonly tableLeeway?: boolean | undefined
   /** Under LEARN: whether members with scripts round their next model alike. @default false */
   readonly equalModels?: boolean | undefined
+  /** Under LEARN: the bits of each value in a step's first exchange of gradients. @default float32 */
+  readonly gradientBits?: 4 | 8 | undefined
   /** For a rule that weighs sizes: the sizes that the settings fix. Members then claim none. */
   readonly sizes?: ReadonlyMap<string, number> | undefined
   /** Under local steps: those of the n members that only follow the model. The rule never sees their updates. */

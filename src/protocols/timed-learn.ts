@@ -1,5 +1,7 @@
 /** Runs LEARN under the swarm's limit on a round, and measures this member's training time. */
+
 import type { ExchangeVectors } from '../agreement/averaging-agreement.ts'
+import { maxGradientBytes } from '../agreement/gradients/format.ts'
 import { minVectors } from '../agreement/guard.ts'
 import { type LearnOptions, learn } from '../agreement/learn.ts'
 import { type OnProgress, type StepReport, waitingCallback } from '../agreement/step-report.ts'
@@ -15,13 +17,13 @@ export async function* timedLearn(
   learner: Learner,
   options: LearnOptions,
 ): AsyncGenerator<StepReport, void, undefined> {
-  const { wait, f } = options
+  const { wait } = options
   const waiting = wait.policy === 'synchronous' ? wait.rounds : undefined
   const work = waiting?.work
   const ended = new AbortController()
   const signal = AbortSignal.any([options.signal, ended.signal])
   const onProgress = work ? finishingWork(work, mesh.clock, options.onProgress) : options.onProgress
-  const exchange = waiting && exchangeWithinLimit(mesh, learner, waiting, { f, onProgress, signal })
+  const exchange = waiting && exchangeWithinLimit(mesh, learner, waiting, { ...options, onProgress, signal })
   try {
     work?.start(mesh.clock.now())
     for await (const report of learn(mesh, learner, { ...options, exchange, onProgress })) {
@@ -39,11 +41,13 @@ function exchangeWithinLimit(
   mesh: Mesh,
   { dimension }: Learner,
   waiting: RoundWaiting,
-  { f, onProgress, signal }: Pick<LearnOptions, 'f' | 'onProgress' | 'signal'>,
+  options: LearnOptions,
 ): ExchangeVectors | undefined {
+  const { f, wait, onProgress, signal } = options
   if (f === 0 || waiting.settings.roundLimitMs === undefined) return undefined
   const n = mesh.members.length
-  const times = exchangeTimes(waiting.settings, { n, modelBytes: 4 * dimension })
+  const updateBytes = maxGradientBytes({ ...options, n, dimension, policy: wait.policy })
+  const times = exchangeTimes(waiting.settings, { n, updateBytes, modelBytes: 4 * dimension })
   const exchanges = new TimedExchanges(mesh, { waiting, times, f, quorum: minVectors({ n, f }), signal })
   return (_, tag, own, codec) => exchanges.exchange(tag, own, { codec, ...waitingCallback(onProgress, tag) })
 }

@@ -1,10 +1,13 @@
 /** Defines and resolves the sections `agreement` and `synchrony` of swarm files and scenarios. */
 import * as z from 'zod'
+import { lastStepBits } from '../agreement/gradients/format.ts'
 import { minMeasuredRounds } from '../agreement/measuring-round.ts'
 import { profiles } from '../agreement/profile.ts'
 import { type AgreementRule, parseAgreementRule } from '../agreement/rule.ts'
+import { fewRounds, maxExactParameters } from '../gar/kernels/quantisation.ts'
 import { parseServerOptimiser } from '../protocols/parse-optimiser.ts'
 import type { ProtocolPlan } from '../protocols/protocol.ts'
+import { splitName } from '../util/parameter.ts'
 import {
   choiceSetting,
   describeAllowed,
@@ -63,8 +66,13 @@ export const agreementSchema = z.strictObject({
     'The rule that aggregates models.',
     textSetting('a rule, such as trmean, mda or midpoint', /^.{1,256}$/).default('trmean'),
   ),
+  gradientBits: setting(
+    `For LEARN: the bits of each value in a step's first exchange of gradients. The last step that trains has at least ${lastStepBits}. Gradients stay float32 with 32, without this setting, in a run of at most ${fewRounds} rounds, and for a model of at most ${maxExactParameters} parameters.`,
+    describeAllowed('4, 8 or 32', z.literal([4, 8, 32])).optional(),
+    '0.11.0',
+  ),
   equalModels: setting(
-    "For LEARN with scripts: whether all members round their next model alike. Equal large models need no download. Otherwise each keeps its script's last bits, as a swarm of one always does.",
+    "For LEARN with scripts: whether all members round their next model alike. Equal models need no download. Otherwise each keeps its script's last bits, as a swarm of one always does.",
     describeAllowed('true or false', z.boolean()).optional(),
     '0.10.0',
   ),
@@ -155,6 +163,7 @@ export interface PlanSettings {
     readonly modelRule: RuleSetting
   }
   readonly synchrony: z.infer<ReturnType<typeof synchronySchema>>
+  readonly training?: { readonly steps: number }
   readonly membership?: {
     readonly sizes?: Readonly<Record<string, number>> | undefined
     readonly evaluators?: readonly string[] | undefined
@@ -181,6 +190,7 @@ export function resolvePlan(settings: PlanSettings, dimension: number): Protocol
   const { n, f, edition, agreement, synchrony, membership, scriptModel, lookupTables = 'none' } = settings
   const { profile, halvings, rounds, modelRounds, rule, modelRule } = agreement
   const serverOptimiser = parseServerOptimiser(chosenOptimiser(settings))
+  const gradientBits = chosenGradientBits(settings)
   return {
     n,
     f,
@@ -191,6 +201,7 @@ export function resolvePlan(settings: PlanSettings, dimension: number): Protocol
     ...(lookupTables !== 'none' && { tables: signedTables(lookupTables) ?? [] }),
     ...(agreement.tableLeeway && { tableLeeway: true }),
     ...(agreement.equalModels && { equalModels: true }),
+    ...(gradientBits && { gradientBits }),
     ...(membership?.sizes && { sizes: new Map(Object.entries(membership.sizes)) }),
     ...(membership?.evaluators && { evaluators: new Set(membership.evaluators) }),
     ...(asksForCommitments(settings) && { commitReveal: true }),
@@ -205,6 +216,12 @@ export function resolvePlan(settings: PlanSettings, dimension: number): Protocol
     rule: resolveRule(rule),
     modelRule: resolveRule(modelRule),
   }
+}
+
+function chosenGradientBits({ agreement, training }: PlanSettings): ProtocolPlan['gradientBits'] {
+  const { protocol, gradientBits } = agreement
+  const isShort = training !== undefined && training.steps <= fewRounds
+  return splitName(protocol).name !== 'learn' || isShort || gradientBits === 32 ? undefined : gradientBits
 }
 
 /**

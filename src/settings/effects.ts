@@ -2,6 +2,7 @@
  * Says when a setting of swarm files and scenarios has no effect, and why. The oracle in
  * test/scenarios/setting-effects holds these tables against real runs.
  */
+import { canQuantise } from '../agreement/gradients/format.ts'
 import { roundsPerStep } from '../agreement/profile.ts'
 import type { Protocol, ProtocolPlan } from '../protocols/protocol.ts'
 import { canReturn } from '../protocols/recovery-method.ts'
@@ -77,6 +78,11 @@ export function whyRuleIsIdle(
   return exchanges.model === 0 ? 'members exchange no models' : undefined
 }
 
+/** Whether `agreement.gradientBits` applies, provided that the model and the run are not tiny. */
+export function hasGradientBits({ protocol, plan }: Pick<Configuration, 'protocol' | 'plan'>): boolean {
+  return protocol.hasProfiles === true && canQuantise(plan)
+}
+
 /** The settings of the protocol, which depend on each other in the same way with a built-in model as with a script. */
 export const protocolEffects: readonly Effect[] = [
   { paths: ['agreement.rule'], whyNone: (configuration) => whyRuleIsIdle('rule', configuration) },
@@ -110,6 +116,11 @@ export const protocolEffects: readonly Effect[] = [
     ['agreement.serverOptimiser'],
     'the protocol local-steps',
     ({ protocol }) => protocol.localSteps !== undefined,
+  ),
+  needing(
+    ['agreement.gradientBits'],
+    'several members that exchange gradients under the protocol learn, without the profile proven or the policy reliable',
+    hasGradientBits,
   ),
   needing(
     ['agreement.equalModels'],

@@ -39,8 +39,11 @@ function withPlainMda(
 
 /** Keeps the leeway of tables that the user has listed, so that the founder refuses them. */
 function withEarlierLearn(release: Release, settings: SwarmSettings): SwarmSettings {
-  if (!isBefore(release, '0.10.0')) return settings
-  const { equalModels, tableLeeway, measuringRound, ...agreement } = settings.agreement
+  if (!isBefore(release, '0.11.0')) return settings
+  const { gradientBits, ...unquantised } = settings.agreement
+  if (release === '0.10.0') return { ...settings, agreement: unquantised }
+
+  const { equalModels, tableLeeway, measuringRound, ...agreement } = unquantised
   const isAskedFor = tableLeeway === true && Array.isArray(settings.lookupTables)
   return { ...settings, agreement: { ...agreement, ...(isAskedFor && { tableLeeway }) } }
 }
@@ -53,14 +56,22 @@ const plainMdaWarning = (release: Release): CodedError =>
   })
 
 /** Says what `withEarlierLearn` costs the swarm, if anything. */
-function earlierLearnWarning(release: Release, { agreement }: SwarmSettings): CodedError | undefined {
+function earlierLearnWarning(
+  release: Release,
+  given: SwarmSettings,
+  signed: SwarmSettings,
+): CodedError | undefined {
+  const isLost = (name: keyof SwarmSettings['agreement']) => given.agreement[name] && !signed.agreement[name]
   const losses = [
-    agreement.measuringRound &&
+    isLost('measuringRound') &&
       'Without agreement.measuringRound, one attacker can ruin a model with BatchNorm.',
-    agreement.tableLeeway && 'Without agreement.tableLeeway, rare embedding rows hardly learn.',
-    agreement.equalModels && 'Without agreement.equalModels, members download more.',
+    isLost('tableLeeway') && 'Without agreement.tableLeeway, rare embedding rows hardly learn.',
+    isLost('equalModels') && 'Without agreement.equalModels, members download more.',
+    isLost('gradientBits') &&
+      given.agreement.gradientBits !== 32 &&
+      'Without agreement.gradientBits, gradients take several times the bytes.',
   ].filter(Boolean)
-  if (!isBefore(release, '0.10.0') || losses.length === 0) return undefined
+  if (losses.length === 0) return undefined
   return swarmError({ code: 'SWARM_OLD_MEMBERS', release, losses: losses.join(' ') })
 }
 
@@ -91,7 +102,9 @@ export function forMembersOf(name: EarlierRelease, given: ResolvedSwarm): Resolv
     const allowed = `a later release, because ${release} does not know ${later}`
     throw swarmError({ code: 'SWARM_BAD_VALUE', field: '--oldest-member', value: name, allowed })
   }
-  const weakenedRule = plainMda ? plainMdaWarning(release) : earlierLearnWarning(release, given.settings)
+  const weakenedRule = plainMda
+    ? plainMdaWarning(release)
+    : earlierLearnWarning(release, given.settings, settings)
   // The founder must follow the same plan as the members, who derive theirs from the signed settings.
   const swarm = {
     ...given,

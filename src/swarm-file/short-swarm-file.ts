@@ -29,6 +29,7 @@ export const commonComments: Comments = {
 
 /** These settings are written only if they have a value. */
 const optionalComments: Comments = {
+  'agreement.gradientBits': 'quantises gradients, unless the model is tiny: 4, 8, or 32 for float32',
   'agreement.equalModels': 'members round alike, which saves downloads',
   'agreement.measuringRound': "the last round only measures BatchNorm's statistics, if there are any",
   'agreement.tableLeeway': 'lookupTables applies under LEARN',

@@ -44,7 +44,9 @@ export const releases = [
   // to eight rounds at a restart.
   '0.8.0',
   '0.9.0',
+  // Under LEARN, it downloads equal models if they are small, or if it is a little slower than the others.
   '0.10.0',
+  '0.11.0',
 ] as const
 export type Release = (typeof releases)[number]
 

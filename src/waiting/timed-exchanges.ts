@@ -5,7 +5,7 @@
  * A vector of the step's first exchange shows that its sender has trained. Any later vector shows that it has closed.
  *
  * No exchange ends without a quorum of valid vectors. With one, it ends when no member is awaited (member-table.ts), or:
- * - the first exchange: L + 4 delta after all honest members have begun to train, or delta after f + 1 have closed;
+ * - the first exchange: L + `firstLagMs` after all honest members have begun to train, or delta after f + 1 have closed;
  * - the k-th exchange after it: X + k Y after n - f members have closed.
  */
 
@@ -19,7 +19,7 @@ import type { RoundWaiting } from './interfaces.ts'
 import { MemberTable, never } from './member-table.ts'
 import { RoundPace } from './round-pace.ts'
 import { type RoundRules, RoundWait, type Stage, type Wait } from './round-wait.ts'
-import { lagDelays, type WaitTimes } from './wait-times.ts'
+import { firstLagMs, type WaitTimes } from './wait-times.ts'
 
 export interface TimedExchangesOptions {
   readonly waiting: RoundWaiting
@@ -110,7 +110,7 @@ export class TimedExchanges {
       updateQuorum: quorum,
       modelQuorum: quorum,
       // A large vector can take longer than any margin that an operator adds to the limit.
-      limitMs: () => pace.limitMs + lagDelays * times.messageMs,
+      limitMs: () => pace.limitMs + firstLagMs(times),
       takesEveryStep: true,
     }
     this.#endedAt = mesh.clock.now()

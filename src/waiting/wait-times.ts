@@ -31,6 +31,8 @@ export interface WaitTimes {
   readonly updatesMs: Milliseconds
   /** Y: the time for one exchange of whole models. */
   readonly modelsMs: Milliseconds
+  /** Under LEARN: the longest delay of a step's first vector, which may be quantised. @default `messageMs` */
+  readonly firstVectorMs?: Milliseconds
   /** A member may be disconnected or idle for this long without being given up. */
   readonly graceMs: Milliseconds
 }
@@ -61,16 +63,35 @@ export function waitTimes(settings: WaitSettings, { n, updateBytes, modelBytes }
 }
 
 /** Where every message is a vector, honest members lag by up to three delays, and the next vector takes a fourth. */
-export const lagDelays = 4
+const lagDelays = 4
 
-/** Returns the times for timed-exchanges.ts. Every message is a whole vector there, so delta includes the downloads. */
-export function exchangeTimes(settings: WaitSettings, size: Omit<SwarmSize, 'updateBytes'>): WaitTimes {
-  const usual = waitTimes(settings, { ...size, updateBytes: 0 })
-  const downloadsMs = usual.modelsMs - usual.updatesMs
-  const messageMs =
-    settings.deadlineMs === 'auto' ? usual.messageMs + downloadsMs : settings.deadlineMs / lagDelays
-  // Two delays after f + 1 members have closed, all honest ones are known to have closed.
-  return { messageMs, updatesMs: 2 * messageMs, modelsMs: lagDelays * messageMs, graceMs: usual.graceMs }
+/** Returns how long the first exchange of a step of LEARN may outlast the limit on training. */
+export function firstLagMs({ messageMs, firstVectorMs = messageMs }: WaitTimes): Milliseconds {
+  return (lagDelays - 1) * messageMs + firstVectorMs
+}
+
+/**
+ * Returns the times for timed-exchanges.ts. Every message is a whole vector there, so delta includes the downloads.
+ * It allows for float32 models even if gradients are quantised, because an attacker can make the models differ.
+ */
+export function exchangeTimes(
+  settings: WaitSettings,
+  { n, modelBytes, updateBytes = modelBytes }: Omit<SwarmSize, 'updateBytes'> & Partial<SwarmSize>,
+): WaitTimes {
+  const timesOf = (bytes: number) => waitTimes(settings, { n, updateBytes: 0, modelBytes: bytes })
+  const delayOf = ({ messageMs, updatesMs, modelsMs }: WaitTimes) =>
+    settings.deadlineMs === 'auto' ? messageMs + (modelsMs - updatesMs) : settings.deadlineMs / lagDelays
+
+  const usual = timesOf(modelBytes)
+  const messageMs = delayOf(usual)
+  return {
+    messageMs,
+    firstVectorMs: delayOf(timesOf(updateBytes)),
+    // Two delays after f + 1 members have closed, all honest ones are known to have closed.
+    updatesMs: 2 * messageMs,
+    modelsMs: lagDelays * messageMs,
+    graceMs: usual.graceMs,
+  }
 }
 
 /** What the members' votes and sizes add to the settings. */

@@ -223,7 +223,7 @@ const subfolders: Readonly<Record<string, readonly string[]>> = {
 
 /** Single files whose types another folder may know. */
 const sharedTypes: Readonly<Record<string, readonly string[]>> = {
-  agreement: ['src/model/learner.ts'],
+  agreement: ['src/model/learner.ts', 'src/model/flatten.ts'],
   attack: ['src/model/learner.ts', 'src/model/flatten.ts', 'src/data/sampling/poison.ts'],
   messaging: ['src/waiting/interfaces.ts', 'src/waiting/wait-times.ts'],
   'swarm-file': ['src/attack/parse-attack.ts'],

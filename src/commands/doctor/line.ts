@@ -1,4 +1,5 @@
 /** Predicts the time that a run spends on the network, if all members have the same line. */
+import { sendsOnlyFirstGradient } from '../../daemon/cost/learn-traffic.ts'
 import { predictCost } from '../../daemon/cost/predict-cost.ts'
 import { startTimeoutMs } from '../../daemon/recovery/handover.ts'
 import { swarmTimes } from '../../daemon/waiting/swarm-times.ts'
@@ -53,6 +54,11 @@ export function checkLine(swarm: ResolvedSwarm, given: LineSpeed | undefined, sa
       'ok',
       `if the members' last models differ, each exchange of the closing agreement takes up to ${times(modelMs)}`,
     )
+  if (sendsOnlyFirstGradient(swarm) && matters(modelMs))
+    say(
+      'ok',
+      `if a late member or an attacker makes the models differ, their exchange adds up to ${times(modelMs)}`,
+    )
   if (given === undefined) return
 
   const requireWithin = (limitMs: number, ms: number, what: string, remedy: string) => {
@@ -66,7 +72,9 @@ export function checkLine(swarm: ResolvedSwarm, given: LineSpeed | undefined, sa
     'raise limits.readyTimeoutMs',
   )
   const { policy, deadlineMs } = settings.synchrony
-  const exchangeMs = roundMs(given) / exchanges
+  const exchangeMs = protocol.hasProfiles
+    ? modelMs(given) + 2 * given.roundTripMs
+    : roundMs(given) / exchanges
   if (policy !== 'synchronous') return
   const waits = swarmTimes(swarm)
   if (waits !== undefined) {

@@ -115,7 +115,7 @@ function asFedAvg(swarm: ResolvedSwarm): ResolvedSwarm {
   // With f = 0, `lenient` is the mean by size. Sizes are secret in a private swarm, unless its file lists them.
   const rule = settings.privacy && settings.membership.sizes === undefined ? 'average' : 'lenient'
   const isLearn = swarm.protocol.hasProfiles
-  const { commitReveal, serverOptimiser, equalModels, tableLeeway, measuringRound, ...plain } =
+  const { commitReveal, serverOptimiser, gradientBits, equalModels, tableLeeway, measuringRound, ...plain } =
     settings.agreement
   const averaging = resolveUncheckedSwarm({
     ...settings,

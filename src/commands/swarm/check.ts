@@ -21,6 +21,7 @@ import { checkFeasible, expiryWarnings } from '../../study/feasibility.ts'
 import { idleWaitWarning } from '../../swarm-file/absent-members.ts'
 import { describeDefences } from '../../swarm-file/describe-defences.ts'
 import { toleranceLines } from '../../swarm-file/describe-tolerance.ts'
+import { describeGradientSize, knowsModelSize } from '../../swarm-file/gradient-size.ts'
 import { idleModelWarnings, idleSettingWarnings } from '../../swarm-file/idle-settings.ts'
 import { isOwnRuleSetting } from '../../swarm-file/own-rule-setting.ts'
 import { checkPrivateSwarm, privacyTarget } from '../../swarm-file/private-swarm.ts'
@@ -123,6 +124,7 @@ async function checkSwarm(
       ...clampNote(swarm),
       ...momentumNote(swarm),
       ...fedAdamNote(swarm),
+      ...describeGradientSize(swarm, knowsModelSize(swarm, isForScript)),
       ...equalWeightsNote(swarm),
       ...agreementNote(swarm, guarantee),
     ].map((note) => `note       ${note}`)

@@ -1,5 +1,6 @@
 /** The settings that had an effect on a run. A signed swarm also has the defaults of all others. */
 
+import { gradientFormatOf } from '../../agreement/gradients/format.ts'
 import { predictsClass } from '../../data/data-settings.ts'
 import {
   canWaitForSlow,
@@ -53,6 +54,7 @@ function conditionsOf(settings: SwarmSettings): Readonly<Record<string, boolean>
     'agreement.profile agreement.halvings agreement.rounds agreement.modelRounds':
       protocol.hasProfiles === true,
     'agreement.halvings': agreement.profile === 'proven',
+    'agreement.gradientBits': gradientFormatOf(plan) !== undefined,
     'agreement.equalModels': isScript && protocol.hasProfiles === true && plan.n > 1,
     'agreement.tableLeeway': protocol.hasProfiles === true && Array.isArray(settings.lookupTables),
     'agreement.commitReveal': plan.commitReveal === true && plan.f > 0,

@@ -3,9 +3,10 @@
 import { swarmTimes } from '../../daemon/waiting/swarm-times.ts'
 import { maxStretch } from '../../messaging/deadlines/patience.ts'
 import { hasCommitments } from '../../settings/defences.ts'
+import { knowsModelSize } from '../../swarm-file/gradient-size.ts'
 import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
 import { formatDuration } from '../../util/format.ts'
-import { lagDelays, noWishes, trainingLimitMs, type WaitTimes } from '../../waiting/wait-times.ts'
+import { firstLagMs, noWishes, trainingLimitMs, type WaitTimes } from '../../waiting/wait-times.ts'
 
 /**
  * The rounds and the closing agreement take at most the sum of three terms.
@@ -31,9 +32,8 @@ export interface LongestRun {
  */
 export function longestRun(swarm: ResolvedSwarm, isForScript: boolean): LongestRun | null {
   const { settings, modelKind, plan } = swarm
-  const { training, continues, synchrony, limits, modelFile } = settings
-  const isSizeKnown =
-    modelKind === 'own' || (!isForScript && (modelKind === 'reference' || modelFile.parameters > 0))
+  const { training, continues, synchrony, limits } = settings
+  const isSizeKnown = knowsModelSize(swarm, isForScript)
   const times = swarmTimes(swarm, isSizeKnown ? plan.dimension : 0)
   const timesOfMillion = swarmTimes(swarm, 1e6)
   if (times === undefined || timesOfMillion === undefined) return null
@@ -43,13 +43,14 @@ export function longestRun(swarm: ResolvedSwarm, isForScript: boolean): LongestR
     ? countModelExchanges(swarm)
     : rounds * countLaterExchanges(swarm)
   // The last honest reveal follows the deadline by three delays. Under LEARN, a closing follows it by one.
-  const delays = hasCommitments(settings) ? 3 : lagDelays + 1
+  const delaysMs = (times: WaitTimes) =>
+    hasCommitments(settings) ? 3 * times.messageMs : firstLagMs(times) + times.messageMs
   // Only scripts get more time for a larger size.
   const wishes = { ...noWishes, sizeStretch: isForScript || modelKind === 'own' ? maxStretch : 0 }
   const totalMs = (times: WaitTimes, trainingMs: number) => {
-    const { updatesMs, modelsMs, messageMs } = times
+    const { updatesMs, modelsMs } = times
     const betweenRevealsMs =
-      updatesMs + trainingLimitMs(synchrony, times, trainingMs, wishes) + delays * messageMs
+      updatesMs + trainingLimitMs(synchrony, times, trainingMs, wishes) + delaysMs(times)
     return limits.readyTimeoutMs + rounds * betweenRevealsMs + updatesMs + exchanges * modelsMs
   }
   const fixedMs = totalMs(times, 0)

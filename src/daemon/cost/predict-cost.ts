@@ -10,6 +10,7 @@ import { traitsOf } from '../../protocols/traits.ts'
 import { maxUncollectedBytes } from '../../state/collector.ts'
 import { isOwnRuleSetting } from '../../swarm-file/own-rule-setting.ts'
 import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
+import { firstGradientBytes, sendsOnlyFirstGradient } from './learn-traffic.ts'
 import { attackerBytes, copyBytesOf, meanTraffic, memberVectors, roundsOf } from './member-vectors.ts'
 import { canWorkInBlocks, isStreaming, type StreamingChoice } from './streaming.ts'
 
@@ -149,13 +150,16 @@ const sampledRounds = 1000
 function predictTraffic(swarm: ResolvedSwarm): MemberTraffic {
   const ofMember = (unit: 'bytes' | 'messages') =>
     meanTraffic(swarm, unit, sampledRounds) / memberCount(swarm.roles)
-  const saved = (swarm.plan.n - 1) * savedByCompression(swarm)
-  const round = ofMember('bytes') - saved
+  const others = swarm.plan.n - 1
+  const saved = others * savedByCompression(swarm)
+  const gradients = others * firstGradientBytes(swarm)
+  const lastGradients = others * firstGradientBytes(swarm, { isLast: true })
+  const round = sendsOnlyFirstGradient(swarm) ? gradients : ofMember('bytes') - saved
   return {
     round,
     messagesInRound: ofMember('messages'),
-    // The last round has smaller scales, which compress less.
-    run: roundsOf(swarm) * round + saved,
+    // The last round has smaller scales, which compress less. Under LEARN, it has more bits.
+    run: roundsOf(swarm) * round + saved + (lastGradients - gradients),
     model: copyBytesOf(swarm),
     comeback: traitsOf(swarm.protocol).needsSameModel ? stateBytes(swarm) : undefined,
   }

@@ -5,6 +5,7 @@
  * - If the attack is a script, the script controls the mesh.
  */
 
+import { plainViewOf } from '../../agreement/gradients/plain-view.ts'
 import { requireEffect } from '../../attack/attack-conditions.ts'
 import type { AttackContext } from '../../attack/attack-context.ts'
 import { afterQuorumWarnings } from '../../attack/attack-log.ts'
@@ -74,7 +75,13 @@ export function wrapForAttack(
     fail,
   }
   const decoder = protocol.attackedVectors?.(mesh, plan)
-  const attacker = new StagedAttacker(mesh, { attack: kind, protocol, context, decoder })
+  const attacker = new StagedAttacker(mesh, {
+    attack: kind,
+    protocol,
+    context,
+    decoder,
+    plainView: plainViewOf(plan),
+  })
   if (kind.script !== undefined)
     StagedAttacker.runScript(kind.script, [attacker], { colluders: context.colluders, signal }).catch(fail)
   const poisoning = attacker.poisoning(honest.learner)

@@ -10,6 +10,7 @@ import { memberCount } from '../../peer/membership/roster.ts'
 import type { ReturnOptions, RunOptions } from '../../protocols/protocol.ts'
 import { type MemberRunOptions, runOptions, scheduleOf } from '../../protocols/run-options.ts'
 import { traitsOf } from '../../protocols/traits.ts'
+import { describeGradientSize } from '../../swarm-file/gradient-size.ts'
 import { pausesInOutage } from '../../swarm-file/pausing.ts'
 import { missTexts } from '../../util/format.ts'
 import { logLineOf, silentLog } from '../../util/log.ts'
@@ -34,6 +35,7 @@ export function startProtocol(options: TrainOptions, signal: AbortSignal): Async
   const { mesh, learner, swarm, recovery } = options
   const { protocol, settings } = swarm
   const { steps } = settings.training
+  for (const sentence of describeGradientSize(swarm)) options.log.info(sentence)
   const round = roundOptions(options)
   const { wait } = round
   const stallAdvice = () => (signal.aborted ? undefined : options.tracker.status().stallAdvice)
@@ -295,6 +297,7 @@ function roundOptions(options: TrainOptions): MemberRunOptions {
   return {
     ...round,
     optimisedRounds: { after, last: training.steps },
+    roundingSeed: swarm.settings.seed,
     measuringStep: chooseMeasuringStep(options),
     isAbsent: attendance?.isAbsent,
     knownFaults: knownFaults(options),

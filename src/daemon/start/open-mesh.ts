@@ -107,7 +107,7 @@ function roundOfTag({ protocol, settings }: ResolvedSwarm): RoundOfTag | undefin
 function pullingAtOnce(describe: DescribeTag): DescribeTag {
   return (tag) => {
     const description = describe(tag)
-    return description?.isOftenEqual ? { ...description, isOftenEqual: false } : description
+    return description?.isOftenEqual ? { ...description, overtakenBy: 1, follows: undefined } : description
   }
 }
 

@@ -1,5 +1,6 @@
 /** Finds scripts that would run in a swarm without an error, but whose result would not be a model trained together. */
 
+import { gradientFormatOf } from '../../agreement/gradients/format.ts'
 import type { PeerId } from '../../messaging/mesh.ts'
 import { modelError } from '../../model/errors.ts'
 import { untrainedLength } from '../../model/learner.ts'
@@ -33,7 +34,10 @@ function warnOfExactTables({ layout, dimension, script, tables, warnings }: Trai
 /** Whether `exact=` could help. Otherwise a tensor loses a constraint only because the sites disagree. */
 export function canBreakConstraints({ protocol, plan, settings }: ResolvedSwarm): boolean {
   if (!traitsOf(protocol).sendsModels)
-    return (settings.training.scriptMomentum ?? settings.training.momentum) > 0
+    return (
+      (settings.training.scriptMomentum ?? settings.training.momentum) > 0 ||
+      gradientFormatOf(plan) !== undefined
+    )
   return !protocol.describeUpdates?.(plan).isExact || plan.serverOptimiser?.kind === 'adam'
 }
 

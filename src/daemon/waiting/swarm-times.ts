@@ -1,3 +1,4 @@
+import { maxGradientBytes } from '../../agreement/gradients/format.ts'
 import { canLimitRounds, hasTimetable } from '../../settings/defences.ts'
 import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
 import { exchangeTimes, type WaitTimes } from '../../waiting/wait-times.ts'
@@ -21,5 +22,8 @@ export function timesWithLimit(
   if (!canLimitRounds(settings)) return undefined
   const { synchrony } = settings
   const updates = protocol.describeUpdates?.({ ...plan, dimension })
-  return updates?.waitTimes(synchrony) ?? exchangeTimes(synchrony, { n: plan.n, modelBytes: 4 * dimension })
+  if (updates !== undefined) return updates.waitTimes(synchrony)
+
+  const updateBytes = maxGradientBytes({ ...plan, dimension })
+  return exchangeTimes(synchrony, { n: plan.n, updateBytes, modelBytes: 4 * dimension })
 }

@@ -157,6 +157,7 @@ export function createMeshParts(options: Libp2pMeshOptions, wire: WireLimits, ho
   const fetcher = new Fetcher({
     roundOf: options.roundOf,
     self,
+    inbox,
     reachability,
     streams,
     presence,

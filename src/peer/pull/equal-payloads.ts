@@ -9,6 +9,7 @@ import { formatTag } from '../../messaging/tag.ts'
 import { toHex } from '../../util/digest.ts'
 import { abortable, withChildSignal } from '../../util/signal.ts'
 import { systemClock } from '../base/system.ts'
+import type { ExchangeState } from './exchange-progress.ts'
 import type { Payload } from './payload.ts'
 
 /**
@@ -16,6 +17,19 @@ import type { Payload } from './payload.ts'
  * interrupted peer publishes nothing. It must then have the models before the others leave (`limits.lingerMs`).
  */
 const ownWaitMs = (bytes: number): Milliseconds => Math.min(20_000, 2_000 + bytes / 10_000)
+
+/**
+ * An overtaken peer looks at its previous exchange this often. It downloads only after two looks that find it held up,
+ * because the last message may be a moment behind the announcements, or on its way to a file.
+ */
+const lookEveryMs: Milliseconds = 20
+
+export interface Overtaking {
+  /** See `TagDescription.overtakenBy`. */
+  readonly overtakenBy?: number | undefined
+  /** Returns the state of the exchange under `TagDescription.follows`. */
+  readonly previous?: (() => ExchangeState) | undefined
+}
 
 export interface PayloadDownload {
   run(signal: AbortSignal): Promise<Payload>
@@ -30,8 +44,8 @@ interface Content {
 
 /** The wait for this peer's own payload under one tag. */
 interface OwnWait {
-  /** Resolves when this peer has published, or is overtaken. */
-  readonly end: PromiseWithResolvers<undefined>
+  readonly published: PromiseWithResolvers<undefined>
+  readonly overtaken: PromiseWithResolvers<undefined>
   readonly senders: Set<PeerId>
 }
 
@@ -55,30 +69,29 @@ export class EqualPayloads {
     this.#activeStep = Math.max(this.#activeStep, envelope.tag.step)
     if (payload === undefined) return
     this.#contentOf(envelope).known.resolve(payload)
-    this.#waitOf(envelope).end.resolve(undefined)
+    this.#waitOf(envelope).published.resolve(undefined)
   }
 
-  /**
-   * Returns the announced payload: one of the same step with the same digest, or else the result of `download`.
-   *
-   * @param overtakenBy see `TagDescription.overtakenBy`
-   */
+  /** Returns the announced payload: one of the same step with the same digest, or else the result of `download`. */
   async get(
     envelope: Envelope,
     download: PayloadDownload,
     parent: AbortSignal,
-    overtakenBy = Number.POSITIVE_INFINITY,
+    { overtakenBy = Number.POSITIVE_INFINITY, previous }: Overtaking = {},
   ): Promise<Payload> {
     const { known, downloads } = this.#contentOf(envelope)
-    const { end, senders } = this.#waitOf(envelope)
-    if (senders.add(envelope.from).size >= overtakenBy) end.resolve(undefined)
+    const { published, overtaken, senders } = this.#waitOf(envelope)
+    if (senders.add(envelope.from).size >= overtakenBy) overtaken.resolve(undefined)
     const payload = await withChildSignal(parent, async (signal) => {
       const knownWithin = (...events: Promise<undefined>[]) =>
         abortable(Promise.race([known.promise, ...events]), signal)
       const after = (ms: Milliseconds) => systemClock.sleep(ms, { signal }).then(() => undefined)
       const isTakingPart = this.#activeStep >= envelope.tag.step - 1
-      const own = isTakingPart ? end.promise : Promise.resolve(undefined)
-      let found = await knownWithin(own, after(ownWaitMs(envelope.byteLength)))
+      const own = isTakingPart ? published.promise : Promise.resolve(undefined)
+      const limitMs = ownWaitMs(envelope.byteLength)
+      const isDue = Promise.race([overtaken.promise, after(limitMs)])
+      const givenUp = previous ? isDue.then(() => untilHeldUp(previous, limitMs, signal)) : isDue
+      let found = await knownWithin(own, givenUp)
       // An attacker can announce an honest digest and serve it slowly. So only a fast download replaces this one.
       for (let follows = downloads.size > 0; found === undefined && follows; ) {
         found = await knownWithin(after(this.#headStartMs))
@@ -103,12 +116,35 @@ export class EqualPayloads {
   }
 
   #waitOf({ tag }: Envelope): OwnWait {
-    const create = (): OwnWait => ({ end: Promise.withResolvers(), senders: new Set() })
+    const create = (): OwnWait => ({
+      published: Promise.withResolvers(),
+      overtaken: Promise.withResolvers(),
+      senders: new Set(),
+    })
     return entryOf(this.#stepOf(tag.step).waitsByTag, formatTag(tag), create)
   }
 
   #stepOf(step: Step): StepContents {
     return entryOf(this.#steps, step, () => ({ byDigest: new Map(), waitsByTag: new Map() }))
+  }
+}
+
+/** Resolves when the exchange is held up, `limitMs` after it has ended, or when `signal` aborts. */
+async function untilHeldUp(
+  stateOf: () => ExchangeState,
+  limitMs: Milliseconds,
+  signal: AbortSignal,
+): Promise<undefined> {
+  let endsAt = systemClock.now() + limitMs
+  let wasHeldUp = false
+
+  while (!signal.aborted) {
+    const state = stateOf()
+    if (state === 'arriving') endsAt = systemClock.now() + limitMs
+    if ((state === 'held-up' && wasHeldUp) || systemClock.now() >= endsAt) return
+
+    wasHeldUp = state === 'held-up'
+    await systemClock.sleep(lookEveryMs, { signal })
   }
 }
 

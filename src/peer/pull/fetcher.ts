@@ -28,6 +28,7 @@ import { firstPauseMs, lastPauseMs } from '../limits/requests.ts'
 import { Arrivals } from './arrivals.ts'
 import { EarlyPulls } from './early-pulls.ts'
 import { EqualPayloads } from './equal-payloads.ts'
+import { ExchangeProgress, type ProgressSources } from './exchange-progress.ts'
 import { Mirrors } from './mirrors.ts'
 import { type Payload, type StepMemory, Transfer } from './payload.ts'
 import { PostponedPayloads, type RoundOfTag } from './postponed-payloads.ts'
@@ -36,8 +37,7 @@ import { pull, RequestLimiter, type RequestOutcome } from './pull-client.ts'
 import type { PullMeter, PullRates } from './pull-rates.ts'
 import { RunningDownloads } from './running-downloads.ts'
 
-export interface FetcherOptions {
-  readonly self: PeerId
+export interface FetcherOptions extends ProgressSources {
   readonly streams: MemberStreams
   readonly presence: Presence
   readonly reachability: Reachability
@@ -85,6 +85,7 @@ export class Fetcher {
   readonly #mirrors: Mirrors
   readonly #steps = new Map<Step, AbortController>()
   readonly #equal: EqualPayloads
+  readonly #progress: ExchangeProgress
   readonly #running: RunningDownloads
   readonly #early: EarlyPulls
   #isClosed = false
@@ -93,6 +94,7 @@ export class Fetcher {
     this.#options = options
     this.postponed = new PostponedPayloads(options.roundOf)
     this.#equal = new EqualPayloads(options.limits.headStartMs)
+    this.#progress = new ExchangeProgress(options)
     this.#running = new RunningDownloads(options.limits.headStartMs)
     this.#early = new EarlyPulls(options.streams, options.limits.frameTimeoutMs)
     this.#mirrors = new Mirrors(options.self, options.reachability, options.limits.headStartMs)
@@ -108,14 +110,17 @@ export class Fetcher {
     const ofStep = this.#signalOf(envelope.tag.step)
     const until = signal === undefined ? ofStep : AbortSignal.any([ofStep, signal])
     const meters: Meters = { ofMirrors: new Map(), ofOthers: new Map() }
-    const run = (signal: AbortSignal) => this.#download(envelope, relay, meters, signal)
     const keepsPace = (share?: number) => allOf(meters).some((meter) => meter.keepsPace(share))
+    const run = (signal: AbortSignal) =>
+      this.#progress.follow(envelope, this.#download(envelope, relay, meters, signal), keepsPace)
     const description = this.#options.describe(envelope.tag)
     const hasManyHolders = description?.isPublic && envelope.tag.origin !== undefined
     if (hasManyHolders) return this.#running.get(envelope, { run, isFast: keepsPace }, until)
     if (!description?.isOftenEqual) return run(until)
     const download = { run, isFast: () => keepsPace(1) }
-    const payload = await this.#equal.get(envelope, download, until, description.overtakenBy)
+    const { overtakenBy, follows } = description
+    const previous = follows && (() => this.#progress.stateOf(follows))
+    const payload = await this.#equal.get(envelope, download, until, { overtakenBy, previous })
     this.arrivals.add(envelope, { payload, chunks: chunkCount(envelope.byteLength) })
     return payload
   }

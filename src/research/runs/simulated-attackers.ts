@@ -3,6 +3,7 @@
  * or learner forges the vectors. Alternatively, a script controls a group of attackers.
  */
 
+import { plainViewOf } from '../../agreement/gradients/plain-view.ts'
 import type { StepReport } from '../../agreement/step-report.ts'
 import { type AttackContext, SharedVectors } from '../../attack/attack-context.ts'
 import { afterQuorumWarnings, attackWarnings } from '../../attack/attack-log.ts'
@@ -108,7 +109,7 @@ export function startAttackers(world: SimWorld, options: SimulatedAttackerOption
     // The member's own clock would charge the attack the time of a training, and make it late.
     const { hold } = world.clock.forMember(position)
     const context = { ...conspiracy, hold, log: createAttackLog(protocol) }
-    const staging = { attack, protocol, context, decoder }
+    const staging = { attack, protocol, context, decoder, plainView: plainViewOf(plan) }
     // For each honest member, the number of rounds in which its rule got this attacker's update.
     const reached = new Map<number, number>()
     return { ...staging, reached, attacker: new StagedAttacker(mesh, staging) }

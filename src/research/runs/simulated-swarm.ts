@@ -239,6 +239,7 @@ export async function runSimulatedSwarm(options: SimulatedSwarmOptions): Promise
     const run = {
       ...runOptions(settings, services),
       layout: options.layout,
+      roundingSeed: options.seed,
       measuringStep: measuringStepOf(plan, options),
       firstStep,
       ruleContext,
@@ -369,6 +370,7 @@ function planOf(options: SimulatedSwarmOptions, dimension: number): ProtocolPlan
     tables: options.tables,
     tableLeeway: options.tableLeeway,
     equalModels: options.equalModels,
+    gradientBits: options.gradientBits,
     sizes: options.sizes,
     evaluators: options.evaluators,
     measuringRound: options.measuringRound,

@@ -53,6 +53,17 @@ const variants: Readonly<Record<string, SwarmInput & { readonly n: number }>> = 
     lookupTables: [{ name: 'table', start: 7, end: 50_000 }],
     synchrony: { ...common.synchrony, roundLimitMs: 120_000 },
   },
+  'quantised gradients, with a table': {
+    n: 5,
+    seed: 7,
+    agreement: { rule: 'normalise>nnm>mda>clamp', modelRule: 'mda', tableLeeway: true, gradientBits: 4 },
+    lookupTables: [{ name: 'table', start: 7, end: 50_000 }],
+  },
+  'quantised gradients, with a second exchange and a round limit': {
+    n: 4,
+    agreement: { rule: 'median', rounds: 2, gradientBits: 4 },
+    synchrony: { ...common.synchrony, roundLimitMs: 120_000 },
+  },
   'two exchanges in each phase': { n: 4, agreement: { rule: 'median', rounds: 2, modelRounds: 2 } },
 }
 

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { test } from 'node:test'
+import { gradientFormatOf } from '../../../src/agreement/gradients/format.ts'
 import { foundingModel } from '../../../src/commands/swarm/founding-model.ts'
 import { startTimeoutMs } from '../../../src/daemon/recovery/handover.ts'
 import { modelShape, writeModel } from '../../../src/model/files/model-file.ts'
@@ -83,6 +84,12 @@ const trials: readonly (readonly [change: string, observe: Observer, base?: read
   ['agreement.modelRounds=2', training, learn],
   ['agreement.rule=median', training],
   ['agreement.modelRule=median', training, [...learn, 'n=5', 'agreement.rounds=0']],
+  // test/unit/agreement/quantised-gradients.test.ts trains a model that is large enough.
+  [
+    'agreement.gradientBits=4',
+    (set) => gradientFormatOf(swarmWith(set).plan),
+    [...learn, 'model=20000', 'training.steps=4'],
+  ],
   ['agreement.equalModels=true', training, learn],
   ['agreement.tableLeeway=true', foundTables, [...learn, 'lookupTables=auto']],
   ['agreement.measuringRound=true', training, ['scriptModel.buffers=1', 'training.steps=5']],

@@ -86,5 +86,6 @@ test('frozen statistics and members of 0.9.0 get no measuring round', () => {
   assert.equal(resolvePlan({ ...swarm.settings, scriptModel }, 3).measuringRound, undefined)
   assert.equal(forMembersOf('0.9.0', swarm).settings.agreement.measuringRound, undefined)
   assert.match(`${forMembersOf('0.9.0', swarm).weakenedRule}`, /SWARM_OLD_MEMBERS.*agreement\.measuringRound/)
-  assert.equal(forMembersOf('0.10.0', swarm).weakenedRule, undefined)
+  assert.equal(forMembersOf('0.10.0', swarm).settings.agreement.measuringRound, true)
+  assert.doesNotMatch(`${forMembersOf('0.10.0', swarm).weakenedRule}`, /measuringRound/)
 })

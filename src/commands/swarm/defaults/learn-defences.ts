@@ -1,6 +1,7 @@
 /** Chooses the defences that `medoid init --learn` adds. docs/results.md has the measurements. */
 import { repeatsExchanges } from '../../../agreement/profile.ts'
 import { canWaitForSlow } from '../../../settings/defences.ts'
+import { hasGradientBits } from '../../../settings/effects.ts'
 import { canRelaxLearn } from '../../../settings/lookup-tables.ts'
 import { masksClasses } from '../../../swarm-file/class-mask.ts'
 import { swarmError } from '../../../swarm-file/errors.ts'
@@ -35,6 +36,7 @@ export function learnDefences(
   const isClamped = isForScript || settings.training.optimiser.kind !== 'sgd'
   return [
     ...(isNormalised ? [`agreement.rule=normalise>nnm>mda${isClamped ? '>clamp' : ''}`] : []),
+    ...(hasGradientBits(draft) ? ['agreement.gradientBits=4'] : []),
     ...(isForScript && settings.n > 1 ? ['agreement.equalModels=true'] : []),
     ...(masksClasses(settings) && !isForScript ? [`training.softMask=${softMasks[rule]}`] : []),
     ...(isForScript && settings.f > 0 && !settings.privacy ? ['agreement.measuringRound=true'] : []),

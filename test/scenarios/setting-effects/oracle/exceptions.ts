@@ -58,6 +58,10 @@ export const exceptions: readonly Exception[] = [
     reason: 'the setting changes only a swarm in which lookupTables finds a table',
   },
   {
+    trials: /^agreement\.gradientBits=/,
+    reason: 'a tiny model stays exact, which `check` and the log of a daemon say without a warning',
+  },
+  {
     trials: /^edition=/,
     reason: 'an edition is a set of behaviours, of which a run may meet none',
   },

@@ -127,6 +127,7 @@ export const fates: Readonly<Record<string, Fate | readonly Fate[]>> = {
   'agreement.growingBatch': kept(true),
   'agreement.rule': kept('lenient>clamp'),
   'agreement.modelRule': kept('median'),
+  'agreement.gradientBits': kept(8),
   'agreement.equalModels': kept(true),
   'agreement.tableLeeway': kept(true),
   'agreement.measuringRound': kept(true),

@@ -107,7 +107,8 @@ test('an overtaken member downloads at once, because its pacemaker must see the 
   const equal = new EqualPayloads(1)
   equal.addOwn({ ...envelope('self'), tag: { ...modelTag(2), phase: 'gradient' } }, undefined)
   const run = t.mock.fn(async () => payload)
-  const get = (from: string) => equal.get(envelope(from), { run, isFast: () => true }, t.signal, 2)
+  const get = (from: string) =>
+    equal.get(envelope(from), { run, isFast: () => true }, t.signal, { overtakenBy: 2 })
   const waiting = [get('a'), get('a')]
   await setImmediate()
   assert.equal(run.mock.callCount(), 0)

@@ -3,9 +3,19 @@ import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { f32 } from '../../../../src/messaging/codec.ts'
 import { collect, exchange } from '../../../../src/messaging/exchange.ts'
+import { systemClock } from '../../../../src/peer/base/system.ts'
 import { heapMemory, type PayloadMemory } from '../../../../src/peer/pull/payload.ts'
 import { resolveSwarm } from '../../../../src/swarm-file/resolve-swarm.ts'
-import { connect, type Node, newKeys, roomyLimits, rosterOf, startNode, stop } from '../loopback.ts'
+import {
+  connect,
+  connectAll,
+  type Node,
+  newKeys,
+  roomyLimits,
+  rosterOf,
+  startNode,
+  stop,
+} from '../loopback.ts'
 
 const d = 600_000
 const { protocol, plan } = resolveSwarm({ n: 4, f: 1, model: d })
@@ -92,4 +102,49 @@ test('members download a model only if it differs from their own', async (t) => 
 
 test('f + 1 models end the wait for the own one, as they overtake a member in the exchange of gradients', () => {
   assert.equal(protocol.describe(plan, [])(tagOf(1, 'model'))?.overtakenBy, 2)
+})
+
+/** Three members, of which the last is slow. Its model is just above the inline limit, and all models are equal. */
+async function overtakenMember(t: TestContext) {
+  const length = 17_000
+  const keys = await newKeys(3)
+  const options = {
+    describe: protocol.describe({ ...plan, dimension: length }, []),
+    hostLimits: { handshakeTimeoutMs: 60_000 },
+  }
+  const nodes = await Promise.all(keys.map((key) => startNode(key, rosterOf(keys), options)))
+  t.after(() => stop(nodes))
+  await connectAll(nodes.map(({ host }) => host))
+
+  const [first, second, slow] = nodes as [Node, Node, Node]
+  const waiting = { codec: f32(length), wait: { policy: 'quorum' }, signal: t.signal } as const
+  const send = ({ mesh }: Node, phase: string, quorum: number) =>
+    exchange(mesh, tagOf(1, phase), new Float32Array(length), { ...waiting, quorum })
+  return { fast: [first, second], slow, send, waiting }
+}
+
+test('a member that still computes its model downloads no equal one, although f + 1 have overtaken it', async (t) => {
+  const { fast, slow, send } = await overtakenMember(t)
+  await Promise.all([...fast, slow].map((node) => send(node, 'gradient', 3)))
+  const before = slow.mesh.traffic().bytesIn
+
+  await Promise.all(fast.map((node) => send(node, 'model', 2)))
+  await slow.mesh.clock.sleep(200)
+  await send(slow, 'model', 3)
+  assert.ok(slow.mesh.traffic().bytesIn - before < 20_000)
+})
+
+test('a member whose exchange of gradients is held up gets the models, which its pacemaker needs', async (t) => {
+  const { fast, slow, send, waiting } = await overtakenMember(t)
+  const sleep = t.mock.method(systemClock, 'sleep')
+  send(slow, 'gradient', 3).catch(() => {})
+  await Promise.all(fast.map((node) => send(node, 'model', 2)))
+
+  await collect(slow.mesh, tagOf(1, 'model'), {
+    ...waiting,
+    from: fast.map(({ mesh }) => mesh.self),
+    quorum: 2,
+  })
+  // Waiting for the own model until the limit would take a hundred looks for each announcement.
+  assert.ok(sleep.mock.calls.filter(({ arguments: [ms] }) => ms === 20).length < 10)
 })

@@ -1,0 +1,58 @@
+/**
+ * When and how LEARN quantises the first exchange of gradients.
+ *
+ * The sender chooses 4 bits, 8 bits or float32, and the length of the payload tells which. So members need not agree on
+ * which step is the last. An attacker can send any vector, as it can without quantisation.
+ */
+import { maxExactParameters, scaleGroupLength } from '../../gar/kernels/quantisation.ts'
+import { baseBytes, bytesPerExactGroup } from '../../gar/kernels/quantised-vector.ts'
+import type { Tag } from '../../messaging/mesh.ts'
+import type { QuantisedForm } from '../../util/stored-data.ts'
+
+export type GradientFormat = Omit<QuantisedForm, 'exactGroups'>
+
+export interface GradientPlan {
+  readonly n: number
+  readonly dimension: number
+  readonly buffers?: number | undefined
+  readonly policy: string
+  readonly profile: string
+  /** The number of exchanges of gradients, if the settings fix it. */
+  readonly rounds?: number | undefined
+  readonly gradientBits?: 4 | 8 | undefined
+}
+
+/** No later step corrects the noise of the last one. That matters most if a script trains to convergence in each step. */
+export const lastStepBits = 8
+
+/**
+ * LEARN's theorem needs noise that falls as the batch grows, and that of rounding does not. A reliable broadcast passes
+ * copies of float32 vectors on.
+ */
+export function canQuantise({ n, policy, profile, rounds }: GradientPlan): boolean {
+  return n > 1 && rounds !== 0 && policy !== 'reliable' && profile !== 'proven'
+}
+
+/** Returns the format of an ordinary step; undefined if gradients travel as float32. */
+export function gradientFormatOf(plan: GradientPlan): GradientFormat | undefined {
+  const { gradientBits: bits, dimension, buffers = 0 } = plan
+  const parameters = dimension - buffers
+  if (bits === undefined || !canQuantise(plan) || parameters <= maxExactParameters) return undefined
+  return { bits, dimension, parameters }
+}
+
+export function isFirstGradient({ phase, kind, round, origin, part }: Tag): boolean {
+  return phase === 'gradient' && kind === 'value' && round === 0 && origin === undefined && part === undefined
+}
+
+/** A sixteenth keeps a payload of 4 bits shorter than one of 8. The fixed limit bounds the work of each read. */
+export function maxExactGroups({ parameters }: GradientFormat): number {
+  return Math.min(256, Math.floor(parameters / scaleGroupLength / 16))
+}
+
+/** Returns the length of the longest first gradient that an honest member sends, before compression. */
+export function maxGradientBytes(plan: GradientPlan): number {
+  const format = gradientFormatOf(plan)
+  if (format === undefined) return 4 * plan.dimension
+  return baseBytes({ ...format, bits: lastStepBits }) + maxExactGroups(format) * bytesPerExactGroup
+}

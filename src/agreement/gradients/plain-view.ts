@@ -1,0 +1,62 @@
+/**
+ * Hides quantisation from an attack. The attack reads the float32 values that the rule gets, and its forged vectors reach
+ * the rule unrounded. A gradient that it leaves unchanged travels as an honest one does.
+ */
+
+import type { Delivery, Tag } from '../../messaging/mesh.ts'
+import type { PlainView } from '../../messaging/plain-view.ts'
+import { wrapMesh } from '../../messaging/wrap-mesh.ts'
+import { sha256, toHex } from '../../util/digest.ts'
+import { bytesOf, copyBytes } from '../../util/typed-array.ts'
+import { loadQuantised } from './decoder.ts'
+import { type GradientPlan, gradientFormatOf, isFirstGradient } from './format.ts'
+
+/** An attack may delay or replay a gradient. An older one travels as float32, with the same values. */
+const rememberedGradients = 8
+
+/** Returns the view of one attacker; undefined if the swarm sends plain vectors anyway. */
+export function plainViewOf(plan: GradientPlan): PlainView | undefined {
+  const format = gradientFormatOf(plan)
+  if (format === undefined) return undefined
+
+  /** The attacker's honest payloads by the digest of their values, the oldest first. */
+  const honest = new Map<string, Uint8Array>()
+
+  const plainOf = (payload: Uint8Array) => {
+    const decoded = loadQuantised(payload, format)
+    return 'fault' in decoded ? payload : bytesOf(decoded.value)
+  }
+
+  const decodeOwn = (tag: Tag, payload: Uint8Array) => {
+    if (!isFirstGradient(tag)) return payload
+
+    const plain = plainOf(payload)
+    // The original would keep its decoded values alive.
+    honest.set(toHex(sha256(plain)), copyBytes(payload))
+    for (const old of honest.keys()) if (honest.size > rememberedGradients) honest.delete(old)
+    return plain
+  }
+
+  const encode = (tag: Tag, plain: Uint8Array) =>
+    (isFirstGradient(tag) && honest.get(toHex(sha256(plain)))) || plain
+
+  async function* decodeAll(messages: AsyncIterable<Delivery>): AsyncGenerator<Delivery, void> {
+    for await (const message of messages) {
+      const { from, tag } = message
+      yield isFirstGradient(tag) ? { from, tag, payload: plainOf(message.payload) } : message
+    }
+  }
+
+  return {
+    decodeAll,
+    forAttack: (mesh) =>
+      wrapMesh(mesh, {
+        publish: (tag, payload, options) => mesh.publish(tag, encode(tag, payload), options),
+        listen: (pattern, options) => decodeAll(mesh.listen(pattern, options)),
+      }),
+    forProtocol: (mesh) =>
+      wrapMesh(mesh, {
+        publish: (tag, payload, options) => mesh.publish(tag, decodeOwn(tag, payload), options),
+      }),
+  }
+}

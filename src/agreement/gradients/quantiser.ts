@@ -1,0 +1,58 @@
+/**
+ * Quantises this member's gradients. The rounding has no bias, so to LEARN it is only more sampling noise. It depends on
+ * nothing but the gradient, the seed, the member and the step, so a restart needs no state.
+ *
+ * The sender's rule gets the rounded gradient too. Members that receive the same messages thus get the same result.
+ */
+import { writeQuantised } from '../../gar/kernels/quantised-vector.ts'
+import type { Codec } from '../../messaging/codec.ts'
+import type { Mesh, Step } from '../../messaging/mesh.ts'
+import type { Layout } from '../../model/flatten.ts'
+import { withoutPauses, withPauses } from '../../util/block-pass.ts'
+import { seededRandom } from '../../util/prng.ts'
+import type { Vector } from '../../util/stored-data.ts'
+import { agreementError } from '../errors.ts'
+import { isMeasuringStep, type MeasuringOptions } from '../measuring-round.ts'
+import { gradientDecoder } from './decoder.ts'
+import { chooseExactGroups } from './exact-groups.ts'
+import { type GradientFormat, lastStepBits } from './format.ts'
+
+export interface QuantiserOptions {
+  /** The bits of each value in a step's first exchange of gradients. @default float32 */
+  readonly gradientBits?: 4 | 8 | undefined
+  /** The swarm's seed. @default 0 */
+  readonly roundingSeed?: number | undefined
+  /** The model's tensors. With them, small ones keep their precision beside larger values. */
+  readonly layout?: Layout | undefined
+}
+
+interface QuantisedStep extends QuantiserOptions, MeasuringOptions {
+  readonly step: Step
+  readonly steps: Step
+  readonly worksInBlocks: boolean
+}
+
+/**
+ * Returns the codec for the exchange in which this member sends `gradient`. It encodes only that vector.
+ *
+ * @throws AGREEMENT_DIVERGED if a value rounds up to infinity
+ */
+export async function quantiseGradient(
+  mesh: Mesh,
+  gradient: Float32Array,
+  format: GradientFormat,
+  options: QuantisedStep,
+): Promise<Codec<Vector>> {
+  const { step, steps, roundingSeed = 0, layout = [], worksInBlocks } = options
+  const member = mesh.members.findIndex(({ peer }) => peer === mesh.self)
+  const seed = seededRandom(roundingSeed, 'rounding', member, step).below(2 ** 32)
+
+  const endsTraining = step >= steps || isMeasuringStep(step + 1, options)
+  const bits = endsTraining ? lastStepBits : format.bits
+  const exactGroups = chooseExactGroups(gradient, layout, format)
+
+  const blocks = writeQuantised(gradient, { ...format, bits, exactGroups }, seed)
+  const payload = worksInBlocks ? await mesh.clock.hold(withPauses(blocks)) : withoutPauses(blocks)
+  if (payload === undefined) throw agreementError({ code: 'AGREEMENT_DIVERGED', step, phase: 'gradient' })
+  return { name: 'bytes', encode: () => payload, ...gradientDecoder(format, worksInBlocks) }
+}

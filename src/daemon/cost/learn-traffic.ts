@@ -1,0 +1,24 @@
+/** What a member of LEARN sends to one other member, if nobody attacks or is late. All sizes are in bytes. */
+import { gradientFormatOf, lastStepBits } from '../../agreement/gradients/format.ts'
+import { roundsPerStep } from '../../agreement/profile.ts'
+import { baseBytes } from '../../gar/kernels/quantised-vector.ts'
+import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
+import { copyBytesOf } from './member-vectors.ts'
+
+/** Returns the size of a step's first gradient. Compression takes off more than framing and gossip add. */
+export function firstGradientBytes(swarm: ResolvedSwarm, { isLast = false } = {}): number {
+  const format = gradientFormatOf(swarm.plan)
+  if (format === undefined) return copyBytesOf(swarm)
+  return baseBytes(isLast ? { ...format, bits: lastStepBits } : format)
+}
+
+/** Whether all further vectors of a step are equal, and cost only their digests. */
+export function sendsOnlyFirstGradient(swarm: ResolvedSwarm): boolean {
+  const { protocol, plan, settings, modelKind } = swarm
+  if (!protocol.hasProfiles || plan.policy !== 'synchronous') return false
+
+  const agreesOnGradients = roundsPerStep(plan, plan.rule, plan.modelRule, plan).gradient(1) > 0
+  const roundsAlike = modelKind !== 'own' || plan.equalModels === true
+  const isGossiped = copyBytesOf(swarm) <= settings.limits.inlineBytes
+  return agreesOnGradients && plan.rule.sameForAll === 'always' && roundsAlike && !isGossiped
+}

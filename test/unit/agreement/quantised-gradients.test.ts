@@ -1,0 +1,203 @@
+/** LEARN under `init --script --learn`. Like a script that fits to convergence, each site moves all the way to its target. */
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { decodeVector } from '../../../src/attack/intercept.ts'
+import { ownAdversary, ownAttack } from '../../../src/attack/own-attack.ts'
+import type { Attack } from '../../../src/attack/parse-attack.ts'
+import { overhearAll } from '../../../src/attack/script.ts'
+import type { LearnRule } from '../../../src/commands/shared/choices.ts'
+import { newSwarm, withLearnDefaults } from '../../../src/commands/swarm/init.ts'
+import { predictCost } from '../../../src/daemon/cost/predict-cost.ts'
+import { canBreakConstraints } from '../../../src/daemon/start/script-fit.ts'
+import { swarmTimes } from '../../../src/daemon/waiting/swarm-times.ts'
+import { layoutOf } from '../../../src/model/flatten.ts'
+import { quadraticLearner } from '../../../src/model/quadratic-learner.ts'
+import { distance } from '../../../src/protocols/vectors.ts'
+import { runSimulatedSwarm, type SimulatedSwarmOptions } from '../../../src/research/runs/simulated-swarm.ts'
+import { simulationOptions } from '../../../src/research/runs/simulation-options.ts'
+import { forMembersOf } from '../../../src/swarm-file/earlier-members.ts'
+import { describeGradientSize } from '../../../src/swarm-file/gradient-size.ts'
+import { idleSettingWarnings } from '../../../src/swarm-file/idle-settings.ts'
+import { seededRandom } from '../../../src/util/prng.ts'
+
+const dimension = 10_240
+const float32 = 'agreement.gradientBits=32'
+const averaging = ['f=0', 'agreement.rule=average', 'agreement.modelRule=average']
+
+const swarmOf = (set: readonly string[], learn: LearnRule = 'mda') =>
+  newSwarm(withLearnDefaults([`model=${dimension}`, 'training.steps=5', ...set], { learn, script: true }))
+
+function normalTarget(site: number, length: number): Float32Array {
+  const random = seededRandom(1, 'target', site)
+  return Float32Array.from({ length }, () => random.normal())
+}
+
+type Trial = Partial<SimulatedSwarmOptions> & {
+  learn?: LearnRule
+  target?: typeof normalTarget
+  attack?: Attack
+}
+
+async function train(
+  set: readonly string[],
+  { learn, target = normalTarget, attack, ...options }: Trial = {},
+) {
+  const swarm = swarmOf(set, learn)
+  const aggregates: Float32Array[] = []
+  const run = await runSimulatedSwarm({
+    ...simulationOptions(swarm),
+    learner: (site) =>
+      quadraticLearner({
+        center: target(site, swarm.plan.dimension),
+        schedule: { kind: 'constant', rate: 1 },
+      }),
+    onStep(position, { gradient }) {
+      if (position === 0 && gradient) aggregates.push(gradient.after.slice())
+    },
+    ...(attack && { attacks: new Map([[4, attack]]) }),
+    ...options,
+  })
+  return { ...run, aggregates, model: run.models.get(0) ?? assert.fail() }
+}
+
+const rmsBetween = (a?: Float32Array, b?: Float32Array) =>
+  distance(a ?? assert.fail(), b ?? assert.fail()) / Math.sqrt(dimension)
+
+for (const learn of ['mda', 'median'] as const)
+  for (const waiting of [[], ['synchrony.roundLimitMs=60000'], ['synchrony.policy=quorum']])
+    test(`${learn} quantises, and members that wait for all get equal models: ${waiting}`, async () => {
+      const { model, models, blames } = await train(waiting, { learn })
+      assert.notDeepEqual(model, (await train([...waiting, float32], { learn })).model)
+      assert.deepEqual(blames, [])
+      if (!`${waiting}`.includes('quorum'))
+        for (const other of models.values()) assert.deepEqual(other, model)
+    })
+
+test('the noise of different members averages out, and the last step removes nearly all', async () => {
+  const same = { target: () => normalTarget(0, dimension) }
+  // One rounding to levels of about 0.45 has an error of 0.45 / sqrt(6) = 0.18, and the mean of four has half of it.
+  const first = rmsBetween(
+    (await train(averaging, same)).aggregates[0],
+    same.target().map((x) => -x),
+  )
+  assert.ok(first > 0.08 && first < 0.11, `${first}`)
+
+  const exact = await train([...averaging, float32])
+  assert.ok(rmsBetween((await train(averaging)).model, exact.model) < 0.006)
+})
+
+test('buffers stay exact, and the step before a measuring round is the one with more bits', async () => {
+  const layout = layoutOf([
+    { name: 'w', shape: [dimension - 10] },
+    { name: 'running_var', shape: [10] },
+  ])
+  const measuring = { layout, buffers: 10, measuringRound: true }
+  const [rounded, exact] = [
+    await train(averaging, measuring),
+    await train([...averaging, float32], measuring),
+  ]
+  assert.deepEqual(rounded.model.slice(-10), exact.model.slice(-10))
+  assert.ok(rmsBetween(rounded.model, exact.model) < 0.006)
+})
+
+test('a small tensor learns beside values that are a million times as large', async () => {
+  const layout = layoutOf([
+    { name: 'w', shape: [dimension - 4] },
+    { name: 'small', shape: [4] },
+  ])
+  const target = (site: number) => normalTarget(site, dimension).fill(2 ** -20, -4)
+  const smallOf = async (trial: Trial) => [
+    ...(await train([], { learn: 'median', ...trial })).model.slice(-4),
+  ]
+  assert.deepEqual(await smallOf({ target, layout }), Array(4).fill(2 ** -20))
+  assert.deepEqual(await smallOf({ target }), [0, 0, 0, 0])
+})
+
+for (const [set, reason] of [
+  [['model=10000'], /at most 10,000 parameters/],
+  [['training.steps=3'], /at most 3 rounds/],
+  [['n=1', 'f=0'], /gradientBits.*several members/],
+  [['agreement.profile=proven'], /gradientBits.*proven/],
+  [['synchrony.policy=reliable'], /gradientBits.*reliable/],
+] as const)
+  test(`with ${set}, gradients stay exact, and medoid says why`, async () => {
+    const asked = [...set, 'agreement.gradientBits=4']
+    const trial = { learn: 'median' } as const
+    assert.deepEqual((await train(asked, trial)).model, (await train([...set, float32], trial)).model)
+
+    const swarm = swarmOf(asked, 'median')
+    assert.match([...describeGradientSize(swarm), ...idleSettingWarnings(swarm)].join('\n'), reason)
+    assert.doesNotMatch(idleSettingWarnings(swarmOf(set, 'median')).join(), /gradientBits/)
+  })
+
+test("an attack predicts the rule's result to the bit, because it sees and forges what the rule gets", async () => {
+  const predicted: Float32Array[] = []
+  const attack = ownAttack('near', ({ phase, own, honest, aggregate }) => {
+    if (phase !== 'gradient') return own
+    const forged = own.map((_, k) => honest.reduce((sum, one) => sum + Number(one[k]), 0) / Math.PI)
+    predicted.push(Float32Array.from(aggregate([...honest, forged])))
+    return forged
+  })
+  assert.deepEqual((await train([], { attack })).aggregates, predicted)
+})
+
+test('a script reads float32, and one that follows the protocol changes nothing', async () => {
+  const lengths = new Set<number>()
+  const attack = ownAdversary('follower', async (world) => {
+    for await (const intent of world.intents()) {
+      await intent.follow()
+      for (const { payload } of [intent, ...(await overhearAll(world, intent.tag, 1000))])
+        lengths.add(decodeVector(payload).length)
+    }
+  })
+  const { model, attackers } = await train([], { attack })
+  assert.deepEqual([...lengths], [dimension])
+  assert.equal(attackers?.[0]?.forged, 0)
+  assert.deepEqual(model, (await train([])).model)
+})
+
+test('a malformed gradient is the fault of its sender, and the others finish', async () => {
+  const attack = ownAdversary('malformed', async (world) => {
+    for await (const { tag, attacker, follow } of world.intents())
+      await (tag.phase === 'gradient' ? attacker.publish(tag, new Uint8Array(5280).fill(8)) : follow())
+  })
+  const { blames, steps } = await train([], { attack })
+  assert.equal(steps, 5)
+  assert.deepEqual(
+    [...new Set(blames.map(({ peer, kind }) => `${peer} ${kind}`))],
+    ['p004 CODEC_OUT_OF_RANGE'],
+  )
+})
+
+test('predictions and deadlines count the quantised bytes, and no equal models', () => {
+  const large = ['model=1024000', 'synchrony.roundLimitMs=60000']
+  const [scales, others] = [4 * 4000, 4]
+  const { round, run } = predictCost(swarmOf(large)).traffic
+  assert.equal(round, others * (scales + 512_000))
+  assert.equal(run, 4 * round + others * (scales + 1_024_000))
+  assert.equal(
+    predictCost(swarmOf([...large, 'agreement.equalModels=false'])).traffic.round,
+    round + others * 4_096_000,
+  )
+
+  // 1 Mbit/s carries 125 bytes in a millisecond. The longest gradient has 8 bits and 250 exact groups.
+  const { firstVectorMs, messageMs } = swarmTimes(swarmOf(large)) ?? assert.fail()
+  assert.equal(firstVectorMs, 4000 + (others * (scales + 1_024_000 + 250 * 1028)) / 125)
+  assert.equal(messageMs, 4000 + (others * 4_096_000) / 125)
+})
+
+test('daemons watch for lost constraints wherever gradients are quantised', () => {
+  const plain = ['training.scriptMomentum=0']
+  assert.deepEqual(
+    [plain, [...plain, float32]].map((set) => canBreakConstraints(swarmOf(set))),
+    [true, false],
+  )
+})
+
+test('a swarm for members of 0.10.0 loses only this setting, with a warning', () => {
+  const { gradientBits, ...others } = swarmOf([]).settings.agreement
+  const earlier = forMembersOf('0.10.0', swarmOf([]))
+  assert.deepEqual([gradientBits, earlier.plan.gradientBits], [4, undefined])
+  assert.deepEqual(earlier.settings.agreement, others)
+  assert.match(`${earlier.weakenedRule}`, /Without agreement.gradientBits/)
+})
