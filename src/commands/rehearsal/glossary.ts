@@ -7,7 +7,11 @@ import { splitName } from '../../util/parameter.ts'
 const ruleMeanings: ReadonlyMap<string, string> = new Map([
   ['lenient>clamp', 'discounts updates that oppose the others, and stays within the honest range'],
   ['trmean', 'drops the extreme values of each parameter, and averages the rest (trimmed mean)'],
-  ['mda', 'averages the vectors that lie closest together (minimum-diameter averaging)'],
+  ['mda', 'averages the vectors that lie closest together (minimum-diameter averaging, MDA)'],
+  [
+    'normalise>nnm>mda',
+    "evens out the gradients' norms, blends each with its nearest neighbours, and applies MDA",
+  ],
   ['median', 'takes the middle value of each parameter'],
   ['average', 'takes the plain mean, so a single attacker can move it anywhere'],
   ['history', 'discounts peers whose updates stand out in their sum over many rounds'],
@@ -23,6 +27,11 @@ const attackMeanings: ReadonlyMap<string, string> = new Map([
   ['ipm', "sends the honest peers' mean update, reversed and scaled, to undo their training"],
   ['equivocate', 'sends a scaled update to half of the peers, and its opposite to the others'],
 ])
+
+export const learnGlossary: readonly string[] = [
+  '  LEARN: there is no server. In each round, the peers agree on a gradient, and then on the model.',
+  "  Data: each peer has a different mix of MNIST's handwritten digits (non-IID), and keeps its images.",
+]
 
 export function glossaryLines(rules: readonly string[], attacks: readonly string[]): string[] {
   return [...new Set([...attacks.map(explainAttack), ...rules.map(explainRule)])].map((text) => `  ${text}.`)

@@ -27,7 +27,7 @@ import type { Screen } from '../shared/terminal.ts'
 import { readMeasuredRun, roundLimitAdvice } from '../waiting/suggest-limit.ts'
 import { batchNormAdvice, needsFrozenBatchNorm } from './batch-norm.ts'
 import { dominantSiteAdvice } from './dominant-site.ts'
-import { glossaryLines } from './glossary.ts'
+import { glossaryLines, learnGlossary } from './glossary.ts'
 import { describeRules } from './idle-values.ts'
 import { labelSkewAdvice, needsBalancedLoss } from './label-skew.ts'
 import { LocalSwarm } from './local-swarm.ts'
@@ -114,6 +114,7 @@ export async function runRehearsal(
     screen.print(
       introduction(members.length, attacks, `${trained} for ${training.steps} rounds with ${rules}`),
     )
+    if (kind === 'demo' && swarm.protocol.hasProfiles) for (const line of learnGlossary) screen.print(line)
     if (kind === 'demo')
       for (const line of glossaryLines([swarm.plan.rule.text, agreement.modelRule], attacks))
         screen.print(line)

@@ -56,7 +56,19 @@ const trainingOptions = () => ({
 
 /** Offers the releases by their versions. The first three are also accepted by their commits. */
 function oldestMemberOption(): Option {
-  const versions = ['0.1.0', '0.2.0', '0.3.0', '0.4.0', '0.5.0', '0.6.0', '0.7.0', '0.8.0', '0.9.0', '0.10.0']
+  const versions = [
+    '0.1.0',
+    '0.2.0',
+    '0.3.0',
+    '0.4.0',
+    '0.5.0',
+    '0.6.0',
+    '0.7.0',
+    '0.8.0',
+    '0.9.0',
+    '0.10.0',
+    '0.11.0',
+  ]
   const commits = ['f7370257', 'c2db4067', 'bcc3c1fb']
   return new Option(
     '--oldest-member <release>',
@@ -537,7 +549,11 @@ export function declareDemo(program: Command, { screen, signal }: CommandContext
       .option('--rule <rule>', 'rule that aggregates gradients, or a file that exports one', 'lenient>clamp')
       .option('--model-rule <rule>', 'rule that aggregates models', 'trmean')
       .option('--steps <steps>', 'training rounds', wholeNumber, 28)
-      .option('--quick', 'train 20 rounds, as npm start does; --steps, --learn and --private take precedence')
+      .option('--quick', 'train 20 rounds; --steps, --learn and --private take precedence')
+      .option(
+        '--intro',
+        'a short run of --learn mda, as in npm start; like --quick if another option needs the default protocol',
+      )
       .addOption(new Option('--model <model>', 'model to train').choices(modelChoices).default('mlp'))
       .option(
         '--seed <seed>',
@@ -557,9 +573,11 @@ export function declareDemo(program: Command, { screen, signal }: CommandContext
       ),
     )
     .action(async (flags: DemoFlags, command: Command) => {
-      const { demo, withLearnSizes, withPrivateDefaults, withQuickRounds } = await import('./demo.ts')
+      const { demo, withIntroDefaults, withLearnSizes, withPrivateDefaults, withQuickRounds } = await import(
+        './demo.ts'
+      )
       const isDefault = (name: string) => command.getOptionValueSource(name) === 'default'
       const sized = withLearnSizes(withPrivateDefaults(flags, isDefault), isDefault)
-      await demo(withQuickRounds(sized, isDefault), { screen, signal })
+      await demo(withQuickRounds(withIntroDefaults(sized, isDefault), isDefault), { screen, signal })
     })
 }

@@ -1,7 +1,9 @@
 /** `medoid demo`: a rehearsal of a built-in swarm, which learns MNIST while some of its peers attack. */
 import { parseAgreementRule } from '../../agreement/rule.ts'
+import { parseAttack, splitAttacks } from '../../attack/parse-attack.ts'
 import { isScriptPath } from '../../settings/script-file.ts'
 import type { ModelName } from '../../settings/training.ts'
+import { idleAttackWarnings } from '../../swarm-file/idle-settings.ts'
 import { type OwnRuleCopy, ownRuleSetting } from '../../swarm-file/own-rule-setting.ts'
 import { type ResolvedSwarm, withOwnRule } from '../../swarm-file/resolve-swarm.ts'
 import { attacksOfMembers } from '../rehearsal/members.ts'
@@ -25,6 +27,7 @@ export interface DemoFlags extends RehearsalFlags {
   readonly modelRule: string
   readonly steps: number
   readonly quick?: boolean
+  readonly intro?: boolean
   readonly model: ModelName | typeof privateMnistModel
   readonly seed: number
   /** Selects the protocol LEARN with this rule, in place of `rule` and `modelRule`. */
@@ -45,7 +48,7 @@ export function withPrivateDefaults(flags: DemoFlags, isDefault: (option: string
   }
 }
 
-/** LEARN sends two whole vectors for each batch, so its demo is as small as possible. */
+/** LEARN exchanges vectors for each batch, so its demo is as small as possible. */
 export function withLearnSizes(flags: DemoFlags, isDefault: (option: string) => boolean): DemoFlags {
   if (flags.learn === undefined) return flags
   const byzantine = isDefault('byzantine') ? 1 : flags.byzantine
@@ -55,6 +58,34 @@ export function withLearnSizes(flags: DemoFlags, isDefault: (option: string) => 
     ...(isDefault('peers') && { peers: learnMembers(flags.learn, [`f=${byzantine}`]) }),
     ...(isDefault('steps') && { steps: mnistLearnSteps }),
   }
+}
+
+/** Enough for an accuracy above 0.9, in less time than `--quick` takes. */
+const introSteps = 100
+
+/** Chooses LEARN with MDA, unless the user has chosen a protocol, or an option that works only under the default one. */
+export function withIntroDefaults(flags: DemoFlags, isDefault: (option: string) => boolean): DemoFlags {
+  if (!flags.intro) return flags
+
+  const quick = { ...flags, quick: true }
+  const hasChosen = flags.learn !== undefined || flags.epsilon !== undefined
+  if (hasChosen || !isDefault('rule') || !isDefault('modelRule')) return quick
+
+  const learn = {
+    ...withLearnSizes({ ...quick, learn: 'mda' }, isDefault),
+    ...(isDefault('steps') && { steps: introSteps }),
+  }
+  const hasEnoughPeers = learn.peers >= learnMembers('mda', [`f=${learn.byzantine}`])
+  return hasEnoughPeers && (isDefault('attack') || stagesAllAttacks(learn)) ? learn : quick
+}
+
+function stagesAllAttacks(flags: DemoFlags): boolean {
+  const swarm = demoSwarm(flags, undefined)
+  const texts = splitAttacks(flags.attack)
+  const idle = texts
+    .filter((text) => !isScriptPath(text))
+    .flatMap((text) => idleAttackWarnings(parseAttack(text), swarm))
+  return texts.length <= flags.byzantine && idle.length === 0
 }
 
 /** Enough for an accuracy above 0.93, and for the findings about the attackers. */
