@@ -16,16 +16,16 @@
  */
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
-import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
-import { builtCli, Medoid, setFlags } from '../../test/harness/medoid-process.ts'
+import { Medoid, setFlags } from '../../test/harness/medoid-process.ts'
 import { addressOf, Lines } from '../../test/scenarios/hosts/lines.ts'
 import { TestNetwork } from '../../test/scenarios/hosts/namespaces.ts'
 import { type AccidentContext, accidents } from './returns/accidents.ts'
 import { readPrediction } from './returns/prediction.ts'
+import { openProject } from './returns/project.ts'
 import { Site } from './returns/site.ts'
 import { type Incident, judgeRun } from './returns/targets.ts'
 
@@ -58,19 +58,9 @@ const rounds = Number(values.rounds ?? Math.max(6, 3 * planned.length + 1))
 const model = `${Number(values.model) || values.model}`
 const script = join(import.meta.dirname, 'returns/train.py')
 
-if (values.keep) mkdirSync(values.keep)
-const directory = realpathSync(values.keep ?? mkdtempSync(join(tmpdir(), 'medoid-bench-')))
-if (!values.keep)
-  process.once('exit', () => rmSync(directory, { recursive: true, force: true, maxRetries: 3 }))
-for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(1))
 // The hosts have no route to the internet, so the model is downloaded first.
 execFileSync(values.python, [script, model], { stdio: 'inherit' })
-const place = {
-  cli: builtCli,
-  cwd: join(directory, 'project'),
-  env: { ...process.env, OMP_NUM_THREADS: '1', HF_HUB_OFFLINE: '1', HF_HUB_DISABLE_PROGRESS_BARS: '1' },
-}
-mkdirSync(place.cwd)
+const { directory, place } = openProject(values.keep)
 
 const network = await TestNetwork.create()
 const lines = await Lines.create(network, Number(values.members))

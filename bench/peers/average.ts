@@ -57,8 +57,8 @@ export function errorOfAverage(previous: readonly Report[], next: readonly Repor
   return accumulatedError([previous], next)
 }
 
-/** Throws unless the model of each site in `next` has received the update of each site in `previous`. */
-function checkAllUpdatesArrived(previous: readonly Report[], next: readonly Report[]): void {
+/** Throws unless the model of each site in `next` has received the update of all but `dropped` sites in `previous`. */
+function checkAllUpdatesArrived(previous: readonly Report[], next: readonly Report[], dropped: number): void {
   const models = new Map(previous.map(({ site, received }) => [site, received]))
   const weights = updateWeights(
     previous.map(({ trained, received }) => minus(trained, received)),
@@ -66,7 +66,7 @@ function checkAllUpdatesArrived(previous: readonly Report[], next: readonly Repo
   )
   for (const [i, ofReceiver] of weights.entries()) {
     const meanWeight = ofReceiver.reduce((a, b) => a + b) / ofReceiver.length
-    const missing = previous.find((_, j) => !(Number(ofReceiver[j]) > leastShare * meanWeight))
+    const missing = previous.filter((_, j) => !(Number(ofReceiver[j]) > leastShare * meanWeight)).at(dropped)
     if (missing !== undefined)
       throw new Error(
         `site ${next[i]?.site} lacks the update of site ${missing.site} in round ${missing.round}: ` +
@@ -83,9 +83,11 @@ function checkAllUpdatesArrived(previous: readonly Report[], next: readonly Repo
 export function checkAverages(
   rounds: readonly (readonly Report[])[],
   largestError = allowedError,
+  droppedUpdates = 0,
 ): AveragingErrors {
   const completed = rounds.slice(0, -1)
-  for (const [i, previous] of completed.entries()) checkAllUpdatesArrived(previous, rounds[i + 1] ?? [])
+  for (const [i, previous] of completed.entries())
+    checkAllUpdatesArrived(previous, rounds[i + 1] ?? [], droppedUpdates)
   const ofRounds = completed.map((previous, i) => errorOfAverage(previous, rounds[i + 1] ?? []))
   if (!ofRounds.every((x) => x <= largestError))
     throw new Error(`the averages are wrong, by ${ofRounds.map((x) => x.toFixed(3))}`)

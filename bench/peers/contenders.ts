@@ -14,6 +14,8 @@ export interface Contender {
   readonly hasMatchmaking?: boolean
   /** For a coarser quantisation than average.ts allows. A missing update fails the run whatever this is. */
   readonly allowedError?: number
+  /** How many updates its rule leaves out of each round on purpose. @default 0 */
+  readonly droppedUpdates?: number
 }
 
 const here = resolve(import.meta.dirname, '../..')
@@ -47,6 +49,12 @@ const hivemind = (name: string, compression: string): Contender => ({
 export const earlier = (clone: string) => medoid(`medoid, earlier (${basename(clone)})`, clone)
 
 export const today = medoid('medoid', here)
+
+/** MDA needs five sites, and drops f updates even if all are honest. */
+export const learn: Contender = {
+  ...medoid('medoid, LEARN', here, '--script', '--learn=mda', '--set=f=1'),
+  droppedUpdates: 1,
+}
 
 /** The fastest settings of each other framework on a slow link. */
 export const fastest = {

@@ -160,7 +160,7 @@ export async function withRun<T>(
   }
   const errors = (): AveragingErrors => {
     const rounds = Array.from({ length: round }, (_, i) => reports.of(i + 1))
-    return checkAverages(rounds, task.allowedError)
+    return checkAverages(rounds, task.allowedError, task.droppedUpdates)
   }
   try {
     // The sites start, and train for the first time.

@@ -20,7 +20,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { isDeepStrictEqual, parseArgs } from 'node:util'
 import type { Line } from '../../test/scenarios/hosts/lines.ts'
-import { type Contender, earlier, fastest, otherSettings, today } from './contenders.ts'
+import { type Contender, earlier, fastest, learn, otherSettings, today } from './contenders.ts'
 import { install } from './environment.ts'
 import { measureOnLines } from './on-lines.ts'
 import { measureOnLoopback } from './on-loopback.ts'
@@ -67,6 +67,7 @@ function publishedComparisons(): Comparison[] {
   return [
     { contenders: serverless, sites: 4, parameters: 2e6, lines: [fast, slow] },
     { contenders: withServer, sites: 4, parameters: 2e6, lines: [fast] },
+    { contenders: [learn, fastest.hivemind, fastest.flower], sites: 6, parameters: 2e6, lines: [fast, slow] },
     { contenders: [today, fastest.hivemind], sites: 8, parameters: 2e6, lines: [fast] },
     { contenders: [today, fastest.hivemind], sites: 16, parameters: 2e6, lines: [fast] },
   ]
@@ -83,7 +84,10 @@ function requestedComparisons(): Comparison[] {
     )
   const lines = values.lines?.split(',').map(parseLine)
   const contenders = [...serverless, ...withServer, ...(values['all-settings'] ? otherSettings : [])]
-  return counts.flatMap((sites) => sizes.map((parameters) => ({ contenders, sites, parameters, lines })))
+  const among = (sites: number) => (sites > 4 ? [learn, ...contenders] : contenders)
+  return counts.flatMap((sites) =>
+    sizes.map((parameters) => ({ contenders: among(sites), sites, parameters, lines })),
+  )
 }
 
 function parseLine(text: string): Line {

@@ -42,6 +42,7 @@ const variants: Variants = {
   ...withFreezing('clothes', clothes),
   ...withFreezing('seven-residual', residual),
   ...withFreezing('resnet', resnet),
+  'whole-resnet': { ...clothes, network: 'whole-resnet', imports: resnet.imports, n: 5, f: 1, rounds: 8 },
   'resnet-frozen-0': withFlags(resnet, { freeze: 0 }),
   'resnet-long-frozen': withFlags({ ...resnet, rounds: 40 }, { freeze: 10 }),
   ...withFreezing('satellite', { network: 'satellite', folder: 'satellite', n: 7, f: 2, rounds: 20 }),

@@ -41,7 +41,7 @@ const atMost = (figure: string, value: number, most: number) =>
   within(figure, value, Number.NEGATIVE_INFINITY, most)
 
 /** Leaves out the header, whose metadata differ between members. */
-function digestOfWeights({ data }: Site): string {
+export function digestOfWeights({ data }: Site): string {
   const file = readFileSync(join(data, 'model.safetensors'))
   return createHash('sha256')
     .update(file.subarray(8 + file.readUInt32LE(0)))

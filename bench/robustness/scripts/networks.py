@@ -4,10 +4,13 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from functools import partial
-from typing import Callable, Iterable
+from typing import TYPE_CHECKING, Callable, Iterable
 
 import torch
 from torch import Tensor, nn
+
+if TYPE_CHECKING:
+    from torchvision.models import ResNet
 
 #: The number of channels in the deep networks.
 WIDTH = 12
@@ -53,8 +56,7 @@ def satellite() -> nn.Module:
     return nn.Sequential(*features, nn.Linear(128, 64), nn.ReLU(), nn.Linear(64, 6))
 
 
-def resnet() -> nn.Module:
-    """The stem and the first residual block of a pretrained ResNet-18."""
+def pretrained_resnet() -> ResNet:
     # These take seconds to load, and no other network needs them.
     from huggingface_hub import hf_hub_download
     from safetensors.torch import load_file
@@ -66,6 +68,19 @@ def resnet() -> nn.Module:
 
     # A grey image has three equal channels.
     whole.conv1.weight = nn.Parameter(whole.conv1.weight.sum(1, keepdim=True))
+    return whole
+
+
+def whole_resnet() -> nn.Module:
+    """All 11 million weights of a pretrained ResNet-18."""
+    whole = pretrained_resnet()
+    whole.fc = nn.Linear(512, 10)
+    return nn.Sequential(nn.Upsample(32), whole)
+
+
+def resnet() -> nn.Module:
+    """The stem and the first residual block of a pretrained ResNet-18."""
+    whole = pretrained_resnet()
     features = nn.Sequential(whole.conv1, whole.bn1, whole.relu, whole.maxpool, whole.layer1[0])
     features.to(memory_format=torch.channels_last)  # type: ignore[call-overload]
 
@@ -90,4 +105,5 @@ RECIPES = {
     "stack": Recipe(stack, partial(sgd, lr=0.05)),
     "satellite": Recipe(satellite, partial(adam, lr=1e-3)),
     "resnet": Recipe(resnet, partial(sgd, lr=0.01)),
+    "whole-resnet": Recipe(whole_resnet, partial(adam, lr=1e-3)),
 }
