@@ -14,6 +14,10 @@ export const percent = (seeds: Seeds): string => `${Math.round(100 * meanOf(valu
 
 export const largestLead = (first: Seeds, second: Seeds): string => fixed(Math.max(...leads(first, second)))
 
+/** Has three decimals, because both cases of a seed have the same sites. */
+export const meanChange = (before: Seeds, after: Seeds): string =>
+  (Math.round(1000 * meanOf(leads(after, before))) / 1000).toFixed(3)
+
 /** Returns the mean, with the lowest and the highest seed. */
 export function spread(seeds: Seeds, figure?: Figure): string {
   if (seeds.length === 0) return pending

@@ -1,8 +1,7 @@
 /** The tables of the section on the measuring round in docs/results.md. */
 import { code, table } from '../../scripts/reference/table.ts'
-import { meanOf } from '../robustness/summary.ts'
-import { spread } from './format.ts'
-import { leads, type Measurements, type Seeds } from './measurements.ts'
+import { meanChange, spread } from './format.ts'
+import type { Measurements, Seeds } from './measurements.ts'
 import { measuredDefault, measuringRuns, unmeasured } from './plan.ts'
 
 /** Each protocol's methods without and with the measuring round. */
@@ -39,8 +38,7 @@ function measuringPrice(runs: Measurements): string {
     ['no attack', 'not measured', 'measured', 'mean change'],
     casesOf(false).map(({ label, task, methods }) => {
       const [before, after] = [runs.of(task, methods[0]), runs.of(task, methods[1])]
-      const change = Math.round(1000 * meanOf(leads(after, before))) / 1000
-      return [label, spread(before), spread(after), change.toFixed(3)]
+      return [label, spread(before), spread(after), meanChange(before, after)]
     }),
   )
 }

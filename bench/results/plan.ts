@@ -184,7 +184,20 @@ export const measuringRuns: readonly PlannedRun[] = [
   ...runs('stack-0.1', ['learn-mda'], [inTrainMode(bestResponse)], threeSeeds),
 ]
 
-const everyRun = [...freshRuns, ...learnRuns, ...measuringRuns]
+export const unquantised = 'learn-mda agreement.gradientBits=32'
+
+export const smallModels = ['mnist', 'vit', 'lstm', 'group-norm', 'autoencoder', 'gpt', 'tfjs', 'words']
+
+/** LEARN with and without quantised gradients. */
+export const quantisedRuns: readonly PlannedRun[] = [
+  ...smallModels.flatMap((task) => [
+    ...runs(task, ['learn-mda', unquantised], ['none', bestResponse], threeSeeds),
+    ...runs(task, ['fedavg'], ['none'], threeSeeds),
+  ]),
+  ...runs('whole-resnet', ['learn-mda', unquantised, 'fedavg'], ['none'], oneSeed),
+]
+
+const everyRun = [...freshRuns, ...learnRuns, ...measuringRuns, ...quantisedRuns]
 
 export const plan: readonly PlannedRun[] = [
   ...new Map(everyRun.map((run) => [JSON.stringify(run), run])).values(),

@@ -11,7 +11,8 @@ import { type Line, readLines, root } from './lines.ts'
 import { Measurements } from './measurements.ts'
 import { measuringTablesOf } from './measuring-figures.ts'
 import { drawPicture } from './picture.ts'
-import { learnRuns, measuringRuns } from './plan.ts'
+import { learnRuns, measuringRuns, quantisedRuns } from './plan.ts'
+import { quantisedQuotesOf, quantisedTablesOf } from './quantised-figures.ts'
 import { worstQuotesOf } from './worst-runs.ts'
 
 export const generatedTable = /(?<=<!-- (\w+): generated -->).*?(?=<!-- \1: end -->)/gs
@@ -29,8 +30,19 @@ export async function publishedFiles(lines: readonly Line[]): Promise<Map<string
   const measured = new Measurements(lines)
   const underLearn = new Measurements(lines, learnRuns)
   const ofBatchNorm = new Measurements(lines, measuringRuns)
-  const tables = { ...tablesOf(measured), ...learnTablesOf(underLearn), ...measuringTablesOf(ofBatchNorm) }
-  const quotes = { ...quotesOf(measured), ...learnQuotesOf(underLearn), ...worstQuotesOf(lines) }
+  const ofBits = new Measurements(lines, quantisedRuns)
+  const tables = {
+    ...tablesOf(measured),
+    ...learnTablesOf(underLearn),
+    ...measuringTablesOf(ofBatchNorm),
+    ...quantisedTablesOf(ofBits),
+  }
+  const quotes = {
+    ...quotesOf(measured),
+    ...learnQuotesOf(underLearn),
+    ...quantisedQuotesOf(ofBits),
+    ...worstQuotesOf(lines),
+  }
   const files = new Map([['docs/pictures/one-attacker.svg', await drawPicture(measured)]])
   for (const path of ['README.md', 'docs/results.md']) {
     const text = (await readFile(join(root, path), 'utf8'))

@@ -5,8 +5,8 @@ import { lowIds, predicted, undefended, unmeasured } from './plan.ts'
 
 const learn = ['learn-mda', lowIds, 'learn-median']
 
-/** The scores of these tasks are no accuracies. */
-const otherScores = /^(?:movielens|landmine)/
+/** The scores of these tasks are no accuracies of a classifier. */
+const otherScores = /^(?:movielens|landmine|autoencoder|gpt)/
 
 export function worstQuotesOf(lines: readonly Line[]): Record<string, string> {
   const worstOf = (methods: readonly string[]) =>

@@ -1,5 +1,6 @@
 /** The tasks. docs/results.md says where the data of the published ones come from. */
 import { join } from 'node:path'
+import { mnistDirectory } from '../../src/data/mnist.ts'
 import { heartRows, writeLetters, writeSite } from '../real-data/rows.ts'
 import { writeScannerSites } from '../real-data/scanners.ts'
 import { writeSmallImages } from '../real-data/small-images.ts'
@@ -8,6 +9,7 @@ import { type BuiltInOptions, BuiltInTask } from './built-in-task.ts'
 import { absentForFirstSite } from './feigned-outage.ts'
 import { type ScriptOptions, ScriptTask } from './script-task.ts'
 import type { Task } from './task.ts'
+import { TrainerTask } from './trainer-task.ts'
 
 const table = ['model=table', 'data.kind=table', 'data.target=outcome']
 
@@ -118,6 +120,24 @@ const withBothLosses = (name: string, options: ScriptOptions) => ({
 
 const smallImages = { folder: 'fashion-mnist', rounds: 20, scoredEvery: 10 }
 
+const amongFive = { ...smallImages, n: 5, f: 1 }
+const unlabelled = { ...amongFive, script: 'train_unlabelled.py' }
+
+/** One model of each common kind, without BatchNorm. All are large enough for quantised gradients. */
+const kindsOfModels = {
+  vit: new TrainerTask({ ...amongFive, network: 'vit' }),
+  lstm: new TrainerTask({ ...amongFive, network: 'lstm' }),
+  'group-norm': new TrainerTask({ ...amongFive, network: 'group-norm' }),
+  autoencoder: new TrainerTask({ ...unlabelled, network: 'autoencoder' }),
+  gpt: new TrainerTask({ ...unlabelled, network: 'gpt', folder: 'banking' }),
+  tfjs: new TrainerTask({ ...amongFive, script: 'train-tfjs.ts', network: 'dense' }),
+  mnist: new BuiltInTask({
+    set: ['n=5', 'f=1', 'training.steps=100'],
+    ...dirichlet(0.1),
+    prepare: async () => ({ data: mnistDirectory() }),
+  }),
+}
+
 export const tasks: Readonly<Record<string, Task>> = {
   fashion: fashion(0.1),
   ...smallTasks,
@@ -127,6 +147,7 @@ export const tasks: Readonly<Record<string, Task>> = {
   ...withBothLosses('bert', { module: 'pretrained', folder: 'banking', n: 7, f: 2, rounds: 12 }),
   letters,
   ...batchNormTasks,
+  ...kindsOfModels,
   ...withBothLosses('sizes-script', { ...smallImages, module: 'sizes', n: 4, f: 1 }),
   ...withBothLosses('cifar', { module: 'cifar', folder: 'cifar', n: 7, f: 2, rounds: 20 }),
   ...withBothLosses('landmine', { module: 'landmine', folder: 'landmine', n: 29, f: 5, rounds: 20 }),

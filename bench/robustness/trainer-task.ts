@@ -1,17 +1,21 @@
-/** Tasks with BatchNorm. Each simulated member runs scripts/train.py, as it would run a user's `trainer`. */
+/** Tasks in which each simulated member runs a file of the folder `scripts`, as it would run a user's `trainer`. */
 import { resolve } from 'node:path'
 import { defineScenario, runArm } from '../../src/lab.ts'
+import { quoteWord } from '../../src/util/shell-command.ts'
 import { makeSocketDirectory, type TemporaryDirectory } from '../../src/util/temporary-directory.ts'
 import { ForkServer } from './fork-server.ts'
 import type { Method } from './methods.ts'
+import { scriptPath } from './python.ts'
 import { RoundRecorder } from './round-recorder.ts'
 import { type ScriptSwarmOptions, scriptSettings } from './script-settings.ts'
 import type { Outcome, Run, Task } from './task.ts'
 
 export interface TrainerOptions extends ScriptSwarmOptions {
-  /** A network of scripts/networks.py. */
+  /** @default train.py */
+  readonly script?: string
+  /** A network that the script knows. */
   readonly network: string
-  /** Further flags of scripts/train.py, by their names. */
+  /** Further flags of the script, by their names. */
   readonly flags?: Readonly<Record<string, number>>
   /** Further modules that the network needs, and that are slow to import. */
   readonly imports?: readonly string[]
@@ -39,13 +43,12 @@ export class TrainerTask implements Task {
 
   async run(run: Run, data: string): Promise<Outcome> {
     this.#folder ??= await makeSocketDirectory('medoid-robustness-')
-    this.#server ??= new ForkServer(this.#folder.path, [...slowImports, ...(this.#options.imports ?? [])])
-    const settings = this.#armSettings(run, data, this.#server.command('train.py', this.#argumentsOf(run)))
+    const settings = this.#armSettings(run, data, this.#commandOf(run, this.#folder.path))
 
     await using observer = run.records.rounds ? new RoundRecorder() : undefined
-    const secondsBefore = await this.#server.cpuSeconds()
+    const secondsBefore = await this.#scriptSeconds()
     const result = await runArm(settings, { directory: this.#folder.path, observer })
-    const scriptSeconds = (await this.#server.cpuSeconds()) - secondsBefore
+    const scriptSeconds = (await this.#scriptSeconds()) - secondsBefore
 
     const { outcome, sentence, final, steps, attackers = [], warnings = [] } = result
     if (outcome === 'refused') throw new Error(`The simulator refuses the run: ${sentence}`)
@@ -68,6 +71,21 @@ export class TrainerTask implements Task {
     await this.#folder?.remove()
     this.#server = undefined
     this.#folder = undefined
+  }
+
+  #commandOf(run: Run, folder: string): string {
+    const { script = 'train.py', imports = [] } = this.#options
+    const words = this.#argumentsOf(run)
+    if (script.endsWith('.ts'))
+      return [process.execPath, scriptPath(script), ...words].map((word) => quoteWord(word)).join(' ')
+
+    this.#server ??= new ForkServer(folder, [...slowImports, ...imports])
+    return this.#server.command(script, words)
+  }
+
+  /** Counts only scripts in Python. */
+  async #scriptSeconds(): Promise<number> {
+    return (await this.#server?.cpuSeconds()) ?? 0
   }
 
   #argumentsOf({ method, ignoredSite }: Run): string[] {

@@ -1,4 +1,4 @@
-"""The networks with BatchNorm that train.py can train, and their optimisers."""
+"""The classifiers that train.py can train, and their optimisers."""
 
 from __future__ import annotations
 
@@ -8,6 +8,8 @@ from typing import TYPE_CHECKING, Callable, Iterable
 
 import torch
 from torch import Tensor, nn
+from transformer import WIDTH as TOKEN_WIDTH
+from transformer import Transformer
 
 if TYPE_CHECKING:
     from torchvision.models import ResNet
@@ -49,6 +51,42 @@ def residual() -> nn.Module:
 def stack() -> nn.Module:
     """12 convolutions, without skip connections."""
     return deep_network(lambda: nn.Sequential(*block(WIDTH, WIDTH)), 10)
+
+
+def group_norm() -> nn.Module:
+    """Eight convolutions, with GroupNorm."""
+    layers = [
+        layer
+        for inputs, stride in [(1, 2), (16, 2), *6 * [(16, 1)]]
+        for layer in (nn.Conv2d(inputs, 16, 3, stride, padding=1), nn.GroupNorm(4, 16), nn.ReLU())
+    ]
+    return nn.Sequential(*layers, nn.Flatten(), nn.Linear(4 * 4 * 16, 10))
+
+
+def strips(images: Tensor) -> Tensor:
+    """Turns each image into a sequence of seven strips, each of two rows."""
+    return images.reshape(-1, 7, 28)
+
+
+class VisionTransformer(nn.Module):
+    def __init__(self) -> None:
+        super().__init__()
+        self.trunk = nn.Sequential(nn.Linear(28, TOKEN_WIDTH), Transformer(7))
+        self.head = nn.Linear(TOKEN_WIDTH, 10)
+
+    def forward(self, images: Tensor) -> Tensor:
+        return self.head(self.trunk(strips(images)).mean(1))
+
+
+class Lstm(nn.Module):
+    def __init__(self) -> None:
+        super().__init__()
+        self.trunk = nn.LSTM(28, 48, batch_first=True)
+        self.head = nn.Linear(48, 10)
+
+    def forward(self, images: Tensor) -> Tensor:
+        outputs, _ = self.trunk(strips(images))
+        return self.head(outputs[:, -1])
 
 
 def satellite() -> nn.Module:
@@ -103,6 +141,9 @@ RECIPES = {
     "clothes": Recipe(clothes, partial(adam, lr=2e-3)),
     "residual": Recipe(residual, partial(sgd, lr=0.05)),
     "stack": Recipe(stack, partial(sgd, lr=0.05)),
+    "group-norm": Recipe(group_norm, partial(sgd, lr=0.02)),
+    "vit": Recipe(VisionTransformer, partial(adam, lr=3e-3)),
+    "lstm": Recipe(Lstm, partial(adam, lr=3e-3)),
     "satellite": Recipe(satellite, partial(adam, lr=1e-3)),
     "resnet": Recipe(resnet, partial(sgd, lr=0.01)),
     "whole-resnet": Recipe(whole_resnet, partial(adam, lr=1e-3)),

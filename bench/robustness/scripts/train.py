@@ -1,4 +1,4 @@
-"""An ordinary training script for the networks with BatchNorm. Simulated members and real daemons run it alike.
+"""An ordinary training script for the classifiers of networks.py. Simulated members and real daemons run it alike.
 
 All members get the same data set, and the swarm's seed decides each one's share. A round is one epoch.
 """

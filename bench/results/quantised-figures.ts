@@ -1,0 +1,39 @@
+/** The tables and quoted figures of the section on quantised gradients in docs/results.md. */
+import { code, table } from '../../scripts/reference/table.ts'
+import { meanOf } from '../robustness/summary.ts'
+import { meanChange, spread } from './format.ts'
+import { leads, type Measurements } from './measurements.ts'
+import { bestResponse, smallModels, unquantised } from './plan.ts'
+
+const header = ['float32', '4 bits', 'mean change']
+
+const pairOf = (runs: Measurements, task: string, attack: string) =>
+  [runs.of(task, unquantised, attack), runs.of(task, 'learn-mda', attack)] as const
+
+function cellsOf(runs: Measurements, task: string, attack: string): string[] {
+  const [before, after] = pairOf(runs, task, attack)
+  return [spread(before), spread(after), meanChange(before, after)]
+}
+
+export const quantisedTablesOf = (runs: Measurements): Record<string, string> => ({
+  quantisedPrice: table(
+    ['no attack', 'FedAvg', ...header],
+    [...smallModels, 'whole-resnet'].map((task) => [
+      code(task),
+      spread(runs.of(task, 'fedavg')),
+      ...cellsOf(runs, task, 'none'),
+    ]),
+  ),
+  quantisedHarm: table(
+    ['`best-response`', ...header],
+    smallModels.map((task) => [code(task), ...cellsOf(runs, task, bestResponse)]),
+  ),
+})
+
+export function quantisedQuotesOf(runs: Measurements): Record<string, string> {
+  const changes = smallModels.flatMap((task) => {
+    const [before, after] = pairOf(runs, task, bestResponse)
+    return leads(after, before)
+  })
+  return { attackedQuantised: meanOf(changes).toFixed(3) }
+}
