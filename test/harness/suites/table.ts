@@ -289,5 +289,53 @@ export const table: readonly Row[] = [
 
 /** The files that the short run leaves out, by their kind. `npm run test:all` and `.ci/run --all` run them. */
 export const nightly: Readonly<Record<string, readonly string[]>> = {
-  'long searches': ['test/scenarios/{chaos/chaos,operator/operator,life-cycle/*life-cycle}.ts'],
+  'long searches': [
+    'test/scenarios/{chaos/chaos,operator/operator,life-cycle/*life-cycle}.ts',
+    'test/scenarios/{consortium/search,setting-effects/oracle}.test.ts',
+    'test/unit/{agreement/contraction-search,daemon/life-cycle/failing-swarm,data/one-more-record}.test.ts',
+  ],
+  'further checks of earlier releases': [
+    'test/scenarios/e2e/{more-rounds,releases/stored-models}.test.ts',
+    'test/releases/{8ddb182,f7370257}/release.test.ts',
+    'test/unit/protocols/first-recipes.test.ts',
+  ],
+  'other engines, platforms and versions': [
+    'test/scenarios/{cuda/provider,webgpu/webgpu,tensorflow/{native,client,replay,snippets}}.ts',
+    'test/scenarios/{exports/table.py,hosts/{any-network,isolation}.ts,package/tutorial.ts}',
+    'test/pytorch/{oldest,versions,device/test_*.py,test_{apple,offloaded,package}.py}',
+    'test/unit/model/engines/cuda.test.ts',
+  ],
+  "the Python client's integrations and longer runs": [
+    'test/pytorch/test_{flower*,keras,lightning,local_ranks,opacus,torchrun,tracking,transformers,trees}.py',
+    'test/pytorch/test_{continuation,endings,first_model,isolation,manual,record,second_run,stress}.py',
+  ],
+  'further scenarios with real daemons': [
+    'test/scenarios/e2e/{absent-member,address-space,after-the-run,before-joining,big-payload}.test.ts',
+    'test/scenarios/e2e/{continued-tensors,demo-outcomes,every-protocol,first-model}.test.ts',
+    'test/scenarios/e2e/{healthy-rehearsal,own-adversary,own-code,own-learner,own-model,own-rule}.test.ts',
+    'test/scenarios/e2e/{protocols,rehearse,reliable,resolved-once,script-inputs,script-model}.test.ts',
+    'test/scenarios/e2e/{script-results,side-tasks,sites,stress,study-rehearsal,support,waiting}.test.ts',
+    'test/scenarios/e2e/private/{messages,rehearsal,study-votes}.test.ts',
+    'test/scenarios/tutorials/library.test.ts',
+    'test/unit/study/{channel,missed-runs,restored-founder,supervisors,membership/dishonest-founder}.test.ts',
+  ],
+  'further accidents and attacks in virtual time': [
+    'test/recovery/{absences,absent-members,attackers,attendance,broken-links,clock-jumps}.test.ts',
+    'test/recovery/{disturbances,false-hellos,findings,floods,gathering,halted-members}.test.ts',
+    'test/recovery/{hostile-returns,hour-rounds,late-updates,old-backups,open-votes,patience}.test.ts',
+    'test/recovery/{pause,position-downloads,protocols,repeated-restarts,results,rosters}.test.ts',
+    'test/recovery/{skipped-rounds,virtual-memory}.test.ts',
+  ],
+  'floods, relays and large swarms on sockets': [
+    'test/unit/peer/{admission,datagrams-hostile,hostile,member-calls,no-blame}.test.ts',
+    'test/unit/peer/{messages/{large-swarm,withheld},network/{addresses,many-circuits,relay}}.test.ts',
+  ],
+  'research that trains': [
+    'test/repository/examples.test.ts',
+    'test/unit/attack/{backdoor,harm,strength}.test.ts',
+    'test/unit/commands/{audit/audit,research/break}.test.ts',
+    'test/unit/protocols/{adaptive-deadlines,attacks}.test.ts',
+    'test/unit/research/{backdoor-success,conformance/vectors,label-flip,paper-examples,protocols}.test.ts',
+    'test/unit/research/protocols/**/*.test.ts',
+  ],
 }

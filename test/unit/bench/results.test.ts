@@ -39,8 +39,9 @@ test('the journal has exactly the planned runs, and no attacker warned that its 
   const planned = new Set(plan.map(nameOf))
   for (const line of lines) {
     assert.ok(planned.delete(nameOf(line)), nameOf(line))
-    for (const note of line.result.notes ?? [])
-      assert.ok(effectsOfAttacks.includes(note), `${nameOf(line)}: ${note}`)
+    // An autoencoder has no margin, so the attack aims at its loss.
+    const expected = line.task === 'autoencoder' ? ['MODEL_TRAINER_NO_MARGIN'] : effectsOfAttacks
+    for (const note of line.result.notes ?? []) assert.ok(expected.includes(note), `${nameOf(line)}: ${note}`)
   }
   assert.deepEqual([...planned], [])
 })
