@@ -54,7 +54,7 @@ function scalingMixer({ kernel }: Binary, space: Workspace, by: Float64Array, le
 
 /**
  * Returns a function that averages rows: output row i is the mean of the input rows listed in `of[i]`. Each input row
- * is converted to float64 only once, even if many means use it.
+ * is converted to float64 only once, even if many means use it. Equal means, which `nnm` often has, share one row.
  */
 function meanMixer(
   { kernel }: Binary,
@@ -65,20 +65,27 @@ function meanMixer(
 ): Mixer {
   const mixed = allocateRows(space, of.length, paddedBytes(length))
   const wide = allocateRows(space, n, 2 * paddedBytes(length))
-  // One table for each mean, with the float64 rows that it averages.
-  const tables = of.map((positions) => {
+
+  const means = new Map<string, { table: number; count: number; out: number }>()
+  const outputs = of.map((positions, i) => {
+    const known = means.get(positions.join())
+    if (known !== undefined) return known.out
+
+    // The float64 rows that this mean averages.
     const table = space.take(positions.length * Uint32Array.BYTES_PER_ELEMENT)
     space.setAddresses(
       table,
       positions.map((position) => wide.addresses[position]!),
     )
-    return table
+    means.set(positions.join(), { table, count: positions.length, out: mixed.addresses[i]! })
+    return mixed.addresses[i]!
   })
+  space.setAddresses(mixed.table, outputs)
+
   return (rows, coordinates) => {
     const bytes = paddedBytes(coordinates)
     kernel.widen(rows, n, bytes / Float32Array.BYTES_PER_ELEMENT, wide.start, wide.stride)
-    for (const [i, positions] of of.entries())
-      kernel.meanOfWide(tables[i]!, positions.length, bytes, 1 / positions.length, mixed.addresses[i]!)
+    for (const { table, count, out } of means.values()) kernel.meanOfWide(table, count, bytes, 1 / count, out)
     return mixed.table
   }
 }
