@@ -216,7 +216,8 @@ const currentStatus = z.object({
        * - `distance`: the vector's distance from the aggregate, divided by the median of all vectors' distances. A
        *   typical vector has a value near 1.
        * - `length`: its own length, divided by the median length.
-       * - `cosine`: its cosine with the mean direction of the other vectors.
+       * - `cosine`: its cosine with the mean direction of the other vectors, without the f that oppose it most. Absent
+       *   in large swarms.
        * - `weight`: the vector's weight in the aggregate. Absent if the weight differs between coordinates.
        */
       influence: z

@@ -68,7 +68,7 @@ export function withIntroDefaults(flags: DemoFlags, isDefault: (option: string) 
   if (!flags.intro) return flags
 
   const quick = { ...flags, quick: true }
-  const hasChosen = flags.learn !== undefined || flags.epsilon !== undefined
+  const hasChosen = flags.quick || flags.learn !== undefined || flags.epsilon !== undefined
   if (hasChosen || !isDefault('rule') || !isDefault('modelRule')) return quick
 
   const learn = {

@@ -30,17 +30,23 @@ export function openAggregator(options: AggregatorOptions, cleanup: Cleanup): Op
   const combine: Combine = ({ prepare, aggregate }, ...call) =>
     prepare === undefined
       ? aggregate(...call)
-      : influences.observe(prepare, call[0], (prepare) =>
-          aggregator.run({ prepare }, ...call).catch((error: unknown) => {
-            // Vectors outside the threads' memory are first copied into it. If there is no room, compute the
-            // rule on this thread.
-            if (isCodedError(error, 'AGGREGATOR_MEMORY_FULL')) return aggregate(...call)
-            throw error
-          }),
+      : influences.observe(
+          prepare,
+          call[0],
+          (prepare) =>
+            aggregator.run({ prepare }, ...call).catch((error: unknown) => {
+              // Vectors outside the threads' memory are first copied into it. If there is no room, compute the
+              // rule on this thread.
+              if (isCodedError(error, 'AGGREGATOR_MEMORY_FULL')) return aggregate(...call)
+              throw error
+            }),
+          call[1],
         )
   combine.stored = (rule, stored, f, extra) =>
-    influences.observePlan(stored, (watch) =>
-      combineStored(rule, stored, f, { ...extra, kernels: options.kernels, watch }),
+    influences.observePlan(
+      stored,
+      (watch) => combineStored(rule, stored, f, { ...extra, kernels: options.kernels, watch }),
+      f,
     )
   return {
     influences,

@@ -7,14 +7,14 @@
  * differ from those that the others sign in the record.
  */
 
-import { norm, scalarProduct } from '../../attack/vector-attack.ts'
 import { watchWeights } from '../../gar/explain.ts'
 import { quantisedSampler } from '../../gar/kernels/quantised-vector.ts'
 import type { Pipeline } from '../../gar/pipeline.ts'
 import type { Plan } from '../../gar/plan.ts'
 import { cappedShares } from '../../gar/rules/lenient.ts'
-import { distance as distanceBetween, subtract, weightedSum } from '../../protocols/vectors.ts'
+import { distance as distanceBetween } from '../../protocols/vectors.ts'
 import { blockReader, isInMemory, type Vector } from '../../util/stored-data.ts'
+import { cosinesToOthers } from './opposition.ts'
 
 type Prepare = Pipeline['prepare']
 
@@ -27,7 +27,7 @@ export interface Influence {
   readonly distance: number
   /** The vector's own length, divided and estimated in the same way. */
   readonly length?: number
-  /** The cosine between the vector and the mean direction of all others, estimated in the same way. 0 without a direction. */
+  /** The result of `cosinesToOthers`, estimated in the same way. */
   readonly cosine?: number
   /**
    * The weight of the vector in the aggregate. Absent if the weight differs between coordinates, as for a
@@ -93,17 +93,22 @@ export class InfluenceObserver {
    * @param prepare the rule's `prepare` method
    * @param compute runs the rule. It receives a wrapper of `prepare` that records the vectors' weights, and must call
    *   this wrapper instead of the original
+   * @param f the number of attackers that the rule tolerates. Without it, no cosines are measured
    */
   async observe(
     prepare: Prepare,
     vectors: readonly Float32Array[],
     compute: (prepare: Prepare) => Promise<Float32Array>,
+    f?: number,
   ): Promise<Float32Array> {
-    return this.observePlan(vectors, (watch) =>
-      compute((...inputs) => {
-        const prepared = prepare(...inputs)
-        return { ...prepared, plan: watch(prepared.plan) }
-      }),
+    return this.observePlan(
+      vectors,
+      (watch) =>
+        compute((...inputs) => {
+          const prepared = prepare(...inputs)
+          return { ...prepared, plan: watch(prepared.plan) }
+        }),
+      f,
     )
   }
 
@@ -117,6 +122,7 @@ export class InfluenceObserver {
   async observePlan(
     vectors: readonly Vector[],
     compute: (watch: (plan: Plan) => Plan) => Promise<Float32Array>,
+    f?: number,
   ): Promise<Float32Array> {
     let weights: Float64Array | undefined
     const aggregate = await compute((plan) =>
@@ -125,13 +131,13 @@ export class InfluenceObserver {
     const center = sampleOf(aggregate, aggregate.length)
     const samples = vectors.map((vector) => sampleOf(vector, aggregate.length))
     const lengths = relativeDistances(samples, new Float32Array(center.length))
-    const cosines = cosinesToOthers(samples)
+    const cosines = f === undefined ? undefined : cosinesToOthers(samples, f)
     const influences = relativeDistances(samples, center).map((distance, i) => {
-      const weight = weights?.[i]
+      const [weight, cosine] = [weights?.[i], cosines?.[i]]
       return {
         distance,
         length: lengths[i] ?? 1,
-        cosine: cosines[i] ?? 0,
+        ...(cosine !== undefined && { cosine }),
         ...(weight !== undefined && { weight }),
       }
     })
@@ -173,23 +179,6 @@ function coordinateReader(vector: Vector): (k: number) => number {
   }
   const read = blockReader(vector, 1)
   return (k) => read(k)[0] ?? 0
-}
-
-/** Each vector counts with the length 1, so that a long one cannot decide the others' direction. */
-function cosinesToOthers(samples: readonly Float32Array[]): number[] {
-  const length = samples[0]?.length ?? 0
-  const directions = samples.map((vector) =>
-    weightedSum([{ weight: 1 / (norm(vector) || 1), vector }], length),
-  )
-  const sum = weightedSum(
-    directions.map((vector) => ({ weight: 1, vector })),
-    length,
-  )
-
-  return directions.map((direction) => {
-    const others = subtract(sum, direction)
-    return scalarProduct(direction, others) / norm(others) || 0
-  })
 }
 
 function relativeDistances(samples: readonly Float32Array[], center: Float32Array): number[] {

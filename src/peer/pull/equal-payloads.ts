@@ -88,9 +88,9 @@ export class EqualPayloads {
       const after = (ms: Milliseconds) => systemClock.sleep(ms, { signal }).then(() => undefined)
       const isTakingPart = this.#activeStep >= envelope.tag.step - 1
       const own = isTakingPart ? published.promise : Promise.resolve(undefined)
-      const limitMs = ownWaitMs(envelope.byteLength)
-      const isDue = Promise.race([overtaken.promise, after(limitMs)])
-      const givenUp = previous ? isDue.then(() => untilHeldUp(previous, limitMs, signal)) : isDue
+      const limit = { ms: ownWaitMs(envelope.byteLength), since: systemClock.now() }
+      const isDue = Promise.race([overtaken.promise, after(limit.ms)])
+      const givenUp = previous ? isDue.then(() => untilHeldUp(previous, limit, signal)) : isDue
       let found = await knownWithin(own, givenUp)
       // An attacker can announce an honest digest and serve it slowly. So only a fast download replaces this one.
       for (let follows = downloads.size > 0; found === undefined && follows; ) {
@@ -129,18 +129,18 @@ export class EqualPayloads {
   }
 }
 
-/** Resolves when the exchange is held up, `limitMs` after it has ended, or when `signal` aborts. */
+/** Resolves when the exchange is held up, at the limit, or when `signal` aborts. Arriving messages restart the limit. */
 async function untilHeldUp(
   stateOf: () => ExchangeState,
-  limitMs: Milliseconds,
+  limit: { readonly ms: Milliseconds; readonly since: Milliseconds },
   signal: AbortSignal,
 ): Promise<undefined> {
-  let endsAt = systemClock.now() + limitMs
+  let endsAt = limit.since + limit.ms
   let wasHeldUp = false
 
   while (!signal.aborted) {
     const state = stateOf()
-    if (state === 'arriving') endsAt = systemClock.now() + limitMs
+    if (state === 'arriving') endsAt = systemClock.now() + limit.ms
     if ((state === 'held-up' && wasHeldUp) || systemClock.now() >= endsAt) return
 
     wasHeldUp = state === 'held-up'

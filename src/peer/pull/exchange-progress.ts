@@ -1,14 +1,14 @@
 /** Tells a member that is only a little slower than the others from one whose exchange is held up. */
 import type { Envelope } from '../../gossip/announcement.ts'
 import type { Inbox } from '../../messaging/inbox.ts'
-import type { PeerId, Tag } from '../../messaging/mesh.ts'
+import type { Clock, Milliseconds, PeerId, Step, Tag } from '../../messaging/mesh.ts'
 import { formatTag } from '../../messaging/tag.ts'
 import type { Presence } from '../host/presence.ts'
 
 /**
  * - `ended`: this peer waits for no further message, and computes its next one.
- * - `arriving`: all missing messages are being downloaded at the usual speed. An attacker can prolong this state only to
- *   three times the usual time for its payload (pull-rates.ts).
+ * - `arriving`: all missing messages are being downloaded at the usual speed, and none has taken much longer than the
+ *   finished ones. Once the exchange has its quorum, attackers can prolong this state only by two honest downloads.
  * - `held-up`: this peer has not sent its own message, or another is withheld or served slowly.
  */
 export type ExchangeState = 'ended' | 'arriving' | 'held-up'
@@ -19,23 +19,43 @@ export interface ProgressSources {
   readonly presence: Pick<Presence, 'present'>
 }
 
+/** A download may take this many times as long as the median of those that have finished. */
+const maxSlowness = 2
+
+interface Downloads {
+  readonly step: Step
+  readonly running: Map<PeerId, { readonly startedAt: Milliseconds; keepsPace(): boolean }>
+  readonly finishedMs: Map<PeerId, Milliseconds>
+}
+
 export class ExchangeProgress {
   readonly #sources: ProgressSources
-  /** For each running download, whether it keeps pace. */
-  readonly #downloads = new Map<string, () => boolean>()
+  readonly #clock: Pick<Clock, 'now'>
+  readonly #byTag = new Map<string, Downloads>()
 
-  constructor(sources: ProgressSources) {
+  constructor(sources: ProgressSources, clock: Pick<Clock, 'now'>) {
     this.#sources = sources
+    this.#clock = clock
   }
 
-  follow<T>(
+  async follow<T>(
     { from, tag }: Pick<Envelope, 'from' | 'tag'>,
     download: Promise<T>,
     keepsPace: () => boolean,
   ): Promise<T> {
-    const key = keyOf(from, tag)
-    this.#downloads.set(key, keepsPace)
-    return download.finally(() => this.#downloads.delete(key))
+    const key = formatTag(tag)
+    const downloads = this.#byTag.get(key) ?? { step: tag.step, running: new Map(), finishedMs: new Map() }
+    this.#byTag.set(key, downloads)
+
+    const startedAt = this.#clock.now()
+    downloads.running.set(from, { startedAt, keepsPace })
+    try {
+      const result = await download
+      downloads.finishedMs.set(from, this.#clock.now() - startedAt)
+      return result
+    } finally {
+      downloads.running.delete(from)
+    }
   }
 
   stateOf(tag: Tag): ExchangeState {
@@ -43,12 +63,30 @@ export class ExchangeProgress {
     if (!inbox.isDelivered(self, tag)) return 'held-up'
     if (!inbox.isAwaited(tag)) return 'ended'
 
-    const missing = [...presence.present].filter((peer) => !inbox.isDelivered(peer, tag))
+    const others = [...presence.present].filter((peer) => peer !== self)
+    const missing = others.filter((peer) => !inbox.isDelivered(peer, tag))
+    const downloads = this.#byTag.get(formatTag(tag))
     // An open exchange that lacks nobody here waits for a disconnected member.
-    const areArriving =
-      missing.length > 0 && missing.every((peer) => this.#downloads.get(keyOf(peer, tag))?.())
-    return areArriving ? 'arriving' : 'held-up'
+    if (missing.length === 0 || downloads === undefined) return 'held-up'
+
+    const maxMs =
+      missing.length === others.length
+        ? Number.POSITIVE_INFINITY
+        : longestUsualMs(downloads, others.length - missing.length)
+    const isArriving = (peer: PeerId) => {
+      const download = downloads.running.get(peer)
+      return download?.keepsPace() && this.#clock.now() - download.startedAt <= maxMs
+    }
+    return missing.every(isArriving) ? 'arriving' : 'held-up'
+  }
+
+  forgetBefore(step: Step): void {
+    for (const [key, downloads] of this.#byTag) if (downloads.step < step) this.#byTag.delete(key)
   }
 }
 
-const keyOf = (from: PeerId, tag: Tag): string => `${from} ${formatTag(tag)}`
+/** Of the `delivered` messages, those that came inside their announcements count as having taken no time. */
+function longestUsualMs({ finishedMs }: Downloads, delivered: number): Milliseconds {
+  const longestFirst = [...finishedMs.values()].sort((a, b) => b - a)
+  return maxSlowness * (longestFirst[Math.floor(delivered / 2)] ?? 0)
+}

@@ -94,7 +94,7 @@ export class Fetcher {
     this.#options = options
     this.postponed = new PostponedPayloads(options.roundOf)
     this.#equal = new EqualPayloads(options.limits.headStartMs)
-    this.#progress = new ExchangeProgress(options)
+    this.#progress = new ExchangeProgress(options, systemClock)
     this.#running = new RunningDownloads(options.limits.headStartMs)
     this.#early = new EarlyPulls(options.streams, options.limits.frameTimeoutMs)
     this.#mirrors = new Mirrors(options.self, options.reachability, options.limits.headStartMs)
@@ -220,6 +220,7 @@ export class Fetcher {
     }
     this.prefetchLimit.forgetBefore(step)
     this.#equal.forgetBefore(step)
+    this.#progress.forgetBefore(step)
     this.arrivals.forgetBefore(step)
     this.#options.memory.forgetBefore(step)
   }

@@ -21,6 +21,7 @@ for (const [given, expected] of [
   [{ attack: 'alie,ipm' }, 'default: 7 peers, 2 attacking, 20 rounds'],
   [{ attack: 'ipm:claim=huge' }, 'default: 7 peers, 2 attacking, 20 rounds'],
   [{ rule: 'average' }, 'default: 7 peers, 2 attacking, 20 rounds'],
+  [{ quick: true }, 'default: 7 peers, 2 attacking, 20 rounds'],
   [{ epsilon: 3 }, 'default: 7 peers, 2 attacking, 28 rounds'],
 ] as const)
   test(`npm start with ${JSON.stringify(given)} runs ${expected}`, () => {

@@ -201,7 +201,7 @@ async function afterVectors(...vectors: number[][]) {
   const all = agreement(['p1', 'p2', 'p3'], [])
   for (const [i, vector] of vectors.entries()) {
     const inputs = [[1, 0, 0], [0, 1, 0], vector].map((values) => Float32Array.from(values))
-    const aggregate = await observer.observePlan(inputs, async () => new Float32Array(3))
+    const aggregate = await observer.observePlan(inputs, async () => new Float32Array(3), 0)
     made.setInfluenceSource(() => observer.of(aggregate)?.map((one) => ({ ...one, weight: 1 / 3 })))
     for (let round = 1; round <= 10; round++) made.recordStep(step(10 * i + round, all, all), 0)
   }
