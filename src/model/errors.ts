@@ -211,7 +211,7 @@ export const modelSentences: Sentences<ModelProblem> = {
       all.length > names.length
         ? ` Add the ${all.length - names.length} further tensors of these kinds; a * matches any text.`
         : ''
-    return `The swarm's model has lost ${losses.join(' and ')}, which the script had sent. Quantisation and the server optimiser can break constraints. To keep those that all sites share, start a new swarm with [${names.join(', ')}] in the argument exact of medoid.join at every site.${rest} Do not start it from this run's model, whose values stay wrong.`
+    return `The swarm's model has lost ${losses.join(' and ')}, which the script had sent. Quantisation, a server optimiser or an attacker can break constraints. To keep those that all sites share, start a new swarm with [${names.join(', ')}] in the argument exact of medoid.join at every site.${rest} Do not start it from this run's model, whose values may stay wrong.`
   },
   /** Warning: An attack needed the margin's gradient, and got that of the loss. */
   MODEL_TRAINER_NO_MARGIN: () =>

@@ -67,7 +67,7 @@ export const agreementSchema = z.strictObject({
     textSetting('a rule, such as trmean, mda or midpoint', /^.{1,256}$/).default('trmean'),
   ),
   gradientBits: setting(
-    `For LEARN: the bits of each value in a step's first exchange of gradients. The last planned step that trains has ${lastStepBits}. Gradients stay float32 with 32, without this setting, in a run of at most ${fewRounds} rounds, and for a model of at most ${maxExactParameters} parameters.`,
+    `For LEARN: the bits of each value in a step's first exchange of gradients. The last planned step that trains has ${lastStepBits}. Gradients stay float32 with 32, without this setting, in a run of at most ${fewRounds} rounds, for a model of at most ${maxExactParameters} parameters, in a swarm of one, and under the profile proven or the policy reliable.`,
     describeAllowed('4, 8 or 32', z.literal([4, 8, 32])).optional(),
     '0.11.0',
   ),
