@@ -194,6 +194,8 @@ export const quantisedRuns: readonly PlannedRun[] = [
     ...runs(task, ['learn-mda', unquantised], ['none', bestResponse], threeSeeds),
     ...runs(task, ['fedavg'], ['none'], threeSeeds),
   ]),
+  // Adam divides the agreed gradient by its noise.
+  ...runs('mnist-adam', ['learn-mda', unquantised, 'fedavg'], ['none'], threeSeeds),
   ...runs('whole-resnet', ['learn-mda', unquantised, 'fedavg'], ['none'], oneSeed),
 ]
 

@@ -18,7 +18,7 @@ function cellsOf(runs: Measurements, task: string, attack: string): string[] {
 export const quantisedTablesOf = (runs: Measurements): Record<string, string> => ({
   quantisedPrice: table(
     ['no attack', 'FedAvg', ...header],
-    [...smallModels, 'whole-resnet'].map((task) => [
+    [...smallModels, 'mnist-adam', 'whole-resnet'].map((task) => [
       code(task),
       spread(runs.of(task, 'fedavg')),
       ...cellsOf(runs, task, 'none'),

@@ -123,6 +123,13 @@ const smallImages = { folder: 'fashion-mnist', rounds: 20, scoredEvery: 10 }
 const amongFive = { ...smallImages, n: 5, f: 1 }
 const unlabelled = { ...amongFive, script: 'train_unlabelled.py' }
 
+const mnist = (...set: string[]) =>
+  new BuiltInTask({
+    set: ['n=5', 'f=1', 'training.steps=100', ...set],
+    ...dirichlet(0.1),
+    prepare: async () => ({ data: mnistDirectory() }),
+  })
+
 /** One model of each common kind, without BatchNorm. All are large enough for quantised gradients. */
 const kindsOfModels = {
   vit: new TrainerTask({ ...amongFive, network: 'vit' }),
@@ -131,11 +138,8 @@ const kindsOfModels = {
   autoencoder: new TrainerTask({ ...unlabelled, network: 'autoencoder' }),
   gpt: new TrainerTask({ ...unlabelled, network: 'gpt', folder: 'banking' }),
   tfjs: new TrainerTask({ ...amongFive, script: 'train-tfjs.ts', network: 'dense' }),
-  mnist: new BuiltInTask({
-    set: ['n=5', 'f=1', 'training.steps=100'],
-    ...dirichlet(0.1),
-    prepare: async () => ({ data: mnistDirectory() }),
-  }),
+  mnist: mnist(),
+  'mnist-adam': mnist('training.optimiser.kind=adam'),
 }
 
 export const tasks: Readonly<Record<string, Task>> = {
