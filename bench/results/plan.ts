@@ -196,7 +196,7 @@ export const quantisedRuns: readonly PlannedRun[] = [
   ]),
   // Adam divides the agreed gradient by its noise.
   ...runs('mnist-adam', ['learn-mda', unquantised, 'fedavg'], ['none'], threeSeeds),
-  ...runs('whole-resnet', ['learn-mda', unquantised, 'fedavg'], ['none'], oneSeed),
+  ...runs('whole-resnet', ['learn-mda', unquantised], ['none'], oneSeed),
 ]
 
 const everyRun = [...freshRuns, ...learnRuns, ...measuringRuns, ...quantisedRuns]

@@ -18,7 +18,7 @@ function cellsOf(runs: Measurements, task: string, attack: string): string[] {
 export const quantisedTablesOf = (runs: Measurements): Record<string, string> => ({
   quantisedPrice: table(
     ['no attack', 'FedAvg', ...header],
-    [...smallModels, 'mnist-adam', 'whole-resnet'].map((task) => [
+    [...smallModels, 'mnist-adam'].map((task) => [
       code(task),
       spread(runs.of(task, 'fedavg')),
       ...cellsOf(runs, task, 'none'),
@@ -35,5 +35,10 @@ export function quantisedQuotesOf(runs: Measurements): Record<string, string> {
     const [before, after] = pairOf(runs, task, bestResponse)
     return leads(after, before)
   })
-  return { attackedQuantised: meanOf(changes).toFixed(3) }
+  const [before, after] = pairOf(runs, 'whole-resnet', 'none')
+  return {
+    attackedQuantised: meanOf(changes).toFixed(3),
+    wholeResnet: spread(after),
+    wholeResnetChange: meanChange(before, after),
+  }
 }
