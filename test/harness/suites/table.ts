@@ -296,7 +296,7 @@ export const nightly: Readonly<Record<string, readonly string[]>> = {
   ],
   'further checks of earlier releases': [
     'test/scenarios/e2e/{more-rounds,releases/stored-models}.test.ts',
-    'test/releases/{8ddb182,f7370257}/release.test.ts',
+    'test/releases/*/release.test.ts',
     'test/unit/protocols/first-recipes.test.ts',
   ],
   'other engines, platforms and versions': [
