@@ -60,7 +60,7 @@ export function withLearnSizes(flags: DemoFlags, isDefault: (option: string) => 
   }
 }
 
-/** Enough for an accuracy above 0.9, in less time than `--quick` takes. */
+/** Enough for an accuracy above 0.9. */
 const introSteps = 100
 
 /** Chooses LEARN with MDA, unless the user has chosen a protocol, or an option that works only under the default one. */
