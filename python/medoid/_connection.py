@@ -89,6 +89,7 @@ class Report(TypedDict, total=False):
     keepsWeights: bool
     freshOptimiser: bool
     measured: bool
+    notMeasured: str
     labelled: object
     labelCounts: list[int]
     gradients: list[str]

@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 import os
 from fnmatch import fnmatchcase
-from typing import Hashable, Iterator, Sequence
+from typing import Hashable, Iterator, Mapping, Sequence
 
 from ._edition import refuse_or_warn
 from ._environment import some_of, warn
@@ -79,6 +79,11 @@ class Exchange:
     def parameters(self) -> set[str]:
         """The exchanged tensors that are no buffers."""
         return {name for name in self._shapes if not self._roles[name].is_buffer}
+
+    @property
+    def places(self) -> dict[str, slice]:
+        """The bytes of each exchanged tensor in the shared memory."""
+        return dict(self._places)
 
     @property
     def parameter_places(self) -> dict[str, slice]:
@@ -165,6 +170,17 @@ class Exchange:
             tensors[name].load(memory[place])
         for name, first in self._loosened_ties(tensors):
             tensors[name].load(memory[self._places[first]])
+
+    def put(self, values: Mapping[str, memoryview]) -> None:
+        """Loads some of the exchanged tensors, under all their names."""
+        tensors = self._model.tensors()
+        for name, first in [*zip(values, values), *self._ties.items()]:
+            if first in values and name in tensors and self.fits(first, tensors):
+                tensors[name].load(values[first])
+
+    def fits(self, name: str, tensors: Mapping[str, Tensor]) -> bool:
+        """Whether an exchanged tensor is still there, with its shape. If not, `store` will say so."""
+        return name in tensors and tensors[name].shape == self._shapes[name]
 
     def store_first(self, memory: memoryview) -> None:
         tensors = self._current()

@@ -8,37 +8,82 @@ from __future__ import annotations
 import contextlib
 import sys
 from collections import Counter
+from typing import TYPE_CHECKING, Sequence
+
+from ._environment import some_of
+
+if TYPE_CHECKING:
+    from ._connection import Report
+    from ._exchange import Exchange
+    from ._measuring_torch import TorchMeasurement
+    from ._model import Model
+
+#: The statistics of fewer samples are so noisy that the old ones fit better.
+MIN_SAMPLES = 16
+#: medoid refuses a longer `notMeasured`.
+_MAX_REASON_LENGTH = 1024
+
+
+class Outcome:
+    """What the pass tells medoid. The part for each framework adds to it."""
+
+    def __init__(self) -> None:
+        #: Whether the script has asked if this round measures. It may then measure in its own way.
+        self.is_known = False
+        #: Whether medoid has measured a layer.
+        self.has_measured = False
+        self._reasons: list[str] = []
+
+    def add_unmeasured(self, names: Sequence[str], reason: str) -> None:
+        """`names` keep their old statistics, if there are any. `reason` has whole sentences, and ends with a remedy."""
+        if names:
+            self._reasons.append(f"The old values remain in {some_of(names)}. {reason}")
+
+    def add_too_few_samples(self, names: Sequence[str]) -> None:
+        self.add_unmeasured(names, f"The round had fewer than {MIN_SAMPLES} samples for them. Train more in a round.")
+
+    def report(self) -> Report:
+        if self._reasons:
+            return {"measured": False, "notMeasured": " ".join(self._reasons)[:_MAX_REASON_LENGTH]}
+        return {"measured": self.is_known or self.has_measured}
 
 
 class MeasuringPass:
-    """One pass through the script's loop, from the construction until `close`."""
+    """One pass through the script's loop, from the construction until `close`.
 
-    def __init__(self, model: object, is_sharded: bool) -> None:
-        #: Whether the script has asked if this round measures. It may then measure in its own way.
-        self.is_known = False
+    `given` is the argument of `join`. `memory` must hold the received model until `finish`.
+    """
+
+    def __init__(self, given: object, model: Model, exchange: Exchange, memory: memoryview) -> None:
+        self.outcome = Outcome()
         self._samples: Counter[int] = Counter()
         self._patches = contextlib.ExitStack()
+        self._torch: TorchMeasurement | None = None
 
         # PyTorch has the hooks since version 2.
         if hasattr(sys.modules.get("torch.optim.optimizer"), "register_optimizer_step_post_hook"):
-            from ._measuring_torch import measuring_in_torch
+            from ._measuring_torch import TorchMeasurement
 
-            self._patches.enter_context(measuring_in_torch(self._share_of_batch, is_sharded))
+            self._torch = TorchMeasurement(given, model, exchange, memory)
+            self._patches.enter_context(self._torch.running())
 
         # Keras has this class since version 3.
         if hasattr(sys.modules.get("keras"), "Layer"):
             from ._measuring_keras import measuring_in_keras
 
-            self._patches.enter_context(measuring_in_keras(self._share_of_batch, model))
-
-    @property
-    def has_measured(self) -> bool:
-        return self.is_known or bool(self._samples)
+            self._patches.enter_context(measuring_in_keras(self._share_of_batch, given))
 
     def close(self) -> None:
         self._patches.close()
 
+    def finish(self) -> None:
+        """Closes the pass, and leaves the statistics in the model that it should send."""
+        self.close()
+        if self._torch is not None:
+            self._torch.finish(self.outcome)
+
     def _share_of_batch(self, layer: object, size: int) -> float:
         """The weight of a layer's next batch in its mean. The first batch replaces the old statistics."""
+        self.outcome.has_measured = True
         self._samples[id(layer)] += size
         return size / max(1, self._samples[id(layer)])

@@ -260,7 +260,7 @@ class Swarm:
             if name == "round" and facts.round > 0 and self.__schedules is not None:
                 self.__schedules.tell_round()
             if name == "is_measuring" and self.__measuring is not None:
-                self.__measuring.is_known = True
+                self.__measuring.outcome.is_known = True
             return getattr(facts, name)
 
     def __connect(self) -> None:
@@ -415,7 +415,7 @@ class Swarm:
         self.__measuring = None
         if self.__facts.is_measuring:
             self.__replaced.conclude()
-            self.__measuring = MeasuringPass(self.__given, self.__model.is_sharded)
+            self.__measuring = MeasuringPass(self.__given, self.__model, self.__exchange, self.__memory)
 
     def __end_measuring(self) -> None:
         if self.__measuring is not None:
@@ -477,7 +477,8 @@ class Swarm:
         self.__is_training = False
         if self.__model.has_shapes:
             self.__farewell.end_round()
-            self.__end_measuring()
+            if self.__measuring is not None:
+                self.__measuring.finish()
             if self.__freeze is not None:
                 self.__freeze.end_round()
             if self.__watch is not None:
@@ -584,7 +585,7 @@ class Swarm:
             if self.__private is not None and self.__private.optimiser_state.is_fresh:
                 report["freshOptimiser"] = True
             if self.__measuring is not None:
-                report["measured"] = self.__measuring.has_measured
+                report.update(self.__measuring.outcome.report())
         if (probe := self.__end_probe()) is not None:
             report["gradients"] = probe.write(self.__memory_file)
         if self.__replay is not None and kind == "trained":

@@ -52,7 +52,15 @@ export type ModelProblem =
       readonly inSwarm: number
       readonly alone: number
     }
-  | { readonly code: 'MODEL_TRAINER_NOT_MEASURED'; readonly hasLeft: boolean; readonly isJavaScript: boolean }
+  | {
+      readonly code: 'MODEL_TRAINER_NOT_MEASURED'
+      readonly hasLeft: boolean
+      readonly isJavaScript: boolean
+      /** Whether the script's client knows nothing of the measuring round. */
+      readonly isOldClient?: boolean
+      /** The client's own explanation, with a remedy. */
+      readonly reason?: string
+    }
   | { readonly code: 'MODEL_TOO_SHORT_TO_MEASURE'; readonly rounds: number }
   | { readonly code: 'MODEL_TRAINER_LOST_ROUND'; readonly round: number }
   | { readonly code: 'MODEL_TRAINER_UNUSED_GPU'; readonly gpu: number; readonly device: string }
@@ -230,12 +238,8 @@ export const modelSentences: Sentences<ModelProblem> = {
   MODEL_TRAINER_LOST_ROUND: (p) =>
     `The trainer failed in round ${p.round} and could not repeat that training, so the model lacks it. The log has the failure. Fix the script before the next run.`,
   /** Warning: The script did not follow the measuring round. */
-  MODEL_TRAINER_NOT_MEASURED: ({ hasLeft, isJavaScript }) =>
-    `The trainer has not measured BatchNorm's statistics at the final weights, so they may not fit the model. ${
-      hasLeft
-        ? 'It had left its loop. To end a run early, call swarm.stop(), and stay in the loop'
-        : `While swarm.${isJavaScript ? 'isMeasuring' : 'is_measuring'} is true, keep the weights, and set the statistics to their mean over the training batches`
-    }: docs/guides/scripts.md#batchnorm.`,
+  MODEL_TRAINER_NOT_MEASURED: (p) =>
+    `The trainer has not measured BatchNorm's statistics at the final weights, so they may not fit the model. ${measuringRemedy(p)} See docs/guides/scripts.md#batchnorm.`,
   /** Warning: The run is too short for a measuring round. */
   MODEL_TOO_SHORT_TO_MEASURE: ({ rounds }) =>
     `This run trains in every round, so BatchNorm's statistics may not fit the final weights. agreement.measuringRound needs at least ${rounds} rounds, and --rounds must add at least 2.`,
@@ -365,3 +369,13 @@ function listOf(names: readonly string[]): string {
 }
 
 export const modelError = createErrorFactory(modelSentences)
+
+function measuringRemedy(problem: Extract<ModelProblem, { code: 'MODEL_TRAINER_NOT_MEASURED' }>): string {
+  if (problem.reason !== undefined) return printable(problem.reason, 1024)
+  if (problem.hasLeft)
+    return 'It had left its loop. To end a run early, call swarm.stop(), and stay in the loop.'
+  if (problem.isOldClient) return "Its client does not know this round. Upgrade the script's medoid package."
+
+  const flag = problem.isJavaScript ? 'isMeasuring' : 'is_measuring'
+  return `While swarm.${flag} is true, keep the weights, and set the statistics to their mean over the training batches.`
+}

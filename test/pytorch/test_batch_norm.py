@@ -268,7 +268,7 @@ model = torch.nn.parallel.DistributedDataParallel(torch.nn.BatchNorm1d(1))
 optimizer = torch.optim.SGD(model.parameters(), 0.1)
 with medoid.join(model) as swarm:
     while swarm.receive():
-        for batch in torch.tensor([0.0, 2.0, 4.0, 6.0]).view(2, 2, 1):
+        for batch in torch.tensor([0.0, 2.0, 4.0, 6.0] * 4).view(8, 2, 1):
             model(batch).sum().backward()
             optimizer.step()
         assert model.module.bias == 0

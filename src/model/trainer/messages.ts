@@ -92,6 +92,8 @@ const scriptMessage = z.discriminatedUnion('kind', [
     keepsWeights: z.boolean().optional(),
     /** False if the script was asked to measure, but may only have updated its statistics as usual. */
     measured: z.boolean().optional(),
+    /** Which statistics the script has not measured, why, and the remedy. */
+    notMeasured: z.string().max(1024).optional(),
     freshOptimiser: z.boolean().optional(),
     /** Whether the script has left its loop. It has not trained, and waits for the final model. */
     left: z.boolean().optional(),
@@ -144,6 +146,7 @@ export type TrainerReport = Pick<
   | 'keepsWeights'
   | 'freshOptimiser'
   | 'measured'
+  | 'notMeasured'
 > &
   Pick<Extract<ScriptMessage, { kind: 'evaluated' }>, 'labelled' | 'classSizes' | 'labelCounts'>
 

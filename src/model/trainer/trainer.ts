@@ -257,8 +257,7 @@ export class Trainer implements ExternalLearner {
       this.#trained = version === this.#model.version ? after : undefined
       return gradient
     })
-    if (options.isMeasuring && gradient === undefined && this.health() === 'left')
-      this.#warnOfNoMeasurement(true)
+    if (options.isMeasuring && gradient === undefined && this.health() === 'left') this.#warnOfNoMeasurement()
     return gradient ?? new Float32Array(this.dimension)
   }
 
@@ -388,15 +387,23 @@ export class Trainer implements ExternalLearner {
       ? !hasMoved && report.measured !== false
       : report.measured || !this.movesStatistics
 
-    if (isMeasured) this.movesStatistics = false
-    else this.#warnOfNoMeasurement(false)
+    if (isMeasured && report.notMeasured === undefined) this.movesStatistics = false
+    else this.#warnOfNoMeasurement(report)
   }
 
-  #warnOfNoMeasurement(hasLeft: boolean): void {
+  /** @param report is missing if the script has left its loop */
+  #warnOfNoMeasurement(report?: TrainerReport): void {
     if (this.movesStatistics === false) return
 
-    const isJavaScript = this.#isJavaScript
-    this.warnings.add(modelError({ code: 'MODEL_TRAINER_NOT_MEASURED', hasLeft, isJavaScript }))
+    this.warnings.add(
+      modelError({
+        code: 'MODEL_TRAINER_NOT_MEASURED',
+        hasLeft: report === undefined,
+        isJavaScript: this.#isJavaScript,
+        ...(report && report.measured === undefined && { isOldClient: true }),
+        ...(report?.notMeasured && { reason: report.notMeasured }),
+      }),
+    )
   }
 
   async apply(direction: Float32Array): Promise<void> {

@@ -85,6 +85,19 @@ for (const [does, body, warnings] of [
     },
   )
 
+for (const [client, report, remedy] of [
+  ['knows no measuring round', '{}', /Upgrade the script's medoid package/],
+  ['gives a reason', '{"measured": False, "notMeasured": "Train more."}', /fit the model\. Train more\. See/],
+  ['gives no reason', '{"measured": False}', /While swarm\.is_measuring is true/],
+] as const)
+  test(`the warning has a remedy for a client that ${client}`, withPython, async (t) => {
+    const body = `medoid._measuring.Outcome.report = lambda _: ${report}; model["w"][0] += 1; ${variance} += 1`
+    const trainer = await start(t, 'None', body)
+    await trainer.gradient({ step: 1, isMeasuring: true })
+
+    assert.match(trainer.warnings.all.map(({ message }) => message).join(), remedy)
+  })
+
 test(
   'a script that restarts in the measuring round does not take its weights for constants',
   withPython,
