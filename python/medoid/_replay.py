@@ -23,11 +23,13 @@ from ._model import Model, is_instance
 from ._origin import type_and_place
 from ._probe import USUAL_BATCH, Gradients, add_gradient, append_gradients, scaler_class, watching
 from ._ranks import rank_and_count
-from ._replay_isolation import isolated
+from ._replay_isolation import isolated, without_cudnn_if_recurrent
 from ._replay_store import Batch, BatchStore
 from ._tape import NoReplayError, tensors_in
 from ._tape_recorder import TapeRecorder
 from ._torch import TorchTensor
+
+_OTHER_MODE = {"eval": "train", "train": "eval"}
 
 
 class Replay:
@@ -42,6 +44,9 @@ class Replay:
         self._recorder: TapeRecorder | None = None
         self._loss_scale = 1.0
         self._refusal: str | None = None
+        #: Why the replay fails in a mode, as it does in eval mode if the model then has other outputs.
+        self._failures: dict[str, str] = {}
+        self._has_warned_of_mode = False
 
         if rank_and_count()[1] > 1:
             self._refusal = "the script has several ranks"
@@ -87,15 +92,28 @@ class Replay:
     def answer(self, request: Request, load: Callable[[], None], descriptor: int) -> Report:
         """load: puts the request's model into the script's."""
         chooser = random.Random(f"{_environment.member} {request['draw']}")
+        mode = self._working_mode(request["mode"])
         try:
             with isolated(self._given, list(self._modes), chooser.getrandbits(32)):
                 load()
                 batches = self._store.draw(chooser, request["samples"])
-                objective, loss, gradient = self._mean(batches, request["objective"], request["mode"] == "train")
+                objective, loss, gradient = self._mean(batches, request["objective"], mode == "train")
             append_gradients(descriptor, self._size, self._places, [gradient])
         except Exception as error:
             return {"kind": "probed", "noReplay": _reason_of(error)}
         return {"kind": "probed", "objective": objective, "loss": loss if math.isfinite(loss) else None}
+
+    def _working_mode(self, wanted: str) -> str:
+        if wanted not in self._failures:
+            return wanted
+
+        if not self._has_warned_of_mode:
+            self._has_warned_of_mode = True
+            _environment.warn(
+                f"The attack's probes run in {_OTHER_MODE[wanted]} mode, because in {wanted} mode "
+                f"{self._failures[wanted]}. The result may understate the harm."
+            )
+        return _OTHER_MODE[wanted]
 
     def _scale(self, scale: Callable[..., object], scaler: Any, *args: object, **kwargs: object) -> object:
         self._loss_scale = scaler.get_scale()
@@ -133,15 +151,25 @@ class Replay:
         self._refusal, self._store, self._modes = _reason_of(error), BatchStore(), {}
 
     def _try(self, batch: Batch) -> bool:
-        """Raises unless the batch can be replayed. Returns whether its loss ignores the order of its rows."""
-        with isolated(self._given, list(self._modes), seed=0):
-            _, loss, _ = self._mean([batch], "loss", is_training=False)
-            if not batch.classes:
-                return False
-
-            rotated = batch.with_samples([(batch, row - 1) for row in range(batch.size)])
+        """Raises unless some mode can replay all batches. Returns whether the loss ignores the order of the rows."""
+        losses: dict[str, float] = {}
+        for mode in [one for one in ("eval", "train") if one not in self._failures]:
             try:
-                return math.isclose(self._loss_of(rotated, is_training=False).item(), loss, rel_tol=1e-4, abs_tol=1e-7)
+                with isolated(self._given, list(self._modes), seed=0):
+                    _, losses[mode], _ = self._mean([batch], "loss", is_training=mode == "train")
+            except Exception as error:
+                self._failures[mode] = _reason_of(error)
+        if not losses:
+            raise NoReplayError(self._failures["train"])
+
+        mode = "eval" if "eval" in losses else "train"
+        return bool(batch.classes) and self._ignores_order(batch, losses[mode], is_training=mode == "train")
+
+    def _ignores_order(self, batch: Batch, loss: float, is_training: bool) -> bool:
+        rotated = batch.with_samples([(batch, row - 1) for row in range(batch.size)])
+        with isolated(self._given, list(self._modes), seed=0):
+            try:
+                return math.isclose(self._loss_of(rotated, is_training).item(), loss, rel_tol=1e-4, abs_tol=1e-7)
             except RuntimeError:
                 # The rows must stay sorted, as for packed sequences.
                 return False
@@ -149,7 +177,8 @@ class Replay:
     def _loss_of(self, batch: Batch, is_training: bool) -> Tensor:
         for layer, was_training in self._modes.items():
             layer.training = is_training and was_training
-        return batch.tape.run(batch.inputs, is_training) / batch.scale
+        with without_cudnn_if_recurrent([layer for layer in self._modes if not layer.training]):
+            return batch.tape.run(batch.inputs, is_training) / batch.scale
 
     def _mean(self, batches: Iterable[Batch], wanted: str, is_training: bool) -> tuple[str, float, dict[str, Tensor]]:
         """Returns the objective that was available, its mean, and its gradient by the parameters' names."""

@@ -39,6 +39,23 @@ def isolated(model: object, layers: Sequence[nn.Module], seed: int) -> Iterator[
             yield
 
 
+@contextlib.contextmanager
+def without_cudnn_if_recurrent(layers_in_eval_mode: Sequence[nn.Module]) -> Iterator[None]:
+    """cuDNN has no backward pass for a recurrent layer in eval mode."""
+    was_enabled = torch.backends.cudnn.enabled
+    torch.backends.cudnn.enabled = was_enabled and not any(map(_is_recurrent, layers_in_eval_mode))
+    try:
+        yield
+    finally:
+        torch.backends.cudnn.enabled = was_enabled
+
+
+def _is_recurrent(layer: nn.Module) -> bool:
+    if isinstance(layer, torch.jit.ScriptModule):
+        return layer.original_name in ("RNN", "LSTM", "GRU")
+    return isinstance(layer, nn.RNNBase)
+
+
 def _seed_globally(stack: contextlib.ExitStack, seed: int, devices: set[torch.device]) -> None:
     for library in filter(None, [random, sys.modules.get("numpy.random")]):
         _restore_later(stack, library)

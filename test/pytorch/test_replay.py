@@ -113,6 +113,50 @@ def test_a_frozen_batch_norm_stays_frozen_in_train_mode(play: Any) -> None:
     check(play(model, *requests, train=steps(model), freeze_batch_norm=1), 2, normalised().eval(), plain_loss)
 
 
+class WithSecondHead(nn.Module):
+    """Like GoogLeNet, it has more outputs in training."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.main, self.second = normalised(), classifier()
+
+    def forward(self, inputs: Tensor) -> Any:
+        return (self.main(inputs), self.second(inputs)) if self.training else self.main(inputs)
+
+
+@pytest.mark.parametrize("mode", ["train", "eval"])
+def test_a_model_that_replays_only_in_train_mode_answers_in_that(play: Any, capsys: Any, mode: str) -> None:
+    def loss(model: Any) -> Tensor:
+        main, second = model(X)
+        return functional.cross_entropy(main, Y) + functional.cross_entropy(second, Y)
+
+    model = WithSecondHead()
+    mock = play(model, KEEP, probe(mode=mode), probe(mode=mode), "end", train=lambda: loss(model).backward())
+
+    check(mock, 1, WithSecondHead(), loss)
+    assert capsys.readouterr().err.count("probes run in train mode") == (mode == "eval")
+
+
+class Recurrent(nn.Module):
+    """Follows the rule of cuDNN on the CPU."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.gru = nn.GRU(X.shape[1], 3, batch_first=True)
+
+    def forward(self, inputs: Tensor) -> Any:
+        outputs = self.gru(inputs[:, None])[0][:, -1]
+        if outputs.requires_grad and not self.gru.training and torch.backends.cudnn.enabled:
+            raise RuntimeError("cudnn RNN backward can only be called in training mode")
+        return outputs
+
+
+def test_a_recurrent_layer_replays_in_eval_mode_without_cudnn(play: Any, capsys: Any) -> None:
+    model = Recurrent()
+    check(play(model, KEEP, probe(), "end", train=steps(model)), 1, Recurrent(), plain_loss)
+    assert torch.backends.cudnn.enabled and "warning" not in capsys.readouterr().err
+
+
 def test_classes_are_drawn_equally_often(play: Any) -> None:
     model, labels = classifier(), torch.tensor([0] * 21 + [1, 1, 2])
 
