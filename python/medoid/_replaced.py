@@ -8,7 +8,7 @@ from __future__ import annotations
 import array
 import math
 import re
-from typing import Mapping
+from typing import Collection, Mapping
 
 from ._environment import some_of, warn
 from ._exchange import patterns_for
@@ -50,6 +50,11 @@ class ReplacedConstants:
         self._model = model
         if self._changes >= _CHANGES_TO_JUDGE:
             self.report()
+
+    def exempt(self, names: Collection[str]) -> None:
+        """Call it with the weights when a run is continued. They may have converged, and then look like constants."""
+        if self._suspects:
+            self._suspects = {name: one for name, one in self._suspects.items() if name not in names}
 
     def conclude(self) -> None:
         """Call it before a measuring round. To a script that restarts in it, all weights would look like constants."""

@@ -400,6 +400,8 @@ class Swarm:
             self.__private.allow(request["privacy"])
         if self.__freeze is not None:
             self.__freeze.begin_round(self.__facts.round, self.__facts.rounds, request.get("continuesAfter"))
+        if request.get("continuesAfter") is not None:
+            self.__replaced.exempt(self.__exchange.parameters)
         if self.__watch is not None:
             self.__watch.begin(self.__facts.round)
         if self.__outside is not None:

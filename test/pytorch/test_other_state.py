@@ -80,6 +80,17 @@ def test_a_finished_run_that_starts_again_causes_no_warning(play, capsys):
     assert "warning" not in capsys.readouterr().err
 
 
+def test_a_weight_that_has_converged_in_an_earlier_run_causes_no_warning(play, capsys):
+    model = {"converged": numpy.zeros(1), "w": numpy.zeros(1)}
+
+    def train():
+        model["w"] += 1
+
+    added = [{"kind": "train", "step": step, "continuesAfter": 50} for step in (51, 52)]
+    play(model, (added[0], lambda values: values + 3), added[1], "end", train=train)
+    assert "warning" not in capsys.readouterr().err
+
+
 def test_a_dict_exchanges_its_mean_and_its_counter_like_weights(play, capsys):
     model = {"w": numpy.zeros(2), "steps": numpy.zeros(1, int), "mean": numpy.array([30.0])}
 
