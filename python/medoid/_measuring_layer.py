@@ -18,6 +18,7 @@ from torch.overrides import TorchFunctionMode
 _SIGNATURES: dict[object, inspect.Signature] = {
     function: inspect.signature(function) for function in (functional.batch_norm, functional.instance_norm)
 }
+_KEYS = ("running_mean", "running_var")
 #: A script may take back this many batches at once, by restoring a layer's earlier statistics.
 _MAX_UNDONE_BATCHES = 8
 
@@ -53,6 +54,10 @@ class LayerWatch:
         self._latest_count = self._batch_count()
         #: For each recent batch, the layer's statistics and the kept sums before it.
         self._history: deque[tuple[Tensor, Sums]] = deque(maxlen=_MAX_UNDONE_BATCHES)
+
+    def has_statistics(self) -> bool:
+        """A script may take them away for a while, so that the layer normalises by the batch in eval mode too."""
+        return all(getattr(self._layer, key, None) is not None for key in _KEYS)
 
     def before_forward(self) -> None:
         now = self._statistics()
@@ -114,7 +119,7 @@ class LayerWatch:
 
     def _statistics(self) -> Tensor:
         buffers: Mapping[str, Any] = self._layer._buffers
-        return torch.stack([buffers[key].detach().flatten().cpu() for key in ("running_mean", "running_var")]).double()
+        return torch.stack([buffers[key].detach().flatten().cpu() for key in _KEYS]).double()
 
     def _batch_count(self) -> int:
         return int(getattr(self._layer, "num_batches_tracked", None) or 0)

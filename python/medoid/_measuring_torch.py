@@ -10,6 +10,7 @@ from __future__ import annotations
 import contextlib
 import functools
 import inspect
+import os
 import re
 import warnings
 from typing import Iterator, Mapping, MutableMapping, NamedTuple, Sequence
@@ -65,6 +66,7 @@ class TorchMeasurement:
         self._received = {name: memory[place] for name, place in exchange.places.items()}
         self._parameters = set(exchange.parameter_places)
         self._names = JoinedNames(model, self._received)
+        self._process = os.getpid()
         self._original, self._copies = _Version(), _Version()
         #: Each module that has been examined, with its watch if it has one.
         self._watches: MutableMapping[nn.Module, LayerWatch | None] = WeakIdKeyDictionary()
@@ -117,7 +119,7 @@ class TorchMeasurement:
             names: watches
             for version in versions
             for names, watches in version.layers.items()
-            if any(watch.sums().samples for watch in watches)
+            if all(watch.has_statistics() for watch in watches) and any(watch.sums().samples for watch in watches)
         }
 
     def _changed_statistics(self, but: set[str]) -> list[str]:
@@ -133,7 +135,7 @@ class TorchMeasurement:
         return changed
 
     def _before_forward(self, module: nn.Module, _: object) -> None:
-        if is_traced():
+        if not self._is_real_call():
             return
         if module not in self._watches:
             self._examine(module)
@@ -142,12 +144,16 @@ class TorchMeasurement:
         if not self._model.is_sharded:
             self._original.weights.before_forward(module)
             self._copies.weights.before_forward(module)
-        if watch := self._watches[module]:
+        if (watch := self._watches[module]) and watch.has_statistics():
             watch.before_forward()
 
     def _after_forward(self, module: nn.Module, inputs: Sequence[object], _: object) -> None:
-        if not is_traced() and (watch := self._watches.get(module)):
+        if self._is_real_call() and (watch := self._watches.get(module)) and watch.has_statistics():
             watch.after_forward(inputs)
+
+    def _is_real_call(self) -> bool:
+        """A loader's forked worker inherits the hooks, and calls modules as transforms. It cannot use the GPU."""
+        return not is_traced() and os.getpid() == self._process
 
     def _before_step(self, optimizer: Optimizer, *_: object) -> None:
         # The optimiser of a sharded model holds other tensors than the model lists.
@@ -195,7 +201,8 @@ class TorchMeasurement:
         for part in parts:
             buffers = dict(part._buffers.items())
             mean, variance = (names.get(id(buffers.get(key)), "") for key in ("running_mean", "running_var"))
-            if mean in self._received and variance in self._received:
+            is_exchanged = mean in self._received and variance in self._received
+            if is_exchanged and len(self._received[mean]) == len(self._received[variance]):
                 watch = self._watches[part] = LayerWatch(part)
                 version.layers.setdefault(_Names(mean, variance), []).append(watch)
 

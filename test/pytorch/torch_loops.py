@@ -300,6 +300,19 @@ def excluding_by_tracking() -> Loop:
 
 
 @listed
+def excluding_by_removing_the_statistics() -> Loop:
+    removed: dict[nn.Module, Any] = {}
+
+    def exclude(model: nn.Module, excludes: bool) -> None:
+        for norm in norms_of(model):
+            present = norm.running_mean, norm.running_var
+            norm.running_mean, norm.running_var = (None, None) if excludes else removed[norm]
+            removed[norm] = present
+
+    return _with_excluded_batches(exclude)
+
+
+@listed
 def with_a_layer_frozen_by_momentum() -> Loop:
     model = network(lambda size: nn.BatchNorm1d(size, momentum=0))
     return plain(model)
@@ -393,7 +406,12 @@ def joined_as_a_moving_average() -> Loop:
 @listed
 def beside_a_second_model() -> Loop:
     model, second = network(), network()
-    return Loop(model, lambda: (epoch(second, OTHER_BATCHES), epoch(model)), bystander=second)
+
+    def train() -> None:
+        epoch(second, OTHER_BATCHES)
+        epoch(model)
+
+    return Loop(model, train, bystander=second)
 
 
 @listed
