@@ -26,6 +26,8 @@ _BLOCK_BYTES, _MIN_HOLE_BYTES = 512, 2**24
 _TOOL_NAMES = (".git", "node_modules", "__pycache__", "site-packages")
 _ENVIRONMENT_MARKS = ("pyvenv.cfg", "conda-meta")
 _SYSTEM_FOLDERS = ("/dev", "/proc", "/run", "/sys", "/usr", "/var")
+#: A linked folder with more entries stays one link.
+_MAX_LINKED_ENTRIES = 20_000
 
 
 def enter_working_copy() -> None:
@@ -38,6 +40,10 @@ def enter_working_copy() -> None:
     copy.make()
     os.chdir(copy.twin(origin))
     os.environ["PWD"] = os.getcwd()
+    # A `uv run` of the script would install the copy into the user's environment.
+    environment = os.environ.get("UV_PROJECT_ENVIRONMENT") or ".venv"
+    if any(os.path.exists(folder / environment / "pyvenv.cfg") for folder in (origin, *origin.parents)):
+        os.environ["UV_NO_SYNC"] = "1"
 
 
 class _Copy:
@@ -69,7 +75,8 @@ class _Copy:
             with contextlib.suppress(FileNotFoundError, PermissionError):
                 if path.is_symlink():
                     target = Path(os.path.realpath(path))
-                    if path.exists():
+                    # A write to a broken link creates its target.
+                    if os.path.isdir(target.parent) and not target.is_symlink() and not self._is_too_large(target):
                         self.twin(target.parent).mkdir(parents=True, exist_ok=True)
                         self.twin(path).symlink_to(self.twin(target))
                         tops.add(target)
@@ -81,6 +88,19 @@ class _Copy:
                     self.twin(path).mkdir(parents=True, exist_ok=True)
                     waiting.extend(_entries(path))
         return tops
+
+    def _is_too_large(self, target: Path) -> bool:
+        """Warns of a linked folder whose links alone could use up the disk. The data set is expected to be large."""
+        if self._origin in (target, *target.parents) or not self._belongs(target):
+            return False
+        entries = 0
+        for _, folders, files in os.walk(target):
+            entries += len(folders) + len(files)
+            if entries > _MAX_LINKED_ENTRIES:
+                if not (_environment.dataset and _environment.dataset.resolve() == target):
+                    _environment.warn(f"{target} has too many files for a copy, so this run uses the originals.")
+                return True
+        return False
 
     def _belongs(self, folder: Path) -> bool:
         if folder == self._origin:

@@ -11,6 +11,7 @@ import { dirname, join, relative, resolve } from 'node:path'
 import { promisify } from 'node:util'
 import * as z from 'zod'
 import { modelError } from '../model/errors.ts'
+import { isWithin, shownPath } from '../project/paths.ts'
 import { parseJson, readIfExists } from '../state/stored-file.ts'
 import { withChecksum } from '../util/checksums/json-checksum.ts'
 import { type CodedError, reasonOf } from '../util/coded-error.ts'
@@ -18,7 +19,7 @@ import { lockFile } from '../util/file-lock.ts'
 import { freeBytes } from '../util/machine/disk-space.ts'
 import { makeTemporaryDirectory } from '../util/temporary-directory.ts'
 import { unlessAbsent, writeFileAtomic } from '../util/write-file.ts'
-import { copyOptions, isWithin } from './written-files.ts'
+import { copyOptions } from './written-files.ts'
 
 const manifestSchema = z.object({
   /** The real path of the working directory. */
@@ -172,9 +173,6 @@ async function settle(backup: string, manifest: Manifest, endMs: number, warn: W
   if (failed.length > 0) warn(modelError({ code, files: shown(failed), copies: backup, isPrivate }))
   return failed.length === 0
 }
-
-export const shownPath = (folder: string, path: string): string =>
-  isWithin(folder, path) ? relative(folder, path) : path
 
 /** After several runs, the swarm's version is in the oldest folder. */
 async function keptCopies(data: string): Promise<string> {

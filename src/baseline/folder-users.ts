@@ -8,9 +8,9 @@ import { readdirSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
+import { realPathOf } from '../project/paths.ts'
 import { isLocked, lockFile } from '../util/file-lock.ts'
 import { makeConfidentialDirectory } from '../util/temporary-directory.ts'
-import { realPathOf } from './written-files.ts'
 
 type Use = 'swarm' | 'second'
 

@@ -9,14 +9,15 @@ import { existsSync, globSync, statSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { dirname, resolve } from 'node:path'
 import { modelError } from '../model/errors.ts'
+import { isWithin, realPathOf, shownPath } from '../project/paths.ts'
 import type { Edition } from '../settings/edition.ts'
 import { keyPath, modelPath } from '../state/state-directory.ts'
 import { hasBehaviour } from '../util/behaviours.ts'
 import { isCodedError, reasonOf } from '../util/coded-error.ts'
-import { makeBackup, settleAbandonedBackups, shownPath, type Warn } from './file-backup.ts'
+import { makeBackup, settleAbandonedBackups, type Warn } from './file-backup.ts'
 import { type FolderUse, isFolderUsed } from './folder-users.ts'
 import { firstStartMs, hasScriptStarted } from './script-notes.ts'
-import { findWrittenFiles, isWithin, realPathOf, type ScriptPlaces } from './written-files.ts'
+import { findWrittenFiles, type ScriptPlaces } from './written-files.ts'
 
 export interface KeptFiles extends AsyncDisposable {
   /** Returns the files that have been overwritten or removed. */

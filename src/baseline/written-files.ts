@@ -1,9 +1,9 @@
 /** Tells a script's results from its inputs, by the time of their last change. */
-import { constants, existsSync, fstatSync, realpathSync, type Stats } from 'node:fs'
+import { constants, existsSync, fstatSync, type Stats } from 'node:fs'
 import { cp, lstat, mkdir, readdir, realpath, symlink } from 'node:fs/promises'
-import { homedir } from 'node:os'
-import { basename, dirname, join, sep } from 'node:path'
+import { basename, dirname, join } from 'node:path'
 import { ledgerDirectory } from '../privacy/bookmarks.ts'
+import { isMachineFolder, isPythonEnvironment, isWithin, realPathOf } from '../project/paths.ts'
 import { keyPath } from '../state/state-directory.ts'
 import { rowOf } from '../state/state-files.ts'
 import type { TrainedMember } from './stored-learner.ts'
@@ -19,22 +19,14 @@ export interface ScriptPlaces {
 }
 
 const toolNames = ['.git', 'node_modules', '__pycache__', 'site-packages']
-const environmentMarks = ['pyvenv.cfg', 'conda-meta']
-const systemFolders = ['/dev', '/proc', '/run', '/sys', '/usr', '/var']
 /** TMPDIR may lie within the working directory. */
-const temporaryNames = /^\.?medoid-(?:alone|own|check|probe|doctor|rehearsal|trainer)-\w{6}$/
+const temporaryNames = /^\.?medoid-(?:alone|own|check|probe|doctor|rehearsal|trainer|copies|run)-\w{6}$/
 
 export const copyOptions = {
   mode: constants.COPYFILE_FICLONE,
   preserveTimestamps: true,
   verbatimSymlinks: true,
 }
-
-export const realPathOf = (path: string): string => (existsSync(path) ? realpathSync(path) : path)
-
-/** Whether `path` is `folder` or lies below it. */
-export const isWithin = (folder: string, path: string): boolean =>
-  join(path, sep).startsWith(join(folder, sep))
 
 /** A program can set the time of modification, as `shutil.copy2` does, but not `ctime`. */
 const isWrittenSince = ({ ctimeMs }: Stats, sinceMs: number) => ctimeMs >= sinceMs
@@ -109,9 +101,8 @@ function holdsNoResults(folder: string): boolean {
   return (
     toolNames.includes(name) ||
     temporaryNames.test(name) ||
-    systemFolders.includes(folder) ||
-    (name.startsWith('.') && dirname(folder) === homedir()) ||
-    environmentMarks.some((mark) => existsSync(join(folder, mark))) ||
+    isMachineFolder(folder) ||
+    isPythonEnvironment(folder) ||
     isStateDirectory(folder) ||
     // A privacy ledger must never return to an earlier state.
     folder === realPathOf(ledgerDirectory())

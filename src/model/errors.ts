@@ -22,6 +22,7 @@ export type ModelProblem =
       readonly code: 'MODEL_TRAINER_NO_FINAL_MODEL'
       readonly reason?: string | undefined
       readonly isStopped?: boolean
+      readonly isSimulated?: boolean
     }
   | { readonly code: 'MODEL_TRAINER_LEFT'; readonly isAlone?: boolean }
   | { readonly code: 'MODEL_TRAINER_NO_SOCKET' }
@@ -86,6 +87,7 @@ export type ModelProblem =
   | {
       readonly code: 'MODEL_TRAINER_BAD_END'
       readonly isStopped?: boolean
+      readonly isSimulated?: boolean
       readonly how: string
       readonly lastLine: string
       readonly seconds: number
@@ -142,8 +144,10 @@ const afterNanLoss =
 const afterNanMetric =
   ". An AUC, a sensitivity or a similar metric has no value if a class has no samples, so count the labels of each class. Otherwise check the data and the model's output for NaN."
 const afterStop = 'The run is not finished. Start the member again to continue it.'
-const afterBadEnd =
-  'Its own files may be missing, but model.safetensors in the state directory is complete. Start the member again to hand it to the script.'
+const afterBadEnd = ({ isSimulated = false }: { readonly isSimulated?: boolean }) =>
+  isSimulated
+    ? 'The run has no result. Correct the code after the training loop, and simulate again.'
+    : 'Its own files may be missing, but model.safetensors in the state directory is complete. Start the member again to hand it to the script.'
 
 type TrainerExit = Extract<ModelProblem, { code: 'MODEL_TRAINER_EXITED' }>
 
@@ -285,10 +289,10 @@ export const modelSentences: Sentences<ModelProblem> = {
   MODEL_TRAINER_NO_FINAL_MODEL: (p) =>
     p.isStopped
       ? `The trainer was busy or had ended when this member stopped, so it did not receive the latest model. ${afterStop}`
-      : `The trainer ${p.reason === undefined ? 'was still training or restarting' : 'could not be started again'} at the end, so it never received the final model. ${afterBadEnd}${p.reason === undefined ? '' : ` The last failure: ${printable(p.reason, 1024)}`}`,
+      : `The trainer ${p.reason === undefined ? 'was still training or restarting' : 'could not be started again'} at the end, so it never received the final model. ${afterBadEnd(p)}${p.reason === undefined ? '' : ` The last failure: ${printable(p.reason, 1024)}`}`,
   /** The script failed or hung after it received the final model. */
   MODEL_TRAINER_BAD_END: (p) =>
-    `The trainer failed after ${p.isStopped ? 'this member was stopped' : 'it received the final model'} (${p.how}), or took over ${p.seconds} s (--trainer-timeout). Its last line: ${withFullStop(p.lastLine)} ${p.isStopped ? afterStop : afterBadEnd}`,
+    `The trainer failed after ${p.isStopped ? 'this member was stopped' : 'it received the final model'} (${p.how}), or took over ${p.seconds} s (--trainer-timeout). Its last line: ${withFullStop(p.lastLine)} ${p.isStopped ? afterStop : afterBadEnd(p)}`,
   /** Warning: The model's output contained NaN. */
   MODEL_TRAINER_NAN_OUTPUT: (p) =>
     `The model's output contained NaN at round ${p.step}, so the model may be useless. Check the script's data for NaN, and lower its learning rate.`,

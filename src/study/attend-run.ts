@@ -4,6 +4,7 @@ import { readFile } from 'node:fs/promises'
 import { requireGuarantee } from '../daemon/start/check-settings.ts'
 import type { PeerId } from '../messaging/mesh.ts'
 import { swarmIdOf } from '../peer/membership/swarm-document.ts'
+import { startOfWatch } from '../project/find-changes.ts'
 import { isPresent } from '../state/damage/unreadable-file.ts'
 import { readRunState } from '../state/run-state.ts'
 import { isInUse, keyPath, makeStateDirectory, readMembership } from '../state/state-directory.ts'
@@ -24,6 +25,7 @@ import type { RunEnd } from './run-book.ts'
 import { endOfError, endOfExit, endOfScriptFailure, isFounderRestart, isWorthRestart } from './run-ends.ts'
 import type { RunLaunch, RunProcess } from './run-process.ts'
 import { settingsOfRun } from './run-settings.ts'
+import { checkSharedFiles } from './shared-files.ts'
 import type { StudySite } from './site.ts'
 import { runPaths } from './study-directory.ts'
 import { siteName, siteNames } from './study-file.ts'
@@ -79,6 +81,8 @@ class AttendedRun {
   readonly #paths: RunLaunch['paths']
   readonly #name: string
   #process: RunProcess | undefined
+  /** When this supervisor first started the run's process, and with which code. */
+  #firstStart: { readonly atMs: number; readonly code: string } | undefined
   #restarts = 0
   #hasTakenAllSteps = false
   #awaited: readonly PeerId[] = []
@@ -120,6 +124,7 @@ class AttendedRun {
       await this.#process?.stop(this.#site.options.signal.reason === advanceWarning)
       await this.#noteRoster()
       await this.#noteRemarks()
+      await this.#warnOfSharedFiles()
     }
   }
 
@@ -165,6 +170,17 @@ class AttendedRun {
     })
     const own = this.#run.sites[identity.peer]
     if (own !== undefined) this.#site.book.report(this.#number, identity.peer, { ...own, ...remarks })
+  }
+
+  /** The names stay at this site. */
+  async #warnOfSharedFiles(): Promise<void> {
+    if (this.#firstStart === undefined) return
+    const { data, dataset, log } = this.#site.options
+    const { atMs, code } = this.#firstStart
+    const warnings = await checkSharedFiles({ data, code, dataset }, atMs).catch((error: unknown) => [
+      `Its shared files cannot be checked for changes: ${reasonOf(error)}`,
+    ])
+    for (const warning of warnings) log.warn(`run ${this.#number}: ${warning}`)
   }
 
   async #checkExit(): Promise<RunEnd | undefined> {
@@ -248,6 +264,7 @@ class AttendedRun {
     signal.throwIfAborted()
     const isLeftOut = this.#run.request.leftOut === identity.peer
     const own = ['--sign-script', manifestPath(data, code), ...(isLeftOut ? ['--evaluate-only'] : [])]
+    this.#firstStart ??= { atMs: startOfWatch(), code }
     this.#process = startProcess({ ...launch, paths, options: [...launch.options, ...own] })
     return 'is running'
   }

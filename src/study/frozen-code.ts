@@ -4,23 +4,17 @@
  */
 
 import { randomUUID } from 'node:crypto'
-import { constants, existsSync } from 'node:fs'
-import {
-  copyFile,
-  lstat,
-  mkdir,
-  readdir,
-  readFile,
-  readlink,
-  realpath,
-  rename,
-  rm,
-  symlink,
-} from 'node:fs/promises'
-import { basename, dirname, join, relative, resolve, sep } from 'node:path'
+import { existsSync } from 'node:fs'
+import { mkdir, readFile, readlink, realpath, rename, rm, symlink } from 'node:fs/promises'
+import { basename, dirname, isAbsolute, join, relative, resolve } from 'node:path'
+import { type CopyEntry, copyEntries, NoRoomForCopy } from '../project/copy-entries.ts'
+import { listEntries } from '../project/list-folder.ts'
+import { hasPackages, isWithin } from '../project/paths.ts'
+import { entriesOfShared } from '../project/tool-folders.ts'
 import { digestOfFile } from '../record/weights.ts'
 import { keyPath } from '../state/state-directory.ts'
 import { sha256, toHex } from '../util/digest.ts'
+import { formatBytes } from '../util/format.ts'
 import { unlessAbsent, writeFileAtomic } from '../util/write-file.ts'
 import { studyError } from './errors.ts'
 import { studyPaths } from './study-directory.ts'
@@ -38,38 +32,35 @@ export interface CodeListing {
 const skippedNames = ['.git', '.medoid', '__pycache__']
 /** Files that a file manager, an editor or NFS leaves in a folder that somebody has only looked at. */
 const litter = /^(?:\.DS_Store|\._.*|Thumbs\.db|desktop\.ini|\.directory|\..*\.sw[op]|\.nfs[0-9a-f]{8,})$/s
-const environmentMarks = ['pyvenv.cfg', 'conda-meta']
 
 export const frozenFolder = (data: string, digest: string): string => join(studyPaths(data).code, digest)
 
 /** The file with the digest of each file of the code. Its own digest is that of the code, and the record has it. */
 export const manifestPath = (data: string, digest: string): string => `${frozenFolder(data, digest)}.sha256`
 
-/** Leaves out state directories, and lists Python environments and the `datasets` as links. */
+/** Leaves out state directories, and lists environments, unreadable entries and the `datasets` as links. */
 export async function listCode(folder: string, datasets: readonly string[] = []): Promise<CodeListing> {
   const root = await realpath(folder)
   const realDatasets = await Promise.all(datasets.map((path) => realpath(path)))
   const listing: CodeListing = { root, folders: [], files: [], links: [], bytes: 0 }
-  const visit = async (parent: string): Promise<void> => {
-    for (const name of (await readdir(join(root, parent))).sort()) {
-      const path = join(parent, name)
-      const whole = join(root, path)
-      if (skippedNames.includes(name) || existsSync(keyPath(whole))) continue
-      const stats = await lstat(whole)
-      const isEnvironment =
-        name === 'node_modules' || environmentMarks.some((mark) => existsSync(join(whole, mark)))
-      if (stats.isSymbolicLink()) listing.links.push({ path, target: await targetInCopy(root, whole) })
-      else if (isEnvironment || realDatasets.includes(whole)) listing.links.push({ path, target: whole })
-      else if (stats.isDirectory()) {
-        listing.folders.push(path)
-        await visit(path)
-      } else if (stats.isFile() && !litter.test(name)) {
-        listing.files.push(path)
-        listing.bytes += stats.size
-      }
+  const isSkipped = (path: string) => skippedNames.includes(basename(path)) || existsSync(keyPath(path))
+  const isLinked = (path: string) => hasPackages(path) || realDatasets.includes(path)
+
+  for await (const { path: whole, kind, stats } of listEntries(
+    root,
+    (path) => isSkipped(path) || isLinked(path),
+  )) {
+    if (whole === root || isSkipped(whole)) continue
+
+    const path = relative(root, whole)
+    if (stats.isSymbolicLink()) listing.links.push({ path, target: await targetInCopy(root, whole) })
+    else if (kind === 'shared') listing.links.push({ path, target: whole })
+    else if (kind === 'folder') listing.folders.push(path)
+    else if (kind === 'file' && !litter.test(basename(path))) {
+      listing.files.push(path)
+      listing.bytes += stats.size
     }
   }
-  await visit('')
   return listing
 }
 
@@ -77,12 +68,9 @@ export async function listCode(folder: string, datasets: readonly string[] = [])
 async function targetInCopy(root: string, link: string): Promise<string> {
   const target = resolve(dirname(link), await readlink(link))
   // The target may name the folder by another path, or lead back into it through a further link.
-  const inner = [target, await realpath(link).catch(() => target)].find((path) => isWithinFolder(root, path))
+  const inner = [target, await realpath(link).catch(() => target)].find((path) => isWithin(root, path))
   return inner === undefined ? target : relative(dirname(link), inner) || '.'
 }
-
-export const isWithinFolder = (folder: string, path: string): boolean =>
-  `${path}${sep}`.startsWith(`${folder}${sep}`)
 
 /** The manifest has the format of `sha256sum`. */
 export async function digestOfCode({ root, files }: CodeListing) {
@@ -139,19 +127,50 @@ export async function verifyFrozenCode(data: string, digest: string): Promise<Co
   throw studyError({ code: 'STUDY_DAMAGED', path, reason: 'the frozen code has changed', remedy })
 }
 
-/** Makes the working directory of a run. @throws STUDY_DAMAGED */
+/** Makes the working directory of a run. @throws STUDY_DAMAGED, STUDY_NO_ROOM */
 export async function copyFrozenCode(data: string, digest: string, work: string): Promise<void> {
   const listing = await verifyFrozenCode(data, digest)
-  await rename((await copyInto(dirname(work), listing)).root, work)
+  await rename((await copyInto(dirname(work), listing, listing.links.flatMap(entriesOfLink))).root, work)
+}
+
+/** Returns the originals that the links of the frozen code lead to. All runs share them. */
+export async function sharedOriginals(data: string, digest: string): Promise<string[]> {
+  const { links } = await listCode(frozenFolder(data, digest))
+  return links.map(({ target }) => target).filter((target) => isAbsolute(target))
+}
+
+/** In a run, the packages of a workspace must come from the frozen code, although node_modules is not frozen. */
+function entriesOfLink({ path, target }: CodeListing['links'][number]): CopyEntry[] {
+  if (basename(path) !== 'node_modules' || !target.endsWith(`/${path}`) || !isAbsolute(target))
+    return [{ kind: 'link', path, target }]
+
+  const original = target.slice(0, -path.length)
+  return entriesOfShared(target, original).map((entry) =>
+    entry.kind === 'shared'
+      ? { kind: 'link', path: relative(original, entry.path), target: entry.path }
+      : { ...entry, path: relative(original, entry.path) },
+  )
 }
 
 /** The copy gets a temporary name, so that no run starts in one that a crash has left incomplete. */
-async function copyInto(parent: string, listing: CodeListing): Promise<CodeListing> {
+async function copyInto(
+  parent: string,
+  listing: CodeListing,
+  links: readonly CopyEntry[] = listing.links.map((link) => ({ kind: 'link', ...link })),
+): Promise<CodeListing> {
   const root = join(parent, `incomplete-${randomUUID()}`)
   await mkdir(root, { recursive: true })
-  for (const path of listing.folders) await mkdir(join(root, path))
-  for (const path of listing.files)
-    await copyFile(join(listing.root, path), join(root, path), constants.COPYFILE_FICLONE)
-  for (const { path, target } of listing.links) await symlink(target, join(root, path))
+
+  // `requireStudyRoom` has counted the bytes.
+  const entries: CopyEntry[] = [
+    ...listing.folders.map((path) => ({ kind: 'folder', path }) as const),
+    ...listing.files.map((path) => ({ kind: 'file', path, bytes: 0 }) as const),
+    ...links,
+  ]
+  await copyEntries(entries, listing.root, root).catch((cause: unknown) => {
+    if (!(cause instanceof NoRoomForCopy)) throw cause
+    const reason = `a copy of the code needs ${formatBytes(listing.bytes)}`
+    throw studyError({ code: 'STUDY_NO_ROOM', reason }, { cause })
+  })
   return { ...listing, root }
 }

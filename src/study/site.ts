@@ -21,6 +21,8 @@ export interface SiteOptions {
   /** The digest of the frozen code for new runs. */
   readonly code: string
   readonly inputs: SiteInputs
+  /** The path of `--dataset`. */
+  readonly dataset?: string | undefined
   /** Whether `--trainer` bypasses the frozen code. */
   readonly isUnfrozen?: boolean
   readonly maxDiskBytes: number

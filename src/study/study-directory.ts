@@ -42,8 +42,9 @@ export function studyPaths(data: string) {
      *
      * Beside each `DIGEST/`, `DIGEST.sha256` lists the digests of its files. The site signs the digest of that list in
      * each run's record. The copy leaves out `.git`, `__pycache__`, litter such as `.DS_Store`, and state directories.
-     * It links Python environments, `node_modules` and the `--dataset`, and keeps links that lead out of the folder.
-     * The digest covers none of these. A crash during a copy leaves a folder `incomplete-*`, which may be deleted.
+     * It links Python environments, `node_modules`, unreadable entries and the `--dataset`, and keeps links that lead
+     * out of the folder. The digest covers none of these. A crash during a copy leaves a folder `incomplete-*`, which
+     * may be deleted.
      */
     code: join(data, 'code'),
     /**

@@ -24,8 +24,8 @@ import type { FinalStatus } from './report.ts'
 
 export interface LocalSwarmOptions {
   readonly members: readonly RehearsalMember[]
-  /** The options of `medoid up` that all members get. */
-  readonly options: readonly string[]
+  /** Returns a member's options of `medoid up`. */
+  readonly optionsOf: (member: RehearsalMember) => readonly string[]
   readonly threads: number
   readonly screen: Screen
   readonly neverPauses?: boolean | undefined
@@ -113,12 +113,12 @@ export class LocalSwarm implements AsyncDisposable {
   }
 
   async #start(member: RehearsalMember, origin: readonly string[]): Promise<void> {
-    const { members, options, threads, neverPauses } = this.#options
+    const { members, optionsOf, threads, neverPauses } = this.#options
     const colluders = members.flatMap(({ peer, attack }) => (attack === undefined ? [] : [peer]))
     const started = await startMember(member, {
       options: [
         ...origin,
-        ...options,
+        ...optionsOf(member),
         ...(member.attack === undefined ? [] : ['--colluders', colluders.join()]),
       ],
       threads,

@@ -15,6 +15,7 @@ import { requireGuarantee } from '../../daemon/start/check-settings.ts'
 import type { Poison } from '../../data/sampling/poison.ts'
 import type { BackendChoice } from '../../model/learner-options.ts'
 import { isScriptPath, readScriptFile } from '../../settings/script-file.ts'
+import type { Workdir } from '../../settings/workdir.ts'
 import { checkPrivateSwarm } from '../../swarm-file/private-swarm.ts'
 import { formatSwarmFile } from '../../swarm-file/swarm-file.ts'
 import { medoidCommand } from '../../util/shell-command.ts'
@@ -31,6 +32,7 @@ import { glossaryLines, learnGlossary } from './glossary.ts'
 import { describeRules } from './idle-values.ts'
 import { labelSkewAdvice, needsBalancedLoss } from './label-skew.ts'
 import { LocalSwarm } from './local-swarm.ts'
+import { type MemberFolders, openMemberFolders } from './member-folders.ts'
 import {
   createMembers,
   listedSizeLines,
@@ -59,6 +61,8 @@ export interface Rehearsal extends RehearsalFlags, MemberChoices {
   readonly kind: 'demo' | 'rehearsal'
   /** The command that starts the user's training script. */
   readonly trainer?: string
+  /** Where the scripts work. @default in the working directory */
+  readonly workdir?: Workdir
   /** How long to wait for an answer of the script, in seconds. */
   readonly trainerTimeout?: number
   readonly minCount?: number
@@ -75,12 +79,16 @@ export interface Rehearsal extends RehearsalFlags, MemberChoices {
   readonly threads?: number
   /** The directory to which the trained models are copied. Without it, they end with the temporary directory. */
   readonly out?: string
+  /** The directory of the stress test to which this rehearsal belongs. */
+  readonly testOut?: string
 }
 
 export interface RehearsalContext {
   readonly screen: Screen
   /** Ends the rehearsal and all its members. */
   readonly signal: AbortSignal
+  /** Gets the notes and warnings on the scripts' files. @default the screen */
+  readonly printOnFiles?: (line: string) => void
 }
 
 /**
@@ -93,8 +101,8 @@ export async function runRehearsal(
   rehearsal: Rehearsal,
   context: RehearsalContext,
 ): Promise<RehearsalReport> {
-  const { kind, swarm, attacks, trainer, out } = rehearsal
-  const { screen, signal } = context
+  const { kind, swarm, attacks, trainer, datasets, workdir = 'original', out, testOut } = rehearsal
+  const { screen, signal, printOnFiles = (line) => screen.print(line) } = context
   checkPrivateSwarm(swarm)
   requireGuarantee(swarm, rehearsal.outsideProof ?? false)
   const hasBackdoor = (await poisonsOf(rehearsal)).includes('backdoor')
@@ -108,6 +116,18 @@ export async function runRehearsal(
         ? undefined
         : await keepScriptFiles({ folder: process.cwd(), data: root }, protection)
     const members = await createMembers(root, rehearsal)
+    const own = [root, out, testOut].filter((path) => path !== undefined)
+    await using folders =
+      trainer === undefined
+        ? undefined
+        : await openMemberFolders(members, {
+            command: trainer,
+            workdir,
+            datasets,
+            own,
+            print: printOnFiles,
+            signal,
+          })
     const { model, training, agreement } = swarm.settings
     const rules = describeRules(swarm)
     const trained = trainer === undefined ? model : "the script's model"
@@ -126,6 +146,7 @@ export async function runRehearsal(
       ...context,
       members,
       swarmFile,
+      folders,
     }).finally(async () => {
       // Members also save their models when they are stopped.
       if (out !== undefined) for (const member of members) kept.push(await keepModel(member, out))
@@ -183,16 +204,18 @@ export async function poisonsOf({ attacks, trainer }: Rehearsal): Promise<Poison
 interface Members extends RehearsalContext {
   readonly members: readonly RehearsalMember[]
   readonly swarmFile: string
+  readonly folders: MemberFolders | undefined
 }
 
 async function runMembers(
   rehearsal: Rehearsal,
-  { members, swarmFile, screen, signal }: Members,
+  { members, swarmFile, folders, screen, signal }: Members,
 ): Promise<Pick<EndedRun, 'endings' | 'seconds' | 'verdicts'>> {
   const startedAt = performance.now()
   const { threads = Math.max(1, Math.floor(availableParallelism() / members.length)) } = rehearsal
   const { neverPauses } = rehearsal
-  await using swarm = new LocalSwarm({ members, options: upOptions(rehearsal), threads, screen, neverPauses })
+  const optionsOf = (member: RehearsalMember) => upOptions(rehearsal, folders?.commandOf(member))
+  await using swarm = new LocalSwarm({ members, optionsOf, threads, screen, neverPauses })
   const { seed, config } = rehearsal.swarm.settings
   swarm.source.addNotes({ settings: { seed, config } })
   const directory = join(stateRoot, rehearsal.kind)
@@ -204,29 +227,28 @@ async function runMembers(
     throw error
   })
   const seconds = (performance.now() - startedAt) / 1000
+  await folders?.warnOfCommonFiles()
   const { baseline, own = true, trainer: command, trainerTimeout, backend } = rehearsal
   // A second run of a script may overwrite its files, so the script or its user must ask for that.
   const isAsked = baseline ?? (command === undefined || endings.some(({ validates }) => validates))
   if (baseline === undefined && !isAsked && endings.some((ending) => canTrainAlone(ending, own)))
     warn('To compare with training alone, add --baseline. It runs each script a second time.')
   if (!isAsked) return { endings, seconds, verdicts: undefined }
-  const script =
-    command === undefined ? undefined : { command, timeoutMs: trainerTimeout && trainerTimeout * 1000 }
+  const script = folders && {
+    commandOf: folders.commandOf,
+    timeoutMs: trainerTimeout && trainerTimeout * 1000,
+  }
   const verdicts = await findVerdicts(members, endings, { own, script, backend, print: warn, signal })
   for (const [{ name }, { verdict }] of verdicts)
     if (verdict !== undefined) swarm.source.setVerdict(name, showVerdict(name, verdict))
   return { endings, seconds, verdicts }
 }
 
-/** Returns the options of `medoid up` that all members get. */
-function upOptions({
-  backend,
-  trainer,
-  trainerTimeout,
-  minCount,
-  ruleFile,
-  outsideProof,
-}: Rehearsal): string[] {
+/** Returns the options of `medoid up` that a member gets from the rehearsal's. */
+function upOptions(
+  { backend, trainerTimeout, minCount, ruleFile, outsideProof }: Rehearsal,
+  trainer: string | undefined,
+): string[] {
   return [
     // The rehearsal finds the verdicts itself, so that they do not count as the swarm's time.
     ...['--backend', backend, '--no-baseline'],

@@ -7,12 +7,13 @@ import type { KeptFiles } from '../../baseline/script-files.ts'
 import { withResultsProtected } from '../../baseline/second-run.ts'
 import { reasonOf } from '../../util/coded-error.ts'
 import { shareGpus } from './gpu-sharing.ts'
+import type { MemberFolders } from './member-folders.ts'
 import { sharedEnvironment } from './member-process.ts'
 import type { RehearsalMember } from './members.ts'
 import type { FinalStatus } from './report.ts'
 
 export interface VerdictsOptions extends Omit<OutcomeOptions, 'script'> {
-  readonly script: Pick<LoneScriptOptions, 'command' | 'timeoutMs'> | undefined
+  readonly script: (Pick<LoneScriptOptions, 'timeoutMs'> & Pick<MemberFolders, 'commandOf'>) | undefined
   readonly print: (line: string) => void
 }
 
@@ -43,7 +44,8 @@ export async function findVerdicts(
       const onWarning = (text: string) => print(`${member.name}: warning: ${text}`)
       try {
         const own = script && {
-          ...script,
+          command: script.commandOf(member),
+          timeoutMs: script.timeoutMs,
           identity,
           kept,
           onWarning: ({ message }: Error) => onWarning(message),

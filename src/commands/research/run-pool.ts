@@ -60,7 +60,7 @@ export async function runInProcesses(runs: readonly Run[], options: PoolOptions)
         child.kill()
         child = undefined
       }
-      await onEnd(run, scripts ? withTexts(ending, scripts.withOriginalPaths) : ending)
+      await onEnd(run, ending)
     }
     child?.kill()
   }
@@ -70,12 +70,6 @@ export async function runInProcesses(runs: readonly Run[], options: PoolOptions)
     signal.removeEventListener('abort', stop)
     stop()
   }
-}
-
-function withTexts(ending: RunEnding, rewrite: (text: string) => string): RunEnding {
-  if ('failure' in ending) return { failure: rewrite(ending.failure) }
-  const { warnings } = ending.result
-  return warnings ? { result: { ...ending.result, warnings: warnings.map(rewrite) } } : ending
 }
 
 /** Runs `run` in the process `child`. If the process ends early, only this run fails. */

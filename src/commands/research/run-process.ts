@@ -4,10 +4,10 @@ import { finished } from 'node:stream/promises'
 import { setFlagsFromString } from 'node:v8'
 import { selectRuns } from '../../research/report/runs.ts'
 import type { CurvePoint } from '../../research/results.ts'
-import type { ArmResult, SimulatedScriptOptions } from '../../research/runs/run-arm.ts'
+import type { ArmResult, RunArmOptions } from '../../research/runs/run-arm.ts'
 import { digestOfModule } from '../../util/code-inputs.ts'
 import { readScenarioFile, type ScenarioFile } from './scenario-file.ts'
-import { runAnyArm } from './scripts/run-any-arm.ts'
+import { runArmOfSweep, type SweepScriptOptions } from './scripts/run-any-arm.ts'
 
 /** Asks a child process of `medoid simulate` to run one arm with one seed. */
 export interface RunRequest {
@@ -19,7 +19,7 @@ export interface RunRequest {
   readonly seed: number
   /** The file to which the log of all message deliveries is written. If absent, no log is written. */
   readonly trace?: string | undefined
-  readonly scripts?: SimulatedScriptOptions | undefined
+  readonly scripts?: SweepScriptOptions | undefined
 }
 
 /** A child process's message to `medoid simulate`: the progress of a run, its result, or its error. */
@@ -57,7 +57,7 @@ async function run(request: RunRequest): Promise<ArmResult> {
   if (chosen.settings.trainer !== undefined) setFlagsFromString('--semi-space-growth-factor=1')
 
   const file = trace === undefined ? undefined : createWriteStream(trace)
-  const result = await runAnyArm(chosen.settings, {
+  const options: RunArmOptions = {
     ...request.scripts,
     onStep: (step) => {
       if (chosen.settings.trainer !== undefined || step % progressEverySteps === 0)
@@ -65,7 +65,8 @@ async function run(request: RunRequest): Promise<ArmResult> {
     },
     onPoint: (point) => tell({ kind: 'point', point }),
     ...(file === undefined ? {} : { onTrace: (line) => void file.write(`${line}\n`) }),
-  })
+  }
+  const result = await runArmOfSweep(chosen.settings, options, request.scripts?.snapshot)
   file?.end()
   if (file !== undefined) await finished(file)
   return result

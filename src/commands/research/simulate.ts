@@ -27,6 +27,7 @@ import { columnNotes } from './column-notes.ts'
 import { editionLines } from './edition-lines.ts'
 import { type RunEnding, runInProcesses } from './run-pool.ts'
 import { readScenarioFile, type ScenarioFile } from './scenario-file.ts'
+import { dataCacheLines } from './scripts/data-caches.ts'
 import { openScriptSweep } from './scripts/script-sweep.ts'
 import {
   addedRunsToRepeat,
@@ -209,6 +210,7 @@ async function runMissing(
   const waiting = runs.filter((run) => !done.has(run))
   screen.print(introduction(file, runs, done.size))
   for (const line of reuseLines([...done.keys()])) screen.print(line)
+  for (const line of await dataCacheLines(out)) screen.print(line)
   for (const line of weakAttackLines(done)) screen.print(line)
   for (const line of repetitionLines(waiting, file, file.inputs, journal)) screen.print(line)
   for (const line of [...editionLines(runs, file.swarmPath), ...(file.notes ?? [])]) screen.print(line)

@@ -20,6 +20,7 @@ import { readCodeInputs } from '../../util/code-inputs.ts'
 import { isModulePath } from '../../util/module-file.ts'
 import { readFormerRemark } from './former-remark.ts'
 import type { ScenarioFile } from './scenario-file.ts'
+import { readDataCaches } from './scripts/data-caches.ts'
 import { digestTrainerFiles } from './trainer-files.ts'
 
 type Journal = ReadonlyMap<string, JournalLine>
@@ -37,7 +38,7 @@ export async function readSweepInputs(
     code,
     programArguments: program === path ? programArguments : [],
     formerRemark: await readFormerRemark(Object.keys(code.files)),
-    files: out === undefined ? new Map() : await digestInputFiles(arms, out),
+    files: out === undefined ? new Map() : await digestInputFiles(arms, out, await readDataCaches(out)),
     trainers: out === undefined ? new Map() : await digestTrainerFiles(file, out),
   }
 }

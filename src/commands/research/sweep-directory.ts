@@ -3,8 +3,9 @@
  * `medoid compare` may share it.
  */
 
+import { existsSync } from 'node:fs'
 import { appendFile, mkdir, rename, rm } from 'node:fs/promises'
-import { join } from 'node:path'
+import { basename, dirname, join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { drawSweep, pictureNames } from '../../research/report/pictures.ts'
 import { type JournalMatch, matchJournal, type Run, type SweepInputs } from '../../research/report/runs.ts'
@@ -22,6 +23,7 @@ import { lockFile } from '../../util/file-lock.ts'
 import { writeFileAtomic } from '../../util/write-file.ts'
 import { commandError } from '../shared/errors.ts'
 import type { ScenarioFile } from './scenario-file.ts'
+import { dataCachesName } from './scripts/data-caches.ts'
 
 /** Returns the path of the journal, which has a line for each run. */
 export const journalPath = (directory: string) => join(directory, 'runs.jsonl')
@@ -31,6 +33,15 @@ export const journalPath = (directory: string) => join(directory, 'runs.jsonl')
  * on every machine.
  */
 const timesPath = (directory: string) => join(directory, 'times.csv')
+
+const lockName = '.in-use'
+
+/** What a sweep writes while its runs go on. */
+const runningNames = [lockName, 'runs.jsonl', 'replaced.jsonl', 'times.csv', dataCachesName]
+
+/** Whether this or another sweep writes to `path`. Scripts get no copy of that, and its changes are not theirs. */
+export const isSweepFile = (path: string): boolean =>
+  runningNames.includes(basename(path)) && existsSync(join(dirname(path), lockName))
 
 /** In a directory without a journal, files with the names of the results are the user's. They get other names. */
 export async function makeSweepDirectory(directory: string): Promise<void> {
@@ -186,7 +197,7 @@ export async function writeResults(directory: string, { files, stale }: ResultFi
  * @throws COMMAND_OUT_IN_USE
  */
 export async function withDirectoryLock<T>(directory: string, work: () => Promise<T>): Promise<T> {
-  const lock = lockFile(join(directory, '.in-use'))
+  const lock = lockFile(join(directory, lockName))
   if (lock === undefined) throw commandError({ code: 'COMMAND_OUT_IN_USE', out: directory })
   try {
     return await work()

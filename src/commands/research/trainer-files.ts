@@ -4,8 +4,7 @@ import { dirname, relative, resolve, sep } from 'node:path'
 import { inputPaths } from '../../research/report/input-files.ts'
 import { digestOfModule, readCodeInputs } from '../../util/code-inputs.ts'
 import { sha256, toHex } from '../../util/digest.ts'
-import { codeFilesOf, codeOrConfiguration } from '../stress/inputs.ts'
-import { listProject } from '../stress/project-copy.ts'
+import { codeOrConfiguration, listCodeFiles } from '../stress/inputs.ts'
 import type { ScenarioFile } from './scenario-file.ts'
 
 /**
@@ -35,10 +34,10 @@ async function describeProject({ path, scripts = [], swarmPath, scenario }: Scen
   ]
   const datasets = scenario.arms.flatMap(({ settings }) => inputPaths(settings))
   const root = await realpath('.')
-  const entries = await listProject(root, [...new Set([...ofScenario, ...datasets, out])])
+  const files = await listCodeFiles(root, [...new Set([...ofScenario, ...datasets, out])])
 
   const described: [name: string, digest: string | undefined][] = []
-  for (const file of codeFilesOf(entries)) {
+  for (const file of files) {
     const parts = relative(root, file).split(sep)
     // Editors and other tools write hidden files.
     if (!parts.some((part) => part.startsWith('.')))

@@ -1,9 +1,12 @@
 /** The inputs that all runs of one stress test must have in common, also when it is resumed. */
+
+import { existsSync, realpathSync, type Stats } from 'node:fs'
 import { readdir, stat } from 'node:fs/promises'
 import { join, relative, resolve } from 'node:path'
+import { isToolFolder, listEntries } from '../../project/list-folder.ts'
 import { canonicalJson, type Json, sha256, toHex } from '../../util/digest.ts'
 import { commandError } from '../shared/errors.ts'
-import type { ProjectEntry } from './project-copy.ts'
+import { reportName } from './report.ts'
 
 /** A digest of each input, by a name that the user knows. Digests keep credentials in a command out of the report. */
 export type Inputs = Readonly<Record<string, string>>
@@ -11,18 +14,25 @@ export type Inputs = Readonly<Record<string, string>>
 /** Other files of the working directory, such as logs and notebooks, change while a test runs. */
 export const codeOrConfiguration = /\.(?:py|sh|[cm]?[jt]s|toml|ya?ml|cfg|ini)$/
 
-export function codeFilesOf(project: readonly ProjectEntry[]): string[] {
-  return project.flatMap(({ path, kind }) => (kind === 'file' && codeOrConfiguration.test(path) ? path : []))
+/** Returns the code below the real path `project`, apart from tools, the results of stress tests and `skipped`. */
+export async function listCodeFiles(project: string, skipped: readonly string[]): Promise<string[]> {
+  const skippedPaths = skipped.filter((path) => existsSync(path)).map((path) => realpathSync(path))
+  const isSkipped = (path: string, stats: Stats) =>
+    skippedPaths.includes(path) ||
+    (stats.isDirectory() && (isToolFolder(path) || existsSync(join(path, reportName))))
+
+  const files: string[] = []
+  for await (const { path, kind } of listEntries(project, isSkipped))
+    if ((kind === 'file' || kind === 'link') && codeOrConfiguration.test(path)) files.push(path)
+  return files
 }
 
 export async function describeInputs(
   values: Readonly<Record<string, Json>>,
   paths: readonly string[],
-  project: readonly ProjectEntry[],
 ): Promise<Inputs> {
   const described = Object.entries(values)
-  for (const path of [...paths, ...codeFilesOf(project)])
-    described.push([relative('.', resolve(path)), await versionOf(path)])
+  for (const path of paths) described.push([relative('.', resolve(path)), await versionOf(path)])
   return Object.fromEntries(described.map(([name, value]) => [name, toHex(sha256(canonicalJson(value)))]))
 }
 

@@ -1,19 +1,15 @@
 /** One run of a stress test: an ordinary rehearsal, with its output in a log. */
 import { appendFileSync, existsSync } from 'node:fs'
 import { mkdir } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { parseAttack } from '../../attack/parse-attack.ts'
 import { isScriptPath, readScriptFile } from '../../settings/script-file.ts'
 import { isCodedError } from '../../util/coded-error.ts'
-import { quoteWord } from '../../util/shell-command.ts'
-import { makeConfidentialDirectory } from '../../util/temporary-directory.ts'
 import { siteAt } from '../rehearsal/members.ts'
 import type { MemberReport } from '../rehearsal/report.ts'
 import { type Rehearsal, type RehearsalContext, runRehearsal } from '../rehearsal/run-rehearsal.ts'
 import { Screen } from '../shared/terminal.ts'
 import { isMisbehaviour, type StressCase, searches, swarmOfCase, withTimeToSearch } from './cases.ts'
-import { copyProject, listProject, type ProjectEntry } from './project-copy.ts'
 import type { StressReport, StressRun, StressSite } from './report.ts'
 import { gradientUsed } from './strongest-attack.ts'
 
@@ -45,22 +41,17 @@ export function doubtsAmong(
   return [...new Set(doubts.map(({ message }) => message))]
 }
 
-export async function projectOf({ trainer, datasets, out }: StressSetup): Promise<ProjectEntry[]> {
-  return trainer === undefined ? [] : listProject(process.cwd(), [...datasets, out, tmpdir()])
-}
-
 /** A member's failure is a result, because an attack can crash an honest script. */
 export async function runStressCase(
   setup: StressSetup,
   one: StressCase,
   { attacker, runs: [honest] }: StressReport,
-  { screen, signal }: RehearsalContext,
+  { screen, signal, printOnFiles }: Required<RehearsalContext>,
 ): Promise<StressRun> {
   const startedAt = performance.now()
   const planned = swarmOfCase(setup.swarm, one)
   const swarm = searches(one.behaviour) ? withTimeToSearch(planned, honest?.seconds ?? 0) : planned
   const out = await makeRunFolder(setup.out, one)
-  await using scratch = await makeConfidentialDirectory('medoid-rehearsal-')
   const rehearsal: Rehearsal = {
     ...setup,
     swarm,
@@ -72,10 +63,12 @@ export async function runStressCase(
     firstAttacker: attacker,
     leftOut: one.behaviour === 'left-out' ? attacker : undefined,
     ruleFile: one.method === 'FedAvg' ? undefined : setup.ruleFile,
-    ...(setup.trainer !== undefined && { trainer: await commandInCopy(setup, scratch.path, signal) }),
+    ...(setup.trainer !== undefined && { trainer: withSameParts(setup) }),
+    workdir: setup.workdir ?? 'copy',
+    testOut: setup.out,
   }
   const logged = new LoggedScreen(join(out, logName), screen)
-  const result = await measure(rehearsal, { screen: logged, signal })
+  const result = await measure(rehearsal, { screen: logged, signal, printOnFiles })
   return {
     ...one,
     protocol: swarm.protocol.text,
@@ -175,10 +168,8 @@ async function attackOf({ method, behaviour }: StressCase, rounds: number): Prom
 }
 
 /** Scripts that cut one data set by the number of members must get the same parts when a site is left out. */
-async function commandInCopy(setup: StressSetup, root: string, signal: AbortSignal): Promise<string> {
-  const copy = await copyProject(process.cwd(), await projectOf(setup), root, signal)
-  const sameParts = `export MEDOID_MEMBERS=${setup.swarm.settings.n}; unset MEDOID_SHARES`
-  return `cd ${quoteWord(copy)} || exit; ${sameParts}; ${setup.trainer}`
+function withSameParts({ swarm, trainer }: StressSetup): string {
+  return `export MEDOID_MEMBERS=${swarm.settings.n}; unset MEDOID_SHARES; ${trainer}`
 }
 
 /** The files of an interrupted or failed attempt stay, so a second one gets a number. */

@@ -1,5 +1,6 @@
 /** `medoid rehearse --stress`: measures how much one site can hurt the model, under the swarm's rule and FedAvg. */
 
+import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { takesFirstVectors } from '../../attack/attackers-first.ts'
 import { claimsSizes, usesCommitments } from '../../protocols/protocol.ts'
@@ -23,11 +24,11 @@ import {
   type StressCase,
   sizingCase,
 } from './cases.ts'
-import { describeInputs, type Inputs, requireSameInputs } from './inputs.ts'
+import { describeInputs, type Inputs, listCodeFiles, requireSameInputs } from './inputs.ts'
 import { type StressFlags, unknownSizes } from './options.ts'
 import { describeBehaviour, drawSummary, summaryLines } from './output.ts'
 import { readStressReport, reportName, type StressReport, type StressRun } from './report.ts'
-import { logName, projectOf, runStressCase, type StressSetup } from './run-case.ts'
+import { logName, runStressCase, type StressSetup } from './run-case.ts'
 import { strongestAttack } from './strongest-attack.ts'
 import { largestSite, type Summary, summariseStress } from './summary.ts'
 
@@ -55,6 +56,13 @@ export async function stress(
   report.runs = reusable.runs
   const plannedRuns = () => cases.flatMap((one) => report.runs.filter((run) => isSameCase(run, one)))
 
+  // Most lines on the scripts' files recur in every run.
+  const printed = new Set<string>()
+  const printOnFiles = (line: string) => {
+    if (!printed.has(line)) screen.print(line)
+    printed.add(line)
+  }
+
   const runIfMissing = async (one: StressCase): Promise<void> => {
     requireSameInputs(report.inputs, await inputsOf(setup, attacks), out)
     if (report.runs.some((run) => isSameCase(run, one))) return
@@ -62,7 +70,7 @@ export async function stress(
     screen.print(
       `run ${plannedRuns().length + 1} of ${cases.length}: ${what}${timeLeft(plannedRuns(), cases)}`,
     )
-    const run = await runStressCase(setup, one, report, context)
+    const run = await runStressCase(setup, one, report, { ...context, printOnFiles })
     requireReference(run, out)
     report.runs.push({ ...run, attackInputs: attackInputs.get(one.behaviour)?.stamp })
     // Inputs count from the end of the first run, in which a script may download or cache its data.
@@ -128,12 +136,14 @@ async function inputsOf(setup: StressSetup, attacks: readonly string[]): Promise
     '--trainer': trainer,
     '--dataset': datasets,
     '--backend': backend,
+    '--workdir': setup.workdir ?? 'copy',
     ...(membership.sizes && { 'the order of membership.sizes': Object.values(membership.sizes) }),
   }
   const attackFiles = attacks.filter(isScriptPath).map((text) => text.replace(/:\w+=.*/, ''))
   const scripts = trainer?.match(/[^\s'"=]+\.py\b/g) ?? []
   const paths = [...datasets, `${model}`, weights, ...attackFiles, ...scripts]
-  return describeInputs(values, paths, await projectOf(setup))
+  const code = trainer === null ? [] : await listCodeFiles(process.cwd(), [...datasets, setup.out, tmpdir()])
+  return describeInputs(values, [...paths, ...code])
 }
 
 /** Without attack, a failure is a fault of the script or its data. And nothing can be compared if the first run diverges. */

@@ -6,6 +6,7 @@ import { withUsableAddresses } from '../../peer/network/given-addresses.ts'
 import { formatAddresses } from '../../peer/network/invitation.ts'
 import { openFounderChannel, servePolls } from '../../peer/services/study-channel.ts'
 import { ledgerDirectory } from '../../privacy/bookmarks.ts'
+import { findPythonTools } from '../../project/python-tools.ts'
 import { acceptStudy, readSiteKey } from '../../study/accept-study.ts'
 import { checkFeasible, expiryWarnings, idleStudyWarnings } from '../../study/feasibility.ts'
 import { StudyFounder } from '../../study/founder.ts'
@@ -16,6 +17,7 @@ import { siteNumber } from '../../study/membership/changed-study.ts'
 import { withStoredChanges } from '../../study/membership/vote-files.ts'
 import { patientStopMs, runProcessStarter, type StartRunProcess } from '../../study/run-process.ts'
 import { describeVaried } from '../../study/run-settings.ts'
+import { variablesOfRun } from '../../study/shared-files.ts'
 import { type SiteOptions, StudySite } from '../../study/site.ts'
 import { lockStudy } from '../../study/study-directory.ts'
 import { readStudyFile, siteName, siteNames } from '../../study/study-file.ts'
@@ -79,10 +81,12 @@ export async function studyUp(flags: StudyUpFlags, print: Print, signal: AbortSi
     // A relative path would give each run a ledger, and so a budget, of its own.
     MEDOID_LEDGERS: resolve(ledgerDirectory()),
   }
+  const tools = await findPythonTools(listing.root, flags.trainer ?? '')
   const startProcess: StartRunProcess = (launch) => {
     // The order of admission differs from run to run. A new site learns its number only with the vote.
     const MEDOID_MEMBER = `${siteNumber(site.options.study, identity.peer)}`
-    return runProcessStarter(optionsOfRuns(flags), { MEDOID_MEMBER, ...environment })(launch)
+    const ofRun = variablesOfRun(tools, launch.paths.work)
+    return runProcessStarter(optionsOfRuns(flags), { MEDOID_MEMBER, ...environment, ...ofRun })(launch)
   }
   const inputs = await digestInputs(flags)
   const site = new StudySite(
@@ -90,6 +94,7 @@ export async function studyUp(flags: StudyUpFlags, print: Print, signal: AbortSi
       ...common,
       study: await withStoredChanges(data, study),
       code,
+      dataset: flags.dataset,
       inputs,
       isUnfrozen: bypass !== undefined,
       isPublishing: flags.publishMetrics,

@@ -1,6 +1,7 @@
 /** The arguments, options and help texts of the commands that run a swarm. An action loads its code only when it runs. */
 
 import { Argument, type Command, InvalidArgumentError, Option } from 'commander'
+import { workdirs } from '../../settings/workdir.ts'
 import { logFormats, logLevels } from '../../util/log.ts'
 import { founderDirectory, learnRules, modelChoices, studyDirectory } from '../shared/choices.ts'
 import {
@@ -475,6 +476,12 @@ export function declareRehearse(program: Command, { screen, signal, setGraceMs }
       )
       .addOption(trainingOptions().trainer)
       .addOption(trainingOptions().trainerTimeout)
+      .addOption(
+        new Option(
+          '--workdir <where>',
+          'where the scripts work: in one temporary copy of this directory, in a copy for each member, or here (default: original, or copy with --stress)',
+        ).choices(workdirs),
+      )
       .addOption(minCountOption())
       .option(
         '--attack <attacks>',

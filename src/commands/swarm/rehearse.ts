@@ -30,7 +30,7 @@ export interface RehearseFlags
     StressFlags,
     Pick<
       Rehearsal,
-      'trainer' | 'trainerTimeout' | 'minCount' | 'outsideProof' | 'threads' | 'baseline' | 'own'
+      'trainer' | 'workdir' | 'trainerTimeout' | 'minCount' | 'outsideProof' | 'threads' | 'baseline' | 'own'
     > {
   /** The swarm file. */
   readonly swarm: string
@@ -80,6 +80,8 @@ async function prepare(flags: RehearseFlags, context: RehearsalContext): Promise
   const { rule: ruleFile, dataset: datasets } = flags
   if (flags.threads === 0)
     throw commandError({ code: 'COMMAND_BAD_OPTION', option: '--threads', value: '0', allowed: 'at least 1' })
+  if (flags.workdir !== undefined && flags.trainer === undefined)
+    context.screen.print('--workdir has no effect without --trainer')
   const ownRule = ruleFile === undefined ? undefined : await readOwnRule(ruleFile)
   const override = (written: object) => applyAssignments(flags.set ?? [], written)
   const swarm = withOwnRule(await readSwarmFile(flags.swarm, undefined, override), ownRule)

@@ -25,17 +25,21 @@ export function inputPaths(arm: ArmSettings): readonly string[] {
  * agree on it. A file that cannot be read gets a digest too, because its run will report the error.
  *
  * @param out the directory for the results, which may lie among the data
+ * @param caches files among the data that do not count, as `listInputFiles` names them
  */
 export async function digestInputFiles(
   arms: readonly ArmSettings[],
   out: string,
+  caches: readonly string[] = [],
 ): Promise<Map<string, string>> {
   const skipped = await realpath(out).catch(() => out)
+  const cachePaths = new Set(caches)
+  const digestData = async (file: string) => (cachePaths.has(file) ? [] : digestFile(file))
   const digests = new Map<string, string>()
   for (const arm of arms)
     for (const path of inputPaths(arm)) {
       if (digests.has(path)) continue
-      const parts = [await describe(path, /./, [skipped])]
+      const parts = [await describe(path, /./, [skipped], digestData)]
       if (isModelFile(path)) for (const file of await weightFiles(path)) parts.push(await digestFile(file))
       // A table of images names files beside it.
       else if (
@@ -43,19 +47,36 @@ export async function digestInputFiles(
         arm.data.kind === 'images' &&
         (await stat(path).catch(() => undefined))?.isFile()
       )
-        parts.push(await describe(dirname(path), picturePattern, [skipped]))
+        parts.push(await describe(dirname(path), picturePattern, [skipped], digestData))
       digests.set(path, toHex(sha256(JSON.stringify(parts))))
     }
   return digests
+}
+
+/** Returns the files that the digests of scripts' data sets cover. It reads none of them. */
+export async function listInputFiles(datasets: readonly string[], out: string): Promise<string[]> {
+  const skipped = await realpath(out).catch(() => out)
+  const files: string[] = []
+  const addFile = async (file: string) => {
+    files.push(file)
+    return []
+  }
+  for (const path of datasets) await describe(path, /./, [skipped], addFile)
+  return files
 }
 
 /** A file's digest, or a directory's entries with their names. */
 type Contents = string | [name: string, contents: Contents][]
 
 /** @param skipped real paths of directories. The parents of `path` are among them, since links can form a loop */
-async function describe(path: string, pattern: RegExp, skipped: readonly string[]): Promise<Contents> {
+async function describe(
+  path: string,
+  pattern: RegExp,
+  skipped: readonly string[],
+  describeFile: (path: string) => Promise<Contents>,
+): Promise<Contents> {
   const names = await readdir(path).catch(() => undefined)
-  if (names === undefined) return digestFile(path)
+  if (names === undefined) return describeFile(path)
   const inner = [...skipped, await realpath(path)]
   const entries: Exclude<Contents, string> = []
   for (const name of names.filter((name) => !name.startsWith('.')).sort()) {
@@ -64,7 +85,7 @@ async function describe(path: string, pattern: RegExp, skipped: readonly string[
     const isData = stats?.isDirectory()
       ? !inner.includes(await realpath(entry)) && !existsSync(join(entry, '.in-use'))
       : stats?.isFile() && pattern.test(name)
-    const contents = isData ? await describe(entry, pattern, inner) : []
+    const contents = isData ? await describe(entry, pattern, inner, describeFile) : []
     if (contents.length > 0) entries.push([name, contents])
   }
   return entries

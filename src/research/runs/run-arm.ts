@@ -23,9 +23,9 @@ import { simulationOptions } from './simulation-options.ts'
 
 /** Options for arms with a `trainer`. */
 export interface SimulatedScriptOptions {
-  /** The scripts run in a temporary copy of this directory. @default the working directory */
+  /** The scripts work in this directory, or in copies of it, as `workdir` says. @default the working directory */
   readonly directory?: string | undefined
-  /** The folder in which that copy is made. @default the system's temporary folder */
+  /** The folder in which those copies are made. @default the system's temporary folder */
   readonly scratch?: string | undefined
   /** The time limit for each answer of a script. Its start gets at least a minute. @default ten minutes */
   readonly trainerTimeoutMs?: number | undefined

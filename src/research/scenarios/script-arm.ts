@@ -60,7 +60,7 @@ export const scriptArmEffects: readonly Effect<ArmSettings>[] = [
         : undefined,
   },
   {
-    paths: ['config', 'training.scriptMomentum'],
+    paths: ['config', 'workdir', 'training.scriptMomentum'],
     whyNone: ({ settings }) => (settings.trainer === undefined ? 'that needs a trainer' : undefined),
   },
 ]

@@ -5,7 +5,8 @@
 import { realpathSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { isAbsolute, join, relative, resolve } from 'node:path'
-import { type CodeListing, isWithinFolder } from '../frozen-code.ts'
+import { isWithin } from '../../project/paths.ts'
+import type { CodeListing } from '../frozen-code.ts'
 
 export interface Bypass {
   /** The path as the command has it. */
@@ -31,7 +32,7 @@ export function findBypass(
     .flatMap((word) => word.split(/[=:]/))
     .flatMap((path) => {
       const inRun = resolve(work, path)
-      const isInCopy = !isAbsolute(path) && isWithinFolder(work, inRun)
+      const isInCopy = !isAbsolute(path) && isWithin(work, inRun)
       // The copy may not exist yet, and has the same entries as the original.
       const real = realPathOf(isInCopy ? resolve(root, path) : inRun)
       return real === undefined ? [] : { path, isInCopy, real, isFrozen: frozenPaths.has(real) }

@@ -88,6 +88,8 @@ export const table: readonly Row[] = [
   }),
   row('rest', 'e2e', { ...batched, filesPerJob: 5 }, { 'test/scenarios/e2e/**/*.test.ts': 30 }),
 
+  row('rest', 'pytorch', separate, { 'test/unit/project/package-managers.test.ts': 15 }),
+
   row('quick', 'unit', batched, {
     'test/repository/{docs,manual}.test.ts': 4,
     'test/scenarios/fuzz/corpus.test.ts': 4,
@@ -158,6 +160,7 @@ export const table: readonly Row[] = [
     'test/unit/privacy/promise.test.ts': 15,
     'test/unit/local-steps/updates/updates.test.ts': 4,
     'test/unit/local-steps/streaming.test.ts': 15,
+    'test/unit/project/{copies,common-files}.test.ts': 15,
     'test/unit/record/exchange.test.ts': 4,
     'test/releases/8ddb182/state.test.ts': 4,
     'test/releases/8ddb182/release.test.ts': 15,

@@ -9,13 +9,12 @@ import { scenarioError } from '../../../research/errors.ts'
 import type { ModelScore } from '../../../research/runs/arm-learners.ts'
 import { type CodedError, isCodedError } from '../../../util/coded-error.ts'
 import { silentLog } from '../../../util/log.ts'
-import { quoteWord } from '../../../util/shell-command.ts'
+import type { ScriptFolders } from '../../shared/script-folders.ts'
 import { scoreOfScript } from './script-score.ts'
-import type { WorkingCopy } from './working-copy.ts'
 
 export interface MemberScriptOptions {
   readonly command: string
-  readonly copy: WorkingCopy
+  readonly folders: ScriptFolders
   readonly run: ScriptRunFacts
   /** Whether the run has attackers. */
   readonly isAttacked: boolean
@@ -36,6 +35,13 @@ const minStartMs = 60_000
 function hasStoppedLearning(warning: CodedError): boolean {
   const { problem } = warning as CodedError<ModelProblem>
   return problem.code === 'MODEL_TRAINER_UNCHANGED' && problem.unchanged < problem.rounds
+}
+
+/** A simulated member keeps no model, and cannot be started again. */
+function inSimulation(error: CodedError): CodedError {
+  const { problem } = error as CodedError<ModelProblem>
+  const isOfEnd = problem.code === 'MODEL_TRAINER_BAD_END' || problem.code === 'MODEL_TRAINER_NO_FINAL_MODEL'
+  return isOfEnd ? modelError({ ...problem, isSimulated: true }) : error
 }
 
 export class MemberScript {
@@ -62,7 +68,7 @@ export class MemberScript {
     const ofScript = this.trainer.warnings.all
       .filter((warning) => !(this.#options.isAttacked && hasStoppedLearning(warning)))
       .map(({ message }) => message)
-    return [...ofScript.map(this.#options.copy.withOriginalPaths), ...this.#notes]
+    return [...ofScript.map(this.#options.folders.withOriginalPaths), ...this.#notes]
   }
 
   /** Starts the script, in place of any earlier process. @throws SCENARIO_TRAINER_FAILED */
@@ -76,10 +82,10 @@ export class MemberScript {
   }
 
   async #replaceTrainer(): Promise<void> {
-    const { command, copy, run, environment, timeoutMs } = this.#options
+    const { command, folders, run, environment, timeoutMs } = this.#options
     await this.#trainer?.abort()
     this.#trainer = await startTrainer({
-      command: `cd ${quoteWord(copy.path)} || exit; ${command}`,
+      command: folders.commandOf(run.member, command),
       run,
       environment,
       timeoutMs,
@@ -148,9 +154,9 @@ export class MemberScript {
 
   /** Returns the run's first failure, which may be another member's. */
   #fail(cause: CodedError): unknown {
-    const { run, copy, failure } = this.#options
-    const reason = copy.withOriginalPaths(cause.message)
-    const lastLines = this.#lastLines.map(copy.withOriginalPaths)
+    const { run, folders, failure } = this.#options
+    const reason = folders.withOriginalPaths(inSimulation(cause).message)
+    const lastLines = this.#lastLines.map(folders.withOriginalPaths)
     failure.abort(
       scenarioError({ code: 'SCENARIO_TRAINER_FAILED', name: run.name, reason, lastLines }, { cause }),
     )

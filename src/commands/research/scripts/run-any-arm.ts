@@ -1,6 +1,17 @@
 /** Runs an arm with a built-in model, an ONNX file or a training script. */
-import { type ArmResult, type RunArmOptions, runArm } from '../../../research/runs/run-arm.ts'
+import type { CopySource } from '../../../project/snapshot.ts'
+import {
+  type ArmResult,
+  type RunArmOptions,
+  runArm,
+  type SimulatedScriptOptions,
+} from '../../../research/runs/run-arm.ts'
 import type { ArmSettings } from '../../../research/scenarios/scenario-schema.ts'
+
+/** What a sweep sends to the process of each run. */
+export interface SweepScriptOptions extends SimulatedScriptOptions {
+  readonly snapshot?: CopySource | undefined
+}
 
 /**
  * Simulates one arm. A run that diverges or stalls is returned as a result, and does not throw.
@@ -8,9 +19,18 @@ import type { ArmSettings } from '../../../research/scenarios/scenario-schema.ts
  * @throws MODEL_*, DATA_*, SIM_TOO_LONG; SCENARIO_TRAINER_FAILED if a script fails or hangs
  */
 export async function runAnyArm(settings: ArmSettings, options: RunArmOptions = {}): Promise<ArmResult> {
+  return runArmOfSweep(settings, options)
+}
+
+/** Like `runAnyArm`, but scripts get copies of the sweep's `snapshot`. */
+export async function runArmOfSweep(
+  settings: ArmSettings,
+  options: RunArmOptions,
+  snapshot?: CopySource,
+): Promise<ArmResult> {
   if (settings.trainer === undefined) return runArm(settings, options)
 
   // Only scripts need the daemon's modules, which are slow to load.
   const { runScriptArm } = await import('./run-script-arm.ts')
-  return runScriptArm(settings, settings.trainer, options)
+  return runScriptArm(settings, settings.trainer, options, snapshot)
 }

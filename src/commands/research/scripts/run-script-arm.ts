@@ -4,6 +4,7 @@ import { needsTwins } from '../../../attack/gradient/attack-team.ts'
 import { unflatten } from '../../../model/flatten.ts'
 import type { Learner } from '../../../model/learner.ts'
 import { chosenIdentity } from '../../../model/trainer/script-environment.ts'
+import type { CopySource } from '../../../project/snapshot.ts'
 import { digestOfTensors } from '../../../record/weights.ts'
 import { scenarioError } from '../../../research/errors.ts'
 import {
@@ -15,8 +16,9 @@ import {
 import { planOfArm, type ResolvedArm, resolveArm } from '../../../research/scenarios/resolve-arm.ts'
 import type { ArmSettings } from '../../../research/scenarios/scenario-schema.ts'
 import { scriptDatasets } from '../../../research/scenarios/script-arm.ts'
+import { openScriptFolders, scenarioWords } from '../../shared/script-folders.ts'
+import { isSweepFile } from '../sweep-directory.ts'
 import { SimulatedScripts } from './simulated-scripts.ts'
-import { makeWorkingCopy } from './working-copy.ts'
 
 /** A daemon allows a day. A simulation has many runs, and a user who waits for them. */
 const defaultTimeoutMs = 600_000
@@ -29,6 +31,7 @@ export async function runScriptArm(
   settings: ArmSettings,
   command: string,
   options: RunArmOptions,
+  snapshot?: CopySource,
 ): Promise<ArmResult> {
   const { directory = '.', scratch, trainerTimeoutMs = defaultTimeoutMs } = options
   const arm = resolveArm(settings)
@@ -39,12 +42,27 @@ export async function runScriptArm(
   const failure = new AbortController()
   const { signal } = failure
   const timeoutMs = Math.min(trainerTimeoutMs, maxTimeoutMs)
-  await using copy = await makeWorkingCopy(directory, { shared: scriptDatasets(settings), scratch, signal })
-  await using swarm = new SimulatedScripts(arm, { command, copy, timeoutMs, failure })
+  const datasets = scriptDatasets(settings)
+  await using folders = await openScriptFolders(directory, {
+    command,
+    workdir: settings.workdir ?? 'copy',
+    words: scenarioWords,
+    members: Array.from({ length: settings.n }, (_, i) => ({ number: i + 1, dataset: datasets[i] })),
+    datasets,
+    isOwn: isSweepFile,
+    snapshot,
+    scratch,
+    signal,
+  })
+  await using swarm = new SimulatedScripts(arm, { command, folders, timeoutMs, failure })
 
   // The simulator ignores an attacker's errors. If its script has failed, neither a result nor a stall is an answer.
   const result = await train(arm, swarm, options).finally(() => signal.throwIfAborted())
-  const { warnings } = swarm
+  const warnings = [
+    ...swarm.warnings,
+    ...(await swarm.checkCommonFiles()),
+    ...(await folders.checkOriginals()),
+  ]
   return warnings.length === 0 ? result : { ...result, warnings }
 }
 
@@ -58,10 +76,11 @@ async function train(arm: ResolvedArm, swarm: SimulatedScripts, options: RunArmO
 
   let model: string | undefined
   const onTrained = async (position: number, learner: Learner) => {
-    const member = swarm.member(position)
-    model ??= await digestOfTensors(unflatten(await learner.parameters(), member.trainer.layout))
+    model ??= await digestOfTensors(
+      unflatten(await learner.parameters(), swarm.member(position).trainer.layout),
+    )
     await options.onTrained?.(position, learner)
-    await member.finish()
+    await swarm.finish(position)
   }
   const result = await runWithLearners(arm, swarm.plan, members, { ...options, onTrained }, memory)
   return result.final && model ? { ...result, final: { ...result.final, model } } : result

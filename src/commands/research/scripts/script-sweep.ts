@@ -1,54 +1,92 @@
 /** What the runs of a sweep share if they start scripts. */
+import { availableParallelism } from 'node:os'
+import { basename, dirname, join, resolve } from 'node:path'
+import { realPathOf } from '../../../project/paths.ts'
 import type { Run } from '../../../research/report/runs.ts'
-import type { SimulatedScriptOptions } from '../../../research/runs/run-arm.ts'
 import { scriptDatasets } from '../../../research/scenarios/script-arm.ts'
+import { copiesOfRun } from '../../../settings/workdir.ts'
 import { formatBytes } from '../../../util/format.ts'
 import { freeMemory, memoryLimit } from '../../../util/machine/memory-limit.ts'
+import { makeTemporaryDirectory } from '../../../util/temporary-directory.ts'
+import { openSnapshot, scenarioWords } from '../../shared/script-folders.ts'
 import { MemoryGate } from '../memory-gate.ts'
-import { makeWorkingCopy, type WorkingCopy } from './working-copy.ts'
+import { isSweepFile } from '../sweep-directory.ts'
+import { watchDataCaches } from './data-caches.ts'
+import type { SweepScriptOptions } from './run-any-arm.ts'
 
-export interface ScriptSweep extends AsyncDisposable, Pick<WorkingCopy, 'withOriginalPaths'> {
-  readonly options: SimulatedScriptOptions
+export interface ScriptSweep extends AsyncDisposable {
+  readonly options: SweepScriptOptions
   /** Absent if the user has chosen `--jobs`. */
   readonly gate: MemoryGate | undefined
 }
 
 interface SweepFlags {
   readonly out?: string | undefined
+  readonly trace?: string | undefined
   readonly jobs?: number | undefined
   readonly trainerTimeout?: number | undefined
 }
 
 /**
- * Takes a snapshot of the working directory, from which each run makes its own copy. So an edit during the sweep reaches
- * no run, and the files of a killed run are removed with the snapshot. Returns undefined if no run has a script.
+ * Takes a snapshot of the working directory, from which each run makes its own copy. The files of a killed run are
+ * removed with the snapshot. Its disposal names the user's files that have changed. Returns undefined if no run has a
+ * script.
  */
 export async function openScriptSweep(
   runs: readonly Run[],
-  { out, jobs, trainerTimeout }: SweepFlags,
+  { out, trace, jobs, trainerTimeout }: SweepFlags,
   print: (line: string) => void,
   signal: AbortSignal,
 ): Promise<ScriptSweep | undefined> {
-  const scripted = runs.filter(({ settings }) => settings.trainer !== undefined)
-  if (scripted.length === 0) return undefined
+  const arms = runs.map(({ settings }) => settings).filter(({ trainer }) => trainer !== undefined)
+  if (arms.length === 0) return undefined
 
-  print('Scripts run in temporary copies of this directory, so the files that they save are not kept.')
-  const shared = new Set(scripted.flatMap(({ settings }) => scriptDatasets(settings)))
-  if (out !== undefined) shared.add(out)
-  const snapshot = await makeWorkingCopy('.', { shared: [...shared], signal })
+  const copiesByRun = arms.map(({ workdir = 'copy', n }) => copiesOfRun(workdir, n))
+  const copies = copiesByRun.reduce((sum, count) => sum + count)
+  if (copies > 0)
+    print('Scripts run in temporary copies of this directory, so the files that they save are not kept.')
+  if (copiesByRun.includes(0))
+    print("With workdir: original, scripts can overwrite your files, and runs can find each other's.")
+
+  await using stack = new AsyncDisposableStack()
+  const datasets = [...new Set(arms.flatMap(scriptDatasets))]
+  if (out !== undefined) stack.use(await watchDataCaches(datasets, out))
+  const scratch = stack.use(await makeTemporaryDirectory('medoid-simulation-')).path
+
+  const tracePath = trace && join(realPathOf(dirname(resolve(trace))), basename(trace))
+  const ownPaths = [realPathOf(scratch), tracePath]
+  const mostOfRun = copiesByRun.reduce((most, count) => Math.max(most, count))
+  const snapshot =
+    copies === 0
+      ? undefined
+      : await openSnapshot('.', {
+          commands: [...new Set(arms.flatMap(({ trainer }) => trainer ?? []))],
+          datasets,
+          isOwn: (path) => ownPaths.includes(path) || isSweepFile(path),
+          copies,
+          copiesAtOnce: Math.min(copies, mostOfRun * (jobs ?? availableParallelism())),
+          words: scenarioWords,
+          print,
+          scratch,
+          signal,
+        })
+  stack.use(snapshot)
+  stack.defer(async () => {
+    for (const warning of (await snapshot?.checkOriginals()) ?? []) print(`warning: ${warning}`)
+  })
 
   const onLimit = (count: number, bytes: number) => {
     const need = Number.isFinite(bytes) ? formatBytes(bytes) : 'an unknown amount'
     print(`A run takes ${need} of memory, so runs are limited to ${count} at a time. --jobs overrides that.`)
   }
+  const opened = stack.move()
   return {
     options: {
-      directory: snapshot.path,
-      scratch: snapshot.scratch,
+      snapshot: snapshot?.source,
+      scratch,
       trainerTimeoutMs: trainerTimeout && 1000 * trainerTimeout,
     },
     gate: jobs === undefined ? new MemoryGate(freeMemory() ?? memoryLimit() / 2, onLimit) : undefined,
-    withOriginalPaths: snapshot.withOriginalPaths,
-    [Symbol.asyncDispose]: snapshot[Symbol.asyncDispose],
+    [Symbol.asyncDispose]: () => opened.disposeAsync(),
   }
 }

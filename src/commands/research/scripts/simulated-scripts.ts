@@ -36,7 +36,7 @@ import { commonStatistics } from './common-statistics.ts'
 import { MemberScript, type MemberScriptOptions } from './member-script.ts'
 import { openSimulationMemory } from './simulation-memory.ts'
 
-type SharedOptions = Pick<MemberScriptOptions, 'command' | 'copy' | 'timeoutMs' | 'failure'>
+type SharedOptions = Pick<MemberScriptOptions, 'command' | 'folders' | 'timeoutMs' | 'failure'>
 
 export class SimulatedScripts implements AsyncDisposable {
   readonly #arm: ResolvedArm
@@ -48,6 +48,7 @@ export class SimulatedScripts implements AsyncDisposable {
   /** After `start`, it includes the founder's model. */
   #swarm: ResolvedSwarm
   #firstModel: Float32Array = new Float32Array()
+  #commonFiles: Promise<string[]> | undefined
 
   /** @throws SWARM_*, PRIVACY_* if daemons would refuse these settings */
   constructor(arm: ResolvedArm, options: SharedOptions) {
@@ -56,7 +57,7 @@ export class SimulatedScripts implements AsyncDisposable {
     this.#swarm = swarmOfArm(arm)
     checkPrivateSwarm(this.#swarm)
     this.#privacy = armPrivacy(arm)
-    this.#statisticsPath = join(options.copy.scratch, 'statistics.json')
+    this.#statisticsPath = join(options.folders.scratch, 'statistics.json')
   }
 
   get plan(): ProtocolPlan {
@@ -109,12 +110,24 @@ export class SimulatedScripts implements AsyncDisposable {
     }
   }
 
+  /** Lets a member's script run to its end. @throws SCENARIO_TRAINER_FAILED */
+  async finish(position: number): Promise<void> {
+    await this.checkCommonFiles()
+    await this.member(position).finish()
+  }
+
+  /** Looks only once, before the first script ends. What scripts save after their loops cannot change a result. */
+  checkCommonFiles(): Promise<string[]> {
+    this.#commonFiles ??= this.#options.folders.checkCommonFiles()
+    return this.#commonFiles
+  }
+
   /** Returns undefined for a small model. Call it after `start`. */
   openMemory(): ReturnType<typeof openSimulationMemory> | undefined {
     if (!isLargeModel(this.plan.dimension)) return undefined
 
-    const { copy, failure } = this.#options
-    return openSimulationMemory(copy.scratch, (error) => failure.abort(error))
+    const { folders, failure } = this.#options
+    return openSimulationMemory(folders.scratch, (error) => failure.abort(error))
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -132,7 +145,7 @@ export class SimulatedScripts implements AsyncDisposable {
 
     for (let position = 0; position < settings.n; position++) {
       const member = position + 1
-      const state = join(this.#options.copy.scratch, `peer-${member}`)
+      const state = join(this.#options.folders.scratch, `peer-${member}`)
       await mkdir(state)
 
       const identity = { member, name: simulatedName(position), dataset: datasets[position] }

@@ -1,0 +1,36 @@
+/** Compares paths, and tells the folders of tools from those of the user. */
+import { existsSync, realpathSync } from 'node:fs'
+import { homedir } from 'node:os'
+import { basename, dirname, join, relative, sep } from 'node:path'
+import { keyPath } from '../state/state-directory.ts'
+
+export const realPathOf = (path: string): string => (existsSync(path) ? realpathSync(path) : path)
+
+/** Whether `path` is `folder` or lies below it. */
+export const isWithin = (folder: string, path: string): boolean =>
+  join(path, sep).startsWith(join(folder, sep))
+
+export const shownPath = (folder: string, path: string): string =>
+  isWithin(folder, path) ? relative(folder, path) : path
+
+/** Returns the folders that contain the absolute `path`, the nearest first. */
+export function parentsOf(path: string): string[] {
+  const parent = dirname(path)
+  return parent === path ? [] : [parent, ...parentsOf(parent)]
+}
+
+export const isPythonEnvironment = (folder: string): boolean =>
+  ['pyvenv.cfg', 'conda-meta'].some((mark) => existsSync(join(folder, mark)))
+
+export const hasPackages = (folder: string): boolean =>
+  basename(folder) === 'node_modules' || isPythonEnvironment(folder)
+
+/** Whether `folder` is a state directory, or the folder in which medoid creates them. */
+export const holdsState = (folder: string): boolean =>
+  basename(folder) === '.medoid' || existsSync(keyPath(folder))
+
+const systemFolders = ['/dev', '/proc', '/run', '/sys', '/usr', '/var']
+
+/** Whether `folder` belongs to the machine, or holds the user's settings and caches. */
+export const isMachineFolder = (folder: string): boolean =>
+  systemFolders.includes(folder) || (basename(folder).startsWith('.') && dirname(folder) === homedir())

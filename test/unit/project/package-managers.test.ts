@@ -1,0 +1,6 @@
+/** The cases of test/fixtures/project-copies.json that need uv and Poetry, beside `PYTHON` or on the PATH. */
+import { test } from 'node:test'
+import { copiersOf, copyCases, playCase } from './copy-cases.ts'
+
+for (const one of copyCases.filter(({ needsTools }) => needsTools))
+  for (const copier of copiersOf(one)) test(`${one.name}: ${copier}`, (t) => playCase(t, one, copier))
