@@ -1,10 +1,14 @@
 /** Compares paths, and tells the folders of tools from those of the user. */
 import { existsSync, realpathSync } from 'node:fs'
 import { homedir } from 'node:os'
-import { basename, dirname, join, relative, sep } from 'node:path'
+import { basename, dirname, join, relative, resolve, sep } from 'node:path'
 import { keyPath } from '../state/state-directory.ts'
 
 export const realPathOf = (path: string): string => (existsSync(path) ? realpathSync(path) : path)
+
+/** Returns the real path that a file has, or will have once it is written. */
+export const realPlaceOf = (path: string): string =>
+  existsSync(path) ? realpathSync(path) : join(realPathOf(dirname(resolve(path))), basename(path))
 
 /** Whether `path` is `folder` or lies below it. */
 export const isWithin = (folder: string, path: string): boolean =>

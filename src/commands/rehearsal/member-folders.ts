@@ -1,7 +1,6 @@
 /** The folders in which the scripts of a rehearsal work. */
-import { resolve } from 'node:path'
 import { statsOf } from '../../project/find-changes.ts'
-import { realPathOf } from '../../project/paths.ts'
+import { realPlaceOf } from '../../project/paths.ts'
 import type { Workdir } from '../../settings/workdir.ts'
 import { modelPath } from '../../state/state-directory.ts'
 import { openScriptFolders, rehearsalWords } from '../shared/script-folders.ts'
@@ -19,7 +18,7 @@ export interface MemberFolderOptions {
   readonly workdir: Workdir
   /** Also that of a site which a stress test leaves out. */
   readonly datasets: readonly string[]
-  /** The folders to which medoid itself writes. */
+  /** The files and folders to which medoid itself writes. */
   readonly own: readonly string[]
   readonly print: (line: string) => void
   readonly signal: AbortSignal
@@ -31,7 +30,7 @@ export async function openMemberFolders(
   { own, ...options }: MemberFolderOptions,
 ): Promise<MemberFolders> {
   const { command, workdir, print } = options
-  const ownPaths = own.map((path) => realPathOf(resolve(path)))
+  const ownPaths = own.map(realPlaceOf)
   const isOwn = (path: string) => ownPaths.includes(path)
   const folders = await openScriptFolders('.', { ...options, members, isOwn, words: rehearsalWords })
   const warn = (warnings: readonly string[]) => {

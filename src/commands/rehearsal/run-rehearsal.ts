@@ -116,7 +116,7 @@ export async function runRehearsal(
         ? undefined
         : await keepScriptFiles({ folder: process.cwd(), data: root }, protection)
     const members = await createMembers(root, rehearsal)
-    const own = [root, out, testOut].filter((path) => path !== undefined)
+    const own = [root, out, testOut, rehearsal.report].filter((path) => path !== undefined)
     await using folders =
       trainer === undefined
         ? undefined

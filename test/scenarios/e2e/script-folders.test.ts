@@ -4,6 +4,7 @@ import { existsSync } from 'node:fs'
 import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
+import { readJournal } from '../../../src/research/results.ts'
 import { quoteWord } from '../../../src/util/shell-command.ts'
 import { MedoidProcess, temporaryDirectory } from './daemons.ts'
 
@@ -34,10 +35,8 @@ test('a simulation names the cache that members share, and member-copies gives e
 
   assert.match(output, /warning: arm 1: .* all members share: prepared\. .*workdir: member-copies/)
   assert.doesNotMatch(output, /arms? (?:1, )?2: |have changed/)
-  const lines = (await readFile(at('out/runs.jsonl'), 'utf8')).trim().split('\n')
-  const shares = lines
-    .map((line) => JSON.parse(line).result)
-    .map(({ arm, final }) => [arm, final.metrics.own])
+  const lines = [...(await readJournal(at('out/runs.jsonl'))).values()]
+  const shares = lines.map(({ result }) => [result?.arm, result?.final?.metrics?.own])
   assert.deepEqual(Object.fromEntries(shares), { 1: 0.5, 2: 1 })
   assert.ok(!existsSync(at('prepared')) && !existsSync(at('model')))
 })

@@ -1,7 +1,6 @@
 /** What the runs of a sweep share if they start scripts. */
 import { availableParallelism } from 'node:os'
-import { basename, dirname, join, resolve } from 'node:path'
-import { realPathOf } from '../../../project/paths.ts'
+import { realPlaceOf } from '../../../project/paths.ts'
 import type { Run } from '../../../research/report/runs.ts'
 import { scriptDatasets } from '../../../research/scenarios/script-arm.ts'
 import { copiesOfRun } from '../../../settings/workdir.ts'
@@ -53,8 +52,7 @@ export async function openScriptSweep(
   if (out !== undefined) stack.use(await watchDataCaches(datasets, out))
   const scratch = stack.use(await makeTemporaryDirectory('medoid-simulation-')).path
 
-  const tracePath = trace && join(realPathOf(dirname(resolve(trace))), basename(trace))
-  const ownPaths = [realPathOf(scratch), tracePath]
+  const ownPaths = [scratch, ...(trace === undefined ? [] : [trace])].map(realPlaceOf)
   const mostOfRun = copiesByRun.reduce((most, count) => Math.max(most, count))
   const snapshot =
     copies === 0
