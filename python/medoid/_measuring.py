@@ -7,14 +7,15 @@ from __future__ import annotations
 
 import contextlib
 import sys
-from collections import Counter
 from typing import TYPE_CHECKING, Sequence
 
 from ._environment import some_of
+from ._model import is_instance
 
 if TYPE_CHECKING:
     from ._connection import Report
     from ._exchange import Exchange
+    from ._measuring_keras import KerasMeasurement
     from ._measuring_torch import TorchMeasurement
     from ._model import Model
 
@@ -56,9 +57,9 @@ class MeasuringPass:
 
     def __init__(self, given: object, model: Model, exchange: Exchange, memory: memoryview) -> None:
         self.outcome = Outcome()
-        self._samples: Counter[int] = Counter()
         self._patches = contextlib.ExitStack()
         self._torch: TorchMeasurement | None = None
+        self._keras: KerasMeasurement | None = None
 
         # PyTorch has the hooks since version 2.
         if hasattr(sys.modules.get("torch.optim.optimizer"), "register_optimizer_step_post_hook"):
@@ -68,10 +69,11 @@ class MeasuringPass:
             self._patches.enter_context(self._torch.running())
 
         # Keras has this class since version 3.
-        if hasattr(sys.modules.get("keras"), "Layer"):
-            from ._measuring_keras import measuring_in_keras
+        if is_instance(given, "keras", "Layer"):
+            from ._measuring_keras import KerasMeasurement
 
-            self._patches.enter_context(measuring_in_keras(self._share_of_batch, given))
+            self._keras = KerasMeasurement(given)
+            self._patches.enter_context(self._keras.running())
 
     def close(self) -> None:
         self._patches.close()
@@ -81,9 +83,5 @@ class MeasuringPass:
         self.close()
         if self._torch is not None:
             self._torch.finish(self.outcome)
-
-    def _share_of_batch(self, layer: object, size: int) -> float:
-        """The weight of a layer's next batch in its mean. The first batch replaces the old statistics."""
-        self.outcome.has_measured = True
-        self._samples[id(layer)] += size
-        return size / max(1, self._samples[id(layer)])
+        if self._keras is not None:
+            self._keras.finish(self.outcome)

@@ -59,7 +59,7 @@ export class SwarmLoop implements Swarm {
   }
 
   get isMeasuring(): boolean {
-    if (this.#measuring) this.#measuring.hasMeasured = true
+    if (this.#measuring) this.#measuring.isKnown = true
     return this.#measuring !== undefined
   }
 
@@ -140,6 +140,7 @@ export class SwarmLoop implements Swarm {
 
   async #sendTrained(metrics: unknown): Promise<void> {
     const { link, memory, exchange } = this.#parts
+    const measurement = this.#measuring?.finish()
     const recorder = this.#endRecording()
     // Other backends are read at once, because a script that does not await `send` may go on to free its tensors.
     if (needsDownload())
@@ -156,7 +157,7 @@ export class SwarmLoop implements Swarm {
       ...report,
       device: tfDevice(),
       keepsWeights,
-      measured: this.#measuring?.hasMeasured,
+      ...measurement,
       gradients: memory && recorder?.write(memory),
       ...this.#replay?.report(),
     })

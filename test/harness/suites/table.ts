@@ -231,7 +231,7 @@ export const table: readonly Row[] = [
   row('rest', 'pytorch', pytest, { 'test/pytorch/test_*.py': 15 }),
   row('rest', 'pytorch', '"$PYTHON" "$@"', { 'test/pytorch/pytorch_round_trip.py': 15 }),
   row('rest', 'pytorch', 'test/pytorch/device/run --imitate', { 'test/pytorch/device/test_*.py': 70 }),
-  row('rest', 'python', '"$@"', { 'test/pytorch/{oldest,versions}': 60 }),
+  row('rest', 'python', '"$@"', { 'test/pytorch/{keras-on-tensorflow,oldest,versions}': 60 }),
   row('rest', 'lint', '"$@"', { 'test/pytorch/lint': 100 }),
   row('rest', 'lint', 'node "$@"', { 'scripts/docs-site/site.ts': 40 }),
   row('rest', 'exports', 'PYTHONPATH=test/pytorch/startup "$PYTHON" "$@"', {
@@ -248,6 +248,7 @@ export const table: readonly Row[] = [
     {
       'test/scenarios/tensorflow/native.ts': 60,
       'test/scenarios/tensorflow/client.ts': 25,
+      'test/scenarios/tensorflow/measuring.ts': 25,
       'test/scenarios/tensorflow/replay.ts': 3,
       'test/scenarios/tensorflow/snippets.ts': 25,
     },
@@ -303,13 +304,13 @@ export const nightly: Readonly<Record<string, readonly string[]>> = {
     'test/unit/protocols/first-recipes.test.ts',
   ],
   'other engines, platforms and versions': [
-    'test/scenarios/{cuda/provider,webgpu/webgpu,tensorflow/{native,client,replay,snippets}}.ts',
+    'test/scenarios/{cuda/provider,webgpu/webgpu,tensorflow/{native,client,measuring,replay,snippets}}.ts',
     'test/scenarios/{exports/table.py,hosts/{any-network,isolation}.ts,package/tutorial.ts}',
-    'test/pytorch/{oldest,versions,device/test_*.py,test_{apple,offloaded,package}.py}',
+    'test/pytorch/{keras-on-tensorflow,oldest,versions,device/test_*.py,test_{apple,offloaded,package}.py}',
     'test/unit/model/engines/cuda.test.ts',
   ],
   "the Python client's integrations and longer runs": [
-    'test/pytorch/test_{flower*,keras,lightning,local_ranks,opacus,torchrun,tracking,transformers,trees}.py',
+    'test/pytorch/test_{flower*,*keras,lightning,local_ranks,opacus,torchrun,tracking,transformers,trees}.py',
     'test/pytorch/test_{continuation,endings,first_model,isolation,manual,record,second_run,stress}.py',
   ],
   'further scenarios with real daemons': [

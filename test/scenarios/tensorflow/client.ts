@@ -146,18 +146,6 @@ test("the tutorial's command for a GPU trains its unchanged script on the bindin
   assert.ok(Number(/^Final accuracy (\S+)/m.exec(stdout)?.[1]) > 0.7, stdout)
 })
 
-test('a measuring round keeps the weights, and averages the training batches by their sizes', async (t) => {
-  const { script, train, end, warnings } = await startScript(t, nodeCommand(join(project, 'normalised.mjs')))
-  const first = await script.readFirstModel()
-
-  // Four samples have the mean 1 and the variance 1, and two have 7 and 4.
-  const { model, report } = await train(first, 1, { measure: true })
-  assert.deepEqual([...model, report.measured], [1, 0, 1, 0, 3, 2, true])
-
-  assert.notDeepEqual((await train(first, 2)).model.subarray(0, 4), first.subarray(0, 4))
-  assert.deepEqual([await end(first), warnings()], [undefined, ''])
-})
-
 test('the recipe for BatchNorm stops the statistics after its round, and the scale trains on', async (t) => {
   const recipe = blocksOf('examples/batch-norm/README.md').find(({ language }) => language === 'js')
   const program = `import * as tf from '@tensorflow/tfjs'
