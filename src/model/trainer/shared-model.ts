@@ -15,6 +15,8 @@ import type { Stretch } from './script-tensors.ts'
 /** Linux keeps files in this folder in memory instead of on disk. */
 const memoryFolder = '/dev/shm'
 
+const reservedAtOnce = 2 ** 20
+
 export class SharedModel {
   /** The file that the training script opens to read and write the model. */
   readonly path: string
@@ -26,14 +28,25 @@ export class SharedModel {
   }
 
   /**
-   * Creates a file of `bytes` bytes that only this user can open. Rejects with a file system error if this
-   * fails.
+   * Creates a file of `bytes` bytes that only this user can open. Prefers `memoryFolder`, and falls back to the system's
+   * temporary folder if space is short. Rejects with a file system error if this fails.
    */
   static async create(bytes: number): Promise<SharedModel> {
-    const path = join(await folderFor(bytes), `medoid-model-${randomUUID()}`)
+    // In containers, `memoryFolder` is often small. The script may need room there too, for gradients or its loaders.
+    return SharedModel.#createIn(memoryFolder, bytes, bytes).catch(() =>
+      SharedModel.#createIn(tmpdir(), bytes, 0),
+    )
+  }
+
+  /** @param spareBytes must remain free beside the file */
+  static async #createIn(folder: string, bytes: number, spareBytes: number): Promise<SharedModel> {
+    await requireRoom(folder, bytes + spareBytes)
+    const path = join(folder, `medoid-model-${randomUUID()}`)
     const file = await open(path, 'wx+', 0o600)
     try {
-      await file.truncate(bytes)
+      await reserve(file, bytes)
+      // Other members may have counted the same free space.
+      await requireRoom(folder, spareBytes)
     } catch (error) {
       await file.close()
       await rm(path, { force: true })
@@ -93,12 +106,15 @@ export class SharedModel {
   }
 }
 
-/**
- * Chooses where to put the model file that is shared with the training script. Prefers `memoryFolder`, and falls back
- * to the system's temporary folder if space is short. In containers, `memoryFolder` is often small, and the system
- * kills a script that fills it.
- */
-async function folderFor(bytes: number): Promise<string> {
-  const space = await statfs(memoryFolder).catch(() => undefined)
-  return space !== undefined && freeBytes(space) > 2 * bytes ? memoryFolder : tmpdir()
+async function requireRoom(folder: string, bytes: number): Promise<void> {
+  const space = await statfs(folder)
+  // Some file systems state no size.
+  if (space.blocks > 0 && freeBytes(space) < bytes) throw new Error(`${folder} has too little free space`)
+}
+
+/** Writes zeros. A sparse file takes its space later, and the system kills a script whose mapped file finds none. */
+async function reserve(file: FileHandle, bytes: number): Promise<void> {
+  const zeros = new Uint8Array(Math.min(bytes, reservedAtOnce))
+  for (let done = 0; done < bytes; )
+    done += (await file.write(zeros, 0, Math.min(zeros.length, bytes - done), done)).bytesWritten
 }
