@@ -44,7 +44,7 @@ export const comparisonPresentation: Presentation = {
       files: [
         { name: 'comparison.md', content: comparisonMarkdown(points) + notes.join('') },
         { name: 'summary.csv', content: summaryCsv(summarise(scenario, results)) },
-        { name: 'curves.csv', content: curvesCsv(results) },
+        { name: 'curves.csv', content: curvesCsv(scenario, results) },
         ...pictures.map(({ name, svg }) => ({ name: `${name}.svg`, content: svg })),
       ],
       stale: [],

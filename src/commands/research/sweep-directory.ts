@@ -137,7 +137,7 @@ export async function sweepFiles(scenario: Scenario, results: readonly RunResult
   return {
     files: [
       { name: 'summary.csv', content: summaryCsv(summarise(scenario, results)) },
-      { name: 'curves.csv', content: curvesCsv(results) },
+      { name: 'curves.csv', content: curvesCsv(scenario, results) },
       ...pictures.map(({ name, svg }) => ({ name: `${name}.svg`, content: svg })),
     ],
     stale: pictureNames.map((name) => `${name}.svg`),

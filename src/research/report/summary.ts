@@ -3,7 +3,7 @@
 import type { AttackCounts } from '../../attack/attack-log.ts'
 import { type Edition, editionOf } from '../../settings/edition.ts'
 import { metricNames, metricOf } from '../metrics.ts'
-import type { RunOutcome, RunResult } from '../results.ts'
+import type { CurvePoint, RunOutcome, RunResult } from '../results.ts'
 import type { MeasuredContraction, WorkCounts } from '../run-measurements.ts'
 import { differingPaths, settingAt } from '../scenarios/labels.ts'
 import { describeSites } from '../scenarios/same-sites.ts'
@@ -318,17 +318,19 @@ function rangeCells(range: MeanMinMax | null | undefined): (number | null)[] {
 }
 
 /** Returns the learning curves as CSV, with one row for each measurement. */
-export function curvesCsv(results: readonly RunResult[]): string {
+export function curvesCsv({ arms }: Scenario, results: readonly RunResult[]): string {
   const head = ['arm', 'label', 'seed', 'step', 'accuracy', 'least_accuracy', 'loss', 'spread']
-  const hasBackdoor = results.some(({ curve }) => curve.some((point) => 'backdoor' in point))
+  const curveOf = (result: RunResult) => wholeCurve(result, arms[result.arm - 1] as Arm)
+  const points = results.flatMap(curveOf)
+  const hasBackdoor = points.some((point) => 'backdoor' in point)
   if (hasBackdoor) head.push('backdoor_success')
-  const metrics = metricNames(results.flatMap(({ curve }) => curve))
+  const metrics = metricNames(points)
   head.push(...metrics.map(metricColumn))
-  const rows = results.flatMap(({ arm, label, seed, curve }) =>
-    curve.map(({ step, accuracy, leastAccuracy, loss, spread, backdoor = null, ...further }) => [
-      arm,
-      label,
-      seed,
+  const rows = results.flatMap((result) =>
+    curveOf(result).map(({ step, accuracy, leastAccuracy, loss, spread, backdoor = null, ...further }) => [
+      result.arm,
+      result.label,
+      result.seed,
       step,
       accuracy,
       leastAccuracy,
@@ -339,6 +341,14 @@ export function curvesCsv(results: readonly RunResult[]): string {
     ]),
   )
   return csv([head, ...rows])
+}
+
+/** Ends with the final evaluation. As at the other points, the backdoor's success is that of the first member. */
+function wholeCurve({ curve, final }: RunResult, { settings }: Arm): readonly CurvePoint[] {
+  if (final === null) return curve
+
+  const backdoor = final.backdoorSuccess?.[0]
+  return [...curve, { ...final, step: settings.training.steps, ...(backdoor !== undefined && { backdoor }) }]
 }
 
 /** Formats rows as CSV (RFC 4180), with line feeds as line ends. Missing values are empty. */

@@ -43,8 +43,19 @@ test('summary.csv has a column for each swept setting, and the deviation over th
   assert.equal(Number(first[0]).toFixed(9), (Math.abs(a - b) / Math.SQRT2).toFixed(9))
 })
 
+test("curves.csv ends each run with the last round, and the table's figures", () => {
+  const rows = curvesCsv(scenario, results).trimEnd().split('\n').slice(1)
+
+  assert.equal(rows.length, 2 * results.length)
+  for (const [i, { seed, final }] of results.entries()) {
+    const { accuracy, leastAccuracy, loss, spread, backdoorSuccess = [] } = final ?? {}
+    const cells = [seed, 2, accuracy, leastAccuracy, loss, spread, backdoorSuccess[0]]
+    assert.deepEqual(rows[2 * i + 1]?.split(',').slice(-cells.length).join(), cells.join())
+  }
+})
+
 test("curves.csv has a backdoor's success", () => {
-  assert.match(curvesCsv(results), /,backdoor_success\n.*,[\d.]+\n/)
+  assert.match(curvesCsv(scenario, results), /,backdoor_success\n.*,[\d.]+\n/)
 })
 
 test('a comparison names differences, the spread, backdoors, the reach of a proof and idle attacks', () => {

@@ -152,8 +152,8 @@ test('tables are valid CSV: rows of equal length, with quotes around cells that 
   const summary = summaryCsv(summarise(scenario, results)).trimEnd().split('\n')
   assert.equal(summary.length, 1 + scenario.arms.length)
   assert.match(summary[1] ?? '', /^1,"median, none, f=1",proven,2,2,0,0,0,0\.88/)
-  const curves = curvesCsv(results).trimEnd().split('\n')
-  assert.equal(curves.length, 1 + results.length)
+  const curves = curvesCsv(scenario, results).trimEnd().split('\n')
+  assert.equal(curves.length, 1 + 2 * results.length)
   assert.match(curves[1] ?? '', /^1,"median, none, f=1",1,10,/)
 })
 
