@@ -44,11 +44,22 @@ export interface InitOptions {
  * The result has `seed` and `task` only if `set` names them. A field that you write after it replaces a whole section,
  * so extend one as in `task: { ...fields.task, data: 'table.csv' }`.
  *
+ * Without an object of options, it also suits programs of 0.9.0. It then only warns of settings that cannot be
+ * simulated, and keeps the other values of a `task` or `evaluation` that you write before it.
+ *
  * @param set the values of `--set`. Data other than MNIST need `task.data=own`, and a private swarm `privacy.epsilon`
  * @param options further options, or the value of `--records`
- * @throws SWARM_*, and COMMAND_BAD_OPTION for a setting that changes rounds but cannot be simulated
+ * @throws SWARM_*, and with an object of options COMMAND_BAD_OPTION for a setting that changes rounds but cannot be
+ *   simulated
  */
 export function initScenario(set: readonly string[] = [], options?: number | InitOptions): InitScenario {
+  const fields = scenarioFields(set, options)
+  return isObject(options) ? fields : asSingleValues(fields, set)
+}
+
+const isObject = (value: unknown): boolean => typeof value === 'object' && value !== null
+
+function scenarioFields(set: readonly string[], options?: number | InitOptions): InitScenario {
   const flags = typeof options === 'number' ? { records: options } : (options ?? {})
   const swarm = writtenSwarm(set, flags)
   const { settings, modelKind } = swarm
@@ -74,7 +85,33 @@ export function initScenario(set: readonly string[] = [], options?: number | Ini
     ...taskField(swarm, stated),
     ...(flags.script && scriptFields(settings)),
   }
-  reportUnsimulated(stated, settings, fields)
+  reportUnsimulated(stated, settings, fields, { isStrict: isObject(options) })
+  return fields
+}
+
+/**
+ * Lets a spread of `fields` copy single values (research/scenarios/single-values.ts) instead of `task` and `evaluation`.
+ * Programs of 0.9.0 write these sections themselves, and those of 0.10.0 read them from the result.
+ */
+function asSingleValues<Fields extends InitSettings>(fields: Fields, set: readonly string[]): Fields {
+  const stated = applyAssignments(set)
+  for (const section of ['task', 'evaluation'] as const) {
+    const values = fields[section]
+    if (values === undefined) continue
+
+    for (const [name, value] of Object.entries(values)) {
+      const isWanted = name === 'everySteps' || valueAt(stated, [section, name]) !== undefined
+      // The scenario itself names the members' own data.
+      if (isWanted && value !== 'own') Object.assign(fields, { [`${section}.${name}`]: value })
+    }
+
+    Reflect.deleteProperty(fields, section)
+    Object.defineProperty(fields, section, {
+      configurable: true,
+      get: () => values,
+      set: (value) => Object.defineProperty(fields, section, { value, enumerable: true, writable: true }),
+    })
+  }
   return fields
 }
 
@@ -134,7 +171,7 @@ function withoutSweeps(config: Config) {
  * @throws SWARM_*
  */
 export function initSettings(set: readonly string[] = [], records?: number): InitSettings {
-  const { synchrony: _, ...settings } = initScenario(set, records)
+  const { synchrony: _, ...settings } = scenarioFields(set, records)
   if ('synchrony' in applyAssignments(set)) warnOfIgnored('synchrony', 'only initScenario returns it')
-  return settings
+  return asSingleValues(settings, set)
 }

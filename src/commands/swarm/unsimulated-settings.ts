@@ -4,16 +4,21 @@ import { type SwarmSettings, settingRows } from '../../swarm-file/swarm-schema.t
 import { valueAt } from '../../util/settings-table.ts'
 import { commandError } from '../shared/errors.ts'
 
-/** These do not change a round. Any other setting that scenarios lack is refused, unless it has its default. */
+/** These do not change a round. Any other setting that scenarios lack may, unless it has its default. */
 export const withoutEffect =
-  /^(?:name|saveEverySteps|config|membership\.(?:policy|peers|names|roles)|limits\.(?:inlineBytes|readyTimeoutMs|lingerMs))$/
+  /^(?:name|saveEverySteps|config|membership\.(?:policy|peers|names|roles|waitForAbsentMs)|limits\.(?:inlineBytes|readyTimeoutMs|lingerMs))$/
 
 /**
  * Warns of each `stated` setting that the `fields` of a scenario lack.
  *
- * @throws COMMAND_BAD_OPTION if such a setting would change the rounds
+ * @throws COMMAND_BAD_OPTION with `isStrict`, if such a setting would change the rounds
  */
-export function reportUnsimulated(stated: object, settings: SwarmSettings, fields: object): void {
+export function reportUnsimulated(
+  stated: object,
+  settings: SwarmSettings,
+  fields: object,
+  { isStrict }: { readonly isStrict: boolean },
+): void {
   for (const { path, allowed, fallback } of settingRows()) {
     const names = path.split('.')
     const value = valueAt(settings, names)
@@ -25,6 +30,8 @@ export function reportUnsimulated(stated: object, settings: SwarmSettings, field
     if (path === 'config' || path === 'training.scriptMomentum')
       warnOfIgnored(path, 'it needs the option script')
     else if (withoutEffect.test(path)) warnOfIgnored(path, 'it changes no round')
+    else if (!isStrict)
+      warnOfIgnored(path, 'scenarios lack it, so a real swarm can differ. medoid rehearse can try it')
     else {
       const shown = typeof value === 'string' ? value : JSON.stringify(value)
       const allowed = 'left out, because scenarios lack this setting. medoid rehearse can try it'

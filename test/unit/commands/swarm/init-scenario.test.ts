@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { init } from '../../../../src/commands/swarm/init.ts'
 import { initScenario, initSettings } from '../../../../src/commands/swarm/init-settings.ts'
-import { defineScenario } from '../../../../src/research/scenarios/scenario.ts'
+import { defineScenario, type ScenarioInput } from '../../../../src/research/scenarios/scenario.ts'
 import { readSwarmFile } from '../../../../src/swarm-file/swarm-file.ts'
 
 test('a scenario gets the split, the seed and the evaluation that the user has set', () => {
@@ -23,7 +23,7 @@ test('a scenario gets the split, the seed and the evaluation that the user has s
 
 test('a setting that scenarios lack is refused if it changes rounds, and otherwise gets a warning', (t) => {
   assert.throws(
-    () => initScenario(['task.data=own', 'weights=first.safetensors']),
+    () => initScenario(['task.data=own', 'weights=first.safetensors'], {}),
     /COMMAND_BAD_OPTION: weights/,
   )
   assert.throws(() => initScenario([], { learn: 'krum' as never }), /must be mda or median/)
@@ -33,6 +33,54 @@ test('a setting that scenarios lack is refused if it changes rounds, and otherwi
   initSettings(['name=mine', 'config.rate=1', 'synchrony.missLimit=5', 'n=5'])
   const named = mock.calls.map((call) => /setting (\S+):/.exec(`${call.arguments[0]}`)?.[1])
   assert.deepEqual(named, ['name', 'config', 'synchrony'])
+})
+
+test('a call in the form of 0.9.0 only warns of a setting that scenarios lack', (t) => {
+  const { mock } = t.mock.method(process, 'emitWarning', () => {})
+  const settings = ['membership.waitForAbsentMs=60000', 'limits.window=16', 'weights=first.safetensors']
+
+  for (const call of [initScenario, initSettings])
+    for (const setting of settings) {
+      mock.resetCalls()
+      const { arms } = defineScenario({ name: 'mine', ...call(['n=7', setting]) })
+      assert.equal(arms[0]?.settings.n, 7)
+      const named = mock.calls.map((call) => /setting (\S+):/.exec(`${call.arguments[0]}`)?.[1])
+      assert.deepEqual(named, [setting.split('=')[0]])
+    }
+})
+
+test('a spread keeps the values that a program has written before it, and nothing is lost in silence', (t) => {
+  const { mock } = t.mock.method(process, 'emitWarning', () => {})
+  const task = { data: './images', split: 'dirichlet', alpha: 0.1 } as const
+  const [path, skew] = [initScenario(['task.data=./images']), initSettings(['task.split=dirichlet'])]
+  const own = initScenario(['task.data=own', 'task.split=dirichlet'])
+  const often = initScenario(['evaluation.everySteps=2'])
+  const assigned = Object.assign(initScenario(['task.data=./images']), { task })
+
+  const cases: [fields: Partial<ScenarioInput>, expected: object, warning?: RegExp][] = [
+    // Programs of 0.9.0.
+    [{ task, ...path }, { task }],
+    [{ arms: [{ task, ...path }] }, { task }],
+    [{ task, ...own }, { task }],
+    [assigned, { task }],
+    [{ task: { data: 'quadratic' }, ...skew }, { task: { data: 'quadratic' } }],
+    [{ evaluation: { samples: 50 }, ...often }, { evaluation: { samples: 50, everySteps: 2 } }],
+    [
+      { ...skew, task: { data: 'a.csv' } },
+      { task: { data: 'a.csv', split: 'iid' } },
+      /ignores .* task.split/,
+    ],
+    // Programs of 0.10.0.
+    [path, { task: { data: './images', split: 'iid' } }],
+    [JSON.parse(JSON.stringify(skew)), { task: { split: 'dirichlet' } }],
+    [{ ...own, task: { ...own.task, data: 'a.csv' } }, { task: { data: 'a.csv', split: 'dirichlet' } }],
+    [{ task: { split: 'shards' }, ...skew }, { task: { split: 'dirichlet' } }, /sets task.split twice/],
+  ]
+  for (const [fields, expected, warning = /^$/] of cases) {
+    mock.resetCalls()
+    assert.partialDeepStrictEqual(defineScenario({ name: 'mine', ...fields }).arms[0]?.settings, expected)
+    assert.match(mock.calls.map((call) => call.arguments[0]).join(), warning)
+  }
 })
 
 for (const options of [{ learn: 'median' }, { script: true }, { learn: 'mda', script: true }] as const)
