@@ -25,12 +25,14 @@ import { watchRun } from '../shared/page.ts'
 import type { Screen } from '../shared/terminal.ts'
 import { columnNotes } from './column-notes.ts'
 import { editionLines } from './edition-lines.ts'
+import { findFileReaders } from './file-readers.ts'
 import { type RunEnding, runInProcesses } from './run-pool.ts'
 import { readScenarioFile, type ScenarioFile } from './scenario-file.ts'
 import { dataCacheLines } from './scripts/data-caches.ts'
 import { openScriptSweep } from './scripts/script-sweep.ts'
 import {
   addedRunsToRepeat,
+  fileReaderLines,
   omissionLines,
   readSweepInputs,
   repetitionLines,
@@ -148,8 +150,7 @@ export async function simulateScenario(
     surroundings.screen.print('--trainer-timeout has no effect, because no arm has a trainer')
   for (const path of [flags.json, trace]) await checkOutputFile(path)
   const sweep = async () => {
-    const runs = await withAddedSeeds({ ...file, inputs }, selected, flags)
-    if (flags.rerun && out !== undefined) await setResultsAside(out, runs)
+    const runs = await prepareRepetitions({ ...file, inputs }, selected, flags, surroundings.screen)
     const { done, failures } = await runMissing({ ...file, inputs }, runs, flags, surroundings)
     // Tables and pictures of a part of the seeds would mislead.
     const shown =
@@ -181,14 +182,28 @@ interface SweepFile extends ScenarioFile {
   readonly inputs: Required<SweepInputs>
 }
 
-/** Returns `selected`, and the stored runs with other seeds that must be repeated with them. */
-async function withAddedSeeds(
+/**
+ * Sets aside the stored results that must not be reused. Returns `selected`, and the stored runs with other seeds that
+ * must be repeated with them.
+ */
+async function prepareRepetitions(
   file: SweepFile,
   selected: readonly Run[],
   { out, seed, shard, trace, rerun = false }: Omit<SimulateFlags, 'file'>,
+  screen: Screen,
 ): Promise<readonly Run[]> {
-  if (out === undefined || [seed, shard, trace].some((flag) => flag !== undefined)) return selected
-  return [...selected, ...addedRunsToRepeat(selected, file, await readJournal(journalPath(out)), rerun)]
+  if (out === undefined) return selected
+  const arms = selected.map(({ arm }) => arm)
+  const readers = await findFileReaders(arms, file.inputs.code)
+  const isRepeated = ({ arm }: Run) => rerun || readers.has(arm)
+
+  const runs = [...selected]
+  if ([seed, shard, trace].every((flag) => flag === undefined))
+    runs.push(...addedRunsToRepeat(selected, file, await readJournal(journalPath(out)), isRepeated))
+
+  const replaced = await setResultsAside(out, runs.filter(isRepeated))
+  for (const line of fileReaderLines(replaced, readers)) screen.print(line)
+  return runs
 }
 
 interface Ended {

@@ -16,6 +16,7 @@ import {
 import type { JournalLine, RunResult } from '../../research/results.ts'
 import { codeOf } from '../../research/scenarios/namesakes.ts'
 import { resolveArm } from '../../research/scenarios/resolve-arm.ts'
+import type { Arm } from '../../research/scenarios/scenario.ts'
 import { readCodeInputs } from '../../util/code-inputs.ts'
 import { isModulePath } from '../../util/module-file.ts'
 import { readFormerRemark } from './former-remark.ts'
@@ -61,7 +62,7 @@ export function addedRunsToRepeat(
   runs: readonly Run[],
   { source, inputs }: { readonly source: string; readonly inputs: SweepInputs },
   journal: Journal,
-  rerun: boolean,
+  isRepeated: (run: Run) => boolean,
 ): Run[] {
   const seeds = storedSeeds(journal)
   const arms = [...new Set(runs.map(({ arm }) => arm))]
@@ -69,7 +70,21 @@ export function addedRunsToRepeat(
     seeds.filter((seed) => !arm.seeds.includes(seed)).map((seed) => makeRun(arm, seed, source, inputs)),
   )
   return candidates.filter((run) =>
-    storedLine(run, journal) === undefined ? journal.has(digestWithoutInputs(run.settings, source)) : rerun,
+    storedLine(run, journal) === undefined
+      ? journal.has(digestWithoutInputs(run.settings, source))
+      : isRepeated(run),
+  )
+}
+
+/** Returns a line for each module of `readers` that causes one of the `replaced` runs to be repeated. */
+export function fileReaderLines(replaced: readonly Run[], readers: ReadonlyMap<Arm, string>): string[] {
+  const arms = [...new Set(replaced.map(({ arm }) => arm))].filter((arm) => readers.has(arm))
+  return Array.from(
+    Map.groupBy(arms, (arm) => readers.get(arm)),
+    ([fileAccess, some]) => {
+      const numbers = some.map(({ number }) => number)
+      return `the stored runs of ${listed('arm', numbers)} are repeated: ${fileAccess}, and the files that it reads may have changed`
+    },
   )
 }
 

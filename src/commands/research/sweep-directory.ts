@@ -8,7 +8,13 @@ import { appendFile, mkdir, rename, rm } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { drawSweep, pictureNames } from '../../research/report/pictures.ts'
-import { type JournalMatch, matchJournal, type Run, type SweepInputs } from '../../research/report/runs.ts'
+import {
+  type JournalMatch,
+  matchJournal,
+  type Run,
+  type SweepInputs,
+  storedLine,
+} from '../../research/report/runs.ts'
 import { curvesCsv, summarise, summaryCsv } from '../../research/report/summary.ts'
 import {
   appendToJournal,
@@ -162,15 +168,15 @@ export async function sortJournal(
 
 /**
  * Moves the stored results of `runs` from the journal to `replaced.jsonl`. So if their repetition fails or is stopped,
- * no table mixes old and new results. The caller must hold the directory's lock.
+ * no table mixes old and new results. Returns the runs that had a result. The caller must hold the directory's lock.
  */
-export async function setResultsAside(directory: string, runs: readonly Run[]): Promise<void> {
+export async function setResultsAside(directory: string, runs: readonly Run[]): Promise<Run[]> {
   const digests = new Set(runs.flatMap(({ digest, formerDigest }) => [digest, formerDigest]))
   const journal = await readJournal(journalPath(directory))
   const { replaced, kept = [] } = Object.groupBy(journal.values(), ({ digest }) =>
     digests.has(digest) ? 'replaced' : 'kept',
   )
-  if (replaced === undefined) return
+  if (replaced === undefined) return []
 
   const lines = replaced.map(({ text }) => `${text}\n`)
   await appendFile(join(directory, 'replaced.jsonl'), lines.join(''), { flush: true })
@@ -178,6 +184,7 @@ export async function setResultsAside(directory: string, runs: readonly Run[]): 
     journalPath(directory),
     kept.map(({ text }) => text),
   )
+  return runs.filter((run) => storedLine(run, journal) !== undefined)
 }
 
 /**

@@ -9,6 +9,8 @@ import type { StressRun } from './report.ts'
 export interface AttackInputs {
   /** What a run stores as `attackInputs`. Undefined if the attack depends only on its text and its file. */
   readonly stamp: string | undefined
+  /** Whether the attack can read files, which `stamp` does not cover. */
+  readonly readsFiles: boolean
   /** The explanation if a stored run is repeated. */
   readonly reason: string
 }
@@ -23,10 +25,13 @@ export async function readAttackInputs(text: string, swarm: AttackedSwarm = {}):
   const isScript = isScriptPath(text)
   const attack = isScript ? (await readScriptFile(text)).attack : parseAttack(text)
   const correction = correctionOfStaging(attack, swarm) ?? correctionOfAttack(attack)
-  const { digest } = await readCodeInputs(isScript ? [splitParameters(text).path] : [])
-  const change = digest && 'its imports or environment variables may have changed'
+  const { digest, fileAccess } = await readCodeInputs(isScript ? [splitParameters(text).path] : [])
+  const change = fileAccess
+    ? `${fileAccess}, and the files that it reads may have changed`
+    : digest && 'its imports or environment variables may have changed'
   return {
     stamp: [correction, digest].filter(Boolean).join(' ') || undefined,
+    readsFiles: fileAccess !== undefined,
     reason: [change, correction].filter(Boolean).join(', and ') || 'its inputs have changed',
   }
 }
@@ -52,12 +57,14 @@ export function reusableRuns(
   const lines = new Set<string>()
   const runs = stored.filter(({ behaviour, attackInputs }) => {
     const inputs = attacks.get(behaviour)
-    if (inputs === undefined || inputs.stamp === attackInputs) return true
+    if (inputs === undefined || (inputs.stamp === attackInputs && !inputs.readsFiles)) return true
     lines.add(`The runs of ${behaviour} are repeated: ${inputs.reason}.`)
     return false
   })
   for (const { behaviour } of runs)
     if (attacks.has(behaviour) && isScriptPath(behaviour))
-      lines.add(`The runs of ${behaviour} are reused. If a file that it opens has changed, pass a new --out.`)
+      lines.add(
+        `The runs of ${behaviour} are reused. If a package that it uses has changed, pass a new --out.`,
+      )
   return { runs, lines: [...lines] }
 }

@@ -11,10 +11,13 @@ export interface WithScripts {
   readonly scripts: readonly string[]
 }
 
-const origins = new WeakMap<object, string>()
+const origins = new WeakMap<object, { readonly path: string; readonly nameAndText: string }>()
 
 /** Returns the name and the text of the file from which a scenario has loaded an attack or a rule. */
-export const fileOfCode = (code: object): string | undefined => origins.get(code)
+export const fileOfCode = (code: object): string | undefined => origins.get(code)?.nameAndText
+
+/** Returns the path of that file. */
+export const pathOfCode = (code: object): string | undefined => origins.get(code)?.path
 
 /**
  * Loads the attacks and rules that a scenario gives as file names, such as `attack: './my-attack.ts'`. Returns a copy
@@ -36,7 +39,8 @@ export async function withScripts(scenario: unknown, scenarioPath: string): Prom
       loaded.set(file, loading)
       const { source, value } = await loading
       sources.set(file, source)
-      origins.set(value, `${relative(dirname(scenarioPath), file)}\n${source}`)
+      const nameAndText = `${relative(dirname(scenarioPath), file)}\n${source}`
+      origins.set(value, { path: splitParameters(file).path, nameAndText })
       return value
     }
     return load

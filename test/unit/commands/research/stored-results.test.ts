@@ -137,7 +137,7 @@ async function storeAs(name: string, digest: string): Promise<void> {
   await write(`${name}/runs.jsonl`, `${JSON.stringify({ ...line, digest })}\n`)
 }
 
-test('results of code that opens files are reused, also those of 0.9.0, until --rerun replaces them', async () => {
+test('code that imports the file system runs again, and keeps its rows, also those of 0.9.0', async () => {
   await write('strength.txt', '1')
   await write(
     'opens.mjs',
@@ -148,14 +148,52 @@ test('results of code that opens files are reused, also those of 0.9.0, until --
   await write('opens.yaml', 'name: x\nattack: ./opens.mjs\ntask: { data: quadratic }\ntraining: { steps: 2 }')
   await simulate('opens', '--seed', '7')
   await storeAs('opens', '67901b5030eefe07')
-  assert.match(await simulate('opens'), /^1 run of other arms or seeds .* included$/m)
-  assert.match(await simulate('opens'), /1 of which already have results\n.*reused in arm 1\. .*--rerun/)
+  assert.match(await simulate('opens', '--seed', '1'), /^1 run of other arms or seeds .* included$/m)
 
   const [journal, table] = [await read('opens/runs.jsonl'), await read('opens/summary.csv')]
   await write('strength.txt', '-3')
-  assert.match(await simulate('opens', '--rerun'), /^x: 1 arm, 2 seeds, 2 runs$/m)
+  assert.match(await simulate('opens'), /repeated: opens.mjs imports node:fs.*\nx: 1 arm, 2 seeds, 2 runs$/m)
   assert.equal(await read('opens/replaced.jsonl'), journal)
   assert.notEqual(await read('opens/summary.csv'), table)
+})
+
+test('other code of that sweep is reused, until --rerun replaces its results', async () => {
+  await write('reader.mjs', `import 'node:fs'\n${attack}`)
+  await write('wordy.mjs', `${attack} // process each coordinate`)
+  const swarm = 'task: { data: quadratic }\ntraining: { steps: 2 }'
+  await write('mixed.yaml', `name: x\nattack: [./reader.mjs, ./wordy.mjs]\n${swarm}`)
+  await simulate('mixed')
+
+  assert.match(await simulate('mixed'), /1 of which already have results\n.*reused in arm 2\. .*--rerun/)
+  assert.match(await simulate('mixed', '--rerun'), /^x: 2 arms, 1 seed, 2 runs$/m)
+})
+
+test('only a real import of the file system repeats the runs of a stress test', async () => {
+  const readers = [
+    "import { readFileSync } from 'node:fs'",
+    'import {\n  readFile,\n} from "fs/promises"',
+    "const url = 'http://a'; const fs = await import('node:fs')",
+    "const load = () => require('fs')",
+    "process.getBuiltinModule('node:fs')",
+    "import './helper-with-fs.mjs'",
+  ]
+  const others = [
+    'const process = Date.now()',
+    "const a = 1 // import fs from 'node:fs'",
+    "const b = 1 /* require('fs')\n import 'fs' */",
+    `const text = "import fs from 'fs'"`,
+    "import type { Stats } from 'node:fs'",
+    "import { join } from 'node:path'",
+  ]
+  await write('helper-with-fs.mjs', "export * from 'node:fs'")
+
+  for (const [i, code] of [...readers, ...others].entries()) {
+    const behaviour = await write(`kinds-${i}.mts`, `${code}\n${attack}`)
+    const inputs = await readAttackInputs(behaviour)
+    const stored = [{ behaviour, attackInputs: inputs.stamp } as StressRun]
+    const { runs } = reusableRuns(stored, new Map([[behaviour, inputs]]))
+    assert.equal(runs.length, readers.includes(code) ? 0 : 1, code)
+  }
 })
 
 test('a sweep names the stored results whose forged vectors came too late, and no others', async () => {
