@@ -13,6 +13,7 @@ import type { ServerResponse } from 'node:http'
 import type { AddressInfo, Socket } from 'node:net'
 import { readBuilt } from '../util/module-file.ts'
 import { formatCsv } from './figures.ts'
+import { withLatestSpendingOfAll } from './latest-spending.ts'
 import { curveNames } from './member-view.ts'
 import type { RunWatcher } from './run-watcher.ts'
 
@@ -199,13 +200,14 @@ function sendEvents(response: ServerResponse, watcher: RunWatcher): void {
   response.on('close', unsubscribe)
 }
 
-function sendRun(response: ServerResponse, { record }: RunWatcher, argument: string): void {
+async function sendRun(response: ServerResponse, { record }: RunWatcher, argument: string): Promise<void> {
   const [, id, ending] = /^(\d{1,9})(\.csv)?$/.exec(argument) ?? []
   const run = id === undefined ? undefined : record.read(Number(id))
   if (run === undefined) refuseRequest(response, 404, 'There is no such run. Write runs/3 or runs/3.csv.')
-  else if (ending === undefined)
-    response.writeHead(200, { 'content-type': 'application/json' }).end(JSON.stringify(run))
-  else {
+  else if (ending === undefined) {
+    const state = await withLatestSpendingOfAll(run.state)
+    response.writeHead(200, { 'content-type': 'application/json' }).end(JSON.stringify({ ...run, state }))
+  } else {
     const name = `attachment; filename="medoid-run-${id}.csv"`
     response
       .writeHead(200, { 'content-type': 'text/csv; charset=utf-8', 'content-disposition': name })

@@ -140,8 +140,15 @@ function problemLines({ failure, warnings = [] }: DaemonStatus): string[] {
   ]
 }
 
-function spentLines({ peer, privacy }: DaemonStatus, nameOf: SwarmView['nameOf']): string[] {
-  return privacy ? [`Privacy of ${nameOf(peer)}: ${privacyText(privacy)}.`] : []
+function spentLines(status: DaemonStatus, nameOf: SwarmView['nameOf']): string[] {
+  const { peer, privacy } = status
+  if (privacy === undefined) return []
+  return [
+    `Privacy of ${nameOf(peer)}: ${privacyText(privacy)}.`,
+    ...('isSpendingUnconfirmed' in status
+      ? ['Its ledger is missing, damaged or outdated here, so more may have been spent.']
+      : []),
+  ]
 }
 
 /** A single cause needs no count of its own. */

@@ -138,7 +138,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
     'swarm-file',
     'util',
   ],
-  dashboard: ['status', 'util'],
+  dashboard: ['privacy', 'status', 'util'],
   client: ['model', 'util'],
   compat: [
     'agreement',

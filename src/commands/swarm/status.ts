@@ -8,6 +8,7 @@ import { askStatus, explainSilence } from '../../daemon/status/control-socket.ts
 import { foldFaults, viewMembers } from '../../dashboard/attention.ts'
 import { labelCheckText } from '../../dashboard/label-check-text.ts'
 import { isSummarised, listMembers, maxListedMembers } from '../../dashboard/large-swarm.ts'
+import { type LatestSpending, withLatestSpending } from '../../dashboard/latest-spending.ts'
 import {
   countTimes,
   type MemberView,
@@ -37,7 +38,6 @@ import {
   swarmLine,
 } from '../shared/progress-line.ts'
 import { underLabel } from '../shared/terminal.ts'
-import { readLatestSpending } from './latest-spending.ts'
 
 export interface StatusFlags {
   /** The state directory of one peer. @default all peers under `.medoid` */
@@ -68,12 +68,10 @@ export async function status({ data, json, all }: StatusFlags, print: (line: str
   throw (await findSilent(ended)) ?? daemonError({ code: 'DAEMON_NOT_RUNNING', data: data ?? stateRoot })
 }
 
-export interface ShownStatus extends DaemonStatus {
+export interface ShownStatus extends DaemonStatus, Pick<LatestSpending, 'isSpendingUnconfirmed'> {
   /** Present if the peer does not answer. `failed` has taken all steps. An `unknown` peer may run out of reach. */
   readonly ended?: 'finished' | 'failed' | 'stopped' | 'unknown'
   readonly verdictText?: string | undefined
-  /** Whether a stopped member may have spent more than `privacy` says, because its ledger does not confirm it. */
-  readonly isSpendingUnconfirmed?: true
 }
 
 /** Returns the status of the peer in `data`, whether it runs or not, without the messages that may quote its data. */
@@ -98,10 +96,7 @@ async function recordedStatus(data: string): Promise<ShownStatus | undefined> {
   const { ended } = lastStart
   const mayRun = (await findSilent([data])) !== undefined && (ended === 'stopped' || isInUse(data))
   const shown: ShownStatus = { ...status, ended: mayRun ? 'unknown' : ended, verdictText: verdict?.sentence }
-  if (status.privacy === undefined || ended !== 'stopped') return shown
-
-  const privacy = await readLatestSpending(status.privacy, status.swarm.id)
-  return privacy === undefined ? { ...shown, isSpendingUnconfirmed: true } : { ...shown, privacy }
+  return ended === 'stopped' ? withLatestSpending(shown) : shown
 }
 
 /** Of directories whose peers have not answered, explains the first whose peer may run all the same. */

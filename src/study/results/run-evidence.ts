@@ -2,6 +2,7 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { type ColumnUses, readColumnUses } from '../../daemon/learner/script-statistics.ts'
+import { withLatestSpending } from '../../dashboard/latest-spending.ts'
 import { shortPeer } from '../../dashboard/member-view.ts'
 import type { PeerId } from '../../messaging/mesh.ts'
 import { attendanceOf } from '../../record/attendance.ts'
@@ -61,8 +62,9 @@ export async function readRunEvidence(directory: string): Promise<RunEvidence | 
       path: runDatabasePath(directory),
       reason: state.lastStart.message,
     })
-  const status = state.lastStart?.peer.status
-  if (state.run === undefined || status === undefined) return undefined
+  const recorded = state.lastStart?.peer.status
+  if (state.run === undefined || recorded === undefined) return undefined
+  const status = recorded.phase === 'done' ? recorded : await withLatestSpending(recorded)
   const { document: swarm, signed: roster } = state.run.membership
   const run = runIdOf({ swarm, roster })
   await requireUndamaged(directory, ['journal.json', 'changes.json'])

@@ -8,6 +8,9 @@ import { findSwarmToCheck } from '../../../../src/commands/doctor/checks.ts'
 import { formatStatus, latestStatus } from '../../../../src/commands/swarm/status.ts'
 import { readEarlierRun } from '../../../../src/commands/swarm/take-over.ts'
 import { findSwarm } from '../../../../src/daemon/membership/find-swarm.ts'
+import { servePage } from '../../../../src/dashboard/dashboard-server.ts'
+import { RunWatcher } from '../../../../src/dashboard/run-watcher.ts'
+import { viewSwarm } from '../../../../src/dashboard/swarm-view.ts'
 import { readTensorFile, writeModelFile } from '../../../../src/model/files/model-file.ts'
 import { safetensorsParts } from '../../../../src/model/files/safetensors.ts'
 import { newIdentity } from '../../../../src/peer/identity.ts'
@@ -26,6 +29,8 @@ import {
   writeMembership,
   writePatience,
 } from '../../../../src/state/state-directory.ts'
+import type { SwarmState } from '../../../../src/status/run-content.ts'
+import { RunRecord } from '../../../../src/status/run-record.ts'
 import { formatSwarmDescription } from '../../../../src/swarm-file/swarm-file.ts'
 import { isCodedError } from '../../../../src/util/coded-error.ts'
 import { loadSqlite } from '../../../../src/util/file-lock.ts'
@@ -241,7 +246,22 @@ test('--from keeps a voted limit, and says so if other votes end', async (t) => 
   assert.match(await takenOver(), /^60000: .* voted for a round limit of 60 s/)
 })
 
-test("a killed member's status has the spending of its ledger, or says that it may be more", async (t) => {
+const spendingIn = (text: string) => [
+  /epsilon (\S+) of 3 spent/.exec(text)?.[1],
+  text.includes('more may have been spent'),
+]
+
+/** Returns the summary of the latest run, as `medoid open` serves it. */
+async function dashboardSummary(data: string): Promise<string> {
+  using record = RunRecord.forReading(join(data, 'runs.sqlite'))
+  using watcher = new RunWatcher({ record })
+  await using page = await servePage({ watcher })
+  const response = await fetch(`${page.url}runs/${record.currentRun(undefined)}`)
+  const { state } = (await response.json()) as { state: SwarmState }
+  return viewSwarm(state.peers)?.summary ?? ''
+}
+
+test("a killed member's status and dashboard have the spending of its ledger, or say that it may be more", async (t) => {
   const data = await temporaryFolder(t)
   await restoreDirectory('ce0d7e40', 'stopped/1', data)
   const swarm = swarmIdOf((await membershipIn(data)).document)
@@ -253,7 +273,8 @@ test("a killed member's status has the spending of its ledger, or says that it m
   }
   const shown = async () => {
     const lines = formatStatus(data, (await latestStatus(data)) ?? assert.fail()).join('\n')
-    return [/epsilon (\S+) of 3 spent/.exec(lines)?.[1], lines.includes('more may have been spent')]
+    assert.deepEqual(spendingIn(await dashboardSummary(data)), spendingIn(lines))
+    return spendingIn(lines)
   }
   await recorded('status.privacy', {
     ...{ epsilon: 2, total: 2, steps: 20, limit: 3, budget: 5, delta: 1e-5, unit: 'row' },
