@@ -27,7 +27,12 @@ export async function* takeRound(
 ): AsyncGenerator<StepReport, CatchUpProgress, undefined> {
   const { mesh, learner, positions, exchange, timer, store, options } = run
   const { saver, resumed } = options
-  const begun: BegunRound = { step, isTooLateToTrain, withPositions: (use) => positions.withSaved(step, use) }
+  const begun: BegunRound = {
+    step,
+    isTooLateToTrain,
+    isInHurry: isTooLateToTrain,
+    withPositions: (use) => positions.withSaved(step, use),
+  }
   await saver?.beginRound(begun)
 
   // Train, unless an earlier process has.
