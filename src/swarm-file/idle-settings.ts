@@ -65,13 +65,15 @@ const chosenByInit = /^training\.learningRate\.(?:kind|factor|everySteps)$/
  * @param stated the settings that the user is known to have chosen
  */
 export function idleModelWarnings(swarm: ResolvedSwarm, stated?: unknown): CodedError[] {
+  // The stored run of a script has no built-in learner either.
+  const effects = swarm.modelKind === 'own' ? protocolEffects : modelEffects
   const idle = settingRows().flatMap(({ path, allowed, fallback }) => {
     const value = valueAt(swarm.settings, path.split('.'))
     if (allowed === undefined || isNeutral(path, value, swarm)) return []
     const isChosen =
       valueAt(stated, path.split('.')) !== undefined ||
       !(isDeepStrictEqual(value, fallback) || chosenByInit.test(path))
-    const reason = isChosen ? findIdleReason(modelEffects, path, swarm) : undefined
+    const reason = isChosen ? findIdleReason(effects, path, swarm) : undefined
     return reason === undefined ? [] : { path, subject: path, reason }
   })
   return [...warningsOf([...idle, ...idleProtocolParameters(swarm)]), ...rateWarnings(swarm)]

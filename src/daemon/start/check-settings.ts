@@ -46,7 +46,8 @@ export function checkOwnOptions({ best }: CompleteOptions): void {
 
 /** Names the settings that have no effect with this peer's learner or attack. */
 export function warnOfIdleSettings(swarm: KnownSwarm, { learner, attack }: CompleteOptions, log: Log): void {
-  if (learner === undefined) {
+  // A peer that lacks the swarm's script is refused later, and needs no advice on a built-in model.
+  if (learner === undefined && swarm.modelKind !== 'own') {
     if (swarm.settings.config !== undefined)
       log.warn('the setting config has no effect, because only a script of --trainer reads it')
     logWarnings(log, idleModelWarnings(swarm))
