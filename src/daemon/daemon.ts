@@ -89,7 +89,8 @@ async function takePart(run: MemberRun): Promise<TrainingOutcome> {
 
     // 7. Evaluate, save and sign the model, and collect the others' signed statements.
     await finishTraining(training.options, divergence, signals)
-    return outcomeOfTraining(run, training.saver, divergence)
+    const { isRepeated } = training.options
+    return { ...outcomeOfTraining(run, training.saver, divergence), ...(isRepeated && { isRepeated }) }
   })
 }
 

@@ -449,6 +449,8 @@ export interface DaemonReport extends DaemonStatus {
   readonly movesStatistics?: boolean
   /** For `medoid up --trainer`: the settings that the script has never read, and whether it left a study's frozen code. */
   readonly scriptUsage?: ScriptUsage
+  /** True if this start has trained nothing, because the state directory already held the finished run. */
+  readonly isRepeated?: boolean
   /** The duration of the whole run, in seconds, from the call of `runDaemon`. */
   readonly seconds: number
 }

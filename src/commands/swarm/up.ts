@@ -24,6 +24,7 @@ import { makeStateDirectory } from '../../state/state-directory.ts'
 import { hasUncalibratedModel } from '../../state/stored-model.ts'
 import type { DaemonReport } from '../../status/status.ts'
 import { relayPollsToSupervisor } from '../../study/poll-relay.ts'
+import type { SwarmSettings } from '../../swarm-file/swarm-schema.ts'
 import { hasBehaviour } from '../../util/behaviours.ts'
 import { reasonOf } from '../../util/coded-error.ts'
 import { type Log, type LogFormat, type LogLevel, logLineOf } from '../../util/log.ts'
@@ -50,6 +51,7 @@ import {
   rememberFlags,
   rememberWithdrawal,
 } from './remembered-flags.ts'
+import { repeatedRunLines } from './repeated-run.ts'
 import { chooseDirectory } from './script-directory.ts'
 import { takeOverMember } from './take-over.ts'
 import { requireScript } from './up-trainer.ts'
@@ -137,6 +139,7 @@ export async function up(words: UpFlags, context: UpContext): Promise<DaemonRepo
   const { log } = output
   for (const warning of joinWarnings(typed)) log.warn(...logLineOf(warning))
   let script: PeerScript | undefined
+  let settings: SwarmSettings | undefined
   const roundStop: RoundStop = new RoundStop(context.signal, (ms) => {
     if (script?.trainer?.health() === 'restarting') return roundStop.release()
     log.info(`this peer has ${ms / 1000} s to finish its round`)
@@ -180,7 +183,9 @@ export async function up(words: UpFlags, context: UpContext): Promise<DaemonRepo
       answerPoll: foundsStudyRun(origin) ? relayPollsToSupervisor() : undefined,
       onEvaluation: watch.addMeasurement,
       onPublished: watch.addPublished,
-      onSettings({ seed, config, continues }) {
+      onSettings(signed) {
+        settings = signed
+        const { seed, config, continues } = signed
         watch.continuesAfter = continues?.step
         watch.addNotes({ settings: { seed, config }, isPublishing: options.publishMetrics === true })
       },
@@ -195,6 +200,7 @@ export async function up(words: UpFlags, context: UpContext): Promise<DaemonRepo
           output,
           signal,
           data,
+          settings,
           trainer: script?.trainer,
           watch,
           screen,
@@ -316,6 +322,7 @@ async function findDirectory(origin: SwarmOrigin, { flags, output: { log }, sign
 
 interface FinishedPeer extends Start {
   readonly data: string
+  readonly settings: SwarmSettings | undefined
   readonly trainer: Trainer | undefined
   readonly watch: PeerWatch
   readonly folderUse: FolderUse | undefined
@@ -325,7 +332,7 @@ interface FinishedPeer extends Start {
 /** Continues the stages of `finishRun` with those that concern only this member. @throws the run's failure */
 async function conclude(
   ofDaemon: DaemonReport,
-  { flags, output, signal, data, trainer, watch, screen, folderUse }: FinishedPeer,
+  { flags, output, signal, data, settings, trainer, watch, screen, folderUse }: FinishedPeer,
 ): Promise<void> {
   const { log, say } = output
   const { trainer: command, dataset, backend, baseline, own = true } = flags
@@ -341,6 +348,8 @@ async function conclude(
     ...(trainer && scriptReport(trainer)),
   }
   for (const line of conclusionLines(report)) say(line)
+  if (report.isRepeated && settings)
+    for (const line of repeatedRunLines(data, report.peer, settings)) say(line)
 
   // 9. Train alone, for the verdict and the own model. A restart makes only what is missing.
   await folderUse?.end()

@@ -65,7 +65,7 @@ export interface Term {
   readonly lifetime: Lifetime
 }
 
-export type TrainingOutcome = Pick<DaemonReport, 'stepMs' | 'modelPath' | 'failure'>
+export type TrainingOutcome = Pick<DaemonReport, 'stepMs' | 'modelPath' | 'failure' | 'isRepeated'>
 
 export async function openRun(admitted: AdmittedPeer): Promise<MemberRun> {
   const { peer, swarm, tracker, membership } = admitted

@@ -56,7 +56,7 @@ export async function keepStoredModel(run: MemberRun, term: Term): Promise<Train
 
   tracker.setStep(storedResultOf(run, term).step)
   tracker.enterPhase('done', 'keeping the stored model')
-  return { stepMs: [], modelPath: path }
+  return { stepMs: [], modelPath: path, isRepeated: true }
 }
 
 /** Call this in a run that an earlier process has finished. */
