@@ -5,6 +5,7 @@
  * ended within its loop. A script without `with` can escape that by a `break`. It is then started with the swarm's
  * model once more, so that it saves the right model last.
  */
+
 import { resolve } from 'node:path'
 import { daemonError } from '../daemon/errors.ts'
 import { scriptFacts, withTemporaryScript } from '../daemon/learner/script-facts.ts'
@@ -24,6 +25,8 @@ import type { ScriptPhase, ScriptRunFacts, TrainerReport } from '../model/traine
 import { firstModelDigest } from '../model/trainer/script-tensors.ts'
 import { fillStatisticsTensors } from '../model/trainer/statistics-tensors.ts'
 import { TrainerScript, type TrainerScriptOptions } from '../model/trainer/trainer-script.ts'
+import { startOfWatch } from '../project/find-changes.ts'
+import { findChangedOriginals } from '../project/python-copy.ts'
 import { keepForeignModel } from '../state/foreign-files.ts'
 import { storedSwarms } from '../state/local-tensors.ts'
 import { modelPath, readMembership } from '../state/state-directory.ts'
@@ -128,15 +131,27 @@ export async function measureScript(
       await handOverAgain(data, { ...options, run: { ...factsOf('swarm'), state: resolve(data) } })
     throw hasLeft ? modelError({ code: 'MODEL_TRAINER_LEFT', isAlone: true }) : error
   }
-  const withScript = <T>(phase: 'alone' | 'own', steps: number, use: (script: TrainerScript) => Promise<T>) =>
-    withTemporaryScript(
+  const withScript = <T>(
+    phase: 'alone' | 'own',
+    steps: number,
+    use: (script: TrainerScript) => Promise<T>,
+  ) => {
+    const sinceMs = startOfWatch()
+    let state = ''
+    const warnOfOriginals = async () => {
+      const files = await findChangedOriginals(state, sinceMs)
+      if (files.length > 0) onWarning(modelError({ code: 'MODEL_TRAINER_LEFT_COPY', files }))
+    }
+    return withTemporaryScript(
       { ...factsOf(phase), steps },
       async (run) => {
+        state = run.state
         if (isStrict) await copyInputs({ data, dataset }, run.state, await firstStartMs(data))
         return TrainerScript.start({ ...options, run })
       },
-      use,
+      (script) => use(script).finally(warnOfOriginals),
     ).catch(repair)
+  }
 
   let best: Best | undefined
   const compete = async (script: TrainerScript, model: Float32Array, candidate: Candidate) => {

@@ -40,6 +40,7 @@ export type ModelProblem =
       readonly aside: string
       readonly isPrivate: boolean
     }
+  | { readonly code: 'MODEL_TRAINER_LEFT_COPY'; readonly files: readonly string[] }
   | { readonly code: 'MODEL_TRAINER_FILES_NOT_PRIVATE'; readonly files: readonly string[] }
   | {
       readonly code: 'MODEL_TRAINER_UNPROTECTED'
@@ -266,6 +267,9 @@ export const modelSentences: Sentences<ModelProblem> = {
   /** Warning: Files appeared or grew while a private script trained without noise. */
   MODEL_TRAINER_FILES_NOT_PRIVATE: (p) =>
     `These files appeared or grew while the trainer ran alone, without noise: ${listOf(p.files)}. If the script wrote them, they are NOT private. Keep them as secret as the data.`,
+  /** Warning: Training alone changed files outside its copy of the working directory, such as in `../out`. */
+  MODEL_TRAINER_LEFT_COPY: (p) =>
+    `These files outside the script's temporary copy changed while it trained alone: ${listOf(p.files)}. They may no longer hold the swarm's results. Save under medoid.state_directory instead.`,
   /**
    * Training alone could overwrite the script's results.
    *

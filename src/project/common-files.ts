@@ -1,6 +1,6 @@
 /** Finds the files that members have in common because they work in one folder. Real sites would each have their own. */
-import { join, parse, sep } from 'node:path'
-import { findChanges } from './find-changes.ts'
+import { join, parse, resolve, sep } from 'node:path'
+import { findChanges, placesOfData } from './find-changes.ts'
 import { isToolFolder } from './list-folder.ts'
 import { shownPath } from './paths.ts'
 
@@ -31,7 +31,9 @@ export async function findCommonFiles(project: string, options: CommonFileOption
   if (members.length < 2) return []
 
   const folder = join(root ?? sep, project)
-  const { changed } = await findChanges([folder, root ?? folder], {
+  const datasets = members.flatMap(({ dataset }) => (dataset === undefined ? [] : resolve(dataset)))
+  const places = root === undefined ? [folder, ...placesOfData(datasets)] : [folder, root]
+  const { changed } = await findChanges(places, {
     sinceMs,
     // A copy contains the targets of its links, apart from the originals that its snapshot watches.
     followsLinks: root === undefined,

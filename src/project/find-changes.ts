@@ -1,6 +1,6 @@
 /** Finds the files that have changed since a moment, by their times. It reads no contents. */
 import { fstatSync, lstatSync, type Stats } from 'node:fs'
-import { basename, join, sep } from 'node:path'
+import { basename, dirname, join, sep } from 'node:path'
 import { entryNames, makeBreather } from './list-folder.ts'
 import { holdsState, isMachineFolder, isWithin, realPathOf } from './paths.ts'
 
@@ -71,6 +71,14 @@ export async function findChanges(places: readonly string[], options: ChangeOpti
     }
   }
   return found
+}
+
+/** Returns the data sets and the files beside them, where scripts keep caches too. */
+export function placesOfData(datasets: readonly string[]): string[] {
+  const beside = [...new Set(datasets.map((path) => dirname(path)))]
+    .flatMap((folder) => entryNames(folder).map((name) => join(folder, name)))
+    .filter((path) => statsOf(path)?.isFile())
+  return [...datasets, ...beside]
 }
 
 function holdsNoWork(folder: string): boolean {

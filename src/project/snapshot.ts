@@ -10,8 +10,7 @@ import { formatBytes } from '../util/format.ts'
 import { freeBytes } from '../util/machine/disk-space.ts'
 import { makeConfidentialDirectory } from '../util/temporary-directory.ts'
 import { type CopyEntry, copyEntries, makeUnusedLink, totalBytes } from './copy-entries.ts'
-import { findChanges, startOfWatch, statsOf } from './find-changes.ts'
-import { entryNames } from './list-folder.ts'
+import { findChanges, placesOfData, startOfWatch, statsOf } from './find-changes.ts'
 import { isWithin, realPathOf } from './paths.ts'
 import { type CopyPlan, planCopy } from './plan-copy.ts'
 import { findPythonTools, type PythonTools } from './python-tools.ts'
@@ -136,13 +135,10 @@ interface Watched {
   readonly sinceMs: number
 }
 
-/** An absolute path can reach the project itself, and a script may keep a cache beside its data set. */
+/** An absolute path can reach the project itself, so that is searched too. */
 async function checkOriginals(source: CopySource, watched: Watched): Promise<string[]> {
   const { project } = source
   const { entries, datasets, isOwn, sinceMs } = watched
-  const besideData = [...new Set(datasets.map((path) => dirname(path)))]
-    .flatMap((folder) => entryNames(folder).map((name) => join(folder, name)))
-    .filter((path) => statsOf(path)?.isFile())
   const followed = followedLinks(source, entries)
 
   const temporary = realPathOf(tmpdir())
@@ -151,7 +147,7 @@ async function checkOriginals(source: CopySource, watched: Watched): Promise<str
     (dirname(path) === temporary && basename(path).startsWith('medoid-trainer-')) ||
     basename(path) === '.git' ||
     (stats.isDirectory() && basename(path) === 'node_modules' && !followed.includes(path))
-  const places = [...datasets, project, ...besideData, ...followed]
+  const places = [...placesOfData(datasets), project, ...followed]
   const { changed, unsearched } = await findChanges(places, { sinceMs, followsLinks: true, isIgnored })
 
   const removed = entries.flatMap(({ kind, path }) => (kind === 'file' && !existsSync(path) ? path : []))

@@ -6,7 +6,7 @@ import { test } from 'node:test'
 import { findCommonFiles } from '../../../src/project/common-files.ts'
 import { makeTemporaryDirectory } from '../../../src/util/temporary-directory.ts'
 
-const members = ['bern.csv', 'oslo.csv', 'riga.csv'].map((dataset, i) => ({ number: i + 1, dataset }))
+const datasets = ['bern.csv', 'oslo.csv', 'riga.csv']
 
 async function namedAmong(files: readonly string[], untilMs?: number): Promise<string[]> {
   await using folder = await makeTemporaryDirectory('medoid-common-')
@@ -15,6 +15,7 @@ async function namedAmong(files: readonly string[], untilMs?: number): Promise<s
     await mkdir(dirname(join(project, file)), { recursive: true })
     await writeFile(join(project, file), file.endsWith('.lock') ? '' : 'rows')
   }
+  const members = datasets.map((name, i) => ({ number: i + 1, dataset: join(project, name) }))
   const found = await findCommonFiles(project, { members, sinceMs: 0, untilMs })
   return found.map((path) => relative(project, path)).sort()
 }
