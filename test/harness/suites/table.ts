@@ -12,7 +12,7 @@
  *
  * The stages need these tools:
  * - lint, types, pytorch, exports, package: `PYTHON`, an interpreter with the packages that .ci/install lists;
- * - operator, replay: python3;
+ * - unit, operator, replay: python3; unit also git, and setpriv if root runs it;
  * - python, webgpu, package: micromamba;
  * - e2e, package: zsh;
  * - hosts, chaos: iproute2, nftables, strace, python3;
