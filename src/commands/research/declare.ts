@@ -97,15 +97,16 @@ const scenarioOptions = {
   ).argParser(wholeNumber),
   out: new Option(
     '--out <dir>',
-    'directory for results, tables and plots; runs with a result there are not repeated',
+    "directory for results, tables, plots and scripts' logs; runs with a result there are not repeated",
   ),
   rerun: new Option(
     '--rerun',
     'repeat runs that have a result in --out; the old results move to replaced.jsonl',
   ),
+  saveModels: new Option('--save-models', 'save the final model of each run with a trainer in --out'),
   jobs: new Option(
     '--jobs <n>',
-    'parallel processes (default: one for each CPU core, or fewer if scripts need the memory)',
+    'parallel processes (default: one for each CPU core, or fewer if scripts need the cores or the memory)',
   ).argParser(wholeNumber),
   trainerTimeout: new Option(
     '--trainer-timeout <s>',
@@ -128,6 +129,7 @@ export function declareSimulate(program: Command, { screen, signal }: CommandCon
     .addOption(scenarioOptions.arm)
     .addOption(scenarioOptions.out)
     .addOption(scenarioOptions.rerun)
+    .addOption(scenarioOptions.saveModels)
     .option('--json <file>', 'write the final table to this JSON file')
     .addOption(scenarioOptions.jobs)
     .addOption(scenarioOptions.shard)
@@ -157,6 +159,7 @@ export function declareCompare(program: Command, { screen, signal }: CommandCont
     .addOption(scenarioOptions.arm)
     .addOption(scenarioOptions.out)
     .addOption(scenarioOptions.rerun)
+    .addOption(scenarioOptions.saveModels)
     .option('--json <file>', 'write the comparison to this JSON file')
     .addOption(scenarioOptions.jobs)
     .addOption(scenarioOptions.shard)

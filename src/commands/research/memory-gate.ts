@@ -14,21 +14,31 @@ export interface Admission extends Disposable {
 export class MemoryGate {
   readonly #freeBytes: number
   readonly #onLimit: (jobs: number, bytesPerRun: number) => void
+  readonly #maxRuns: number
   readonly #unmeasured = new Set<Admission>()
   #running = 0
   #largestBytes = 0
   #hasLimited = false
   #changed = Promise.withResolvers<void>()
 
-  /** @param onLimit called once, when a run first has to wait for memory. An unknown size is infinite */
-  constructor(freeBytes: number, onLimit: (jobs: number, bytesPerRun: number) => void) {
+  /**
+   * @param onLimit called once, when a run first has to wait for memory. An unknown size is infinite
+   * @param maxRuns as many as the cores allow
+   */
+  constructor(
+    freeBytes: number,
+    onLimit: (jobs: number, bytesPerRun: number) => void,
+    maxRuns = Number.POSITIVE_INFINITY,
+  ) {
     this.#freeBytes = freeBytes
     this.#onLimit = onLimit
+    this.#maxRuns = maxRuns
   }
 
   /** Resolves when a run may start. Dispose of the result when it has ended. */
   async enter(): Promise<Admission> {
-    while (this.#unmeasured.size > 0 || this.#isFull()) await this.#changed.promise
+    while (this.#unmeasured.size > 0 || this.#running >= this.#maxRuns || this.#isFull())
+      await this.#changed.promise
 
     const admission: Admission = {
       setBytes: (bytes = Number.POSITIVE_INFINITY) => {

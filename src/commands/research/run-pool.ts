@@ -106,7 +106,7 @@ async function runIn(
     (): Promise<RunEnding> => answered,
   )
   try {
-    const scripts = options.scripts?.options
+    const scripts = options.scripts?.optionsOf(run)
     child.send({ path, version, arm: run.arm.number, seed: run.seed, trace, scripts } satisfies RunRequest)
     return await Promise.race([answered, died])
   } finally {

@@ -66,7 +66,7 @@ async function run(request: RunRequest): Promise<ArmResult> {
     onPoint: (point) => tell({ kind: 'point', point }),
     ...(file === undefined ? {} : { onTrace: (line) => void file.write(`${line}\n`) }),
   }
-  const result = await runArmOfSweep(chosen.settings, options, request.scripts?.snapshot)
+  const result = await runArmOfSweep(chosen.settings, options, request.scripts)
   file?.end()
   if (file !== undefined) await finished(file)
   return result

@@ -29,6 +29,7 @@ import { findFileReaders } from './file-readers.ts'
 import { type RunEnding, runInProcesses } from './run-pool.ts'
 import { readScenarioFile, type ScenarioFile } from './scenario-file.ts'
 import { dataCacheLines } from './scripts/data-caches.ts'
+import { missingModelLines, renumberRunFolders } from './scripts/run-folder.ts'
 import { openScriptSweep } from './scripts/script-sweep.ts'
 import {
   addedRunsToRepeat,
@@ -63,10 +64,12 @@ export interface SimulateFlags extends RunSelection {
   readonly out?: string
   /** Whether to repeat the selected runs although `out` has their results. @default false */
   readonly rerun?: boolean
-  /** The number of parallel processes. @default one process for each processor, if scripts leave enough memory */
+  /** The number of parallel processes. @default one process for each processor, if scripts leave enough cores and memory */
   readonly jobs?: number
   /** The time limit for each answer of a script, in seconds. */
   readonly trainerTimeout?: number
+  /** Whether `out` gets the final model of each run with scripts. @default false */
+  readonly saveModels?: boolean
   /** The file that gets a line for each delivered message. Allowed only if there is exactly one run. */
   readonly trace?: string
   /** A part of the runs, such as `3/20`: every 20th run, starting with the third. */
@@ -144,6 +147,15 @@ export async function simulateScenario(
       value: flags.shard,
       allowed: 'used with --out DIR, which receives its results, and without --json',
     })
+  if (flags.saveModels && out === undefined)
+    throw commandError({
+      code: 'COMMAND_BAD_OPTION',
+      option: '--save-models',
+      value: 'set',
+      allowed: 'used with --out DIR, which receives the models',
+    })
+  if (flags.saveModels && selected.some(({ settings }) => settings.trainer === undefined))
+    surroundings.screen.print('--save-models has no effect on arms without a trainer')
   if (flags.rerun && out === undefined)
     surroundings.screen.print('--rerun has no effect without --out, because no results are stored')
   if (trainerTimeout !== undefined && selected.every(({ settings }) => settings.trainer === undefined))
@@ -151,6 +163,7 @@ export async function simulateScenario(
   for (const path of [flags.json, trace]) await checkOutputFile(path)
   const sweep = async () => {
     const runs = await prepareRepetitions({ ...file, inputs }, selected, flags, surroundings.screen)
+    if (out !== undefined) await renumberRunFolders(out, runs)
     const { done, failures } = await runMissing({ ...file, inputs }, runs, flags, surroundings)
     // Tables and pictures of a part of the seeds would mislead.
     const shown =
@@ -226,6 +239,8 @@ async function runMissing(
   screen.print(introduction(file, runs, done.size))
   for (const line of reuseLines([...done.keys()])) screen.print(line)
   for (const line of await dataCacheLines(out)) screen.print(line)
+  if (out !== undefined && flags.saveModels)
+    for (const line of missingModelLines(out, done)) screen.print(line)
   for (const line of weakAttackLines(done)) screen.print(line)
   for (const line of repetitionLines(waiting, file, file.inputs, journal)) screen.print(line)
   for (const line of [...editionLines(runs, file.swarmPath), ...(file.notes ?? [])]) screen.print(line)

@@ -30,6 +30,7 @@ import { writeFileAtomic } from '../../util/write-file.ts'
 import { commandError } from '../shared/errors.ts'
 import type { ScenarioFile } from './scenario-file.ts'
 import { dataCachesName } from './scripts/data-caches.ts'
+import { isRunFolderName } from './scripts/run-folder.ts'
 
 /** Returns the path of the journal, which has a line for each run. */
 export const journalPath = (directory: string) => join(directory, 'runs.jsonl')
@@ -46,8 +47,10 @@ const lockName = '.in-use'
 const runningNames = [lockName, 'runs.jsonl', 'replaced.jsonl', 'times.csv', dataCachesName]
 
 /** Whether this or another sweep writes to `path`. Scripts get no copy of that, and its changes are not theirs. */
-export const isSweepFile = (path: string): boolean =>
-  runningNames.includes(basename(path)) && existsSync(join(dirname(path), lockName))
+export function isSweepFile(path: string): boolean {
+  if (isRunFolderName(basename(path))) return existsSync(join(path, '../..', lockName))
+  return runningNames.includes(basename(path)) && existsSync(join(dirname(path), lockName))
+}
 
 /** In a directory without a journal, files with the names of the results are the user's. They get other names. */
 export async function makeSweepDirectory(directory: string): Promise<void> {

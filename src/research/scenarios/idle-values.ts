@@ -160,8 +160,9 @@ export function findIdleValues(settings: ArmSettings, written: unknown): IdleVal
   const ofSettings = leaves.flatMap(({ path, fallback }) => {
     const value = valueAt(written, path.split('.'))
     if (neutralValues.includes(value)) return []
-    // `initScenario` writes out every default, and a script needs few of them.
-    if (settings.trainer !== undefined && isDeepStrictEqual(value, fallback)) return []
+    // `initScenario` writes out every default but that of the data, and a script needs few of them.
+    if (settings.trainer !== undefined && path !== 'task.data' && isDeepStrictEqual(value, fallback))
+      return []
 
     const reason = findIdleReason(effectsOf(settings), path, arm)
     return reason === undefined ? [] : { path, subject: path, reason }

@@ -16,7 +16,7 @@ import { labelArms } from './labels.ts'
 import { numberNamesakes } from './namesakes.ts'
 import { measureAtSameSites } from './same-sites.ts'
 import { type ArmInput, type ArmSettings, armSchema } from './scenario-schema.ts'
-import { withScriptDefaults } from './script-arm.ts'
+import { withScriptData, withScriptDefaults } from './script-arm.ts'
 import { withSingleValues } from './single-values.ts'
 import { expandCombinations, isSection, mergeSections, type Section } from './sweep.ts'
 
@@ -102,7 +102,7 @@ export function checkScenario(value: unknown, defaults: Section = {}): Scenario 
     expandCombinations(mergeSections(common, arm)).map((combination) => ({ position, arm, combination })),
   )
   const parsed = combinations.map(({ position, arm, combination }) => {
-    const { seed, ...rest } = withScriptDefaults(mergeSections(defaults, combination))
+    const { seed, ...rest } = withScriptData(withScriptDefaults(mergeSections(defaults, combination)))
     const seeds = Array.isArray(seed) ? seed : [seed]
     const repeated = seeds.map((seed) => parse(seed === undefined ? rest : { ...rest, seed }, position, arm))
     return { settings: repeated[0] as ArmSettings, seeds: repeated.map(({ seed }) => seed) }

@@ -1,4 +1,5 @@
 /** What the settings of an arm mean if its members train with a script. */
+import { existsSync } from 'node:fs'
 import { withTrainerDefaults } from '../../protocols/protocol-table.ts'
 import type { Effect } from '../../settings/effects.ts'
 import { valueAt } from '../../util/settings-table.ts'
@@ -22,6 +23,13 @@ export function protocolTextOf({ trainer, privacy, agreement: { protocol } }: Ar
 export function withScriptDefaults(stated: Section): Section {
   if (stated.trainer === undefined || valueAt(stated, ['training', 'momentum']) !== undefined) return stated
   return mergeSections({ training: { scriptMomentum: 0 } }, stated)
+}
+
+/** For a script, a stated `mnist` is a path like any other. It gets a spelling that differs from the default. */
+export function withScriptData(stated: Section): Section {
+  const isPath = stated.trainer !== undefined && valueAt(stated, ['task', 'data']) === 'mnist'
+  const isUsed = isPath && valueAt(stated, ['task', 'datasets']) === undefined && existsSync('mnist')
+  return isUsed ? mergeSections(stated, { task: { data: './mnist' } }) : stated
 }
 
 const ofTraining = [
@@ -51,6 +59,13 @@ export const scriptArmEffects: readonly Effect<ArmSettings>[] = [
     ['model', 'backend', 'agreement.growingBatch', ...ofTraining.map((name) => `training.${name}`)],
     'the script has its own model and optimiser. Pass values to it under config',
   ),
+  {
+    paths: ['task.data'],
+    whyNone: ({ settings }) =>
+      settings.trainer !== undefined && scriptDatasets(settings).length === 0
+        ? 'a script gets no built-in data, and the working directory has nothing of that name'
+        : undefined,
+  },
   idleUnderScript(['evaluation.members'], 'all honest scripts evaluate, as in a real swarm'),
   {
     paths: ['training.momentum'],

@@ -1,10 +1,11 @@
 /** Scenarios with the field `trainer`: real scripts and the real client, in virtual time. */
 import assert from 'node:assert/strict'
-import { readdir, readFile, writeFile } from 'node:fs/promises'
-import { join } from 'node:path'
+import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises'
+import { basename, join } from 'node:path'
 import { test } from 'node:test'
 import { readScenarioFile } from '../../../src/commands/research/scenario-file.ts'
 import { defineScenario, initScenario, type ScenarioInput, simulateSwarm } from '../../../src/lab.ts'
+import { decodeSafetensors } from '../../../src/model/files/safetensors.ts'
 import { openWeightFile } from '../../../src/record/weights.ts'
 import { selectRuns } from '../../../src/research/report/runs.ts'
 import { quoteWord } from '../../../src/util/shell-command.ts'
@@ -28,6 +29,11 @@ async function simulate(fields: Partial<ScenarioInput>, trainerTimeoutMs?: numbe
   const swarmFile = join(directory, 'swarm.yaml')
   await initScriptFile(swarmFile)
   return simulateSwarm(swarmFile, { ...averaging, ...fields }, { directory, trainerTimeoutMs })
+}
+
+async function runFolders(directory: string): Promise<string[]> {
+  const names = await readdir(join(directory, 'out/runs'))
+  return names.sort().map((name) => join(directory, 'out/runs', name))
 }
 
 async function assertEnded(pidFile: string): Promise<void> {
@@ -86,8 +92,84 @@ test('a sweep gives scripts their inputs, shows their metrics, and keeps results
   assert.ok((await readdir(join(directory, 'out'))).includes('metric-weight.svg'))
   assert.ok(!(await readdir(directory)).includes('checkpoint'))
 
+  const [first, , crashed] = await runFolders(directory)
+  assert.deepEqual(await readdir(`${first}`), ['peer-1.log', 'peer-2.log', 'peer-3.log', 'peer-4.log'])
+  assert.equal(await readFile(`${first}/peer-4.log`, 'utf8'), 'about to go on\n')
+  assert.match(await readFile(`${crashed}/peer-4.log`, 'utf8'), /^about to crash\n/)
+
   const resumed = await new MedoidProcess(directory, 'simulate', ...flags, '--arm=2').succeeds()
   assert.match(resumed, /1 of which already have results.*scale=1.* 5\.5 /s)
+})
+
+test("--save-models keeps each run's model, and never an outdated one", async () => {
+  const directory = await temporaryDirectory()
+  const sweep = async (scale: number[], ...flags: string[]) => {
+    const scenario = { name: 'mine', ...averaging, n: 2, seed: 1, config: { scale } }
+    await writeFile(join(directory, 'scenario.yaml'), JSON.stringify(scenario))
+    return new MedoidProcess(
+      directory,
+      'simulate',
+      'scenario.yaml',
+      '--out=out',
+      '--no-page',
+      ...flags,
+    ).succeeds()
+  }
+
+  assert.doesNotMatch(await sweep([2], '--save-models'), /warning/)
+  // The stored run becomes arm 2.
+  await sweep([4, 2], '--save-models')
+  const folders = await runFolders(directory)
+  const weights = []
+  for (const folder of folders) {
+    const { tensors } = decodeSafetensors(await readFile(join(folder, 'model.safetensors')))
+    weights.push([basename(folder).slice(0, -17), tensors[0]?.name, tensors[0]?.values[0]])
+  }
+  // From 8, an eighth of the way to 6 or 3 remains.
+  assert.deepEqual(weights, [
+    ['arm-1-seed-1', 'w', 6.25],
+    ['arm-2-seed-1', 'w', 3.625],
+  ])
+
+  await sweep([4, 2], '--arm=1', '--rerun')
+  assert.deepEqual(await readdir(`${folders[0]}`), ['peer-1.log', 'peer-2.log', 'replaced.safetensors'])
+  assert.match(
+    await sweep([4, 2], '--save-models'),
+    /No model was saved for 1 of the stored runs. Add --rerun/,
+  )
+
+  const homeless = new MedoidProcess(directory, 'simulate', 'scenario.yaml', '--save-models')
+  assert.notEqual(await homeless.ended(), 0)
+  assert.match(homeless.errors, /COMMAND_.*--save-models.*--out/)
+})
+
+test('a run whose logs cannot be written keeps its result, and warns', async () => {
+  const directory = await temporaryDirectory()
+  await mkdir(join(directory, 'out'))
+  await writeFile(join(directory, 'out/runs'), "the user's file")
+  await writeFile(join(directory, 'scenario.yaml'), JSON.stringify({ name: 'mine', ...averaging, n: 2 }))
+
+  const flags = ['--out=out', '--no-page', '--save-models']
+  const output = await new MedoidProcess(directory, 'simulate', 'scenario.yaml', ...flags).succeeds()
+
+  assert.match(output, /logs are incomplete.*The model was not saved/s)
+})
+
+test('a data set named mnist reaches the script, if the scenario names it', async () => {
+  const directory = await temporaryDirectory()
+  const arms = [{ task: { data: 'mnist' } }, {}]
+  await writeFile(
+    join(directory, 'scenario.yaml'),
+    JSON.stringify({ name: 'mine', ...averaging, n: 2, seed: 1, arms }),
+  )
+  const sweep = (...flags: string[]) =>
+    new MedoidProcess(directory, 'simulate', 'scenario.yaml', '--no-page', ...flags).succeeds()
+
+  assert.match(await sweep('--arm=1'), /task\.data.*a script gets no built-in data/)
+
+  await writeFile(join(directory, 'mnist'), '16')
+  // From 8, an eighth of the way remains: to 16, or without data to the members' mean number.
+  assert.match(await sweep(), /weight +site\n.* 15 +1\.5\n.* 2\.31\d* +1\.5\n/)
 })
 
 test('a comparison shows the metric of a script that has neither loss nor accuracy', async () => {

@@ -10,11 +10,14 @@ import type { ModelScore } from '../../../research/runs/arm-learners.ts'
 import { type CodedError, isCodedError } from '../../../util/coded-error.ts'
 import { silentLog } from '../../../util/log.ts'
 import type { ScriptFolders } from '../../shared/script-folders.ts'
+import type { RunFiles } from './run-files.ts'
 import { scoreOfScript } from './script-score.ts'
 
 export interface MemberScriptOptions {
   readonly command: string
   readonly folders: ScriptFolders
+  /** Receives the script's output. */
+  readonly files: RunFiles | undefined
   readonly run: ScriptRunFacts
   /** Whether the run has attackers. */
   readonly isAttacked: boolean
@@ -141,6 +144,9 @@ export class MemberScript {
   }
 
   #keepLine(line: string): void {
+    const { files, folders, run } = this.#options
+    files?.addLine(run.member, folders.withOriginalPaths(line))
+
     this.#lastLines.push(line)
     if (this.#lastLines.length > keptLines) this.#lastLines.shift()
   }

@@ -1,5 +1,4 @@
 /** Runs an arm with a built-in model, an ONNX file or a training script. */
-import type { CopySource } from '../../../project/snapshot.ts'
 import {
   type ArmResult,
   type RunArmOptions,
@@ -7,11 +6,10 @@ import {
   type SimulatedScriptOptions,
 } from '../../../research/runs/run-arm.ts'
 import type { ArmSettings } from '../../../research/scenarios/scenario-schema.ts'
+import type { SweepParts } from './run-script-arm.ts'
 
 /** What a sweep sends to the process of each run. */
-export interface SweepScriptOptions extends SimulatedScriptOptions {
-  readonly snapshot?: CopySource | undefined
-}
+export type SweepScriptOptions = SimulatedScriptOptions & SweepParts
 
 /**
  * Simulates one arm. A run that diverges or stalls is returned as a result, and does not throw.
@@ -22,15 +20,15 @@ export async function runAnyArm(settings: ArmSettings, options: RunArmOptions = 
   return runArmOfSweep(settings, options)
 }
 
-/** Like `runAnyArm`, but scripts get copies of the sweep's `snapshot`. */
+/** Like `runAnyArm`, but scripts get copies of the sweep's snapshot, and their logs may be kept. */
 export async function runArmOfSweep(
   settings: ArmSettings,
   options: RunArmOptions,
-  snapshot?: CopySource,
+  sweep: SweepParts = {},
 ): Promise<ArmResult> {
   if (settings.trainer === undefined) return runArm(settings, options)
 
   // Only scripts need the daemon's modules, which are slow to load.
   const { runScriptArm } = await import('./run-script-arm.ts')
-  return runScriptArm(settings, settings.trainer, options, snapshot)
+  return runScriptArm(settings, settings.trainer, options, sweep)
 }

@@ -18,7 +18,14 @@ import type { ArmSettings } from '../../../research/scenarios/scenario-schema.ts
 import { scriptDatasets } from '../../../research/scenarios/script-arm.ts'
 import { openScriptFolders, scenarioWords } from '../../shared/script-folders.ts'
 import { isSweepFile } from '../sweep-directory.ts'
+import { type RunFileOptions, RunFiles } from './run-files.ts'
 import { SimulatedScripts } from './simulated-scripts.ts'
+
+/** What a run gets only within a sweep. */
+export interface SweepParts {
+  readonly snapshot?: CopySource | undefined
+  readonly kept?: RunFileOptions | undefined
+}
 
 /** A daemon allows a day. A simulation has many runs, and a user who waits for them. */
 const defaultTimeoutMs = 600_000
@@ -31,7 +38,7 @@ export async function runScriptArm(
   settings: ArmSettings,
   command: string,
   options: RunArmOptions,
-  snapshot?: CopySource,
+  { snapshot, kept }: SweepParts = {},
 ): Promise<ArmResult> {
   const { directory = '.', scratch, trainerTimeoutMs = defaultTimeoutMs } = options
   const arm = resolveArm(settings)
@@ -54,19 +61,26 @@ export async function runScriptArm(
     scratch,
     signal,
   })
-  await using swarm = new SimulatedScripts(arm, { command, folders, timeoutMs, failure })
+  const files = kept && new RunFiles(kept, settings.n)
+  await using swarm = new SimulatedScripts(arm, { command, folders, files, timeoutMs, failure })
 
   // The simulator ignores an attacker's errors. If its script has failed, neither a result nor a stall is an answer.
-  const result = await train(arm, swarm, options).finally(() => signal.throwIfAborted())
+  const result = await train(arm, swarm, options, files).finally(() => signal.throwIfAborted())
   const warnings = [
     ...swarm.warnings,
+    ...(files?.warnings ?? []),
     ...(await swarm.checkCommonFiles()),
     ...(await folders.checkOriginals()),
   ]
   return warnings.length === 0 ? result : { ...result, warnings }
 }
 
-async function train(arm: ResolvedArm, swarm: SimulatedScripts, options: RunArmOptions): Promise<ArmResult> {
+async function train(
+  arm: ResolvedArm,
+  swarm: SimulatedScripts,
+  options: RunArmOptions,
+  files: RunFiles | undefined,
+): Promise<ArmResult> {
   const members = await swarm.start()
   await using memory = swarm.openMemory()
 
@@ -76,9 +90,12 @@ async function train(arm: ResolvedArm, swarm: SimulatedScripts, options: RunArmO
 
   let model: string | undefined
   const onTrained = async (position: number, learner: Learner) => {
-    model ??= await digestOfTensors(
-      unflatten(await learner.parameters(), swarm.member(position).trainer.layout),
-    )
+    if (model === undefined) {
+      const { trainer } = swarm.member(position)
+      const parameters = await learner.parameters()
+      model = await digestOfTensors(unflatten(parameters, trainer.layout))
+      await files?.saveModel(trainer, parameters)
+    }
     await options.onTrained?.(position, learner)
     await swarm.finish(position)
   }

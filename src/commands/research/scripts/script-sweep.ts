@@ -1,5 +1,4 @@
 /** What the runs of a sweep share if they start scripts. */
-import { availableParallelism } from 'node:os'
 import { realPlaceOf } from '../../../project/paths.ts'
 import type { Run } from '../../../research/report/runs.ts'
 import { scriptDatasets } from '../../../research/scenarios/script-arm.ts'
@@ -12,9 +11,11 @@ import { MemoryGate } from '../memory-gate.ts'
 import { isSweepFile } from '../sweep-directory.ts'
 import { watchDataCaches } from './data-caches.ts'
 import type { SweepScriptOptions } from './run-any-arm.ts'
+import { runFolder } from './run-folder.ts'
+import { shareCores } from './share-cores.ts'
 
 export interface ScriptSweep extends AsyncDisposable {
-  readonly options: SweepScriptOptions
+  optionsOf(run: Run): SweepScriptOptions
   /** Absent if the user has chosen `--jobs`. */
   readonly gate: MemoryGate | undefined
 }
@@ -24,6 +25,7 @@ interface SweepFlags {
   readonly trace?: string | undefined
   readonly jobs?: number | undefined
   readonly trainerTimeout?: number | undefined
+  readonly saveModels?: boolean | undefined
 }
 
 /**
@@ -33,7 +35,7 @@ interface SweepFlags {
  */
 export async function openScriptSweep(
   runs: readonly Run[],
-  { out, trace, jobs, trainerTimeout }: SweepFlags,
+  { out, trace, jobs, trainerTimeout, saveModels = false }: SweepFlags,
   print: (line: string) => void,
   signal: AbortSignal,
 ): Promise<ScriptSweep | undefined> {
@@ -46,6 +48,12 @@ export async function openScriptSweep(
     print('Scripts run in temporary copies of this directory, so the files that they save are not kept.')
   if (copiesByRun.includes(0))
     print("With workdir: original, scripts can overwrite your files, and runs can find each other's.")
+
+  const cores = shareCores(
+    arms.map(({ n }) => n),
+    jobs,
+  )
+  if (cores.advice !== undefined) print(cores.advice)
 
   await using stack = new AsyncDisposableStack()
   const datasets = [...new Set(arms.flatMap(scriptDatasets))]
@@ -62,7 +70,7 @@ export async function openScriptSweep(
           datasets,
           isOwn: (path) => ownPaths.includes(path) || isSweepFile(path),
           copies,
-          copiesAtOnce: Math.min(copies, mostOfRun * (jobs ?? availableParallelism())),
+          copiesAtOnce: Math.min(copies, mostOfRun * cores.jobs),
           words: scenarioWords,
           print,
           scratch,
@@ -79,12 +87,14 @@ export async function openScriptSweep(
   }
   const opened = stack.move()
   return {
-    options: {
+    optionsOf: (run) => ({
       snapshot: snapshot?.source,
       scratch,
       trainerTimeoutMs: trainerTimeout && 1000 * trainerTimeout,
-    },
-    gate: jobs === undefined ? new MemoryGate(freeMemory() ?? memoryLimit() / 2, onLimit) : undefined,
+      kept: out === undefined ? undefined : { folder: runFolder(out, run), savesModel: saveModels },
+    }),
+    gate:
+      jobs === undefined ? new MemoryGate(freeMemory() ?? memoryLimit() / 2, onLimit, cores.jobs) : undefined,
     [Symbol.asyncDispose]: () => opened.disposeAsync(),
   }
 }

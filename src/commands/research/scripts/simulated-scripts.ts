@@ -1,6 +1,5 @@
 /** The scripts of one simulated run. They are founded, checked and set up by the functions that daemons use. */
 import { mkdir, writeFile } from 'node:fs/promises'
-import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
 import { minMeasuredRounds, needsMeasuring } from '../../../agreement/measuring-round.ts'
 import { isLargeModel } from '../../../agreement/model-buffers.ts'
@@ -34,9 +33,10 @@ import { foundingModel } from '../../swarm/founding-model.ts'
 import { withModelOf } from '../../swarm/up-trainer.ts'
 import { commonStatistics } from './common-statistics.ts'
 import { MemberScript, type MemberScriptOptions } from './member-script.ts'
+import { threadsOfScript } from './share-cores.ts'
 import { openSimulationMemory } from './simulation-memory.ts'
 
-type SharedOptions = Pick<MemberScriptOptions, 'command' | 'folders' | 'timeoutMs' | 'failure'>
+type SharedOptions = Pick<MemberScriptOptions, 'command' | 'folders' | 'files' | 'timeoutMs' | 'failure'>
 
 export class SimulatedScripts implements AsyncDisposable {
   readonly #arm: ResolvedArm
@@ -140,8 +140,7 @@ export class SimulatedScripts implements AsyncDisposable {
     const { settings } = this.#arm
     const datasets = scriptDatasets(settings)
     const gpuVariablesOf = shareGpus(settings.n)
-    // The number of threads can change a framework's rounding. So it is that of a rehearsal, whatever `--jobs` is.
-    const threads = Math.max(1, Math.floor(availableParallelism() / settings.n))
+    const threads = threadsOfScript(settings.n)
 
     for (let position = 0; position < settings.n; position++) {
       const member = position + 1

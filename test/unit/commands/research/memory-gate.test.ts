@@ -3,6 +3,22 @@ import { test } from 'node:test'
 import { setImmediate } from 'node:timers/promises'
 import { type Admission, MemoryGate } from '../../../../src/commands/research/memory-gate.ts'
 
+test('no more runs start than the cores allow, and memory is not blamed', async () => {
+  const gate = new MemoryGate(1000, () => assert.fail('memory suffices'), 2)
+  const admitted: Admission[] = []
+  for (let run = 0; run < 4; run++)
+    void gate.enter().then((admission) => {
+      admitted.push(admission)
+      admission.setBytes(1)
+    })
+  await setImmediate()
+  assert.equal(admitted.length, 2)
+
+  admitted[0]?.[Symbol.dispose]()
+  await setImmediate()
+  assert.equal(admitted.length, 3)
+})
+
 for (const [bytes, jobs] of [
   [100, 4],
   [300, 2],
