@@ -287,7 +287,7 @@ import keras, medoid, numpy
 base = keras.Sequential([keras.layers.BatchNormalization()])
 model = keras.Sequential([keras.Input([2]), base, keras.layers.Dense(1)])
 model.compile("adam", "mse")
-x, y = numpy.random.rand(8, 2), numpy.random.rand(8)
+x, y = numpy.random.rand(18, 2), numpy.random.rand(18)
 """
 
 JAX_MODEL = """
@@ -327,7 +327,7 @@ def test_keras_measures(daemon, tmp_path, backend, preloaded):
     loop = """
 with medoid.join(model) as swarm:
     while swarm.receive():
-        model.fit(x, y, batch_size=3, verbose=0)
+        model.fit(x, y, batch_size=8, verbose=0)
         assert numpy.allclose(base.get_weights()[2], x.mean(0)) or swarm.round != 2
         swarm.send()
 """
