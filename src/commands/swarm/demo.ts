@@ -60,8 +60,8 @@ export function withLearnSizes(flags: DemoFlags, isDefault: (option: string) => 
   }
 }
 
-/** Enough for an accuracy above 0.9. */
-const introSteps = 100
+/** Enough for an accuracy of about 0.9, in the time that `--quick` takes. */
+const introSteps = 70
 
 /** Chooses LEARN with MDA, unless the user has chosen a protocol, or an option that works only under the default one. */
 export function withIntroDefaults(flags: DemoFlags, isDefault: (option: string) => boolean): DemoFlags {

@@ -14,9 +14,9 @@ const defaults = {
 }
 
 for (const [given, expected] of [
-  [{}, 'mda: 5 peers, 1 attacking, 100 rounds'],
+  [{}, 'mda: 5 peers, 1 attacking, 70 rounds'],
   [{ attack: 'alie', steps: 9 }, 'mda: 5 peers, 1 attacking, 9 rounds'],
-  [{ byzantine: 2 }, 'mda: 9 peers, 2 attacking, 100 rounds'],
+  [{ byzantine: 2 }, 'mda: 9 peers, 2 attacking, 70 rounds'],
   [{ peers: 4, byzantine: 1 }, 'default: 4 peers, 1 attacking, 20 rounds'],
   [{ attack: 'alie,ipm' }, 'default: 7 peers, 2 attacking, 20 rounds'],
   [{ attack: 'ipm:claim=huge' }, 'default: 7 peers, 2 attacking, 20 rounds'],
