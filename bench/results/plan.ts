@@ -185,7 +185,6 @@ export const measuringRuns: readonly PlannedRun[] = [
   ...['five-scripts', 'stack', 'resnet'].flatMap((task) => measuredByDefault(task, threeSeeds)),
   ...measuredByDefault('satellite', satelliteSeeds),
   ...runs('seven-residual', [unmeasuredDefault], [margin], threeSeeds),
-  ...runs('seven-residual', ['default'], inBothModes(margin), threeSeeds),
   ...runs('whole-resnet', ['default'], [trueSizes, inTrainMode(margin)], oneSeed),
   ...runs('whole-resnet', [unmeasuredDefault], [trueSizes], oneSeed),
   ...runs('stack-0.1', ['learn-mda'], [inTrainMode(bestResponse)], threeSeeds),
