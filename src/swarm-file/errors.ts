@@ -22,6 +22,11 @@ export type SwarmProblem =
       readonly isVaried?: boolean
     }
   | { readonly code: 'SWARM_UNFIT_RATE'; readonly sentence: string }
+  | {
+      readonly code: 'SWARM_MISSING_DEFENCES'
+      readonly settings: readonly string[]
+      readonly harms: readonly string[]
+    }
   | { readonly code: 'SWARM_BAD_ROLES'; readonly reason: string }
   | { readonly code: 'DAEMON_WRONG_RULE'; readonly setting: string; readonly given?: string | undefined }
   | { readonly code: 'DAEMON_HARD_MASK' }
@@ -51,6 +56,13 @@ export const swarmSentences: Sentences<SwarmProblem> = {
   SWARM_BAD_VALUE: ({ field, value, allowed }) => `${field} is ${printable(value)} and must be ${allowed}.`,
   /** Warning: The learning rate seems meant for another optimiser. */
   SWARM_UNFIT_RATE: ({ sentence }) => sentence,
+  /**
+   * Warning: A script's swarm lacks a defence that `medoid init --script` writes.
+   *
+   * `agreement.measuringRound: false` declines that round.
+   */
+  SWARM_MISSING_DEFENCES: ({ settings, harms }) =>
+    `The swarm lacks defences that a training script needs, so an attacker can ${harms.join(', and ')}. For a new run, create the swarm file with medoid init --script and your other options, or set ${settings.join(' and ')}.`,
   /** `membership.peers` is too short to fill the swarm. */
   SWARM_LIST_TOO_SHORT: ({ members, listed }) =>
     `The list membership.peers has ${listed} peers, and the swarm has ${members} members with its founder. List at least ${members - 1} others, or set membership.policy to open.`,

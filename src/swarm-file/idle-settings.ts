@@ -9,7 +9,7 @@ import type { CodedError } from '../util/coded-error.ts'
 import { valueAt } from '../util/settings-table.ts'
 import { swarmError } from './errors.ts'
 import type { ResolvedSwarm } from './resolve-swarm.ts'
-import { changeOthers, whyNoEffect } from './script-effects.ts'
+import { changeOthers, type NoEffect, whyNoEffect } from './script-effects.ts'
 import { type SwarmSettings, settingRows } from './swarm-schema.ts'
 
 /** Values that ask for nothing. `own` says that members have their own data, which holds for every script. */
@@ -39,14 +39,8 @@ export function idleSettingWarnings(
   counts = (_: readonly string[]) => true,
 ): CodedError[] {
   const idle = new Map<string, { paths: string[]; reason: string; remedy: string }>()
-  for (const { path, fallback } of settingRows()) {
-    const names = path.split('.')
-    const value = valueAt(swarm.settings, names)
-    const noEffect = whyNoEffect(path, swarm)
-    if (noEffect === undefined || isNeutral(path, value, swarm) || !counts(names)) continue
-    const { reason, remedy, isFinal } = noEffect
-    const isWritten = isFinal && valueAt(swarm.written, names) !== undefined
-    if (!isWritten && JSON.stringify(value) === JSON.stringify(fallback)) continue
+  for (const { path, reason, remedy } of findIdleForScripts(swarm)) {
+    if (!counts(path.split('.'))) continue
     const { paths = [] } = idle.get(reason + remedy) ?? {}
     idle.set(reason + remedy, { paths: [...paths, path], reason, remedy })
   }
@@ -54,6 +48,24 @@ export function idleSettingWarnings(
     ...idle.values().map((problem) => swarmError({ code: 'SWARM_NO_EFFECT', ...problem })),
     ...warningsOf(idleProtocolParameters(swarm).filter(({ path }) => counts(path.split('.')))),
   ]
+}
+
+/** Returns the paths of the chosen settings that no script uses, whatever the other settings are. */
+export function idleScriptSettings(swarm: ResolvedSwarm): string[] {
+  return findIdleForScripts(swarm).flatMap(({ path, isFinal }) => (isFinal ? path : []))
+}
+
+function findIdleForScripts(swarm: ResolvedSwarm): (NoEffect & { readonly path: string })[] {
+  return settingRows().flatMap(({ path, fallback }) => {
+    const names = path.split('.')
+    const value = valueAt(swarm.settings, names)
+    const noEffect = whyNoEffect(path, swarm)
+    if (noEffect === undefined || isNeutral(path, value, swarm)) return []
+
+    const isWritten = noEffect.isFinal && valueAt(swarm.written, names) !== undefined
+    const isChosen = isWritten || JSON.stringify(value) !== JSON.stringify(fallback)
+    return isChosen ? { path, ...noEffect } : []
+  })
 }
 
 /** `medoid init` writes a schedule of steps for MNIST, whatever else the user chooses. So a file does not show who chose these. */

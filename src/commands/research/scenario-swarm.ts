@@ -7,6 +7,7 @@ import { defaultWireLimits } from '../../peer/limits/pulls.ts'
 import { scenarioError } from '../../research/errors.ts'
 import { scenarioRows } from '../../research/scenarios/scenario-schema.ts'
 import { mergeSections, type Section } from '../../research/scenarios/sweep.ts'
+import { idleScriptSettings } from '../../swarm-file/idle-settings.ts'
 import { isOwnRuleSetting } from '../../swarm-file/own-rule-setting.ts'
 import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
 import { parseSettingsYaml, parseSwarmFile, readSwarmFile } from '../../swarm-file/swarm-file.ts'
@@ -62,6 +63,8 @@ export async function readScenarioSwarm(scenario: Section, scenarioPath: string)
     ? { what: `its setting ${unsupported}`, remedy: 'Remove it from a copy of that file.' }
     : findObstacle(swarm, isSet, standIn)
   if (obstacle !== undefined) throw scenarioError({ code: 'SCENARIO_CANNOT_SIMULATE', path, ...obstacle })
+  // The scenario's own values get their warning under the table.
+  const unused = hasScript ? idleScriptSettings(swarm).filter((field) => !isSet(field)) : []
   const notes = [
     ...(hasOwnLearner(swarm) && !isSet('trainer')
       ? [
@@ -69,6 +72,11 @@ export async function readScenarioSwarm(scenario: Section, scenarioPath: string)
         ]
       : []),
     ...(others.length > 0 ? [`the simulation ignores these settings: ${others.join(', ')}`] : []),
+    ...(unused.length > 0
+      ? [
+          `these settings have no effect, because a script has its own data, model and optimiser: ${unused.join(', ')}`,
+        ]
+      : []),
   ]
   return {
     swarmPath: path,

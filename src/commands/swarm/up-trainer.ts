@@ -27,6 +27,7 @@ import type { SwarmSettings } from '../../swarm-file/swarm-schema.ts'
 import type { CodedError } from '../../util/coded-error.ts'
 import { logLineOf } from '../../util/log.ts'
 import { commandError } from '../shared/errors.ts'
+import { missingDefencesWarning } from './defaults/missing-defences.ts'
 import { environmentForWeights, type FoundingModel, foundingModel } from './founding-model.ts'
 
 export interface TrainerFlags
@@ -123,7 +124,11 @@ async function found(given: ResolvedSwarm, options: TrainerFlags) {
   const model = await foundingModel(learner, given, { stored, founder, log: options.log })
   if (model.inherited !== undefined && membership === undefined)
     await keepInheritedStatistics(options.data, model.inherited)
-  return { origin: { kind: 'found', swarm: withModelOf(model, given) } as const, learner }
+
+  const swarm = withModelOf(model, given)
+  const undefended = missingDefencesWarning({ ...given, ...swarm }, learner.layout)
+  if (undefended !== undefined) options.log.warn(...logLineOf(undefended))
+  return { origin: { kind: 'found', swarm } as const, learner }
 }
 
 /** Completes the swarm file with the model of a stored run. Returns undefined if that run has another file. */

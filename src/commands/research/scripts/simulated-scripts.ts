@@ -29,6 +29,7 @@ import { type ResolvedSwarm, resolveSwarm } from '../../../swarm-file/resolve-sw
 import { silentLog } from '../../../util/log.ts'
 import { shareGpus } from '../../rehearsal/gpu-sharing.ts'
 import { sharedEnvironment } from '../../rehearsal/member-process.ts'
+import { missingDefencesWarning } from '../../swarm/defaults/missing-defences.ts'
 import { foundingModel } from '../../swarm/founding-model.ts'
 import { withModelOf } from '../../swarm/up-trainer.ts'
 import { commonStatistics } from './common-statistics.ts'
@@ -92,6 +93,8 @@ export class SimulatedScripts implements AsyncDisposable {
     for (const member of this.#members) await member.attempt(() => this.#admit(member.trainer))
 
     this.#warnIfTooShortToMeasure(founder)
+    const undefended = missingDefencesWarning(this.#swarm, founder.layout)
+    if (undefended !== undefined) this.#warnings.push(undefended.message)
     await this.#combineStatistics()
     const learners = await Promise.all(this.#members.map((_, position) => this.#openLearner(position)))
 
