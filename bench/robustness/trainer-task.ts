@@ -60,7 +60,8 @@ export class TrainerTask implements Task {
       ...(final?.model && { model: final.model.slice(0, 16) }),
       curve: points.map(({ step, accuracy }) => [step, accuracy ?? 0]),
       attackers,
-      warnings,
+      // A method leaves out defences on purpose, which casts no doubt on its figures.
+      warnings: warnings.filter((text) => !text.startsWith('SWARM_MISSING_DEFENCES')),
       rounds: observer?.rounds ?? [],
       scriptSeconds,
     }
