@@ -185,8 +185,7 @@ export const measuringRuns: readonly PlannedRun[] = [
   ...['five-scripts', 'stack', 'resnet'].flatMap((task) => measuredByDefault(task, threeSeeds)),
   ...measuredByDefault('satellite', satelliteSeeds),
   ...runs('seven-residual', [unmeasuredDefault], [margin], threeSeeds),
-  ...runs('whole-resnet', ['default'], [trueSizes, inTrainMode(margin)], oneSeed),
-  ...runs('whole-resnet', [unmeasuredDefault], [trueSizes], oneSeed),
+  ...runs('whole-resnet', ['default'], [trueSizes], oneSeed),
   ...runs('stack-0.1', ['learn-mda'], [inTrainMode(bestResponse)], threeSeeds),
 ]
 
