@@ -1,5 +1,5 @@
 /** The folders of tools that cannot simply be linked, because a copy would then work on the original project. */
-import { existsSync } from 'node:fs'
+import { existsSync, lstatSync } from 'node:fs'
 import { basename, dirname, join, relative, sep } from 'node:path'
 import type { CopyEntry } from './copy-entries.ts'
 import { entryNames } from './list-folder.ts'
@@ -14,11 +14,18 @@ export function entriesOfShared(path: string, project: string): CopyEntry[] {
   return [{ kind: 'shared', path }]
 }
 
-/** Even `git status` rewrites the index for the files of a copy. And git refuses a HEAD that links to a file. */
-function entriesOfGit(folder: string): CopyEntry[] {
-  const inner = entryNames(folder).map((name): CopyEntry => {
+/** A commit, a tag or a stash changes these folders. Git's objects are large, and a command only adds to them. */
+const changingGitFolders = ['refs', 'reftable', 'logs']
+
+/** Even `git status` rewrites the index for the files of a copy. */
+function entriesOfGit(folder: string, copiesAll = false): CopyEntry[] {
+  const inner = entryNames(folder).flatMap((name): CopyEntry[] => {
     const path = join(folder, name)
-    return ['HEAD', 'index'].includes(name) ? { kind: 'file', path, bytes: 0 } : { kind: 'shared', path }
+    const stats = lstatSync(path, { throwIfNoEntry: false })
+    if (stats?.isFile()) return [{ kind: 'file', path, bytes: stats.size }]
+
+    const isCopied = stats?.isDirectory() && (copiesAll || changingGitFolders.includes(name))
+    return isCopied ? entriesOfGit(path, true) : [{ kind: 'shared', path }]
   })
   return [{ kind: 'folder', path: folder }, ...inner]
 }
