@@ -26,7 +26,8 @@ with medoid.join(model, lambda: {"loss": nn.functional.cross_entropy(model(x), y
 
 def test_the_attacker_gets_the_margin_in_every_round_and_is_in_time(tmp_path, preloaded):
     (tmp_path / "train.py").write_text(SCRIPT)
-    medoid(tmp_path, "init", "swarm.yaml", "--script", "--set=training.steps=4")
+    unmeasured = "--set=agreement.measuringRound=false"
+    medoid(tmp_path, "init", "swarm.yaml", "--script", "--set=training.steps=4", unmeasured)
     options = ["--attack=margin:claim=huge", "--report=report.json", "--no-page"]
     done = medoid(tmp_path, "rehearse", "--swarm=swarm.yaml", *options, f"--trainer='{preloaded.torch()}' train.py")
     assert done.returncode == 0, done

@@ -3,7 +3,7 @@ import { balancedLossName } from './label-skew.ts'
 import type { FinalStatus } from './report.ts'
 
 export const batchNormAdvice = (trainer?: string): string =>
-  `advice: attackers can shift this model's BatchNorm statistics. Train with ${balancedLossName(trainer)}, and set agreement.measuringRound: docs/guides/scripts.md#batchnorm`
+  `advice: attackers can shift this model's BatchNorm statistics. Train with ${balancedLossName(trainer)}, and let the run end with a measuring round (agreement.measuringRound): docs/guides/scripts.md#batchnorm`
 
 export function needsFrozenBatchNorm(
   f: number,

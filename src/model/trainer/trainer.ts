@@ -382,6 +382,11 @@ export class Trainer implements ExternalLearner {
   }
 
   #checkMeasurement({ report, hasMoved, hasMovedStatistics }: Training): void {
+    if (this.movesStatistics === false && !hasMovedStatistics && !report.measured)
+      this.#log.info(
+        "the script's BatchNorm statistics are frozen, so the measuring round has no effect. With agreement.measuringRound: false, the last round trains",
+      )
+
     // Statistics that training does not move are frozen, and stay so.
     const isMeasured = hasMovedStatistics
       ? !hasMoved && report.measured !== false

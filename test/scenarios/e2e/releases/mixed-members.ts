@@ -95,8 +95,9 @@ for (const [name, { n, f, old, isFresh, isLearn }] of Object.entries(cases).filt
 
     await writeFile(slow, '')
     swarm.install(old, earlier)
-    // `init --learn` writes settings of 0.10.0. The default protocol must admit the members without the option.
-    await swarm.found(isFresh && isLearn ? ['--oldest-member', version] : [])
+    // `init --script` writes a setting of 0.10.0, and `init --learn` later ones.
+    const needsOption = isLearn || version !== '0.10.0'
+    await swarm.found(isFresh && needsOption ? ['--oldest-member', version] : [])
     if (knowsCommitments && f > 0 && !isLearn)
       assert.match(await readFile(join(directory.path, 'swarm.yaml'), 'utf8'), /^ +commitReveal: auto/m)
     await swarm.untilAllTrain(9)
