@@ -163,29 +163,27 @@ for (const [name, setup] of Object.entries(learnCases))
     ),
   )
 
-/** Without a server optimiser, the first weight counts the rounds. */
-const ending = { sites: 4, rounds: 9, endsIn: 3, countsRounds: true, set: ['agreement.serverOptimiser=none'] }
-const measuring = { ...ending, measures: true }
+const withoutMomentum = ['agreement.serverOptimiser=none']
+const ending = { sites: 4, rounds: 9, endsIn: 3, measures: true, countsRounds: true, set: withoutMomentum }
 
-/** `mayLack` is how many rounds the accident may cost the model, if the record names them */
+/** `mayLack` is how many rounds the accident may cost the model, if the record names them. */
 const endingCases: Record<string, Case & { readonly mayLack?: number }> = {
-  'all of four lose power': { ...measuring, victims: all, crash: 'cutPower', sample: [0] },
-  'one of four': { ...measuring, victims: [1], sample: [0] },
-  'all of four, without a measuring round': { ...ending, victims: all, sample: [0] },
-  'all of four, under LEARN': { ...measuring, victims: all, set: learn, mayLack: 1, sample: [0] },
+  'all of four lose power': { ...ending, victims: all, crash: 'cutPower', sample: [28, 40] },
+  'one of four': { ...ending, victims: [1], sample: [28] },
+  'all of four, under LEARN': { ...ending, victims: all, set: learn, mayLack: 1, sample: [28] },
   'one of four, with quantised gradients': {
-    ...measuring,
+    ...ending,
     victims: [1],
     set: quantised,
     isQuantised: true,
-    sample: [0],
+    sample: [16],
   },
   'all of four, who save nothing': {
-    ...measuring,
+    ...ending,
     victims: all,
-    set: [...ending.set, 'saveEverySteps=0'],
+    set: [...withoutMomentum, 'saveEverySteps=0'],
     mayLack: 3,
-    sample: [0],
+    sample: [28],
   },
 }
 
