@@ -34,7 +34,7 @@ test('every run has the settings that follow from medoid init', () => {
 })
 
 test('the journal has exactly the planned runs, and no attacker warned that its attack was weakened', () => {
-  // docs/results.md names the run in which an honest script was wrongly warned.
+  // docs/results.md says that an honest script can wrongly be warned.
   const effectsOfAttacks = ['diverged', 'MODEL_TRAINER_IGNORES_MODEL']
   const planned = new Set(plan.map(nameOf))
   for (const line of lines) {
