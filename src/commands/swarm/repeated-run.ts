@@ -19,6 +19,9 @@ export function repeatedRunLines(data: string, peer: PeerId, settings: Settings)
       'to train from the start, every member passes a new directory with --data, which keeps this run',
       'the founder starts with --swarm FILE, and the others with the new join command that it prints',
       ...(isNamed ? [`the swarm lists this member, so first copy ${keyPath(data)} into that directory`] : []),
+      ...(membership.policy === 'listed' && !isNamed
+        ? ['the swarm lists the others, so each first copies its identity.key into its new directory']
+        : []),
       // A ledger knows a run by its swarm's id, which stays if the founder keeps its key.
       ...(privacy
         ? ['first change name in the swarm file; the new run spends more of the privacy budget']
