@@ -7,6 +7,7 @@ import { type TestContext, test } from 'node:test'
 import { shortOrFull } from './length.ts'
 import {
   type Accident,
+  crashDuringEnd,
   crashInEachRound,
   crashInRoundTwo,
   crashOnce,
@@ -14,7 +15,7 @@ import {
   failRead,
   warnInRoundTwo,
 } from './oracle/accidents.ts'
-import { assertCostsOneRound, assertUnchanged, type Outcome, play } from './oracle/oracle.ts'
+import { assertCostsOneRound, assertEndsWhole, assertUnchanged, type Outcome, play } from './oracle/oracle.ts'
 import type { Setup } from './oracle/sites.ts'
 
 interface Case extends Setup {
@@ -74,12 +75,21 @@ const cases: Record<string, Case> = {
 
 const learn = ['agreement.protocol=learn', 'agreement.rule=median', 'agreement.modelRule=trmean']
 const limited = [...learn, 'synchrony.roundLimitMs=1h']
+const quantised = [...learn, 'agreement.gradientBits=4', 'agreement.equalModels=true']
 const all = [1, 0, 2, 3]
 
 /** Nine rounds cross the end of a block. */
 const learnCases: Record<string, Case> = {
   'one of four': { sites: 4, victims: [1], rounds: 9, set: learn, sample: [14] },
   'the slowest of four, with a limit': { sites: 4, victims: [2], set: limited, ...late, sample: [1] },
+  'one of four, quantised': {
+    sites: 4,
+    victims: [1],
+    rounds: 9,
+    set: quantised,
+    isQuantised: true,
+    sample: [14],
+  },
   'two of four': { sites: 4, victims: [1, 0], set: learn, sample: [8, 40] },
   'all of four lose power': {
     sites: 4,
@@ -151,6 +161,37 @@ for (const [name, setup] of Object.entries(learnCases))
     tryPoints(t, { accident: crashOnce, countsRounds: true, ...setup }, (outcome) =>
       assertCostsOneRound(setup, outcome),
     ),
+  )
+
+/** Without a server optimiser, the first weight counts the rounds. */
+const ending = { sites: 4, rounds: 9, endsIn: 3, countsRounds: true, set: ['agreement.serverOptimiser=none'] }
+const measuring = { ...ending, measures: true }
+
+/** `mayLack` is how many rounds the accident may cost the model, if the record names them */
+const endingCases: Record<string, Case & { readonly mayLack?: number }> = {
+  'all of four lose power': { ...measuring, victims: all, crash: 'cutPower', sample: [0] },
+  'one of four': { ...measuring, victims: [1], sample: [0] },
+  'all of four, without a measuring round': { ...ending, victims: all, sample: [0] },
+  'all of four, under LEARN': { ...measuring, victims: all, set: learn, mayLack: 1, sample: [0] },
+  'one of four, with quantised gradients': {
+    ...measuring,
+    victims: [1],
+    set: quantised,
+    isQuantised: true,
+    sample: [0],
+  },
+  'all of four, who save nothing': {
+    ...measuring,
+    victims: all,
+    set: [...ending.set, 'saveEverySteps=0'],
+    mayLack: 3,
+    sample: [0],
+  },
+}
+
+for (const [name, { mayLack = 0, ...setup }] of Object.entries(endingCases))
+  test(`an early end keeps its last round: ${name}`, { skip: isLeftOut(`early end: ${name}`) }, (t) =>
+    tryPoints(t, { accident: crashDuringEnd, ...setup }, (outcome) => assertEndsWhole(outcome, mayLack)),
   )
 
 const warnedCases: Record<string, Case> = {

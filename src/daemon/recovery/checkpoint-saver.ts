@@ -30,17 +30,18 @@ export class CheckpointSaver {
 
   /** See `RecoveryParts.saveTransferred`. */
   async saveTransferred(): Promise<void> {
-    if (this.#options.latest.hasUnsavedTransfer) await this.#saveProgress()
+    if (this.#options.latest.hasUnsavedTransfer) await this.saveProgress()
   }
 
   async saveLongStep(pace: StepPace): Promise<void> {
-    if (pace.endStep()) await this.#saveProgress()
+    if (pace.endStep()) await this.saveProgress()
 
     // On a slow disk, saving must not make every step look long.
     pace.beginStep()
   }
 
-  async #saveProgress(): Promise<void> {
+  /** See `Recovery.saveProgress`. */
+  async saveProgress(): Promise<void> {
     const { latest, settings } = this.#options
     const { step, isBlend } = latest.model
     if (settings.saveEverySteps === 0) return

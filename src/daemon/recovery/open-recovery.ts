@@ -9,6 +9,7 @@
 import { type ExactReturns, openExactReturns } from '../../local-steps/returning/exact-returns.ts'
 import type { Resuming } from '../../local-steps/saved/open-resuming.ts'
 import type { Step } from '../../messaging/mesh.ts'
+import type { Attestation } from '../../peer/services/claims.ts'
 import type { Witnesses } from '../../peer/services/witnesses.ts'
 import { canReturn } from '../../protocols/recovery-method.ts'
 import { traitsOf } from '../../protocols/traits.ts'
@@ -20,7 +21,7 @@ import { createModelSource } from './create-model-source.ts'
 import { createRules } from './create-rules.ts'
 import { fileTimeoutMs, modelBytes } from './handover.ts'
 import { LatestModel } from './latest-model.ts'
-import { digestOfModel } from './model-digest.ts'
+import { attestationOf, digestOfModel } from './model-digest.ts'
 import type { StepModel } from './model-source.ts'
 import { openSavedRound } from './open-saved-round.ts'
 import { otherMembersOf } from './other-members.ts'
@@ -54,6 +55,10 @@ export interface Recovery extends RecoveryParts {
   readonly savedStep: Step
   /** Saves the model of the last complete step, from which this peer continues after a restart. */
   readonly save: () => Promise<void>
+  /** Like `save`, unless the swarm saves nothing in mid-run. A full disk is no error. */
+  readonly saveProgress: () => Promise<void>
+  /** This member's model from before an early end, if that lacks the last round. */
+  readonly modelWithoutLastRound: Attestation | undefined
 }
 
 /** Returns undefined if the protocol does not let members return, and in an evaluation, which a restart simply repeats. */
@@ -96,6 +101,9 @@ export async function openRecovery(
   const saver = new CheckpointSaver({ latest, resuming, settings, log })
   if (keepsPositions) kept.returns = openReturns(options, witnesses, rules, latest)
 
+  // After an early end, no round is saved, and the repeated one may be a whole measuring pass.
+  if (own.origin === 'memory' && own.endedRound === 'held') await saver.saveProgress()
+
   return {
     mesh: reservingMesh,
     greeter: mesh.greeter,
@@ -121,7 +129,10 @@ export async function openRecovery(
       served.release((_, step) => step < model.step - window)
     },
 
+    modelWithoutLastRound: own.endedRound === 'lacking' ? await attestationOf(own.model) : undefined,
+
     save: () => saver.save(),
+    saveProgress: () => saver.saveProgress(),
     saveTransferred: () => saver.saveTransferred(),
     saveLongStep: pace && (() => saver.saveLongStep(pace)),
   }

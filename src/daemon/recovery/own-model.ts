@@ -18,12 +18,16 @@ export interface FoundModel {
    * - `initial`: the learner's untrained weights, as on the first start, or after the loss of the checkpoint.
    */
   readonly origin: 'memory' | 'checkpoint' | 'earlier-run' | 'initial'
+  /**
+   * For a model from before an early end: whether it has the round with which the run ends. Its step no longer shows
+   * that (`reopenIfEnded`).
+   */
+  readonly endedRound?: 'held' | 'lacking'
 }
 
 export async function findOwnModel(data: string, options: OpenRecoveryOptions): Promise<FoundModel> {
   const { swarm, membership, mesh, learner, kept } = options
-  if (kept.latest !== undefined)
-    return { origin: 'memory', model: reopenIfEnded(kept.latest, kept.steps, options) }
+  if (kept.latest !== undefined) return { origin: 'memory', ...reopened(kept.latest, kept.steps, options) }
 
   const bytes = 4 * swarm.plan.dimension
   const buffer = new Float32Array(mesh.scratch?.allocate(bytes) ?? new ArrayBuffer(bytes))
@@ -31,7 +35,7 @@ export async function findOwnModel(data: string, options: OpenRecoveryOptions): 
 
   const checkpoint = await readCheckpoint(data, membership.signed.roster.run, buffer, mesh.scratch)
   if (checkpoint !== undefined)
-    return { origin: 'checkpoint', model: reopenIfEnded(checkpoint, checkpoint.steps, options) }
+    return { origin: 'checkpoint', ...reopened(checkpoint, checkpoint.steps, options) }
 
   const { continues } = swarm.settings
   if (continues !== undefined && !wasAdmittedLater(options)) {
@@ -62,6 +66,16 @@ export function reopenIfEnded(
   const { steps } = swarm.settings.training
   if (!isEnded || plannedSteps === steps) return model
   return { ...model, step: Math.min(model.step, steps - 1) }
+}
+
+function reopened(
+  found: StepModel,
+  plannedSteps: Step | undefined,
+  options: OpenRecoveryOptions,
+): Omit<FoundModel, 'origin'> {
+  const model = reopenIfEnded(found, plannedSteps, options)
+  if (model === found) return { model }
+  return { model, endedRound: found.step > model.step ? 'held' : 'lacking' }
 }
 
 /** The learner holds the initial weights only until this process loads another model. */

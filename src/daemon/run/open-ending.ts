@@ -26,6 +26,8 @@ export const signaturesMs: Milliseconds = 3_000
 
 export interface Ending {
   readonly isWanted: () => boolean
+  /** Whether this member or a majority wants the step that has just been taken to be the last. */
+  readonly isNear: () => boolean
   /** Records what a member's note says. */
   readonly hear: (member: PeerId, isWanted: boolean) => void
   /** Stores the vote of the operator or the script, or withdraws it. @throws DAEMON_CANNOT_END */
@@ -65,6 +67,7 @@ export async function openEnding(
   let stored = Promise.resolve()
   return {
     isWanted,
+    isNear: () => isWanted() || voters().length >= rosters.current.majority,
     hear: (member, wish) => void wishes.set(member, wish),
     async vote(wish) {
       const refuse = (reason: string) => daemonError({ code: 'DAEMON_CANNOT_END', reason })

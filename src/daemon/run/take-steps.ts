@@ -1,4 +1,5 @@
 /** Follows the protocol step by step: records each report, and evaluates and saves the model at intervals. */
+import { needsMeasuring } from '../../agreement/measuring-round.ts'
 import type { StepReport } from '../../agreement/step-report.ts'
 import type { Step } from '../../messaging/mesh.ts'
 import type { Log } from '../../util/log.ts'
@@ -89,6 +90,9 @@ async function takeSteps(options: TrainOptions, signal: AbortSignal): Promise<un
       await save(step)
       savedAt = mesh.clock.now()
     }
+    // A restart could not make up for the last trained round: the step after it only measures, or closes the run.
+    const precedesMeasuring = step + 1 === training.steps && needsMeasuring(swarm.plan, options.layout)
+    if (saves && (precedesMeasuring || options.ending.isNear())) await options.recovery?.saveProgress()
     await options.ending.afterStep(step, signal)
     startedAt = performance.now()
     transferredMs = transferMs()

@@ -20,6 +20,10 @@ export const crashOnce: Accident = (...call) =>
 export const crashInRoundTwo: Accident = (...call) =>
   crashAtPoint((round) => (round === 2 ? 'anew' : 'none'), ...call)
 
+/** Crashes the victims once. The points run from the round in which the scripts ask for the end, until they are done. */
+export const crashDuringEnd: Accident = (stage, setup, ...rest) =>
+  crashAtPoint((round) => (round < (setup.endsIn ?? 0) ? 'none' : 'on'), stage, setup, ...rest)
+
 /** @param pointsOf whether the points of a round count from 0 again, or on, or not at all */
 function crashAtPoint(
   pointsOf: (round: number) => 'anew' | 'on' | 'none',

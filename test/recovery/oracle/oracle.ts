@@ -12,6 +12,7 @@ import { setTimeout } from 'node:timers/promises'
 import type { DaemonOptions } from '../../../src/daemon/start/options.ts'
 import { StatusTracker } from '../../../src/daemon/status/status-tracker.ts'
 import type { Learner } from '../../../src/model/learner.ts'
+import { countRounds, type Rounds } from '../../../src/record/rounds.ts'
 import { sha256, toHex } from '../../../src/util/digest.ts'
 import { bytesOf } from '../../../src/util/typed-array.ts'
 import { recordOf } from '../../virtual/listed-swarm.ts'
@@ -39,6 +40,10 @@ export interface Outcome {
   readonly missing: ReadonlyMap<number, readonly number[]>
   /** For each site's record, the number of rounds that it confirms for each member. */
   readonly recorded: readonly (readonly (number | undefined)[])[]
+  /** The round with which the members have ended the run early. */
+  readonly endedAfter: number | undefined
+  /** The rounds that the model lacks according to the founder's record. */
+  readonly lacking: Rounds
 }
 
 const digestOf = (model: Float32Array) => toHex(sha256(bytesOf(model)))
@@ -66,7 +71,9 @@ export async function play(setup: Setup, prepare: (stage: Stage) => void = () =>
     const models = await Promise.all(learners.map((one) => one.parameters()))
     const records = await Promise.all(swarm.machines.map(recordOf))
     const recorded = records.map(({ members }) => members.map(({ observed }) => observed?.trained))
-    outcome.resolve({ models, completed, missing, recorded })
+    const endedAfter = swarm.at(0).status?.ending?.step
+    const lacking = records[0]?.lackingRounds ?? []
+    outcome.resolve({ models, completed, missing, recorded, endedAfter, lacking })
   })
   return outcome.promise
 }
@@ -99,6 +106,14 @@ export function assertCostsOneRound(setup: Setup, { models, completed, missing }
     const counted = [...completed].filter((round) => !missing.get(round)?.includes(site))
     assert.ok(counted.length >= least, `site ${site} counts only in the rounds ${counted}`)
   }
+}
+
+/** The model has the round with which the run ends, and every other round that the record does not name. */
+export function assertEndsWhole({ models, endedAfter, lacking }: Outcome, mayLack: number): void {
+  assert.ok(endedAfter !== undefined, 'the run has not ended early')
+  assert.ok(countRounds(lacking) <= mayLack, `the model lacks the rounds ${lacking.join(' and ')}`)
+  const roundsInModels = models.map(([count = 0]) => Math.round(count))
+  assert.deepEqual(new Set(roundsInModels), new Set([endedAfter - countRounds(lacking)]))
 }
 
 /** Returns a list that always has the learner of each site's latest process. */

@@ -44,6 +44,10 @@ export interface Setup {
   readonly set?: readonly string[]
   /** Whether the first weight grows by 1 in each round that is in the model. */
   readonly countsRounds?: boolean
+  /** Whether the model has BatchNorm, and the swarm a measuring round. */
+  readonly measures?: boolean
+  /** The round in which all scripts ask for the end. @default none */
+  readonly endsIn?: number
 }
 
 const rate = 0.1
@@ -54,7 +58,8 @@ export function consortiumOf({
   every,
   rounds = 3,
   slowestMs = 1_500,
-  set,
+  set = [],
+  measures,
 }: Setup): Consortium {
   // Site 0 has committed before site 1 is back from any crash, and site 2 still trains when site 1 has committed.
   const trainingMs = [300, 700, slowestMs]
@@ -63,7 +68,8 @@ export function consortiumOf({
     f: Math.floor((sites - 1) / 3),
     rounds,
     every,
-    set,
+    set: [...set, ...(measures ? ['agreement.measuringRound=true'] : [])],
+    statistics: measures ? 2 : 0,
     dimension: isQuantised ? 10_240 : 8,
     isLarge: isQuantised ?? false,
     sites: Array.from({ length: sites }, (_, site) => ({
@@ -93,6 +99,8 @@ export function startScript(
 ): ExternalLearner {
   const consortium = consortiumOf(setup)
   const learner = siteLearner(consortium, site)
+  const { dimension, statistics = 0 } = consortium
+  const ending = Promise.withResolvers<void>()
   const timed = wrapLearner(learner, {
     async load(parameters, options) {
       if (setup.loadMs && setup.victims.includes(site)) await setTimeout(setup.loadMs)
@@ -106,6 +114,7 @@ export function startScript(
     size: () => Number(consortium.sites[site]?.size),
     async gradient(options) {
       onTraining(options.step, await learner.parameters())
+      if (options.step >= (setup.endsIn ?? Number.POSITIVE_INFINITY)) ending.resolve()
       const gradient = await learner.gradient(options)
       if (setup.countsRounds) gradient[0] = -1 / rate
       await setTimeout(consortium.sites[site]?.trainingMs)
@@ -116,7 +125,11 @@ export function startScript(
   return {
     ...timed,
     firstModel,
-    layout: layoutOf([{ name: 'weights', shape: [consortium.dimension] }]),
+    wantsToEnd: ending.promise,
+    layout: layoutOf([
+      { name: 'weights', shape: [dimension - statistics] },
+      ...(statistics > 0 ? [{ name: 'norm.running_var', shape: [statistics] }] : []),
+    ]),
     script: scriptModelOf(consortium),
     ...(setup.openMs && lives.length > 1 && { setMember: () => setTimeout(setup.openMs) }),
     ...(setup.isPrivate && { isPrivate: true, keepPrivate: async (choose) => void choose(1_000) }),

@@ -74,6 +74,8 @@ export interface Consortium {
   readonly serverOptimiser?: 'none' | 'adam' | undefined
   /** How many of the model's last values are an exact tensor. */
   readonly exact?: number | undefined
+  /** How many of the values after those are running statistics. */
+  readonly statistics?: number | undefined
   readonly every?: number | undefined
   /** Further settings, as for `--set`. */
   readonly set?: readonly string[] | undefined
@@ -102,8 +104,8 @@ export const bytesPerMsOf = ({ mbitPerSecond = Number.POSITIVE_INFINITY }: Conso
 
 export const firstModel = 'a'.repeat(64)
 
-export const scriptModelOf = ({ exact = 0 }: Consortium): ScriptModel => ({
-  buffers: exact,
+export const scriptModelOf = ({ exact = 0, statistics = 0 }: Consortium): ScriptModel => ({
+  buffers: exact + statistics,
   frozen: 'none',
   ...(exact > 0 && { exact: { values: exact, names: 'exact' } }),
 })
