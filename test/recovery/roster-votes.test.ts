@@ -1,6 +1,7 @@
-/** Votes on the roster under the default protocol, across lost members and restarts. */
+/** Votes on the roster across lost members and restarts. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { quadraticLearner } from '../../src/model/quadratic-learner.ts'
 import type { Machine } from '../virtual/machine.ts'
 import { simulateDaemons, type VirtualSwarm } from '../virtual/swarm.ts'
 
@@ -85,4 +86,25 @@ test('a vote survives a restart, and a member can cast the last vote for its own
     assert.match(await leaves.members('remove', leaves.id), /^decided/m)
     await swarm.until(() => leaves.life.outcome === 'DAEMON_REMOVED' && stays.status?.swarm.n === 1)
     await hearEachOther(swarm, [stays])
+  }))
+
+test('LEARN with quantised gradients goes on after a member is replaced, whose place seeds its rounding', () =>
+  simulateDaemons(1, async (swarm) => {
+    const dimension = 10_240
+    const center = Float32Array.from({ length: dimension }, (_, k) => 1 + Math.sin(k) / 2)
+    swarm.createLearner = () => quadraticLearner({ center, schedule: { kind: 'constant', rate: 0.1 } })
+    const agreement = { protocol: 'learn', rule: 'median', gradientBits: 4, equalModels: true } as const
+    const [lost, ...voters] = await swarm.gather({ model: dimension, agreement })
+    assert.ok(lost)
+    for (const machine of swarm.machines) machine.gradientMs = 1_000
+    await swarm.until(() => swarm.machines.every(({ step }) => step >= 4))
+    assert.match(lost.life.log, /4 bits/)
+
+    lost.kill()
+    const added = await startCandidate(swarm, swarm.at(1))
+    for (const voter of voters) await voter.members('replace', lost.id, added.id)
+    await hearEachOther(swarm, [...voters, added])
+
+    const { model = [] } = added.life.gradients[0] ?? {}
+    assert.ok(Number(model[0]) > 0.3, 'the new member trains from the model of four rounds or more')
   }))

@@ -1,7 +1,7 @@
 /** Five sites classify texts by logistic regression under `init --script --learn`. Each site has its own words. */
 import type { Attack } from '../../../src/attack/parse-attack.ts'
 import type { LearnRule } from '../../../src/commands/shared/choices.ts'
-import { newSwarm, withLearnDefaults } from '../../../src/commands/swarm/init.ts'
+import { newSwarm, withFlagDefaults } from '../../../src/commands/swarm/init.ts'
 import { type Learner, wrapLearner } from '../../../src/model/learner.ts'
 import { quadraticLearner } from '../../../src/model/quadratic-learner.ts'
 import type { Protocol } from '../../../src/protocols/protocol.ts'
@@ -29,6 +29,8 @@ interface Trial {
   readonly seed?: number
   /** The vocabulary of each site. @default one of its own */
   readonly vocabularies?: readonly number[]
+  /** Values after the bias stay unused. They make the model large enough for quantised gradients. @default none */
+  readonly dimension?: number
 }
 
 /** Nine words in ten have the parity of the label. */
@@ -48,9 +50,9 @@ const logit = (model: Float32Array, { rows }: Text) =>
   rows.reduce((sum, row) => sum + (model[row] as number), 0)
 
 /** Like a script, it returns the change of an epoch as its gradient. */
-function learnerOf(texts: readonly Text[]): Learner {
+function learnerOf(texts: readonly Text[], dimension: number): Learner {
   const inner = quadraticLearner({
-    center: new Float32Array(bias + 1),
+    center: new Float32Array(dimension),
     schedule: { kind: 'constant', rate: 1 },
   })
   return wrapLearner(inner, {
@@ -69,10 +71,10 @@ function learnerOf(texts: readonly Text[]): Learner {
 /** Returns the model, its test accuracy at the honest sites, and the tensors that each site has reported as held. */
 export async function learnWords(
   learn: LearnRule,
-  { set = [], attack, seed = 1, vocabularies = sites }: Trial = {},
+  { set = [], attack, seed = 1, vocabularies = sites, dimension = bias + 1 }: Trial = {},
 ) {
-  const assignments = ['n=5', `model=${bias + 1}`, 'training.steps=12', `seed=${seed}`, ...set]
-  const written = newSwarm(withLearnDefaults(assignments, { learn, script: true }))
+  const assignments = ['n=5', `model=${dimension}`, 'training.steps=12', `seed=${seed}`, ...set]
+  const written = newSwarm(withFlagDefaults(assignments, { learn, script: true }))
   const lookupTables = chooseTables(written, { layout, tables: ['words'] })
   const swarm = resolveSwarm({ ...written.settings, lookupTables })
   const textsOf = (site: number, use: string) =>
@@ -86,7 +88,7 @@ export async function learnWords(
   }
   const { models } = await runSimulatedSwarm({
     ...simulationOptions({ ...swarm, protocol }),
-    learner: (site) => learnerOf(textsOf(site, 'training')),
+    learner: (site) => learnerOf(textsOf(site, 'training'), dimension),
     ...(attack && { attacks: new Map([[sites.length - 1, attack]]) }),
   })
 

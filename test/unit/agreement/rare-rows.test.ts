@@ -42,3 +42,24 @@ test('under the median, sites report rows that fewer than half of them use', asy
   assert.deepEqual((await learnWords('median', { vocabularies: [0, 0, 1, 1, 2] })).held, everySite)
   assert.deepEqual((await learnWords('median', { vocabularies: [0, 0, 0, 1, 1] })).held, ['words', 'words'])
 })
+
+const large = { dimension: 10_240 }
+
+test('quantised gradients keep rare rows beside the bias, which every text moves', async () => {
+  const exact = await learnWords('mda', { ...large, set: ['agreement.gradientBits=32'] })
+  const { accuracy, held, model } = await learnWords('mda', large)
+  assert.notDeepEqual(model, exact.model)
+  assert.ok(accuracy > exact.accuracy - 0.01, `${accuracy} against ${exact.accuracy}`)
+  assert.deepEqual(held, [])
+})
+
+test('rounding neither invents a held tensor nor hides one', async () => {
+  for (const learn of ['mda', 'median'] as const)
+    for (const seed of [1, 2, 3])
+      assert.deepEqual((await learnWords(learn, { ...large, seed, vocabularies: [0, 0, 0, 0, 0] })).held, [])
+
+  assert.deepEqual(
+    (await learnWords('mda', { ...large, set: ['agreement.tableLeeway=false'] })).held,
+    everySite,
+  )
+})
