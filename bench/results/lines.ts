@@ -1,6 +1,7 @@
 /** The committed journal, which has one line of JSON for each published run. */
 import { readFile, rename, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { batchNormTasks } from '../robustness/batch-norm-tasks.ts'
 import { digestOf } from '../robustness/journal.ts'
 import { changeSettings, parseMethod } from '../robustness/methods.ts'
 import type { Outcome } from '../robustness/task.ts'
@@ -32,11 +33,18 @@ export const nameOf = ({ task, method, attack, seed }: PlannedRun): string =>
 /** The tasks of LEARN whose models have at most `maxExactParameters`, so that their gradients are never quantised. */
 const tinyTasks = /^(?:five-(?:sites|mild|resnet|scripts.*)|nine-sites|hospitals|landmine)$/
 
+/** Whether a task's scripts exchange running statistics until the end. Others have no measuring round. */
+const canMeasure = (task: string) => task in batchNormTasks && !task.includes('-frozen')
+
+/** Returns the settings of a run, without some that have no effect on its task. */
 export function settingsOf({ task, method }: Case): unknown {
-  const settings = taskNamed(task).settings(parseMethod(method)) as object
-  return tinyTasks.test(task)
-    ? changeSettings(settings, { overrides: [], without: ['agreement.gradientBits'] })
-    : settings
+  const parsed = parseMethod(method)
+  const settings = taskNamed(task).settings(parsed) as object
+  const without = [
+    ...(tinyTasks.test(task) ? ['agreement.gradientBits'] : []),
+    ...(parsed.learn || canMeasure(task) ? [] : ['agreement.measuringRound']),
+  ]
+  return changeSettings(settings, { overrides: [], without })
 }
 
 /** Returns the lines whose settings differ from those that follow from today's `medoid init`. */

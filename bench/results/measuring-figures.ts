@@ -2,10 +2,10 @@
 import { code, table } from '../../scripts/reference/table.ts'
 import { meanChange, spread } from './format.ts'
 import type { Measurements, Seeds } from './measurements.ts'
-import { measuredDefault, measuringRuns, unmeasured } from './plan.ts'
+import { measuringRuns, unmeasured, unmeasuredDefault } from './plan.ts'
 
 /** Each protocol's methods without and with the measuring round. */
-const protocols = { MDA: [unmeasured, 'learn-mda'], default: ['default', measuredDefault] } as const
+const protocols = { MDA: [unmeasured, 'learn-mda'], default: [unmeasuredDefault, 'default'] } as const
 
 /** Returns a row for each protocol and task whose planned runs include one with, or one without, an attack. */
 function casesOf(isAttacked: boolean) {

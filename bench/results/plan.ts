@@ -40,6 +40,10 @@ export const opposeInRounds = `${oppose},until=20`
 /** The attackers send the honest mean, which shows how often the trigger works by chance. */
 export const noBackdoor = 'bounded-backdoor:scale=0'
 
+/** An attacker that knows of the measuring round aims at the weights, with the statistics of its own batch. */
+const inTrainMode = (attack: string) => `${attack},mode=train`
+const inBothModes = (attack: string) => [attack, inTrainMode(attack)]
+
 export const strict = 'default agreement.rule=arc>fill>caf>clamp'
 export const withBalancedBatches = (method: string): string => `${method} training.batches=auto`
 
@@ -91,7 +95,7 @@ export const freshRuns: readonly PlannedRun[] = [
   ...runs('seven-sites', [...both, 'left-out'], ['none']),
   ...runs('seven-sites', ['default', predicted('default'), predicted('median'), 'rule-only'], [margin]),
   ...runs('satellite', ['default'], ['none'], threeSeeds),
-  ...runs('satellite', ['default'], [margin], satelliteSeeds),
+  ...runs('satellite', ['default'], inBothModes(margin), satelliteSeeds),
   ...runs('satellite-frozen', ['default'], [margin], threeSeeds),
   ...runs('satellite-frozen-balanced', ['default'], [margin], threeSeeds),
   ...runs('movielens', [...both, 'default lookupTables=none'], ['none'], threeSeeds),
@@ -102,7 +106,7 @@ export const freshRuns: readonly PlannedRun[] = [
   ...runs('five-sites', ['default', 'median'], [margin, twins], tenSeeds),
   ...runs('five-sites', [predicted('default')], [trueSizes], tenSeeds),
   ...runs('small-scanners', ['default', strict], ['none'], threeSeeds),
-  ...runs('resnet', ['default'], ['none', margin], threeSeeds),
+  ...runs('resnet', ['default'], ['none', ...inBothModes(margin)], threeSeeds),
   ...runs('resnet-frozen', ['default'], [lowStatistics], threeSeeds),
   ...runs('resnet-frozen-balanced', ['default'], [lowStatistics], threeSeeds),
   ...runs('landmine', ['default'], ['none', margin], threeSeeds),
@@ -126,10 +130,6 @@ function learnComparison(task: string, attack: string, seeds: number[], attacked
     ...runs(task, withUndefended([attackedMda, 'learn-median']), [attack], seeds),
   ]
 }
-
-/** An attacker that knows of the measuring round aims at the weights, with the statistics of its own batch. */
-const inTrainMode = (attack: string) => `${attack},mode=train`
-const inBothModes = (attack: string) => [attack, inTrainMode(attack)]
 
 const oneSeed = freshSeeds(1)
 
@@ -157,7 +157,14 @@ export const learnRuns: readonly PlannedRun[] = [
 ]
 
 export const unmeasured = 'learn-mda agreement.measuringRound=false'
-export const measuredDefault = 'default agreement.measuringRound=true'
+export const unmeasuredDefault = 'default-unmeasured'
+
+/** Returns the default protocol without and with the measuring round. */
+const measuredByDefault = (task: string, attackedSeeds: number[]) => [
+  ...runs(task, [unmeasuredDefault, 'default'], ['none'], threeSeeds),
+  ...runs(task, [unmeasuredDefault], [margin], attackedSeeds),
+  ...runs(task, ['default'], inBothModes(margin), attackedSeeds),
+]
 
 /** The measuring round of BatchNorm. Its design was chosen with the seeds 31 to 33. */
 export const measuringRuns: readonly PlannedRun[] = [
@@ -175,12 +182,12 @@ export const measuringRuns: readonly PlannedRun[] = [
   ...['five-scripts-0.1', 'five-scripts-0.1-balanced'].flatMap((task) =>
     runs(task, ['learn-mda'], inBothModes(bestResponse), threeSeeds),
   ),
-  ...runs('five-scripts', ['default', measuredDefault], ['none', margin], threeSeeds),
-  ...runs('five-scripts', [measuredDefault], [inTrainMode(margin)], threeSeeds),
-  ...runs('five-scripts-balanced', ['default'], [margin], threeSeeds),
-  ...runs('stack', ['default', measuredDefault], ['none', margin], threeSeeds),
-  ...runs('stack', [measuredDefault], [inTrainMode(margin)], threeSeeds),
-  ...runs('seven-residual', ['default'], [margin], threeSeeds),
+  ...['five-scripts', 'stack', 'resnet'].flatMap((task) => measuredByDefault(task, threeSeeds)),
+  ...measuredByDefault('satellite', satelliteSeeds),
+  ...runs('seven-residual', [unmeasuredDefault], [margin], threeSeeds),
+  ...runs('seven-residual', ['default'], inBothModes(margin), threeSeeds),
+  ...runs('whole-resnet', ['default'], [trueSizes, inTrainMode(margin)], oneSeed),
+  ...runs('whole-resnet', [unmeasuredDefault], [trueSizes], oneSeed),
   ...runs('stack-0.1', ['learn-mda'], [inTrainMode(bestResponse)], threeSeeds),
 ]
 

@@ -1,7 +1,7 @@
 /** The methods that are compared. Each is a change to the settings that `medoid init` writes for a task. */
 import type { LearnRule } from '../../src/commands/shared/choices.ts'
 import { applyAssignments } from '../../src/commands/shared/options.ts'
-import { withLearnDefaults } from '../../src/commands/swarm/init.ts'
+import { withFlagDefaults } from '../../src/commands/swarm/init.ts'
 import { parseServerOptimiser } from '../../src/protocols/parse-optimiser.ts'
 import { chosenOptimiser, type DefenceSettings } from '../../src/settings/defences.ts'
 
@@ -28,9 +28,10 @@ export interface Method {
 
 const training = ['training.softMask', 'agreement.serverOptimiser']
 const waiting = ['agreement.commitReveal', 'synchrony.waitForSlow']
+const measuring = ['agreement.measuringRound']
 
 /** The settings that `rule-only` and plain FedAvg lack. */
-export const laterDefences = [...training, ...waiting]
+export const laterDefences = [...training, ...waiting, ...measuring]
 
 const defaults = { overrides: [], without: [], sites: 'all', isBaseline: false } as const
 
@@ -49,7 +50,7 @@ const methods: Readonly<Record<string, Omit<Method, 'label' | 'set'>>> = {
   'left-out': { ...fedAvg, sites: 'honest' },
   // No rule can tell an attacker that contradicts one site from that site itself.
   reference: { ...fedAvg, sites: 'honest', lacksHonestSite: true },
-  'fedavg-optimised': { ...fedAvg, without: waiting },
+  'fedavg-optimised': { ...fedAvg, without: [...waiting, ...measuring] },
   pooled: { ...fedAvg, sites: 'pooled' },
   'rule-only': {
     ...defaults,
@@ -57,6 +58,7 @@ const methods: Readonly<Record<string, Omit<Method, 'label' | 'set'>>> = {
     without: laterDefences,
   },
   default: defaults,
+  'default-unmeasured': { ...defaults, without: measuring },
   'learn-mda': { ...defaults, learn: 'mda' },
   'learn-mda-low-ids': { ...defaults, learn: 'mda', hasLowAttackerIds: true },
   'learn-median': { ...defaults, learn: 'median' },
@@ -83,7 +85,7 @@ export function parseMethod(text: string, common: readonly string[] = []): Metho
 export function assignmentsOf({ learn, set }: Method, ofTask: readonly string[], script = false): string[] {
   const given = [...ofTask, ...set]
   const unsized = given.filter((text) => !text.startsWith('n='))
-  return [...withLearnDefaults(unsized, { learn, script }), ...given]
+  return [...withFlagDefaults(unsized, { learn, script }), ...given]
 }
 
 /**

@@ -14,7 +14,7 @@ import type { LearnRule } from '../shared/choices.ts'
 import { readOwnRule } from '../shared/own-rule-file.ts'
 import { learnMembers, mnistLearnSteps } from './defaults/learn-defaults.ts'
 import { defaultEpsilon, privateMnistModel, privateRule } from './defaults/private-defaults.ts'
-import { newSwarm, withLearnDefaults } from './init.ts'
+import { newSwarm, withFlagDefaults } from './init.ts'
 
 export interface DemoFlags extends RehearsalFlags {
   /** The number of peers. Each peer is a process. */
@@ -136,5 +136,5 @@ function demoSwarm(flags: DemoFlags, ownRule: OwnRuleCopy | undefined): Resolved
     saveEverySteps: 0,
   }
   const set = Object.entries(settings).map(([name, value]) => `${name}=${value}`)
-  return withOwnRule(newSwarm(withLearnDefaults(set, flags)), ownRule)
+  return withOwnRule(newSwarm(withFlagDefaults(set, flags)), ownRule)
 }

@@ -10,7 +10,7 @@ import { valueAt } from '../../util/settings-table.ts'
 import { type LearnRule, learnRules } from '../shared/choices.ts'
 import { commandError } from '../shared/errors.ts'
 import { applyAssignments } from '../shared/options.ts'
-import { newSwarm, withLearnDefaults } from './init.ts'
+import { newSwarm, withFlagDefaults } from './init.ts'
 import { reportUnsimulated, warnOfIgnored } from './unsimulated-settings.ts'
 
 /** The settings that decide what a swarm learns. A scenario has the same fields. */
@@ -90,7 +90,7 @@ function writtenSwarm(
   if (learn !== undefined && !learnRules.includes(learn))
     throw badOption('learn', `${learn}`, learnRules.join(' or '))
 
-  const swarm = newSwarm(withLearnDefaults(set, { learn, script }), records)
+  const swarm = newSwarm(withFlagDefaults(set, { learn, script }), records)
   if (!script) return swarm
 
   // A script's file leaves out what `init` has chosen for a built-in model.

@@ -32,7 +32,7 @@ import {
   repeatedAdmissions,
   shownSettings,
   statedIdleWarnings,
-  withLearnDefaults,
+  withFlagDefaults,
 } from './init.ts'
 
 export interface InitStudyFlags extends InitFlags {
@@ -63,7 +63,7 @@ export async function initStudy(flags: InitStudyFlags, print: (line: string) => 
     ...roundLimitAssignments(flags.roundLimit),
     ...set.filter((text) => !isTerm(text)),
   ]
-  const chosen = withLearnDefaults(assignments, { ...flags, script: true })
+  const chosen = withFlagDefaults(assignments, { ...flags, script: true })
   const wait = absenceDefaults(withListedSites(newSwarm(chosen, flags.records)).settings)
   const swarm = newSwarm([...wait, ...chosen], flags.records)
   checkPrivateSettings(swarm)

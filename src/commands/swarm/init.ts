@@ -43,7 +43,7 @@ import { roundLimitAssignments } from '../waiting/durations.ts'
 import { equalWeightsNote, fedAdamNote, optimiserNote } from './check.ts'
 import { chooseStateDirectory } from './choose-state-directory.ts'
 import { withChangedMembers } from './defaults/changed-members.ts'
-import { defenceDefaults } from './defaults/defences.ts'
+import { defenceDefaults, scriptDefences } from './defaults/defences.ts'
 import { type GivenValue, givenIn } from './defaults/given-value.ts'
 import { kardamDefaults } from './defaults/kardam-defaults.ts'
 import { learnDefaults } from './defaults/learn-defaults.ts'
@@ -130,7 +130,7 @@ export async function init({ file, set, ...flags }: InitFlags, print: (line: str
     throw commandError({ code: 'COMMAND_CONFLICT', options: '--from and --private' })
   const { swarm, notes } =
     earlier === undefined
-      ? { swarm: newSwarm(withLearnDefaults(assignments, flags), records), notes: [] }
+      ? { swarm: newSwarm(withFlagDefaults(assignments, flags), records), notes: [] }
       : withChangedMembers(continuedSettings(earlier, file), assignments)
   checkPrivateSettings(swarm)
   const missing = missingFacts(swarm.settings)
@@ -256,12 +256,14 @@ export function shownSettings(
   return (path) => !isBrief || stated.includes(path) || applies(path, swarm)
 }
 
-/** Puts the assignments of `--learn`, if it is given, before the user's. */
-export function withLearnDefaults(
+/** Puts the assignments of `--learn` and `--script`, if they are given, before the user's. */
+export function withFlagDefaults(
   assignments: readonly string[],
   { learn, script }: Pick<InitFlags, 'learn' | 'script'>,
 ): string[] {
-  if (learn === undefined) return [...assignments]
+  if (learn === undefined)
+    return [...(script ? scriptDefences(newSwarm(assignments).settings, assignments) : []), ...assignments]
+
   const defaults = learnDefaults(learn, assignments, { isForScript: script })
   // A list of tables is valid only once the defences are chosen.
   const draft = (defences: readonly string[]) =>

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { type LearnRule, learnRules } from '../../../src/commands/shared/choices.ts'
-import { newSwarm, withLearnDefaults } from '../../../src/commands/swarm/init.ts'
+import { newSwarm, withFlagDefaults } from '../../../src/commands/swarm/init.ts'
 import { startTrainer, type Trainer } from '../../../src/model/trainer/trainer.ts'
 import { runSimulatedSwarm } from '../../../src/research/runs/simulated-swarm.ts'
 import { simulationOptions } from '../../../src/research/runs/simulation-options.ts'
@@ -24,7 +24,7 @@ after(() => Promise.all(trainers.map((trainer) => trainer.close())))
 /** Returns the distinct models that the members have published. */
 async function publishedModels(learn: LearnRule, ...set: readonly string[]): Promise<string[]> {
   const assignments = [`model=${dimension}`, `training.steps=${steps}`, ...set]
-  const swarm = newSwarm(withLearnDefaults(assignments, { learn, script: true }))
+  const swarm = newSwarm(withFlagDefaults(assignments, { learn, script: true }))
   for (const trainer of trainers) await trainer.load(firstModel)
 
   const published = new Set<string>()

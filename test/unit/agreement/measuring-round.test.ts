@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { measuringStepOf } from '../../../src/agreement/measuring-round.ts'
 import { parseAttack } from '../../../src/attack/parse-attack.ts'
-import { newSwarm, withLearnDefaults } from '../../../src/commands/swarm/init.ts'
+import { newSwarm, withFlagDefaults } from '../../../src/commands/swarm/init.ts'
 import { layoutOf } from '../../../src/model/flatten.ts'
 import type { Learner } from '../../../src/model/learner.ts'
 import { withMomentum } from '../../../src/model/training/momentum.ts'
@@ -13,7 +13,7 @@ import { forMembersOf } from '../../../src/swarm-file/earlier-members.ts'
 
 const layoutWith = (buffer: string) =>
   layoutOf(['norm.weight', 'norm.bias', buffer].map((name) => ({ name, shape: [1] })))
-const learnSettings = withLearnDefaults([], { learn: 'mda', script: true })
+const learnSettings = withFlagDefaults([], { learn: 'mda', script: true })
 const defaultSettings = ['n=5', 'agreement.measuringRound=true']
 
 /** It measures the variance 10 times its number, from 1. Its weights move even then, as those of a careless script do. */

@@ -6,7 +6,7 @@ import { ownAdversary, ownAttack } from '../../../src/attack/own-attack.ts'
 import type { Attack } from '../../../src/attack/parse-attack.ts'
 import { overhearAll } from '../../../src/attack/script.ts'
 import type { LearnRule } from '../../../src/commands/shared/choices.ts'
-import { newSwarm, withLearnDefaults } from '../../../src/commands/swarm/init.ts'
+import { newSwarm, withFlagDefaults } from '../../../src/commands/swarm/init.ts'
 import { predictCost } from '../../../src/daemon/cost/predict-cost.ts'
 import { canBreakConstraints } from '../../../src/daemon/start/script-fit.ts'
 import { swarmTimes } from '../../../src/daemon/waiting/swarm-times.ts'
@@ -25,7 +25,7 @@ const float32 = 'agreement.gradientBits=32'
 const averaging = ['f=0', 'agreement.rule=average', 'agreement.modelRule=average']
 
 const swarmOf = (set: readonly string[], learn: LearnRule = 'mda') =>
-  newSwarm(withLearnDefaults([`model=${dimension}`, 'training.steps=5', ...set], { learn, script: true }))
+  newSwarm(withFlagDefaults([`model=${dimension}`, 'training.steps=5', ...set], { learn, script: true }))
 
 function normalTarget(site: number, length: number): Float32Array {
   const random = seededRandom(1, 'target', site)

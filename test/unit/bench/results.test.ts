@@ -8,13 +8,13 @@ import { leads, Measurements, type Seeds } from '../../../bench/results/measurem
 import {
   learnRuns,
   lowIds,
-  measuredDefault,
   measuringRuns,
   plan,
   predicted,
   signFlip,
   undefended,
   unmeasured,
+  unmeasuredDefault,
 } from '../../../bench/results/plan.ts'
 import { generatedQuote, generatedTable, publishedFiles } from '../../../bench/results/publish.ts'
 import { worstQuotesOf } from '../../../bench/results/worst-runs.ts'
@@ -81,7 +81,7 @@ test('the rankings that the pages state hold in every seed', () => {
       underLearn.worst(task, 'learn-mda', lowIds),
       underLearn.worst(task, undefended('learn-mda'), undefended(lowIds)),
     ]),
-    [ofBatchNorm.worst('stack', measuredDefault), ofBatchNorm.worst('stack', 'default')],
+    [ofBatchNorm.worst('stack', 'default'), ofBatchNorm.worst('stack', unmeasuredDefault)],
     [amongSeven('default'), amongSeven('median')],
     [amongSeven('default'), amongSeven('trmean')],
     [amongSeven('default'), amongSeven('mda')],

@@ -1,10 +1,11 @@
 /** Chooses the defences that `medoid init` writes. docs/results.md has the measurements. */
 
-import { canWaitForSlow, hasDefences } from '../../../settings/defences.ts'
+import { canWaitForSlow, hasDefences, hasMeasuringProtocol } from '../../../settings/defences.ts'
 import { masksClasses } from '../../../swarm-file/class-mask.ts'
 import { unknownTo } from '../../../swarm-file/features.ts'
 import type { SwarmSettings } from '../../../swarm-file/swarm-schema.ts'
 import { hasBehaviour } from '../../../util/behaviours.ts'
+import { givenIn } from './given-value.ts'
 
 /** Lower values lose what masking gains on non-IID data, and higher ones resist attackers less. */
 const softMask = 4
@@ -25,6 +26,15 @@ export function defenceDefaults(settings: SwarmSettings): string[] {
     ...(f > 0 && privacy === undefined ? ['agreement.serverOptimiser=auto'] : []),
     ...(canWaitForSlow(settings) ? ['synchrony.waitForSlow=true'] : []),
   ]
+}
+
+/** A user who names an edition asks for the settings that its release wrote. */
+export const namesEdition = (set: readonly string[]): boolean => givenIn(set)('edition') !== undefined
+
+/** Returns the assignments that only a script needs, under either protocol. @param set the user's own */
+export function scriptDefences(settings: SwarmSettings, set: readonly string[]): string[] {
+  const measures = settings.f > 0 && !settings.privacy && hasMeasuringProtocol(settings)
+  return measures && !namesEdition(set) ? ['agreement.measuringRound=true'] : []
 }
 
 /** Edition 2 is that of 0.5.0, which had no defences. A command with a later setting was written for an `init` that adds them. */

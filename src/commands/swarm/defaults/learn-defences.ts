@@ -8,13 +8,11 @@ import { swarmError } from '../../../swarm-file/errors.ts'
 import type { ResolvedSwarm } from '../../../swarm-file/resolve-swarm.ts'
 import type { CodedError } from '../../../util/coded-error.ts'
 import type { LearnRule } from '../../shared/choices.ts'
+import { namesEdition, scriptDefences } from './defences.ts'
 import { givenIn } from './given-value.ts'
 
 /** MDA resists attackers best if honest members correct each other's classes more. The median then learns less. */
 const softMasks: Readonly<Record<LearnRule, number>> = { mda: 2, median: 4 }
-
-/** A user who names an edition asks for the settings that its release wrote. */
-const namesEdition = (set: readonly string[]) => givenIn(set)('edition') !== undefined
 
 /**
  * Returns the `name=value` assignments that harden `draft`, the swarm of `learnDefaults` and of the user's `set`.
@@ -39,7 +37,7 @@ export function learnDefences(
     ...(hasGradientBits(draft) ? ['agreement.gradientBits=4'] : []),
     ...(isForScript && settings.n > 1 ? ['agreement.equalModels=true'] : []),
     ...(masksClasses(settings) && !isForScript ? [`training.softMask=${softMasks[rule]}`] : []),
-    ...(isForScript && settings.f > 0 && !settings.privacy ? ['agreement.measuringRound=true'] : []),
+    ...(isForScript ? scriptDefences(settings, set) : []),
     ...(canWaitForSlow(settings) ? ['synchrony.waitForSlow=true'] : []),
   ]
 }

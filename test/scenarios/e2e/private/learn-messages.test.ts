@@ -4,7 +4,7 @@ import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { AbstractStream } from '@libp2p/utils'
-import { newSwarm, withLearnDefaults } from '../../../../src/commands/swarm/init.ts'
+import { newSwarm, withFlagDefaults } from '../../../../src/commands/swarm/init.ts'
 import type { DaemonOptions } from '../../../../src/daemon/start/options.ts'
 import { startTrainer } from '../../../../src/model/trainer/trainer.ts'
 import { Publisher } from '../../../../src/peer/messages/publications.ts'
@@ -91,7 +91,7 @@ test('the guide names every kind of message', () => {
 
 test('a built-in model sends its training time, but no size', async (t) => {
   const table = ['model=table:hidden=4,layers=1', 'task.data=own', 'data.target=ill']
-  const pair = withLearnDefaults([...table, 'n=2', 'f=0', 'training.steps=2'], { learn: 'mda' })
+  const pair = withFlagDefaults([...table, 'n=2', 'f=0', 'training.steps=2'], { learn: 'mda' })
   const rows = Array.from({ length: 60 }, (_, i) => `${i % 7},${i % 2}`)
 
   const notes = await checkRun(t, pair, async (directory) => {
@@ -108,7 +108,7 @@ test('a script under a round limit sends its training time and its size', async 
   const limited = ['model=3', 'training.steps=2', 'synchrony.roundLimitMs=600000']
   const command = normalisedTrainer({ trained: { samples: 4321, metrics: { loss: 1 } } })
 
-  const notes = await checkRun(t, withLearnDefaults(limited, { learn: 'median', script: true }), async () => {
+  const notes = await checkRun(t, withFlagDefaults(limited, { learn: 'median', script: true }), async () => {
     const learner = await startTrainer({ command, log: silentLog, signal: t.signal })
     t.after(() => learner.abort())
     return { learner }

@@ -7,7 +7,7 @@ import { test } from 'node:test'
 import { learnRules } from '../../../../src/commands/shared/choices.ts'
 import { planCases, swarmOfCase } from '../../../../src/commands/stress/cases.ts'
 import { type DemoFlags, withLearnSizes, withQuickRounds } from '../../../../src/commands/swarm/demo.ts'
-import { type InitFlags, init, newSwarm, withLearnDefaults } from '../../../../src/commands/swarm/init.ts'
+import { type InitFlags, init, newSwarm, withFlagDefaults } from '../../../../src/commands/swarm/init.ts'
 import { initStudy } from '../../../../src/commands/swarm/init-study.ts'
 import { requireGuarantee } from '../../../../src/daemon/start/check-settings.ts'
 import { readOrCreateIdentity } from '../../../../src/peer/identity.ts'
@@ -232,7 +232,7 @@ test('the demo has as many peers as its attackers need', () => {
 test('every run of a stress test can start, and its FedAvg takes one step in a round', () => {
   for (const learn of learnRules)
     for (const policy of ['synchronous', 'reliable']) {
-      const swarm = newSwarm(withLearnDefaults([`synchrony.policy=${policy}`], { learn }))
+      const swarm = newSwarm(withFlagDefaults([`synchrony.policy=${policy}`], { learn }))
       for (const one of planCases(swarm, ['alie'])) {
         const planned = swarmOfCase(swarm, one)
         assert.equal(requireGuarantee(planned, false).standing, 'proven')
