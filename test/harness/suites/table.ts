@@ -137,7 +137,7 @@ export const table: readonly Row[] = [
     'test/unit/model/graph/constants.test.ts': 4,
     'test/unit/model/private/private-learner.test.ts': 4,
     'test/unit/model/trainer/phases.test.ts': 15,
-    'test/unit/model/trainer/{script-device,script-gradients,stopping}.test.ts': 4,
+    'test/unit/model/trainer/{script-device,script-gradients,shared-model,stopping}.test.ts': 4,
     'test/unit/model/trainer/trainer.test.ts': 40,
     'test/scenarios/package/{earlier-installations,pinned-node,set-up,trim}.test.ts': 4,
     'test/scenarios/package/built.test.ts': 15,
