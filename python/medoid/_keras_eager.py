@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import contextlib
 import functools
+import importlib
 from typing import Any, Iterator
 from unittest.mock import patch
 
@@ -42,9 +43,7 @@ def values_of(tensor: Any) -> Any:
         if isinstance(tensor, jax.core.Tracer):
             return None
     elif backend == "tensorflow":
-        import tensorflow as tf
-
-        if not tf.executing_eagerly():
+        if not _tensorflow().executing_eagerly():
             return None
     elif backend == "torch" and tensor.is_meta:
         return None
@@ -53,10 +52,14 @@ def values_of(tensor: Any) -> Any:
     return numpy.array(keras.ops.convert_to_numpy(tensor))
 
 
+def _tensorflow() -> Any:
+    """TensorFlow has no types, and mypy would take any folder of that name for it."""
+    return importlib.import_module("tensorflow")
+
+
 def _without_tf_function() -> contextlib.AbstractContextManager[object]:
     """Unlike `tf.config.run_functions_eagerly`, this converts NumPy's arrays, and leaves `tf.data` its AutoGraph."""
-    import tensorflow as tf
-
+    tf = _tensorflow()
     function_class = type(tf.function(lambda: None))
     call = function_class.__call__
 
