@@ -90,8 +90,7 @@ export const freshRuns: readonly PlannedRun[] = [
   ...runs('outage', ['default', 'median'], [opposeInRounds]),
   ...runs('feigned-outage', ['default'], [oppose]),
   ...runs('shards', both, ['none']),
-  ...runs('mild-skew', ['default'], [noBackdoor], threeSeeds),
-  ...runs('mild-skew', ['default', strict], ['backdoor', 'bounded-backdoor'], threeSeeds),
+  ...runs('mild-skew', ['default', strict], [noBackdoor, 'backdoor', 'bounded-backdoor'], threeSeeds),
   ...runs('seven-sites', [...both, 'left-out'], ['none']),
   ...runs('seven-sites', ['default', predicted('default'), predicted('median'), 'rule-only'], [margin]),
   ...runs('satellite', ['default'], ['none'], threeSeeds),
@@ -185,7 +184,6 @@ export const measuringRuns: readonly PlannedRun[] = [
   ...['five-scripts', 'stack', 'resnet'].flatMap((task) => measuredByDefault(task, threeSeeds)),
   ...measuredByDefault('satellite', satelliteSeeds),
   ...runs('seven-residual', [unmeasuredDefault], [margin], threeSeeds),
-  ...runs('whole-resnet', ['default'], [trueSizes], oneSeed),
   ...runs('stack-0.1', ['learn-mda'], [inTrainMode(bestResponse)], threeSeeds),
 ]
 
@@ -204,7 +202,16 @@ export const quantisedRuns: readonly PlannedRun[] = [
   ...runs('whole-resnet', ['learn-mda', unquantised], ['none'], oneSeed),
 ]
 
-const everyRun = [...freshRuns, ...learnRuns, ...measuringRuns, ...quantisedRuns]
+/** The seeds of a transformer, an LSTM and a whole ResNet-18. */
+export const deepModels = { vit: threeSeeds, lstm: threeSeeds, 'whole-resnet': oneSeed }
+
+export const deepRuns: readonly PlannedRun[] = Object.entries(deepModels).flatMap(([task, seeds]) => [
+  ...runs(task, ['learn-mda', 'reference'], ['none'], seeds),
+  ...runs(task, ['learn-mda'], [bestResponse], seeds),
+  ...runs(task, ['default'], [trueSizes], seeds),
+])
+
+const everyRun = [...freshRuns, ...learnRuns, ...measuringRuns, ...quantisedRuns, ...deepRuns]
 
 export const plan: readonly PlannedRun[] = [
   ...new Map(everyRun.map((run) => [JSON.stringify(run), run])).values(),
