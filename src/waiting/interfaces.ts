@@ -30,7 +30,11 @@ export interface RoundWaiting {
   readonly wishes?: () => LimitWishes
   /** Calls `onChange` whenever one of these three may have another result, until `signal` aborts. */
   readonly watch?: (onChange: () => void, signal: AbortSignal) => void
-  /** Returns the members that load or evaluate before their first round. They are present without a hello. @default none */
+  /**
+   * Returns the members that load or evaluate before their first round. They are present without a hello. The name has
+   * nothing to do with the measuring round, and stays because `protocol.run` accepts this type.
+   * @default none
+   */
   readonly measuring?: () => readonly PeerId[]
   /** @default no member sends hellos */
   readonly skips?: AnnouncedSkips | undefined

@@ -4,7 +4,7 @@ import { type TrySave, tolerateFullDisk } from '../../state/save-model.ts'
 import type { SwarmSettings } from '../../swarm-file/swarm-schema.ts'
 import type { Log } from '../../util/log.ts'
 import type { LatestModel } from './latest-model.ts'
-import type { StepPace } from './step-pace.ts'
+import type { StepLengths } from './step-lengths.ts'
 
 interface CheckpointSaverOptions {
   readonly latest: LatestModel
@@ -33,11 +33,11 @@ export class CheckpointSaver {
     if (this.#options.latest.hasUnsavedTransfer) await this.saveProgress()
   }
 
-  async saveLongStep(pace: StepPace): Promise<void> {
-    if (pace.endStep()) await this.saveProgress()
+  async saveLongStep(lengths: StepLengths): Promise<void> {
+    if (lengths.endStep()) await this.saveProgress()
 
     // On a slow disk, saving must not make every step look long.
-    pace.beginStep()
+    lengths.beginStep()
   }
 
   /** See `Recovery.saveProgress`. */

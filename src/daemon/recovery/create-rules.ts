@@ -8,11 +8,11 @@ import { pausesInOutage } from '../../swarm-file/pausing.ts'
 import { startTimeoutMs } from './handover.ts'
 import type { OpenRecoveryOptions } from './recovery-inputs.ts'
 import { RecoveryRules, type SavedState } from './recovery-rules.ts'
-import type { StepPace } from './step-pace.ts'
+import type { StepLengths } from './step-lengths.ts'
 
 export function createRules(
   { swarm, mesh, attendance }: OpenRecoveryOptions,
-  pace: StepPace | undefined,
+  lengths: StepLengths | undefined,
   saved: SavedState,
 ): RecoveryRules {
   const { settings, window, protocol, plan } = swarm
@@ -39,7 +39,7 @@ export function createRules(
       firstStep: (settings.continues?.step ?? 0) + 1,
       hasClosingStep: needsSameModel || servers.members.length > 0,
       entersInAnyStep: !handsOver,
-      areStepsLong: pace && (() => pace.areStepsLong),
+      areStepsLong: lengths && (() => lengths.areStepsLong),
       evaluators: plan.evaluators,
       isAbsent: attendance?.isAbsent,
       isLatecomer: attendance?.isLatecomer,

@@ -31,7 +31,7 @@ import type { OpenRecoveryOptions, RecoveringPeer } from './recovery-inputs.ts'
 import type { RecoveryRules } from './recovery-rules.ts'
 import { readReservedSteps } from './reserved-steps.ts'
 import { loadStartingModel } from './starting-model.ts'
-import { StepPace } from './step-pace.ts'
+import { StepLengths } from './step-lengths.ts'
 import type { VouchedModels } from './vouched-models.ts'
 import { publishReserved } from './write-then-sign.ts'
 
@@ -73,13 +73,13 @@ export async function openRecovery(
 
   const { settings, plan, window } = swarm
   const { keepsPositions, exchangesModels, handsOver } = traitsOf(swarm.protocol)
-  const pace = exchangesModels ? new StepPace(mesh.clock, 4 * plan.dimension) : undefined
+  const lengths = exchangesModels ? new StepLengths(mesh.clock, 4 * plan.dimension) : undefined
 
   // 1. Load this member's model, which after a restart is the checkpoint. If an added member, or one of a continued
   // run, has none, it downloads the others'.
   const own = await findOwnModel(data, options)
   const latest = new LatestModel(data, own, options)
-  const others = otherMembersOf(peer, options, { latest, pace })
+  const others = otherMembersOf(peer, options, { latest, lengths })
   const { witnesses, transfer } = others
   const start = await loadStartingModel({ origin: own.origin, latest, transfer }, options, lifetime.signal)
 
@@ -90,7 +90,7 @@ export async function openRecovery(
 
   // 3. The rules go on in the saved round, or else after the floor. Computing a signed step anew would give a second
   // message under the same tag, which proves its sender an attacker.
-  const rules = createRules(options, pace, {
+  const rules = createRules(options, lengths, {
     resumable: resuming?.resumable,
     floor: reserved.floorFor(start.modelStep),
     modelStep: start.modelStep,
@@ -134,7 +134,7 @@ export async function openRecovery(
     save: () => saver.save(),
     saveProgress: () => saver.saveProgress(),
     saveTransferred: () => saver.saveTransferred(),
-    saveLongStep: pace && (() => saver.saveLongStep(pace)),
+    saveLongStep: lengths && (() => saver.saveLongStep(lengths)),
   }
 }
 

@@ -9,7 +9,7 @@ import { openStateTransfer, witnessesOf } from './open-state-transfer.ts'
 import type { OpenRecoveryOptions, RecoveringPeer } from './recovery-inputs.ts'
 import { reportDisagreement } from './report-disagreement.ts'
 import type { StateTransfer } from './state-transfer.ts'
-import type { StepPace } from './step-pace.ts'
+import type { StepLengths } from './step-lengths.ts'
 
 export interface OtherMembers {
   readonly witnesses: Witnesses
@@ -20,7 +20,7 @@ export interface OtherMembers {
 export function otherMembersOf(
   { data, log }: RecoveringPeer,
   options: OpenRecoveryOptions,
-  { latest, pace }: { readonly latest: LatestModel; readonly pace: StepPace | undefined },
+  { latest, lengths }: { readonly latest: LatestModel; readonly lengths: StepLengths | undefined },
 ): OtherMembers {
   const { swarm, mesh, record, askForAttestation, fetchFile } = options
   const { protocol, plan } = swarm
@@ -52,7 +52,7 @@ export function otherMembersOf(
 
     latest.noteTransfer(own, resumption.model)
     // The wait for the others must not make the next step look long.
-    pace?.beginStep()
+    lengths?.beginStep()
     return resumption
   }
 

@@ -23,7 +23,7 @@ import type { Log } from '../../util/log.ts'
 import { asksForAnotherRun, findSwarm, type KnownSwarm } from '../membership/find-swarm.ts'
 import type { PeerContext } from '../start/open-peer.ts'
 import { startOverdueAfterMs } from '../waiting/overdue.ts'
-import { readVotes } from './open-pace.ts'
+import { readVotes } from './open-waiting.ts'
 
 /** What an announcement needs of a peer. */
 interface ReturningPeer

@@ -29,7 +29,7 @@ import { type Ending, openEnding } from './open-ending.ts'
 import { openFindings } from './open-findings.ts'
 import { hasLargeModel } from './open-memory.ts'
 import { openNotes } from './open-notes.ts'
-import type { Pace } from './open-pace.ts'
+import type { MemberWaiting } from './open-waiting.ts'
 import { warningsOfRun } from './run-warnings.ts'
 
 /** A peer that has become a member. */
@@ -40,7 +40,7 @@ export interface AdmittedPeer extends GatheredSwarm {
   readonly tracker: StatusTracker
   readonly rosters: RosterService
   readonly privacy: MemberPrivacy | undefined
-  readonly pace: Pace
+  readonly waiting: MemberWaiting
   readonly ending: Ending
   readonly best: BestRound | undefined
   readonly ownFirstModel: OwnFirstModel | undefined
@@ -65,12 +65,12 @@ export async function becomeMember(
 
   // The announcement and the notes answer the same calls, and a host takes only one handler for each.
   await announcement?.handOver()
-  const { pace, voteEnd } = await openNotes(peer, swarm, gathered, tracker, ending)
+  const { waiting, voteEnd } = await openNotes(peer, swarm, gathered, tracker, ending)
   control.acceptVotes({
     request: (change) => rosters.request(change),
     withdraw: (id) => rosters.withdraw(id),
-    votePatience: (voteMs) => pace.vote({ voteMs }),
-    voteRoundLimit: (limitVoteMs) => pace.vote({ limitVoteMs }),
+    votePatience: (voteMs) => waiting.vote({ voteMs }),
+    voteRoundLimit: (limitVoteMs) => waiting.vote({ limitVoteMs }),
     voteEnd,
   })
 
@@ -85,12 +85,12 @@ export async function becomeMember(
     warnings: () =>
       warningsOfRun(peer, swarm, tracker, [
         ...dataWarnings,
-        ...pace.warnings,
+        ...waiting.warnings,
         ...(ownFirstModel?.warnings ?? []),
       ]),
   })
 
-  return { ...gathered, peer, swarm, tracker, rosters, privacy, pace, ending, best, ownFirstModel }
+  return { ...gathered, peer, swarm, tracker, rosters, privacy, waiting, ending, best, ownFirstModel }
 }
 
 function limitHeap(swarm: KnownSwarm, cleanup: Cleanup): void {

@@ -1,4 +1,4 @@
-/** Keeps a restart from measuring a round again, which would replace its result in curves, trackers and other members' pages. */
+/** Keeps a restart from evaluating a round again, which would replace its result in curves, trackers and other members' pages. */
 import { roundFile } from '../../local-steps/saved/round-file.ts'
 import type { Step } from '../../messaging/mesh.ts'
 import { findLocalTensors } from '../../state/local-tensors.ts'
@@ -9,7 +9,7 @@ import { readReservation } from '../../state/state-directory.ts'
  * Whether the local tensors may no longer be those of `step`: an earlier process has recorded its result, or has trained
  * further. Without local tensors, the model alone decides the result, and programs expect it at each start.
  */
-export async function isPastMeasuring(
+export async function isPastEvaluation(
   { directory, kind, run, lastStart }: StoredRunState,
   step: Step,
 ): Promise<boolean> {

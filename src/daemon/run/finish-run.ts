@@ -33,9 +33,9 @@ export async function finishRun(
   // Members that were away at the same time may have skipped the last step and taken a later one instead.
   const step = Math.max(swarm.settings.training.steps, tracker.step)
 
-  const isSaved = await options.pace.rounds.whileMeasuring(async () => {
-    // 1. Measure. A restart measures again, but leaves the best round of a saved result as it is.
-    if (hasModel && !isEvaluationRun(swarm.settings)) await measure(options, step, { canRetry: true })
+  const isSaved = await options.waiting.rounds.whileOutsideRounds(async () => {
+    // 1. Evaluate. A restart evaluates again, but leaves the best round of a saved result as it is.
+    if (hasModel && !isEvaluationRun(swarm.settings)) await evaluate(options, step, { canRetry: true })
 
     // 2. Save. A restart keeps the stored files.
     const isSaved = !hasModel || (await save(step))
@@ -74,10 +74,10 @@ export async function finishRun(
   tracker.enterPhase('done', "waiting for the trainer's last round")
   await lastAnswer
   signal.throwIfAborted()
-  await measure(options, step, { canRetry: false })
+  await evaluate(options, step, { canRetry: false })
 }
 
-async function measure(
+async function evaluate(
   { learner, script, swarm, tracker, keepIfBest, saveInterrupted }: TrainOptions,
   step: Step,
   { canRetry }: { readonly canRetry: boolean },
@@ -89,7 +89,7 @@ async function measure(
     throw error
   })
   tracker.recordEvaluation(step, evaluation)
-  const isBusy = evaluation.fromScript?.source === 'training' && tracker.hasMeasured
+  const isBusy = evaluation.fromScript?.source === 'training' && tracker.hasEvaluated
   if (isBusy && canRetry) return
   // Rounds compete on the same samples. A script chooses these itself.
   const { samples } = swarm.settings.evaluation
@@ -111,7 +111,7 @@ function mayReturn(options: TrainOptions, peer: PeerId, lastStep: Step): boolean
 }
 
 async function stayForOthers(options: TrainOptions, step: Step, signal: AbortSignal): Promise<void> {
-  const { mesh, swarm, tracker, pace, log } = options
+  const { mesh, swarm, tracker, waiting, log } = options
   tracker.enterPhase('done', 'staying for those who are not done')
   const { lingerMs } = swarm.settings.limits
   const isPatient = hasBehaviour(swarm.settings, 'finishWithQuorum') && isLargeSwarm(mesh.members.length)
@@ -120,7 +120,7 @@ async function stayForOthers(options: TrainOptions, step: Step, signal: AbortSig
       ...rendezvousOptions(options, lingerMs, signal),
       maxTimeouts: isPatient ? maxLingersForQuorum : 1,
       wasHeldUp: (peer, since) =>
-        pace.rounds.wasAgreeing(peer, since) || pace.rounds.wasMeasuring(peer, since),
+        waiting.rounds.wasAgreeing(peer, since) || waiting.rounds.wasOutsideRounds(peer, since),
       mayReturn: (peer) => mayReturn(options, peer, step),
       // Training is over, so a long wait is no stall.
       onWaiting: (waitingFor) => tracker.setWaitingFor(waitingFor),

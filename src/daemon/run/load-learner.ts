@@ -91,7 +91,7 @@ function receivingOptions(run: MemberRun, term: Term): ReceiveFirstModelOptions 
 function openMembersLearner(run: MemberRun, term: Term, file: FileModel | undefined): Promise<OpenedLearner> {
   const { options, data, identity, log, signal } = run.peer
   const { swarm } = term
-  const isRoundClosed = () => run.pace.rounds.isRoundClosed
+  const isRoundClosed = () => run.waiting.rounds.isRoundClosed
 
   return openLearner(
     {
@@ -103,7 +103,7 @@ function openMembersLearner(run: MemberRun, term: Term, file: FileModel | undefi
           mesh: currentMesh(run, term),
           maxAttackers: attackersOfAllRoles(swarm),
           isRoundClosed,
-          onStep: run.pace.onScriptStep,
+          onStep: run.waiting.onScriptStep,
           hasRoundLimit: hasTimetable(swarm.settings),
           log,
           signal,

@@ -1,4 +1,4 @@
-/** Exchanges notes with the other members. A note carries this member's pace, its name, its features and its vote for an early end. */
+/** Exchanges notes with the other members. A note carries this member's claims on its work, its name, its features and its vote for an early end. */
 import type { PeerId } from '../../messaging/mesh.ts'
 import { timeoutSignal } from '../../peer/base/own-time.ts'
 import { stretchFactor } from '../../peer/base/stretch-factor.ts'
@@ -15,10 +15,10 @@ import type { GatheredSwarm } from '../membership/gather-members.ts'
 import type { PeerContext } from '../start/open-peer.ts'
 import type { StatusTracker } from '../status/status-tracker.ts'
 import type { Ending } from './open-ending.ts'
-import { openPace, type Pace } from './open-pace.ts'
+import { type MemberWaiting, openWaiting } from './open-waiting.ts'
 
 export interface Notes {
-  readonly pace: Pace
+  readonly waiting: MemberWaiting
   /** Stores and announces the vote for an early end, or its withdrawal. */
   readonly voteEnd: Ending['vote']
 }
@@ -35,7 +35,7 @@ export async function openNotes(
   const stalled = new Set<PeerId>()
   const notes = shareWithMembers(await peer.openHost(), noteProtocol, {
     valueFor: (member): Note => ({
-      ...pace.noteFor(member),
+      ...waiting.noteFor(member),
       name: names.signed.findLast((one) => one.peer === identity.peer),
       wantsEnd: ending.isWanted(),
       ...(tracker.isStalled && { isStalled: true }),
@@ -43,20 +43,20 @@ export async function openNotes(
     }),
     onValue(member, note) {
       features.hear(member, note.features)
-      pace.hear(member, note)
+      waiting.hear(member, note)
       if (note.name !== undefined) names.hear(note.name)
       ending.hear(member, note.wantsEnd === true)
       if (note.isStalled) stalled.add(member)
       else stalled.delete(member)
     },
   })
-  const pace = await openPace(peer, swarm, gathered, tracker, notes)
+  const waiting = await openWaiting(peer, swarm, gathered, tracker, notes)
   await notes.serve()
   const isPaused = () =>
     tracker.isStalled || gathered.history.current.members.some((member) => stalled.has(member.peer))
   let ticks = 0
   const timer = setInterval(() => {
-    pace.rounds.update()
+    waiting.rounds.update()
     if (++ticks % stretchFactor(gathered.history.current.members.length - 1) === 0) notes.changed()
     if (pausesInOutage(swarm.settings) && isPaused()) ending.duringPause(tracker.step)
   }, notePauseMs).unref()
@@ -65,9 +65,10 @@ export async function openNotes(
     isClosed = true
     clearInterval(timer)
     // The others also wait for a member that has restarted, and is not yet in its round.
-    const isAwaited = pace.rounds.isInUse || (swarm.membership !== undefined && hasTimetable(swarm.settings))
+    const isAwaited =
+      waiting.rounds.isInUse || (swarm.membership !== undefined && hasTimetable(swarm.settings))
     if (isAwaited && !tracker.isDone) {
-      pace.leave()
+      waiting.leave()
       await notes.settled(timeoutSignal(notePauseMs))
     }
     notes.close()
@@ -89,5 +90,5 @@ export async function openNotes(
       await voteEnd(true)
     })
     .catch((error: unknown) => log.warn(reasonOf(error)))
-  return { pace, voteEnd }
+  return { waiting, voteEnd }
 }

@@ -11,7 +11,7 @@ import type { OpenedLearner } from '../learner/open-learner.ts'
 import { statisticsMetadata } from '../learner/script-statistics.ts'
 import { openRecovery, type Recovery } from '../recovery/open-recovery.ts'
 import { recordStartBeforePublishing } from '../recovery/write-then-sign.ts'
-import { isPastMeasuring } from './earlier-result.ts'
+import { isPastEvaluation } from './earlier-result.ts'
 import { ModelSaver } from './model-saver.ts'
 import { openRuleContext } from './open-rule-context.ts'
 import type { MemberRun, Term } from './open-run.ts'
@@ -51,7 +51,7 @@ export async function openTraining(
     ...withOwnAttack(run, term, { mesh: recovery?.mesh ?? recordStart(run, mesh), learner }),
     ...(await readEarlierTraining(run, term, recovery?.savedStep ?? 0)),
     recovery,
-    pace: run.pace,
+    waiting: run.waiting,
     stop: isHonest && !swarm.plan.evaluators?.has(mesh.self) ? options.roundStop : undefined,
     unreached: run.unreached,
     record: run.record,
@@ -126,14 +126,14 @@ async function readEarlierTraining(
   { peer, membership, stored, opened }: MemberRun,
   { swarm, mesh }: Term,
   savedStep: Step,
-): Promise<Pick<TrainOptions, 'isPastMeasuring' | 'damagedCheckpoint' | 'ruleContext'>> {
+): Promise<Pick<TrainOptions, 'isPastEvaluation' | 'damagedCheckpoint' | 'ruleContext'>> {
   // Otherwise a checkpoint in this directory belongs to another run.
   const mayHaveTrained = membership.hasBegun || swarm.settings.continues !== undefined
   const expectsState = mayHaveTrained && savedStep > 0 && savedStep < swarm.settings.training.steps
   const { run } = membership.signed.roster
 
   return {
-    isPastMeasuring: await isPastMeasuring(stored, savedStep),
+    isPastEvaluation: await isPastEvaluation(stored, savedStep),
     damagedCheckpoint: mayHaveTrained ? await findDamagedCheckpoint(peer.data) : undefined,
     ruleContext: await openRuleContext(peer, { swarm, mesh, opened, expectsState, run }),
   }

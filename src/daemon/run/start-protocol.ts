@@ -49,7 +49,7 @@ export function startProtocol(options: TrainOptions, signal: AbortSignal): Async
     run,
     role: options.role === protocol.trainer ? protocol.trainer : 'server',
     ...recoveryReports(options, wait, stallAdvice),
-    hasClosings: recovery.exchangesModels === true && options.pace.rounds.isInUse,
+    hasClosings: recovery.exchangesModels === true && options.waiting.rounds.isInUse,
     onResume: (start) => reportResumption(options, start),
     signal,
   })
@@ -64,7 +64,7 @@ function protocolRunner(
     tracker,
     log,
     recovery,
-    pace,
+    waiting,
     unreached,
     isHonest,
     layout,
@@ -98,7 +98,7 @@ function protocolRunner(
         ...startOptions(start),
         returns: isHonest ? recovery?.returns && { ...recovery.returns, onReplayed, onDiverged } : undefined,
         saver: recovery?.resuming,
-        wait: pace.rounds.isInUse ? reportingStalls(wait, onAwaiting) : wait,
+        wait: waiting.rounds.isInUse ? reportingStalls(wait, onAwaiting) : wait,
         ...(recovery && startModels(recovery)),
         steps: lastStep,
         layout,
@@ -107,10 +107,10 @@ function protocolRunner(
         onStart,
         ...blockwise,
         onProgress(progress) {
-          if (!pace.rounds.isInUse) {
+          if (!waiting.rounds.isInUse) {
             if (adaptive !== undefined) recovery?.rules.setRoundMs(adaptive.stallMs)
             // A step that waits for working members is not stuck, so recovery must not give it up.
-            const isPatient = pace.patience.limits.size > 0 && !progress.stalled
+            const isPatient = waiting.patience.limits.size > 0 && !progress.stalled
             onAwaiting(progress.doing === 'exchange' && !isPatient)
           }
           if (progress.doing === 'compute') trainedStep = progress.step
@@ -197,7 +197,7 @@ export function withoutOldMomentum(learner: Learner): Learner {
 
 /** Returns callbacks that update the log and the status while this peer waits for others or rejoins the run. */
 function recoveryReports(
-  { mesh, tracker, log, swarm, data, pace, isEnded, unreached, stop }: TrainOptions,
+  { mesh, tracker, log, swarm, data, waiting, isEnded, unreached, stop }: TrainOptions,
   wait: AgreementWait,
   stallAdvice: () => string | undefined,
 ) {
@@ -231,7 +231,7 @@ function recoveryReports(
     },
     onLearn(step: Step, catchUps: number, reason: ModelReason) {
       if (wait.policy === 'synchronous') wait.adaptive?.resume(mesh.clock.now())
-      pace.patience.resume()
+      waiting.patience.resume()
       // A slow state transfer can bring a later model. Under local steps, this peer then goes on from there.
       const { keepsPositions } = traitsOf(swarm.protocol)
       const next = keepsPositions ? Math.max(step, tracker.step + 1) : step
@@ -263,14 +263,14 @@ function recoveryReports(
 }
 
 /** Rounds without a timetable only measure the training time, from which a rehearsal suggests a limit. */
-function beginWaiting({ mesh, swarm, pace, recovery }: TrainOptions): RoundWaiting {
+function beginWaiting({ mesh, swarm, waiting, recovery }: TrainOptions): RoundWaiting {
   const { plan, settings } = swarm
   const times = swarmTimes(swarm)
   if (times === undefined) {
-    pace.rounds.end()
-    return { settings: settings.synchrony, work: pace.rounds.work }
+    waiting.rounds.end()
+    return { settings: settings.synchrony, work: waiting.rounds.work }
   }
-  return pace.rounds.begin({
+  return waiting.rounds.begin({
     quorums: quorumsOf(mesh.members, plan),
     times,
     readyTimeoutMs: startTimeoutMs(settings, mesh.members.length),
@@ -280,8 +280,8 @@ function beginWaiting({ mesh, swarm, pace, recovery }: TrainOptions): RoundWaiti
 }
 
 function roundOptions(options: TrainOptions): MemberRunOptions {
-  const { swarm, aggregator, isEnded, attendance, pace } = options
-  const { patience } = pace
+  const { swarm, aggregator, isEnded, attendance, waiting } = options
+  const { patience } = waiting
   const round = runOptions(
     { ...swarm, ...scheduleOf(swarm.settings) },
     { aggregator, patience, rounds: beginWaiting(options), pauses: pausesInOutage(swarm.settings) },

@@ -53,7 +53,7 @@ async function takeSteps(options: TrainOptions, signal: AbortSignal): Promise<un
   const saves = options.role === protocol.resultRole
   const holdsResult = options.isHonest && saves
   const isDue = (every: number, step: Step) => every > 0 && step % every === 0 && step < training.steps
-  const measure = async (step: Step) => {
+  const evaluate = async (step: Step) => {
     const checksLabels = tracker.findings.isCheckDue(step)
     const result = await learner.evaluate({ samples: evaluation.samples, checksLabels })
     tracker.recordEvaluation(step, result)
@@ -63,10 +63,11 @@ async function takeSteps(options: TrainOptions, signal: AbortSignal): Promise<un
   const reports = startProtocol(options, signal)
   // Evaluate before the first step, so that even a run that ends early has an evaluation.
   // After a change of the roster, it has one already, and a script may be busy with the next round.
-  const needsEvaluation = holdsResult && evaluation.everySteps > 0 && !options.isEnded && !tracker.hasMeasured
-  // Without its checkpoint, this peer would measure the initial model with trained local tensors, and call that round 0.
-  if (needsEvaluation && options.damagedCheckpoint === undefined && !options.isPastMeasuring)
-    await options.pace.rounds.whileMeasuring(() => measure(options.recovery?.savedStep ?? 0))
+  const needsEvaluation =
+    holdsResult && evaluation.everySteps > 0 && !options.isEnded && !tracker.hasEvaluated
+  // Without its checkpoint, this peer would evaluate the initial model with trained local tensors, and call that round 0.
+  if (needsEvaluation && options.damagedCheckpoint === undefined && !options.isPastEvaluation)
+    await options.waiting.rounds.whileOutsideRounds(() => evaluate(options.recovery?.savedStep ?? 0))
 
   const unprovenRounds = new UnprovenRoundLog(log)
   let startedAt = performance.now()
@@ -76,13 +77,13 @@ async function takeSteps(options: TrainOptions, signal: AbortSignal): Promise<un
     const { step } = report
     tracker.recordStep(report, transferMs() - transferredMs, options.isEnded)
     onStep(performance.now() - startedAt)
-    options.pace.models?.addRound(report)
+    options.waiting.models?.addRound(report)
     logStep(log, report, unprovenRounds)
     stop?.noteDelivered()
     // The others' downloads get twice the time of this member's own.
     if (stop?.isRequested) await mesh.clock.sleep(lastMessagesMs + transferMs() - transferredMs, { signal })
-    // A restart does not measure a round that its local tensors may have passed.
-    if (holdsResult && isDue(evaluation.everySteps, step) && !stop?.signal.aborted) await measure(step)
+    // A restart does not evaluate a round that its local tensors may have passed.
+    if (holdsResult && isDue(evaluation.everySteps, step) && !stop?.signal.aborted) await evaluate(step)
     stop?.endRound(step >= training.steps)
     if (stop?.signal.aborted) throw stop.signal.reason
     const isOverdue = saveEverySteps > 0 && mesh.clock.now() - savedAt >= maxUnsavedMs

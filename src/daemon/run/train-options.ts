@@ -15,7 +15,7 @@ import type { RoundStop } from '../recovery/round-stop.ts'
 import type { StatusTracker } from '../status/status-tracker.ts'
 import type { Ending } from './open-ending.ts'
 import type { RunMemory } from './open-memory.ts'
-import type { Pace } from './open-pace.ts'
+import type { MemberWaiting } from './open-waiting.ts'
 import type { RecordKeeper } from './record-keeper.ts'
 
 export interface TrainOptions {
@@ -28,7 +28,7 @@ export interface TrainOptions {
    * return.
    */
   readonly recovery: Recovery | undefined
-  readonly pace: Pace
+  readonly waiting: MemberWaiting
   /** Undefined if this member has no update that is worth a delay. */
   readonly stop?: RoundStop | undefined
   readonly unreached: GatheredSwarm['unreached']
@@ -40,8 +40,8 @@ export interface TrainOptions {
   readonly isEnded: boolean
   /** Whether an earlier process has taken all steps under this roster. */
   readonly isRepeated: boolean
-  /** Whether measuring the saved model would replace or falsify the result of its step. */
-  readonly isPastMeasuring?: boolean
+  /** Whether evaluating the saved model would replace or falsify the result of its step. */
+  readonly isPastEvaluation?: boolean
   /** The path of the checkpoint that was set aside, if this member has no other. */
   readonly damagedCheckpoint?: string | undefined
   /** The user's script behind `learner`, if there is one. */

@@ -39,10 +39,10 @@ export async function finishTraining(
   divergence: CodedError | undefined,
   signals: TrainSignals,
 ): Promise<void> {
-  const { learner, tracker, pace, recovery, isHonest, isRepeated } = options
+  const { learner, tracker, waiting, recovery, isHonest, isRepeated } = options
   const hasModel = isHonest && followsModel(options)
 
-  pace.onEnd()
+  waiting.onEnd()
   tracker.enterPhase('done', 'measuring')
   if (divergence === undefined) return finishRun(options, { hasModel, isRepeated }, signals)
 

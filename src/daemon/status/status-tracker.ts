@@ -103,7 +103,7 @@ export class StatusTracker {
   #adoptedStep: Step = 0
   #evaluation: DaemonStatus['evaluation']
   #labelCounts: DaemonStatus['labelCounts']
-  #hasMeasured = false
+  #hasEvaluated = false
   /** Whether a script can measure the model, although it may have been too busy so far. */
   scriptEvaluates = false
   #unprovenRounds = 0
@@ -160,8 +160,8 @@ export class StatusTracker {
   }
 
   /** Whether this process has measured the model. A script's figures of training do not count. */
-  get hasMeasured(): boolean {
-    return this.#hasMeasured
+  get hasEvaluated(): boolean {
+    return this.#hasEvaluated
   }
 
   enterPhase(phase: DaemonStatus['phase'], doing: string): void {
@@ -316,11 +316,11 @@ export class StatusTracker {
     // A script that is too busy to measure reports its last training, which must not replace a measurement.
     const isStandIn = own.fromScript?.source === 'training' && this.#evaluation?.fromScript === 'evaluation'
     if (isStandIn && this.#phase !== 'done') return
-    this.#hasMeasured ||= own.fromScript?.source !== 'training'
+    this.#hasEvaluated ||= own.fromScript?.source !== 'training'
     this.#evaluation = {
       step,
       ...testResultOf(own),
-      ...(!this.#hasMeasured && !this.scriptEvaluates && { neverEvaluates: true }),
+      ...(!this.#hasEvaluated && !this.scriptEvaluates && { neverEvaluates: true }),
       ...(common && { common: testResultOf(common) }),
     }
     this.#labelCounts = own.fromScript?.labelCounts

@@ -47,8 +47,8 @@ export interface DaemonWaitingOptions {
   /** Has the members' claims, sizes and votes. */
   readonly patience: Patience
   readonly paceFile: Pick<PaceFile, 'earlier' | 'keep'>
-  /** Called at the end of `whileMeasuring`. The others do not close a round while this member says that it measures. */
-  readonly onMeasured: () => void
+  /** Called at the end of `whileOutsideRounds`. The others close no round while this member claims such work. */
+  readonly onOutsideWorkDone: () => void
   readonly faults: Pick<FaultCounter, 'has'>
   readonly tracker: Pick<StatusTracker, 'isConnected' | 'isStalled' | 'isTakingPart'>
   readonly warnings: WaitWarnings
@@ -74,10 +74,10 @@ export class DaemonWaiting implements WaitSource {
   /** When each member was last known to exchange models. */
   readonly #agreeingAt = new Map<PeerId, Milliseconds>()
   /** When each member was last known to evaluate or save outside the rounds. */
-  readonly #measuringAt = new Map<PeerId, Milliseconds>()
+  readonly #outsideRoundsAt = new Map<PeerId, Milliseconds>()
   /** For how long each member may have been down since the end of the previous wait. */
   readonly #downMs = new Map<PeerId, Milliseconds>()
-  #isMeasuring = false
+  #isOutsideRounds = false
   #hasTimedRound = false
   #updatedAt = systemClock.now()
   #reviewedAt: Milliseconds = 0
@@ -107,7 +107,7 @@ export class DaemonWaiting implements WaitSource {
   /** The current wait, for the status. A member that still loads keeps speaking, so its silence will not end the wait. */
   get wait(): Wait | undefined {
     const wait = this.#wait
-    if (!wait?.peers.some((peer) => this.#measures(peer))) return wait
+    if (!wait?.peers.some((peer) => this.#worksOutsideRounds(peer))) return wait
     return { ...wait, endsBy: Math.max(wait.endsBy, wait.dueAt) }
   }
 
@@ -124,28 +124,28 @@ export class DaemonWaiting implements WaitSource {
     return since < Math.min(this.#agreeingAt.get(peer) ?? since, this.#lastWait?.dueAt ?? since)
   }
 
-  get isMeasuring(): boolean {
-    return this.#isMeasuring
+  get isOutsideRounds(): boolean {
+    return this.#isOutsideRounds
   }
 
   /** Runs an evaluation or a save outside the rounds. The others wait for it as for a training. */
-  async whileMeasuring<T>(measure: () => Promise<T>): Promise<T> {
-    this.#isMeasuring = true
+  async whileOutsideRounds<T>(task: () => Promise<T>): Promise<T> {
+    this.#isOutsideRounds = true
     this.work.start(systemClock.now())
     try {
-      return await measure()
+      return await task()
     } finally {
-      this.#isMeasuring = false
+      this.#isOutsideRounds = false
       // An evaluation alone does not say how long the first training may take.
       if (this.work.longestMs === undefined) this.work.cancel()
       else this.work.finish(systemClock.now())
-      this.#options.onMeasured()
+      this.#options.onOutsideWorkDone()
     }
   }
 
   /** Whether `peer` still worked on its final model after the time `since`, and a round would have waited for it. */
-  wasMeasuring(peer: PeerId, since: Milliseconds): boolean {
-    if (since >= (this.#measuringAt.get(peer) ?? since)) return false
+  wasOutsideRounds(peer: PeerId, since: Milliseconds): boolean {
+    if (since >= (this.#outsideRoundsAt.get(peer) ?? since)) return false
     if (this.#term === undefined) return this.#options.roster().f === 0
     return this.#lastWait !== undefined && since < this.#lastWait.dueAt + this.#term.pace.limitMs
   }
@@ -166,7 +166,7 @@ export class DaemonWaiting implements WaitSource {
     const waiting: RoundWaiting = {
       settings,
       statementOf: (peer, step) => this.#statementOf(peer, step),
-      measuring: () => term.quorums.members.filter((peer) => this.#measures(peer)),
+      measuring: () => term.quorums.members.filter((peer) => this.#worksOutsideRounds(peer)),
       skips: term.skips,
       trainingMsOf: (peer) => patience.claimOf(peer)?.trainingMs ?? 0,
       wishes: () => this.#wishes(term.quorums),
@@ -236,7 +236,7 @@ export class DaemonWaiting implements WaitSource {
     for (const peer of roster().members) {
       if (!tracker.isConnected(peer)) this.#downMs.set(peer, (this.#downMs.get(peer) ?? unnoticedMs) + ms)
       else if (patience.claimOf(peer)?.isAgreeing) this.#agreeingAt.set(peer, now)
-      if (this.#measures(peer)) this.#measuringAt.set(peer, now)
+      if (this.#worksOutsideRounds(peer)) this.#outsideRoundsAt.set(peer, now)
     }
   }
 
@@ -246,10 +246,10 @@ export class DaemonWaiting implements WaitSource {
     paceFile.keep({ roundMs, trainingMs: this.#term?.pace.trainingMs ?? 0, members })
   }
 
-  #measures(peer: PeerId): boolean {
+  #worksOutsideRounds(peer: PeerId): boolean {
     const { patience, tracker } = this.#options
-    const { isMeasuring = false, isWorking = false } = patience.claimOf(peer) ?? {}
-    return isMeasuring && isWorking && tracker.isConnected(peer)
+    const { isMeasuring: isOutsideRounds = false, isWorking = false } = patience.claimOf(peer) ?? {}
+    return isOutsideRounds && isWorking && tracker.isConnected(peer)
   }
 
   #statementOf(peer: PeerId, step: Step): WorkStatement {

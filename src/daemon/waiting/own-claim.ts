@@ -25,7 +25,10 @@ export interface OwnClaimOptions {
   readonly isSilentIn: (step: Step) => boolean
 }
 
-export type OwnRounds = Pick<DaemonWaiting, 'isInUse' | 'isWorking' | 'isAgreeing' | 'isMeasuring' | 'work'>
+export type OwnRounds = Pick<
+  DaemonWaiting,
+  'isInUse' | 'isWorking' | 'isAgreeing' | 'isOutsideRounds' | 'work'
+>
 
 export class OwnClaim {
   readonly #options: OwnClaimOptions
@@ -58,7 +61,7 @@ export class OwnClaim {
       isWorking: this.#isWorking(rounds),
       ...this.#votes,
       ...(rounds.isAgreeing && !tracker.isDone && { isAgreeing: true }),
-      ...((rounds.isMeasuring || this.#isReturning()) && { isMeasuring: true }),
+      ...((rounds.isOutsideRounds || this.#isReturning()) && { isMeasuring: true }),
       trainingMs: isPrivate ? undefined : statedMs(rounds.work.longestMs),
     }
   }
@@ -81,7 +84,7 @@ export class OwnClaim {
 
   /**
    * A restarted member greets only once it has loaded. If loading takes longer than the others wait for a lost
-   * connection, they would close the round without it. So it says that it measures, which counts as a sign of life.
+   * connection, they would close the round without it. So it claims work outside the rounds, which is a sign of life.
    */
   #isReturning(): boolean {
     const { clock, tracker, hasBegun, isTimed } = this.#options

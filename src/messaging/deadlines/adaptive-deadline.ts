@@ -54,7 +54,7 @@ class TypicalDuration {
  * The measured durations of one kind of exchange. Kinds differ in speed: for example, an exchange of gradients has to
  * wait for their computation, while an exchange of models does not.
  */
-class Pace {
+class ExchangeDurations {
   readonly computing = new TypicalDuration()
   readonly waiting = new TypicalDuration()
   readonly reserves = new Map<PeerId, Milliseconds>()
@@ -74,11 +74,11 @@ class Pace {
 /** Decides how long this peer waits in each exchange, based on earlier exchanges. Times use the mesh's clock. */
 export class AdaptiveDeadline {
   readonly #f: number
-  readonly #paces = new Map<string, Pace>()
+  readonly #durationsByKind = new Map<string, ExchangeDurations>()
   readonly #arrivals = new Map<PeerId, Milliseconds>()
   readonly #excusedAt = new Map<PeerId, Milliseconds>()
   #answeredBefore: ReadonlySet<PeerId> = new Set()
-  #pace = new Pace()
+  #durations = new ExchangeDurations()
   #computesSince: Milliseconds = 0
   #beganAt: Milliseconds = 0
   #quorumAt: Milliseconds | undefined
@@ -91,7 +91,7 @@ export class AdaptiveDeadline {
 
   /** How long the current exchange may go without a quorum before it counts as stalled. */
   get stallMs(): Milliseconds {
-    return delayBudgetMs + 2 * (this.#pace.computing.ms + this.#pace.waiting.ms)
+    return delayBudgetMs + 2 * (this.#durations.computing.ms + this.#durations.waiting.ms)
   }
 
   /**
@@ -101,7 +101,7 @@ export class AdaptiveDeadline {
    * @param ratio how many times as long as the others this peer computes. It must not be late by that time again
    */
   graceMs(ratio = 1): Milliseconds {
-    return this.#pace.isPaced ? minAllowanceMs + this.#pace.computing.ms / ratio : 0
+    return this.#durations.isPaced ? minAllowanceMs + this.#durations.computing.ms / ratio : 0
   }
 
   /** Restarts the measurement of this peer's computing time. Call it when the protocol starts or resumes. */
@@ -117,10 +117,10 @@ export class AdaptiveDeadline {
    * @param isPaced whether the exchange has a pacemaker
    */
   begin(kind: string, now: Milliseconds, isPaced = false): void {
-    this.#pace = this.#paces.get(kind) ?? new Pace()
-    this.#paces.set(kind, this.#pace)
-    this.#pace.isPaced = isPaced
-    this.#pace.computing.add(now - this.#computesSince)
+    this.#durations = this.#durationsByKind.get(kind) ?? new ExchangeDurations()
+    this.#durationsByKind.set(kind, this.#durations)
+    this.#durations.isPaced = isPaced
+    this.#durations.computing.add(now - this.#computesSince)
     this.#answeredBefore = new Set(
       this.#arrivals.keys().filter((peer) => Number.isFinite(this.#arrivals.get(peer))),
     )
@@ -151,10 +151,10 @@ export class AdaptiveDeadline {
    * answered, and again whenever `awaited` changes.
    */
   endsAt(awaited: readonly PeerId[], now: Milliseconds): Milliseconds {
-    if (this.#quorumAt === undefined) this.#pace.waiting.add(now - this.#beganAt)
+    if (this.#quorumAt === undefined) this.#durations.waiting.add(now - this.#beganAt)
     this.#quorumAt ??= now
     // A quorum may be smaller than n - f. The exchange must then end even if more than f members skip it.
-    const latest = this.#quorumAt + this.#pace.allowanceMs + this.graceMs() + delayBudgetMs
+    const latest = this.#quorumAt + this.#durations.allowanceMs + this.graceMs() + delayBudgetMs
     if (awaited.length > this.#f) return latest
     this.#lateSince ??= now
     // A member that disconnects before the end must still pay for the wait.
@@ -171,13 +171,13 @@ export class AdaptiveDeadline {
       const waitedUntil = Math.min(arrivedAt, this.#excusedAt.get(peer) ?? now)
       const lateMs = Math.max(0, waitedUntil - (this.#lateSince ?? now))
       const unusedMs = this.#creditMs(peer) - lateMs
-      this.#pace.reserves.set(peer, Math.max(0, Math.min(delayBudgetMs, unusedMs)))
+      this.#durations.reserves.set(peer, Math.max(0, Math.min(delayBudgetMs, unusedMs)))
     }
     this.resume(now)
   }
 
   #creditMs(peer: PeerId): Milliseconds {
-    return this.#pace.creditMs(peer) + (this.hasAnsweredBefore(peer) ? this.graceMs() : 0)
+    return this.#durations.creditMs(peer) + (this.hasAnsweredBefore(peer) ? this.graceMs() : 0)
   }
 
   /**

@@ -40,7 +40,10 @@ export interface WorkClaim {
   readonly trainingMs?: Milliseconds | undefined
   /** With a timetable: whether it is in an agreement on models. */
   readonly isAgreeing?: boolean | undefined
-  /** Whether it evaluates or saves the model before its first round, or after the last one. */
+  /**
+   * Whether it works outside the rounds: it loads, evaluates or saves the model. The name is that of the wire, and has
+   * nothing to do with the measuring round.
+   */
   readonly isMeasuring?: boolean | undefined
 }
 

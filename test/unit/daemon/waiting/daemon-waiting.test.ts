@@ -30,7 +30,7 @@ function daemonIn({ claims = {}, tracker, rules, ...options }: Situation = {}) {
     isRestarting: () => false,
     patience,
     paceFile: { earlier: undefined, keep() {} },
-    onMeasured() {},
+    onOutsideWorkDone() {},
     faults: { has: () => false },
     tracker: { isConnected: () => true, isStalled: false, isTakingPart: true, ...tracker },
     warnings,
@@ -210,7 +210,7 @@ test('a member that claims to evaluate delays the end by at most the limit', (t)
   const { daemon, rounds } = daemonIn({ settings: limited, claims })
   rounds.onWait?.({ ...waitForD, why: 'models', dueAt: Y })
   daemon.update()
-  const awaitedAt = (since: number) => members.filter((peer) => daemon.wasMeasuring(peer, since))
+  const awaitedAt = (since: number) => members.filter((peer) => daemon.wasOutsideRounds(peer, since))
   assert.deepEqual([awaitedAt(Y + L - 1), awaitedAt(Y + L)], [['d'], []])
 })
 

@@ -22,7 +22,7 @@ const timed: OwnRounds = {
   isInUse: true,
   isWorking: true,
   isAgreeing: false,
-  isMeasuring: false,
+  isOutsideRounds: false,
   work: new WorkTimer(),
 }
 
@@ -56,7 +56,7 @@ test('a member that has left does not work, and one vote keeps the other', () =>
 })
 
 test('loading counts as measuring only after a restart, with a timetable, and for a limited time', () => {
-  assert.equal(claimOf({}, { isMeasuring: true }).isMeasuring, true)
+  assert.equal(claimOf({}, { isOutsideRounds: true }).isMeasuring, true)
   assert.equal(claimOf({ tracker: loading }).isMeasuring, true)
 
   for (const change of [

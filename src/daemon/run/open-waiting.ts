@@ -28,7 +28,7 @@ import { ScriptSteps } from '../waiting/script-steps.ts'
 import { SplitModels } from '../waiting/split-models.ts'
 import { patienceWarnings, WaitWarnings, type WarningOutlet } from '../waiting/wait-warnings.ts'
 
-export interface Pace {
+export interface MemberWaiting {
   /** Has all members' claims. Without a timetable, it also extends the deadlines of messaging/exchange.ts. */
   readonly patience: Patience
   /** Serves the rounds with a timetable (waiting/round-wait.ts). */
@@ -49,7 +49,7 @@ export interface Pace {
   readonly hear: (member: PeerId, note: Note) => void
 }
 
-interface PaceContext {
+interface WaitingContext {
   readonly peer: PeerContext
   readonly swarm: KnownSwarm
   readonly gathered: GatheredSwarm
@@ -58,21 +58,21 @@ interface PaceContext {
   readonly paceFile: PaceFile
 }
 
-export async function openPace(
+export async function openWaiting(
   peer: PeerContext,
   swarm: KnownSwarm,
   gathered: GatheredSwarm,
   tracker: StatusTracker,
-  notes: PaceContext['notes'],
-): Promise<Pace> {
+  notes: WaitingContext['notes'],
+): Promise<MemberWaiting> {
   const { run } = gathered.membership.signed.roster
   const votes = await readVotes(peer.data, swarm.settings, run)
   const paceFile = await openPaceFile(peer.data, run)
   peer.cleanup.add(paceFile.settle)
 
-  const pace = new MemberPace({ peer, swarm, gathered, tracker, notes, paceFile }, votes)
-  tracker.setWaitStatus(new WaitStatus(pace.patience, pace.rounds))
-  return pace
+  const waiting = new NotedWaiting({ peer, swarm, gathered, tracker, notes, paceFile }, votes)
+  tracker.setWaitStatus(new WaitStatus(waiting.patience, waiting.rounds))
+  return waiting
 }
 
 /** Votes also hold for more rounds, and for the next runs of a study. */
@@ -80,18 +80,18 @@ export function readVotes(data: string, settings: KnownSwarm['settings'], run: s
   return readPatience(data, settings.continues || settings.studyRun ? undefined : run)
 }
 
-class MemberPace implements Pace {
+class NotedWaiting implements MemberWaiting {
   readonly patience: Patience
   readonly rounds: DaemonWaiting
   readonly models: SplitModels | undefined
   readonly warnings: CodedError[] = []
-  readonly #context: PaceContext
+  readonly #context: WaitingContext
   readonly #script: ScriptSteps
   readonly #claim: OwnClaim
-  /** Whether a note has said that this member measures. The others then wait for a note that takes it back. */
-  #hasToldMeasuring = false
+  /** Whether a note has said that this member works outside the rounds. The others then wait for a note that takes it back. */
+  #hasToldOfOutsideWork = false
 
-  constructor(context: PaceContext, votes: WaitVotes) {
+  constructor(context: WaitingContext, votes: WaitVotes) {
     this.#context = context
     this.#script = createScriptSteps(context)
     this.#claim = createOwnClaim(context, this.#script, votes)
@@ -115,7 +115,7 @@ class MemberPace implements Pace {
 
   readonly noteFor = (member: PeerId): Note => {
     const claim = this.#claim.current(this.rounds)
-    this.#hasToldMeasuring ||= claim.isMeasuring === true
+    this.#hasToldOfOutsideWork ||= claim.isMeasuring === true
 
     const { untrained, ...missed } = this.#context.tracker.histories.noteFor(member)
     return {
@@ -179,7 +179,7 @@ class MemberPace implements Pace {
       isRestarting: () => this.#script.isRestarting,
       patience: this.patience,
       paceFile,
-      onMeasured: () => this.#hasToldMeasuring && notes.changed(),
+      onOutsideWorkDone: () => this.#hasToldOfOutsideWork && notes.changed(),
       faults: peer.faults,
       tracker,
       warnings: new WaitWarnings({ ...this.#warningOutlet(), sizes: this.patience }),
@@ -195,7 +195,7 @@ class MemberPace implements Pace {
   }
 }
 
-function createScriptSteps(context: PaceContext): ScriptSteps {
+function createScriptSteps(context: WaitingContext): ScriptSteps {
   const { learner } = context.peer.options
   return new ScriptSteps({
     script: learner && isExternal(learner) ? learner : undefined,
@@ -204,7 +204,7 @@ function createScriptSteps(context: PaceContext): ScriptSteps {
   })
 }
 
-function createOwnClaim(context: PaceContext, script: ScriptSteps, votes: WaitVotes): OwnClaim {
+function createOwnClaim(context: WaitingContext, script: ScriptSteps, votes: WaitVotes): OwnClaim {
   const { peer, swarm, gathered, tracker, paceFile } = context
   const { synchrony } = swarm.settings
   return new OwnClaim({
@@ -222,7 +222,7 @@ function createOwnClaim(context: PaceContext, script: ScriptSteps, votes: WaitVo
   })
 }
 
-function createSplitModels(context: PaceContext): SplitModels | undefined {
+function createSplitModels(context: WaitingContext): SplitModels | undefined {
   const { options, log } = context.peer
   if (!areModelsEqual(context.swarm) || options.attack !== undefined) return undefined
 
@@ -230,7 +230,7 @@ function createSplitModels(context: PaceContext): SplitModels | undefined {
 }
 
 /** Returns 0 if this member tells no size, and null until its script has reported one. */
-function claimedSize(context: PaceContext, script: ScriptSteps): number | null {
+function claimedSize(context: WaitingContext, script: ScriptSteps): number | null {
   const { identity, options } = context.peer
   const { sizes, evaluators } = context.swarm.plan
   if (options.learner === undefined || !followsSizes(context) || isPrivate(context)) return 0
@@ -240,26 +240,26 @@ function claimedSize(context: PaceContext, script: ScriptSteps): number | null {
 }
 
 /** A built-in model takes the same number of batches at every member, so there a size explains no delay. */
-function followsSizes({ peer, swarm }: PaceContext): boolean {
+function followsSizes({ peer, swarm }: WaitingContext): boolean {
   return peer.options.learner !== undefined && swarm.settings.synchrony.deadlineMs === 'auto'
 }
 
 /** A private member tells neither its size nor that its script fails, because both depend on its records. */
-function isPrivate({ swarm }: PaceContext): boolean {
+function isPrivate({ swarm }: WaitingContext): boolean {
   return swarm.settings.privacy !== undefined
 }
 
 /** Whether the rounds of the current roster have a timetable. */
-function isTimed({ swarm, gathered }: PaceContext): boolean {
+function isTimed({ swarm, gathered }: WaitingContext): boolean {
   return hasTimetable({ ...swarm.settings, f: gathered.history.current.f })
 }
 
-function rosterOf({ swarm, gathered }: PaceContext): { readonly members: PeerId[]; readonly f: number } {
+function rosterOf({ swarm, gathered }: WaitingContext): { readonly members: PeerId[]; readonly f: number } {
   const { members, f } = gathered.history.current
   return { members: members.map(({ peer }) => peer), f: f + swarm.protocol.serverF }
 }
 
-function votesToWaitLess(context: PaceContext): number {
+function votesToWaitLess(context: WaitingContext): number {
   const { members, f } = rosterOf(context)
   return members.length - f
 }

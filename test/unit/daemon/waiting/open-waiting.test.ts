@@ -4,7 +4,7 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
-import { openPace, readVotes } from '../../../../src/daemon/run/open-pace.ts'
+import { openWaiting, readVotes } from '../../../../src/daemon/run/open-waiting.ts'
 import { MemberHistories } from '../../../../src/daemon/status/member-history.ts'
 import { resolveSwarm } from '../../../../src/swarm-file/resolve-swarm.ts'
 import { silentLog } from '../../../../src/util/log.ts'
@@ -23,7 +23,7 @@ interface Changes {
   readonly plan?: object
 }
 
-/** Opens a pace among stand-ins, which have only the fields that it reads. */
+/** Opens the waiting among stand-ins, which have only the fields that it reads. */
 async function open(t: TestContext, { settings, plan }: Changes = {}) {
   const data = await mkdtemp(join(tmpdir(), 'medoid-pace-'))
   t.after(() => rm(data, { recursive: true }))
@@ -39,18 +39,18 @@ async function open(t: TestContext, { settings, plan }: Changes = {}) {
   const tracker = { step: 2, isTakingPart: true, histories, isConnected: () => true, setWaitStatus() {} }
   const changed = t.mock.fn()
 
-  const parts = [peer, swarm, gathered, tracker, { changed }] as unknown as Parameters<typeof openPace>
-  return { data, pace: await openPace(...parts), countNotes: () => changed.mock.callCount() }
+  const parts = [peer, swarm, gathered, tracker, { changed }] as unknown as Parameters<typeof openWaiting>
+  return { data, waiting: await openWaiting(...parts), countNotes: () => changed.mock.callCount() }
 }
 
 const privately: Changes = { settings: { privacy: {} } }
 
 test("a member tells its script's size once it is known, if that may explain a delay", async (t) => {
   const sizes = async (changes?: Changes) => {
-    const { pace } = await open(t, changes)
-    const before = pace.noteFor('b').size
-    pace.onScriptStep(1, 'answered')
-    return [before, pace.noteFor('b').size]
+    const { waiting } = await open(t, changes)
+    const before = waiting.noteFor('b').size
+    waiting.onScriptStep(1, 'answered')
+    return [before, waiting.noteFor('b').size]
   }
 
   assert.deepEqual(await sizes(), [null, 100])
@@ -62,47 +62,47 @@ test("a member tells its script's size once it is known, if that may explain a d
 
 test('the last note has all steps that the script has missed, and a private one hides why', async (t) => {
   for (const changes of [{}, privately]) {
-    const { pace, countNotes } = await open(t, changes)
-    pace.onScriptStep(1, 'overtaken')
-    assert.deepEqual([countNotes(), pace.rounds.work.isOvertaken], [1, true])
+    const { waiting, countNotes } = await open(t, changes)
+    waiting.onScriptStep(1, 'overtaken')
+    assert.deepEqual([countNotes(), waiting.rounds.work.isOvertaken], [1, true])
 
-    pace.onEnd()
+    waiting.onEnd()
     const missed = [1, 2].map((step) => [step, changes === privately ? 'late' : 'slow'])
-    assert.deepEqual([countNotes(), pace.noteFor('b').untrained], [2, missed])
+    assert.deepEqual([countNotes(), waiting.noteFor('b').untrained], [2, missed])
   }
 })
 
 test('a vote is announced only once it is stored', async (t) => {
-  const { data, pace, countNotes } = await open(t)
-  const voting = pace.vote({ voteMs: 5 })
-  assert.equal(pace.noteFor('b').voteMs, null)
+  const { data, waiting, countNotes } = await open(t)
+  const voting = waiting.vote({ voteMs: 5 })
+  assert.equal(waiting.noteFor('b').voteMs, null)
 
   await voting
-  assert.deepEqual([countNotes(), pace.noteFor('b').voteMs], [1, 5])
+  assert.deepEqual([countNotes(), waiting.noteFor('b').voteMs], [1, 5])
   assert.equal((await readVotes(data, usual.settings, 'run')).voteMs, 5)
-  await assert.rejects(pace.vote({ limitVoteMs: 5 }), { code: 'DAEMON_NO_ROUND_LIMIT' })
+  await assert.rejects(waiting.vote({ limitVoteMs: 5 }), { code: 'DAEMON_NO_ROUND_LIMIT' })
 })
 
 test('the end of a measurement needs a note only if one has told of it, and leaving always does', async (t) => {
-  const { pace, countNotes } = await open(t)
-  await pace.rounds.whileMeasuring(async () => {})
+  const { waiting, countNotes } = await open(t)
+  await waiting.rounds.whileOutsideRounds(async () => {})
   assert.equal(countNotes(), 0)
 
-  await pace.rounds.whileMeasuring(async () => pace.noteFor('b'))
+  await waiting.rounds.whileOutsideRounds(async () => waiting.noteFor('b'))
   assert.equal(countNotes(), 1)
 
-  pace.leave()
-  assert.deepEqual([countNotes(), pace.noteFor('b').isWorking], [2, false])
+  waiting.leave()
+  assert.deepEqual([countNotes(), waiting.noteFor('b').isWorking], [2, false])
 })
 
 test('the site that a fold leaves out has neither a size nor a vote', async (t) => {
   const membership = { ...usual.settings.membership, evaluators: ['b'] }
-  const { pace } = await open(t, { settings: { studyRun: {}, membership } })
-  const note = { ...pace.noteFor('b'), size: 100, voteMs: 5, limitVoteMs: 7 }
+  const { waiting } = await open(t, { settings: { studyRun: {}, membership } })
+  const note = { ...waiting.noteFor('b'), size: 100, voteMs: 5, limitVoteMs: 7 }
 
   const heard = ['b', 'c'].map((member) => {
-    pace.hear(member, note)
-    const { size, voteMs, limitVoteMs } = pace.patience.claimOf(member) ?? assert.fail()
+    waiting.hear(member, note)
+    const { size, voteMs, limitVoteMs } = waiting.patience.claimOf(member) ?? assert.fail()
     return { size, voteMs, limitVoteMs }
   })
   assert.deepEqual(heard, [

@@ -16,7 +16,7 @@ const shortestCheckpointedMs: Milliseconds = 1_000
  */
 const checkpointMargin = 4
 
-export class StepPace {
+export class StepLengths {
   readonly #clock: Pick<Clock, 'now'>
   readonly #checkpointedMs: Milliseconds
   #since: Milliseconds
