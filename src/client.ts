@@ -25,6 +25,8 @@ export type {
   Swarm,
 } from './client/api.ts'
 export { type BalancedLoss, balancedLoss } from './client/balanced-loss.ts'
+export type { Features } from './client/column-moments.ts'
+export { commonStatistics, type Statistics } from './client/common-statistics.ts'
 export {
   dataset,
   evaluatesOnly,
@@ -37,6 +39,7 @@ export {
 export { joinSwarm as join } from './client/join.ts'
 export { loadWeights } from './client/load-weights.ts'
 export type { Model, ShapedArray } from './client/model-types.ts'
+export { saveModel } from './client/save-model.ts'
 export { config, seed } from './client/settings.ts'
 
 // A script builds its model before `join`, so the native bindings need this as soon as the client loads.

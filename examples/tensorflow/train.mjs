@@ -31,4 +31,4 @@ while (await swarm.receive()) {
   const { history } = await model.fit(train.images, train.labels, { batchSize: 50, verbose: 0 })
   await swarm.send({ samples: train.count, loss: history.loss.at(-1) })
 }
-await model.save(`file://${medoid.stateDirectory}/digits-model`)
+await medoid.saveModel(model, `${medoid.stateDirectory}/digits-model`)

@@ -9,7 +9,7 @@ export type Metric =
   | { readonly [entry: string]: Metric }
   | undefined
 
-/** Metrics by name, such as `{ samples: 600, loss: 0.3 }`. `samples` is the number of samples. */
+/** Metrics by name, such as `{ samples: 600, loss: 0.3 }`. `samples` is the number of samples, and `acc` counts as `accuracy`. */
 export type Metrics = Readonly<Record<string, Metric>>
 
 /** `Metrics`, or a `Given` type with the same kinds of fields. An interface lacks the index signature of `Metrics`. */
@@ -34,6 +34,12 @@ export interface ClientOptions<Evaluated = never, Validated = never> {
   readonly evaluate?: Evaluate<Evaluated> | undefined
   /** Like `evaluate`, on held-out training samples. After the run, medoid uses it to select a personalised model. */
   readonly validate?: Evaluate<Validated> | undefined
+  /**
+   * Values that must be equal at all members, by name, such as `{ vocabulary, classes }`. They are not secret. A fact is
+   * a text, a number, a tensor, or a list, set, map or plain object of these. The order of lists and sets counts. Floats
+   * may differ by about 0.1 %: those of a tensor or a typed array, and all of a list that has a fraction.
+   */
+  readonly facts?: Readonly<Record<string, unknown>> | undefined
   /** Tensors to exchange although they are frozen. */
   readonly exchange?: readonly string[] | undefined
   /** Tensors that each member keeps for itself, in its state directory. */

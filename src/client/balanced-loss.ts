@@ -4,15 +4,18 @@
  */
 
 import { LabelTally } from './label-tally.ts'
+import { LateCheck } from './late-check.ts'
 import {
   type BatchValues,
   checkedCounts,
+  checkedWidth,
   logitRows,
   shapeOfBatch,
   targetRows,
   widthOf,
 } from './loss-inputs.ts'
-import { isTfTensor, requireTfEngine, type TfTensor } from './tf-engine.ts'
+import { type ClassTerms, LossKernels } from './loss-kernels.ts'
+import { isTfTensor, needsDownload, requireTfEngine, type TfTensor } from './tf-engine.ts'
 
 /** Logits have the samples on their first axis, and the classes on their last. One logit needs no axis of classes. */
 export interface BalancedLoss {
@@ -28,8 +31,6 @@ export interface BalancedLoss {
   probabilities(logits: readonly ArrayLike<number>[]): number[][]
 }
 
-type ClassTerms = Pick<BalancedLoss, 'weights' | 'offsets'>
-
 /** A site must still resist when an attacker confuses its classes with one that it lacks. */
 const lowestOffset = -4
 
@@ -44,8 +45,8 @@ export const usesBalancedLoss = (): boolean => isUsed
  * Returns a cross-entropy for sites whose class frequencies differ. Use it at all sites, on a last layer without
  * activation. The model then predicts as if all classes were equally frequent.
  *
- * With several logits, `model.fit` needs one-hot labels. The loss is computed in JavaScript, so it is slow for masks, and
- * refuses tensors on WebGPU.
+ * With several logits, `model.fit` needs one-hot labels. The loss reads each batch in JavaScript, so it is slow for
+ * masks. On WebGPU, wrong values get a warning once they have been read, and the next call throws.
  *
  * @param counts this site's number of training samples of each class, with 0 for a class that it lacks. For one logit,
  *   pass `[negatives, positives]`. medoid does not send them.
@@ -62,8 +63,15 @@ export function balancedLoss(counts: ArrayLike<number> | TfTensor): BalancedLoss
   }
   isUsed = true
   const tally = new LabelTally(sizes)
-  const loss = (labels: TfTensor, logits: TfTensor) => lossTensor(terms, tally, labels, logits)
-  const probabilities = (logits: BatchValues): unknown => siteProbabilities(terms, logits)
+  const late = new LateCheck()
+  const loss = (labels: TfTensor, logits: TfTensor) =>
+    needsDownload()
+      ? lossOnGpu(terms, tally, late, [labels, logits])
+      : lossTensor(terms, tally, labels, logits)
+  const probabilities = (logits: BatchValues): unknown =>
+    isTfTensor(logits) && needsDownload()
+      ? probabilitiesOnGpu(terms, late, logits)
+      : siteProbabilities(terms, logits)
   return Object.assign(loss, terms, { probabilities }) as BalancedLoss
 }
 
@@ -104,6 +112,35 @@ function lossTensor(terms: ClassTerms, tally: LabelTally, labels: TfTensor, logi
   })
 }
 
+function lossOnGpu(
+  terms: ClassTerms,
+  tally: LabelTally,
+  late: LateCheck,
+  batch: readonly [labels: TfTensor, logits: TfTensor],
+): TfTensor {
+  const classes = terms.weights.length
+  const width = checkedWidth(...batch, classes)
+  const engine = requireTfEngine()
+  const isTraining = engine.state.gradientDepth > 0
+
+  late.add(engine, batch, (labels, logits) => {
+    const targets = targetRows(labels, logits, classes)
+    logitRows(logits, classes)
+    if (isTraining) tally.add(targets, shapeOfBatch(logits)[0] ?? 1)
+  })
+  const [labels, logits] = batch
+  return engine.tidy('lossKernels', () => new LossKernels(engine, logits, width).meanLoss(terms, labels))
+}
+
+function probabilitiesOnGpu(terms: ClassTerms, late: LateCheck, logits: TfTensor): TfTensor {
+  const classes = terms.weights.length
+  const engine = requireTfEngine()
+  const kernels = new LossKernels(engine, logits, widthOf(logits, classes))
+
+  late.add(engine, [logits], (copy) => logitRows(copy, classes))
+  return engine.tidy('lossKernels', () => kernels.probabilities(siteShifts(terms)))
+}
+
 function sampleLoss({ weights, offsets }: ClassTerms, logits: readonly number[], target: readonly number[]) {
   const logarithms = logSoftmax(logits, offsets)
   const weighted = target.map((share, i) => share * (weights[i] as number))
@@ -114,10 +151,14 @@ function sampleLoss({ weights, offsets }: ClassTerms, logits: readonly number[],
   }
 }
 
-function siteProbabilities({ weights, offsets }: ClassTerms, logits: BatchValues): BatchValues {
-  // This undoes the loss. Above the lowest offset, it adds the logarithms of the counts.
-  const shifts = offsets.map((offset, i) => offset - Math.log(weights[i] as number))
-  const { rows, width } = logitRows(logits, weights.length)
+/** These undo the loss. Above the lowest offset, they add the logarithms of the counts. */
+function siteShifts({ weights, offsets }: ClassTerms): number[] {
+  return offsets.map((offset, i) => offset - Math.log(weights[i] as number))
+}
+
+function siteProbabilities(terms: ClassTerms, logits: BatchValues): BatchValues {
+  const shifts = siteShifts(terms)
+  const { rows, width } = logitRows(logits, shifts.length)
   const result = rows.map((row) => logSoftmax(row, shifts).slice(-width).map(Math.exp))
   const shape = shapeOfBatch(logits)
   if (isTfTensor(logits))

@@ -1,9 +1,11 @@
 /** Checks a script's model and options, and connects it to medoid. */
 import { AloneLink } from './alone-link.ts'
-import type { ClientOptions, Swarm } from './api.ts'
+import type { ClientOptions as JoinOptions, Swarm } from './api.ts'
+import { statisticsForHello } from './common-statistics.ts'
 import { DaemonLink } from './daemon-link.ts'
 import { phase } from './environment.ts'
 import { clientError } from './errors.ts'
+import { statedFacts } from './facts.ts'
 import { downloadValues, listTensors } from './model-tensors.ts'
 import type { ModelInput } from './model-types.ts'
 import { warnOfOldNode } from './node-version.ts'
@@ -23,11 +25,10 @@ const unsupported = [
     remedy: 'Use a PyTorch script, or let medoid train the model as an ONNX file (docs/guides/privacy.md)',
   },
   {
-    option: /^facts$/,
-    feature: 'facts',
-    remedy: 'Put values that must be equal under config in the swarm file',
+    option: /statistics/i,
+    feature: 'common statistics as an option of join',
+    remedy: 'Await medoid.commonStatistics before join',
   },
-  { option: /statistics/i, feature: 'common statistics', remedy: 'Scale the data by values under config' },
   {
     option: /^(?:schedules|optimizers)$/,
     feature: 'schedulers and checks of optimisers',
@@ -46,17 +47,21 @@ const unsupported = [
  */
 export async function joinSwarm<Parts = never, Evaluated = never, Validated = never>(
   model: ModelInput<Parts>,
-  options: ClientOptions<Evaluated, Validated> = {},
+  options: JoinOptions<Evaluated, Validated> = {},
 ): Promise<Swarm> {
   warnOfOldNode()
   checkOptions(options)
   const { evaluate, validate } = options
   await downloadValues(listTensors(model))
   const exchange = openExchange(model, options)
+  const facts = await statedFacts(options.facts ?? {})
+  const statistics = statisticsForHello()
   const socket = process.env.MEDOID_SOCKET
   const link = socket ? await DaemonLink.open(socket) : new AloneLink()
   const memory = await link.greet({
     ...exchange.description,
+    ...(Object.keys(facts).length > 0 && { facts }),
+    ...(statistics && { statistics }),
     evaluates: evaluate !== undefined,
     validates: validate !== undefined,
   })
@@ -74,7 +79,8 @@ function checkOptions(options: unknown): void {
   if (!isPlainObject(options))
     throw refuse('The second argument of join is no object of options', 'Write join(model, { evaluate })')
   for (const [name, value] of Object.entries(options)) {
-    if (value === undefined) continue
+    // `statedFacts` checks the facts.
+    if (value === undefined || name === 'facts') continue
     const lack = unsupported.find(({ option }) => option.test(name))
     if (lack !== undefined)
       throw clientError({ code: 'CLIENT_UNSUPPORTED', feature: lack.feature, remedy: lack.remedy })
@@ -86,12 +92,12 @@ function checkOptions(options: unknown): void {
     } else if (!listOptions.includes(name))
       throw refuse(
         `join has no option ${name}`,
-        `It has ${[...functionOptions, ...listOptions, ...flagOptions].join(', ')}`,
+        `It has ${[...functionOptions, 'facts', ...listOptions, ...flagOptions].join(', ')}`,
       )
     else if (!Array.isArray(value) || !value.every((pattern) => typeof pattern === 'string'))
       throw refuse(`The option ${name} is no list of names`, "Pass a list such as ['head/*']")
   }
-  const { evaluate, validate, local = [] } = options as ClientOptions
+  const { evaluate, validate, local = [] } = options as JoinOptions
   if (validate !== undefined && (evaluate === undefined || evaluate === validate))
     throw refuse('validate uses held-out training samples', 'Pass evaluate too, as another function')
   if (validate !== undefined && local.length > 0)

@@ -18,7 +18,11 @@ const isList = (value: unknown): value is ArrayLike<unknown> =>
   Array.isArray(value) || ArrayBuffer.isView(value)
 
 export function checkedCounts(counts: ArrayLike<number> | TfTensor): number[] {
-  const list = isTfTensor(counts) ? valuesOf(counts) : counts
+  if (isTfTensor(counts) && needsDownload()) {
+    const remedy = 'Pass `await counts.data()` to balancedLoss'
+    throw clientError({ code: 'CLIENT_UNSUPPORTED', feature: 'a tensor of counts on WebGPU', remedy })
+  }
+  const list = isTfTensor(counts) ? counts.dataSync() : counts
   const sizes = isList(list) ? Array.from(list) : []
   if (sizes.length < 2 || !sizes.every((size) => Number.isInteger(size) && size >= 0))
     throw refuse('The counts of balancedLoss are no list of two or more whole numbers from 0', counting)
@@ -49,31 +53,42 @@ export function logitRows(logits: BatchValues, classes: number): { rows: number[
   return { rows, width }
 }
 
-/** Returns each sample's label as a distribution over the classes. */
-export function targetRows(labels: TfTensor, logits: TfTensor, classes: number): number[][] {
+/** Checks all that needs no values, and returns the number of logits for each sample. */
+export function checkedWidth(labels: TfTensor, logits: TfTensor, classes: number): number {
   if (!isTfTensor(labels) || !isTfTensor(logits))
     throw refuse(
       'The balanced loss takes two tensors',
       'Without TensorFlow.js, apply its weights and offsets',
     )
   const width = widthOf(logits, classes)
-  const samples = valuesOf(logits).length / width
+  if (![sizeOf(logits), sizeOf(logits) / width].includes(sizeOf(labels))) throw unfitLabels(classes)
+  return width
+}
+
+/** Returns each sample's label as a distribution over the classes. */
+export function targetRows(labels: TfTensor, logits: TfTensor, classes: number): number[][] {
+  const width = checkedWidth(labels, logits, classes)
+  const samples = sizeOf(logits) / width
   const rowOf = (label: number) =>
     width === 1 ? [1 - label, label] : Array.from({ length: classes }, (_, i) => Number(i === label))
-  const values = valuesOf(labels)
+  const values = labels.dataSync()
   const rows = values.length === samples ? Array.from(values, rowOf) : inRows(labels, width)
   if (rows.some((row) => row.filter((value) => value === 1).length > 1))
     throw refuse(
       'A sample has several labels, but the balanced loss needs one class for each',
       'Use a binary cross-entropy, or one balancedLoss([negatives, positives]) for each logit',
     )
-  if (rows.length !== samples || !rows.every((row) => row.length === classes && isDistribution(row)))
-    throw refuse(
-      'The labels do not fit the logits',
-      `Call loss(labels, logits), with a one-hot row or a class number from 0 to ${classes - 1} for each sample`,
-    )
+  if (!rows.every(isDistribution)) throw unfitLabels(classes)
   return rows
 }
+
+const unfitLabels = (classes: number) =>
+  refuse(
+    'The labels do not fit the logits',
+    `Call loss(labels, logits), with a one-hot row or a class number from 0 to ${classes - 1} for each sample`,
+  )
+
+const sizeOf = (tensor: TfTensor) => shapeOfBatch(tensor).reduce((size, length) => size * length, 1)
 
 export function widthOf(logits: BatchValues, classes: number): number {
   const width = shapeOfBatch(logits).slice(1).at(-1) ?? 1
@@ -85,7 +100,7 @@ export function widthOf(logits: BatchValues, classes: number): number {
 }
 
 function inRows(tensor: TfTensor, width: number): number[][] {
-  const values = Array.from(valuesOf(tensor))
+  const values = Array.from(tensor.dataSync())
   return Array.from({ length: Math.ceil(values.length / width) }, (_, i) =>
     values.slice(i * width, (i + 1) * width),
   )
@@ -94,14 +109,4 @@ function inRows(tensor: TfTensor, width: number): number[][] {
 function isDistribution(row: readonly number[]): boolean {
   const total = row.reduce((sum, value) => sum + value, 0)
   return row.every((value) => value >= 0) && Math.abs(total - 1) < sumTolerance
-}
-
-function valuesOf(tensor: TfTensor): ArrayLike<number> {
-  if (!needsDownload()) return tensor.dataSync()
-  throw clientError({
-    code: 'CLIENT_UNSUPPORTED',
-    feature: 'tensors in the balanced loss on WebGPU',
-    remedy:
-      'Pass lists to balancedLoss and probabilities, and apply its weights and offsets in a loss of your own',
-  })
 }

@@ -64,6 +64,8 @@ export function reportOfMetrics(
         if (entry !== name) perClass.push(entry)
       }
   }
+  const accuracy = numbers.get('accuracy') ?? accuracyUnderAcc(numbers)
+  if (accuracy !== undefined) numbers.set('accuracy', accuracy)
   // JSON has no NaN and no infinity.
   const metrics = Array.from(numbers, ([name, value]) => [name, Number.isFinite(value) ? value : null])
   const mayGetAdvice = 'MEDOID_REHEARSAL' in process.env && !evaluatesOnly && !usesBalancedLoss()
@@ -74,6 +76,12 @@ export function reportOfMetrics(
     ...(classSizes && { classSizes }),
     ...(classSizes && mayGetAdvice && { labelCounts: classSizes }),
   }
+}
+
+/** TensorFlow.js calls the accuracy `acc`, and the history of one epoch has it in a list. A percentage does not count. */
+function accuracyUnderAcc(numbers: ReadonlyMap<string, number>): number | undefined {
+  const value = numbers.get('acc') ?? (numbers.has('acc_1') ? undefined : numbers.get('acc_0'))
+  return value !== undefined && value >= 0 && value <= 1 ? value : undefined
 }
 
 /** Frees the tensors among the metrics, but no variable. */

@@ -21,8 +21,8 @@ const unreadKeys = new Set([...values.keys()].sort())
 const seedValue = Number(process.env.MEDOID_SEED || defaultSeed)
 let isSeedRead = false
 
-/** The values under `config` in the swarm file, as in `config.get('lr', 0.1)`. Without medoid, it is empty. */
-export const config = { get: readConfig, has: (key: string) => values.has(key) } as ScriptConfig
+/** The values under `config` in the swarm file, as in `config.get('lr', 0.1)` or `config.has('lr')`. Without medoid, it is empty. */
+export const config: ScriptConfig = { get: readConfig, has: (key: string) => values.has(key) } as ScriptConfig
 
 /** Returns the setting `seed`, which is equal at all members and not secret. Without medoid, it is 1. */
 export function seed(): number {

@@ -21,6 +21,8 @@ export interface TfEngine {
   }
   readonly state: {
     readonly registeredVariables: Readonly<Record<string, TfVariable>>
+    /** Above 0 while `gradients` runs an objective. */
+    readonly gradientDepth: number
     /** The operations of the objective that `gradients` is running. */
     readonly activeTape?: readonly { readonly inputs: object }[] | null
   }

@@ -9,7 +9,7 @@ import * as z from 'zod'
 import { sha256, toHex } from '../../util/digest.ts'
 import type { Layout } from '../flatten.ts'
 
-/** python/medoid/_statistics.py has the same limits. */
+/** Both clients have the same limits. */
 const maxColumns = 10_000
 const maxNameLength = 256
 

@@ -1,4 +1,4 @@
-/** Facts that a script states, and that must be equal at all members. python/medoid/_facts.py computes their form. */
+/** Facts that a script states, and that must be equal at all members. The clients compute their form. */
 import * as z from 'zod'
 
 /** States when a script freezes the statistics of BatchNorm. A script without this fact never does. */

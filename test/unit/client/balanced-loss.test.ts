@@ -1,6 +1,7 @@
 /** contract.test.ts has the figures that both clients share. */
 import assert from 'node:assert/strict'
-import { test } from 'node:test'
+import { type TestContext, test } from 'node:test'
+import { setImmediate } from 'node:timers/promises'
 import '@tensorflow/tfjs-backend-cpu'
 import * as tf from '@tensorflow/tfjs-core'
 import { balancedLoss } from '../../../src/client.ts'
@@ -13,7 +14,14 @@ const labels = tf.tensor([0, 1, 1, 0], [4], 'int32')
 const single = tf.tensor([[0.5], [-1], [2], [-90]])
 const withZeros = (logits: tf.Tensor) => tf.concat([tf.zeros([4, 1]), logits], 1)
 
-test('each form of a batch has the value and the gradient of the formula, and leaks no tensor', () => {
+/** Takes the client's way for WebGPU, with the CPU's kernels. ../../scenarios/package/typescript-tutorial.ts has the real ones. */
+function imitateWebgpu(t: TestContext): void {
+  t.mock.property(tf.engine(), 'backendName', 'webgpu')
+}
+
+for (const kernel of tf.getKernelsForBackend('cpu')) tf.registerKernel({ ...kernel, backendName: 'webgpu' })
+
+async function checkForms(): Promise<void> {
   const measure = (objective: (logits: tf.Tensor) => tf.Tensor) =>
     tf.tidy(() => {
       const { value, grad } = tf.valueAndGrad((logits) => tf.mul(objective(logits), 3))(single)
@@ -31,15 +39,28 @@ test('each form of a batch has the value and the gradient of the formula, and le
     measure((logits) => loss(tf.oneHot(labels, 2), withZeros(logits))),
   ]
   for (const form of forms) tf.test_util.expectArraysClose(form, expected, 1e-4)
+  await setImmediate()
   assert.equal(tf.memory().numTensors, numTensors)
-})
+}
 
-test('a tensor of logits gives a tensor of probabilities', () => {
+function checkProbabilities(): void {
   const probabilities = loss.probabilities(single)
   assert.deepEqual(probabilities.shape, [4, 1])
   const expected = tf.sigmoid(tf.add(single, Math.log(3 / 50)))
   tf.test_util.expectArraysClose(probabilities.dataSync(), expected.dataSync(), 1e-6)
-})
+}
+
+for (const backend of ['cpu', 'webgpu']) {
+  test(`on ${backend}, each form of a batch has the formula's value and gradient, and leaks no tensor`, (t) => {
+    if (backend === 'webgpu') imitateWebgpu(t)
+    return checkForms()
+  })
+
+  test(`on ${backend}, a tensor of logits gives a tensor of probabilities`, (t) => {
+    if (backend === 'webgpu') imitateWebgpu(t)
+    checkProbabilities()
+  })
+}
 
 test('a softmax, swapped arguments and unknown classes are refused', () => {
   const logits = withZeros(single)
@@ -48,10 +69,16 @@ test('a softmax, swapped arguments and unknown classes are refused', () => {
   for (const output of [single, logits]) assert.throws(() => loss(tf.add(labels, 1), output), /from 0 to 1/)
 })
 
-test('on WebGPU, tensors are refused and lists still work', (t) => {
-  t.mock.property(tf.engine(), 'backendName', 'webgpu')
-  assert.throws(() => loss(labels, single), { code: 'CLIENT_UNSUPPORTED' })
-  assert.deepEqual(balancedLoss([1, 1]).probabilities([0]), [0.5])
+test('on WebGPU, wrong values get a warning, and the next call throws', async (t) => {
+  imitateWebgpu(t)
+  const written = t.mock.method(process.stderr, 'write', () => true)
+  const own = balancedLoss([50, 3])
+  assert.throws(() => own(tf.zeros([3]), single), /do not fit the logits/)
+
+  own(labels, tf.softmax(withZeros(single)))
+  await setImmediate()
+  assert.match(`${written.mock.calls[0]?.arguments[0]}`, /warning: .*Remove the last layer's softmax/)
+  assert.throws(() => own(labels, single), /Remove the last layer's softmax/)
 })
 
 test('several labels for one sample are refused by name', () => {

@@ -87,6 +87,10 @@ test('the hints for a script in JavaScript do not speak of Python', async (t) =>
   assert.deepEqual(commands.map(startsJavaScript), [true, true, false, false])
   await using project = await makeTemporaryDirectory('medoid-test-')
   assert.equal(exampleTrainer({}, project.path), 'python train.py')
+  await writeFile(join(project.path, 'package.json'), '{}')
+  assert.equal(exampleTrainer({}, project.path), 'node train.mjs')
+  await writeFile(join(project.path, 'pyproject.toml'), '')
+  assert.equal(exampleTrainer({}, project.path), 'python train.py')
   await writeFile(join(project.path, 'package.json'), '{"dependencies": {"medoid": "file:medoid.tgz"}}')
   assert.equal(exampleTrainer({}, project.path), 'node train.mjs')
   await writeFile(join(project.path, 'train.ts'), '')
@@ -100,7 +104,7 @@ test('unsupported features and wrong arguments are refused before the script con
   circle.inner = circle
   const cases: readonly (readonly [model: unknown, options: unknown, message: RegExp])[] = [
     [{ weight }, { privateRecords: 9 }, /CLIENT_UNSUPPORTED: .*differential privacy\. Use a PyTorch script/],
-    [{ weight }, { facts: {} }, /CLIENT_UNSUPPORTED: .*facts/],
+    [{ weight }, { facts: ['a'] }, /CLIENT_BAD_VALUE: The option facts is no plain object/],
     [{ weight }, () => ({}), /CLIENT_BAD_VALUE: .*Write join\(model, \{ evaluate \}\)/],
     [{ weight }, { evalute: () => ({}) }, /CLIENT_BAD_VALUE: join has no option evalute/],
     [{ weight }, { local: 'weight' }, /CLIENT_BAD_VALUE: The option local is no list/],

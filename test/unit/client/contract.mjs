@@ -18,11 +18,16 @@ for (const { counts, logits } of wishes.balances ?? []) {
   const { weights, offsets, probabilities } = medoid.balancedLoss(counts)
   tell('balanced', weights, offsets, probabilities(logits))
 }
+if (wishes.features) {
+  const { mean, std } = await medoid.commonStatistics(wishes.features, wishes.columns)
+  tell('statistics', mean, std)
+}
 tell('member', medoid.member, medoid.name, medoid.phase, medoid.dataset ?? null)
 
 const swarm = await medoid.join(model, {
   evaluate: measure(0.25),
   validate: wishes.validates ? measure(0.75) : undefined,
+  facts: wishes.facts,
   local: wishes.local,
   tables: wishes.tables,
   privateRecords: wishes.privateRecords,

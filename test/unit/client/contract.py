@@ -61,12 +61,15 @@ if "imports" in wishes:
 for batch in wishes.get("balances", []):
     balanced = medoid.balanced_loss(batch["counts"])
     tell("balanced", balanced.weights, balanced.offsets, balanced.probabilities(batch["logits"]))
+if "features" in wishes:
+    tell("statistics", *medoid.common_statistics(wishes["features"], wishes.get("columns")))
 tell("member", medoid.member, medoid.name, medoid.phase, medoid.dataset and str(medoid.dataset))
 
 with medoid.join(
     model,
     measure(0.25),
     validate=measure(0.75) if "validates" in wishes else None,
+    facts=wishes.get("facts"),
     local=wishes.get("local", ()),
     tables=wishes.get("tables", ()),
     private_records=wishes.get("privateRecords"),

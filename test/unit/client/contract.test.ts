@@ -16,10 +16,12 @@ import { startTrainer } from '../../../src/model/trainer/trainer.ts'
 import { resolveSwarm } from '../../../src/swarm-file/resolve-swarm.ts'
 import { parseSwarmFile } from '../../../src/swarm-file/swarm-file.ts'
 import { editions, hasBehaviour } from '../../../src/util/behaviours.ts'
+import { sha256, toHex } from '../../../src/util/digest.ts'
 import { silentLog } from '../../../src/util/log.ts'
 import { makeTemporaryDirectory } from '../../../src/util/temporary-directory.ts'
 import { flipped } from '../../harness/stored-damage.ts'
 import { withPython } from '../model/trainer/line-trainer.ts'
+import { factCases, statisticsOfTable, table } from './input-cases.ts'
 import { lossCases, toSixDigits } from './loss-cases.ts'
 import { metricCases, publish } from './safeguards.ts'
 import { quoted, type StartOptions, startScript } from './scripts.ts'
@@ -166,6 +168,38 @@ function contract(client: Client): void {
         }
       }
     })
+
+  test('facts have the digests and sketches of the test vectors', async (t) => {
+    const facts = { ...factCases.map(({ value }) => value), absent: null }
+    const { script } = await start(t, { facts })
+    const stated = Object.values(script.facts).map(({ digest, sketch }) => [digest, sketch])
+    const expected = factCases.map(({ text, sketch }) => [toHex(sha256(text)), sketch])
+    assert.equal(toSixDigits(stated), toSixDigits(expected))
+  })
+
+  test('the first start reports its own statistics and gets placeholders, and the second the common ones', async (t) => {
+    const first = await start(t, table)
+    assert.deepEqual(first.script.ownStatistics, statisticsOfTable)
+    await first.script.stop()
+    assert.deepEqual(first.told('statistics'), [[Array(4).fill(0), Array(4).fill(1)]])
+
+    const statistics = join(await folderFor(t), 'common.json')
+    const [mean, std] = [Array(4).fill(7), Array(4).fill(1e30)]
+    await writeFile(statistics, JSON.stringify({ columns: table.columns, mean, std }))
+    const second = await start(t, table, { statistics })
+    await second.end(model)
+    assert.deepEqual(second.told('statistics'), [[mean, std]])
+
+    const reordered = { ...table, columns: table.columns.toReversed() }
+    await assert.rejects(start(t, reordered, { statistics }), /The columns have changed/)
+  })
+
+  test('a wrong table is refused, and no message quotes its values', async (t) => {
+    await assert.rejects(start(t, { features: [[1, 2], [3]] }), /one row for each sample/)
+    await assert.rejects(start(t, { features: [[1, 2]], columns: ['age'] }), /a list of 2 names/)
+    await assert.rejects(start(t, { features: [[1e39]] }), /column 0 has a value that is infinite/)
+    await assert.rejects(start(t, { features: [['Ann']], columns: ['name'] }), /^(?!.*Ann).*column name has/s)
+  })
 
   test("the balanced loss has weights and offsets, and gives a site's probabilities", async (t) => {
     const { end, told } = await start(t, { balances: lossCases })

@@ -1,0 +1,70 @@
+/** Means and standard deviations that are equal at all members. src/model/trainer/README.md has the exchange. */
+import { readFile } from 'node:fs/promises'
+import type { FeatureStatistics } from '../model/trainer/feature-statistics.ts'
+import { type Features, summariseColumns } from './column-moments.ts'
+import { clientError, someOf } from './errors.ts'
+import { say, warn } from './output.ts'
+
+/** The result of `commonStatistics`. Each list has one value for each column. */
+export interface Statistics {
+  /** The median of the members' means. */
+  readonly mean: number[]
+  /** The standard deviation within and between members, or 1 if that is 0. It is 1e30 if too few members report it. */
+  readonly std: number[]
+}
+
+let own: FeatureStatistics | undefined
+let hasJoined = false
+
+const refuse = (subject: string, remedy: string) => clientError({ code: 'CLIENT_BAD_VALUE', subject, remedy })
+
+/**
+ * Resolves with means and standard deviations that are equal at all members. Await it once, before `join`.
+ *
+ * medoid starts the script twice. The first start gets means of 0 and deviations of 1, and ends before it trains, so do
+ * not cache scaled data on disk. Without medoid, the result describes `features`.
+ *
+ * @param features this member's training samples, one in each row: a tensor, or a list of lists of numbers. NaN, null
+ *   and undefined count as missing. The other members learn the mean and the deviation of each column that has at least
+ *   ten values.
+ * @param columns the names of the columns, which must be equal at all members
+ * @throws CLIENT_BAD_VALUE
+ */
+export async function commonStatistics(features: Features, columns?: readonly string[]): Promise<Statistics> {
+  const summary = await summariseColumns(features, columns)
+  const { MEDOID_SOCKET: socket, MEDOID_STATISTICS: source } = process.env
+  if (!socket) return { mean: summary.mean, std: summary.std.map((deviation) => deviation || 1) }
+
+  if (own !== undefined || hasJoined) {
+    const remedy = 'Await it once, before medoid.join, and use its result for all samples'
+    throw refuse('The script calls commonStatistics twice, or too late', remedy)
+  }
+  if (!source)
+    throw refuse('commonStatistics needs the variable MEDOID_STATISTICS', 'Upgrade medoid to 0.5.0 or later')
+  own = summary
+  if (source === 'pending') return placeholdersFor(summary)
+
+  const common: FeatureStatistics = JSON.parse(await readFile(source, 'utf8'))
+  if (JSON.stringify(common.columns) !== JSON.stringify(summary.columns))
+    throw refuse('The columns have changed during the run', `Pass those that ${source} lists, in that order`)
+  return { mean: common.mean, std: common.std }
+}
+
+function placeholdersFor({ columns, std }: FeatureStatistics): Statistics {
+  const constant = columns.filter((_, i) => std[i] === 0)
+  if (constant.length > 0) say(`These columns are empty or constant at this member: ${someOf(constant)}.`)
+
+  process.once('exit', () => {
+    if (!hasJoined)
+      warn(
+        'commonStatistics has returned only placeholders, because this process has not reached medoid.join.',
+      )
+  })
+  return { mean: columns.map(() => 0), std: columns.map(() => 1) }
+}
+
+/** Returns the field `statistics` of `hello`. After this, a call of `commonStatistics` comes too late. */
+export function statisticsForHello(): FeatureStatistics | undefined {
+  hasJoined = true
+  return own
+}
