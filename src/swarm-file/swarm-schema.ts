@@ -242,7 +242,7 @@ export const swarmSchema = z.strictObject({
     wholeSetting(0, maxMembers - 1).default(1),
   ),
   seed: setting(
-    'The random seed for the initial model, the data partitions and the batches. All peers use the same seed. A script reads it from medoid.seed. It never seeds the noise or the sampling of a private swarm.',
+    'The random seed for the initial model, the data partitions and the batches. All peers use the same seed. A script reads it from medoid.seed(), in Python medoid.seed. It never seeds the noise or the sampling of a private swarm.',
     wholeSetting(0, 4_294_967_295).default(1),
   ),
   task: setting('The data.', task),

@@ -1,5 +1,6 @@
 /** The options and the help text of `medoid doctor`. */
 import { Command, InvalidArgumentError } from 'commander'
+import { exampleTrainer } from '../../model/trainer/script-language.ts'
 import { type CommandContext, examples } from '../shared/declaration.ts'
 import { declareUp, withDevices } from '../swarm/declare.ts'
 import type { DoctorFlags, LineSpeed } from './checks.ts'
@@ -48,7 +49,7 @@ export function declareDoctor(program: Command, context: CommandContext): void {
       `${examples(
         'medoid doctor',
         'medoid doctor --swarm swarm.yaml --dataset scans',
-        "medoid doctor --swarm swarm.yaml --trainer 'python train.py'",
+        `medoid doctor --swarm swarm.yaml --trainer '${exampleTrainer()}'`,
         'medoid doctor --join /ip4/192.0.2.1/tcp/4001/p2p/12D3KooW... --dataset my-scans --json',
       )}
 

@@ -2,7 +2,7 @@
  * Suggests the balanced loss if the class frequencies of a rehearsal's sites differ. It counts only the `labels` from
  * the honest sites' `evaluate`, and no masks. A common test set therefore hides the skew.
  */
-import { startsJavaScript } from '../../model/trainer/script-language.ts'
+import { clientName, startsJavaScript } from '../../model/trainer/script-language.ts'
 import type { FinalStatus } from './report.ts'
 
 /** In Cramér's V. Two equally large sites with 40 % and 60 % of a class have this much, and so have 2 % and 12 %. */
@@ -10,7 +10,7 @@ const minSkew = 0.2
 
 /** @param trainer the command that starts the script */
 export const balancedLossName = (trainer = ''): string =>
-  startsJavaScript(trainer) ? 'medoid.balancedLoss' : 'medoid.balanced_loss'
+  clientName('medoid.balanced_loss', startsJavaScript(trainer))
 
 export const labelSkewAdvice = (trainer?: string): string =>
   `advice: the sites' class frequencies differ, which gives attackers room. Try the balanced loss, ${balancedLossName(trainer)}: docs/guides/scripts.md#unequal-class-frequencies`

@@ -22,6 +22,7 @@ export interface PoolOptions {
   readonly onStart: (run: Run) => void
   readonly onStep: (run: Run, step: number) => void
   readonly onPoint: (run: Run, point: CurvePoint) => void
+  readonly onNotice?: (sentence: string) => void
   readonly onEnd: (run: Run, ending: RunEnding) => Promise<void>
   readonly signal: AbortSignal
 }
@@ -79,7 +80,7 @@ async function runIn(
   options: PoolOptions,
   admission?: Admission,
 ): Promise<RunEnding> {
-  const { path, version, trace, onStep, onPoint } = options
+  const { path, version, trace, onStep, onPoint, onNotice } = options
   const over = new AbortController()
   const answered = new Promise<RunEnding>((resolve) => {
     const receive = (reply: RunReply) => {
@@ -90,6 +91,8 @@ async function runIn(
           return onStep(run, reply.step)
         case 'point':
           return onPoint(run, reply.point)
+        case 'notice':
+          return onNotice?.(reply.sentence)
         case 'result':
           return resolve({ result: reply.result })
         case 'failed':

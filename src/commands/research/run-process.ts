@@ -26,6 +26,7 @@ export interface RunRequest {
 export type RunReply =
   | { readonly kind: 'step'; readonly step: number }
   | { readonly kind: 'point'; readonly point: CurvePoint }
+  | { readonly kind: 'notice'; readonly sentence: string }
   | { readonly kind: 'result'; readonly result: ArmResult }
   | { readonly kind: 'failed'; readonly message: string }
 
@@ -66,7 +67,8 @@ async function run(request: RunRequest): Promise<ArmResult> {
     onPoint: (point) => tell({ kind: 'point', point }),
     ...(file === undefined ? {} : { onTrace: (line) => void file.write(`${line}\n`) }),
   }
-  const result = await runArmOfSweep(chosen.settings, options, request.scripts)
+  const onNotice = (sentence: string) => tell({ kind: 'notice', sentence })
+  const result = await runArmOfSweep(chosen.settings, options, { ...request.scripts, onNotice })
   file?.end()
   if (file !== undefined) await finished(file)
   return result

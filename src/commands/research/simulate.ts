@@ -292,6 +292,7 @@ async function runMissing(
       onStart,
       onStep,
       onPoint,
+      onNotice: (sentence) => progress.warnOnce(sentence),
       onEnd,
       signal,
     })

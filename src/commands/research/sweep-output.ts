@@ -17,6 +17,7 @@ export class SweepProgress {
   readonly #current = new Map<Run, { step: number; readonly began: number }>()
   readonly #seconds = new Map<Run, number>()
   readonly #shownDetails = new Set<string>()
+  readonly #shownWarnings = new Set<string>()
 
   /** @param waiting the runs that have no result yet */
   constructor(screen: Screen, runs: readonly Run[], waiting: readonly Run[], now = () => performance.now()) {
@@ -36,6 +37,11 @@ export class SweepProgress {
     const current = this.#current.get(run)
     if (current !== undefined) current.step = step
     this.#show()
+  }
+
+  warnOnce(sentence: string): void {
+    if (!this.#shownWarnings.has(sentence)) this.#screen.print(`warning: ${sentence}`)
+    this.#shownWarnings.add(sentence)
   }
 
   ended(run: Run, ending: RunEnding): void {

@@ -63,6 +63,9 @@ export function addressList(value: string, before: Values = []): Values {
 
 /** The last `--join` is tried first, so that a script can still override an earlier one. */
 export function joinText(value: string, before?: string): string {
+  // The shell drops an unset variable, and `--join` then takes the next option for its value.
+  if (value.startsWith('--'))
+    throw new InvalidArgumentError('The multiaddr is missing. If it comes from a variable, that is empty.')
   return before === undefined ? value : `${value},${before}`
 }
 

@@ -44,8 +44,8 @@ function situationOf(status: DaemonStatus): string | undefined {
   const isLarge = isSummarised(swarm)
   const connected = countConnected(status)
   // Among many members, one is always coming or going. That matters once more than f are away.
-  if (phase === 'learning')
-    return `${[stalled, isLarge ? members.length - connected > swarm.f : connected, faults.length > 0]}`
+  const presence = isLarge ? members.length - connected > swarm.f : connected
+  if (phase === 'learning') return `${[stalled, presence, faults.length > 0, keepsFailing(status)]}`
   if (phase !== 'admission' || !doing.includes(':')) return undefined
   // A line for each quarter of the members that has arrived.
   return isLarge ? doing.replace(/\d+/, (present) => `${Math.floor((4 * Number(present)) / swarm.n)}`) : doing
@@ -97,9 +97,13 @@ function scriptMetricsText({ accuracy, loss, metrics, fromScript }: TestResult, 
   return `${texts.slice(0, most).join(', ')}${fromScript === 'training' ? ' in training' : ''}`
 }
 
+const keepsFailing = ({ warnings = [] }: DaemonStatus) =>
+  warnings.some(({ code }) => code === 'MODEL_TRAINER_KEEPS_FAILING')
+
 /** Describes what the peer is doing, and which members it waits for. */
 export function describeActivity(status: DaemonStatus): string {
-  const { doing, stalled, members } = status
+  const { stalled, members } = status
+  const doing = keepsFailing(status) ? 'the trainer keeps failing' : status.doing
   // A daemon of an early release lists itself too.
   const waitingFor = status.waitingFor.filter((peer) => peer !== status.peer)
   if (waitingFor.length === 0) return doing

@@ -1,5 +1,6 @@
 /** The arguments, options and help texts of `medoid study`. An action loads its code only when it runs. */
 import { type Command, Option } from 'commander'
+import { exampleTrainer } from '../../model/trainer/script-language.ts'
 import { logFormats } from '../../util/log.ts'
 import { studyDirectory } from '../shared/choices.ts'
 import {
@@ -115,8 +116,8 @@ function declareStudyUp(study: Command, { print, signal, setGraceMs, outliveOutp
     .addHelpText(
       'after',
       examples(
-        "medoid study up study.yaml --code code --trainer 'python train.py' --listen /ip4/0.0.0.0/tcp/4001",
-        "medoid study up study.yaml --code code --trainer 'python train.py' --join /dns4/example.org/tcp/4001 --dial-only",
+        `medoid study up study.yaml --code code --trainer '${exampleTrainer()}' --listen /ip4/0.0.0.0/tcp/4001`,
+        `medoid study up study.yaml --code code --trainer '${exampleTrainer()}' --join /dns4/example.org/tcp/4001 --dial-only`,
       ),
     )
     .action(async (file: string, flags: Omit<StudyUpFlags, 'file'>) => {
@@ -300,7 +301,7 @@ function declareRehearsal(study: Command, { print, signal, setGraceMs }: Command
     .addHelpText(
       'after',
       examples(
-        "medoid study rehearse study.yaml --code code --trainer 'python train.py' --set 'config.lr=[0.01, 0.1]' --leave-one-out",
+        `medoid study rehearse study.yaml --code code --trainer '${exampleTrainer()}' --set 'config.lr=[0.01, 0.1]' --leave-one-out`,
       ),
     )
     .action(async (file: string, flags: Omit<StudyRehearseFlags, 'file'>) => {

@@ -1,6 +1,7 @@
 /** The arguments, options and help texts of the commands that run a swarm. An action loads its code only when it runs. */
 
 import { Argument, type Command, InvalidArgumentError, Option } from 'commander'
+import { exampleTrainer } from '../../model/trainer/script-language.ts'
 import { workdirs } from '../../settings/workdir.ts'
 import { logFormats, logLevels } from '../../util/log.ts'
 import { founderDirectory, learnRules, modelChoices, studyDirectory } from '../shared/choices.ts'
@@ -372,7 +373,7 @@ export function declareUp(program: Command, { signal, setGraceMs, outliveOutput 
           'medoid up --swarm swarm.yaml',
           'medoid up --join /ip4/192.0.2.1/tcp/4001/p2p/12D3KooW...',
           'medoid up --swarm swarm.yaml --listen /ip4/0.0.0.0/tcp/4001 --announce /dns4/example.org/tcp/4001',
-          "medoid up --swarm swarm.yaml --trainer 'python train.py'",
+          `medoid up --swarm swarm.yaml --trainer '${exampleTrainer()}'`,
           'medoid up --data .medoid/founder --rounds 40',
         ),
       ),
@@ -517,7 +518,7 @@ export function declareRehearse(program: Command, { screen, signal, setGraceMs }
     .addHelpText(
       'after',
       examples(
-        "medoid rehearse --swarm swarm.yaml --trainer 'python train.py' --attack sign-flip",
+        `medoid rehearse --swarm swarm.yaml --trainer '${exampleTrainer()}' --attack sign-flip`,
         'medoid rehearse --swarm swarm.yaml --dataset a.csv --dataset b.csv --dataset c.csv --dataset d.csv',
       ),
     )

@@ -112,13 +112,11 @@ async function statisticsOfWeights(
   const earlier = decodeFeatureStatistics((await readWeights(weights, new Set())).metadata.statistics ?? '')
   if (earlier === undefined) return undefined
   if (columns === undefined) {
-    log?.warn(
-      'the weights were trained with common statistics, but the script does not call common_statistics',
-    )
+    log?.warn('the weights were trained with common statistics, but the script does not ask for them')
     return undefined
   }
   if (digestOfColumns(earlier) === columns) return encodeFeatureStatistics(earlier)
-  const reason = `its weights were trained with the columns ${printable(earlier.columns.join(', '), 1024)}. Pass these to common_statistics, in this order, or set weights: none`
+  const reason = `its weights were trained with the columns ${printable(earlier.columns.join(', '), 1024)}. Ask for the common statistics of these, in this order, or set weights: none`
   throw daemonError({ code: 'DAEMON_UNFIT_SCRIPT', reason })
 }
 

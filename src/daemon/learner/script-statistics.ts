@@ -16,6 +16,7 @@ import {
   encodeFeatureStatistics,
   type FeatureStatistics,
 } from '../../model/trainer/feature-statistics.ts'
+import { clientName } from '../../model/trainer/script-language.ts'
 import { type StatisticsTensors, statisticsTensorsSchema } from '../../model/trainer/statistics-tensors.ts'
 import type { Trainer } from '../../model/trainer/trainer.ts'
 import type { Host } from '../../peer/host/host.ts'
@@ -45,6 +46,7 @@ interface SettleOptions
   extends Pick<FactsOptions, 'swarm' | 'fetchFile' | 'attendance' | 'onWaiting' | 'signal'> {
   readonly data: string
   readonly minimum?: Minimum | undefined
+  readonly isJavaScript?: boolean
 }
 
 /**
@@ -80,7 +82,8 @@ async function settleStatistics(mesh: Mesh, own: FeatureStatistics, given: Settl
   if (agreed.numbers.size > 0 && agreed.numbers.values().every(isUnreported)) {
     // The next start may send more.
     await rm(sentPath(path, mesh), { force: true })
-    const reason = unreportedReason(`any column of common_statistics (${listSome(own.columns)})`)
+    const call = clientName('common_statistics', given.isJavaScript === true)
+    const reason = unreportedReason(`any column of ${call} (${listSome(own.columns)})`)
     throw daemonError({ code: 'DAEMON_UNFIT_SCRIPT', reason })
   }
   const unscaled = own.columns.filter((_, i) => !agreed.numbers.has(`${i}`))
@@ -195,7 +198,7 @@ export async function giveStatistics(
   const { data, swarm } = options
   const own = script.ownStatistics
   if (own === undefined) return
-  const text = await settleStatistics(mesh, own, options)
+  const text = await settleStatistics(mesh, own, { ...options, isJavaScript: script.isJavaScript })
   for (const sentence of statisticsWarnings(own, decodeFeatureStatistics(text) ?? own, swarm.settings))
     script.warnings.add(daemonError({ code: 'DAEMON_UNFIT_STATISTICS', sentence }), sentence)
   const earlier = await readStatisticsTensors(data, swarm.settings)

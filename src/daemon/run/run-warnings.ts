@@ -1,5 +1,6 @@
 /** Collects the warnings that the status and the final report repeat. */
 
+import { modelError } from '../../model/errors.ts'
 import { Trainer } from '../../model/trainer/trainer.ts'
 import { hasTimetable } from '../../settings/defences.ts'
 import type { DaemonStatus } from '../../status/status.ts'
@@ -32,10 +33,17 @@ export function warningsOfRun(
     ? [...tracker.histories.missWarnings(run), ...lateAttackWarnings(swarm, tracker, identity.peer)]
     : []
 
-  const ofScript = learner instanceof Trainer ? learner.warnings.all : []
+  const ofScript = learner instanceof Trainer ? scriptWarnings(learner, tracker) : []
   const others = [...ofRun, ...further, ...ofScript].map(({ code, message }) => ({ code, message }))
   return [...others, ...tracker.findings.all].map(({ message, ...rest }) => ({
     ...rest,
     message: withoutCredentials(withNames(message, names)),
   }))
+}
+
+/** After the last round, other warnings say what the failures have cost. */
+function scriptWarnings({ repeatedFailure, warnings }: Trainer, { isDone }: StatusTracker): CodedError[] {
+  if (repeatedFailure === undefined || isDone) return warnings.all
+  const { count, last } = repeatedFailure
+  return [modelError({ code: 'MODEL_TRAINER_KEEPS_FAILING', count, reason: last.message }), ...warnings.all]
 }

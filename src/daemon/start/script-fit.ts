@@ -5,6 +5,7 @@ import type { PeerId } from '../../messaging/mesh.ts'
 import { modelError } from '../../model/errors.ts'
 import { untrainedLength } from '../../model/learner.ts'
 import { digestOfColumns } from '../../model/trainer/feature-statistics.ts'
+import { clientName } from '../../model/trainer/script-language.ts'
 import type { Trainer } from '../../model/trainer/trainer.ts'
 import { traitsOf } from '../../protocols/traits.ts'
 import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
@@ -66,25 +67,25 @@ export function checkLocalTensorsStay(
 }
 
 /** Checks that the script asks for the same common statistics as the founder's, or for none. @throws DAEMON_UNFIT_SCRIPT */
-export function checkScriptStatistics({ settings }: ResolvedSwarm, { ownStatistics: own }: Trainer): void {
+export function checkScriptStatistics({ settings }: ResolvedSwarm, script: Trainer): void {
+  const { ownStatistics: own, isJavaScript } = script
+  const call = clientName('common_statistics', isJavaScript)
   const refuse = (reason: string) => daemonError({ code: 'DAEMON_UNFIT_SCRIPT', reason })
   const signed = settings.scriptModel?.statistics
   if (own === undefined && signed === undefined) return
   if (settings.privacy !== undefined)
     throw refuse(
-      'common_statistics would publish means without noise, and the swarm is private. Scale by public values',
+      `${call} would publish means without noise, and the swarm is private. Scale by public values`,
     )
   if (own === undefined)
-    throw refuse(
-      "the founder's script calls common_statistics, and this one does not. Run the founder's script",
-    )
+    throw refuse(`the founder's script calls ${call}, and this one does not. Run the founder's script`)
   if (!hasBehaviour(settings, 'commonStatistics'))
-    throw refuse('common_statistics needs medoid 0.5.0 at all members. Found a swarm with edition: 2')
+    throw refuse(`${call} needs medoid 0.5.0 at all members. Found a swarm with edition: 2`)
   if (signed === undefined)
-    throw refuse("it calls common_statistics, and the founder's does not. Run the founder's script")
+    throw refuse(`it calls ${call}, and the founder's does not. Run the founder's script`)
   if (signed !== digestOfColumns(own))
     throw refuse(
-      `it passes other columns to common_statistics than the founder's, here ${printable(own.columns.join(', '), 1024)}. Agree on the names and their order, and fill an absent column with NaN`,
+      `it passes other columns to ${call} than the founder's, here ${printable(own.columns.join(', '), 1024)}. Agree on the names and their order, and fill an absent column with NaN`,
     )
 }
 

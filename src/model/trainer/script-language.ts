@@ -8,18 +8,35 @@ export function startsJavaScript(command: string): boolean {
   return /(?:^|[\s/'"])(?:node|npx|npm|pnpm|yarn|tsx)(?:[\s'"]|$)|\.[cm]?[jt]s\b/.test(command)
 }
 
+/** Returns the name that a function of the clients has in the script's language. */
+export const clientName = (pythonName: string, isJavaScript: boolean): string =>
+  isJavaScript ? pythonName.replace(/_(.)/g, (_, letter: string) => letter.toUpperCase()) : pythonName
+
+const javaScriptFiles = ['train.ts', 'train.mts', 'train.mjs', 'train.cjs', 'train.js']
+const pythonProjectFiles = ['train.py', 'pyproject.toml', 'requirements.txt']
+
 /**
- * Returns a command for `--trainer` in a hint. A folder with a train.ts, or a project that depends on medoid's npm
- * package, trains in JavaScript, unless the swarm is private, which needs the Python client.
+ * Returns a command for `--trainer` in a hint, by the folder's script or else by its kind of project. A private swarm
+ * needs the Python client.
  */
-export function exampleTrainer({ privacy }: { readonly privacy?: unknown }, folder = '.'): string {
+export function exampleTrainer({ privacy }: { readonly privacy?: unknown } = {}, folder = '.'): string {
   const has = (name: string) => existsSync(join(folder, name))
-  if (privacy === undefined && has('train.ts') && !has('train.py')) return 'node train.ts'
+  if (privacy !== undefined || has('train.py')) return 'python train.py'
+
+  const script = javaScriptFiles.find(has)
+  if (script !== undefined) return `node ${script}`
+
+  const isNpmProject = has('package.json') && (usesNpmPackage(folder) || !pythonProjectFiles.some(has))
+  if (!isNpmProject) return 'python train.py'
+  return has('tsconfig.json') ? 'node train.ts' : 'node train.mjs'
+}
+
+function usesNpmPackage(folder: string): boolean {
   try {
     const { dependencies, devDependencies } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'))
-    if (privacy === undefined && (dependencies?.medoid ?? devDependencies?.medoid)) return 'node train.mjs'
+    return Boolean(dependencies?.medoid ?? devDependencies?.medoid)
   } catch {
-    // The folder is no project of npm.
+    // A hint is no reason to complain about the file.
+    return false
   }
-  return 'python train.py'
 }

@@ -47,6 +47,12 @@ export interface TrainerOptions
   readonly signal?: AbortSignal | undefined
 }
 
+export interface RepeatedFailure {
+  /** The failures in a row, at least two. */
+  readonly count: number
+  readonly last: CodedError
+}
+
 const maxPauseMs = 60_000
 
 /** After the last round, a failed script is started this often for the final model. */
@@ -95,6 +101,8 @@ export class ScriptSupervisor {
   #isClosed = false
   #pauseMs: number
   #lastStarts = 0
+  /** Since the last training. */
+  #failures: RepeatedFailure | undefined
 
   constructor({
     command,
@@ -133,6 +141,11 @@ export class ScriptSupervisor {
 
   get health(): ScriptHealth {
     return this.#hasLeft ? 'left' : this.#health
+  }
+
+  /** A single failure is left to the log, because the restart may cure it. */
+  get repeatedFailure(): RepeatedFailure | undefined {
+    return (this.#failures?.count ?? 0) > 1 ? this.#failures : undefined
   }
 
   /** Whether the script may still be asked to train. */
@@ -228,6 +241,7 @@ export class ScriptSupervisor {
   /** Records that `script` has answered a request to train. */
   onTrained(script: TrainerScript, hasLeft: boolean): void {
     this.#pauseMs = this.#firstPauseMs
+    this.#failures = undefined
     this.leftMark.set(this.#hasRunOut)
     if (hasLeft) this.#leave()
     // If the script has failed meanwhile, a restart is under way.
@@ -331,6 +345,7 @@ export class ScriptSupervisor {
   }
 
   async #pauseAfter(error: CodedError): Promise<void> {
+    this.#failures = { count: (this.#failures?.count ?? 0) + 1, last: error }
     const pauseMs = this.isOver ? 0 : this.#pauseMs
     this.#pauseMs = Math.min(2 * pauseMs, maxPauseMs)
     const [message, fields] = logLineOf(error)

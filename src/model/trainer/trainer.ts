@@ -28,7 +28,7 @@ import type { FeatureStatistics } from './feature-statistics.ts'
 import type { ScriptPrivacy, TrainerReport } from './messages.ts'
 import { ScriptDevice } from './script-device.ts'
 import { ScriptGradients } from './script-gradients.ts'
-import { ScriptSupervisor, type TrainerOptions } from './script-supervisor.ts'
+import { type RepeatedFailure, ScriptSupervisor, type TrainerOptions } from './script-supervisor.ts'
 import { firstModelDigest } from './script-tensors.ts'
 import { moveModel, replaceByGradient, subtractInto } from './script-update.ts'
 import { type ScriptUsage, ScriptUsageTracker } from './script-usage.ts'
@@ -104,8 +104,9 @@ export class Trainer implements ExternalLearner {
   onTrained?: (round: number, metrics: TrainerReport['metrics']) => void
   /** Whether the latest training has changed the statistics of BatchNorm, and the script neither freezes nor has measured them. */
   movesStatistics?: boolean
+  /** Only the wording of advice depends on this. */
+  readonly isJavaScript: boolean
   readonly #validates: boolean
-  readonly #isJavaScript: boolean
   readonly #model: CurrentModel
   readonly #usage = new ScriptUsageTracker()
   /** Settles when the script has answered its latest request, or has failed. Never rejects. */
@@ -153,7 +154,7 @@ export class Trainer implements ExternalLearner {
     this.trainsLocal = script.trainsLocal
     this.expectsFedAvg = script.expectsFedAvg
     this.#validates = script.validates
-    this.#isJavaScript = script.isJavaScript
+    this.isJavaScript = script.isJavaScript
     this.wantsToEnd = supervisor.wantsToEnd
     this.#supervisor = supervisor
     this.#log = log
@@ -166,6 +167,11 @@ export class Trainer implements ExternalLearner {
   /** Whether the script asks for a model of its own, and is not known to save after a `break`. Read it after `finish`. */
   get validates(): boolean {
     return this.#validates && !this.#supervisor.leftMark.isSet
+  }
+
+  /** Undefined unless the script has failed repeatedly since its last training. */
+  get repeatedFailure(): RepeatedFailure | undefined {
+    return this.#supervisor.repeatedFailure
   }
 
   watchFacts(onFacts: ScriptSupervisor['onFacts']): void {
@@ -404,7 +410,7 @@ export class Trainer implements ExternalLearner {
       modelError({
         code: 'MODEL_TRAINER_NOT_MEASURED',
         hasLeft: report === undefined,
-        isJavaScript: this.#isJavaScript,
+        isJavaScript: this.isJavaScript,
         ...(report && report.measured === undefined && { isOldClient: true }),
         ...(report?.notMeasured && { reason: report.notMeasured }),
       }),

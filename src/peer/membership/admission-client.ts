@@ -361,8 +361,15 @@ async function dial(host: Libp2p, targets: readonly Multiaddr[], signal: AbortSi
   } catch (cause) {
     signal.throwIfAborted()
     const address = String(targets[0])
-    throw peerError({ code: 'PEER_UNREACHABLE', address, reason: printable(reasonOf(cause)) }, { cause })
+    throw peerError({ code: 'PEER_UNREACHABLE', address, reason: whyUnreachable(cause) }, { cause })
   }
+}
+
+/** A web server closes the connection with its answer, so libp2p or the gater may notice it first. */
+function whyUnreachable(cause: unknown): string {
+  const reason = printable(reasonOf(cause))
+  if (!['Encryption failed', 'the other side is not a peer'].includes(reason)) return reason
+  return "the port is open, but gave no answer of libp2p. It may be a web server's, such as the dashboard's"
 }
 
 async function openStream(host: Libp2p, connection: Connection, signal: AbortSignal): Promise<Stream> {

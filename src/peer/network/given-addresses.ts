@@ -104,6 +104,8 @@ function check(word: string, convert: Conversion): Checked {
 }
 
 function whyNoMultiaddr(word: string): string {
+  if (/^http:\/\/(?:127\.0\.0\.1|localhost):\d+\/./.test(word))
+    return 'it is a web page, such as the dashboard. Use the multiaddr that the founder prints in its line join'
   if (word.startsWith('medoid:')) return 'the invitation is incomplete'
   if (/\/(?:p2p|ipfs)\/?$/.test(word)) return 'its peer id is missing'
   const meant = multiaddrOfEndpoint(word)

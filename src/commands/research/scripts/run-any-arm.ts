@@ -9,7 +9,7 @@ import type { ArmSettings } from '../../../research/scenarios/scenario-schema.ts
 import type { SweepParts } from './run-script-arm.ts'
 
 /** What a sweep sends to the process of each run. */
-export type SweepScriptOptions = SimulatedScriptOptions & SweepParts
+export type SweepScriptOptions = SimulatedScriptOptions & Omit<SweepParts, 'onNotice'>
 
 /**
  * Simulates one arm. A run that diverges or stalls is returned as a result, and does not throw.

@@ -25,10 +25,15 @@ import { SimulatedScripts } from './simulated-scripts.ts'
 export interface SweepParts {
   readonly snapshot?: CopySource | undefined
   readonly kept?: RunFileOptions | undefined
+  /** Gets what the user should know before the run has trained. */
+  readonly onNotice?: ((sentence: string) => void) | undefined
 }
 
 /** A daemon allows a day. A simulation has many runs, and a user who waits for them. */
 const defaultTimeoutMs = 600_000
+
+const noEvaluation =
+  'The script passes no evaluate to join, so its runs will have no accuracy and no loss. Stop with Ctrl-C, and add one (docs/guides/scripts.md).'
 
 /** Timers of Node.js with a longer delay fire at once. */
 const maxTimeoutMs = 2 ** 31 - 1
@@ -38,7 +43,7 @@ export async function runScriptArm(
   settings: ArmSettings,
   command: string,
   options: RunArmOptions,
-  { snapshot, kept }: SweepParts = {},
+  { snapshot, kept, onNotice }: SweepParts = {},
 ): Promise<ArmResult> {
   const { directory = '.', scratch, trainerTimeoutMs = defaultTimeoutMs } = options
   const arm = resolveArm(settings)
@@ -65,7 +70,7 @@ export async function runScriptArm(
   await using swarm = new SimulatedScripts(arm, { command, folders, files, timeoutMs, failure })
 
   // The simulator ignores an attacker's errors. If its script has failed, neither a result nor a stall is an answer.
-  const result = await train(arm, swarm, options, files).finally(() => signal.throwIfAborted())
+  const result = await train(arm, swarm, options, { files, onNotice }).finally(() => signal.throwIfAborted())
   const warnings = [
     ...swarm.warnings,
     ...(files?.warnings ?? []),
@@ -79,9 +84,10 @@ async function train(
   arm: ResolvedArm,
   swarm: SimulatedScripts,
   options: RunArmOptions,
-  files: RunFiles | undefined,
+  { files, onNotice }: Pick<SweepParts, 'onNotice'> & { readonly files: RunFiles | undefined },
 ): Promise<ArmResult> {
   const members = await swarm.start()
+  if (arm.honest.some((position) => !swarm.member(position).trainer.evaluates)) onNotice?.(noEvaluation)
   await using memory = swarm.openMemory()
 
   // Daemons evaluate the initial model too, which may advance a script's random numbers.
