@@ -9,6 +9,7 @@ import { attackTable } from '../src/attack/attack-table.ts'
 import { protocolTable } from '../src/protocols/protocol-table.ts'
 import type { ParameterSet } from '../src/util/parameter.ts'
 import { costHead, costRows } from './cost-table.ts'
+import { clientReference } from './reference/client.ts'
 import { commandsText } from './reference/commands.ts'
 import { fromReference, inClone } from './reference/doc-comments.ts'
 import { errorLists } from './reference/errors.ts'
@@ -35,6 +36,7 @@ export function renewedPages(usage: readonly Command[]): [path: string, text: st
     'docs/reference/ERRORS.md': errorLists(),
     'docs/reference/LIMITS.md': { limits: limitTables() },
     'docs/reference/RULES.md': ruleTables(),
+    'docs/reference/TYPESCRIPT.md': { client: clientReference() },
     'docs/guides/large-models.md': { cost: table(costHead, costRows()) },
   }
   return Object.entries(tablesByPage).map(([path, tables]) => [

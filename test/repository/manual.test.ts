@@ -39,7 +39,7 @@ const writtenPages = [
   'upgrading',
 ]
 
-const generatedPages = ['CLI', 'ERRORS', 'FILES', 'LIMITS', 'PYTHON', 'RULES', 'SETTINGS']
+const generatedPages = ['CLI', 'ERRORS', 'FILES', 'LIMITS', 'PYTHON', 'RULES', 'SETTINGS', 'TYPESCRIPT']
 
 test('the manual has exactly these pages', () => {
   const expected = [...writtenPages, ...generatedPages.map((name) => `reference/${name}`)]
