@@ -29,14 +29,11 @@ function headline(runs: Measurements): string {
   }
   return table(
     ['method', 'no attack', 'simple attack', 'strongest known attack'],
-    [
-      ...rows(methods, (method) => [
-        spread(runs.of('five-sites', method)),
-        spread(runs.of('five-sites', method, signFlip)),
-        spread(runs.worst('five-sites', method, method === 'learn-mda' ? lowIds : predicted(method))),
-      ]),
-      ['*reference*', spread(runs.of('five-sites', 'reference')), '', ''],
-    ],
+    rows(methods, (method) => [
+      spread(runs.of('five-sites', method)),
+      spread(runs.of('five-sites', method, signFlip)),
+      spread(runs.worst('five-sites', method, method === 'learn-mda' ? lowIds : predicted(method))),
+    ]),
   )
 }
 
@@ -121,34 +118,24 @@ function batchNorm(runs: Measurements): string {
 
 function outages(runs: Measurements): string {
   const unattacked = { 'two are offline (`outage`)': 'outage', 'one is offline (`shards`)': 'shards' }
-  const attacked = {
-    'two are offline, and a third attacks by `oppose` (`outage`)': 'outage',
-    'two feign an outage for one site, and attack the others (`feigned-outage`)': 'feigned-outage',
-  }
   return table(
     ['of seven sites', 'default', 'FedAvg of those present'],
-    [
-      ...rows(unattacked, (task) => [spread(runs.of(task, 'default')), spread(runs.of(task, 'fedavg'))]),
-      ...rows(attacked, (task) => [spread(runs.worst(task, 'default')), '']),
-    ],
+    rows(unattacked, (task) => [spread(runs.of(task, 'default')), spread(runs.of(task, 'fedavg'))]),
   )
 }
 
 function backdoors(runs: Measurements): string {
-  const ofDefault = (attack: string) => {
-    const seeds = runs.of('mild-skew', 'default', attack)
-    return [spread(seeds), spread(seeds, 'backdoorSuccess')]
+  const attacks = {
+    'sending the honest mean': noBackdoor,
+    '`backdoor`': 'backdoor',
+    '`bounded-backdoor`': 'bounded-backdoor',
   }
   return table(
     ['attack on `mild-skew`', 'accuracy', 'success', 'success under the strict rule'],
-    [
-      ['sending the honest mean', ...ofDefault(noBackdoor), ''],
-      ...['backdoor', 'bounded-backdoor'].map((attack) => [
-        code(attack),
-        ...ofDefault(attack),
-        spread(runs.of('mild-skew', strict, attack), 'backdoorSuccess'),
-      ]),
-    ],
+    rows(attacks, (attack) => [
+      spread(runs.of('mild-skew', 'default', attack)),
+      ...['default', strict].map((method) => spread(runs.of('mild-skew', method, attack), 'backdoorSuccess')),
+    ]),
   )
 }
 
@@ -161,6 +148,7 @@ export function quotesOf(runs: Measurements): Record<string, string> {
   const [timed, untimed] = [runs.worst('slow-site', 'default'), runs.of('slow-site', 'default')]
   return {
     unattacked: percent(runs.of('five-sites', 'fedavg')),
+    reference: spread(runs.of('five-sites', 'reference')),
     leftOut: spread(runs.of('five-sites', 'left-out')),
     medianUnattacked: spread(runs.of('five-sites', 'median')),
     trueSizes: spread(runs.of('five-sites', predicted('default'), trueSizes)),
@@ -172,6 +160,8 @@ export function quotesOf(runs: Measurements): Record<string, string> {
     hospitalsFedAvgAuc: spread(runs.of('hospitals', 'fedavg'), 'auc'),
     hospitalsLeftOutAuc: spread(runs.of('hospitals', 'left-out'), 'auc'),
     skewedStack: spread(runs.of('stack-0.1', 'learn-mda')),
+    outageAttacked: spread(runs.worst('outage', 'default')),
+    outageFeigned: spread(runs.worst('feigned-outage', 'default')),
     outageMedian: spread(runs.worst('outage', 'median')),
     timed: spread(timed),
     untimed: spread(untimed),

@@ -1,7 +1,7 @@
-/** The tables of the section on the measuring round in docs/results.md. */
+/** The tables and quoted figures of the section on the measuring round in docs/results.md. */
 import { code, table } from '../../scripts/reference/table.ts'
 import { meanChange, spread } from './format.ts'
-import type { Measurements, Seeds } from './measurements.ts'
+import type { Measurements } from './measurements.ts'
 import { measuringRuns, unmeasured, unmeasuredDefault } from './plan.ts'
 
 /** Each protocol's methods without and with the measuring round. */
@@ -18,18 +18,27 @@ function casesOf(isAttacked: boolean) {
   })
 }
 
-const cellOf = (seeds: Seeds) => (seeds.length === 0 ? '' : spread(seeds))
+const hasUnmeasuredAttack = ({ task, methods }: ReturnType<typeof casesOf>[number]) =>
+  measuringRuns.some((run) => run.task === task && run.method === methods[0] && run.attack !== 'none')
 
 function measuringHarm(runs: Measurements): string {
-  const hasReference = (task: string) =>
-    measuringRuns.some((run) => run.task === task && run.method === 'reference')
   return table(
-    ['the worst attack', 'not measured', 'measured', 'reference'],
-    casesOf(true).map(({ label, task, methods }) => [
-      label,
-      ...methods.map((method) => cellOf(runs.worst(task, method))),
-      hasReference(task) ? spread(runs.of(task, 'reference')) : '',
-    ]),
+    ['the worst attack', 'not measured', 'measured'],
+    casesOf(true)
+      .filter(hasUnmeasuredAttack)
+      .map(({ label, task, methods }) => [
+        label,
+        ...methods.map((method) => spread(runs.worst(task, method))),
+      ]),
+  )
+}
+
+function measuredOnly(runs: Measurements): string {
+  return table(
+    ['the worst attack', 'measured'],
+    casesOf(true)
+      .filter((one) => !hasUnmeasuredAttack(one))
+      .map(({ label, task, methods }) => [label, spread(runs.worst(task, methods[1]))]),
   )
 }
 
@@ -45,5 +54,11 @@ function measuringPrice(runs: Measurements): string {
 
 export const measuringTablesOf = (runs: Measurements): Record<string, string> => ({
   measuringHarm: measuringHarm(runs),
+  measuredOnly: measuredOnly(runs),
   measuringPrice: measuringPrice(runs),
+})
+
+export const measuringQuotesOf = (runs: Measurements): Record<string, string> => ({
+  scriptsReference: spread(runs.of('five-scripts', 'reference')),
+  residualReference: spread(runs.of('residual', 'reference')),
 })

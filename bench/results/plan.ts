@@ -183,7 +183,6 @@ export const measuringRuns: readonly PlannedRun[] = [
   ),
   ...['five-scripts', 'stack', 'resnet'].flatMap((task) => measuredByDefault(task, threeSeeds)),
   ...measuredByDefault('satellite', satelliteSeeds),
-  ...runs('seven-residual', [unmeasuredDefault], [margin], threeSeeds),
   ...runs('stack-0.1', ['learn-mda'], [inTrainMode(bestResponse)], threeSeeds),
 ]
 

@@ -5,13 +5,14 @@
  */
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { deepTablesOf } from './deep-figures.ts'
 import { quotesOf, tablesOf } from './figures.ts'
 import { learnQuotesOf, learnTablesOf } from './learn-figures.ts'
 import { type Line, readLines, root } from './lines.ts'
 import { Measurements } from './measurements.ts'
-import { measuringTablesOf } from './measuring-figures.ts'
+import { measuringQuotesOf, measuringTablesOf } from './measuring-figures.ts'
 import { drawPicture } from './picture.ts'
-import { learnRuns, measuringRuns, quantisedRuns } from './plan.ts'
+import { deepRuns, learnRuns, measuringRuns, quantisedRuns } from './plan.ts'
 import { quantisedQuotesOf, quantisedTablesOf } from './quantised-figures.ts'
 import { worstQuotesOf } from './worst-runs.ts'
 
@@ -36,10 +37,12 @@ export async function publishedFiles(lines: readonly Line[]): Promise<Map<string
     ...learnTablesOf(underLearn),
     ...measuringTablesOf(ofBatchNorm),
     ...quantisedTablesOf(ofBits),
+    ...deepTablesOf(new Measurements(lines, deepRuns)),
   }
   const quotes = {
     ...quotesOf(measured),
     ...learnQuotesOf(underLearn),
+    ...measuringQuotesOf(ofBatchNorm),
     ...quantisedQuotesOf(ofBits),
     ...worstQuotesOf(lines),
   }

@@ -38,7 +38,6 @@ export function quantisedQuotesOf(runs: Measurements): Record<string, string> {
   const [before, after] = pairOf(runs, 'whole-resnet', 'none')
   return {
     attackedQuantised: meanOf(changes).toFixed(3),
-    wholeResnet: spread(after),
     wholeResnetChange: meanChange(before, after),
   }
 }
