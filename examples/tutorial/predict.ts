@@ -1,11 +1,12 @@
 // predict.ts
 import type * as tf from '@tensorflow/tfjs'
-import { loadWeights } from 'medoid/client'
+import { loadWeights, saveModel } from 'medoid/client'
 import { testDigits } from './digits.ts'
 import { buildModel } from './model.ts'
 
 const model = buildModel()
 await loadWeights(model, '.medoid/founder/model.safetensors')
+await saveModel(model, 'web')
 
 const { images, labels, count } = testDigits()
 const predicted = (model.predict(images) as tf.Tensor).argMax(1)

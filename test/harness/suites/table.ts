@@ -82,8 +82,7 @@ export const table: readonly Row[] = [
   row('rest', 'e2e', inTurn, { 'test/scenarios/e2e/{releases/*,more-rounds,script-model}.test.ts': 65 }),
   row('rest', 'e2e', separate, {
     'test/scenarios/e2e/{healthy-rehearsal,protocols}.test.ts': 100,
-    'test/scenarios/tutorials/library.test.ts': 15,
-    'test/scenarios/tutorials/*.test.ts': 80,
+    'test/scenarios/tutorials/{library,readme}.test.ts': 15,
     'test/scenarios/e2e/{big-payload,resolved-once}.test.ts': 30,
   }),
   row('rest', 'e2e', { ...batched, filesPerJob: 5 }, { 'test/scenarios/e2e/**/*.test.ts': 30 }),

@@ -4,10 +4,17 @@
  * The WebGPU step needs a driver, so run this file under test/harness/lavapipe.
  */
 import assert from 'node:assert/strict'
+import { execFile } from 'node:child_process'
+import { once } from 'node:events'
 import { existsSync, readFileSync } from 'node:fs'
+import { cp } from 'node:fs/promises'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { test } from 'node:test'
+import { promisify } from 'node:util'
 import { root } from '../../harness/markdown.ts'
+import { startBrowser } from '../../unit/dashboard/browser.ts'
 import { temporaryDirectory } from '../e2e/daemons.ts'
 import { blocksOf, figuresIn, fileNameOf, follow, readLogs, warningsIn } from '../tutorials/follow-page.ts'
 
@@ -19,8 +26,8 @@ test('the tutorial shows the files of examples/tutorial as they are', () => {
     'model.ts',
     'train.ts',
     'reverse.ts',
-    'predict.ts',
     'compare.yaml',
+    'predict.ts',
   ])
   for (const block of shown)
     assert.equal(block.code, readFileSync(join(root, `examples/tutorial/${fileNameOf(block)}`), 'utf8'))
@@ -48,15 +55,15 @@ test('a new project trains a TensorFlow.js model under attack, and the loaded mo
   assert.ok(alone > 0.7 && correct / 500 > 0.7, output)
   assert.equal(correct / 500, founder, output)
   assert.match(logs, /^attack +forged [1-9]/m)
-  assert.match(logs, /^record .*: [34] vouch for this model/m)
+  assert.match(logs, /^record .*: [45] vouch for this model/m)
   assert.match(readFileSync(join(folder, 'digits/founder.log'), 'utf8'), /FINDING_(?:LEFT_OUT|OVERSIZED)/)
   assert.deepEqual(
     warningsIn(output).filter((line) => !/FINDING_(?:LEFT_OUT|OVERSIZED)/.test(line)),
     [],
   )
 
-  const [robust = 0, averaged = 1] = figuresIn(printed, /^\d +(?:median|averaging) +([\d.]+)/gm)
-  t.diagnostic(`simulated, ${robust} with the median and ${averaged} with averaging`)
+  const [robust = 0, averaged = 1] = figuresIn(printed, /^\d +(?:MDA|averaging) +([\d.]+)/gm)
+  t.diagnostic(`simulated, ${robust} with MDA and ${averaged} with averaging`)
   assert.ok(robust > 0.7 && averaged < 0.5, printed)
   assert.ok(existsSync(join(folder, 'digits/results/accuracy.svg')))
 
@@ -64,4 +71,44 @@ test('a new project trains a TensorFlow.js model under attack, and the loaded mo
   assert.ok(onWebgpu > 0.7, printed)
   // Rounding may decide a close prediction differently.
   assert.ok(Math.abs(correctOnWebgpu - correct) <= 1, printed)
+
+  const project = join(folder, 'digits')
+  await cp(join(import.meta.dirname, 'programs'), project, { recursive: true })
+  const node = (...words: string[]) => promisify(execFile)(process.execPath, words, { cwd: project })
+
+  await t.test('plain TensorFlow.js in a browser predicts as the swarm did', async () => {
+    const { images, labels } = JSON.parse((await node('print-digits.mjs')).stdout)
+    const predicted = await predictInBrowser(project, images)
+    assert.equal(predicted.filter((digit, i) => digit === labels[i]).length / 500, founder)
+  })
+
+  await t.test('the balanced loss trains on WebGPU as on the CPU', async () => {
+    const { stdout, stderr } = await node('--import', './use-webgpu.ts', 'balanced-loss.mjs')
+    const { webgpu, cpu } = JSON.parse(stdout) as Record<'webgpu' | 'cpu', number[]>
+    assert.ok(cpu.length > 20 && cpu.length === webgpu.length)
+    for (const [i, value] of cpu.entries()) assert.ok(Math.abs(value - Number(webgpu[i])) < 1e-4, stdout)
+    assert.equal(
+      stderr
+        .match(/medoid: warning: .*/g)
+        ?.join()
+        .replace(/.*\. /, ''),
+      "Remove the last layer's softmax.",
+    )
+  })
 })
+
+/** Serves the project on this machine, and returns the digit that its saved model sees in each image. */
+async function predictInBrowser(project: string, images: number[][]): Promise<number[]> {
+  const files = ['/node_modules/@tensorflow/tfjs/dist/tf.min.js', '/web/model.json', '/web/weights.bin']
+  await using server = createServer(({ url = '' }, response) => {
+    if (files.includes(url)) response.end(readFileSync(join(project, url)))
+    else response.setHeader('content-type', 'text/html').end(`<script src="${files[0]}"></script>`)
+  })
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+
+  await using browser = await startBrowser()
+  const page = await browser.newPage()
+  await page.goto(`http://127.0.0.1:${(server.address() as AddressInfo).port}/`)
+  return await page.evaluate(`tf.loadLayersModel('web/model.json').then((model) =>
+    model.predict(tf.tensor(${JSON.stringify(images)})).argMax(1).array())`)
+}

@@ -120,8 +120,8 @@ test('the example learns, and plain TensorFlow.js loads the final model that it 
   assert.deepEqual(Float32Array.from(JSON.parse(stdout)), final)
 })
 
-test("the README's three lines fit a line, without a fix of their own for the binding", async (t) => {
-  const lines = blocksOf('README.md').find(({ code }) => code.includes('await medoid.join'))
+test("the guide's three lines fit a line, without a fix of their own for the binding", async (t) => {
+  const lines = blocksOf('docs/guides/scripts.md').find(({ code }) => code.includes('await medoid.join'))
   const program = `import * as tf from '@tensorflow/tfjs-node-gpu'
     const model = tf.sequential({ layers: [tf.layers.dense({ inputShape: [1], units: 1 })] })
     model.compile({ optimizer: tf.train.sgd(0.5), loss: 'meanSquaredError' })

@@ -83,8 +83,10 @@ const interfaces = `${preamble}import * as medoid from 'medoid/client'
 for (const [version, compiler] of Object.entries(compilers))
   test(`TypeScript ${version} accepts the snippets, and models and metrics that an interface describes`, async () => {
     const pages = {
+      attacks: await programsOf('docs/guides/attacks.md'),
       library: await programsOf('docs/guides/library.md'),
-      readme: (await programsOf('README.md')).filter((program) => program.includes('medoid.join')),
+      models: await programsOf('docs/guides/models.md'),
+      scripts: await programsOf('docs/guides/scripts.md'),
     }
     const files: Record<string, string> = { 'interfaces.mts': interfaces }
     for (const [page, programs] of Object.entries(pages)) {
