@@ -81,8 +81,11 @@ export function placesOfData(datasets: readonly string[]): string[] {
   return [...datasets, ...beside]
 }
 
+/** Python's, and that of medoid itself, which may lie in the project's `node_modules`. */
+const bytecodeFolders = ['__pycache__', 'compile-cache']
+
 function holdsNoWork(folder: string): boolean {
-  return basename(folder) === '__pycache__' || isMachineFolder(folder) || holdsState(folder)
+  return bytecodeFolders.includes(basename(folder)) || isMachineFolder(folder) || holdsState(folder)
 }
 
 /** Whether a folder has changed although none of its entries has. */

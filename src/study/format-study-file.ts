@@ -1,6 +1,5 @@
 /** Writes the commented study file of `medoid init --study`. */
 import { stringify } from 'yaml'
-import { exampleTrainer } from '../model/trainer/script-language.ts'
 import { withFormat } from '../swarm-file/file-format.ts'
 import { formatScriptSwarmFile } from '../swarm-file/script-swarm-file.ts'
 import type { ShownSettings } from '../swarm-file/short-swarm-file.ts'
@@ -8,10 +7,8 @@ import type { SwarmSettings } from '../swarm-file/swarm-schema.ts'
 import { rowsOf } from '../util/settings-table.ts'
 import { type StudyTerms, termsSchema } from './terms.ts'
 
-const headingOf = (
-  settings: SwarmSettings,
-) => `# A study: many runs of one training script. Every site gets this file, and accepts it by running
-#   medoid study up <this file> --code <folder> --trainer '${exampleTrainer(settings)}'
+const heading = `# A study: many runs of one training script. Every site gets this file, and accepts it by running
+#   medoid study up <this file> --code <folder> --trainer 'python train.py'
 # A run may differ from the settings below only as the section study allows. Any change makes another study.
 `
 
@@ -39,7 +36,7 @@ export function formatStudyFile(
     const entry = formatTerm(path, value ?? Reflect.get(examples, path))
     lines.push(`  # ${about}`, ...entry.map((line) => (value === undefined ? `  # ${line}` : `  ${line}`)))
   }
-  const swarm = formatScriptSwarmFile(settings, stated, isShown).replace(/^(?:#.*\n){2}/, headingOf(settings))
+  const swarm = formatScriptSwarmFile(settings, stated, isShown).replace(/^(?:#.*\n){2}/, heading)
   return `${withFormat(swarm, 'script-1')}${lines.join('\n')}\n`
 }
 

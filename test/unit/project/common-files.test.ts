@@ -29,7 +29,7 @@ test('a cache is named, also if it is hidden, in shards, or named after a digest
 test('files that each member has under its own name are not, nor are logs, locks and bytecode', async () => {
   const own = ['v1/cache-1.npy', 'v1/cache-2.npy', 'v1/cache-3.npy', 'bern/a', 'oslo/a', 'riga/a']
   const harmless = ['train.log', 'outputs/12-30-59/config.yaml', 'a.lock', '__pycache__/a.pyc']
-  assert.deepEqual(await namedAmong([...own, ...harmless]), [])
+  assert.deepEqual(await namedAmong([...own, ...harmless, 'medoid/dist/compile-cache/v24/0023']), [])
 })
 
 test('a file that is first written after the training is not', async () => {
