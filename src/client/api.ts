@@ -36,8 +36,8 @@ export interface ClientOptions<Evaluated = never, Validated = never> {
   readonly validate?: Evaluate<Validated> | undefined
   /**
    * Values that must be equal at all members, by name, such as `{ vocabulary, classes }`. They are not secret. A fact is
-   * a text, a number, a tensor, or a list, set, map or plain object of these. The order of lists and sets counts. Floats
-   * may differ by about 0.1 %: those of a tensor or a typed array, and all of a list that has a fraction.
+   * a text, a number, a tensor, or a list, set, map or plain object of these. The order of lists and sets counts, but not
+   * that of keys. Floats may differ by about 0.1 %: those of a tensor or a typed array, and all of a list that has a fraction.
    */
   readonly facts?: Readonly<Record<string, unknown>> | undefined
   /** Tensors to exchange although they are frozen. */

@@ -64,7 +64,7 @@ export function reportOfMetrics(
         if (entry !== name) perClass.push(entry)
       }
   }
-  const accuracy = numbers.get('accuracy') ?? accuracyUnderAcc(numbers)
+  const accuracy = numbers.get('accuracy') ?? accuracyIn(others.acc)
   if (accuracy !== undefined) numbers.set('accuracy', accuracy)
   // JSON has no NaN and no infinity.
   const metrics = Array.from(numbers, ([name, value]) => [name, Number.isFinite(value) ? value : null])
@@ -79,8 +79,8 @@ export function reportOfMetrics(
 }
 
 /** TensorFlow.js calls the accuracy `acc`, and the history of one epoch has it in a list. A percentage does not count. */
-function accuracyUnderAcc(numbers: ReadonlyMap<string, number>): number | undefined {
-  const value = numbers.get('acc') ?? (numbers.has('acc_1') ? undefined : numbers.get('acc_0'))
+function accuracyIn(acc: unknown): number | undefined {
+  const value = singleNumber(Array.isArray(acc) && acc.length === 1 ? acc[0] : acc)
   return value !== undefined && value >= 0 && value <= 1 ? value : undefined
 }
 

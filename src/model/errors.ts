@@ -118,7 +118,12 @@ export type ModelProblem =
   | { readonly code: 'MODEL_QUANTISED_WEIGHTS'; readonly tensor: string; readonly reason: string }
   | { readonly code: 'MODEL_BAD_SHARDS'; readonly file: string; readonly reason: string }
   | { readonly code: 'MODEL_FILE_DAMAGED'; readonly file: string }
-  | { readonly code: 'MODEL_TRAINER_KEEPS_FAILING'; readonly count: number; readonly reason: string }
+  | {
+      readonly code: 'MODEL_TRAINER_KEEPS_FAILING'
+      readonly request: 'train' | 'evaluate'
+      readonly count: number
+      readonly reason: string
+    }
   | { readonly code: 'MODEL_FILE_FAILED'; readonly file: string; readonly reason: string }
   | { readonly code: 'MODEL_UNKNOWN'; readonly name: string; readonly known: readonly string[] }
   | {
@@ -202,9 +207,9 @@ export const modelSentences: Sentences<ModelProblem> = {
    */
   MODEL_TRAINER_WASTES_BUDGET: (p) =>
     `The trainer has failed in ${p.steps} steps that were charged to the privacy ledger, so this member stops and keeps the rest of its budget. Fix the script, try it with medoid rehearse, and start the member again. The last failure: ${printable(p.reason, 1024)}`,
-  /** Warning: The script has failed repeatedly since its last training. */
-  MODEL_TRAINER_KEEPS_FAILING: ({ count, reason }) =>
-    `The trainer has failed ${count} times in a row, so this member does not train. medoid keeps restarting it, so you can correct the script meanwhile. The last failure: ${printable(reason, 1024)}`,
+  /** Warning: The script fails repeatedly in training or in evaluation. */
+  MODEL_TRAINER_KEEPS_FAILING: ({ request, count, reason }) =>
+    `The trainer has failed ${count} times since it last could ${request}. medoid keeps restarting it, so you can correct the script meanwhile. The last failure: ${printable(reason, 1024)}`,
   /** Warning: The script returned the parameters as it received them. */
   MODEL_TRAINER_UNCHANGED: (p) =>
     `The trainer returned the parameters unchanged in ${(p.steps ?? 0) > p.rounds ? `${p.unchangedSteps} of ${p.steps} steps, in ` : ''}${p.unchanged} of ${p.rounds} rounds. Check that it trains the object that it passed to medoid.join, in every round, and that no callback such as EarlyStopping restores earlier weights. In JavaScript, put await before model.fit. In Python, a Lightning Trainer fits only once. List a site that only evaluates in membership.evaluators.`,

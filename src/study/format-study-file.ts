@@ -8,7 +8,7 @@ import { rowsOf } from '../util/settings-table.ts'
 import { type StudyTerms, termsSchema } from './terms.ts'
 
 const heading = `# A study: many runs of one training script. Every site gets this file, and accepts it by running
-#   medoid study up <this file> --code <folder> --trainer 'python train.py'
+#   medoid study up <this file> --code <folder> --trainer <command>
 # A run may differ from the settings below only as the section study allows. Any change makes another study.
 `
 

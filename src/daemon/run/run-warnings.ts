@@ -1,6 +1,5 @@
 /** Collects the warnings that the status and the final report repeat. */
 
-import { modelError } from '../../model/errors.ts'
 import { Trainer } from '../../model/trainer/trainer.ts'
 import { hasTimetable } from '../../settings/defences.ts'
 import type { DaemonStatus } from '../../status/status.ts'
@@ -42,8 +41,6 @@ export function warningsOfRun(
 }
 
 /** After the last round, other warnings say what the failures have cost. */
-function scriptWarnings({ repeatedFailure, warnings }: Trainer, { isDone }: StatusTracker): CodedError[] {
-  if (repeatedFailure === undefined || isDone) return warnings.all
-  const { count, last } = repeatedFailure
-  return [modelError({ code: 'MODEL_TRAINER_KEEPS_FAILING', count, reason: last.message }), ...warnings.all]
+function scriptWarnings({ repeatedFailures, warnings }: Trainer, { isDone }: StatusTracker): CodedError[] {
+  return isDone ? warnings.all : [...repeatedFailures, ...warnings.all]
 }

@@ -13,7 +13,14 @@ export const clientName = (pythonName: string, isJavaScript: boolean): string =>
   isJavaScript ? pythonName.replace(/_(.)/g, (_, letter: string) => letter.toUpperCase()) : pythonName
 
 const javaScriptFiles = ['train.ts', 'train.mts', 'train.mjs', 'train.cjs', 'train.js']
-const pythonProjectFiles = ['train.py', 'pyproject.toml', 'requirements.txt']
+const pythonProjectFiles = [
+  'pyproject.toml',
+  'requirements.txt',
+  'setup.py',
+  'Pipfile',
+  'environment.yml',
+  '.venv',
+]
 
 /**
  * Returns a command for `--trainer` in a hint, by the folder's script or else by its kind of project. A private swarm

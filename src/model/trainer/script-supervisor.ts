@@ -12,6 +12,7 @@ import { modelError } from '../errors.ts'
 import type { ScriptHealth } from '../learner.ts'
 import { digestOfColumns, type FeatureStatistics, tensorWithStatistics } from './feature-statistics.ts'
 import { LeftMark } from './left-mark.ts'
+import { RepeatedFailures } from './repeated-failures.ts'
 import { chosenIdentity, type EnvironmentOptions } from './script-environment.ts'
 import { startsJavaScript } from './script-language.ts'
 import { describeTensors } from './script-tensors.ts'
@@ -47,12 +48,6 @@ export interface TrainerOptions
   readonly signal?: AbortSignal | undefined
 }
 
-export interface RepeatedFailure {
-  /** The failures in a row, at least two. */
-  readonly count: number
-  readonly last: CodedError
-}
-
 const maxPauseMs = 60_000
 
 /** After the last round, a failed script is started this often for the final model. */
@@ -69,6 +64,7 @@ function describeModel({ tensors, privateRecords, ownStatistics }: TrainerScript
 export class ScriptSupervisor {
   readonly warnings: ScriptWarnings
   readonly leftMark: LeftMark
+  readonly failures = new RepeatedFailures()
   /** Aborts with the caller's signal, and when the script has been ended. */
   readonly signal: AbortSignal
   /** Resolves with the running script, after its restart if necessary. Undefined if there will be no other. */
@@ -101,8 +97,6 @@ export class ScriptSupervisor {
   #isClosed = false
   #pauseMs: number
   #lastStarts = 0
-  /** Since the last training. */
-  #failures: RepeatedFailure | undefined
 
   constructor({
     command,
@@ -141,11 +135,6 @@ export class ScriptSupervisor {
 
   get health(): ScriptHealth {
     return this.#hasLeft ? 'left' : this.#health
-  }
-
-  /** A single failure is left to the log, because the restart may cure it. */
-  get repeatedFailure(): RepeatedFailure | undefined {
-    return (this.#failures?.count ?? 0) > 1 ? this.#failures : undefined
   }
 
   /** Whether the script may still be asked to train. */
@@ -241,7 +230,7 @@ export class ScriptSupervisor {
   /** Records that `script` has answered a request to train. */
   onTrained(script: TrainerScript, hasLeft: boolean): void {
     this.#pauseMs = this.#firstPauseMs
-    this.#failures = undefined
+    this.failures.noteAnswer()
     this.leftMark.set(this.#hasRunOut)
     if (hasLeft) this.#leave()
     // If the script has failed meanwhile, a restart is under way.
@@ -345,7 +334,7 @@ export class ScriptSupervisor {
   }
 
   async #pauseAfter(error: CodedError): Promise<void> {
-    this.#failures = { count: (this.#failures?.count ?? 0) + 1, last: error }
+    this.failures.add(error)
     const pauseMs = this.isOver ? 0 : this.#pauseMs
     this.#pauseMs = Math.min(2 * pauseMs, maxPauseMs)
     const [message, fields] = logLineOf(error)

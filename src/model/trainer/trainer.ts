@@ -28,7 +28,7 @@ import type { FeatureStatistics } from './feature-statistics.ts'
 import type { ScriptPrivacy, TrainerReport } from './messages.ts'
 import { ScriptDevice } from './script-device.ts'
 import { ScriptGradients } from './script-gradients.ts'
-import { type RepeatedFailure, ScriptSupervisor, type TrainerOptions } from './script-supervisor.ts'
+import { ScriptSupervisor, type TrainerOptions } from './script-supervisor.ts'
 import { firstModelDigest } from './script-tensors.ts'
 import { moveModel, replaceByGradient, subtractInto } from './script-update.ts'
 import { type ScriptUsage, ScriptUsageTracker } from './script-usage.ts'
@@ -169,9 +169,9 @@ export class Trainer implements ExternalLearner {
     return this.#validates && !this.#supervisor.leftMark.isSet
   }
 
-  /** Undefined unless the script has failed repeatedly since its last training. */
-  get repeatedFailure(): RepeatedFailure | undefined {
-    return this.#supervisor.repeatedFailure
+  /** Unlike `warnings`, these end when the script works again. */
+  get repeatedFailures(): CodedError[] {
+    return this.#supervisor.failures.warnings
   }
 
   watchFacts(onFacts: ScriptSupervisor['onFacts']): void {
@@ -318,6 +318,7 @@ export class Trainer implements ExternalLearner {
       const script = supervisor.trains ? (supervisor.idle ?? (await supervisor.running)) : undefined
       if (script === undefined || !supervisor.trains) return giveUp()
       supervisor.idle = undefined
+      supervisor.failures.noteRequest('train')
       const { version } = this.#model
       try {
         return await this.#ask((before, release) =>
@@ -483,8 +484,10 @@ export class Trainer implements ExternalLearner {
     this.#owesEvaluation = script === undefined
     if (script?.evaluates) {
       supervisor.idle = undefined
+      supervisor.failures.noteRequest('evaluate')
       try {
         const report = await this.#ask((model) => script.evaluate(model))
+        supervisor.failures.noteAnswer()
         if (!script.hasFailed) supervisor.idle = script
         this.warnings.addReport(report, this.#lastStep)
         this.#usage.add(report, 'evaluation')

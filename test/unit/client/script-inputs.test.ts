@@ -73,6 +73,7 @@ test('acc counts as the accuracy, and keeps its own name too', () => {
   assert.deepEqual(metricsOf({ acc: [0.5] }), { acc_0: 0.5, accuracy: 0.5 })
   assert.deepEqual(metricsOf({ acc: 0.5, accuracy: 0.75 }), { acc: 0.5, accuracy: 0.75 })
   assert.deepEqual(metricsOf({ acc: [0.5, 0.75] }), { acc_0: 0.5, acc_1: 0.75 })
+  assert.deepEqual(metricsOf({ acc: { 0: 0.5, 2: 0.75 } }), { acc_0: 0.5, acc_2: 0.75 })
   assert.deepEqual(metricsOf({ acc: 50 }), { acc: 50 })
 })
 

@@ -12,7 +12,7 @@ import type { SwarmSettings } from '../../../swarm-file/swarm-schema.ts'
 import { hasBehaviour } from '../../../util/behaviours.ts'
 
 /** Combines the members' own statistics. Returns undefined if the scripts ask for none. */
-export function commonStatistics(
+export function combineStatistics(
   ofMembers: readonly FeatureStatistics[],
   settings: SwarmSettings,
   warn: (sentence: string) => void,

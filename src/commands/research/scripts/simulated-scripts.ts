@@ -32,7 +32,7 @@ import { sharedEnvironment } from '../../rehearsal/member-process.ts'
 import { missingDefencesWarning } from '../../swarm/defaults/missing-defences.ts'
 import { foundingModel } from '../../swarm/founding-model.ts'
 import { withModelOf } from '../../swarm/up-trainer.ts'
-import { commonStatistics } from './common-statistics.ts'
+import { combineStatistics } from './common-statistics.ts'
 import { MemberScript, type MemberScriptOptions } from './member-script.ts'
 import { threadsOfScript } from './share-cores.ts'
 import { openSimulationMemory } from './simulation-memory.ts'
@@ -184,7 +184,7 @@ export class SimulatedScripts implements AsyncDisposable {
   async #combineStatistics(): Promise<void> {
     const { settings } = this.#swarm
     const ofMembers = this.#members.flatMap(({ trainer }) => trainer.ownStatistics ?? [])
-    const common = commonStatistics(ofMembers, settings, (sentence) => this.#warnings.push(sentence))
+    const common = combineStatistics(ofMembers, settings, (sentence) => this.#warnings.push(sentence))
     if (common === undefined) return
 
     this.#warnings.push(...ofMembers.flatMap((own) => statisticsWarnings(own, common, settings)))

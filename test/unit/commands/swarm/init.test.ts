@@ -277,7 +277,8 @@ test('for a script it suggests a rehearsal before the real run', async () => {
   const lines: string[] = []
   const file = join(directory, 'rehearsed.yaml')
   await init({ file, data: directory, script: true, set: [] }, (line) => lines.push(line))
-  assert.equal(lines.at(-2), `try first    medoid rehearse --swarm ${file} --trainer 'python train.py'`)
+  // The working directory is this clone, a TypeScript project.
+  assert.equal(lines.at(-2), `try first    medoid rehearse --swarm ${file} --trainer 'node train.ts'`)
   assert.match(`${lines.at(-1)}`, /^next +medoid up /)
 })
 
