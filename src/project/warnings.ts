@@ -19,7 +19,7 @@ export function changeWarnings(
   const warnings: string[] = []
   if (changed.length > 0)
     warnings.push(
-      `Files outside the copy of the project have changed: ${namePaths(project, changed)}. If a script did that, other members and runs may have used them. Save under medoid.state_directory instead.`,
+      `Files outside the copy of the project have changed: ${namePaths(project, changed)}. If a script did that, other members and runs may have used them. Save under medoid.stateDirectory (in Python, state_directory) instead.`,
     )
   if (unsearched.length > 0)
     warnings.push(
