@@ -1,10 +1,17 @@
 /** Summarises this member's table. No message quotes a value, because messages go into the log. */
-import type { FeatureStatistics } from '../model/trainer/feature-statistics.ts'
 import { clientError } from './errors.ts'
 import { isTfTensor, type TfTensor } from './tf-engine.ts'
 
 /** A tensor with two axes, or a list of rows. */
 export type Features = TfTensor | readonly ArrayLike<number | boolean | null | undefined>[]
+
+/** The field `statistics` of `hello`. The daemon's type would make a script's compiler read the declarations of zod. */
+export interface ColumnMoments {
+  readonly columns: string[]
+  readonly mean: number[]
+  readonly std: number[]
+  readonly count?: number[]
+}
 
 interface Table {
   readonly height: number
@@ -22,7 +29,7 @@ const maxValue = 3.4e38
 const refuse = (subject: string, remedy: string) => clientError({ code: 'CLIENT_BAD_VALUE', subject, remedy })
 
 /** @throws CLIENT_BAD_VALUE */
-export async function summariseColumns(features: unknown, names: unknown): Promise<FeatureStatistics> {
+export async function summariseColumns(features: unknown, names: unknown): Promise<ColumnMoments> {
   const table = isTfTensor(features) ? await tableOfTensor(features) : tableOfRows(features)
   if (table.width === 0 || table.width > maxColumns)
     throw refuse(`The features have ${table.width} columns`, `Pass 1 to ${maxColumns}`)

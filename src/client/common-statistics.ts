@@ -1,7 +1,6 @@
 /** Means and standard deviations that are equal at all members. src/model/trainer/README.md has the exchange. */
 import { readFile } from 'node:fs/promises'
-import type { FeatureStatistics } from '../model/trainer/feature-statistics.ts'
-import { type Features, summariseColumns } from './column-moments.ts'
+import { type ColumnMoments, type Features, summariseColumns } from './column-moments.ts'
 import { clientError, someOf } from './errors.ts'
 import { say, warn } from './output.ts'
 
@@ -13,7 +12,7 @@ export interface Statistics {
   readonly std: number[]
 }
 
-let own: FeatureStatistics | undefined
+let own: ColumnMoments | undefined
 let hasJoined = false
 
 const refuse = (subject: string, remedy: string) => clientError({ code: 'CLIENT_BAD_VALUE', subject, remedy })
@@ -44,13 +43,13 @@ export async function commonStatistics(features: Features, columns?: readonly st
   own = summary
   if (source === 'pending') return placeholdersFor(summary)
 
-  const common: FeatureStatistics = JSON.parse(await readFile(source, 'utf8'))
+  const common: ColumnMoments = JSON.parse(await readFile(source, 'utf8'))
   if (JSON.stringify(common.columns) !== JSON.stringify(summary.columns))
     throw refuse('The columns have changed during the run', `Pass those that ${source} lists, in that order`)
   return { mean: common.mean, std: common.std }
 }
 
-function placeholdersFor({ columns, std }: FeatureStatistics): Statistics {
+function placeholdersFor({ columns, std }: ColumnMoments): Statistics {
   const constant = columns.filter((_, i) => std[i] === 0)
   if (constant.length > 0) say(`These columns are empty or constant at this member: ${someOf(constant)}.`)
 
@@ -64,7 +63,7 @@ function placeholdersFor({ columns, std }: FeatureStatistics): Statistics {
 }
 
 /** Returns the field `statistics` of `hello`. After this, a call of `commonStatistics` comes too late. */
-export function statisticsForHello(): FeatureStatistics | undefined {
+export function statisticsForHello(): ColumnMoments | undefined {
   hasJoined = true
   return own
 }
