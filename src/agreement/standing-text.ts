@@ -28,13 +28,23 @@ const ofLearn = /^[^:]*: (?:practical|proven|garfield): /
 /** The sentence of robust local steps begins with its closing agreement (local-steps-row.ts). */
 const ofLocalSteps = /^[^:]*: after [^:]* the distance between honest models provably shrinks/
 
+/** With the parameter `every`, that sentence lists the rounds after which members agree too. */
+const agreementInterval = /^[^:]*: after rounds (\d+),/
+
 const learningCaveat = 'That they learn under attack is not proven'
+
+function whenModelsAgree(standing: string): string {
+  const every = agreementInterval.exec(standing)?.[1]
+  if (every === undefined) return 'at the end'
+  return every === '1' ? 'after every round' : `every ${every} rounds, and at the end`
+}
 
 function summaryOf(standing: string): string {
   if (standing.endsWith(ownRuleCaveat))
     return `${ownRuleCaveat}. medoid check lists what holds regardless of it`
   if (ofLearn.test(standing)) return `honest models provably stay together. ${learningCaveat}`
-  if (ofLocalSteps.test(standing)) return `honest models provably move closer at the end. ${learningCaveat}`
+  if (ofLocalSteps.test(standing))
+    return `honest models provably move closer ${whenModelsAgree(standing)}. ${learningCaveat}`
   return 'the swarm is large enough for its protocol. medoid check states what is proven, and for which assumptions'
 }
 

@@ -39,6 +39,16 @@ test('without options it writes the smallest swarm that tolerates an attacker, a
   assert.match(printed, /^next +medoid up --swarm \S*plain\.yaml --data \S+$/m)
 })
 
+test('it says how often the models move closer, if the default protocol also agrees between rounds', async () => {
+  for (const [every, when] of [
+    [1, 'after every round'],
+    [5, 'every 5 rounds, and at the end'],
+  ]) {
+    const { printed } = await run(`every-${every}.yaml`, [`agreement.protocol=local-steps:every=${every}`])
+    assert.match(printed, new RegExp(`honest models provably move closer ${when}\\.`))
+  }
+})
+
 test('settings are given by name at any depth, and parsed like in the file', async () => {
   const { file } = await run('set.yaml', [
     'n=7',
