@@ -3,7 +3,7 @@
  *
  * medoid cannot forbid a write without root. So it backs up every file that has changed since the script's first start,
  * whatever their number and size, and afterwards puts back those that were overwritten or removed. This does not depend
- * on the script's language, on `with`, or on how a path is spelled. docs/guides/scripts.md states the limits.
+ * on the script's language, on `with`, or on how a path is spelled. docs/reference/FILES.md states the limits.
  */
 import { existsSync, globSync, statSync } from 'node:fs'
 import { homedir } from 'node:os'
