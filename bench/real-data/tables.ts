@@ -1,5 +1,5 @@
 /**
- * Trains on real tables by the recipe of docs/guides/data.md. docs/results.md describes Fed-Heart-Disease.
+ * Trains on real tables by the recipe of docs/guides/data.md. bench/results/README.md describes Fed-Heart-Disease.
  *
  *     npx node bench/real-data/tables.ts PATH... [--seeds 11,12,13] [--set SETTING=VALUE]... [--attack ATTACK] [--site NUMBER] [--fedavg]
  *

@@ -5,7 +5,7 @@
  *
  * A line with outdated settings is measured again.
  * After a change of the code that alters results, delete their lines.
- * docs/results.md describes the folder DATA.
+ * bench/results/README.md describes the folder DATA.
  */
 import { execFileSync } from 'node:child_process'
 import { join } from 'node:path'

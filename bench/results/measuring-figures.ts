@@ -18,14 +18,19 @@ function casesOf(isAttacked: boolean) {
   })
 }
 
-const hasUnmeasuredAttack = ({ task, methods }: ReturnType<typeof casesOf>[number]) =>
+type Case = ReturnType<typeof casesOf>[number]
+
+const hasUnmeasuredAttack = ({ task, methods }: Case) =>
   measuringRuns.some((run) => run.task === task && run.method === methods[0] && run.attack !== 'none')
+
+/** The table on LEARN has this case with the measuring round, so the text quotes only the figure without it. */
+const isInLearnTable = ({ task, methods }: Case) => task === 'five-scripts' && methods === protocols.MDA
 
 function measuringHarm(runs: Measurements): string {
   return table(
-    ['the worst attack', 'not measured', 'measured'],
+    ['the worst attack', 'without the round', 'with the round'],
     casesOf(true)
-      .filter(hasUnmeasuredAttack)
+      .filter((one) => hasUnmeasuredAttack(one) && !isInLearnTable(one))
       .map(({ label, task, methods }) => [
         label,
         ...methods.map((method) => spread(runs.worst(task, method))),
@@ -35,7 +40,7 @@ function measuringHarm(runs: Measurements): string {
 
 function measuredOnly(runs: Measurements): string {
   return table(
-    ['the worst attack', 'measured'],
+    ['the worst attack', 'with the round'],
     casesOf(true)
       .filter((one) => !hasUnmeasuredAttack(one))
       .map(({ label, task, methods }) => [label, spread(runs.worst(task, methods[1]))]),
@@ -44,10 +49,10 @@ function measuredOnly(runs: Measurements): string {
 
 function measuringPrice(runs: Measurements): string {
   return table(
-    ['no attack', 'not measured', 'measured', 'mean change'],
+    ['no attack', 'without the round', 'mean change by the round'],
     casesOf(false).map(({ label, task, methods }) => {
       const [before, after] = [runs.of(task, methods[0]), runs.of(task, methods[1])]
-      return [label, spread(before), spread(after), meanChange(before, after)]
+      return [label, spread(before), meanChange(before, after)]
     }),
   )
 }
@@ -59,6 +64,6 @@ export const measuringTablesOf = (runs: Measurements): Record<string, string> =>
 })
 
 export const measuringQuotesOf = (runs: Measurements): Record<string, string> => ({
-  scriptsReference: spread(runs.of('five-scripts', 'reference')),
+  scriptsUnmeasured: spread(runs.worst('five-scripts', unmeasured)),
   residualReference: spread(runs.of('residual', 'reference')),
 })

@@ -132,8 +132,18 @@ function learnComparison(task: string, attack: string, seeds: number[], attacked
 
 const oneSeed = freshSeeds(1)
 
+const withoutRepeats = (planned: readonly PlannedRun[]): PlannedRun[] => [
+  ...new Map(planned.map((run) => [JSON.stringify(run), run])).values(),
+]
+
+/** The tables on LEARN and on the measuring round share these runs, so that both have the same seeds. */
+const scriptsUnderMda = [
+  ...runs('five-scripts', ['learn-mda'], [bestResponse, withoutLookingAhead].flatMap(inBothModes)),
+  ...runs('five-scripts', ['reference'], ['none']),
+]
+
 /** LEARN's settings were chosen on `five-sites`, `five-scripts` and `words`. The other tasks played no part. */
-export const learnRuns: readonly PlannedRun[] = [
+export const learnRuns: readonly PlannedRun[] = withoutRepeats([
   ...runs('five-sites', ['fedavg', 'reference', ...learn, ...learn.map(undefended)], ['none'], tenSeeds),
   ...runs('five-sites', [lowIds, 'learn-median', undefended('learn-median')], [bestResponse], tenSeeds),
   ...runs('five-sites', [...learn, undefended('learn-mda')], [margin], tenSeeds),
@@ -143,17 +153,15 @@ export const learnRuns: readonly PlannedRun[] = [
   ...learnComparison('landmine', bestResponse, threeSeeds, 'learn-mda'),
   ...learnComparison('five-scripts', withoutLookingAhead, threeSeeds, 'learn-mda'),
   ...runs('five-scripts', [undefended('learn-median')], [bestResponse], threeSeeds),
-  ...runs('five-scripts', learn, inBothModes(bestResponse), threeSeeds),
-  ...runs('five-scripts', ['learn-mda'], [inTrainMode(withoutLookingAhead)], threeSeeds),
-  ...['hospitals', 'nine-sites', 'five-scripts'].flatMap((task) =>
-    runs(task, ['reference'], ['none'], threeSeeds),
-  ),
+  ...runs('five-scripts', ['learn-median'], inBothModes(bestResponse), threeSeeds),
+  ...scriptsUnderMda,
+  ...['hospitals', 'nine-sites'].flatMap((task) => runs(task, ['reference'], ['none'], threeSeeds)),
   // The reference would take a run for each of 24 honest sites, none of which is missed much.
   ...runs('landmine', ['left-out'], ['none'], threeSeeds),
   ...learnComparison('fashion', bestResponse, oneSeed),
   ...runs('fashion', ['reference'], ['none'], oneSeed),
   ...runs('fashion', [lowIds], [fewCoordinates], oneSeed),
-]
+])
 
 export const unmeasured = 'learn-mda agreement.measuringRound=false'
 export const unmeasuredDefault = 'default-unmeasured'
@@ -167,12 +175,9 @@ const measuredByDefault = (task: string, attackedSeeds: number[]) => [
 
 /** The measuring round of BatchNorm. Its design was chosen with the seeds 31 to 33. */
 export const measuringRuns: readonly PlannedRun[] = [
-  ...['five-scripts', 'residual'].flatMap((task) => [
-    ...runs(task, ['learn-mda'], inBothModes(bestResponse)),
-    ...runs(task, ['reference'], ['none']),
-  ]),
-  ...runs('stack', ['learn-mda'], inBothModes(bestResponse)),
-  ...runs('five-scripts', ['learn-mda'], inBothModes(withoutLookingAhead)),
+  ...scriptsUnderMda,
+  ...['residual', 'stack'].flatMap((task) => runs(task, ['learn-mda'], inBothModes(bestResponse))),
+  ...runs('residual', ['reference'], ['none']),
   ...runs('five-scripts', [unmeasured], [bestResponse], threeSeeds),
   ...['five-scripts', 'stack'].flatMap((task) => runs(task, [unmeasured], [withoutLookingAhead], threeSeeds)),
   ...['five-scripts', 'residual', 'five-resnet', 'five-scripts-scanners', 'five-scripts-0.1'].flatMap(
@@ -191,7 +196,7 @@ export const unquantised = 'learn-mda agreement.gradientBits=32'
 export const smallModels = ['mnist', 'vit', 'lstm', 'group-norm', 'autoencoder', 'gpt', 'tfjs', 'words']
 
 /** LEARN with and without quantised gradients. */
-export const quantisedRuns: readonly PlannedRun[] = [
+const quantisedRuns: readonly PlannedRun[] = [
   ...smallModels.flatMap((task) => [
     ...runs(task, ['learn-mda', unquantised], ['none', bestResponse], threeSeeds),
     ...runs(task, ['fedavg'], ['none'], threeSeeds),
@@ -202,16 +207,20 @@ export const quantisedRuns: readonly PlannedRun[] = [
 ]
 
 /** The seeds of a transformer, an LSTM and a whole ResNet-18. */
-export const deepModels = { vit: threeSeeds, lstm: threeSeeds, 'whole-resnet': oneSeed }
+const deepModels = { vit: threeSeeds, lstm: threeSeeds, 'whole-resnet': oneSeed }
 
-export const deepRuns: readonly PlannedRun[] = Object.entries(deepModels).flatMap(([task, seeds]) => [
+const deepRuns: readonly PlannedRun[] = Object.entries(deepModels).flatMap(([task, seeds]) => [
   ...runs(task, ['learn-mda', 'reference'], ['none'], seeds),
   ...runs(task, ['learn-mda'], [bestResponse], seeds),
   ...runs(task, ['default'], [trueSizes], seeds),
 ])
 
-const everyRun = [...freshRuns, ...learnRuns, ...measuringRuns, ...quantisedRuns, ...deepRuns]
+/** The runs of the table of further models. */
+export const modelRuns: readonly PlannedRun[] = withoutRepeats([...quantisedRuns, ...deepRuns])
 
-export const plan: readonly PlannedRun[] = [
-  ...new Map(everyRun.map((run) => [JSON.stringify(run), run])).values(),
-]
+export const plan: readonly PlannedRun[] = withoutRepeats([
+  ...freshRuns,
+  ...learnRuns,
+  ...measuringRuns,
+  ...modelRuns,
+])

@@ -1,18 +1,18 @@
 /**
- * Writes the journal's figures into the README and docs/results.md, and draws the README's picture.
+ * Writes the journal's figures into the README, docs/results.md and this folder's README, and draws the README's picture.
  *
  *     npx node bench/results/publish.ts
  */
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { deepTablesOf } from './deep-figures.ts'
 import { quotesOf, tablesOf } from './figures.ts'
 import { learnQuotesOf, learnTablesOf } from './learn-figures.ts'
 import { type Line, readLines, root } from './lines.ts'
 import { Measurements } from './measurements.ts'
 import { measuringQuotesOf, measuringTablesOf } from './measuring-figures.ts'
+import { modelQuotesOf, modelTablesOf } from './model-figures.ts'
 import { drawPicture } from './picture.ts'
-import { deepRuns, learnRuns, measuringRuns, quantisedRuns } from './plan.ts'
+import { learnRuns, measuringRuns, modelRuns } from './plan.ts'
 import { quantisedQuotesOf, quantisedTablesOf } from './quantised-figures.ts'
 import { worstQuotesOf } from './worst-runs.ts'
 
@@ -31,23 +31,24 @@ export async function publishedFiles(lines: readonly Line[]): Promise<Map<string
   const measured = new Measurements(lines)
   const underLearn = new Measurements(lines, learnRuns)
   const ofBatchNorm = new Measurements(lines, measuringRuns)
-  const ofBits = new Measurements(lines, quantisedRuns)
+  const ofModels = new Measurements(lines, modelRuns)
   const tables = {
     ...tablesOf(measured),
     ...learnTablesOf(underLearn),
     ...measuringTablesOf(ofBatchNorm),
-    ...quantisedTablesOf(ofBits),
-    ...deepTablesOf(new Measurements(lines, deepRuns)),
+    ...quantisedTablesOf(ofModels),
+    ...modelTablesOf(ofModels),
   }
   const quotes = {
     ...quotesOf(measured),
     ...learnQuotesOf(underLearn),
     ...measuringQuotesOf(ofBatchNorm),
-    ...quantisedQuotesOf(ofBits),
+    ...quantisedQuotesOf(ofModels),
+    ...modelQuotesOf(ofModels),
     ...worstQuotesOf(lines),
   }
   const files = new Map([['docs/pictures/one-attacker.svg', await drawPicture(measured)]])
-  for (const path of ['README.md', 'docs/results.md']) {
+  for (const path of ['README.md', 'docs/results.md', 'bench/results/README.md']) {
     const text = (await readFile(join(root, path), 'utf8'))
       .replace(generatedTable, (_, name) => `\n\n${named(tables, name)}\n\n`)
       .replace(generatedQuote, (_, name) => named(quotes, name))

@@ -1,26 +1,25 @@
-/** The tables and quoted figures of the section on quantised gradients in docs/results.md. */
+/** The tables of quantised gradients in this folder's README, and the figure that docs/results.md quotes. */
 import { code, table } from '../../scripts/reference/table.ts'
 import { meanOf } from '../robustness/summary.ts'
 import { meanChange, spread } from './format.ts'
 import { leads, type Measurements } from './measurements.ts'
 import { bestResponse, smallModels, unquantised } from './plan.ts'
 
-const header = ['float32', '4 bits', 'mean change']
+const header = ['float32', 'mean change by 4 bits']
 
 const pairOf = (runs: Measurements, task: string, attack: string) =>
   [runs.of(task, unquantised, attack), runs.of(task, 'learn-mda', attack)] as const
 
 function cellsOf(runs: Measurements, task: string, attack: string): string[] {
   const [before, after] = pairOf(runs, task, attack)
-  return [spread(before), spread(after), meanChange(before, after)]
+  return [spread(before), meanChange(before, after)]
 }
 
 export const quantisedTablesOf = (runs: Measurements): Record<string, string> => ({
   quantisedPrice: table(
-    ['no attack', 'FedAvg', ...header],
-    [...smallModels, 'mnist-adam'].map((task) => [
+    ['no attack', ...header],
+    [...smallModels, 'mnist-adam', 'whole-resnet'].map((task) => [
       code(task),
-      spread(runs.of(task, 'fedavg')),
       ...cellsOf(runs, task, 'none'),
     ]),
   ),
@@ -35,9 +34,5 @@ export function quantisedQuotesOf(runs: Measurements): Record<string, string> {
     const [before, after] = pairOf(runs, task, bestResponse)
     return leads(after, before)
   })
-  const [before, after] = pairOf(runs, 'whole-resnet', 'none')
-  return {
-    attackedQuantised: meanOf(changes).toFixed(3),
-    wholeResnetChange: meanChange(before, after),
-  }
+  return { attackedQuantised: meanOf(changes).toFixed(3) }
 }

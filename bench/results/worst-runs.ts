@@ -15,6 +15,6 @@ export function worstQuotesOf(lines: readonly Line[]): Record<string, string> {
   return {
     worstDefault: worstOf(['default', predicted('default')]),
     worstLearn: worstOf(learn),
-    worstEarlierFile: worstOf([unmeasuredDefault, unmeasured, ...learn.map(undefended)]),
+    worstUndefended: worstOf([unmeasuredDefault, unmeasured, ...learn.map(undefended)]),
   }
 }

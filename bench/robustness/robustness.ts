@@ -1,6 +1,6 @@
 /**
  * Measures methods against attacks on tasks, in the simulator and with the settings of `medoid init`. Prints Markdown
- * tables. docs/results.md describes the folder DATA. bench/results makes the published runs.
+ * tables. bench/results/README.md describes the folder DATA. bench/results makes the published runs.
  *
  *     npx node bench/robustness/robustness.ts DATA --results runs.jsonl [--tasks fashion,bert] [--seeds 11,12,13]
  *       [--method METHOD]... [--attack ATTACK]... [--set SETTING=VALUE]... [--plot FILE] [--report | --again]

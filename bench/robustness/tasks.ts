@@ -1,4 +1,4 @@
-/** The tasks. docs/results.md says where the data of the published ones come from. */
+/** The tasks. bench/results/README.md says where the data of the published ones come from. */
 import { join } from 'node:path'
 import { mnistDirectory } from '../../src/data/mnist.ts'
 import { heartRows, writeLetters, writeSite } from '../real-data/rows.ts'

@@ -69,7 +69,11 @@ export function wheelContents(
 }
 
 /** The pages that stand beside their code. They keep their paths, because messages name them. */
-const specifications = ['src/**/*.md', '{bench,python}/README.md', 'test/fixtures/vectors/**/README.md']
+const specifications = [
+  'src/**/*.md',
+  '{bench,bench/results,python}/README.md',
+  'test/fixtures/vectors/**/README.md',
+]
 
 /** The pages, and the recipes and examples to which they link. Examples in TypeScript need the npm package. */
 export function manual(moreExtensions: readonly string[] = []): Entry[] {

@@ -86,7 +86,7 @@ export const stateSentences: Sentences<StateProblem> = {
       unlisted: `${path} is secret, but git or npm pack may take it. List it in a .gitignore, and in any .npmignore beside that.`,
       packed: `${path} is secret, but npm pack takes it, because of "files" in package.json. Add "!${basename(path)}" to the end of that list.`,
     })[exposure],
-  /** The state directory is [too old](docs/upgrading.md) to resume. */
+  /** The state directory is [too old](docs/upgrading-archive.md#from-the-preview) to resume. */
   DAEMON_EARLIER_RELEASE: ({ data, model }) =>
     `${data} was written by medoid 0.1.0 (the preview), whose runs cannot be resumed. It holds ${model}. To join a new run with the same peer id, copy identity.key to a new directory and name that with --data. To found a new run with this key, these settings and this model, run: ${medoidCommand('init', 'next.yaml', '--from', data)}`,
   /** The state directory is too new, or `format.json` is damaged. */

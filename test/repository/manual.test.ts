@@ -38,6 +38,7 @@ const writtenPages = [
   'threat-model',
   'results',
   'upgrading',
+  'upgrading-archive',
 ]
 
 const generatedPages = ['CLI', 'ERRORS', 'FILES', 'LIMITS', 'PYTHON', 'RULES', 'SETTINGS', 'TYPESCRIPT']
@@ -58,7 +59,7 @@ test('no page reports figures of earlier code', () => {
   assert.deepEqual(diaries, [], 'measure the figure again, or state its weakness without a number')
 })
 
-const historyPages = ['docs/upgrading.md', 'docs/reference/SETTINGS.md']
+const historyPages = ['docs/upgrading.md', 'docs/upgrading-archive.md', 'docs/reference/SETTINGS.md']
 
 /** The meaning of these options depends on a release or an edition. */
 const rowOfHistoryOption = /^\| `--(?:oldest-member|await-vote|min-count)\b/
@@ -94,7 +95,7 @@ test('releases and editions are recognised, and addresses are not', () => {
     assert.ok(!namesHistory(line), line)
 })
 
-test('earlier releases and editions appear only in upgrading.md and SETTINGS.md', () => {
+test('earlier releases and editions appear only in the pages on upgrading and in SETTINGS.md', () => {
   const mentions = manual
     .filter(({ path }) => !historyPages.includes(path))
     .flatMap(({ path, text }) =>

@@ -56,8 +56,9 @@ test("a worse run on any task becomes the README's worst case of its protocol", 
   for (const name of Object.keys(before)) assert.ok(read('README.md').includes(`<!--${name}-->`), name)
 })
 
-test('docs/results.md has no typed score before the figures that it marks as outside the journal', () => {
-  const [journalled = ''] = read('docs/results.md').split('\n## Outside the journal\n')
+test('the pages of results have no typed score, except where they mark figures as outside the journal', () => {
+  const [results = ''] = read('docs/results.md').split('\n## Outside the journal\n')
+  const journalled = results + read('bench/results/README.md')
   const typed = journalled.replace(generatedTable, '').replace(generatedQuote, '')
   assert.equal(typed.match(/\b0\.\d{2,}/g), null)
   assert.doesNotMatch(typed + read('README.md'), /^[\s-]*<!--\w/m, 'a quoted figure starts a line')
