@@ -1,8 +1,7 @@
 /** Finds the files that members have in common because they work in one folder. Real sites would each have their own. */
-import { join, parse, resolve, sep } from 'node:path'
+import { join, resolve, sep } from 'node:path'
 import { findChanges, placesOfData } from './find-changes.ts'
 import { isToolFolder } from './list-folder.ts'
-import { shownPath } from './paths.ts'
 
 export interface FolderMember {
   readonly number: number
@@ -21,11 +20,10 @@ export interface CommonFileOptions {
   readonly isOwn?: ((path: string) => boolean) | undefined
 }
 
-/** No member trains on a log, or finds a name with the time of day. Such names would also differ in each repetition. */
-const logName =
-  /\.log$|tfevents|(?:^|\/)(?:mlruns|lightning_logs|wandb)\/|(?<!\d)\d\d[-:]\d\d[-:]\d\d(?!\d)|\d{8}[_T-]\d{6}/
+/** No member trains on a log. Any other name may be that of a cache, even with a member's number or a time in it. */
+const logName = /\.log$|(?:^|\/)events\.out\.tfevents\.[^/]*$/
 
-/** Returns the original paths of the written files, unless each member has one with its own name. */
+/** Returns the original paths of the written files. */
 export async function findCommonFiles(project: string, options: CommonFileOptions): Promise<string[]> {
   const { members, sinceMs, untilMs = Number.POSITIVE_INFINITY, root, isOwn } = options
   if (members.length < 2) return []
@@ -42,37 +40,8 @@ export async function findCommonFiles(project: string, options: CommonFileOption
   })
 
   // An empty file is a lock or a mark.
-  const written = [...changed]
-    .filter(([, stats]) => stats.isFile() && stats.size > 0)
-    .map(([path, { birthtimeMs, ctimeMs }]) => ({
-      path: path.slice(root?.length),
-      firstWriteMs: birthtimeMs > sinceMs ? birthtimeMs : ctimeMs,
-    }))
-  const names = new Set(written.map(({ path }) => shownPath(project, path)))
-  const marks = marksOf(members)
-  const isCommon = (name: string) =>
-    !logName.test(name) && !marks.some((ofMembers) => existsForEach(name, ofMembers, names))
-
-  return written
-    .filter(({ path, firstWriteMs }) => firstWriteMs <= untilMs && isCommon(shownPath(project, path)))
-    .map(({ path }) => path)
-}
-
-/** Returns the lists of words by which a file's name can tell the members apart. */
-function marksOf(members: readonly FolderMember[]): string[][] {
-  return [
-    members.map(({ number }) => `${number}`),
-    members.map(({ dataset = '' }) => parse(dataset).name),
-  ].filter((marks) => new Set(marks).size === members.length && !marks.includes(''))
-}
-
-/** Whether `name` contains a member's mark, and `names` has the same name with every other mark. */
-function existsForEach(name: string, marks: readonly string[], names: ReadonlySet<string>): boolean {
-  return marks.some((mark) => {
-    for (let at = name.indexOf(mark); at >= 0; at = name.indexOf(mark, at + 1)) {
-      const [before, after] = [name.slice(0, at), name.slice(at + mark.length)]
-      if (marks.every((other) => names.has(`${before}${other}${after}`))) return true
-    }
-    return false
-  })
+  return [...changed]
+    .filter(([path, stats]) => stats.isFile() && stats.size > 0 && !logName.test(path))
+    .filter(([, { birthtimeMs, ctimeMs }]) => (birthtimeMs > sinceMs ? birthtimeMs : ctimeMs) <= untilMs)
+    .map(([path]) => path.slice(root?.length))
 }

@@ -23,13 +23,21 @@ async function namedAmong(files: readonly string[], untilMs?: number): Promise<s
 test('a cache is named, also if it is hidden, in shards, or named after a digest', async () => {
   const caches = ['.cache/20270103a9.npy', 'part-0.npy', 'prepared.txt', 'site1/rows', 'site2/rows']
   assert.deepEqual(await namedAmong(caches), caches)
-  assert.deepEqual(await namedAmong(['0.npy', '1.npy', '2.npy', '3.npy']), ['0.npy'])
 })
 
-test('files that each member has under its own name are not, nor are logs, locks and bytecode', async () => {
-  const own = ['v1/cache-1.npy', 'v1/cache-2.npy', 'v1/cache-3.npy', 'bern/a', 'oslo/a', 'riga/a']
-  const harmless = ['train.log', 'outputs/12-30-59/config.yaml', 'a.lock', '__pycache__/a.pyc']
-  assert.deepEqual(await namedAmong([...own, ...harmless, 'medoid/dist/compile-cache/v24/0023']), [])
+test('no time, number or folder in its name hides a cache', async () => {
+  const timed = ['20270103_101500.npy', 'split-80-10-10.txt']
+  const numbered = ['fold1.txt', 'fold2.txt', 'fold3.txt']
+  const afterData = ['bern/a', 'oslo/a', 'riga/a']
+  const ofTrackers = ['lightning_logs/version_0/checkpoints/last.ckpt', 'wandb/artifacts/rows.csv']
+  for (const caches of [timed, numbered, afterData, ofTrackers])
+    assert.deepEqual(await namedAmong(caches), caches)
+})
+
+test('logs, locks and bytecode are not named', async () => {
+  const logs = ['train.log', 'runs/events.out.tfevents.1799064000.host.7.0']
+  const bytecode = ['__pycache__/a.pyc', 'medoid/dist/compile-cache/v24/0023']
+  assert.deepEqual(await namedAmong([...logs, 'a.lock', ...bytecode]), [])
 })
 
 test('a file that is first written after the training is not', async () => {
