@@ -5,6 +5,7 @@
 import { existsSync, lstatSync, readlinkSync, type Stats } from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path'
 import { bytesOfCopy, type CopyEntry } from './copy-entries.ts'
+import { entriesOfGit, findGitFolders } from './git-folders.ts'
 import { entryNames, isToolFolder, listEntries, type ProjectEntry } from './list-folder.ts'
 import { isMachineFolder, isWithin, parentsOf, realPathOf } from './paths.ts'
 import { entriesOfShared, innerLink } from './tool-folders.ts'
@@ -54,6 +55,12 @@ class Planner {
 
   async plan(): Promise<CopyPlan> {
     for await (const entry of this.#list(this.#project)) this.#add(entry)
+    // The project may be a subfolder of its repository.
+    const nearest = [this.#project, ...parentsOf(this.#project)]
+      .map((folder) => join(folder, '.git'))
+      .find((path) => existsSync(path))
+    if (nearest !== undefined) this.#addRepository(nearest)
+
     // Iteration also visits the targets that are added on the way.
     for (const target of this.#targets) await this.#addTarget(target)
     this.#chooseLinkedFiles()
@@ -76,6 +83,8 @@ class Planner {
   }
 
   #add({ path, kind, stats }: ProjectEntry): void {
+    if (basename(path) === '.git' && this.#addRepository(path)) return
+
     if (this.#options.isOwn(path) && path !== this.#project) {
       if (stats.isDirectory()) this.#set({ kind: 'folder', path })
     } else if (kind === 'link') this.#addLink(path)
@@ -84,6 +93,17 @@ class Planner {
       this.#set({ kind, path, bytes: bytesOfCopy(stats) })
       if (!isWithin(this.#project, path)) this.#linkedFiles.set(path, stats)
     } else for (const entry of entriesOfShared(path, this.#project)) this.#set(entry)
+  }
+
+  /** Returns whether `dotGit` belongs to a repository. Git accepts a link in place of a file that names its folder. */
+  #addRepository(dotGit: string): boolean {
+    const git = findGitFolders(dotGit)
+    if (git === undefined) return false
+
+    if (!this.#entries.has(git.common)) for (const entry of entriesOfGit(git.common)) this.#set(entry)
+    this.#targets.add(git.common)
+    if (git.own !== dotGit) this.#set(innerLink(dotGit, git.own))
+    return true
   }
 
   #addLink(path: string): void {

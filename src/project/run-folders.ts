@@ -5,7 +5,7 @@ import { quoteWord } from '../util/shell-command.ts'
 import { makeTemporaryDirectory } from '../util/temporary-directory.ts'
 import { type CommonFileOptions, type FolderMember, findCommonFiles } from './common-files.ts'
 import { startOfWatch } from './find-changes.ts'
-import { variablesInCopy } from './python-tools.ts'
+import { variablesInCopy } from './package-tools.ts'
 import { type CopySource, copySnapshot, snapshotRoot } from './snapshot.ts'
 import { commonFilesWarning } from './warnings.ts'
 

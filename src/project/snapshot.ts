@@ -11,9 +11,9 @@ import { freeBytes } from '../util/machine/disk-space.ts'
 import { makeConfidentialDirectory } from '../util/temporary-directory.ts'
 import { type CopyEntry, copyEntries, makeUnusedLink, totalBytes } from './copy-entries.ts'
 import { findChanges, placesOfData, startOfWatch, statsOf } from './find-changes.ts'
+import { findPackageTools, type PackageTools } from './package-tools.ts'
 import { isWithin, realPathOf } from './paths.ts'
 import { type CopyPlan, planCopy } from './plan-copy.ts'
-import { findPythonTools, type PythonTools } from './python-tools.ts'
 import { changeWarnings, namePaths } from './warnings.ts'
 
 /** What a run needs to make its copy. It can be sent to another process. */
@@ -22,7 +22,7 @@ export interface CopySource {
   readonly project: string
   /** The temporary folder of the snapshot. */
   readonly scratch: string
-  readonly tools: PythonTools
+  readonly tools: PackageTools
   /** Whether only one copy is needed, so that the snapshot itself can serve. */
   readonly isUsedOnce: boolean
 }
@@ -66,7 +66,7 @@ export async function takeSnapshot(directory: string, options: SnapshotOptions):
   const { commands, copies, copiesAtOnce = copies, print, signal } = options
   const project = await realpath(directory)
   const datasets = [...new Set(options.datasets)].map((path) => realPathOf(resolve(path)))
-  const tools = await findPythonTools(project, commands.join('; '))
+  const tools = await findPackageTools(project, commands.join('; '))
 
   const temporary = await makeConfidentialDirectory('medoid-copies-', options.scratch)
   try {

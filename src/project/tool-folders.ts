@@ -1,5 +1,4 @@
 /** The folders of tools that cannot simply be linked, because a copy would then work on the original project. */
-import { existsSync, lstatSync } from 'node:fs'
 import { basename, dirname, join, relative, sep } from 'node:path'
 import type { CopyEntry } from './copy-entries.ts'
 import { entryNames } from './list-folder.ts'
@@ -9,25 +8,8 @@ import { isWithin, realPathOf } from './paths.ts'
 export function entriesOfShared(path: string, project: string): CopyEntry[] {
   const name = basename(path)
   if (name === '__pycache__') return []
-  if (name === '.git' && existsSync(join(path, 'HEAD'))) return entriesOfGit(path)
   if (name === 'node_modules') return entriesOfModules(path, project)
   return [{ kind: 'shared', path }]
-}
-
-/** A commit, a tag or a stash changes these folders. Git's objects are large, and a command only adds to them. */
-const changingGitFolders = ['refs', 'reftable', 'logs']
-
-/** Even `git status` rewrites the index for the files of a copy. */
-function entriesOfGit(folder: string, copiesAll = false): CopyEntry[] {
-  const inner = entryNames(folder).flatMap((name): CopyEntry[] => {
-    const path = join(folder, name)
-    const stats = lstatSync(path, { throwIfNoEntry: false })
-    if (stats?.isFile()) return [{ kind: 'file', path, bytes: stats.size }]
-
-    const isCopied = stats?.isDirectory() && (copiesAll || changingGitFolders.includes(name))
-    return isCopied ? entriesOfGit(path, true) : [{ kind: 'shared', path }]
-  })
-  return [{ kind: 'folder', path: folder }, ...inner]
 }
 
 /** A workspace's packages are links from node_modules to the project's own folders. They must lead into the copy. */

@@ -1,8 +1,8 @@
 /** What a run of a study reaches through the links of its code, or as its data set, is the same for all runs. */
 import { delimiter } from 'node:path'
 import { findChanges } from '../project/find-changes.ts'
+import { type PackageTools, variablesInCopy } from '../project/package-tools.ts'
 import { isWithin, realPathOf } from '../project/paths.ts'
-import { type PythonTools, variablesInCopy } from '../project/python-tools.ts'
 import { changeWarnings } from '../project/warnings.ts'
 import { sharedOriginals } from './frozen-code.ts'
 
@@ -29,8 +29,8 @@ export async function checkSharedFiles(
   return changeWarnings(process.cwd(), [...changed.keys()], unsearched)
 }
 
-/** Returns the variables with which a run in `work` uses the project's Python environment, and does not change it. */
-export function variablesOfRun(tools: PythonTools, work: string): Record<string, string> {
+/** Returns the variables with which a run in `work` uses the project's installed packages, and does not change them. */
+export function variablesOfRun(tools: PackageTools, work: string): Record<string, string> {
   const variables = variablesInCopy(tools, work)
   if (variables.PYTHONPATH === undefined || !process.env.PYTHONPATH) return variables
   return { ...variables, PYTHONPATH: `${variables.PYTHONPATH}${delimiter}${process.env.PYTHONPATH}` }

@@ -6,7 +6,7 @@ import { withUsableAddresses } from '../../peer/network/given-addresses.ts'
 import { formatAddresses } from '../../peer/network/invitation.ts'
 import { openFounderChannel, servePolls } from '../../peer/services/study-channel.ts'
 import { ledgerDirectory } from '../../privacy/bookmarks.ts'
-import { findPythonTools } from '../../project/python-tools.ts'
+import { findPackageTools } from '../../project/package-tools.ts'
 import { findExposure } from '../../state/exposed-secret.ts'
 import { ignoreStateSecrets } from '../../state/ignore-files.ts'
 import { keyPath } from '../../state/state-directory.ts'
@@ -86,7 +86,7 @@ export async function studyUp(flags: StudyUpFlags, print: Print, signal: AbortSi
     // A relative path would give each run a ledger, and so a budget, of its own.
     MEDOID_LEDGERS: resolve(ledgerDirectory()),
   }
-  const tools = await findPythonTools(listing.root, flags.trainer ?? '')
+  const tools = await findPackageTools(listing.root, flags.trainer ?? '')
   const startProcess: StartRunProcess = (launch) => {
     // The order of admission differs from run to run. A new site learns its number only with the vote.
     const MEDOID_MEMBER = `${siteNumber(site.options.study, identity.peer)}`

@@ -87,7 +87,7 @@ export const table: readonly Row[] = [
   }),
   row('rest', 'e2e', { ...batched, filesPerJob: 5 }, { 'test/scenarios/e2e/**/*.test.ts': 30 }),
 
-  row('rest', 'pytorch', separate, { 'test/unit/project/package-managers.test.ts': 15 }),
+  row('rest', 'pytorch', separate, { 'test/unit/project/package-managers.test.ts': 30 }),
 
   row('quick', 'unit', batched, {
     'test/repository/{docs,manual}.test.ts': 4,

@@ -1,4 +1,4 @@
-/** The cases of test/fixtures/project-copies.json that need neither uv nor Poetry. */
+/** The cases of test/fixtures/project-copies.json that need no package manager but npm. */
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
 import { test } from 'node:test'

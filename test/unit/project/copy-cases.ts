@@ -15,8 +15,8 @@ import {
 } from '../../../src/commands/shared/script-folders.ts'
 import { pythonFolder } from '../../../src/model/trainer/script-environment.ts'
 import { startOfWatch } from '../../../src/project/find-changes.ts'
+import { findPackageTools } from '../../../src/project/package-tools.ts'
 import { findChangedOriginals } from '../../../src/project/python-copy.ts'
-import { findPythonTools } from '../../../src/project/python-tools.ts'
 import { requireStudyRoom } from '../../../src/study/disk.ts'
 import { copyFrozenCode, freezeCode, listCode } from '../../../src/study/frozen-code.ts'
 import { checkSharedFiles, variablesOfRun } from '../../../src/study/shared-files.ts'
@@ -131,7 +131,7 @@ async function playStudy({ one, project, datasets, scratch, runs }: Play): Promi
   const listing = await listCode(project, datasets)
   await requireStudyRoom(data, listing.bytes, one.freeBytes ?? Number.POSITIVE_INFINITY)
   const code = await freezeCode(data, listing)
-  const tools = await findPythonTools(project, one.command)
+  const tools = await findPackageTools(project, one.command)
 
   const said: string[] = []
   for (let run = 1; run <= runs; run++) {
@@ -206,12 +206,12 @@ async function build(one: CopyCase, project: string): Promise<void> {
   if (one.setup !== undefined) await shell(one.setup, project)
 }
 
-/** Returns the digest of each file, apart from bytecode and a sweep's lock. */
+/** Returns the digest of each file, apart from bytecode, a sweep's lock, and git's objects, to which a commit adds. */
 function checksums(folder: string): Record<string, string> {
   const sums: Record<string, string> = {}
   for (const entry of fs.readdirSync(folder, { withFileTypes: true })) {
     const path = join(folder, entry.name)
-    if (['__pycache__', '.in-use'].includes(entry.name)) continue
+    if (['__pycache__', '.in-use', 'objects'].includes(entry.name)) continue
     if (entry.isDirectory()) Object.assign(sums, { [path]: 'folder' }, checksums(path))
     else sums[path] = entry.isSymbolicLink() ? fs.readlinkSync(path) : toHex(sha256(fs.readFileSync(path)))
   }
@@ -248,6 +248,18 @@ function useEnvironment(t: TestContext, project: string, scratch: string): void 
     POETRY_VIRTUALENVS_PATH: join(dirname(project), 'environments'),
     POETRY_VIRTUALENVS_OPTIONS_NO_PIP: 'true',
     VIRTUALENV_OVERRIDE_APP_DATA: cache,
+    PIP_CACHE_DIR: cache,
+    PIP_DISABLE_PIP_VERSION_CHECK: '1',
+    pnpm_config_store_dir: join(cache, 'store'),
+    pnpm_config_cache_dir: cache,
+    pnpm_config_state_dir: cache,
+    pnpm_config_offline: 'true',
+    pnpm_config_update_notifier: 'false',
+    pnpm_config_verify_deps_before_run: undefined,
+    GIT_AUTHOR_NAME: 'a',
+    GIT_AUTHOR_EMAIL: 'a@example.org',
+    GIT_COMMITTER_NAME: 'a',
+    GIT_COMMITTER_EMAIL: 'a@example.org',
   }
 
   const set = (name: string, value: string | undefined) => {

@@ -1,4 +1,4 @@
-/** The cases of test/fixtures/project-copies.json that need uv and Poetry, beside `PYTHON` or on the PATH. */
+/** The cases of test/fixtures/project-copies.json that need uv, Poetry or pnpm, beside `PYTHON` or on the PATH. */
 import { test } from 'node:test'
 import { copiersOf, copyCases, playCase } from './copy-cases.ts'
 

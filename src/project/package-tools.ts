@@ -1,13 +1,13 @@
-/** Python's package managers tie an environment to the project's path. These variables let a copy use it unchanged. */
+/** Package managers tie an environment to the project's path. These variables let a copy use it unchanged. */
 import { execFile } from 'node:child_process'
-import { existsSync, globSync } from 'node:fs'
-import { readFile } from 'node:fs/promises'
-import { basename, delimiter, isAbsolute, join } from 'node:path'
+import { existsSync } from 'node:fs'
+import { basename, delimiter, dirname, isAbsolute, join, resolve } from 'node:path'
 import { promisify } from 'node:util'
+import { editableFolders } from './editable-installs.ts'
 import { entryNames } from './list-folder.ts'
 import { isPythonEnvironment, isWithin, parentsOf, realPathOf, shownPath } from './paths.ts'
 
-export interface PythonTools {
+export interface PackageTools {
   readonly variables: Readonly<Record<string, string>>
   /** The folders of the project from which Python imports by their absolute paths, relative to the project. */
   readonly importFolders: readonly string[]
@@ -22,25 +22,32 @@ const managers = [
 const answerMs = 60_000
 
 /** @param project a real path @param command the command of the training script */
-export async function findPythonTools(project: string, command: string): Promise<PythonTools> {
+export async function findPackageTools(project: string, command: string): Promise<PackageTools> {
   const {
     UV_PROJECT_ENVIRONMENT,
     VIRTUAL_ENV,
     CONDA_PREFIX,
     CONDA_DEFAULT_ENV,
     PYTHONPATH = '',
+    PATH = '',
   } = process.env
   const variables: Record<string, string> = {}
+  const folders = [project, ...parentsOf(project)]
+  const words = command.split(/[\s'";&|()]+/)
+
+  // pnpm would take the copy for a moved project, and link the user's packages to it.
+  if (folders.some((folder) => existsSync(join(folder, 'node_modules', '.modules.yaml'))))
+    variables.pnpm_config_verify_deps_before_run = 'false'
 
   // uv would install the copy into the user's environment. Without one, it creates an environment in the copy.
   const name = UV_PROJECT_ENVIRONMENT || '.venv'
-  const ofUv = [project, ...parentsOf(project)]
+  const ofUv = folders
     .filter((folder) => existsSync(join(folder, 'pyproject.toml')))
     .map((folder) => (isAbsolute(name) ? name : join(folder, name)))
     .find(isPythonEnvironment)
   if (ofUv !== undefined) variables.UV_NO_SYNC = '1'
 
-  const managed = await findManagedEnvironment(project, command)
+  const managed = await findManagedEnvironment(project, words)
   if (managed !== undefined) {
     variables.VIRTUAL_ENV = managed
     // Poetry ignores VIRTUAL_ENV under conda's base environment.
@@ -49,6 +56,11 @@ export async function findPythonTools(project: string, command: string): Promise
 
   const inProject = entryNames(project).map((entry) => join(project, entry))
   const environments = [ofUv, managed, VIRTUAL_ENV, CONDA_PREFIX, ...inProject.filter(isPythonEnvironment)]
+  // An environment's programs lie in its folder `bin`.
+  const pythons = words.filter((word) => /\/bin\/python[\d.]*$/.test(word))
+  const programFolders = [...pythons.map((path) => dirname(path)), ...PATH.split(delimiter)]
+  environments.push(...programFolders.map((folder) => resolve(project, folder, '..')))
+
   const imported = PYTHONPATH.split(delimiter)
   for (const environment of new Set(environments))
     if (environment) imported.push(...(await editableFolders(environment)))
@@ -60,8 +72,10 @@ export async function findPythonTools(project: string, command: string): Promise
   return { variables, importFolders: [...new Set(own)].map((path) => shownPath(project, path)) }
 }
 
-async function findManagedEnvironment(project: string, command: string): Promise<string | undefined> {
-  const words = command.split(/[\s'";&|()]+/)
+async function findManagedEnvironment(
+  project: string,
+  words: readonly string[],
+): Promise<string | undefined> {
   for (const { program, lockFile, printsEnvironment } of managers) {
     const named = words.find((word) => basename(word) === program)
     // A shell script or a Makefile may call the manager. But a command that names another Python must keep that.
@@ -80,19 +94,9 @@ async function findManagedEnvironment(project: string, command: string): Promise
   return undefined
 }
 
-/** Returns the lines of an environment's .pth files, in which editable installations name their source folders. */
-async function editableFolders(environment: string): Promise<string[]> {
-  const lines: string[] = []
-  for (const file of globSync('lib/python*/site-packages/*.pth', { cwd: environment }).sort()) {
-    const text = await readFile(join(environment, file), 'utf8').catch(() => '')
-    lines.push(...text.split(/\r?\n/))
-  }
-  return lines
-}
-
 /** Returns the variables for a script that works in `copy`. Its imports then come from there too. */
 export function variablesInCopy(
-  { variables, importFolders }: PythonTools,
+  { variables, importFolders }: PackageTools,
   copy: string,
 ): Record<string, string> {
   if (importFolders.length === 0) return variables
