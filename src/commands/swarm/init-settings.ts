@@ -167,15 +167,17 @@ function withoutSweeps(config: Config) {
  * second. Stored sweeps are found by their settings, so this result must not gain a field that `set` does not name.
  *
  * @param set the values of `--set`
- * @param records the value of `--records`
- * @throws SWARM_*
+ * @param options as for `initScenario`. Pass an object, if only `{}`, so that a copy of the result has `task` and
+ *   `evaluation`
+ * @throws as `initScenario`
  */
-export function initSettings(set: readonly string[] = [], records?: number): InitSettings {
-  const { synchrony: _, ...settings } = scenarioFields(set, records)
+export function initSettings(set: readonly string[] = [], options?: number | InitOptions): InitSettings {
+  const { synchrony: _, ...settings } = scenarioFields(set, options)
   const stated = applyAssignments(set)
   if ('synchrony' in stated) warnOfIgnored('synchrony', 'only initScenario returns it')
 
   const { sparseColumns, ...agreement } = settings.agreement
   const isNamed = valueAt(stated, ['agreement', 'sparseColumns']) !== undefined
-  return asSingleValues(isNamed ? settings : { ...settings, agreement }, set)
+  const fields = isNamed ? settings : { ...settings, agreement }
+  return isObject(options) ? fields : asSingleValues(fields, set)
 }

@@ -35,6 +35,14 @@ test('a setting that scenarios lack is refused if it changes rounds, and otherwi
   assert.deepEqual(named, ['name', 'config', 'synchrony'])
 })
 
+test('with an object of options, a copy of the result has whole sections, as in 0.10.0', () => {
+  for (const call of [initScenario, initSettings]) {
+    const { task, evaluation, ...rest } = { ...call(['task.split=dirichlet', 'evaluation.everySteps=2'], {}) }
+    assert.deepEqual([task, evaluation?.everySteps], [{ split: 'dirichlet' }, 2])
+    assert.ok(!('task.split' in rest))
+  }
+})
+
 test('a call in the form of 0.9.0 only warns of a setting that scenarios lack', (t) => {
   const { mock } = t.mock.method(process, 'emitWarning', () => {})
   const settings = ['membership.waitForAbsentMs=60000', 'limits.window=16', 'weights=first.safetensors']
