@@ -16,7 +16,7 @@ import { metricTables } from '../../research/report/script-metrics.ts'
 import { summarise, tableNotes } from '../../research/report/summary.ts'
 import type { CurvePoint, RunResult } from '../../research/results.ts'
 import { type JournalLine, readJournal } from '../../research/results.ts'
-import type { Scenario } from '../../research/scenarios/scenario.ts'
+import type { Arm, Scenario } from '../../research/scenarios/scenario.ts'
 import { medoidCommand } from '../../util/shell-command.ts'
 import { stateRoot } from '../shared/choices.ts'
 import { commandError } from '../shared/errors.ts'
@@ -26,6 +26,7 @@ import type { Screen } from '../shared/terminal.ts'
 import { columnNotes } from './column-notes.ts'
 import { editionLines } from './edition-lines.ts'
 import { findFileReaders } from './file-readers.ts'
+import { findRepeatableArms } from './repeatable-runs.ts'
 import { type RunEnding, runInProcesses } from './run-pool.ts'
 import { readScenarioFile, type ScenarioFile } from './scenario-file.ts'
 import { dataCacheLines } from './scripts/data-caches.ts'
@@ -169,13 +170,17 @@ export async function simulateScenario(
     surroundings.screen.print('--trainer-timeout has no effect, because no arm has a trainer')
   for (const path of [flags.json, trace]) await checkOutputFile(path)
   const sweep = async () => {
-    const runs = await prepareRepetitions({ ...file, inputs }, selected, flags, surroundings.screen)
+    const arms = selected.map(({ arm }) => arm)
+    // A shard must resume, and its results are merged elsewhere.
+    const readers = await findFileReaders(flags.shard === undefined ? arms : [], inputs.code)
+    const sweepFile = { ...file, inputs, readers }
+    const runs = await prepareRepetitions(sweepFile, selected, flags, surroundings.screen)
     if (out !== undefined) await renumberRunFolders(out, runs)
-    const { done, failures } = await runMissing({ ...file, inputs }, runs, flags, surroundings)
+    const { done, failures } = await runMissing(sweepFile, runs, flags, surroundings)
     // Tables and pictures of a part of the seeds would mislead.
     const shown =
       flags.shard === undefined
-        ? await show({ ...file, inputs }, runs, done, flags, surroundings, presentation)
+        ? await show(sweepFile, runs, done, flags, surroundings, presentation)
         : undefined
     const traceHash = runs.length === 1 ? [...done.values()][0]?.traceHash : undefined
     if (traceHash) surroundings.screen.print(`trace hash: ${traceHash}`)
@@ -200,6 +205,8 @@ function shardOf(runs: readonly Run[], shard = '1/1'): Run[] {
 
 interface SweepFile extends ScenarioFile {
   readonly inputs: Required<SweepInputs>
+  /** The arms that may be repeated because their code reads files, each with the reason. */
+  readonly readers: ReadonlyMap<Arm, string>
 }
 
 /**
@@ -213,16 +220,16 @@ async function prepareRepetitions(
   screen: Screen,
 ): Promise<readonly Run[]> {
   if (out === undefined) return selected
-  const arms = selected.map(({ arm }) => arm)
-  const readers = await findFileReaders(arms, file.inputs.code)
-  const isRepeated = ({ arm }: Run) => rerun || readers.has(arm)
+  const journal = await readJournal(journalPath(out))
+  const repeatable = await findRepeatableArms(out, file.readers.keys(), file, journal)
+  const isRepeated = ({ arm }: Run) => rerun || repeatable.has(arm)
 
   const runs = [...selected]
   if ([seed, shard, trace].every((flag) => flag === undefined))
-    runs.push(...addedRunsToRepeat(selected, file, await readJournal(journalPath(out)), isRepeated))
+    runs.push(...addedRunsToRepeat(selected, file, journal, isRepeated))
 
   const replaced = await setResultsAside(out, runs.filter(isRepeated))
-  for (const line of fileReaderLines(replaced, readers)) screen.print(line)
+  for (const line of fileReaderLines(replaced, file.readers)) screen.print(line)
   return runs
 }
 
@@ -279,7 +286,12 @@ async function runMissing(
     if ('failure' in ending) return void failures.push(run)
     const result = relabelResult(run, ending.result)
     done.set(run, result)
-    await writer?.add({ run, result, seconds: progress.secondsOf(run) })
+    await writer?.add({
+      run,
+      result,
+      seconds: progress.secondsOf(run),
+      isRepeatable: file.readers.has(run.arm),
+    })
   }
   const onStep = (run: Run, step: number) => {
     progress.step(run, step)

@@ -28,6 +28,7 @@ import { isPresent } from '../../state/damage/unreadable-file.ts'
 import { lockFile } from '../../util/file-lock.ts'
 import { writeFileAtomic } from '../../util/write-file.ts'
 import { commandError } from '../shared/errors.ts'
+import { markRepeatable, repeatableRunsName } from './repeatable-runs.ts'
 import type { ScenarioFile } from './scenario-file.ts'
 import { dataCachesName } from './scripts/data-caches.ts'
 import { isRunFolderName } from './scripts/run-folder.ts'
@@ -45,7 +46,14 @@ const timesPath = (directory: string) => join(directory, 'times.csv')
 const lockName = '.in-use'
 
 /** What a sweep writes while its runs go on. */
-const runningNames = [lockName, 'runs.jsonl', 'replaced.jsonl', 'times.csv', dataCachesName]
+const runningNames = [
+  lockName,
+  'runs.jsonl',
+  'replaced.jsonl',
+  'times.csv',
+  dataCachesName,
+  repeatableRunsName,
+]
 
 /** Whether this or another sweep writes to `path`. Scripts get no copy of that, and its changes are not theirs. */
 export function isSweepFile(path: string): boolean {
@@ -78,6 +86,8 @@ interface FinishedRun {
   readonly run: Run
   readonly result: RunResult
   readonly seconds: number
+  /** Whether the next sweep may repeat the run, because its code reads files. */
+  readonly isRepeatable?: boolean
 }
 
 const retryMs = 2_000
@@ -124,6 +134,7 @@ export class ResultWriter {
       // Reading the journal removes an incomplete last line, which a full disk may have left.
       if (this.#hasFailed) await readJournal(journal)
       for (let next = this.#unwritten[0]; next !== undefined; next = this.#unwritten[0]) {
+        if (next.isRepeatable) await markRepeatable(this.#directory, next.run)
         await appendToJournal(journal, next.result)
         this.#unwritten.shift()
         await appendDuration(this.#directory, next.run, next.seconds)

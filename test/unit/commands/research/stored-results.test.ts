@@ -1,12 +1,14 @@
 /** A stored result is reused only for the same inputs. */
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
-import { cp, mkdir, mkdtemp, readFile, writeFile } from 'node:fs/promises'
+import { existsSync } from 'node:fs'
+import { cp, mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { test } from 'node:test'
 import { promisify } from 'node:util'
 import { ownAttack } from '../../../../src/attack/own-attack.ts'
+import { repeatableRunsName } from '../../../../src/commands/research/repeatable-runs.ts'
 import { readScenarioFile } from '../../../../src/commands/research/scenario-file.ts'
 import { readSweepInputs } from '../../../../src/commands/research/stored-results.ts'
 import { readAttackInputs, reusableRuns } from '../../../../src/commands/stress/attack-inputs.ts'
@@ -137,7 +139,8 @@ async function storeAs(name: string, digest: string): Promise<void> {
   await write(`${name}/runs.jsonl`, `${JSON.stringify({ ...line, digest })}\n`)
 }
 
-test('code that imports the file system runs again, and keeps its rows, also those of 0.9.0', async () => {
+/** Writes NAME.yaml, with an attack that reads strength.txt. */
+async function writeReader(name: string, fields = ''): Promise<void> {
   await write('strength.txt', '1')
   await write(
     'opens.mjs',
@@ -145,9 +148,13 @@ test('code that imports the file system runs again, and keeps its rows, also tho
     const strength = Number(readFileSync('strength.txt', 'utf8'))
     export const attack = () => ({ own }) => own.map((x) => strength * x) // process each coordinate`,
   )
-  await write('opens.yaml', 'name: x\nattack: ./opens.mjs\ntask: { data: quadratic }\ntraining: { steps: 2 }')
+  const swarm = 'task: { data: quadratic }\ntraining: { steps: 2 }'
+  await write(`${name}.yaml`, `name: x\nattack: ./opens.mjs\n${swarm}${fields}`)
+}
+
+test('code that imports the file system runs again, and keeps its rows', async () => {
+  await writeReader('opens')
   await simulate('opens', '--seed', '7')
-  await storeAs('opens', '67901b5030eefe07')
   assert.match(await simulate('opens', '--seed', '1'), /^1 run of other arms or seeds .* included$/m)
 
   const [journal, table] = [await read('opens/runs.jsonl'), await read('opens/summary.csv')]
@@ -155,6 +162,29 @@ test('code that imports the file system runs again, and keeps its rows, also tho
   assert.match(await simulate('opens'), /repeated: opens.mjs imports node:fs.*\nx: 1 arm, 2 seeds, 2 runs$/m)
   assert.equal(await read('opens/replaced.jsonl'), journal)
   assert.notEqual(await read('opens/summary.csv'), table)
+})
+
+test("such code keeps an earlier release's results, until --rerun has replaced them", async () => {
+  await writeReader('former')
+  await simulate('former', '--seed', '7')
+  await storeAs('former', '67901b5030eefe07')
+  await rm(join(directory, 'former', repeatableRunsName))
+
+  assert.match(await simulate('former', '--seed', '7'), /1 of which already have results\n.*pass --rerun/)
+  assert.ok(!existsSync(join(directory, 'former/replaced.jsonl')))
+  await simulate('former', '--seed', '7', '--rerun')
+  assert.match(await simulate('former', '--seed', '7'), /repeated: opens.mjs imports node:fs/)
+})
+
+test('a shard of such code resumes, and a merge executes only the missing runs, and only once', async () => {
+  for (const name of ['shard', 'merged']) await writeReader(name, '\nseed: [1, 2]')
+  await simulate('shard', '--shard', '1/2')
+  assert.match(await simulate('shard', '--shard', '1/2'), /1 run, 1 of which already have results/)
+
+  await write('merged/runs.jsonl', await read('shard/runs.jsonl'))
+  assert.match(await simulate('merged'), /2 runs, 1 of which already have results\n.*pass --rerun/)
+  assert.match(await simulate('merged'), /2 runs, 2 of which already have results/)
+  assert.ok(!existsSync(join(directory, 'merged/replaced.jsonl')))
 })
 
 test('other code of that sweep is reused, until --rerun replaces its results', async () => {
