@@ -1,7 +1,7 @@
 /** Finds the reasons why `tf.loadLayersModel` would fail on a saved model. `model.save` checks none of them. */
 import { isDeepStrictEqual } from 'node:util'
 import { reasonOf } from '../util/coded-error.ts'
-import { clientError, someOf } from './errors.ts'
+import { badModelError, someOf } from './errors.ts'
 import type { TfLayer, TfLayersModel, TfVariable } from './model-types.ts'
 import { warn } from './output.ts'
 import { requireTfEngine, type TfTensor } from './tf-engine.ts'
@@ -30,12 +30,8 @@ const bookkeeping = /^(?:id|name|_.*|trainable_|fastWeightInitDuringBuild)$/
 const addConfig =
   'Give its class a getConfig that adds the arguments of its constructor to super.getConfig(), and a constructor that takes this object'
 
-const refuse = (reason: string, remedy: string) =>
-  clientError({
-    code: 'CLIENT_BAD_MODEL',
-    reason: `tf.loadLayersModel would fail, because ${reason}`,
-    remedy,
-  })
+const unloadableError = (reason: string, remedy: string) =>
+  badModelError(`tf.loadLayersModel would fail, because ${reason}`, remedy)
 
 /**
  * @param names those of the saved weights
@@ -44,14 +40,14 @@ const refuse = (reason: string, remedy: string) =>
 export function checkLoadable(model: TfLayersModel, names: readonly string[]): void {
   const repeated = new Set(names.filter((name, i) => names.indexOf(name) < i))
   if (repeated.size > 0)
-    throw refuse(
+    throw unloadableError(
       `several weights have the name ${someOf([...repeated])}`,
       "Give each new layer a name, as in tf.layers.dense({ name: 'head', units }), and share no layer between nested models. loadWeights then restores the trained weights from model.safetensors",
     )
 
   for (const layer of (model.layers as readonly SavedLayer[]).flatMap(layersIn)) {
     if (!layer.getClassName())
-      throw refuse(
+      throw unloadableError(
         `the class of the layer ${layer.name} has no className`,
         'Give it a static className, and pass it to tf.serialization.registerClass',
       )
@@ -86,12 +82,15 @@ function compareWithRebuilt(layer: SavedLayer): void {
     try {
       rebuilt = rebuild(layer, shapes)
     } catch (error) {
-      throw refuse(`${subject}, and cannot be built without its arguments (${reasonOf(error)})`, addConfig)
+      throw unloadableError(
+        `${subject}, and cannot be built without its arguments (${reasonOf(error)})`,
+        addConfig,
+      )
     }
     rebuiltShapes = shapesOfWeights(rebuilt)
   }
   if (shapes !== undefined && !isDeepStrictEqual(rebuiltShapes, shapesOfWeights(layer)))
-    throw refuse(`${subject}, and gets other weights without its arguments`, addConfig)
+    throw unloadableError(`${subject}, and gets other weights without its arguments`, addConfig)
 
   // A field may also differ because the layer counts its calls, so this is no reason to refuse.
   const lost = Object.entries(layer)

@@ -1,5 +1,5 @@
 /** Summarises this member's table. No message quotes a value, because messages go into the log. */
-import { clientError } from './errors.ts'
+import { badValueError } from './errors.ts'
 import { isTfTensor, type TfTensor } from './tf-engine.ts'
 import { withSoundDevice } from './webgpu-device.ts'
 
@@ -35,13 +35,11 @@ const maxNameLength = 256
 /** Members combine their statistics as float32. */
 const maxValue = 3.4e38
 
-const refuse = (subject: string, remedy: string) => clientError({ code: 'CLIENT_BAD_VALUE', subject, remedy })
-
 /** @throws CLIENT_BAD_VALUE */
 export async function summariseColumns(features: unknown, names: unknown): Promise<ColumnMoments> {
   const table = isTfTensor(features) ? await tableOfTensor(features) : tableOfRows(features)
   if (table.width === 0 || table.width > maxColumns)
-    throw refuse(`The features have ${table.width} columns`, `Pass 1 to ${maxColumns}`)
+    throw badValueError(`The features have ${table.width} columns`, `Pass 1 to ${maxColumns}`)
 
   const columns = namesOf(table, names)
   const moments = columns.map((name, column) => momentsOf(valuesIn(table, column, name)))
@@ -54,7 +52,10 @@ export async function summariseColumns(features: unknown, names: unknown): Promi
 }
 
 const noTable = (subject: string) =>
-  refuse(subject, 'Pass commonStatistics one row for each sample, with equally many numbers in each row')
+  badValueError(
+    subject,
+    'Pass commonStatistics one row for each sample, with equally many numbers in each row',
+  )
 
 async function tableOfTensor(tensor: TfTensor): Promise<Table> {
   const shape: readonly number[] = Reflect.get(tensor, 'shape')
@@ -83,7 +84,7 @@ function namesOf({ width }: Table, names: unknown): string[] {
   const isName = (name: unknown) => typeof name === 'string' && name.length <= maxNameLength
   if (Array.isArray(names) && names.length === width && names.every(isName)) return [...names]
   const remedy = `Pass a list of ${width} names, each of at most ${maxNameLength} characters`
-  throw refuse('The names of the columns do not fit the features', remedy)
+  throw badValueError('The names of the columns do not fit the features', remedy)
 }
 
 /** Leaves out missing values. */
@@ -93,9 +94,12 @@ function valuesIn({ height, at }: Table, column: number, name: string): number[]
     const value = at(row, column) ?? Number.NaN
     // A text is refused, because `Number` would read an empty cell as 0.
     if (typeof value !== 'number' && typeof value !== 'boolean')
-      throw refuse(`The column ${name} has a value that is no number`, 'Convert it, or replace it by NaN')
+      throw badValueError(
+        `The column ${name} has a value that is no number`,
+        'Convert it, or replace it by NaN',
+      )
     if (Math.abs(Number(value)) > maxValue)
-      throw refuse(`The column ${name} has a value that is infinite as float32`, 'Replace it by NaN')
+      throw badValueError(`The column ${name} has a value that is infinite as float32`, 'Replace it by NaN')
     if (!Number.isNaN(value)) values.push(Number(value))
   }
   return values

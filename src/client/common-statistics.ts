@@ -2,7 +2,7 @@
 import { readFile } from 'node:fs/promises'
 import { type ColumnMoments, type Features, type Statistics, summariseColumns } from './column-moments.ts'
 import { phase } from './environment.ts'
-import { clientError, someOf } from './errors.ts'
+import { badValueError, someOf } from './errors.ts'
 import { say, warn } from './output.ts'
 import { noteReturnedStatistics } from './statistics-watch.ts'
 
@@ -11,8 +11,6 @@ let hasJoined = false
 
 const callOnce =
   'Await it once, before medoid.join, and use its result for all samples. Pass a target as a further column'
-
-const refuse = (subject: string, remedy: string) => clientError({ code: 'CLIENT_BAD_VALUE', subject, remedy })
 
 /**
  * Resolves with means and standard deviations that are equal at all members. Await it once, before `join`.
@@ -38,15 +36,21 @@ export async function commonStatistics(features: Features, columns?: readonly st
     return noted({ mean: summary.mean, std: summary.std.map((deviation) => deviation || 1) })
   }
 
-  if (isUntimely) throw refuse('The script calls commonStatistics twice, or too late', callOnce)
+  if (isUntimely) throw badValueError('The script calls commonStatistics twice, or too late', callOnce)
   if (!source)
-    throw refuse('commonStatistics needs the variable MEDOID_STATISTICS', 'Upgrade medoid to 0.5.0 or later')
+    throw badValueError(
+      'commonStatistics needs the variable MEDOID_STATISTICS',
+      'Upgrade medoid to 0.5.0 or later',
+    )
   own = summary
   if (source === 'pending') return placeholdersFor(summary)
 
   const common: ColumnMoments = JSON.parse(await readFile(source, 'utf8'))
   if (JSON.stringify(common.columns) !== JSON.stringify(summary.columns))
-    throw refuse('The columns have changed during the run', `Pass those that ${source} lists, in that order`)
+    throw badValueError(
+      'The columns have changed during the run',
+      `Pass those that ${source} lists, in that order`,
+    )
   const statistics = { mean: common.mean, std: common.std }
   // `doctor` returns this member's own values, which say nothing about the swarm's.
   return phase === 'doctor' ? statistics : noted(statistics)

@@ -62,6 +62,12 @@ export const clientSentences: Sentences<ClientProblem> = {
 
 export const clientError = createErrorFactory(clientSentences)
 
+export const badModelError = (reason: string, remedy: string) =>
+  clientError({ code: 'CLIENT_BAD_MODEL', reason, remedy })
+
+export const badValueError = (subject: string, remedy: string) =>
+  clientError({ code: 'CLIENT_BAD_VALUE', subject, remedy })
+
 export const notPrivateError = (reason: string, remedy: string) =>
   clientError({ code: 'CLIENT_NOT_PRIVATE', reason, remedy })
 

@@ -4,7 +4,7 @@ import { crc32 } from 'node:zlib'
 import type { Hello } from '../model/trainer/messages.ts'
 import { bytesOf } from '../util/typed-array.ts'
 import type { ClientOptions } from './api.ts'
-import { clientError, someOf } from './errors.ts'
+import { badModelError, clientError, someOf } from './errors.ts'
 import type { ModelMemory } from './model-memory.ts'
 import { downloadValues, listTensors, type Naming, type ScriptTensor, sizeOfShape } from './model-tensors.ts'
 import { warn } from './output.ts'
@@ -206,10 +206,12 @@ function exactMatches(
 
 function nothingToTrain(tensors: readonly ScriptTensor[], kept: ReadonlySet<ScriptTensor>) {
   const reason = 'The model has nothing to train together, because no parameter is exchanged'
-  const refuse = (remedy: string) => clientError({ code: 'CLIENT_BAD_MODEL', reason, remedy })
   if ([...kept].some(({ role }) => role === 'parameter'))
-    return refuse('Leave some trainable tensors out of the option local')
+    return badModelError(reason, 'Leave some trainable tensors out of the option local')
   if (tensors.some(({ role }) => role === 'frozen'))
-    return refuse("Unfreeze some layers before medoid.join. If they are unfrozen later, pass exchange: ['*']")
-  return refuse('Build the model before medoid.join')
+    return badModelError(
+      reason,
+      "Unfreeze some layers before medoid.join. If they are unfrozen later, pass exchange: ['*']",
+    )
+  return badModelError(reason, 'Build the model before medoid.join')
 }

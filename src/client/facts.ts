@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto'
 import { inspect } from 'node:util'
 import type { StatedFacts } from '../model/trainer/stated-facts.ts'
 import { asciiJson } from '../util/digest.ts'
-import { clientError } from './errors.ts'
+import { badValueError } from './errors.ts'
 import { isPlainObject } from './plain-object.ts'
 import { sketchSigns } from './sketch-signs.ts'
 import { isTfTensor, type TfTensor } from './tf-engine.ts'
@@ -21,15 +21,13 @@ const maxValues = 4_000_000
 /** A deeper value may contain itself. */
 const maxDepth = 32
 
-const refuse = (subject: string, remedy: string) => clientError({ code: 'CLIENT_BAD_VALUE', subject, remedy })
-
 /** Returns the field `facts` of `hello`. @throws CLIENT_BAD_VALUE */
 export async function statedFacts(given: unknown): Promise<StatedFacts> {
   if (!isPlainObject(given))
-    throw refuse('The option facts is no plain object', "Pass one such as { classes: ['no', 'yes'] }")
+    throw badValueError('The option facts is no plain object', "Pass one such as { classes: ['no', 'yes'] }")
   const entries = Object.entries(given).filter(([, value]) => value !== null)
   if (entries.length > maxFacts)
-    throw refuse(
+    throw badValueError(
       `The script states ${entries.length} facts`,
       `Join some in a list, to have at most ${maxFacts}`,
     )
@@ -38,7 +36,7 @@ export async function statedFacts(given: unknown): Promise<StatedFacts> {
   for (const [name, value] of entries) {
     if (name === '' || name.length > maxNameLength || name === '__proto__') {
       const remedy = `Choose another text of 1 to ${maxNameLength} characters`
-      throw refuse(`A fact is named ${JSON.stringify(name)}`, remedy)
+      throw badValueError(`A fact is named ${JSON.stringify(name)}`, remedy)
     }
     stated[name] = await new Fact(name).state(value)
   }
@@ -70,7 +68,8 @@ class Fact {
 
   async #add(value: unknown, depth: number, isAmongFloats = false): Promise<void> {
     if (!isObject(value)) return this.#addSingle(value, isAmongFloats)
-    if (depth > maxDepth) throw refuse(`The fact ${this.#name} is nested too deeply`, 'State a part of it')
+    if (depth > maxDepth)
+      throw badValueError(`The fact ${this.#name} is nested too deeply`, 'State a part of it')
     if (isTfTensor(value)) return this.#addTensor(value)
 
     const entries = this.#entriesOf(value)
@@ -135,7 +134,7 @@ class Fact {
   #counted<List extends { readonly length: number }>(list: List): List {
     this.#values += list.length
     if (this.#values <= maxValues) return list
-    throw refuse(`The fact ${this.#name} has more than ${maxValues} values`, 'State a part of it')
+    throw badValueError(`The fact ${this.#name} has more than ${maxValues} values`, 'State a part of it')
   }
 
   #unknown(value: unknown) {
@@ -144,7 +143,7 @@ class Fact {
       value instanceof Promise
         ? 'Await it first'
         : 'Use texts, numbers, tensors, lists, sets, maps and plain objects'
-    return refuse(`The fact ${this.#name} has a value of the type ${type}`, remedy)
+    return badValueError(`The fact ${this.#name} has a value of the type ${type}`, remedy)
   }
 }
 

@@ -4,7 +4,7 @@ import type { ClientOptions as JoinOptions, PrivateSwarm, Swarm } from './api.ts
 import { statisticsForHello } from './common-statistics.ts'
 import { DaemonLink } from './daemon-link.ts'
 import { phase } from './environment.ts'
-import { clientError } from './errors.ts'
+import { badValueError, clientError } from './errors.ts'
 import { statedFacts } from './facts.ts'
 import { downloadValues, listTensors } from './model-tensors.ts'
 import type { ModelInput } from './model-types.ts'
@@ -96,16 +96,17 @@ export async function joinSwarm(model: unknown, options: JoinOptions = {}): Prom
 }
 
 function checkOptions(options: unknown): void {
-  const refuse = (subject: string, remedy: string) =>
-    clientError({ code: 'CLIENT_BAD_VALUE', subject, remedy })
   if (!isPlainObject(options))
-    throw refuse('The second argument of join is no object of options', 'Write join(model, { evaluate })')
+    throw badValueError(
+      'The second argument of join is no object of options',
+      'Write join(model, { evaluate })',
+    )
   for (const [name, value] of Object.entries(options)) {
     // `statedFacts` checks the facts.
     if (value === undefined || name === 'facts') continue
     if (name === 'privateRecords') {
       if (isRecordCount(value)) continue
-      throw refuse(
+      throw badValueError(
         `The option privateRecords is no whole number from 1 to ${maxRecords}`,
         'Pass the number of training records, such as xs.shape[0]',
       )
@@ -115,20 +116,21 @@ function checkOptions(options: unknown): void {
       throw clientError({ code: 'CLIENT_UNSUPPORTED', feature: lack.feature, remedy: lack.remedy })
     if (functionOptions.includes(name)) {
       if (typeof value !== 'function')
-        throw refuse(`The option ${name} is no function`, 'Pass it without calling it')
+        throw badValueError(`The option ${name} is no function`, 'Pass it without calling it')
     } else if (flagOptions.includes(name)) {
-      if (typeof value !== 'boolean') throw refuse(`The option ${name} is no boolean`, 'Pass true or false')
+      if (typeof value !== 'boolean')
+        throw badValueError(`The option ${name} is no boolean`, 'Pass true or false')
     } else if (!listOptions.includes(name))
-      throw refuse(
+      throw badValueError(
         `join has no option ${name}`,
         `It has ${[...functionOptions, 'facts', ...listOptions, ...flagOptions, 'privateRecords'].join(', ')}`,
       )
     else if (!Array.isArray(value) || !value.every((pattern) => typeof pattern === 'string'))
-      throw refuse(`The option ${name} is no list of names`, "Pass a list such as ['head/*']")
+      throw badValueError(`The option ${name} is no list of names`, "Pass a list such as ['head/*']")
   }
   const { evaluate, validate, local = [] } = options as JoinOptions
   if (validate !== undefined && (evaluate === undefined || evaluate === validate))
-    throw refuse('validate uses held-out training samples', 'Pass evaluate too, as another function')
+    throw badValueError('validate uses held-out training samples', 'Pass evaluate too, as another function')
   if (validate !== undefined && local.length > 0)
-    throw refuse('A personalised model would lack the local tensors', 'Pass either validate or local')
+    throw badValueError('A personalised model would lack the local tensors', 'Pass either validate or local')
 }

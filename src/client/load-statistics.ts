@@ -5,13 +5,11 @@ import { decodeHeader } from '../model/files/safetensors.ts'
 import { readValidHeader, verifyTensorFile } from '../model/files/tensor-checksum.ts'
 import { isCodedError, reasonOf } from '../util/coded-error.ts'
 import type { Statistics } from './column-moments.ts'
-import { clientError, someOf } from './errors.ts'
+import { badValueError, someOf } from './errors.ts'
 
 interface StoredStatistics extends Statistics {
   readonly columns: string[]
 }
-
-const refuse = (subject: string, remedy: string) => clientError({ code: 'CLIENT_BAD_VALUE', subject, remedy })
 
 /**
  * Resolves with the means and standard deviations with which a model was trained. A program that predicts calls this in
@@ -30,7 +28,7 @@ export async function loadStatistics(path: string, columns?: readonly string[]):
   if (stored === undefined) {
     const remedy =
       'Pass the model.safetensors or own.safetensors of a member whose script calls commonStatistics'
-    throw refuse(`${path} has no common statistics`, remedy)
+    throw badValueError(`${path} has no common statistics`, remedy)
   }
   if (columns !== undefined) checkColumns(path, stored.columns, columns)
   return { mean: stored.mean, std: stored.std }
@@ -45,10 +43,13 @@ async function readMetadata(path: string): Promise<Readonly<Record<string, strin
 function checkColumns(path: string, stored: readonly string[], given: readonly string[]): void {
   const remedy = 'Pass the list that the training script passes to commonStatistics'
   if (!Array.isArray(given) || given.length !== stored.length)
-    throw refuse(`${path} has ${stored.length} columns: ${someOf(stored)}`, remedy)
+    throw badValueError(`${path} has ${stored.length} columns: ${someOf(stored)}`, remedy)
   const position = stored.findIndex((name, i) => name !== given[i])
   if (position >= 0)
-    throw refuse(`Column ${position + 1} of ${path} is ${stored[position]}, not ${given[position]}`, remedy)
+    throw badValueError(
+      `Column ${position + 1} of ${path} is ${stored[position]}, not ${given[position]}`,
+      remedy,
+    )
 }
 
 /** Returns undefined if a file's metadata have no valid entry `statistics`. */

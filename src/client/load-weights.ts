@@ -4,7 +4,7 @@ import { modelError } from '../model/errors.ts'
 import { decodeVerified } from '../model/files/tensor-checksum.ts'
 import { reasonOf } from '../util/coded-error.ts'
 import { checkFrozen, matchesFrozenDigest } from './check-frozen.ts'
-import { clientError, someOf } from './errors.ts'
+import { badModelError, someOf } from './errors.ts'
 import { statisticsIn } from './load-statistics.ts'
 import { downloadValues, listTensors, type ScriptTensor } from './model-tensors.ts'
 import type { ModelInput } from './model-types.ts'
@@ -29,14 +29,13 @@ export async function loadWeights<Parts = never>(
   const stored = new Map(files.flatMap(({ tensors }) => tensors).map((tensor) => [tensor.name, tensor]))
   const namings = namedLike(stored, model)
   const tensors = new Map(namings[0]?.map((tensor) => [tensor.name, tensor]))
-  const refuse = (reason: string, remedy: string) => clientError({ code: 'CLIENT_BAD_MODEL', reason, remedy })
 
   const unfit = [...stored.values()].filter(
     ({ name, shape }) => tensors.get(name)?.shape.join() !== shape.join(),
   )
   if (unfit.length > 0) {
     const names = someOf(unfit.map(({ name, shape }) => `${name} [${shape}]`))
-    throw refuse(`The model has no tensor ${names}`, 'Build it as the training script does')
+    throw badModelError(`The model has no tensor ${names}`, 'Build it as the training script does')
   }
   await downloadValues([...tensors.values()].filter(({ name }) => !stored.has(name)))
   const missing = [...tensors.values()].filter(({ name, role }) => role !== 'frozen' && !stored.has(name))
@@ -47,7 +46,7 @@ export async function loadWeights<Parts = never>(
     const remedy = lacksOnlyStatistics
       ? 'If the training was private, first load the same pretrained weights and statistics as in training. If it was local, also pass local.safetensors'
       : 'If it was frozen in training, load its pretrained weights and freeze it. If it was local, also pass local.safetensors'
-    throw refuse(`No file has the tensor ${someOf(missing.map(({ name }) => name))}`, remedy)
+    throw badModelError(`No file has the tensor ${someOf(missing.map(({ name }) => name))}`, remedy)
   }
   if (listTensors(model).some(isWrapped) && ![...tensors.values()].some(isWrapped))
     warn(

@@ -1,5 +1,5 @@
 /** Checks the inputs of the balanced loss. No message quotes a count or a label, because messages go into the log. */
-import { clientError } from './errors.ts'
+import { badValueError, clientError } from './errors.ts'
 import { isReadable, isTfTensor, type TfTensor } from './tf-engine.ts'
 
 export type BatchValues = TfTensor | ArrayLike<number> | readonly ArrayLike<number>[]
@@ -11,8 +11,6 @@ const sumTolerance = 1e-5
 
 /** Fewer rows of logits may look like probabilities by chance. */
 const minTellingRows = 4
-
-const refuse = (subject: string, remedy: string) => clientError({ code: 'CLIENT_BAD_VALUE', subject, remedy })
 
 const isList = (value: unknown): value is ArrayLike<unknown> =>
   Array.isArray(value) || ArrayBuffer.isView(value)
@@ -29,7 +27,10 @@ export function checkedCounts(counts: ArrayLike<number> | TfTensor): number[] {
   const list = isTfTensor(counts) ? counts.dataSync() : counts
   const sizes = isList(list) ? Array.from(list) : []
   if (sizes.length < 2 || !sizes.every((size) => Number.isInteger(size) && size >= 0))
-    throw refuse('The counts of balancedLoss are no list of two or more whole numbers from 0', counting)
+    throw badValueError(
+      'The counts of balancedLoss are no list of two or more whole numbers from 0',
+      counting,
+    )
   // A site that only evaluates has no training samples, and runs the same script.
   return sizes.some((size) => size > 0) ? sizes : sizes.fill(1)
 }
@@ -37,7 +38,7 @@ export function checkedCounts(counts: ArrayLike<number> | TfTensor): number[] {
 export function shapeOfBatch(values: BatchValues): readonly number[] {
   if (isTfTensor(values)) return Reflect.get(values, 'shape')
   if (!isList(values))
-    throw refuse('The logits are no tensor and no list', "Pass the model's output for a batch")
+    throw badValueError('The logits are no tensor and no list', "Pass the model's output for a batch")
   return isList(values[0]) ? [values.length, values[0].length] : [values.length]
 }
 
@@ -50,17 +51,20 @@ export function logitRows(logits: BatchValues, classes: number): { rows: number[
         typeof row === 'number' ? [row] : Array.from(row),
       )
   if (rows.some((row) => row.length !== width))
-    throw refuse('The rows of the logits differ in length', 'Pass a logit for each sample and class')
+    throw badValueError('The rows of the logits differ in length', 'Pass a logit for each sample and class')
   if (width === 1) return { rows: rows.map((row) => [0, ...row]), width }
   if (rows.length >= minTellingRows && rows.every(isDistribution))
-    throw refuse('The balanced loss needs logits, and got probabilities', "Remove the last layer's softmax")
+    throw badValueError(
+      'The balanced loss needs logits, and got probabilities',
+      "Remove the last layer's softmax",
+    )
   return { rows, width }
 }
 
 /** Checks all that needs no values, and returns the number of logits for each sample. */
 export function checkedWidth(labels: TfTensor, logits: TfTensor, classes: number): number {
   if (!isTfTensor(labels) || !isTfTensor(logits))
-    throw refuse(
+    throw badValueError(
       'The balanced loss takes two tensors',
       'Without TensorFlow.js, apply its weights and offsets',
     )
@@ -78,7 +82,7 @@ export function targetRows(labels: TfTensor, logits: TfTensor, classes: number):
   const values = labels.dataSync()
   const rows = values.length === samples ? Array.from(values, rowOf) : inRows(labels, width)
   if (rows.some((row) => row.filter((value) => value === 1).length > 1))
-    throw refuse(
+    throw badValueError(
       'A sample has several labels, but the balanced loss needs one class for each',
       'Use a binary cross-entropy, or one balancedLoss([negatives, positives]) for each logit',
     )
@@ -87,7 +91,7 @@ export function targetRows(labels: TfTensor, logits: TfTensor, classes: number):
 }
 
 const unfitLabels = (classes: number) =>
-  refuse(
+  badValueError(
     'The labels do not fit the logits',
     `Call loss(labels, logits), with a one-hot row or a class number from 0 to ${classes - 1} for each sample`,
   )
@@ -97,7 +101,7 @@ const sizeOf = (tensor: TfTensor) => shapeOfBatch(tensor).reduce((size, length) 
 export function widthOf(logits: BatchValues, classes: number): number {
   const width = shapeOfBatch(logits).slice(1).at(-1) ?? 1
   if (Math.max(width, 2) === classes) return width
-  throw refuse(
+  throw badValueError(
     `balancedLoss has ${classes} counts, but the logits have ${width} for each sample`,
     `${counting}. One logit needs two counts, and a single sample needs a batch axis. The loss takes the labels first`,
   )

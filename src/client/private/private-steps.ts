@@ -8,7 +8,7 @@ import { secureRandom } from '../../model/private/secure-random.ts'
 import type { ScriptPrivacy } from '../../model/trainer/messages.ts'
 import type { LossOfRecord, Optimizer } from '../api.ts'
 import { usesBalancedLoss } from '../balanced-loss.ts'
-import { clientError, notPrivateError, someOf } from '../errors.ts'
+import { badModelError, clientError, notPrivateError, someOf } from '../errors.ts'
 import type { TensorExchange } from '../exchange.ts'
 import { downloadValues, isVariable, type ScriptTensor, sizeOfShape } from '../model-tensors.ts'
 import type { TfVariable } from '../model-types.ts'
@@ -152,14 +152,13 @@ export class PrivateSteps {
   #trainedTensors(): ScriptTensor[] {
     const trained = this.#exchange.allTensors().filter(({ role }) => role === 'parameter')
     const thawed = trained.map(({ name }) => name).filter((name) => !this.#stepped.includes(name))
-    const refuse = (reason: string, remedy: string) =>
-      clientError({ code: 'CLIENT_BAD_MODEL', reason, remedy })
     if (thawed.length > 0)
-      throw refuse(
+      throw badModelError(
         `The script has unfrozen ${someOf(thawed)} after medoid.join`,
         'Start a new swarm with these tensors in the option exchange',
       )
-    if (trained.length === 0) throw refuse('All tensors are frozen', 'Unfreeze some before privateStep')
+    if (trained.length === 0)
+      throw badModelError('All tensors are frozen', 'Unfreeze some before privateStep')
     return trained
   }
 
