@@ -180,7 +180,7 @@ export type DaemonProblem =
       readonly late: number
     }
 
-const seedIt =
+export const seedIt =
   'Run the same script, seed its model (by torch.manual_seed(0) in PyTorch, by each initializer in TensorFlow.js), and load no checkpoint.'
 
 const firstModelRemedies = {

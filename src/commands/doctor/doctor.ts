@@ -31,6 +31,7 @@ import {
 } from './checks.ts'
 import { checkLine } from './line.ts'
 import { checkPrivacy } from './privacy.ts'
+import { checkSeededModel } from './seeded-model.ts'
 import { checkAdmission, checkStoredFiles, findDirectory, tryStart, withRememberedFlags } from './start.ts'
 import { withRunOfStudy } from './study.ts'
 import { checkAlone, reportRound } from './trainer.ts'
@@ -179,6 +180,11 @@ export async function doctor(words: DoctorFlags, { print, signal }: DoctorContex
     if (round) await examine('trainer', async (say) => reportRound(await round, started, say))
     else if (trainer !== undefined && found === undefined)
       await examine('trainer', (say) => checkAlone({ ...flags, trainer }, { say, signal }))
+    const isNew = started?.swarm.membership === undefined && !started?.swarm.isContinuing
+    if (learner && found && trainer !== undefined && isFounder && isNew)
+      await examine('trainer', (say) =>
+        checkSeededModel(learner, found, { ...flags, trainer, dataset }, { say, signal }),
+      )
     await examine('line', (say) => {
       if (sized && memberCount(sized.roles) > 1) checkLine(sized, typed.line, say)
       else if (typed.line)

@@ -27,6 +27,7 @@ import { newSwarm } from '../swarm/init.ts'
 import { formatRoundLimit } from '../waiting/durations.ts'
 import { safeLimitMs } from '../waiting/safe-limit.ts'
 import type { DoctorFlags, ReportFinding } from './checks.ts'
+import { checkSeededModel } from './seeded-model.ts'
 
 /** Reads a log. `up` restarts a script that fails, and waits for an absent founder. A trial must end with that error. */
 export class ScriptWatch {
@@ -197,12 +198,14 @@ export async function checkAlone(
 ): Promise<void> {
   const watch = new ScriptWatch(signal)
   const plain = newSwarm(['agreement.protocol=local-steps:local=1'])
-  await withTemporaryScript(
+  const tried = await withTemporaryScript(
     scriptFacts(plain, { member: 1, name: 'doctor', dataset }, 'doctor'),
     (run) => startTrainer({ command, run, timeoutMs: trainerTimeout && trainerTimeout * 1000, ...watch }),
     async (trainer) => {
       const swarm = trainer.isPrivate ? newSwarm([`privacy.epsilon=${defaultEpsilon}`]) : plain
       reportRound(await tryRound(trainer, swarm, { watch }), undefined, say)
+      return trainer
     },
   )
+  await checkSeededModel(tried, plain, { trainer: command, trainerTimeout, dataset }, { say, signal })
 }

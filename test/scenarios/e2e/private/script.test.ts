@@ -8,9 +8,9 @@ import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { fileURLToPath } from 'node:url'
-import { testedCli } from '../../../harness/medoid-process.ts'
+import { onLoopback, testedCli } from '../../../harness/medoid-process.ts'
 import { nodeTrainer } from '../../../unit/model/trainer/line-trainer.ts'
-import { initScriptFile } from '../daemons.ts'
+import { initScriptFile, MedoidProcess } from '../daemons.ts'
 
 const pathOf = (name: string) => fileURLToPath(new URL(name, import.meta.url))
 const script = `${JSON.stringify(process.execPath)} ${JSON.stringify(pathOf('../../../unit/model/trainer/private.ts'))}`
@@ -40,7 +40,7 @@ async function site(t: TestContext, swarm: readonly string[]) {
     const [status] = await once(child, 'close')
     return { status, output }
   }
-  return { up, read: (name: string) => readFile(resolve(cwd, name), 'utf8') }
+  return { cwd, up, read: (name: string) => readFile(resolve(cwd, name), 'utf8') }
 }
 
 const parseLines = (text: string) =>
@@ -94,4 +94,16 @@ test('a script and a swarm must both be private, and a private script has no buf
     assert.match(output, error)
     await assert.rejects(read('state/requests'), { code: 'ENOENT' })
   }
+})
+
+test('doctor warns if two starts of a private script build different models', async (t) => {
+  const { cwd } = await site(t, ['n=2', 'f=0', 'training.steps=3', 'privacy.epsilon=3'])
+  const doctor = (trainer: string, ...words: string[]) =>
+    new MedoidProcess(cwd, 'doctor', ...onLoopback, `--trainer=${trainer}`, ...words).succeeds()
+  const founder = ['--swarm=swarm.yaml', '--dataset=records']
+  const warning = /^warning +trainer Two starts .*seed/m
+
+  assert.match(await doctor(`${script} sound unseeded`), warning)
+  assert.match(await doctor(`${script} sound unseeded`, ...founder), warning)
+  assert.doesNotMatch(await doctor(`${script} sound`, ...founder), warning)
 })
