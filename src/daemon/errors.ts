@@ -381,7 +381,7 @@ export const daemonSentences: Sentences<DaemonProblem> = {
    * A difference from another member's script is only a warning.
    */
   DAEMON_OTHER_FACT: ({ facts, member }) =>
-    `This peer's script and ${member ? `that of ${member}` : 'the one that founded the swarm'} differ in the ${facts.length > 1 ? 'facts' : 'fact'} ${printable(facts.join(', '), 1024)}. So the same weights may mean different things. Either script may be the wrong one: agree on the values and their order.${facts.some((fact) => fact.startsWith('"pipeline step')) ? " Fit a Pipeline's preprocessing once, and give every member that file (docs/guides/frameworks.md)." : ''}${member ? '' : " If the founder's must change, it founds a new swarm, with another --data."}`,
+    `This peer's script and ${member ? `that of ${member}` : 'the one that founded the swarm'} differ in the ${facts.length > 1 ? 'facts' : 'fact'} ${printable(facts.join(', '), 1024)}. So the same weights may mean different things. Either script may be the wrong one: agree on the values and their order. medoid shows only the beginning of a long value, so compare the whole values, also the encoding of accents.${facts.some((fact) => fact.startsWith('"pipeline step')) ? " Fit a Pipeline's preprocessing once, and give every member that file (docs/guides/frameworks.md)." : ''}${member ? '' : " If the founder's must change, it founds a new swarm, with another --data."}`,
   /** This peer's [`freeze_batch_norm`](docs/guides/scripts.md) differs from the founder's. */
   DAEMON_OTHER_FREEZE: ({ here, isSigned }) => {
     const own = here === undefined ? 'no freeze_batch_norm' : `freeze_batch_norm=${printable(here, 40)}`

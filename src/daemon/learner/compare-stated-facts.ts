@@ -16,6 +16,7 @@ import type { Host } from '../../peer/host/host.ts'
 import { maxStatedFactsBytes } from '../../peer/limits/notes.ts'
 import { shareWithMembers } from '../../peer/services/share-with-members.ts'
 import type { SwarmSettings } from '../../swarm-file/swarm-schema.ts'
+import type { CodedError } from '../../util/coded-error.ts'
 import type { Log } from '../../util/log.ts'
 import { daemonError } from '../errors.ts'
 
@@ -72,6 +73,18 @@ export async function requireSignedFacts(
   if (refusal !== undefined) throw refusal
 }
 
+/** Returns the warning on another member's facts, unless `requireSignedFacts` has named all differences already. */
+export function otherMemberWarning(
+  { own, signed, theirs }: Readonly<Record<'own' | 'signed' | 'theirs', StatedFacts>>,
+  member: string,
+): CodedError | undefined {
+  const warned = differingFacts(own, signed)
+  const names = differingFacts(theirs, { ...own, ...signed }).filter((name) =>
+    Object.hasOwn(signed, name) ? !warned.includes(name) : Object.hasOwn(theirs, name),
+  )
+  return names.length > 0 ? otherFacts(own, names, member, theirs) : undefined
+}
+
 /** Compares this script's facts with those of the members, until the host closes. */
 export async function compareStatedFacts(
   host: Host,
@@ -80,17 +93,13 @@ export async function compareStatedFacts(
 ): Promise<void> {
   if (!(script instanceof Trainer) || settings.privacy) return
   const [own, signed] = [script.facts ?? {}, settings.scriptModel?.facts ?? {}]
-  const wanted = { ...own, ...signed }
-  const warned = differingFacts(own, signed)
   const sharing = shareWithMembers(host, protocol, {
     valueFor: () => sharedFactsSchema.parse(own),
     onValue(member, theirs) {
-      const names = differingFacts(theirs, wanted).filter((name) =>
-        Object.hasOwn(signed, name) ? !warned.includes(name) : Object.hasOwn(theirs, name),
-      )
-      if (names.length > 0) script.warnings.add(otherFacts(own, names, member, theirs), member)
+      const warning = otherMemberWarning({ own, signed, theirs }, member)
+      if (warning !== undefined) script.warnings.add(warning, member)
     },
   })
   await sharing.serve()
-  if (Object.keys(wanted).length > 0) sharing.changed()
+  if (Object.keys({ ...own, ...signed }).length > 0) sharing.changed()
 }

@@ -7,13 +7,13 @@ const rows = Array.from({ length: 10 }, (_, i) => [i % 2 === 0 ? x : 3 * x])
 const { mean, std } = await medoid.commonStatistics(rows, ['dose'])
 
 const mistake = process.argv[2] ?? medoid.config.get('mistake', 'none')
-const vocabulary = new Set(mistake === 'vocabulary' && x === 2 ? 'bac' : 'abc')
+const vocabulary = new Set(mistake.endsWith('vocabulary') && x === 2 ? 'bac' : 'abc')
 const model = { weight: new Float32Array(1) }
 const evaluate = () => ({ samples: 10, acc: 0.5, mean: mean[0], std: std[0] })
 
 const swarm = await medoid.join(model, {
   evaluate: mistake === 'no-evaluate' ? undefined : evaluate,
-  facts: { vocabulary },
+  facts: mistake === 'unsigned-vocabulary' && x === 1 ? {} : { vocabulary },
 })
 while (await swarm.receive()) {
   if (mistake === 'crash' && !existsSync('corrected')) throw new Error('no such column')

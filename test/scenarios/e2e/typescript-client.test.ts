@@ -36,6 +36,7 @@ test('daemons refuse another vocabulary by name, and scale columns alike', async
   const misfit = up('b', 'vocabulary', ...invitation)
   assert.notEqual(await misfit.ended(), 0)
   assert.match(misfit.errors, /DAEMON_OTHER_FACT.* "vocabulary" \(here Set\(3\) \{ 'b', 'a', 'c' \}\)/)
+  assert.match(misfit.errors, /only the beginning.*compare the whole values/)
 
   await up('b', 'none', ...invitation).succeeds()
   await founder.succeeds()
@@ -53,6 +54,16 @@ test('a simulation does the same', async () => {
   const { final } = (await simulate('none')).runs[0] ?? assert.fail()
   assert.deepEqual([final?.accuracy, final?.metrics], [0.5, common])
   await assert.rejects(simulate('vocabulary'), /peer 2.*DAEMON_OTHER_FACT.* "vocabulary"/s)
+})
+
+test('a simulation warns of members that differ in a fact which the founder does not state', async () => {
+  const { directory, medoid } = await project(3)
+  const scenario = { name: 'mine', swarm: 'swarm.yaml', trainer: `${trainer} unsigned-vocabulary` }
+  await writeFile(join(directory, 's.yaml'), JSON.stringify(scenario))
+
+  const output = await medoid('simulate', 's.yaml', '--no-page').succeeds()
+
+  assert.match(output, /peer 2: .*DAEMON_OTHER_FACT.* that of peer 3 differ in the fact "vocabulary"/)
 })
 
 test('a sweep says once, before its first run has ended, that the script has no evaluate', async () => {

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { minMeasuredRounds, needsMeasuring } from '../../../agreement/measuring-round.ts'
 import { isLargeModel } from '../../../agreement/model-buffers.ts'
 import { daemonError } from '../../../daemon/errors.ts'
-import { requireSignedFacts } from '../../../daemon/learner/compare-stated-facts.ts'
+import { otherMemberWarning, requireSignedFacts } from '../../../daemon/learner/compare-stated-facts.ts'
 import { checkLearner } from '../../../daemon/learner/open-learner.ts'
 import { scriptFacts } from '../../../daemon/learner/script-facts.ts'
 import { statisticsWarnings } from '../../../daemon/learner/script-statistics.ts'
@@ -94,6 +94,7 @@ export class SimulatedScripts implements AsyncDisposable {
     this.#firstModel = await founder.parameters()
     for (const member of this.#members) await member.attempt(() => this.#admit(member.trainer))
 
+    this.#compareFacts()
     this.#warnIfTooShortToMeasure(founder)
     const undefended = missingDefencesWarning(this.#swarm, founder.layout)
     if (undefended !== undefined) this.#warnings.push(undefended.message)
@@ -173,6 +174,21 @@ export class SimulatedScripts implements AsyncDisposable {
       const step = trainer.isJavaScript ? 'privateStep' : 'private_gradient'
       const reason = `it adds no noise, and the swarm is private. Train by swarm.${step}`
       throw daemonError({ code: 'DAEMON_UNFIT_SCRIPT', reason })
+    }
+  }
+
+  /** Daemons tell each other their facts. Here each member names only the first that differs from it. */
+  #compareFacts(): void {
+    const { privacy, scriptModel } = this.#swarm.settings
+    if (privacy !== undefined) return
+
+    const signed = scriptModel?.facts ?? {}
+    const stated = this.#members.map(({ trainer }) => trainer.facts ?? {})
+    for (const [position, own] of stated.entries()) {
+      const [warning] = stated.flatMap(
+        (theirs, other) => otherMemberWarning({ own, signed, theirs }, simulatedName(other)) ?? [],
+      )
+      if (warning !== undefined) this.member(position).trainer.warnings.add(warning, 'another member')
     }
   }
 
