@@ -13,14 +13,17 @@ export function sitesOf({ n, task, trainer }: ArmSettings): readonly string[] | 
   return Array.from({ length: n }, (_, position) => simulatedName(position))
 }
 
-/** Returns the data sets of the sites that attack or crash. */
-function unsteadySites(settings: ArmSettings): string[] {
-  const datasets = sitesOf(settings)
-  if (datasets === undefined) return []
+/** Returns the indices in `sitesOf` of the members that attack or crash. */
+function unsteadyIndices(settings: ArmSettings): number[] {
+  if (sitesOf(settings) === undefined) return []
   const { attacks, protocol } = resolveArm(settings)
   const positions = [...attacks.keys(), ...settings.crashes.flatMap(({ members }) => members)]
-  return positions.flatMap((position) => datasets[position - protocol.servers.length] ?? [])
+  return positions.map((position) => position - protocol.servers.length)
 }
+
+/** Returns the data sets of those members. */
+const unsteadySites = (settings: ArmSettings): string[] =>
+  unsteadyIndices(settings).flatMap((index) => sitesOf(settings)?.[index] ?? [])
 
 /** Sets `evaluation.sites` where the user has not, so that all arms are measured at the sites that are steady in all. */
 export function measureAtSameSites(arms: readonly ArmSettings[]): ArmSettings[] {
@@ -62,9 +65,10 @@ export function isSiteMeasured(settings: ArmSettings, index: number): boolean {
 /** Returns the note under a table on where its figures were measured; no line if all members have the same test data. */
 export function describeSites(arms: readonly ArmSettings[]): string[] {
   const lists = arms.flatMap((arm) => {
-    const unsteady = unsteadySites(arm)
-    const sites = sitesOf(arm)?.filter((site, i) => isSiteMeasured(arm, i) && !unsteady.includes(site))
-    return sites?.toSorted().join(', ') ?? []
+    // Several members may have one data set, which then counts as long as one of them does.
+    const unsteady = unsteadyIndices(arm)
+    const sites = sitesOf(arm)?.filter((_, i) => isSiteMeasured(arm, i) && !unsteady.includes(i))
+    return sites === undefined ? [] : [...new Set(sites)].sort().join(', ')
   })
   if (new Set(lists).size > 1)
     return [

@@ -142,5 +142,6 @@ test('all arms are measured at the sites that are honest in all of them', async 
   assert.deepEqual(describeSites(arms), [`all arms are measured on the test data of ${b}, ${c}`])
   const disjoint = armsOf({ byzantine: 2, arms: [{}, { task: { datasets: [c, d, a, b] } }] })
   assert.match(`${describeSites(disjoint)}`, /^warning: .* different sites/)
+  assert.deepEqual(describeSites(armsOf({ task: { datasets: [a, a, a, a] }, attack: ['none', 'zero'] })), [])
   assert.throws(() => armsOf({ evaluation: { sites: [d] } }), { code: 'SCENARIO_BAD_VALUE' })
 })
