@@ -5,9 +5,9 @@ import { maxListedMembers } from './large-swarm.ts'
 const texts: Record<LabelCheckState, string> = {
   checked: "checked against the swarm's model",
   'not-run':
-    'not checked: that needs an evaluation with class labels and scores, after round 3 or later. medoid/client sends none (docs/guides/monitoring.md)',
+    'not checked: that needs an evaluation with class labels and scores, after round 3 or later (docs/guides/monitoring.md)',
   'no-labels':
-    'not checked: the evaluation has no class labels and scores. medoid/client sends none (docs/guides/monitoring.md)',
+    'not checked: the evaluation has no class labels and scores. That is normal for a regression, and for some kinds of script (docs/guides/monitoring.md)',
   'one-class':
     'not checked: all evaluated samples have the same label. If that is not intended, check how the labels are read',
   'few-samples': 'not checked: that needs at least 30 samples, and two classes with at least 5 each',

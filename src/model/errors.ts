@@ -212,7 +212,7 @@ export const modelSentences: Sentences<ModelProblem> = {
     `The trainer has failed ${count} times since it last could ${request}. medoid keeps restarting it, so you can correct the script meanwhile. The last failure: ${printable(reason, 1024)}`,
   /** Warning: The script returned the parameters as it received them. */
   MODEL_TRAINER_UNCHANGED: (p) =>
-    `The trainer returned the parameters unchanged in ${(p.steps ?? 0) > p.rounds ? `${p.unchangedSteps} of ${p.steps} steps, in ` : ''}${p.unchanged} of ${p.rounds} rounds. Check that it trains the object that it passed to medoid.join, in every round, and that no callback such as EarlyStopping restores earlier weights. In JavaScript, put await before model.fit. In Python, a Lightning Trainer fits only once. List a site that only evaluates in membership.evaluators.`,
+    `The trainer returned the parameters unchanged in ${(p.steps ?? 0) > p.rounds ? `${p.unchangedSteps} of ${p.steps} steps, in ` : ''}${p.unchanged} of ${p.rounds} rounds. Check that it trains the object that it passed to medoid.join, in every round, with a learning rate above 0 and on some samples, and that no callback such as EarlyStopping restores earlier weights. In JavaScript, put await before model.fit. In Python, a Lightning Trainer fits only once. List a site that only evaluates in membership.evaluators, unless the swarm runs LEARN: LEARN has no evaluators, so every member must train.`,
   /** Warning: The client library noticed a problem, such as a changed frozen tensor. */
   MODEL_TRAINER_WARNING: (p) => `The trainer warns: ${printable(p.text, 1024)}`,
   /** Warning: The script trains on another device than `--gpu` names. */

@@ -487,7 +487,10 @@ test('a script that changes only its buffers, or reports NaN, gets one warning o
     'MODEL_TRAINER_NAN_OUTPUT',
     'MODEL_TRAINER_NAN_METRIC',
   ])
-  assert.match(trainer.warnings.all[0]?.message ?? '', /in 3 of 3 rounds.*EarlyStopping/)
+  assert.match(
+    trainer.warnings.all[0]?.message ?? '',
+    /in 3 of 3 rounds.*learning rate.*samples.*EarlyStopping.*LEARN has no evaluators/,
+  )
   assert.deepEqual((await trainer.evaluate()).fromScript, {
     source: 'training',
     metrics: { dice: 0.5 },
