@@ -12,6 +12,7 @@ import { allBounds, type Bound, formatBound, honestMajority, minimumN } from './
 import { clampedText, clampName, clampPlan, splitClamp } from './clamp.ts'
 import { garError } from './errors.ts'
 import type { AggregateFunction, ExtraInputs, StageContext } from './gar.ts'
+import { hasGramPlan, withGramMatrix } from './gram-plan.ts'
 import {
   checkExtraInputs,
   checkFloat32,
@@ -257,7 +258,12 @@ class StagedPipeline implements Pipeline {
 
   readonly prepareStored: Pipeline['prepareStored'] = (vectors, f, extra) => {
     const used = this.#usedInputs(vectors, f, { ...extra, valid: undefined })
-    return { plan: this.plan(stageContextOf(vectors, f, used)), start: used.start }
+    const context = stageContextOf(vectors, f, used)
+    const plan = this.plan(context)
+    return {
+      plan: hasGramPlan(this.stages, context) ? withGramMatrix(plan, context) : plan,
+      start: used.start,
+    }
   }
 
   readonly withKernels = (kernels?: Kernels): AggregateFunction => {

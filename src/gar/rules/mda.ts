@@ -35,7 +35,8 @@ export function mostCompactSubset(distances: Float64Array, n: number, f: number)
   return firstSubset(conflictsBeyond(smallestDiameter(distances, n, f), distances, n), f)
 }
 
-function smallestDiameter(distances: Float64Array, n: number, f: number): number {
+/** Returns the diameter of the subset that `mostCompactSubset` chooses. */
+export function smallestDiameter(distances: Float64Array, n: number, f: number): number {
   const noneRemoved = new Uint8Array(n)
   const candidates = distances.toSorted()
   // For the largest distance there are no conflicts, so a cover always exists.
