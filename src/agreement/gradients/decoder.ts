@@ -26,12 +26,15 @@ export function gradientDecoder(format: GradientFormat, worksInBlocks: boolean):
   }
 }
 
-/** Simulated members receive the same payload, and share its vector. */
-const loaded = new WeakMap<Uint8Array, Float32Array>()
+/**
+ * Simulated members receive the same payload, and share its vector while one of them uses it. A mesh keeps the payload
+ * for several more steps, and the vector is eight times as large.
+ */
+const loaded = new WeakMap<Uint8Array, WeakRef<Float32Array>>()
 
 /** Returns the values of a quantised payload, which nobody may change. */
 export function loadQuantised(payload: Uint8Array, format: GradientFormat): Decoded<Float32Array> {
-  const known = loaded.get(payload)
+  const known = loaded.get(payload)?.deref()
   if (known?.length === format.dimension) return { value: known }
 
   const opened = openQuantised(payload, format)
@@ -39,7 +42,7 @@ export function loadQuantised(payload: Uint8Array, format: GradientFormat): Deco
 
   const value = loadVector(opened.value)
   declareFrozen(value)
-  loaded.set(payload, value)
+  loaded.set(payload, new WeakRef(value))
   return { value }
 }
 

@@ -3,6 +3,7 @@
  * makes it independently.
  */
 
+import { isLargeModel } from '../../agreement/model-buffers.ts'
 import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
 import { wasmMemoryBytes } from '../../util/machine/address-space.ts'
 import { memoryLimit } from '../../util/machine/memory-limit.ts'
@@ -34,8 +35,12 @@ export function vectorBudget(
   return Math.min(maxVectorBytes, memory * memoryShare, (memory * rehearsalShare) / members)
 }
 
-const isWanted = (swarm: ResolvedSwarm, { stream }: StreamingChoice) =>
-  stream ?? memberVectors(swarm).most > vectorBudget()
+/** Under LEARN, an attacker holds three models of each step in the window: its honest one, its forged one and the others'. */
+function isWanted(swarm: ResolvedSwarm, choice: StreamingChoice): boolean {
+  const isLargeAttacker =
+    choice.attack !== undefined && isLargeModel(swarm.plan.dimension) && obstacle(swarm, choice) === undefined
+  return choice.stream ?? (isLargeAttacker || memberVectors(swarm).most > vectorBudget())
+}
 
 /**
  * Returns the reason why this peer cannot keep vectors on disk: the protocol, policy or attack that needs them in
@@ -44,15 +49,15 @@ const isWanted = (swarm: ResolvedSwarm, { stream }: StreamingChoice) =>
 function obstacle({ protocol, plan }: ResolvedSwarm, { attack }: StreamingChoice): string | undefined {
   if (!protocol.canStream) return `the protocol ${protocol.text}`
   if (plan.policy === 'reliable') return 'the policy reliable'
-  return attack === undefined ? undefined : 'an attack'
+  return attack === undefined || protocol.hasProfiles ? undefined : 'an attack'
 }
 
-/** Whether this peer could read the members' vectors block by block, from files or from memory. */
+/** Whether this peer could work block by block, and reuse the memory of its own vectors. An attack may keep those. */
 export const canWorkInBlocks = (swarm: ResolvedSwarm, choice: StreamingChoice): boolean =>
-  obstacle(swarm, choice) === undefined
+  choice.attack === undefined && obstacle(swarm, choice) === undefined
 
 export function isStreaming(swarm: ResolvedSwarm, choice: StreamingChoice): boolean {
-  return isWanted(swarm, choice) && canWorkInBlocks(swarm, choice)
+  return isWanted(swarm, choice) && obstacle(swarm, choice) === undefined
 }
 
 /** Returns a warning if this peer should keep received vectors on disk but cannot. */

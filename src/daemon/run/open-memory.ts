@@ -23,7 +23,8 @@ export interface RunMemory {
 export function openMemory(peer: PeerContext, swarm: ResolvedSwarm, memory: PayloadMemory): RunMemory {
   if (isStreaming(swarm, peer.options)) {
     const scratch = openScratch(peer)
-    return { scratch, memory, blockwise: { allocateModel: (byteLength) => scratch.allocate(byteLength) } }
+    const allocateModel = (byteLength: number) => scratch.allocate(byteLength)
+    return { scratch, memory, blockwise: canWorkInBlocks(swarm, peer.options) ? { allocateModel } : {} }
   }
   if (!hasLargeModel(swarm) || !canWorkInBlocks(swarm, peer.options))
     return { scratch: undefined, memory, blockwise: {} }

@@ -1,6 +1,11 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { isStreaming, streamingWarning, vectorBudget } from '../../../src/daemon/cost/streaming.ts'
+import {
+  canWorkInBlocks,
+  isStreaming,
+  streamingWarning,
+  vectorBudget,
+} from '../../../src/daemon/cost/streaming.ts'
 import { quadraticLearner } from '../../../src/model/quadratic-learner.ts'
 import { ScratchFiles } from '../../../src/state/scratch-files.ts'
 import { resolveSwarm } from '../../../src/swarm-file/resolve-swarm.ts'
@@ -25,6 +30,15 @@ test('the members of a rehearsal share their budget, and no budget exceeds a Web
     [1e9, 1e9, 0.25e9],
   )
   assert.equal(vectorBudget(1e12, 1), 2 ** 32)
+})
+
+test("under LEARN, an attacker keeps a large model's vectors on disk, but reuses no memory", () => {
+  const attacker = { attack: {} }
+  assert.equal(isStreaming(swarmOf(3e5, 'learn'), attacker), true)
+  assert.equal(canWorkInBlocks(swarmOf(3e5, 'learn'), attacker), false)
+  assert.equal(isStreaming(swarmOf(3e5, 'learn'), { ...attacker, stream: false }), false)
+  assert.equal(isStreaming(swarmOf(1e5, 'learn'), attacker), false)
+  assert.equal(isStreaming(swarmOf(3e5), attacker), false)
 })
 
 test('a peer warns if a large model cannot stream', () => {
