@@ -43,6 +43,8 @@ export function settingsOf({ task, method }: Case): unknown {
   const without = [
     // Only `hospitals` combines the statistics of columns, and none of them is sparse.
     'agreement.sparseColumns',
+    // It changes only the runs whose attacker equivocates, and those were measured with it.
+    'agreement.boundedTraffic',
     ...(tinyTasks.test(task) ? ['agreement.gradientBits'] : []),
     ...(parsed.learn || canMeasure(task) ? [] : ['agreement.measuringRound']),
   ]

@@ -22,6 +22,7 @@ import { lazy, withGetters } from '../util/lazy.ts'
 import type { Vector } from '../util/stored-data.ts'
 import { assessExchange, type KnownFaults } from './assess-exchange.ts'
 import { combineGathered, isSpreadNegligible, reportExchange } from './combine-gathered.ts'
+import { leaveOut } from './equivocators.ts'
 import { agreementError } from './errors.ts'
 import { minVectors } from './guard.ts'
 import type { AgreementRule, Combine } from './rule.ts'
@@ -70,6 +71,8 @@ export interface AgreementOptions {
   readonly isAbsent?: ((peer: PeerId) => boolean) | undefined
   /** Lets the report count crashed members and proven attackers towards f. It changes no result and no wait. */
   readonly knownFaults?: KnownFaults | undefined
+  /** Whether the rule does without a member's vector, as far as the others are a quorum. @default false */
+  readonly isLeftOut?: ((peer: PeerId) => boolean) | undefined
   /** Runs a rule, for example on other threads. By default, rules run on the calling thread. */
   readonly combine?: Combine | undefined
   /** The codec of the first exchange. Not for the wait policy `reliable`. @default float32 */
@@ -114,6 +117,7 @@ export async function averagingAgreement(
     rule: firstRule,
     laterRule = firstRule,
     f,
+    isLeftOut,
     combine,
     combineFirst = combineGathered,
     worksInBlocks,
@@ -135,7 +139,8 @@ export async function averagingAgreement(
   for (let round = 0; round < rounds; round++) {
     const tag: Tag = { step, phase, kind: 'value', round }
     const rule = round === 0 ? firstRule : laterRule
-    const gathered = await timer.exchange(() => exchangeVectors(mesh, tag, own, options))
+    const arrived = await timer.exchange(() => exchangeVectors(mesh, tag, own, options))
+    const gathered = isLeftOut ? leaveOut(arrived, isLeftOut, minVectors({ n, f })) : arrived
 
     reportWork(onProgress, { step, phase, doing: 'rule' })
     const combineRound = round === 0 ? combineFirst : combineGathered

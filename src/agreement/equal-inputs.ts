@@ -2,8 +2,17 @@
  * Shortcuts for a rule whose inputs all lie in one place, as equal models do (peer/pull/equal-payloads.ts). They change
  * no bit: kernels sum in float64, so the mean of equal values is exact.
  */
+import { proofsOf, type ReadyRule } from '../gar/pipeline.ts'
 import { type CombinationPass, distanceCount, type ReductionPass } from '../gar/plan.ts'
 import type { BytesOrFile, VectorOrigin } from '../util/stored-data.ts'
+
+/**
+ * Whether the rule returns a vector that all but f of its inputs share, whatever the others are. Each rule with a proven
+ * contraction does: it discards f inputs, by their diameter or by their rank.
+ */
+export function followsEqualVectors(rule: ReadyRule, f: number): boolean {
+  return proofsOf(rule, f).contraction !== undefined
+}
 
 export function shareOnePlace([first, ...others]: readonly VectorOrigin[]): boolean {
   if (first === undefined) return false

@@ -24,6 +24,7 @@ import type { Learner } from '../model/learner.ts'
 import { type AgreementOptions, type AgreementWait, averagingAgreement } from './averaging-agreement.ts'
 import { computeGradient } from './compute-gradient.ts'
 import type { FaultModel } from './contraction.ts'
+import { type EquivocatorOptions, recentEquivocators } from './equivocators.ts'
 import { gradientFormatOf } from './gradients/format.ts'
 import { type QuantiserOptions, quantiseGradient } from './gradients/quantiser.ts'
 import { heldLength, isMeasuringStep, type MeasuringOptions } from './measuring-round.ts'
@@ -38,6 +39,7 @@ import { StepTimer } from './step-timer.ts'
 export interface LearnOptions
   extends Pick<FaultModel, 'f' | 'late'>,
     Pick<AgreementOptions, 'isAbsent' | 'knownFaults' | 'exchange' | 'share'>,
+    EquivocatorOptions,
     ProfileOptions,
     MeasuringOptions,
     QuantiserOptions,
@@ -119,6 +121,7 @@ export async function* learn(
       rule,
       firstCodec: format && (await quantiseGradient(mesh, g, format, common)),
       combineFirst: combineGradients(step),
+      isLeftOut: recentEquivocators(step, window, options),
       // A separate view, because the members' influence is recorded for each result object.
       into: spare?.subarray(),
       share: isMeasuring ? undefined : share,

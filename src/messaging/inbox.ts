@@ -84,6 +84,7 @@ export class Inbox<D extends Delivery = Delivery> {
   readonly #usage = new Map<PeerId, PeerUsage>()
   readonly #listeners = new Set<Listener<D>>()
   readonly #evidence = new Map<PeerId, Evidence>()
+  readonly #lastEquivocations = new Map<PeerId, Step>()
 
   constructor(describe: DescribeTag, limits: InboxLimits) {
     this.#describe = describe
@@ -92,6 +93,20 @@ export class Inbox<D extends Delivery = Delivery> {
 
   get evidence(): readonly Evidence[] {
     return [...this.#evidence.values()]
+  }
+
+  /** Returns the latest step in which `peer` has equivocated under a tag with `sharesEvidence`. */
+  lastEquivocationOf(peer: PeerId): Step | undefined {
+    return this.#lastEquivocations.get(peer)
+  }
+
+  /** Records an equivocation that `claim` has found. Returns whether the other members must hear of it. */
+  addEquivocation(peer: PeerId, tag: Tag): boolean {
+    const isNews = tag.step > (this.#lastEquivocations.get(peer) ?? 0)
+    if (!isNews || !this.#describe(tag)?.sharesEvidence) return false
+
+    this.#lastEquivocations.set(peer, tag.step)
+    return true
   }
 
   claim(claim: MessageClaim): 'accept' | FaultKind {

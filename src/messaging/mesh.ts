@@ -5,7 +5,7 @@
  *
  * Both implementations give the following guarantees, which `test/harness/mesh-contract.ts` tests.
  *
- * 1. *Authenticity*: a message from p was sent by p.
+ * 1. *Authenticity*: a message from p was sent by p. Only `TagDescription.decidedBy` lets a mesh replace its payload.
  * 2. *One message per sender and tag*: a second, different message is equivocation. Its sender is blamed, and the
  *    second message is not delivered.
  * 3. *Relaying*: if a message that is meant for all members reaches one honest member, it reaches every connected
@@ -200,8 +200,8 @@ export interface TagDescription {
    */
   readonly isOftenEqual?: boolean
   /**
-   * With `isOftenEqual`: the wait for this peer's own payload also ends once this many members have announced theirs.
-   * A protocol needs that if those messages end its previous exchange (pacemaker.ts).
+   * With `isOftenEqual`: the wait for this peer's own payload ends once this many members have announced theirs. A
+   * protocol needs that if those messages end its previous exchange (pacemaker.ts). Fewer members cause no download.
    * @default no limit
    */
   readonly overtakenBy?: number
@@ -211,6 +211,19 @@ export interface TagDescription {
    * @default none
    */
   readonly follows?: Tag | undefined
+  /**
+   * With `follows`: once this many members have announced the same payload, no other payload can change the protocol's
+   * result. A mesh over sockets then downloads no other, and delivers the common payload in its place. The number must
+   * exceed half of the members.
+   * @default every payload counts
+   */
+  readonly decidedBy?: number | undefined
+  /**
+   * True if all members must learn of an equivocation under this tag, whose audience must be `all`. The mesh then also
+   * relays the second announcement, at most once for each sender and step.
+   * @default false
+   */
+  readonly sharesEvidence?: boolean
   /**
    * True if a lossless code shortens the payload enough to be worth its time. A mesh over sockets then pulls it packed.
    * @default false
@@ -256,3 +269,6 @@ export interface Clock {
  * reconnect. It keeps future messages because it may itself be behind.
  */
 export const defaultWindow = 4
+
+/** The usual size of the largest payload that travels inside its announcement. Members download a larger one. */
+export const defaultInlineBytes = 64 * 1024

@@ -306,6 +306,11 @@ export class Libp2pMesh implements Mesh {
     return this.#parts.inbox.evidence
   }
 
+  /** Returns the latest step in which `peer` has equivocated under a tag with `sharesEvidence`. */
+  lastEquivocationOf(peer: PeerId): Step | undefined {
+    return this.#parts.inbox.lastEquivocationOf(peer)
+  }
+
   /** Stops sending and receiving. Pending `ask` calls reject with MESH_CLOSED. The host stays open. */
   async close(): Promise<void> {
     if (this.#closing.signal.aborted) return

@@ -3,7 +3,8 @@
  * agreement/learn.ts.
  */
 
-import { gradientFormatOf, isFirstGradient } from '../agreement/gradients/format.ts'
+import { followsEqualVectors } from '../agreement/equal-inputs.ts'
+import { finestFormat, gradientFormatOf, isFirstGradient, maxBytesOf } from '../agreement/gradients/format.ts'
 import { assessLearn } from '../agreement/guard.ts'
 import { memberSetBytes } from '../agreement/member-set.ts'
 import { isLargeModel } from '../agreement/model-buffers.ts'
@@ -37,7 +38,7 @@ export const learnRow = protocolRow(
     attackedRule: asOnGradients,
     describe: (plan, members) => {
       const describe = describeLearn(plan.dimension, broadcastOrigins(plan.policy, members))
-      return withEqualVectors(withQuantisedGradients(describe, plan), plan)
+      return withTrafficBounds(withEqualVectors(withQuantisedGradients(describe, plan), plan), plan)
     },
     maxTraffic: trafficToOneMember,
     cost: (plan, step) => {
@@ -58,20 +59,23 @@ export const learnRow = protocolRow(
   }),
 )
 
-/** The size limit stays that of float32, which a sender may still choose. */
 function withQuantisedGradients(describe: DescribeTag, plan: ProtocolPlan): DescribeTag {
   const format = gradientFormatOf(plan)
   if (format === undefined) return describe
 
-  const gradient: TagDescription = {
-    maxBytes: 4 * plan.dimension,
+  const gradient: Omit<TagDescription, 'maxBytes'> = {
     codec: anyBytes,
     audience: 'all',
     isPackable: true,
     // A smaller gradient may come inside its announcement, and an early request would fetch it twice.
     ...(isLargeModel(format.parameters) && { priority: 'urgent' }),
   }
-  return (tag) => (isFirstGradient(tag) ? gradient : describe(tag))
+  return (tag) => {
+    if (!isFirstGradient(tag)) return describe(tag)
+
+    const finest = finestFormat(format, tag.step, plan)
+    return { ...gradient, maxBytes: finest ? maxBytesOf(finest) : 4 * plan.dimension }
+  }
 }
 
 function savedByQuantisation(plan: ProtocolPlan): number {
@@ -98,6 +102,20 @@ function withEqualVectors(describe: DescribeTag, plan: ProtocolPlan): DescribeTa
     const description = describe(tag)
     const follows = description && exchangeBefore(tag)
     return follows ? { ...description, isOftenEqual: true, overtakenBy: plan.f + 1, follows } : description
+  }
+}
+
+/** Keeps an attacker from causing downloads of whole models (src/agreement/README.md). */
+function withTrafficBounds(describe: DescribeTag, plan: ProtocolPlan): DescribeTag {
+  if (!plan.boundedTraffic) return describe
+
+  const decidedBy = followsEqualVectors(plan.modelRule, plan.f) ? plan.n - plan.f : undefined
+  return (tag) => {
+    const description = describe(tag)
+    if (description === undefined || tag.kind !== 'value') return description
+
+    if (tag.phase === 'gradient') return { ...description, sharesEvidence: true }
+    return description.isOftenEqual ? { ...description, decidedBy } : description
   }
 }
 

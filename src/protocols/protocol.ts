@@ -42,6 +42,13 @@ export interface ProtocolPlan extends AgreementPlan {
   readonly equalModels?: boolean | undefined
   /** Under LEARN: the bits of each value in a step's first exchange of gradients. @default float32 */
   readonly gradientBits?: 4 | 8 | undefined
+  /** Under LEARN: whether members skip the downloads that only an attacker causes. @default false */
+  readonly boundedTraffic?: boolean | undefined
+  /**
+   * Under LEARN: the first step whose gradients may have the last step's bits. Members refuse any larger gradient.
+   * @default they accept float32 in every step
+   */
+  readonly lastBitsFrom?: Step | undefined
   /** For a rule that weighs sizes: the sizes that the settings fix. Members then claim none. */
   readonly sizes?: ReadonlyMap<string, number> | undefined
   /** Under local steps: those of the n members that only follow the model. The rule never sees their updates. */

@@ -193,7 +193,7 @@ export interface WorkCounts {
   readonly gradients: number
   /** The number of messages that an honest member sent or forwarded, on average. Only delivered messages count. */
   readonly messages: number
-  /** The number of payload bytes that an honest member sent or forwarded, on average. */
+  /** The payload bytes that an honest member's daemon would send, on average (simulator/traffic.ts). */
   readonly bytes: number
   /** The largest number of messages that any one honest member sent. */
   readonly mostMessages: number
@@ -235,11 +235,12 @@ export class WorkLog {
   }
 
   total(): WorkCounts {
-    const sent = this.#honest.map((position) => this.#world.trace.sentBy(position))
+    const { trace, network } = this.#world
+    const sentBytes = network.traffic.sentBytes()
     const mean = (values: readonly number[]) =>
       values.reduce((sum, value) => sum + value, 0) / Math.max(1, values.length)
-    const messages = sent.map(({ messages }) => messages)
-    const bytes = sent.map(({ bytes }) => bytes)
+    const messages = this.#honest.map((position) => trace.sentBy(position).messages)
+    const bytes = this.#honest.map((position) => sentBytes[position] ?? 0)
     return {
       gradients: this.#gradients,
       messages: mean(messages),

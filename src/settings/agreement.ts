@@ -16,7 +16,7 @@ import {
   textSetting,
   wholeSetting,
 } from '../util/settings-table.ts'
-import { asksForCommitments, canMeasure, chosenOptimiser } from './defences.ts'
+import { asksForCommitments, canBoundTraffic, canMeasure, chosenOptimiser } from './defences.ts'
 import { durationSetting } from './duration.ts'
 import type { Edition } from './edition.ts'
 import { signedTables } from './lookup-tables.ts'
@@ -75,6 +75,11 @@ export const agreementSchema = z.strictObject({
     "For LEARN with scripts: whether all members round their next model alike. Equal models need no download. Otherwise each keeps its script's last bits, as a swarm of one always does.",
     describeAllowed('true or false', z.boolean()).optional(),
     '0.10.0',
+  ),
+  boundedTraffic: setting(
+    'For LEARN with f > 0 and the policy synchronous: whether members limit the bytes that an attacker can cost them. They refuse a gradient with more bits than honest members send, download no model that cannot change the result, and leave out the gradients of a proven equivocator for limits.window rounds.',
+    describeAllowed('true or false', z.boolean()).optional(),
+    '0.12.0',
   ),
   tableLeeway: setting(
     'For LEARN with one exchange of gradients: whether lookupTables relaxes the clamp.',
@@ -207,6 +212,7 @@ export function resolvePlan(settings: PlanSettings, dimension: number): Protocol
     ...(agreement.tableLeeway && { tableLeeway: true }),
     ...(agreement.equalModels && { equalModels: true }),
     ...(gradientBits && { gradientBits }),
+    ...trafficBounds(settings),
     ...(membership?.sizes && { sizes: new Map(Object.entries(membership.sizes)) }),
     ...(membership?.evaluators && { evaluators: new Set(membership.evaluators) }),
     ...(asksForCommitments(settings) && { commitReveal: true }),
@@ -221,6 +227,14 @@ export function resolvePlan(settings: PlanSettings, dimension: number): Protocol
     rule: resolveRule(rule),
     modelRule: resolveRule(modelRule),
   }
+}
+
+function trafficBounds(settings: PlanSettings): Pick<ProtocolPlan, 'boundedTraffic' | 'lastBitsFrom'> {
+  const { agreement, training, scriptModel } = settings
+  if (!agreement.boundedTraffic || !canBoundTraffic(settings)) return {}
+
+  const mayMeasure = agreement.measuringRound === true && Boolean(scriptModel?.buffers)
+  return { boundedTraffic: true, ...(training && { lastBitsFrom: training.steps - (mayMeasure ? 1 : 0) }) }
 }
 
 function chosenGradientBits({ agreement, training }: PlanSettings): ProtocolPlan['gradientBits'] {

@@ -25,6 +25,11 @@ export function hasDefences(settings: DefenceSettings): boolean {
   return splitName(settings.agreement.protocol).name === 'local-steps' && hasBehaviour(settings, 'defences')
 }
 
+/** Under the other policies, honest members get different models anyway. */
+export function canBoundTraffic({ f, agreement, synchrony }: DefenceSettings): boolean {
+  return f > 0 && splitName(agreement.protocol).name === 'learn' && synchrony.policy === 'synchronous'
+}
+
 const canCommit = (settings: DefenceSettings) =>
   hasDefences(settings) && settings.synchrony.policy === 'synchronous'
 

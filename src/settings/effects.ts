@@ -9,6 +9,7 @@ import { canReturn } from '../protocols/recovery-method.ts'
 import { hasBehaviour } from '../util/behaviours.ts'
 import { splitName } from '../util/parameter.ts'
 import {
+  canBoundTraffic,
   canLimitRounds,
   canWaitForSlow,
   type DefenceSettings,
@@ -133,6 +134,11 @@ export const protocolEffects: readonly Effect[] = [
     ['agreement.equalModels'],
     'the protocol learn and several members',
     ({ protocol, plan }) => protocol.hasProfiles === true && plan.n > 1,
+  ),
+  needing(
+    ['agreement.boundedTraffic'],
+    'f > 0, and the protocol learn with the policy synchronous',
+    ({ settings }) => canBoundTraffic(settings),
   ),
   needing(
     ['agreement.tableLeeway'],

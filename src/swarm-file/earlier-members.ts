@@ -39,8 +39,11 @@ function withPlainMda(
 
 /** Keeps the leeway of tables that the user has listed, so that the founder refuses them. */
 function withEarlierLearn(release: Release, settings: SwarmSettings): SwarmSettings {
-  if (!isBefore(release, '0.11.0')) return settings
-  const { gradientBits, ...unquantised } = settings.agreement
+  if (!isBefore(release, '0.12.0')) return settings
+  const { boundedTraffic, ...unbounded } = settings.agreement
+  if (release === '0.11.0') return { ...settings, agreement: unbounded }
+
+  const { gradientBits, ...unquantised } = unbounded
   if (release === '0.10.0') return { ...settings, agreement: unquantised }
 
   const { equalModels, tableLeeway, measuringRound, ...agreement } = unquantised
@@ -72,6 +75,7 @@ function earlierLearnWarning(
     isLost('measuringRound') &&
       'Without agreement.measuringRound, one attacker can ruin a model with BatchNorm.',
     isLost('tableLeeway') && 'Without agreement.tableLeeway, rare embedding rows hardly learn.',
+    isLost('boundedTraffic') && 'Without agreement.boundedTraffic, one attacker can multiply the traffic.',
     isLost('equalModels') && 'Without agreement.equalModels, members download more.',
     isLost('gradientBits') &&
       given.agreement.gradientBits !== 32 &&

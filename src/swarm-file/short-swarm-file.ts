@@ -31,6 +31,7 @@ export const commonComments: Comments = {
 const optionalComments: Comments = {
   'agreement.gradientBits': 'quantises gradients, unless the model is tiny: 4, 8, or 32 for float32',
   'agreement.equalModels': 'members round alike, which saves downloads',
+  'agreement.boundedTraffic': 'an attacker causes few extra downloads',
   'agreement.measuringRound': "the last round only measures BatchNorm's statistics, if there are any",
   'agreement.sparseColumns': 'rare columns get a sound common deviation',
   'agreement.tableLeeway': 'lookupTables applies under LEARN',

@@ -29,6 +29,10 @@ export interface World {
   connect(a: number, b: number): Promise<void>
   /** The faults that this member recorded, in order. */
   faults(member: number): readonly Fault[]
+  /** The bytes that all members have sent so far. */
+  sentBytes(): number
+  /** See `Inbox.lastEquivocationOf`. */
+  lastEquivocationOf(member: number, peer: PeerId): number | undefined
   close(): Promise<void>
 }
 
@@ -46,9 +50,15 @@ const mebibyte = 1 << 20
 
 /**
  * For all members: `gradient`, four float32, and `note`, any bytes. For some recipients: `share`, any bytes, and `piece`,
- * four float32.
+ * four float32. A `model` follows a `note`, and is often equal. Three of them decide in round 1.
  */
 const describe: DescribeTag = (tag) => {
+  if (tag.phase === 'model') {
+    const waiting = { isOftenEqual: true, overtakenBy: 2, follows: note(tag.step) }
+    const decidedBy = tag.round === 1 ? 3 : undefined
+    return { maxBytes: mebibyte, codec: bytes, audience: 'all', ...waiting, decidedBy }
+  }
+  if (tag.phase === 'claim') return { maxBytes: 1, codec: bytes, audience: 'all', sharesEvidence: true }
   if (tag.phase === 'gradient') return { maxBytes: 16, codec: f32(4), audience: 'all' }
   if (tag.phase === 'note') return { maxBytes: 4 * mebibyte, codec: bytes, audience: 'all' }
   if (tag.phase === 'share') return { maxBytes: mebibyte, codec: bytes, audience: 'recipients' }
@@ -92,6 +102,52 @@ export function meshContract(name: string, setup: Setup): void {
         await world.close()
       }
     })
+
+  for (const [title, round, values, copies] of [
+    ['equal payloads cost no download', 0, [1, 1, 1, 1], 0],
+    ['each member downloads each other content once', 0, [1, 1, 1, 2], 4],
+    ['an outvoted payload is not downloaded', 1, [1, 1, 1, 2], 1],
+    ['without a majority, all contents are downloaded', 1, [1, 1, 2, 3], 8],
+  ] as const)
+    contractTest(`bytes: ${title}`, { n: 4 }, async (world) => {
+      const { meshes } = world
+      for (const mesh of meshes) await mesh.publish(note(1), Uint8Array.of(0))
+      for (const mesh of meshes) await receive(mesh, note(1), 4)
+
+      const tag: Tag = { step: 1, phase: 'model', kind: 'value', round }
+      const before = world.sentBytes()
+      // The odd member is the first to announce.
+      for (const [i, mesh] of [...meshes.entries()].reverse())
+        await mesh.publish(tag, new Uint8Array(mebibyte).fill(values[i] ?? 0))
+      for (const mesh of meshes) await receive(mesh, tag, 4)
+      assert.equal(Math.round((world.sentBytes() - before) / mebibyte), copies)
+    })
+
+  contractTest('bytes: an oversized payload is not downloaded', { n: 3, attacker: true }, async (world) => {
+    const [alice, bob, mallory] = world.meshes as [Mesh, Mesh, Mesh]
+    const before = world.sentBytes()
+    await mallory.publish(gradient(1), new Uint8Array(mebibyte))
+    await until(world, [alice, bob], () =>
+      [0, 1].every((i) => blames(world, i, mallory.self, 'MESH_TOO_LARGE')),
+    )
+    assert.equal(Math.round((world.sentBytes() - before) / mebibyte), 0)
+  })
+
+  contractTest(
+    'all members learn of an equivocation towards one',
+    { n: 4, attacker: true },
+    async (world) => {
+      const [alice, bob, carol, mallory] = world.meshes as [Mesh, Mesh, Mesh, Mesh]
+      const tag: Tag = { step: 2, phase: 'claim', kind: 'value', round: 0 }
+      await mallory.publish(tag, Uint8Array.of(1), { to: [alice.self] })
+      for (const mesh of [alice, bob, carol]) await receive(mesh, tag, 1)
+
+      await mallory.publish(tag, Uint8Array.of(2), { to: [bob.self] })
+      await until(world, [alice], () =>
+        [0, 1, 2].every((i) => world.lastEquivocationOf(i, mallory.self) === 2),
+      )
+    },
+  )
 
   contractTest(
     'all members have the same list of members in the same order',

@@ -1,12 +1,13 @@
 /**
  * When and how LEARN quantises the first exchange of gradients.
  *
- * The sender chooses 4 bits, 8 bits or float32, and the length of the payload tells which. So members need not agree on
- * which step is the last. An attacker can send any vector, as it can without quantisation.
+ * The sender chooses 4 bits, 8 bits or float32, and the length of the payload tells which. `lastBitsFrom` limits that
+ * choice to what honest members send. It follows from the signed settings, so members need not agree on which step turns
+ * out to be the last.
  */
 import { maxExactParameters, scaleGroupLength } from '../../gar/kernels/quantisation.ts'
 import { baseBytes, bytesPerExactGroup } from '../../gar/kernels/quantised-vector.ts'
-import type { Tag } from '../../messaging/mesh.ts'
+import type { Step, Tag } from '../../messaging/mesh.ts'
 import type { QuantisedForm } from '../../util/stored-data.ts'
 
 export type GradientFormat = Omit<QuantisedForm, 'exactGroups'>
@@ -20,6 +21,8 @@ export interface GradientPlan {
   /** The number of exchanges of gradients, if the settings fix it. */
   readonly rounds?: number | undefined
   readonly gradientBits?: 4 | 8 | undefined
+  /** See `ProtocolPlan.lastBitsFrom`. */
+  readonly lastBitsFrom?: Step | undefined
 }
 
 /** No later step corrects the noise of the last one. That matters most if a script trains to convergence in each step. */
@@ -53,6 +56,19 @@ export function maxExactGroups({ parameters }: GradientFormat): number {
 /** Returns the length of the longest first gradient that an honest member sends, before compression. */
 export function maxGradientBytes(plan: GradientPlan): number {
   const format = gradientFormatOf(plan)
-  if (format === undefined) return 4 * plan.dimension
-  return baseBytes({ ...format, bits: lastStepBits }) + maxExactGroups(format) * bytesPerExactGroup
+  return format === undefined ? 4 * plan.dimension : maxBytesOf({ ...format, bits: lastStepBits })
+}
+
+/** Returns the format with the most bits that members accept in `step`; undefined if they accept float32. */
+export function finestFormat(
+  format: GradientFormat,
+  step: Step,
+  { lastBitsFrom }: Pick<GradientPlan, 'lastBitsFrom'>,
+): GradientFormat | undefined {
+  if (lastBitsFrom === undefined) return undefined
+  return step >= lastBitsFrom ? { ...format, bits: lastStepBits } : format
+}
+
+export function maxBytesOf(format: GradientFormat): number {
+  return baseBytes(format) + maxExactGroups(format) * bytesPerExactGroup
 }

@@ -1,15 +1,24 @@
 /**
- * Hides quantisation from an attack. The attack reads the float32 values that the rule gets, and its forged vectors reach
- * the rule unrounded. A gradient that it leaves unchanged travels as an honest one does.
+ * Hides quantisation from an attack. The attack reads the float32 values that the rule gets. A gradient that it leaves
+ * unchanged travels as an honest one does. A forged one is rounded only if members refuse float32 (`lastBitsFrom`).
  */
 
-import type { Delivery, Tag } from '../../messaging/mesh.ts'
+import { baseBytes, writeQuantised } from '../../gar/kernels/quantised-vector.ts'
+import type { Delivery, Step, Tag } from '../../messaging/mesh.ts'
 import type { PlainView } from '../../messaging/plain-view.ts'
 import { wrapMesh } from '../../messaging/wrap-mesh.ts'
+import { withoutPauses } from '../../util/block-pass.ts'
 import { sha256, toHex } from '../../util/digest.ts'
-import { bytesOf, copyBytes } from '../../util/typed-array.ts'
+import { seededRandom } from '../../util/prng.ts'
+import { allFinite, bytesOf, copyBytes } from '../../util/typed-array.ts'
 import { loadQuantised } from './decoder.ts'
-import { type GradientPlan, gradientFormatOf, isFirstGradient } from './format.ts'
+import {
+  finestFormat,
+  type GradientFormat,
+  type GradientPlan,
+  gradientFormatOf,
+  isFirstGradient,
+} from './format.ts'
 
 /** An attack may delay or replay a gradient. An older one travels as float32, with the same values. */
 const rememberedGradients = 8
@@ -37,8 +46,12 @@ export function plainViewOf(plan: GradientPlan): PlainView | undefined {
     return plain
   }
 
-  const encode = (tag: Tag, plain: Uint8Array) =>
-    (isFirstGradient(tag) && honest.get(toHex(sha256(plain)))) || plain
+  const encode = (tag: Tag, plain: Uint8Array) => {
+    if (!isFirstGradient(tag)) return plain
+
+    const finest = finestFormat(format, tag.step, plan)
+    return honest.get(toHex(sha256(plain))) ?? (finest ? roundForged(plain, finest, tag.step) : plain)
+  }
 
   async function* decodeAll(messages: AsyncIterable<Delivery>): AsyncGenerator<Delivery, void> {
     for await (const message of messages) {
@@ -59,4 +72,20 @@ export function plainViewOf(plan: GradientPlan): PlainView | undefined {
         publish: (tag, payload, options) => mesh.publish(tag, decodeOwn(tag, payload), options),
       }),
   }
+}
+
+/**
+ * Quantises a forged gradient. Equal vectors get equal bytes, so that the rounding makes nobody equivocate. A payload
+ * that cannot be quantised keeps its fault, which its recipients then report.
+ */
+function roundForged(plain: Uint8Array, format: GradientFormat, step: Step): Uint8Array {
+  if (plain.byteLength !== 4 * format.dimension) return plain
+
+  const aligned = plain.byteOffset % 4 === 0 ? plain : copyBytes(plain)
+  const vector = new Float32Array(aligned.buffer, aligned.byteOffset, format.dimension)
+  const seed = seededRandom(step, 'forged rounding').below(2 ** 32)
+  const rounded =
+    allFinite(vector) && withoutPauses(writeQuantised(vector, { ...format, exactGroups: [] }, seed))
+  // A scale with all bits set is NaN.
+  return rounded || new Uint8Array(baseBytes(format)).fill(0xff)
 }

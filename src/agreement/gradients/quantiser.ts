@@ -15,9 +15,9 @@ import { agreementError } from '../errors.ts'
 import { isMeasuringStep, type MeasuringOptions } from '../measuring-round.ts'
 import { gradientDecoder } from './decoder.ts'
 import { chooseExactGroups } from './exact-groups.ts'
-import { type GradientFormat, lastStepBits } from './format.ts'
+import { finestFormat, type GradientFormat, type GradientPlan, lastStepBits } from './format.ts'
 
-export interface QuantiserOptions {
+export interface QuantiserOptions extends Pick<GradientPlan, 'lastBitsFrom'> {
   /** The bits of each value in a step's first exchange of gradients. @default float32 */
   readonly gradientBits?: 4 | 8 | undefined
   /** The swarm's seed. @default 0 */
@@ -48,7 +48,7 @@ export async function quantiseGradient(
   const seed = seededRandom(roundingSeed, 'rounding', member, step).below(2 ** 32)
 
   const endsTraining = step >= steps || isMeasuringStep(step + 1, options)
-  const bits = endsTraining ? lastStepBits : format.bits
+  const bits = endsTraining ? (finestFormat(format, step, options)?.bits ?? lastStepBits) : format.bits
   const exactGroups = chooseExactGroups(gradient, layout, format)
 
   const blocks = writeQuantised(gradient, { ...format, bits, exactGroups }, seed)

@@ -9,6 +9,7 @@ const meanings: Readonly<Record<string, string>> = {
   members: 'those that train, plus any servers',
   standing: 'whether a proof covers these settings',
   gradients: 'how many the honest members computed',
+  'bytes per member': 'the payloads that an honest member would upload, before compression',
   'by the busiest': 'the bytes of the member that sent most',
   spread: 'the largest distance between two honest models at the end',
   'left of gradients': 'the share of the distance between honest gradients that an agreement leaves',

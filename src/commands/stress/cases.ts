@@ -115,8 +115,8 @@ function asFedAvg(swarm: ResolvedSwarm): ResolvedSwarm {
   // With f = 0, `lenient` is the mean by size. Sizes are secret in a private swarm, unless its file lists them.
   const rule = settings.privacy && settings.membership.sizes === undefined ? 'average' : 'lenient'
   const isLearn = swarm.protocol.hasProfiles
-  const { commitReveal, serverOptimiser, gradientBits, equalModels, tableLeeway, measuringRound, ...plain } =
-    settings.agreement
+  const { commitReveal, serverOptimiser, measuringRound, ...undefended } = settings.agreement
+  const { gradientBits, equalModels, boundedTraffic, tableLeeway, ...plain } = undefended
   const averaging = resolveUncheckedSwarm({
     ...settings,
     f: 0,

@@ -57,6 +57,7 @@ function conditionsOf(settings: SwarmSettings): Readonly<Record<string, boolean>
     'agreement.halvings': agreement.profile === 'proven',
     'agreement.gradientBits': gradientFormatOf(plan) !== undefined,
     'agreement.equalModels': isScript && protocol.hasProfiles === true && plan.n > 1,
+    'agreement.boundedTraffic': plan.boundedTraffic === true,
     'agreement.tableLeeway': protocol.hasProfiles === true && Array.isArray(settings.lookupTables),
     'agreement.commitReveal': plan.commitReveal === true && plan.f > 0,
     'agreement.serverOptimiser': plan.serverOptimiser !== undefined,

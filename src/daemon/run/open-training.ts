@@ -66,6 +66,7 @@ export async function openTraining(
     tracker,
     log,
     transferMs: () => mesh.traffic().transferMs,
+    lastEquivocationOf: (member) => mesh.lastEquivocationOf(member),
     aggregator: run.aggregator,
     blockwise: run.blockwise,
     role: tracker.role,

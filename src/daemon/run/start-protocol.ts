@@ -301,6 +301,7 @@ function roundOptions(options: TrainOptions): MemberRunOptions {
     measuringStep: chooseMeasuringStep(options),
     isAbsent: attendance?.isAbsent,
     knownFaults: knownFaults(options),
+    lastEquivocationOf: options.lastEquivocationOf,
   }
 }
 

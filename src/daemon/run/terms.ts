@@ -70,6 +70,7 @@ async function openTerm(run: MemberRun): Promise<Term> {
       scratch,
       faults: peer.faults,
       drops: peer.drops,
+      log: peer.log,
       addresses: run.addresses(),
       ...(peer.options.attack !== undefined && { attacker: peer.identity.peer }),
       onTooFarBehind(theirStep) {

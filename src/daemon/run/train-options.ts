@@ -57,6 +57,7 @@ export interface TrainOptions {
   readonly data: string
   /** Returns the time spent transferring payloads since the mesh was opened, in milliseconds. */
   readonly transferMs: () => number
+  readonly lastEquivocationOf?: RunOptions['lastEquivocationOf']
   /** Applies a rule to the members' vectors. */
   readonly aggregator: OpenedAggregator
   readonly blockwise: RunMemory['blockwise']

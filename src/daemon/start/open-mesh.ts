@@ -18,6 +18,7 @@ import { traitsOf } from '../../protocols/traits.ts'
 import { canChangeRoster } from '../../swarm-file/resize-swarm.ts'
 import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
 import type { Cleanup } from '../../util/cleanup.ts'
+import type { Log } from '../../util/log.ts'
 import type { ScratchSpace } from '../../util/stored-data.ts'
 import { dataAgreementTraffic, describeDataAgreement } from '../learner/agree-on-data.ts'
 import { hasScriptStatistics } from '../learner/script-statistics.ts'
@@ -39,6 +40,7 @@ export interface MeshOptions {
   readonly scratch: ScratchSpace | undefined
   readonly faults: FaultCounter
   readonly drops: FaultCounter
+  readonly log: Pick<Log, 'debug'>
   /** Called with the step of the other members when this peer is too far behind to catch up. */
   readonly onTooFarBehind: (step: Step) => void
 }
@@ -65,6 +67,7 @@ export async function openMesh(options: MeshOptions, cleanup: Cleanup): Promise<
       else if (fault.peer !== attacker) faults.add(memberFault(fault))
     },
     onDropped: (fault) => drops.add(memberFault(fault)),
+    onDownload: (sentence) => options.log.debug(sentence),
     onTooFarBehind,
   })
   cleanup.add(() => mesh.close())
@@ -107,7 +110,8 @@ function roundOfTag({ protocol, settings }: ResolvedSwarm): RoundOfTag | undefin
 function pullingAtOnce(describe: DescribeTag): DescribeTag {
   return (tag) => {
     const description = describe(tag)
-    return description?.isOftenEqual ? { ...description, overtakenBy: 1, follows: undefined } : description
+    if (!description?.isOftenEqual) return description
+    return { ...description, overtakenBy: 1, follows: undefined, decidedBy: undefined }
   }
 }
 

@@ -96,7 +96,7 @@ export class Pacemaker {
  * next step, and the end of the run. The patterns name no kind, so that listening starts no download
  * (`TagDescription.maxPrefetched`).
  */
-function followingTags({ step, phase, round }: Tag): readonly TagPattern[] {
+export function followingTags({ step, phase, round }: Tag): readonly TagPattern[] {
   return [
     { step, phase, round: round + 1 },
     ...(phase === 'gradient' ? [{ step, phase: 'model', round: 0 }] : []),

@@ -1,7 +1,7 @@
 /** Limits on payloads, and on the pulls that download the large ones. */
 import { maxAnnouncementBytes } from '../../gossip/announcement.ts'
 import { chunkBytes } from '../../gossip/chunks.ts'
-import type { Milliseconds } from '../../messaging/mesh.ts'
+import { defaultInlineBytes, type Milliseconds } from '../../messaging/mesh.ts'
 import { peerError } from '../errors.ts'
 
 /**
@@ -48,7 +48,7 @@ export interface WireLimits {
 }
 
 export const defaultWireLimits: WireLimits = {
-  inlineLimit: 64 * 1024,
+  inlineLimit: defaultInlineBytes,
   headStartMs: 250,
   stallTimeoutMs: 2_000,
   chunkTimeoutMs: 4_000,

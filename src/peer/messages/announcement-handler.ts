@@ -90,12 +90,21 @@ export class AnnouncementHandler {
     // A result has a tag only if the signature was verified.
     if (isEarly && result.tag !== undefined) this.#keepEarly(announcement, arrival.relay)
     if (isEarly || result.kind === 'MESH_TOO_MANY_PENDING') onPostponed?.()
+    if (result.kind === 'MESH_EQUIVOCATION') this.#shareEvidence(announcement)
     return this.#drop(result, arrival.relay)
   }
 
   /** Handles the early announcements of the steps up to `last`. Gossip has dropped them, so this peer relays them. */
   handleEarly(last: Step): void {
     for (const { bytes, relay } of this.#early.takeUpTo(last)) this.handle(bytes, { relay, via: 'direct' })
+  }
+
+  /** Relays the second of two conflicting announcements, which an attacker may have sent to this peer alone. */
+  #shareEvidence(bytes: Uint8Array): void {
+    const { inbox, relay } = this.#options
+    const { envelope, signed } = decodeAnnouncement(bytes) ?? {}
+    if (envelope && signed && inbox.addEquivocation(envelope.from, envelope.tag))
+      relay({ envelope, signed, readers: 'all', payload: undefined })
   }
 
   #keepEarly(bytes: Uint8Array, relay: PeerId): void {
@@ -199,7 +208,7 @@ export class AnnouncementHandler {
   }
 
   #deliver(publication: Publication, payload: Payload): void {
-    publication.payload = payload
+    if (!payload.isStandIn) publication.payload = payload
     this.#options.onDelivered(payload.bytes.byteLength)
     const { from, tag } = publication.envelope
     this.#options.inbox.deliver(deliveryOf(from, tag, payload.bytes, payload.sha256))

@@ -61,6 +61,8 @@ export interface Libp2pMeshOptions {
    * these events.
    */
   readonly onDropped?: (dropped: Fault) => void
+  /** Called with a sentence whenever a download waits, starts or ends. */
+  readonly onDownload?: (sentence: string) => void
   /** Called once, when this peer is too far behind to catch up. `step` is a step that an honest member has reached. */
   readonly onTooFarBehind?: (step: Step) => void
 }
@@ -171,6 +173,7 @@ export function createMeshParts(options: Libp2pMeshOptions, wire: WireLimits, ho
     blame,
     work: host.work,
     onStalled: onDropped,
+    onDownload: options.onDownload,
   })
   const roles = new Map(members.map(({ peer, role }) => [peer, role]))
   const lag = new LagDetector({ roleOf: (peer) => roles.get(peer) ?? '', f, onTooFarBehind })

@@ -1,8 +1,9 @@
 /** Tells a member that is only a little slower than the others from one whose exchange is held up. */
 import type { Envelope } from '../../gossip/announcement.ts'
+import { followingTags } from '../../messaging/deadlines/pacemaker.ts'
 import type { Inbox } from '../../messaging/inbox.ts'
 import type { Clock, Milliseconds, PeerId, Step, Tag } from '../../messaging/mesh.ts'
-import { formatTag } from '../../messaging/tag.ts'
+import { formatTag, matchesTag } from '../../messaging/tag.ts'
 import type { Presence } from '../host/presence.ts'
 
 /**
@@ -15,7 +16,7 @@ export type ExchangeState = 'ended' | 'arriving' | 'held-up'
 
 export interface ProgressSources {
   readonly self: PeerId
-  readonly inbox: Pick<Inbox, 'isDelivered' | 'isAwaited'>
+  readonly inbox: Pick<Inbox, 'isDelivered' | 'isAwaited' | 'delivered'>
   readonly presence: Pick<Presence, 'present'>
 }
 
@@ -78,6 +79,21 @@ export class ExchangeProgress {
       return download?.keepsPace() && this.#clock.now() - download.startedAt <= maxMs
     }
     return missing.every(isArriving) ? 'arriving' : 'held-up'
+  }
+
+  /** Returns the connected members whose message under `tag` has arrived. */
+  sendersOf(tag: Tag): PeerId[] {
+    const { inbox, presence } = this.#sources
+    return [...presence.present].filter((peer) => inbox.isDelivered(peer, tag))
+  }
+
+  /** Whether the messages of `count` members have arrived for an exchange after the one under `tag`. */
+  isOvertaken(tag: Tag, count: number): boolean {
+    const following = followingTags(tag)
+    const senders = new Set<PeerId>()
+    for (const { from, tag: later } of this.#sources.inbox.delivered())
+      if (following.some((pattern) => matchesTag(pattern, later))) senders.add(from)
+    return senders.size >= count
   }
 
   forgetBefore(step: Step): void {

@@ -11,7 +11,15 @@ import { setMaxListeners } from 'node:events'
 import type { Envelope } from '../../gossip/announcement.ts'
 import { chunkBytes, chunkCount } from '../../gossip/chunks.ts'
 import type { FaultKind } from '../../messaging/fault.ts'
-import type { DescribeTag, Fault, Milliseconds, PeerId, Step, Tag } from '../../messaging/mesh.ts'
+import type {
+  DescribeTag,
+  Fault,
+  Milliseconds,
+  PeerId,
+  Step,
+  Tag,
+  TagDescription,
+} from '../../messaging/mesh.ts'
 import { lazy } from '../../util/lazy.ts'
 import { permutation, type Random } from '../../util/prng.ts'
 import type { ScratchSpace } from '../../util/stored-data.ts'
@@ -26,12 +34,13 @@ import type { Reachability } from '../host/reachability.ts'
 import { maxOpenRequests, type WireLimits } from '../limits/pulls.ts'
 import { firstPauseMs, lastPauseMs } from '../limits/requests.ts'
 import { Arrivals } from './arrivals.ts'
+import { type DownloadEvent, describeDownload } from './download-events.ts'
 import { EarlyPulls } from './early-pulls.ts'
-import { EqualPayloads } from './equal-payloads.ts'
+import { EqualPayloads, type WaitTerms } from './equal-payloads.ts'
 import { ExchangeProgress, type ProgressSources } from './exchange-progress.ts'
 import { Mirrors } from './mirrors.ts'
 import { type Payload, type StepMemory, Transfer } from './payload.ts'
-import { PostponedPayloads, type RoundOfTag } from './postponed-payloads.ts'
+import { type AnnouncedPayload, PostponedPayloads, type RoundOfTag } from './postponed-payloads.ts'
 import { PrefetchLimit } from './prefetch-limit.ts'
 import { pull, RequestLimiter, type RequestOutcome } from './pull-client.ts'
 import type { PullMeter, PullRates } from './pull-rates.ts'
@@ -53,6 +62,8 @@ export interface FetcherOptions extends ProgressSources {
   readonly blame: (fault: Fault) => void
   /** Called when a pull stalls: the serving peer has sent nothing for too long. A busy machine can cause this. */
   readonly onStalled: (stalled: Fault) => void
+  /** Called with a sentence whenever a download waits, starts or ends. */
+  readonly onDownload?: ((sentence: string) => void) | undefined
 }
 
 /** The meters of the pulls of one payload, by server. */
@@ -93,6 +104,7 @@ export class Fetcher {
   constructor(options: FetcherOptions) {
     this.#options = options
     this.postponed = new PostponedPayloads(options.roundOf)
+    this.postponed.watch((payload) => this.#report(payload, 'awaits-round'), new AbortController().signal)
     this.#equal = new EqualPayloads(options.limits.headStartMs)
     this.#progress = new ExchangeProgress(options, systemClock)
     this.#running = new RunningDownloads(options.limits.headStartMs)
@@ -118,11 +130,30 @@ export class Fetcher {
     if (hasManyHolders) return this.#running.get(envelope, { run, isFast: keepsPace }, until)
     if (!description?.isOftenEqual) return run(until)
     const download = { run, isFast: () => keepsPace(1) }
-    const { overtakenBy, follows } = description
-    const previous = follows && (() => this.#progress.stateOf(follows))
-    const payload = await this.#equal.get(envelope, download, until, { overtakenBy, previous })
-    this.arrivals.add(envelope, { payload, chunks: chunkCount(envelope.byteLength) })
+    const payload = await this.#equal.get(envelope, download, until, this.#waitTerms(envelope, description))
+    if (!payload.isStandIn) this.arrivals.add(envelope, { payload, chunks: chunkCount(envelope.byteLength) })
     return payload
+  }
+
+  #waitTerms(envelope: Envelope, { overtakenBy, follows, decidedBy }: TagDescription): WaitTerms {
+    const onEvent = (event: DownloadEvent) => this.#report(envelope, event)
+    if (follows === undefined || overtakenBy === undefined) return { overtakenBy, onEvent }
+    // Other members' small payloads come inside their announcements, and so would not be counted.
+    if (envelope.byteLength <= this.#options.limits.inlineLimit) return { overtakenBy: 1, onEvent }
+
+    return {
+      overtakenBy,
+      decidedBy,
+      previous: () => this.#progress.stateOf(follows),
+      // An overtaken peer must end its exchange soon (pacemaker.ts).
+      expected: () =>
+        this.#progress.isOvertaken(envelope.tag, overtakenBy) ? [] : this.#progress.sendersOf(follows),
+      onEvent,
+    }
+  }
+
+  #report(envelope: AnnouncedPayload, event: DownloadEvent, server?: PeerId): void {
+    this.#options.onDownload?.(describeDownload(envelope, event, server))
   }
 
   /** Requests the urgent payloads that `origins` will announce under `tag`, unless they come inline or from mirrors. */
@@ -136,7 +167,8 @@ export class Fetcher {
 
   /** Records a message of this peer, so that an equal payload of another member needs no download. */
   addOwn(envelope: Envelope, payload: Payload | undefined): void {
-    this.#equal.addOwn(envelope, this.#options.describe(envelope.tag)?.isOftenEqual ? payload : undefined)
+    const description = this.#options.describe(envelope.tag)
+    this.#equal.addOwn(envelope, description?.isOftenEqual ? payload : undefined, description)
   }
 
   #download(envelope: Envelope, relay: PeerId, meters: Meters, until: AbortSignal): Promise<Payload> {
@@ -206,7 +238,9 @@ export class Fetcher {
   async fetchAnnounced(envelope: Envelope, relay: PeerId): Promise<Payload> {
     const { from, tag } = envelope
     const limit = this.#options.scratch && this.#options.describe(tag)?.maxPrefetched
-    if (limit !== undefined) await this.prefetchLimit.waitForRoom(from, tag, limit, this.#signalOf(tag.step))
+    const onWait = () => this.#report(envelope, 'awaits-room')
+    if (limit !== undefined)
+      await this.prefetchLimit.waitForRoom(from, tag, limit, this.#signalOf(tag.step), onWait)
     const download = (signal?: AbortSignal) => this.fetch(envelope, relay, signal)
     return this.postponed.whenNeeded(envelope, download, this.#signalOf(tag.step))
   }
@@ -231,6 +265,16 @@ export class Fetcher {
   }
 
   async #pull(request: Pull): Promise<RequestOutcome<void>> {
+    const { server, transfer, signal } = request
+    this.#report(transfer.envelope, 'asks', server)
+    const outcome = await this.#pullFrom(request)
+    // A fault has its own line in the log.
+    if (outcome.end === 'done') this.#report(transfer.envelope, 'done')
+    else if (outcome.end !== 'fault' && !signal.aborted) this.#report(transfer.envelope, outcome.end, server)
+    return outcome
+  }
+
+  async #pullFrom(request: Pull): Promise<RequestOutcome<void>> {
     const { server, isMirror, transfer, meters, chunkTimeoutMs, signal } = request
     const { streams, limits, describe } = this.#options
     const { from, tag, byteLength } = transfer.envelope

@@ -23,6 +23,8 @@ export interface Payload {
   readonly hashes: ChunkHashes
   /** The SHA-256 of all bytes, if the transfer has computed it. */
   readonly sha256?: Uint8Array
+  /** Whether this payload only stands in for the announced one (`TagDescription.decidedBy`). It must not be served. */
+  readonly isStandIn?: boolean
   /** Whether this peer has discarded the payload. Its memory may then hold another payload. */
   readonly isForgotten?: () => boolean
 }

@@ -29,13 +29,22 @@ export class PrefetchLimit {
    * - Otherwise the download is a prefetch. Each sender has `limit` slots for prefetches. This method takes a slot, or
    *   waits until a slot is free or the protocol starts to listen.
    */
-  async waitForRoom(from: PeerId, tag: Tag, limit: number, signal: AbortSignal): Promise<void> {
+  async waitForRoom(
+    from: PeerId,
+    tag: Tag,
+    limit: number,
+    signal: AbortSignal,
+    onWait?: () => void,
+  ): Promise<void> {
+    let hasWaited = false
     while (!this.#wanted.some((pattern) => matchesTag(pattern, tag))) {
       signal.throwIfAborted()
       if (this.#prefetched.filter((one) => one.from === from).length < limit) {
         this.#prefetched.push({ from, step: tag.step })
         return
       }
+      if (!hasWaited) onWait?.()
+      hasWaited = true
       await abortable(this.#change.promise, signal)
     }
   }

@@ -241,6 +241,7 @@ export async function runSimulatedSwarm(options: SimulatedSwarmOptions): Promise
       layout: options.layout,
       roundingSeed: options.seed,
       measuringStep: measuringStepOf(plan, options),
+      lastEquivocationOf: (peer: PeerId) => world.meshes[position]?.lastEquivocationOf(peer),
       firstStep,
       ruleContext,
       onStart,
@@ -371,6 +372,9 @@ function planOf(options: SimulatedSwarmOptions, dimension: number): ProtocolPlan
     tableLeeway: options.tableLeeway,
     equalModels: options.equalModels,
     gradientBits: options.gradientBits,
+    boundedTraffic: options.boundedTraffic,
+    // Rounding can weaken a forged vector, so simulated attackers stay exact.
+    lastBitsFrom: undefined,
     sizes: options.sizes,
     evaluators: options.evaluators,
     measuringRound: options.measuringRound,

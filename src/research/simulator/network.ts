@@ -6,7 +6,7 @@
  * member relays the message: at once if it came by a direct stream, otherwise as late as gossip does. Nothing else is
  * relayed. Daemons relay at once only in a small swarm (messaging/relay-times.ts).
  */
-import type { Member, Mesh, PeerId, Step, Tag } from '../../messaging/mesh.ts'
+import type { Member, Mesh, PeerId, Step, Tag, TagDescription } from '../../messaging/mesh.ts'
 import { formatTag } from '../../messaging/tag.ts'
 import { abortable } from '../../util/signal.ts'
 import { Connections } from './connections.ts'
@@ -16,6 +16,7 @@ import { deriveSeed } from './message-random.ts'
 import { PayloadFiles, type StorePayload } from './payload-files.ts'
 import { Publications, type SimPublication } from './publications.ts'
 import type { Trace } from './trace.ts'
+import { DaemonTraffic, isDownloaded } from './traffic.ts'
 import type { VirtualClock } from './virtual-clock.ts'
 
 export interface NetworkOptions {
@@ -30,6 +31,8 @@ export interface NetworkOptions {
 
 export interface NetworkMember extends Pick<Mesh, 'self' | 'presence'> {
   receive(publication: SimPublication): void
+  /** Returns the description of a message that the member has not seen announced, and whose size fits its tag. */
+  describeIfNew(publication: SimPublication): TagDescription | undefined
   answer(asker: PeerId, tag: Tag, signal: AbortSignal): Promise<SimPublication>
   forwards(publication: SimPublication): boolean
   serves(publication: SimPublication): boolean
@@ -39,6 +42,7 @@ export interface NetworkMember extends Pick<Mesh, 'self' | 'presence'> {
 
 export class Network {
   readonly trace: Trace
+  readonly traffic: DaemonTraffic
   readonly publications: Publications
   readonly #seed: number
   readonly #transport: Transport
@@ -65,6 +69,7 @@ export class Network {
   constructor({ members, seed, transport, trace, clock, window, storePayload }: NetworkOptions) {
     const peers = members.map(({ peer }) => peer)
     this.trace = trace
+    this.traffic = new DaemonTraffic(members.length)
     this.#files = storePayload && new PayloadFiles(storePayload)
     this.publications = new Publications(seed, members.length, this.#files)
     this.#seed = seed
@@ -130,7 +135,7 @@ export class Network {
   /** Passes a message on to the members that lack it. */
   forward(via: number, publication: SimPublication): void {
     if (this.#direct.has(publication)) {
-      for (const to of publication.reached.missing()) if (to !== via) this.#send(via, to, publication)
+      this.sendToMissing(via, publication)
       return
     }
     relayByGossip(via, publication, {
@@ -140,6 +145,11 @@ export class Network {
       neighbours: (via) => this.#everyOther(via).filter((other) => this.#connections.isUp(via, other)),
       send: (via, to) => this.#meshes[via]?.serves(publication) && this.#send(via, to, publication),
     })
+  }
+
+  /** Passes a message on at once. */
+  sendToMissing(via: number, publication: SimPublication): void {
+    for (const to of publication.reached.missing()) if (to !== via) this.#send(via, to, publication)
   }
 
   /** Sends the member `to` a payload whose announcement it has kept, if a connected member still has the payload. */
@@ -178,7 +188,7 @@ export class Network {
     const cargo = { key, byteLength, lossy: false, from: answer.from, tagText }
     await this.#sendReliably(answering, answerer, asker, cargo, signal)
     if (this.#meshes[asker] !== asking) return never()
-    this.trace.record(answerer, asker, answer)
+    this.#record(answerer, asker, answer)
     this.#direct.add(answer)
     return answer
   }
@@ -221,6 +231,13 @@ export class Network {
     this.#newestStep = step
     this.#files?.unloadBefore(step)
     this.publications.forgetBefore(step - 2 * this.#window)
+    this.traffic.forgetBefore(step - 2 * this.#window)
+  }
+
+  #record(via: number, to: number, publication: SimPublication): void {
+    this.trace.record(via, to, publication)
+    const description = isDownloaded(publication) ? this.#meshes[to]?.describeIfNew(publication) : undefined
+    this.traffic.addDelivery(via, to, publication, description)
   }
 
   #send(via: number, to: number, publication: SimPublication): void {
@@ -236,7 +253,7 @@ export class Network {
       this.#rerouteAfterBreak(to, publication)
       return
     }
-    this.trace.record(via, to, publication)
+    this.#record(via, to, publication)
     if (this.#arrived.size === 0) this.#clock.atEndOfInstant(() => this.#deliverArrived())
     const waiting = this.#arrived.get(to)
     if (waiting === undefined) this.#arrived.set(to, [publication])

@@ -18,6 +18,7 @@ export interface SimPublication extends MessageClaim, Delivery {
   readonly tagText: string
   readonly origin: number
   readonly key: number
+  readonly digest: string
   readonly traceEntry: TraceEntry
   /**
    * Whether an adversary can overhear the publication. True if it is sent to all members, or if its kind of message is
@@ -80,7 +81,8 @@ export class Publications {
       payload,
       byteLength,
     }
-    const inTrace = traceEntry(`${name} ${identity} ${byteLength} ${digestPayload(payload)}`)
+    const digest = digestPayload(payload)
+    const inTrace = traceEntry(`${name} ${identity} ${byteLength} ${digest}`)
     const inFile = this.#files?.add(payload, tag.step)
     const made: SimPublication = {
       ...kept,
@@ -88,6 +90,7 @@ export class Publications {
       lossy,
       identity,
       key,
+      digest,
       traceEntry: inTrace,
       reached: reach,
       ...(inFile && { file: inFile.file }),

@@ -6,7 +6,7 @@
 import { EarlyMessages } from '../../messaging/early-messages.ts'
 import { meshError } from '../../messaging/errors.ts'
 import { verdictOf } from '../../messaging/fault.ts'
-import { Inbox, type InboxLimits } from '../../messaging/inbox.ts'
+import { Inbox, type InboxLimits, sizeFault } from '../../messaging/inbox.ts'
 import type {
   Clock,
   Delivery,
@@ -18,6 +18,7 @@ import type {
   PublishOptions,
   Step,
   Tag,
+  TagDescription,
   TagPattern,
 } from '../../messaging/mesh.ts'
 import { type Offer, Outbox } from '../../messaging/outbox.ts'
@@ -81,6 +82,7 @@ export class SimMesh implements Mesh, NetworkMember {
     const frozen = this.#store(tag, payload, to, lossy)
     const publication = this.#publication(tag, frozen, lossy)
     if (publication.file) this.#outbox.replaceByFile(tag, frozen, publication.file)
+    this.#network.traffic.addPublished(publication, this.#describe(tag))
     if (to === undefined || to.includes(this.self)) this.receive(publication)
     this.#network.publish(publication, to, byGossip)
   }
@@ -129,10 +131,23 @@ export class SimMesh implements Mesh, NetworkMember {
       if (verdictOf(verdict) === 'reject') this.blame({ peer: from, kind: verdict, tag })
       if (verdict === 'MESH_TOO_FAR_AHEAD' && from !== this.self && this.#isForAll(tag) && !publication.lossy)
         this.#early.add(publication)?.reached.delete(this.#position)
+      if (verdict === 'MESH_EQUIVOCATION' && this.#inbox.addEquivocation(from, tag) && this.#options.forwards)
+        this.#network.sendToMissing(this.#position, publication)
       return
     }
     if (!publication.reached.isComplete && from !== this.self && this.forwards(publication))
       this.#network.forward(this.#position, publication)
+  }
+
+  describeIfNew({ from, tag, byteLength }: SimPublication): TagDescription | undefined {
+    const description = this.#describe(tag)
+    if (description === undefined || sizeFault(description, byteLength) !== undefined) return undefined
+    return this.#inbox.claimed(from, tag) === undefined ? description : undefined
+  }
+
+  /** Returns the latest step in which `peer` has equivocated under a tag with `sharesEvidence`. */
+  lastEquivocationOf(peer: PeerId): Step | undefined {
+    return this.#inbox.lastEquivocationOf(peer)
   }
 
   forwards({ from, tag, identity, lossy }: SimPublication): boolean {

@@ -91,6 +91,8 @@ const trials: readonly (readonly [change: string, observe: Observer, base?: read
     (set) => gradientFormatOf(swarmWith(set).plan),
     [...learn, 'model=20000', 'training.steps=4'],
   ],
+  // test/unit/agreement/bounded-traffic.test.ts has attackers that meet these limits.
+  ['agreement.boundedTraffic=true', (set) => swarmWith(set).plan.lastBitsFrom, learn],
   ['agreement.equalModels=true', training, learn],
   ['agreement.tableLeeway=true', foundTables, [...learn, 'lookupTables=auto']],
   ['agreement.measuringRound=true', training, ['scriptModel.buffers=1', 'training.steps=5']],

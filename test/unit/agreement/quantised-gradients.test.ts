@@ -195,7 +195,7 @@ test('daemons watch for lost constraints wherever gradients are quantised', () =
 })
 
 test('a swarm for members of 0.10.0 loses this setting and later ones, with a warning', () => {
-  const { gradientBits, sparseColumns, ...others } = swarmOf([]).settings.agreement
+  const { gradientBits, sparseColumns, boundedTraffic, ...others } = swarmOf([]).settings.agreement
   const earlier = forMembersOf('0.10.0', swarmOf([]))
   assert.deepEqual([gradientBits, earlier.plan.gradientBits], [4, undefined])
   assert.deepEqual(earlier.settings.agreement, others)

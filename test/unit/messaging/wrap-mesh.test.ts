@@ -14,6 +14,8 @@ meshContract('a wrapped mesh, nothing replaced', async ({ n, describe, limits })
     disconnect: async (a, b) => network.disconnect(name(a), name(b)),
     connect: async (a, b) => network.connect(name(a), name(b)),
     faults: (member) => blames.filter(({ by }) => by === name(member)),
+    sentBytes: () => network.traffic.sentBytes().reduce((sum, bytes) => sum + bytes),
+    lastEquivocationOf: (member, peer) => meshes[member]?.lastEquivocationOf(peer),
     close: async () => {},
   }
 })

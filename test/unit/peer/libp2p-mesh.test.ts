@@ -56,6 +56,8 @@ for (const datagrams of [false, true])
         disconnect: (a, b) => disconnect(host(a), host(b)),
         connect: (a, b) => connect(host(a), host(b)),
         faults: (member) => nodes[member]?.faults ?? [],
+        sentBytes: () => nodes.reduce((sum, { mesh }) => sum + mesh.traffic().bytesOut, 0),
+        lastEquivocationOf: (member, peer) => nodes[member]?.mesh.lastEquivocationOf(peer),
         close: () => stop(nodes),
       }
     },

@@ -1,6 +1,6 @@
 /** Chooses the defences that `medoid init --learn` adds. docs/results.md has the measurements. */
 import { repeatsExchanges } from '../../../agreement/profile.ts'
-import { canWaitForSlow } from '../../../settings/defences.ts'
+import { canBoundTraffic, canWaitForSlow } from '../../../settings/defences.ts'
 import { hasGradientBits } from '../../../settings/effects.ts'
 import { canRelaxLearn } from '../../../settings/lookup-tables.ts'
 import { masksClasses } from '../../../swarm-file/class-mask.ts'
@@ -36,6 +36,7 @@ export function learnDefences(
     ...(isNormalised ? [`agreement.rule=normalise>nnm>mda${isClamped ? '>clamp' : ''}`] : []),
     ...(hasGradientBits(draft) ? ['agreement.gradientBits=4'] : []),
     ...(isForScript && settings.n > 1 ? ['agreement.equalModels=true'] : []),
+    ...(canBoundTraffic(settings) ? ['agreement.boundedTraffic=true'] : []),
     ...(masksClasses(settings) && !isForScript ? [`training.softMask=${softMasks[rule]}`] : []),
     ...(isForScript ? scriptDefences(settings, set) : []),
     ...(canWaitForSlow(settings) ? ['synchrony.waitForSlow=true'] : []),

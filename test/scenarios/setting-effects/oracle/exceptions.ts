@@ -9,7 +9,7 @@ export interface Exception {
 export const exceptions: readonly Exception[] = [
   {
     trials:
-      /^(?:agreement\.(?:commitReveal|equalModels|measuringRound|sparseColumns|tableLeeway)|synchrony\.waitForSlow|lookupTables|data\.normalise)=(?:auto|false|none) /,
+      /^(?:agreement\.(?:boundedTraffic|commitReveal|equalModels|measuringRound|sparseColumns|tableLeeway)|synchrony\.waitForSlow|lookupTables|data\.normalise)=(?:auto|false|none) /,
     reason: 'the value asks for nothing, or for something wherever that is possible',
   },
   {
@@ -56,6 +56,10 @@ export const exceptions: readonly Exception[] = [
   {
     trials: /^agreement\.tableLeeway=true /,
     reason: 'the setting changes only a swarm in which lookupTables finds a table',
+  },
+  {
+    trials: /^agreement\.boundedTraffic=true /,
+    reason: 'the setting changes only a run with an attacker that equivocates, or sends large vectors',
   },
   {
     trials: /^agreement\.sparseColumns=true /,

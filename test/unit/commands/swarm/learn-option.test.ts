@@ -139,7 +139,8 @@ test('--oldest-member admits every release, and says what that costs', async () 
   }
   const quantised = await written({ learn: 'median' }, undefined, '0.8.0')
   assert.match(`${quantised.weakenedRule}`, /SWARM_OLD_MEMBERS.*agreement\.gradientBits/)
-  const median = await written({ learn: 'median', set: ['agreement.gradientBits=32'] }, undefined, '0.8.0')
+  const plain = ['agreement.gradientBits=32', 'agreement.boundedTraffic=false']
+  const median = await written({ learn: 'median', set: plain }, undefined, '0.8.0')
   assert.deepEqual([median.settings.training.softMask, median.weakenedRule], [4, undefined])
   await assert.rejects(
     written({ learn: 'mda', set: ['agreement.rule=normalise>geomed'] }, undefined, '0.8.0'),

@@ -129,6 +129,7 @@ export const fates: Readonly<Record<string, Fate | readonly Fate[]>> = {
   'agreement.modelRule': kept('median'),
   'agreement.gradientBits': kept(8),
   'agreement.equalModels': kept(true),
+  'agreement.boundedTraffic': kept(true),
   'agreement.tableLeeway': kept(true),
   'agreement.measuringRound': kept(true),
   'agreement.sparseColumns': kept(true),

@@ -117,3 +117,76 @@ test('an overtaken member downloads at once, because its pacemaker must see the 
   assert.equal(run.mock.callCount(), 1)
   await Promise.all(waiting)
 })
+
+/** Five members, of which four decide. `announce` returns the first byte of the payload that the protocol gets. */
+function amongFive(t: TestContext, expected = ['a', 'b', 'c', 'attacker']) {
+  const equal = new EqualPayloads(1)
+  const [events, downloads]: [string[], { from: string; signal: AbortSignal }[]] = [[], []]
+  const terms = { overtakenBy: 2, decidedBy: 4, expected: () => expected, previous: () => 'ended' as const }
+  const envelopeOf = (from: string, value: number) => ({ ...envelope(from), digest: Uint8Array.of(value) })
+  const payloadOf = (value: number) => ({ ...payload, bytes: Uint8Array.of(value) })
+  return {
+    events,
+    downloads,
+    publish: (value: number) => equal.addOwn(envelopeOf('self', value), payloadOf(value), terms),
+    async announce(from: string, value: number, isServed = true) {
+      const run = (signal: AbortSignal) => {
+        downloads.push({ from, signal })
+        return isServed ? Promise.resolve(payloadOf(value)) : never()
+      }
+      const onEvent = (event: string) => void events.push(`${from} ${event}`)
+      const { bytes, isStandIn = false } = await equal.get(
+        envelopeOf(from, value),
+        { run, isFast: () => true },
+        t.signal,
+        { ...terms, onEvent },
+      )
+      return [(bytes as Uint8Array)[0], isStandIn]
+    },
+  }
+}
+
+test('a forged model that is announced before all others is never downloaded, and the log says why', async (t) => {
+  const { announce, publish, downloads, events } = amongFive(t)
+  const forged = announce('attacker', 9)
+  await setImmediate()
+  publish(1)
+  await setImmediate()
+  for (const honest of ['a', 'b', 'c']) assert.deepEqual(await announce(honest, 1), [1, false])
+
+  assert.deepEqual(await forged, [1, true])
+  assert.deepEqual(downloads, [])
+  assert.deepEqual(
+    events.filter((event) => event.startsWith('attacker')),
+    ['attacker awaits-own', 'attacker awaits-digests', 'attacker outvoted'],
+  )
+})
+
+test('a model that differs is downloaded at once if too few members are left to outvote it', async (t) => {
+  const { announce, publish, events } = amongFive(t, ['a', 'b', 'c'])
+  publish(1)
+  assert.deepEqual(await announce('a', 2), [2, false])
+  assert.deepEqual(events, [])
+})
+
+test('a withheld digest only delays the download of a model that differs', async (t) => {
+  const { announce, publish } = amongFive(t)
+  publish(1)
+  await Promise.all([announce('a', 1), announce('b', 1)])
+  assert.deepEqual(await announce('c', 2), [2, false])
+})
+
+test("a member that differs downloads the others' model, and a download that they outvote is stopped", async (t) => {
+  const { announce, publish, downloads } = amongFive(t, [])
+  publish(2)
+  const forged = announce('attacker', 9, false)
+  await setImmediate()
+  for (const honest of ['a', 'b', 'c', 'd']) await announce(honest, 1)
+
+  assert.deepEqual(await forged, [1, true])
+  assert.deepEqual(
+    downloads.map(({ from }) => from),
+    ['attacker', 'a'],
+  )
+  assert.ok(downloads[0]?.signal.aborted)
+})

@@ -8,7 +8,7 @@ test('an open exchange counts as arriving only while all missing messages keep p
   const progress = new ExchangeProgress(
     {
       self: 'a',
-      inbox: { isDelivered: (peer) => peer === 'a', isAwaited: () => true },
+      inbox: { isDelivered: (peer) => peer === 'a', isAwaited: () => true, *delivered() {} },
       presence: { present: new Set(['a', 'b', 'c']) },
     },
     { now: () => 0 },
@@ -35,7 +35,7 @@ test('attackers keep an exchange arriving for at most two honest downloads, howe
   const progress = new ExchangeProgress(
     {
       self: 'a',
-      inbox: { isDelivered: (peer) => delivered.has(peer), isAwaited: () => true },
+      inbox: { isDelivered: (peer) => delivered.has(peer), isAwaited: () => true, *delivered() {} },
       presence: { present: new Set(['a', ...honest, early, last]) },
     },
     { now: () => now },

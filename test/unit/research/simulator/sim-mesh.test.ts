@@ -15,6 +15,8 @@ meshContract('simulator', async ({ n, describe, limits }) => {
     disconnect: async (a, b) => network.disconnect(name(a), name(b)),
     connect: async (a, b) => network.connect(name(a), name(b)),
     faults: (member) => blames.filter(({ by }) => by === name(member)),
+    sentBytes: () => network.traffic.sentBytes().reduce((sum, bytes) => sum + bytes),
+    lastEquivocationOf: (member, peer) => meshes[member]?.lastEquivocationOf(peer),
     close: async () => {},
   }
 })
