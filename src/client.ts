@@ -36,6 +36,7 @@ export {
   evaluatesOnly,
   member,
   nameOfMember as name,
+  partitionOfMember as partition,
   phase,
   stateDirectory,
   swarmSize as members,

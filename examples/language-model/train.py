@@ -64,7 +64,7 @@ def arguments() -> TrainingArguments:
 
 
 if __name__ == "__main__":
-    data = data_of(Path(sys.argv[1]), medoid.member)
+    data = data_of(Path(sys.argv[1]), medoid.partition)
     callbacks = [SwarmCallback(steps=STEPS)]
     trainer = Trainer(new_model(), arguments(), train_dataset=data[8:], eval_dataset=data[:8], callbacks=callbacks)
     trainer.train(resume_from_checkpoint=True)

@@ -3,7 +3,7 @@ import * as tf from '@tensorflow/tfjs-node-gpu'
 import * as medoid from 'medoid/client'
 import { loadDigits } from './digits.mjs'
 
-const { train, test } = loadDigits(medoid.member, medoid.members)
+const { train, test } = loadDigits(medoid.partition, medoid.members)
 
 const model = tf.sequential({
   layers: [

@@ -28,7 +28,7 @@ class Classifier(lightning.LightningModule):
 
 lightning.seed_everything(0)
 model = Classifier()
-train, test = digits.load(medoid.member)
+train, test = digits.load(medoid.partition)
 trainer = lightning.Trainer(
     callbacks=[SwarmCallback(evaluate=lambda: digits.measure(model, test))],
     devices=1,

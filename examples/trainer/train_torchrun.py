@@ -18,7 +18,7 @@ torch.manual_seed(0)
 network = digits.network().to(device)
 model = nn.parallel.DistributedDataParallel(network)
 optimizer = torch.optim.AdamW(model.parameters(), lr=3e-3)
-train, test = digits.load(medoid.member)
+train, test = digits.load(medoid.partition)
 sampler: DistributedSampler = DistributedSampler(train)
 
 with medoid.join(model, evaluate=lambda: digits.measure(network, test)) as swarm:

@@ -6,7 +6,7 @@ const pixels = 28 * 28
 const samples = 500
 const validationSamples = 100
 
-/** A member keeps all samples of its own classes, and one in this many of the others. */
+/** A partition keeps all samples of its own classes, and one in this many of the others. */
 const rarity = 4
 
 export interface Digits {
@@ -17,20 +17,25 @@ export interface Digits {
   readonly labels: tf.Tensor
 }
 
-/** Returns a member's data. Its three parts have the same class frequencies, which differ from the other members'. */
-export function memberDigits(
-  member: number,
-  members: number,
-): Record<'training' | 'validation' | 'test', Digits> {
-  const isMine = (number: number) => number % members === member - 1
-  const isTypical = (label: number, i: number) => isMine(label) || Math.floor(i / members) % rarity === 0
-  // No two members train or validate on the same image.
-  const isInShare = (label: number, i: number) => isMine(i) && isTypical(label, i)
-  return {
-    training: readDigits('train', isInShare, 0, samples),
-    validation: readDigits('train', isInShare, samples, validationSamples),
-    test: readDigits('t10k', isTypical, 0, samples),
-  }
+/** The partitions count from 1, and no two of them train or validate on the same image. */
+export function trainingDigits(partition: number, partitions: number): Digits {
+  return readDigits('train', filtersOf(partition, partitions).isOwn, 0, samples)
+}
+
+export function validationDigits(partition: number, partitions: number): Digits {
+  return readDigits('train', filtersOf(partition, partitions).isOwn, samples, validationSamples)
+}
+
+export function testDigits(partition: number, partitions: number): Digits {
+  return readDigits('t10k', filtersOf(partition, partitions).isTypical, 0, samples)
+}
+
+/** Both filters give a partition the same class frequencies, which differ from those of the other partitions. */
+function filtersOf(partition: number, partitions: number) {
+  const isMine = (number: number) => number % partitions === partition - 1
+  const isTypical = (label: number, i: number) => isMine(label) || Math.floor(i / partitions) % rarity === 0
+  const isOwn = (label: number, i: number) => isMine(i) && isTypical(label, i)
+  return { isTypical, isOwn }
 }
 
 function readDigits(

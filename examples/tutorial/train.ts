@@ -1,12 +1,14 @@
 // train.ts
 import * as tf from '@tensorflow/tfjs'
 import * as medoid from 'medoid/client'
-import { type Digits, memberDigits } from './digits.ts'
+import { type Digits, testDigits, trainingDigits, validationDigits } from './digits.ts'
 import { buildModel } from './model.ts'
 
-const { training, validation, test } = memberDigits(medoid.member, medoid.members)
+const training = trainingDigits(medoid.partition, medoid.members)
+const validation = validationDigits(medoid.partition, medoid.members)
+const test = testDigits(medoid.partition, medoid.members)
 const model = buildModel()
-console.log(`Training on the backend ${tf.getBackend()}`)
+console.log(`Training on partition ${medoid.partition}, with the backend ${tf.getBackend()}`)
 
 function measure({ images, labels, count }: Digits) {
   const [loss, accuracy] = model.evaluate(images, labels, { batchSize: 250 }) as tf.Scalar[]

@@ -22,7 +22,7 @@ from typing import TYPE_CHECKING as _TYPE_CHECKING
 from ._balanced_loss import BalancedLoss, balanced_loss
 from ._config import config
 from ._connection import VERSION, AbortedError
-from ._environment import dataset, evaluates_only, member, name, phase, state_directory
+from ._environment import dataset, evaluates_only, member, members, name, partition, phase, state_directory
 from ._load_weights import load_weights
 from ._model_file import load_statistics
 from ._ranks import end_with_torchrun as _end_with_torchrun
@@ -52,7 +52,9 @@ __all__ = [
     "load_statistics",
     "load_weights",
     "member",
+    "members",
     "name",
+    "partition",
     "phase",
     "state_directory",
 ]

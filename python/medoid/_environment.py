@@ -12,8 +12,15 @@ from ._phase import is_outside_swarm
 
 share_environment()
 
-#: The member's number. The founder is 1.
+#: The member's number. The founder is 1, and a later member gets a new number, which can exceed `members`.
 member: int = int(os.environ.get("MEDOID_MEMBER") or 1)
+#: The number of members. Without medoid, it is 1.
+members: int = int(os.environ.get("MEDOID_MEMBERS") or 1)
+# The number of the member that holds each partition. It is set only once the members may have changed.
+_holders: list[str] = os.environ.get("MEDOID_SHARES", "").split()
+_partition_index: int = _holders.index(str(member)) if str(member) in _holders else member - 1
+#: The member's part of a divided data set, from 1 to `members`. A successor takes over the replaced member's part.
+partition: int = _partition_index % members + 1
 #: The member's name, or else its peer id.
 name: str = os.environ.get("MEDOID_NAME") or f"member-{member}"
 #: The member's state directory. Without medoid, it is the working directory.

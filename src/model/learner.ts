@@ -201,8 +201,12 @@ export interface ExternalLearner extends Learner {
    * process can take the final model, or never will.
    */
   endRounds?(): Promise<void> | undefined
-  /** Tells the process its member's number, once the roster is known. Resolves when it can train. */
-  setMember?(member: number): Promise<void>
+  /**
+   * Tells the process its member's number, once the roster is known. Resolves when it can train.
+   *
+   * @param shares the members' numbers in the order of their shares of the data
+   */
+  setMember?(member: number, shares?: string): Promise<void>
   /**
    * Does `apply(await gradient(options), ...)` without a vector for the gradient, and returns undefined. If the process
    * answers too late, or after a change of the parameters, the method leaves them as they are and returns the gradient.

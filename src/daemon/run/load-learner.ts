@@ -17,7 +17,7 @@ import { type FileModel, type OpenedLearner, openLearner } from '../learner/open
 import { giveStatistics, hasScriptStatistics } from '../learner/script-statistics.ts'
 import { tolerateSlowTrainer } from '../learner/slow-trainer.ts'
 import type { KnownSwarm } from '../membership/find-swarm.ts'
-import { memberNumber } from '../membership/member-number.ts'
+import { memberNumber, sharesVariable } from '../membership/member-number.ts'
 import type { MemberRun, Term } from './open-run.ts'
 import { checkSourceRun } from './source-run.ts'
 
@@ -52,7 +52,8 @@ async function receiveModelAndFacts(run: MemberRun, term: Term): Promise<FileMod
 
   const receiving = receivingOptions(run, term)
   if (own && isExternal(own)) {
-    await own.setMember?.(memberNumber(run.membership, identity.peer))
+    const { MEDOID_SHARES } = sharesVariable(run.swarm.settings, run.membership)
+    await own.setMember?.(memberNumber(run.membership, identity.peer), MEDOID_SHARES)
     await receiveScriptModel(mesh, swarm, { ...receiving, script: own, host: await run.peer.openHost() })
   }
   if (run.stored.kind !== 'finished') await run.ownFirstModel?.load(mesh, swarm, receiving)

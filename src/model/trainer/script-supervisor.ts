@@ -215,10 +215,10 @@ export class ScriptSupervisor {
    *
    * @throws MODEL_TRAINER_* if the script fails before it can train, or has another model under this number
    */
-  async setMember(member: number): Promise<void> {
+  async setMember(member: number, shares?: string): Promise<void> {
     const { run } = this.#options
     if (run === undefined || run.member === (chosenIdentity().member ?? member)) return
-    this.#options = { ...this.#options, run: { ...run, member } }
+    this.#options = { ...this.#options, run: { ...run, member, shares: shares ?? run.shares } }
     this.#log.info('the trainer starts again, with its number in the roster', { member })
     await this.#startAgain()
   }

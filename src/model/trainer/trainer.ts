@@ -178,8 +178,8 @@ export class Trainer implements ExternalLearner {
     this.#supervisor.onFacts = onFacts
   }
 
-  setMember(member: number): Promise<void> {
-    return this.#supervisor.setMember(member)
+  setMember(member: number, shares?: string): Promise<void> {
+    return this.#supervisor.setMember(member, shares)
   }
 
   /** Those of this member's samples, if the script asks for common statistics. It must not train before `useStatistics`. */

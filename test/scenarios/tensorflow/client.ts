@@ -142,7 +142,7 @@ test("the tutorial's command for a GPU trains its unchanged script on the bindin
   assert.equal(install, 'npm install @tensorflow/tfjs-node-gpu')
   await cp(join(import.meta.dirname, '../../../examples/tutorial'), project, { recursive: true })
   const { stdout } = await run('bash', ['-c', command], { cwd: project })
-  assert.match(stdout, /^Training on the backend tensorflow$/m)
+  assert.match(stdout, /^Training on partition 1, with the backend tensorflow$/m)
   assert.ok(Number(/^Final accuracy (\S+)/m.exec(stdout)?.[1]) > 0.7, stdout)
 })
 

@@ -22,6 +22,7 @@ if (wishes.features) {
   const { mean, std } = await medoid.commonStatistics(wishes.features, wishes.columns)
   tell('statistics', mean, std)
 }
+tell('partition', medoid.partition, medoid.members)
 tell('member', medoid.member, medoid.name, medoid.phase, medoid.dataset ?? null)
 
 const swarm = await medoid.join(model, {

@@ -63,6 +63,7 @@ for batch in wishes.get("balances", []):
     tell("balanced", balanced.weights, balanced.offsets, balanced.probabilities(batch["logits"]))
 if "features" in wishes:
     tell("statistics", *medoid.common_statistics(wishes["features"], wishes.get("columns")))
+tell("partition", medoid.partition, medoid.members)
 tell("member", medoid.member, medoid.name, medoid.phase, medoid.dataset and str(medoid.dataset))
 
 with medoid.join(

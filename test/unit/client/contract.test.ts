@@ -337,6 +337,19 @@ function contract(client: Client): void {
     await assert.rejects(train(model), /MODEL_TRAINER_EXITED.*an exception.*TypeError: the data are gone/)
   })
 
+  test('a successor takes over a partition, and no partition exceeds the number of members', async (t) => {
+    for (const [member, shares, partition] of [
+      [3, undefined, 3],
+      [5, '1 5 3 4', 2],
+      [4, '1 0 3 4', 4],
+      [6, '1 2 3 4 5 6', 2],
+    ] as const) {
+      const { end, told } = await start(t, {}, { run: { member, shares } })
+      await end(model)
+      assert.deepEqual(told('partition'), [[partition, 4]])
+    }
+  })
+
   test('mistakes of the script end it with their remedy', async (t) => {
     await assert.rejects(start(t, { local: ['haed'] }), /No tensor matches .haed.\. The model has weight, /)
     await assert.rejects(start(t, { local: ['weight', 'head'] }), /nothing to train together/)

@@ -1,5 +1,5 @@
 // Prints the test data of the tutorial's founder.
-import { memberDigits } from './digits.ts'
+import { testDigits } from './digits.ts'
 
-const { images, labels } = memberDigits(1, 5).test
+const { images, labels } = testDigits(1, 5)
 console.log(JSON.stringify({ images: images.arraySync(), labels: labels.argMax(1).arraySync() }))
