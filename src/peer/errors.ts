@@ -129,7 +129,7 @@ export const peerSentences: Sentences<PeerProblem> = {
     `The swarm of ${peer} already has all its members. Its founder must start a new one to admit more.`,
   /** Warning: The swarm is full, so this peer waits for the members' votes. */
   PEER_NOT_A_MEMBER_YET: ({ self, needed }) =>
-    `The swarm has all its members, so this peer waits for their decision. To let it in, run at ${needed} of them: ${medoidCommand('members', 'add', self)}`,
+    `This peer is not a member yet, and waits until ${needed} members vote for it. Each of them runs the following command. To let this peer replace a member, they write "replace" and that member's name or id in place of "add": ${medoidCommand('members', 'add', self)}`,
   /**
    * The remaining places are reserved for other peers.
    *

@@ -2,6 +2,7 @@
 import { type AddedEngine, engineDirectory } from '../../model/engines/added-engines.ts'
 import { installEngine } from '../../model/engines/install-engine.ts'
 import { describeMissingSoftware, tensorflowNeeds } from '../../model/engines/missing-software.ts'
+import { medoidCommand } from '../../util/shell-command.ts'
 
 /** @throws MODEL_ENGINE_NOT_ADDED */
 export async function install(
@@ -14,5 +15,5 @@ export async function install(
   const missing = describeMissingSoftware(engine)
   if (missing !== undefined) print(`warning: ${missing}.`)
   if (engine === 'tensorflow') print(`It needs ${tensorflowNeeds}.`)
-  print(`Check it with: medoid doctor --backend ${engine}`)
+  print(`Check it with: ${medoidCommand('doctor', '--backend', engine)}`)
 }

@@ -124,11 +124,14 @@ export async function openMemberNames(
   return { signed: book.signed, hear: (one) => book.add(one) && update() }
 }
 
-/** Writes each known name before its peer id, unless the id is part of an address. */
+/** The arguments of a suggested command reach to the end of its clause. */
+const suggestedCommand = /\bmedoid'? (?:members|up|init|study|doctor) .*?(?=[.,;:] |$)/
+const peerOutsideAddress = /(?<!\/)\b12D3KooW\w{44}/
+const commandOrPeer = new RegExp(`${suggestedCommand.source}|${peerOutsideAddress.source}`, 'gm')
+
+/** Writes each known name before its peer id, but leaves addresses and commands as users must paste them. */
 export function withNames(text: string, names: ReadonlyMap<PeerId, string>): string {
-  return text.replace(/(?<!\/|members remove )\b12D3KooW\w{44}/g, (peer) =>
-    names.has(peer) ? `${names.get(peer)} (${peer})` : peer,
-  )
+  return text.replace(commandOrPeer, (match) => (names.has(match) ? `${names.get(match)} (${match})` : match))
 }
 
 /** Returns a log that names members in its messages, and adds the field `name` to a field with a member's id. */
