@@ -6,7 +6,7 @@ export const findingAdvice = {
   FINDING_OVERSIZED:
     "An attack can cause this, but so can a mistake or unusual data. Compare its learning rate, its optimiser steps per round, its labels and its units with the others'.",
   FINDING_LEFT_OUT:
-    'This accuses nobody: it may be honest, and the victim of attackers that crowd out its updates. Its data may also differ, so compare labels and units with its operator.',
+    "Ask its operator to compare labels, units and learning rate with the others'. If you distrust the member, vote to replace it. This finding proves no attack: the member may be honest, with data that differ, or the victim of attackers that crowd out its updates.",
   FINDING_REPORTED:
     'Ask its operator, whose medoid status has the evidence. The member may be honest: an attack by others can cause this too.',
   FINDING_ATTACKER: 'This command removes it, and needs no other vote unless this peer has restarted since:',
@@ -20,8 +20,12 @@ export const remedyForUnusualData = {
     "If this site's data just differ from the others', use a personalised model, which --baseline or --personalise trains.",
 } as const
 
-/** Findings are stored as text, and those of earlier releases share only the first words with today's advice. */
-const openings = Object.values(findingAdvice).map((advice) => advice.split(/\W/, 3).join(' '))
+/** Findings are stored as text, and those of earlier releases share at most the first words with today's advice. */
+const earlierOpening = 'This accuses nobody'
+const openings = [
+  earlierOpening,
+  ...Object.values(findingAdvice).map((advice) => advice.split(/\W/, 3).join(' ')),
+]
 const adviceToEnd = new RegExp(`\\. (?:${openings.join('|')}).*`, 's')
 
 /** Words a finding about a rehearsal's attacker, which has no operator to ask and need not be removed. */

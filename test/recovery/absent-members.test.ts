@@ -52,7 +52,7 @@ test('three of four start after one wait, wait no more, and sign who was absent'
     const absent = [swarm.at(3).id]
     const attendance = { absentAtStart: absent, absentThroughout: absent, toleratedAttackers: 0 }
     const text =
-      'Riga took part in no round; absent members count towards f = 1, so the run could still tolerate no attacker'
+      'Riga took part in no round; absent members count towards f = 1, so the run tolerated no attacker while they were away'
     for (const machine of present) {
       assert.deepEqual(statusOf(machine).attendance, attendance)
       assert.deepEqual(attendanceLines(statusOf(machine), ''), [text])

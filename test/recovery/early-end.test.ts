@@ -32,7 +32,10 @@ test('a majority ends the run with the current round, and fewer members do not',
   play(async (swarm) => {
     // Without momentum, the weight shows how many rounds have trained.
     const [a, b, c, d] = await gather(swarm, { agreement: { serverOptimiser: 'none' } })
-    assert.match(await a.members('end'), /^1 of 3 members want to end the run; run .* at 2 more/)
+    assert.match(
+      await a.members('end'),
+      /^1 of 3 members want to end the run; run at 2 more: .*members end$/m,
+    )
     await b.members('end')
     await swarm.learnTogether(swarm.machines)
     assert.match(await d.members(), /2 of 3 members want to end the run/)

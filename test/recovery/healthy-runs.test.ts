@@ -20,8 +20,8 @@ test('a restart under LEARN counts towards f, and the logs stay quiet', () =>
     const logs = all.map(({ life }) => life.log).join('\n')
     assert.deepEqual(logs.match(/^(?!.*\bdebug\b).*(?:UNPROVEN|MESH_|edition).*/gim), null)
     const shown = formatStatus('here', statusOf(founder)).join('\n')
-    assert.doesNotMatch(shown, /did not hold/)
-    assert.match(shown, /covers the \d+ exchanges with absent members, if .* at most f = 1/)
+    assert.doesNotMatch(shown, /did not hold|late member/)
+    assert.match(shown, /without an absent member in \d+ exchanges.*\n +The proof covers .* at most 1 member/)
   }))
 
 test('a proven equivocator that misses the closing agreement is not taken for an honest member', () =>

@@ -154,7 +154,7 @@ function formatEnding({ ending }: DaemonStatus): string[] {
   if (step !== undefined) return [`decided: the run ends with round ${step}`]
   const count = `${voters.length} of ${needed} members want to end the run`
   if (unable.length > 0) return [count, cannotEndWith(unable).message]
-  const next = `run ${medoidCommand('members', 'end')} at ${needed - voters.length} more`
+  const next = `run at ${needed - voters.length} more: ${medoidCommand('members', 'end')}`
   return [`${count}; ${voters.length < needed ? next : 'it ends after the current round'}`]
 }
 
@@ -218,12 +218,12 @@ function studyNote(data: string, words: readonly string[]): string[] {
 function formatAnswer(answer: ChangeAnswer, data: string): string[] {
   const { id, standing, outsideProof = true, isDecided, signed, needed } = answer
   const proof = `the new roster: ${shortStanding(standing, outsideProof)}`
-  if (isDecided) return [proof, 'decided: it holds from now on']
+  if (isDecided) return ['decided: it holds from now on', proof]
   return [
-    proof,
     describeNeededVotes(needed),
     `${signed} of ${needed} members want this; run the same command at ${needed - signed} more`,
     `to take this vote back: ${medoidCommand('members', 'withdraw', id, '--data', data)}`,
+    proof,
   ]
 }
 

@@ -1,4 +1,5 @@
 /** `medoid status`: shows the status of the peers that run on this machine, or else their last one. */
+
 import { existsSync, readdirSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { join } from 'node:path'
@@ -16,6 +17,7 @@ import {
   viewFormerMembers,
   vouchText,
 } from '../../dashboard/member-view.ts'
+import { missingNotes, missingSentences } from '../../dashboard/missing-text.ts'
 import { privacyText } from '../../dashboard/privacy-text.ts'
 import { isRestored } from '../../model/trainer/ways-back.ts'
 import { formatInvitation } from '../../peer/network/invitation.ts'
@@ -161,9 +163,9 @@ export function formatStatus(directory: string, status: ShownStatus, all = false
     `swarm      ${swarm.name} ${swarm.id}`,
     `settings   ${swarmLine(swarm)}, ${describeModel(swarm.model)}`,
     ...(status.role === undefined ? [] : [`role       ${status.role}`]),
-    `proof      ${shortStanding(status.standing, status.outsideProof)}`,
-    ...quorumText(status),
     ...attendanceLines(status, 'absent     ', isBrief),
+    ...underLabel('missing    ', missingSentences(missingNotes(status))),
+    `proof      ${shortStanding(status.standing, status.outsideProof)}`,
     ...(privacy ? [`privacy    ${privacyText(privacy)}`, `ledger     ${privacy.ledger}`] : []),
     ...(status.isSpendingUnconfirmed
       ? ['           that ledger is missing, damaged or outdated here, so more may have been spent']
@@ -300,30 +302,8 @@ function linkText(
 function spreadText({ before, after, unproven, exchanges }: NonNullable<DaemonStatus['model']>): string {
   const spreads = [before, ...(after === undefined ? [] : [after])].map((spread) => spread.toPrecision(3))
   const noun = exchanges.length === 1 ? 'exchange' : 'exchanges'
-  const label = unproven === 0 ? [] : [`beyond the proof in ${unproven} of ${exchanges.length} ${noun}`]
+  const label = unproven === 0 ? [] : [`a member was late in ${unproven} of ${exchanges.length} ${noun}`]
   return [spreads.join(' -> '), ...label].join(', ')
-}
-
-/** Returns lines that say how missing members and vectors have affected the proven guarantee. */
-function quorumText(status: DaemonStatus): string[] {
-  const { swarm, quorum, unprovenRounds, exchangesWithAbsences, outsideProof } = status
-  if (outsideProof) return []
-  const condition = `the missing members and the attackers together were at most f = ${swarm.f}`
-  return [
-    ...(quorum === undefined || quorum.lapses === 0
-      ? []
-      : [
-          `           ${quorum.met ? 'holds again' : 'does not hold now'}: too few members were connected ${quorum.lapses} times`,
-        ]),
-    ...(unprovenRounds === 0
-      ? []
-      : [
-          `           did not hold in ${unprovenRounds} exchanges, which missed too many vectors, unless ${condition}`,
-        ]),
-    ...(exchangesWithAbsences === undefined
-      ? []
-      : [`           covers the ${exchangesWithAbsences} exchanges with absent members, if ${condition}`]),
-  ]
 }
 
 /**

@@ -93,11 +93,12 @@ export class AttendanceKeeper {
     const absent = await waitForMembers(waiting)
     await file.update({ observed: startingWithout(absent, history) })
     notes.send()
+    const wasAdded = !membership.signed.roster.members.some(({ peer }) => peer === self)
     if (this.isLatecomer) log.info('the run has started without this member, which joins it now')
     else if (absent.length === 0)
       log.info('the swarm is complete', { members: members.length, role: tracker.role })
+    else if (wasAdded) log.info('the members have admitted this peer, which joins their run now')
     else log.info('starting without some members, which may join later', { absent: absent.join(',') })
-    const wasAdded = !membership.signed.roster.members.some(({ peer }) => peer === self)
     await waitForFollowers(waiting, () => wasAdded || this.isLatecomer)
   }
 

@@ -2,9 +2,11 @@
 import type { ComponentChildren } from 'preact'
 import type { ShownVerdict } from '../../status/run-content.ts'
 import { describeModel, formatBytes, formatDuration, shownStep } from '../../util/format.ts'
+import { toleranceText } from '../attendance-text.ts'
 import { inTraining, withoutAliases } from '../figures.ts'
 import { listMembers, maxListedMembers } from '../large-swarm.ts'
-import { countTimes, hasLeft, listNames, vouchText } from '../member-view.ts'
+import { hasLeft, listNames, vouchText } from '../member-view.ts'
+import { missingNotes, missingSentences } from '../missing-text.ts'
 import { meanRoundMs } from '../round-time.ts'
 import { resultsTable } from '../site-results.ts'
 import type { SwarmView } from '../swarm-view.ts'
@@ -62,9 +64,7 @@ export function Swarm({ swarm, curves, badge, isRunning, pausesMs }: SwarmProps)
             </span>
           )}
           {tolerated !== undefined && (
-            <span class="tolerance">
-              {tolerated || 'no'} {tolerated > 1 ? 'attackers' : 'attacker'} tolerated
-            </span>
+            <span class="tolerance">{toleranceText(tolerated, status.swarm.f)}</span>
           )}
         </KeyFigure>
       </section>
@@ -240,28 +240,20 @@ function whatIsProven(protocol: string): string {
 }
 
 function Proof({ swarm: { status } }: Pick<SwarmProps, 'swarm'>) {
-  const { swarm, standing, outsideProof, quorum, unprovenRounds, exchangesWithAbsences } = status
-  const gaps = outsideProof
+  const { swarm, standing, outsideProof } = status
+  const notes = missingNotes(status)
+  const urgent = outsideProof
     ? ['Nothing is proven for this swarm.']
-    : [
-        ...(quorum?.met === false ? ['The proof does not hold now.'] : []),
-        ...(quorum?.lapses ? [`Too few members were connected ${countTimes(quorum.lapses)}.`] : []),
-        ...(unprovenRounds > 0
-          ? [
-              `Too many updates were missing ${countTimes(unprovenRounds)}. The proof then holds only if the late members count among the faulty ones.`,
-            ]
-          : []),
-      ]
+    : missingSentences(notes.filter(({ isUrgent }) => isUrgent))
+  const earlier = missingSentences(notes.filter(({ isUrgent }) => !isUrgent))
   return (
     <Card title="What is proven?" width="narrow">
-      {gaps.length > 0 && <p class="warning">{gaps.join(' ')}</p>}
+      {urgent.length > 0 && <p class="warning">{urgent.join(' ')}</p>}
+      {earlier.length > 0 && <p>{earlier.join(' ')}</p>}
       <p>
         The swarm is set up for {swarm.f === 0 ? 'no' : `at most ${swarm.f}`} faulty or attacking{' '}
         {swarm.f > 1 ? 'members' : 'member'} among {swarm.n}. {!outsideProof && whatIsProven(swarm.protocol)}
       </p>
-      {exchangesWithAbsences !== undefined && (
-        <p>Absent members counted among the faulty ones {countTimes(exchangesWithAbsences)}.</p>
-      )}
       <details>
         <summary class="note">Technical details</summary>
         <p>{standing}</p>

@@ -9,6 +9,7 @@ import { daemonError } from '../../../../src/daemon/errors.ts'
 import { findingError } from '../../../../src/daemon/status/errors.ts'
 import { viewSwarm } from '../../../../src/dashboard/swarm-view.ts'
 import { ScriptWarnings } from '../../../../src/model/trainer/script-warnings.ts'
+import { asStaged } from '../../../../src/status/finding-advice.ts'
 import { silentLog } from '../../../../src/util/log.ts'
 import { sampleSwarm, statusOf } from '../../dashboard/sample-swarm.ts'
 
@@ -135,6 +136,11 @@ test("a member's own finding stands for the others' lines about it", () => {
   }))
   const lines = resultLines({ ...report, peers }).filter((line) => line.includes('FINDING'))
   assert.deepEqual(lines, ['peer 2: warning: FINDING of 1'])
+})
+
+test('the advice of a finding that an earlier release has stored is replaced too', () => {
+  const stored = 'The member got no weight. This accuses nobody: it may be honest.'
+  assert.equal(asStaged(stored), 'The member got no weight. Its attack is staged.')
 })
 
 test('a finding about a staged attacker gives no advice', () => {

@@ -25,16 +25,17 @@ test('a single exchange shows its spread, and several also show the spread after
   assert.match(lineOf(proven, 'shrinking'), /^shrinking {2}0 of 7 agreements /)
 })
 
-test('unproven rounds are marked in the line of the guarantee and in that of the spread', async () => {
+test('late members are reported with advice, and only then with what the proof covers', async () => {
   const calm = await linesAfter('practical')
-  assert.ok(!calm.some((line) => line.includes('beyond the proof in') || line.includes('did not hold')))
+  assert.ok(!calm.some((line) => /was late|^missing/.test(line)))
   const lines = await linesAfter('practical', [() => {}])
-  assert.match(lineOf(lines, 'models'), /, beyond the proof in 1 of 1 exchange$/)
-  const proof = lines.findIndex((line) => line.startsWith('proof'))
+  assert.match(lineOf(lines, 'models'), /, a member was late in 1 of 1 exchange$/)
+  const missing = lineOf(lines, 'missing')
   assert.match(
-    lines[proof + 1] ?? '',
-    /^ +did not hold in 8 exchanges, which missed too many vectors, unless .* at most f = 1$/,
+    missing,
+    /^missing +Training went on without a late member in 8 exchanges\. .*check its machine/,
   )
+  assert.match(lines[lines.indexOf(missing) + 1] ?? '', /^ +The proof covers .* only if at most 1 member was/)
 })
 
 test('the line of the rounds says what it counts, once there is anything to count', async () => {

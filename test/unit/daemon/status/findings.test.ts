@@ -239,7 +239,7 @@ test('a finding that an attack can cause at an honest member says so', () => {
   const { train, measure, checks, log } = member([0.9, 0.9])
   checks.get('c')?.codes.push('FINDING_EXCHANGED')
   train('b', Array(10).fill(1), 'ignored')
-  assert.match(log.join(), /LEFT_OUT.*accuses nobody.*victim/)
+  assert.match(log.join(), /LEFT_OUT.*Ask its operator.*proves no attack.*victim/)
   assert.deepEqual(
     log.splice(0).map((line) => /^FINDING_(\w+).*may be honest/.exec(line)?.[1]),
     ['REPORTED', 'LEFT_OUT'],

@@ -39,7 +39,7 @@ test('the log says when too many members are disconnected, and when enough have 
   }
   await clock.until(watch())
   assert.deepEqual(written, [
-    `warn  DAEMON_TOO_FEW_PRESENT 2 of 4 members with the role peer are disconnected, and at most 1 may be. Until 1 of them return, the proven guarantee does not hold.`,
+    `warn  DAEMON_TOO_FEW_PRESENT 2 of 4 members with the role peer are disconnected, and at most 1 may be. Ask their operators to check their daemons and their networks. The proof does not hold until 1 of them is back.`,
     'info  enough members are connected again for the guarantee',
   ])
   assert.deepEqual(met, [
