@@ -23,7 +23,10 @@ export function nextAfterDemo(rule: string): string[] {
     rule === 'average'
       ? ['try the default defence', ['demo']]
       : ['try plain averaging', ['demo', ...undefended]],
-    ['create a swarm for your own training script', ['init', 'swarm.yaml', '--script']],
+    [
+      'train your own script under LEARN, as the tutorial docs/start/typescript.md shows',
+      ['init', 'swarm.yaml', '--script', '--learn', 'mda'],
+    ],
   )
 }
 

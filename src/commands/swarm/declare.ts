@@ -141,10 +141,10 @@ export function declareInit(program: Command, { print }: CommandContext): void {
       list,
     )
     .addOption(
-      learnOption('use the protocol LEARN with this rule, and as many members as that needs', [
-        'rule',
-        'from',
-      ]),
+      learnOption(
+        'use the protocol LEARN with this rule, as the tutorials do, and as many members as that needs; otherwise the swarm uses the default protocol',
+        ['rule', 'from'],
+      ),
     )
     .option(
       '--round-limit <time>',
@@ -160,10 +160,11 @@ export function declareInit(program: Command, { print }: CommandContext): void {
     .addHelpText(
       'after',
       examples(
+        'medoid init swarm.yaml --script --learn mda',
+        'medoid init swarm.yaml --script --learn mda --admit ID2,ID3,ID4,ID5',
         'medoid init swarm.yaml',
         'medoid init swarm.yaml --script --admit ID2,ID3,ID4',
         'medoid init swarm.yaml --script --round-limit 3h',
-        'medoid init swarm.yaml --script --learn mda',
         'medoid init swarm.yaml --set n=7 --set f=2',
         'medoid init swarm.yaml --private --records 2000 --facts facts.yaml',
       ),
@@ -559,7 +560,7 @@ export function declareDemo(program: Command, { screen, signal }: CommandContext
       .addOption(
         learnOption(
           'use the protocol LEARN with this rule; the defaults are then 1 attacker, as many peers as that needs, and 200 rounds',
-          ['rule', 'modelRule', 'private', 'epsilon'],
+          ['rule', 'modelRule'],
         ),
       )
       .option('--private', 'train with differential privacy, a smaller model and the rule history')
@@ -575,6 +576,11 @@ export function declareDemo(program: Command, { screen, signal }: CommandContext
       .option(
         '--intro',
         'a short run of --learn mda, as in npm start; like --quick if another option needs the default protocol',
+      )
+      .option(
+        '--intro-steps <steps>',
+        'training rounds of --intro under LEARN; --steps takes precedence (default: 70)',
+        wholeNumber,
       )
       .addOption(new Option('--model <model>', 'model to train').choices(modelChoices).default('mlp'))
       .option(
@@ -595,6 +601,10 @@ export function declareDemo(program: Command, { screen, signal }: CommandContext
       ),
     )
     .action(async (flags: DemoFlags, command: Command) => {
+      if (flags.learn !== undefined && (flags.private || flags.epsilon !== undefined)) {
+        const { privateLearnError } = await import('./private-learn.ts')
+        throw privateLearnError(program.args, flags.private ? '--private' : '--epsilon')
+      }
       const { demo, withIntroDefaults, withLearnSizes, withPrivateDefaults, withQuickRounds } = await import(
         './demo.ts'
       )

@@ -28,6 +28,8 @@ export interface DemoFlags extends RehearsalFlags {
   readonly steps: number
   readonly quick?: boolean
   readonly intro?: boolean
+  /** The rounds of `intro`, if it selects LEARN. */
+  readonly introSteps?: number
   readonly model: ModelName | typeof privateMnistModel
   readonly seed: number
   /** Selects the protocol LEARN with this rule, in place of `rule` and `modelRule`. */
@@ -61,7 +63,7 @@ export function withLearnSizes(flags: DemoFlags, isDefault: (option: string) => 
 }
 
 /** Enough for an accuracy of about 0.9, in the time that `--quick` takes. */
-const introSteps = 70
+const defaultIntroSteps = 70
 
 /** Chooses LEARN with MDA, unless the user has chosen a protocol, or an option that works only under the default one. */
 export function withIntroDefaults(flags: DemoFlags, isDefault: (option: string) => boolean): DemoFlags {
@@ -73,7 +75,7 @@ export function withIntroDefaults(flags: DemoFlags, isDefault: (option: string) 
 
   const learn = {
     ...withLearnSizes({ ...quick, learn: 'mda' }, isDefault),
-    ...(isDefault('steps') && { steps: introSteps }),
+    ...(isDefault('steps') && { steps: flags.introSteps ?? defaultIntroSteps }),
   }
   const hasEnoughPeers = learn.peers >= learnMembers('mda', [`f=${learn.byzantine}`])
   return hasEnoughPeers && (isDefault('attack') || stagesAllAttacks(learn)) ? learn : quick

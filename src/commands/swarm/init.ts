@@ -65,6 +65,7 @@ import {
 } from './defaults/private-defaults.ts'
 import { statisticsDefaults } from './defaults/statistics-defaults.ts'
 import { readFactsFile } from './facts-file.ts'
+import { learnHint } from './learn-hint.ts'
 import { shareOfMnist } from './privacy-forecast.ts'
 import {
   continuedSettings,
@@ -221,6 +222,10 @@ export async function init({ file, set, ...flags }: InitFlags, print: (line: str
     )
   const datasets = Array.from({ length: settings.n }, () => dataset).flat()
   const rehearse = medoidCommand('rehearse', '--swarm', file, ...datasets, ...code)
+  if (leavesProtocolOpen(assignments, flags)) {
+    const planUnder = (learn: LearnRule) => newSwarm(withFlagDefaults(assignments, { ...flags, learn }))
+    for (const line of learnHint({ ...flags, file, set }, planUnder)) print(line)
+  }
   if (standing !== 'proven' || missing.length > 0) print(`next         ${medoidCommand('check', file)}`)
   else if (settings.privacy === undefined) {
     // Programs take the command of `up` from the line `next`, so the rehearsal has a label of its own.
@@ -235,6 +240,15 @@ export async function init({ file, set, ...flags }: InitFlags, print: (line: str
   }
   if (settings.task.data === 'mnist' && trainer.length === 0)
     print('             with your own script, add --trainer COMMAND; init --script writes a file for that')
+}
+
+/** Whether the swarm has the default protocol only because the founder has asked for nothing else. */
+function leavesProtocolOpen(
+  assignments: readonly string[],
+  { learn, from }: Pick<InitFlags, 'learn' | 'from'>,
+): boolean {
+  const hasChosen = assignments.some((text) => /^(?:agreement|synchrony\.policy|privacy)[.=]/.test(text))
+  return learn === undefined && from === undefined && !hasChosen
 }
 
 type InitFileFlags = Pick<InitFlags, 'script' | 'allSettings' | 'brief'>

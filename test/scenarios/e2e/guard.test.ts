@@ -46,6 +46,7 @@ test('what makes no sense is a usage error with a code, and no stack trace', asy
     [['init', 'swarm.yaml', '--set', 'n=0'], /^SWARM_BAD_VALUE: n is 0 /],
     [['init', 'swarm.yaml', '--set', 'n'], /^COMMAND_BAD_OPTION: /],
     [['demo', '--rule', 'krumm'], /^GAR_UNKNOWN_RULE: /],
+    [['demo', '--learn', 'mda', '--private'], /^COMMAND_CONFLICT: .* Run: .*medoid demo --private$/m],
     [['demo', '--steps', 'many'], /whole number/],
     [['demo', '--byzantine', '7', '--rule', 'average', '--model-rule', 'average'], /^COMMAND_BAD_OPTION: /],
     [['dance'], /unknown command/],
