@@ -32,6 +32,7 @@ const writtenPages = [
   'PROOFS',
   'install',
   'start/typescript',
+  'start/deployment',
   'start/python',
   ...guides.map((name) => `guides/${name}`),
   'concepts',

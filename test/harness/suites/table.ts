@@ -15,7 +15,7 @@
  * - unit, operator, replay: python3; unit also git, and setpriv if root runs it;
  * - python, webgpu, package: micromamba;
  * - e2e, package: zsh;
- * - hosts, chaos: iproute2, nftables, strace, python3;
+ * - hosts, chaos: iproute2, nftables, strace, python3; hosts also the npm registry;
  * - cuda, tensorflow: pip, gcc, g++, binutils, micromamba.
  */
 
@@ -264,6 +264,9 @@ export const table: readonly Row[] = [
   row('rest', 'package', 'node --test-reporter=spec "$@"', { 'test/scenarios/package/tutorial.ts': 150 }),
   row('rest', 'replay', replay, { 'test/releases/replay.ts': 280 }),
   row('rest', 'hosts', 'node "$@"', { 'test/scenarios/hosts/{any-network,isolation}.ts': 90 }),
+  row('rest', 'hosts', 'node --test-reporter=spec "$@"', {
+    'test/scenarios/hosts/deployment-tutorial.ts': 110,
+  }),
 
   // `npm run test:long` has the full form of these searches.
   row('rest', 'chaos', 'node "$@" --minutes 3 --seed 94 --members 5', {
@@ -325,7 +328,7 @@ export const nightly: Readonly<Record<string, readonly string[]>> = {
     'test/scenarios/e2e/{script-results,side-tasks,sites,stress,study-rehearsal,support,waiting}.test.ts',
     'test/scenarios/e2e/{loaded-statistics,sparse-columns}.test.ts',
     'test/scenarios/e2e/private/{messages,rehearsal,study-votes}.test.ts',
-    'test/scenarios/tutorials/library.test.ts',
+    'test/scenarios/{tutorials/library.test,hosts/deployment-tutorial}.ts',
     'test/unit/study/{channel,missed-runs,restored-founder,supervisors,membership/dishonest-founder}.test.ts',
   ],
   'further accidents and attacks in virtual time': [

@@ -71,13 +71,27 @@ test('a new project trains a TensorFlow.js model under attack, and the loaded mo
   assert.ok(robust > 0.7 && averaged < 0.5, printed)
   assert.ok(existsSync(join(folder, 'digits/results/accuracy.svg')))
 
-  assert.match(printed, /^Training on the backend webgpu$/m)
+  assert.match(printed, /^Training on partition 1, with the backend webgpu$/m)
   assert.match(printed, /^medoid: warning: WebGPU computes on the CPU, with the adapter llvmpipe/m)
   assert.ok(onWebgpu > 0.7, printed)
   // Rounding may decide a close prediction differently.
   assert.ok(Math.abs(correctOnWebgpu - correct) <= 1, printed)
 
   const project = join(folder, 'digits')
+  await t.test('git stages only the sources of the project', async () => {
+    const git = (...words: string[]) => promisify(execFile)('git', words, { cwd: project })
+    await git('init')
+    const { stdout } = await git('ls-files', '--others', '--exclude-standard')
+    const isSource = (file: string) => /^(?:[\w-]+\.(?:ts|yaml|json)|\.gitignore)$/.test(file)
+    assert.deepEqual(
+      stdout
+        .trim()
+        .split('\n')
+        .filter((file) => !isSource(file)),
+      [],
+    )
+  })
+
   await cp(join(import.meta.dirname, 'programs'), project, { recursive: true })
   const node = (...words: string[]) => promisify(execFile)(process.execPath, words, { cwd: project })
 

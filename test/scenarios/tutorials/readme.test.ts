@@ -17,12 +17,9 @@ test("CI runs the README's first two commands", () => {
   assert.match(readFileSync(join(root, '.ci/run'), 'utf8'), /^[^#\n]*npm start\b.*^[^#\n]*npm test\b/ms)
 })
 
-test("its other commands are all of the tutorial's, but for training alone and on a GPU", () => {
-  const isOptional = (code: string) => code === 'node train.ts\n' || code.includes('node --import')
-  assert.deepEqual(
-    commandsIn(road),
-    commandsIn(tutorial).filter((code) => !isOptional(code)),
-  )
+test("its other commands are all of the tutorial's, but for git's ignore file, and training alone and on a GPU", () => {
+  const isNeeded = (code: string) => !/^node train\.ts$|node --import|> \.gitignore$/m.test(code)
+  assert.deepEqual(commandsIn(road).filter(isNeeded), commandsIn(tutorial).filter(isNeeded))
 })
 
 test("its programs are parts of the tutorial's files", () => {
