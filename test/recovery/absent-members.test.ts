@@ -145,7 +145,7 @@ test('a latecomer that only dials out joins through another member while the fou
     for (const machine of [late, swarm.at(1)])
       assert.match(
         `${attendanceLines(statusOf(machine), '')}`,
-        /^Riga missed the start and joined later; .* no attacker$/,
+        /^Riga missed the start and joined later; .* no attacker while they were away$/,
       )
   }))
 

@@ -63,7 +63,10 @@ test(
 
     const riga = up('Riga', 900, ...(await bern.invitation()))
     for (const site of [bern, oslo, riga])
-      assert.match(await site.succeeds(), /^absent +Riga missed the start and joined later; .* no attacker$/m)
+      assert.match(
+        await site.succeeds(),
+        /^absent +Riga missed the start and joined later; .* no attacker while they were away$/m,
+      )
     const read = (site: string, name: string) => readFile(file(site, name))
     for (const name of ['medoid-statistics.json', 'first-model.bin'])
       assert.deepEqual(await read('Riga', name), await read('Rome', name))

@@ -23,7 +23,10 @@ test('the view groups the members that need attention, and does not count absent
       '2 missed many rounds',
     ],
   )
-  assert.match(`${view?.attendance}`, /Oslo University took part in no round; .* still tolerate 9 attackers$/)
+  assert.match(
+    `${view?.attendance}`,
+    /Oslo University took part in no round; .* tolerated 9 attackers while they were away$/,
+  )
 })
 
 test('a wild claim does not move the median, and a round that few have reported is not drawn yet', () => {
