@@ -1,6 +1,8 @@
 /**
  * A trainer whose weights count the rounds, at speeds from 1 down to 0.001. It has enough of them to be quantised. It
  * prints the counts of every model that it receives, and trains slowly while the file `slow` exists.
+ *
+ * With `--on-levels`, every update lies on the levels of 4 bits, so that rounding at random leaves it exact.
  */
 import { existsSync, openSync, readSync, writeSync } from 'node:fs'
 import { connect } from 'node:net'
@@ -9,7 +11,11 @@ import { setTimeout } from 'node:timers/promises'
 
 const dimension = 12_000
 const slowRoundMs = 700
-const speedOf = (k: number): number => 10 ** ((-3 * k) / dimension)
+const anySpeed = (k: number): number => 10 ** ((-3 * k) / dimension)
+
+/** A block of 256 values has 1 to 7 times a power of two, which is then its scale. Sums of these are exact in float32. */
+const speedOnLevel = (k: number): number => (1 + (k % 7)) * 2 ** -(3 + (Math.floor(k / 256) % 8))
+const speedOf = process.argv.includes('--on-levels') ? speedOnLevel : anySpeed
 
 const model = new Float32Array(dimension)
 const socket = connect(process.env.MEDOID_SOCKET ?? '')

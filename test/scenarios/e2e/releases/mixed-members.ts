@@ -40,6 +40,14 @@ const knowsLearnOption = !['0.5.0', '0.6.0'].includes(version)
 const withoutMomentum = knowsCommitments ? ['agreement.serverOptimiser=none'] : []
 const plainLearn = ['--learn', 'median', ...setFlags(['training.scriptMomentum=0'])]
 
+/**
+ * By how many rounds quantisation may move a weight.
+ *
+ * Local steps correct each rounding error in the next round. LEARN's errors add up, so its trainer sends updates that 4 bits
+ * hold exactly. Only its last round is then rounded, with 8 bits: by under 1/127 of a speed 7 times the smallest.
+ */
+const maxError = { localSteps: 1, learn: 7 / 127 }
+
 const cases: Readonly<Record<string, Case>> = {
   'all four members upgrade': { n: 4, f: 1, old: [] },
   'one of four stays': { n: 4, f: 1, old: [3] },
@@ -87,7 +95,7 @@ for (const [name, { n, f, old, isFresh, isLearn }] of Object.entries(cases).filt
     const settings = [`f=${f}`, 'training.steps=80', 'limits.inlineBytes=1024']
     const protocol = isLearn ? plainLearn : setFlags(withoutMomentum)
     const init = ['--script', ...setFlags(settings), ...protocol]
-    const up = ['--trainer', trainer, '--threads', '1', '--no-baseline']
+    const up = ['--trainer', isLearn ? `${trainer} --on-levels` : trainer, '--threads', '1', '--no-baseline']
     const cli = isFresh ? current : earlier
     await using swarm = new RestartableSwarm({ directory: directory.path, cli, n, init, up })
     const upgraded = swarm.members.filter((member) => !old.includes(member))
@@ -127,7 +135,8 @@ for (const [name, { n, f, old, isFresh, isLearn }] of Object.entries(cases).filt
     assert.equal(ends.length, n)
     for (const { least, median, most } of ends) {
       assert.ok(Math.abs(median - rounds) < 0.25, 'the model has the training of every completed round')
-      assert.ok(least > rounds - 1 && most < rounds + 1, 'quantisation moves no weight by a whole round')
+      const error = Math.max(rounds - least, most - rounds)
+      assert.ok(error < maxError[isLearn ? 'learn' : 'localSteps'], `a weight is ${error} rounds off`)
     }
     for (const member of swarm.members)
       await assertVerifies(old.includes(member) ? current : earlier, swarm.dataOf(member))
