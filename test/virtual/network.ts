@@ -9,8 +9,11 @@ const retransmitMs = 200
 /** On a limited link, the sockets of a host take turns with pieces of this size. */
 const segmentBytes = 4_096
 
-/** Pings, notes and announcements are shorter writes. Beside a large model, they are negligible. */
-const minBulkBytes = 2_048
+/**
+ * Pings, notes and announcements are shorter writes. Beside a large model, they are negligible. So are gossipsub's lists of
+ * message ids, which reach 3 kB among eight members. But on a limited link, a download's window can be as small as those.
+ */
+const minBulkBytes = { limited: 2_048, unlimited: 4_096 }
 
 /** The path of a Unix socket, a port, or the options of `connect` and `listen`. */
 export type Address = string | number | { readonly host?: string; readonly port?: number }
@@ -177,9 +180,11 @@ class VirtualSocket extends Duplex {
 
   /** Only a limited link lets writes queue up. */
   override _writev(writes: { chunk: Buffer }[], done: () => void): void {
-    for (const { chunk } of writes) if (chunk.length < minBulkBytes) this.#shortBytes += chunk.length
+    const isLimited = Number.isFinite(this.#network.bytesPerMs)
+    const minBytes = minBulkBytes[isLimited ? 'limited' : 'unlimited']
+    for (const { chunk } of writes) if (chunk.length < minBytes) this.#shortBytes += chunk.length
     const bytes = Buffer.concat(writes.map(({ chunk }) => chunk))
-    if (Number.isFinite(this.#network.bytesPerMs)) this.#upload(bytes, done)
+    if (isLimited) this.#upload(bytes, done)
     else {
       this.#addToPacket(bytes)
       done()
