@@ -4,6 +4,25 @@ import type { SwarmInput } from '../../src/swarm-file/swarm-schema.ts'
 import type { Machine } from './machine.ts'
 import { deadlineMs, founding, type VirtualSwarm } from './swarm.ts'
 
+/** A new process has connected to everybody after this time, or else the product is at fault. */
+const maxConnectingMs = 500
+
+const hasLeft = ({ life }: Machine) => life.outcome === 'done' || life.log.includes('DAEMON_MEMBERS_MISSING')
+
+/**
+ * Starts `victim`. Returns false if one of `members` has left before all were connected to it. After short rounds, members
+ * do not wait for a disconnected one, and nobody can return to a run that has ended.
+ */
+export async function restartInTime(victim: Machine, members: readonly Machine[]): Promise<boolean> {
+  const others = members.filter((machine) => machine !== victim)
+  const isConnected = ({ status }: Machine) =>
+    status?.members.some(({ peer, connected }) => peer === victim.id && connected)
+
+  victim.start()
+  for (let ms = 0; ms < maxConnectingMs && !others.every(isConnected); ms += 5) await setTimeout(5)
+  return !others.some(hasLeft)
+}
+
 /** One member restarts. If f allows it, another one attacks or is lost for good. All others must finish. */
 export async function playEnding(
   swarm: VirtualSwarm,
@@ -28,13 +47,10 @@ export async function playEnding(
     await nearEnd(machine)
     machine.kill()
   }
-  /** Returns false if others have left in the meantime. Nobody can return to a run that has ended. */
   const restart = async () => {
     await lose(victim)
     await setTimeout(deadlineMs * random.uniform() ** 3)
-    victim.start()
-    await setTimeout(200)
-    return members.every(({ life }) => life.outcome !== 'done')
+    return restartInTime(victim, staying)
   }
   const isLosing = settings.f !== 0 && attack === undefined
   const [isInTime] = await Promise.all([restart(), isLosing && lose(swarm.at(-1))])

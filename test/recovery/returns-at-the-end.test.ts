@@ -1,0 +1,40 @@
+/** A member restarts just as the others end a run of short rounds, after which they wait for nobody that is disconnected. */
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { restartInTime } from '../virtual/ending.ts'
+import type { Machine } from '../virtual/machine.ts'
+import { returningSwarms } from '../virtual/schedule.ts'
+import { simulateDaemons, type VirtualSwarm } from '../virtual/swarm.ts'
+
+const steps = 9
+
+/** Kills a member in round 7, and returns when the founder has begun the last round, which takes 450 ms. */
+async function missLastRounds(swarm: VirtualSwarm) {
+  const members = await swarm.gather({ ...returningSwarms.monna, training: { steps } })
+  const [founder, away] = [swarm.at(0), swarm.at(1)]
+  const trains = ({ life }: Machine, round: number) => life.gradients.at(-1)?.step === round
+  for (const machine of members) machine.gradientMs = 450
+
+  await swarm.until(() => trains(away, 7))
+  away.kill()
+  await swarm.until(() => trains(founder, steps))
+  return { members, founder, away }
+}
+
+test('a member that is connected before the others finish gets the final model', () =>
+  simulateDaemons(114, async (swarm) => {
+    const { members, away } = await missLastRounds(swarm)
+    assert.equal(await restartInTime(away, members), true)
+    await swarm.finish()
+  }))
+
+test('a member that is still connecting when the others leave says so, and finishes once one of them starts again', () =>
+  simulateDaemons(114, async (swarm) => {
+    const { members, founder, away } = await missLastRounds(swarm)
+    await swarm.until(() => founder.status?.step === steps)
+    assert.equal(await restartInTime(away, members), false)
+
+    await swarm.until(() => away.life.log.includes('the run may have ended without this peer'))
+    founder.start()
+    await swarm.finish([away])
+  }))
