@@ -54,9 +54,18 @@ interface OpenExchange {
   awaited: readonly PeerId[]
 }
 
-/** Returns the members that have sent in more than one exchange of `step`, and so have closed it. */
-export async function findClosedMembers(mesh: Mesh, step: Step, parent: AbortSignal): Promise<PeerId[]> {
-  const senders: PeerId[] = []
+/**
+ * Returns the members that have sent in more than one exchange of `step`, and so have closed it.
+ *
+ * @param announced the sender of each message of `step` that the mesh has not downloaded
+ */
+export async function findClosedMembers(
+  mesh: Mesh,
+  step: Step,
+  announced: readonly PeerId[],
+  parent: AbortSignal,
+): Promise<PeerId[]> {
+  const senders = [...announced]
   await withChildSignal(parent, (signal) => {
     const read = async () => {
       for await (const { from } of mesh.listen({ step }, { signal })) senders.push(from)

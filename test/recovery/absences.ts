@@ -128,7 +128,7 @@ export async function runWithAbsences({ n, steps, momentum, attack, period }: Ab
         combine: undefined,
       }),
       // The exchange of models has brought the newest one.
-      postponed: { fetchFrom() {}, pause() {} },
+      postponed: { fetchFrom() {}, pause() {}, sendersOf: () => [] },
       transfer: async (model) => keeping(model),
       run: (mesh, { onAwaiting, start, signal }) =>
         protocol.run(mesh, learner, {

@@ -47,6 +47,8 @@ export interface StartRequest extends Omit<TransferRequest, 'wantedStep' | 'mayA
   readonly entry: EntryRequest
   /** Whether the others have taken the round before the earliest one without this member. */
   readonly hasMissedRound: boolean
+  /** Whether more than f members, this one included, publish nothing before `step`. The round before then lacks a quorum. */
+  readonly areManySkippingTo: (step: Step) => boolean
   /** Called as soon as this member knows from which round on it needs the others' updates. */
   readonly fetchUpdatesFrom: (step: Step) => void
 }
@@ -136,7 +138,7 @@ const maxAttempts = 3
 /** Returns undefined if this member must wait for the next round. */
 async function transferModel(
   own: StepModel,
-  { entry, hasMissedRound, fetchUpdatesFrom, isPatient, onMissing, signal }: StartRequest,
+  { entry, hasMissedRound, areManySkippingTo, fetchUpdatesFrom, isPatient, onMissing, signal }: StartRequest,
   { steps, transfer, chooseRound, exchangesModels }: StartOptions,
 ): Promise<Omit<Start, 'reason'> | undefined> {
   let { earliest } = entry
@@ -160,7 +162,10 @@ async function transferModel(
     const newest = own.step < steps ? resumption.model : own
     // Only the end of the protocol makes a model final.
     const model = newest.step < steps ? newest : { ...newest, step: steps - 1 }
-    const isBehind = isUnderWay || model.step >= step
+    const isRoundBeforeHeld = resumption.claims.some((claim) => claim.step >= step - 1)
+    // A round looks complete once its updates are announced, but a sender may have failed before its upload.
+    const isGivenUp = !isRoundBeforeHeld && areManySkippingTo(step)
+    const isBehind = (isUnderWay && !isGivenUp) || model.step >= step
     // Too few members hold the model before this round, but those would train from it. Once the round is skipped, they
     // choose a model like all others.
     const wouldSplit =

@@ -9,8 +9,8 @@ import { traitsOf } from '../../protocols/traits.ts'
 import { pausesInOutage } from '../../swarm-file/pausing.ts'
 import { type Log, logLineOf } from '../../util/log.ts'
 import { daemonError } from '../errors.ts'
+import { AnnouncedModels } from './announced-models.ts'
 import { ExchangedModels } from './exchanged-models.ts'
-import type { ModelHolders } from './model-holders.ts'
 import type { ModelSource } from './model-source.ts'
 import type { OtherMembers } from './other-members.ts'
 import type { OpenRecoveryOptions } from './recovery-inputs.ts'
@@ -38,7 +38,7 @@ export function createModelSource(
 
   return new VouchedModels({
     ...record.signers,
-    usual: createProtocolSource(options, rules, others.holders, log),
+    usual: createProtocolSource(options, rules, others, log),
     mesh,
     greeter: mesh.greeter,
     steps: swarm.settings.training.steps,
@@ -55,12 +55,12 @@ export function createModelSource(
 function createProtocolSource(
   { swarm, mesh, combine }: OpenRecoveryOptions,
   rules: RecoveryRules,
-  downloads: ModelHolders,
+  { holders: downloads, witnesses }: OtherMembers,
   log: Log,
 ): ModelSource {
   const { protocol, plan, settings } = swarm
   const { resultRole } = protocol
-  const { catchUp, keepsPositions } = traitsOf(protocol)
+  const { catchUp, keepsPositions, exchangesModels } = traitsOf(protocol)
   const common = { mesh, steps: settings.training.steps, f: maxAttackersByRole(protocol, plan.f)(resultRole) }
 
   const models = modelTagsOf(swarm)
@@ -80,7 +80,7 @@ function createProtocolSource(
   const quorum = usesCommitments(plan) ? quorums.forRule(fallbackRule.minimum(plan.f)) : minVectors(settings)
   const wait = { policy: settings.synchrony.policy, pauses: pausesInOutage(settings) }
 
-  return new ExchangedModels({
+  const delivered = new ExchangedModels({
     ...common,
     updates: quorums.forRound(wait, 2 * plan.f + 1),
     updateDecoder: protocol.describeUpdates?.(plan).decoder,
@@ -95,6 +95,9 @@ function createProtocolSource(
     // The guard has checked the setting only if the protocol uses it.
     rule: protocol.rules.includes('modelRule') ? plan.modelRule : fallbackRule,
   })
+  if (!exchangesModels) return delivered
+
+  return new AnnouncedModels({ delivered, postponed: mesh.postponed, witnesses, models, steps: common.steps })
 }
 
 /** Only the learner knows the file that a vector gives, with its frozen tensors. It must not keep an unchecked model. */

@@ -35,7 +35,7 @@ export interface RecoveryParts extends StartOptions {
   readonly source: ModelSource
   /** @default this member saves no rounds */
   readonly resuming?: Pick<Resuming, 'saved' | 'discard' | 'reserve'> | undefined
-  readonly postponed: Pick<PostponedPayloads, 'fetchFrom' | 'pause'>
+  readonly postponed: Pick<PostponedPayloads, 'fetchFrom' | 'pause' | 'sendersOf'>
   /** Returns the model of the last complete step. The learner must hold it at the start. */
   readonly latestModel: () => StepModel
   /** Called with the model after each complete step. */
@@ -263,7 +263,7 @@ class Recovery {
    * @param interruption ends the transfer only while it lacks a quorum. Otherwise attackers could prevent every long one
    */
   async #chooseStart(earliest: Step, interruption: AbortSignal): Promise<Start | undefined> {
-    const { mesh, rules, resuming, postponed, onLearn, onMissing } = this.#options
+    const { mesh, rules, resuming, postponed, exchangesModels, onLearn, onMissing } = this.#options
     const stalledAt = mesh.clock.now() + rules.stallMs
     const request: StartRequest = {
       saved: rules.isResuming ? resuming?.saved : undefined,
@@ -274,7 +274,11 @@ class Recovery {
         signal: AbortSignal.any([this.#signal, interruption]),
       },
       hasMissedRound: this.#lastMissedStep === earliest - 1,
-      fetchUpdatesFrom: (step) => postponed.fetchFrom(step),
+      areManySkippingTo: (step) => !rules.maySkipAlone(step),
+      fetchUpdatesFrom(step) {
+        // A round that ends with an exchange of models may end during the transfer, whose model the mesh would fetch too.
+        if (!exchangesModels) postponed.fetchFrom(step)
+      },
       // Members that give up a step lose its round.
       isPatient: () => !interruption.aborted && !this.#hasJustResumed,
       onMissing(members, lacksQuorum) {
@@ -294,6 +298,7 @@ class Recovery {
       this.#yielded += 1
       return undefined
     }
+    if (exchangesModels) postponed.fetchFrom(start.step)
     onLearn((start.resumed?.missedUntil ?? start.step - 1) + 1, this.#catchUps, start.reason)
     this.#catchUps = 0
     return start
@@ -301,9 +306,9 @@ class Recovery {
 
   /** Whether the others would drop an update of `step`, and can end it without this member. They must not wait for it then. */
   async #isClosed(step: Step): Promise<boolean> {
-    const { mesh, rules, hasClosings } = this.#options
+    const { mesh, rules, postponed, hasClosings } = this.#options
     if (!hasClosings || this.#yielded > 0 || rules.reached < step) return false
-    return rules.isClosedBy(await findClosedMembers(mesh, step, this.#signal))
+    return rules.isClosedBy(await findClosedMembers(mesh, step, postponed.sendersOf(step), this.#signal))
   }
 
   async #load(start: Start, interruption: AbortSignal): Promise<void> {

@@ -3,7 +3,7 @@
 import { faultKinds } from '../../messaging/fault.ts'
 import type { InboxLimits } from '../../messaging/inbox.ts'
 import type { DescribeTag, Fault, Member, PeerId, Step } from '../../messaging/mesh.ts'
-import { formatTag, matchesTag } from '../../messaging/tag.ts'
+import { formatTag } from '../../messaging/tag.ts'
 import { keepConnected } from '../../peer/host/connections.ts'
 import type { Host } from '../../peer/host/host.ts'
 import { createLibp2pMesh, type Libp2pMesh } from '../../peer/libp2p-mesh.ts'
@@ -11,10 +11,8 @@ import type { AddressBook } from '../../peer/membership/admission-frames.ts'
 import { memberCount } from '../../peer/membership/roster.ts'
 import type { ChangedRoster } from '../../peer/membership/roster-history.ts'
 import type { PayloadMemory } from '../../peer/pull/payload.ts'
-import { onDemand, type RoundOfTag } from '../../peer/pull/postponed-payloads.ts'
 import { maxRendezvousBytes } from '../../protocols/rendezvous.ts'
 import { maxAttackersByRole } from '../../protocols/roles.ts'
-import { traitsOf } from '../../protocols/traits.ts'
 import { canChangeRoster } from '../../swarm-file/resize-swarm.ts'
 import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
 import type { Cleanup } from '../../util/cleanup.ts'
@@ -23,6 +21,7 @@ import type { ScratchSpace } from '../../util/stored-data.ts'
 import { dataAgreementTraffic, describeDataAgreement } from '../learner/agree-on-data.ts'
 import { hasScriptStatistics } from '../learner/script-statistics.ts'
 import type { FaultCounter, PeerFault } from '../status/throttled-warnings.ts'
+import { roundOfTag } from './round-of-tag.ts'
 
 export interface MeshOptions {
   readonly host: Host
@@ -92,18 +91,6 @@ function describeTags(swarm: ResolvedSwarm, members: readonly Member[]): Describ
   const peers = members.map(({ peer }) => peer)
   const describeData = describeDataAgreement(peers, settings.f + protocol.serverF)
   return (tag) => (tag.step === 0 && describeData(tag)) || describe(tag)
-}
-
-/** Under local steps, a member that is out of the run needs only the final models. */
-function roundOfTag({ protocol, settings }: ResolvedSwarm): RoundOfTag | undefined {
-  const { keepsPositions, catchUp } = traitsOf(protocol)
-  if (!keepsPositions || catchUp === undefined) return undefined
-  return (tag) => {
-    if (matchesTag(catchUp.update(tag.step), tag)) return tag.step
-    // A member that has not yet computed its own value of an agreement would download equal ones.
-    const isAgreement = tag.kind === 'value' && tag.step > 1 && tag.step <= settings.training.steps
-    return isAgreement ? onDemand : undefined
-  }
 }
 
 /** An attack reads the honest models before it publishes its own, so its mesh must not wait for that one. */

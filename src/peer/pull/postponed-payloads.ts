@@ -3,7 +3,7 @@
  * the member sees how far the others are.
  */
 import type { Envelope } from '../../gossip/announcement.ts'
-import type { Step, Tag, TagPattern } from '../../messaging/mesh.ts'
+import type { PeerId, Step, Tag, TagPattern } from '../../messaging/mesh.ts'
 import { matchesTag } from '../../messaging/tag.ts'
 import { abortable, withChildSignal } from '../../util/signal.ts'
 
@@ -47,6 +47,11 @@ export class PostponedPayloads {
     if (step === undefined || kind === undefined || isPaused) return
     this.#wanted = [...this.#wanted.filter((old) => (old.step ?? 0) >= step - 1), pattern]
     for (const review of this.#reviews) review()
+  }
+
+  /** Returns the sender of each postponed payload of `step`. */
+  sendersOf(step: Step): PeerId[] {
+    return [...this.#waiting].filter(({ tag }) => tag.step === step).map(({ from }) => from)
   }
 
   /** Reports each payload that is postponed, now or later, until `signal` aborts. */

@@ -15,6 +15,15 @@ export interface StoredFloor {
   readonly limit: Step
 }
 
+/**
+ * If a site skips a round that needs it, all go on with the next one. A restarted site may have to. Any other lets a round
+ * pass only if enough members work on it, but it cannot know that the script of one has crashed in that round.
+ */
+function mayGiveUpRound({ absences, consortium, reached }: RunLog): boolean {
+  const hasCrash = consortium.accidents.some(({ kind, round }) => kind === 'crash' && round === reached)
+  return absences.some(({ kind }) => kind === 'restart' || hasCrash)
+}
+
 /** Returns a list that grows whenever a site stores another floor. */
 export function watchFloors(swarm: VirtualSwarm, log: RunLog, { protocol }: ResolvedSwarm): StoredFloor[] {
   assert.ok(protocol.recovery?.kind === 'catch-up')
@@ -29,8 +38,7 @@ export function watchFloors(swarm: VirtualSwarm, log: RunLog, { protocol }: Reso
       if (!file || file === seen) return
       seen = file
       const { floor } = parseJson(file.toString()) as Reservation
-      // If a restarted site skips a round that needs it, all go on with the next one.
-      const reached = log.reached + Number(log.absences.some(({ kind }) => kind === 'restart'))
+      const reached = log.reached + Number(mayGiveUpRound(log))
       floors.push({ site, floor, limit: Math.ceil(reached / blockSteps) * blockSteps })
     }
   }

@@ -24,6 +24,7 @@ async function choose(options: Partial<StartOptions>, changes: Partial<StartRequ
   const request: StartRequest = {
     entry: { earliest: 5, yielded: 0, enter() {}, signal },
     hasMissedRound: false,
+    areManySkippingTo: () => false,
     fetchUpdatesFrom: (step) => fetchedFrom.push(step),
     isPatient: () => true,
     onMissing() {},

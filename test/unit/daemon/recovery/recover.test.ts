@@ -64,7 +64,7 @@ async function restart({ completed, replay, shown = 5 }: Scene): Promise<string[
     learner: { load: ([value]: Float32Array) => note(`load ${value}`) } as unknown as Learner,
     latestModel: () => modelOf(4),
     source: { latest: () => 0, adopt: () => assert.fail() },
-    postponed: { fetchFrom() {}, pause() {} },
+    postponed: { fetchFrom() {}, pause() {}, sendersOf: () => [] },
     transfer: async () => keeping(theirs),
     saveTransferred: () => note('save'),
     async *run(_, from) {
