@@ -137,11 +137,7 @@ test('a member that attests the model, but does not send it, cannot keep a site 
       },
     )
     const copies = await measureReturn(swarm, away)
-      'stall',
-      copies,
-      away.life.gradients.map(({ step }) => step),
-    )
     assert.ok(staller)
-    assert.ok(copies <= maxCopies, `$copiescopies`)
+    assert.ok(copies <= maxCopies, `${copies} copies`)
     assertSameModel(away, founder)
   }))

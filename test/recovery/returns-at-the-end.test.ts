@@ -8,17 +8,20 @@ import { simulateDaemons, type VirtualSwarm } from '../virtual/swarm.ts'
 
 const steps = 9
 
-/** Kills a member in round 7, and returns when the founder has begun the last round, which takes 450 ms. */
+/**
+ * Kills the member with the greatest id in round 7. After a restart, it waits for the others to dial. Returns when they have
+ * begun the last round.
+ */
 async function missLastRounds(swarm: VirtualSwarm) {
   const members = await swarm.gather({ ...returningSwarms.monna, training: { steps } })
-  const [founder, away] = [swarm.at(0), swarm.at(1)]
+  const [away = assert.fail(), other = assert.fail()] = members.toSorted((a, b) => (a.id < b.id ? 1 : -1))
   const trains = ({ life }: Machine, round: number) => life.gradients.at(-1)?.step === round
-  for (const machine of members) machine.gradientMs = 450
+  for (const machine of members) machine.gradientMs = 1_500
 
   await swarm.until(() => trains(away, 7))
   away.kill()
-  await swarm.until(() => trains(founder, steps))
-  return { members, founder, away }
+  await swarm.until(() => trains(other, steps))
+  return { members, other, away }
 }
 
 test('a member that is connected before the others finish gets the final model', () =>
@@ -30,11 +33,11 @@ test('a member that is connected before the others finish gets the final model',
 
 test('a member that is still connecting when the others leave says so, and finishes once one of them starts again', () =>
   simulateDaemons(114, async (swarm) => {
-    const { members, founder, away } = await missLastRounds(swarm)
-    await swarm.until(() => founder.status?.step === steps)
+    const { members, other, away } = await missLastRounds(swarm)
+    await swarm.until(() => other.status?.step === steps)
     assert.equal(await restartInTime(away, members), false)
 
     await swarm.until(() => away.life.log.includes('the run may have ended without this peer'))
-    founder.start()
+    other.start()
     await swarm.finish([away])
   }))

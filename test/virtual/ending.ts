@@ -1,11 +1,12 @@
 /** A short run with failures in its last steps, and in the exchange of the final models. */
 import { setTimeout } from 'node:timers/promises'
+import { defaultDialSettings } from '../../src/peer/host/connections.ts'
 import type { SwarmInput } from '../../src/swarm-file/swarm-schema.ts'
 import type { Machine } from './machine.ts'
 import { deadlineMs, founding, type VirtualSwarm } from './swarm.ts'
 
-/** A new process has connected to everybody after this time, or else the product is at fault. */
-const maxConnectingMs = 500
+/** Until `tieBreakMs` has passed, a new process leaves it to the members with smaller ids to dial. A handshake follows. */
+const maxConnectingMs = defaultDialSettings.tieBreakMs + 500
 
 const hasLeft = ({ life }: Machine) => life.outcome === 'done' || life.log.includes('DAEMON_MEMBERS_MISSING')
 
