@@ -19,7 +19,7 @@ const bytesPerMs = 125
 /** One copy, and the bytes of frames and announcements. */
 const maxCopies = 1.2
 
-/** Starts five sites under `init --learn mda`, and returns when the last one begins round 3. */
+/** Starts five sites under `init --learn mda`, and returns when one of them begins round 3. */
 async function reachRound3(swarm: VirtualSwarm, changes: readonly string[] = []) {
   const set = [`model=${dimension}`, 'training.steps=20', 'limits.inlineBytes=1024', ...changes]
   const resolved = newSwarm(withFlagDefaults(set, { learn: 'mda', script: true }))
@@ -38,9 +38,12 @@ async function reachRound3(swarm: VirtualSwarm, changes: readonly string[] = [])
   swarm.network.bytesPerMs = bytesPerMs
   swarm.network.limitsDownloads = true
 
-  const [founder, away] = [swarm.at(0), swarm.at(4)]
+  // After a restart, the site with the smallest id dials all others at once.
+  const [away = assert.fail(), witness = assert.fail(), slow = assert.fail()] = swarm.machines.toSorted(
+    (a, b) => (a.id < b.id ? -1 : 1),
+  )
   await swarm.until(() => roundOf(away) === 3)
-  return { founder, away }
+  return { witness, away, slow }
 }
 
 const roundOf = ({ life }: Machine) => life.gradients.at(-1)?.step ?? 0
@@ -71,7 +74,7 @@ const hasSigned = ({ life }: Machine, step: number, phase: string) =>
 interface Absence {
   /** @default the site is killed as it begins round 3 */
   readonly begins?: (away: Machine) => boolean
-  readonly ends: (founder: Machine) => boolean
+  readonly ends: (witness: Machine) => boolean
   /** The round in which the site trains again. */
   readonly round: number
 }
@@ -82,33 +85,33 @@ const absences: Readonly<Record<string, Absence>> = {
     ends: () => true,
     round: 4,
   },
-  'in the next round': { ends: (founder) => roundOf(founder) === 4, round: 4 },
-  'after two rounds': { ends: (founder) => roundOf(founder) === 5, round: 5 },
+  'in the next round': { ends: (witness) => roundOf(witness) === 4, round: 4 },
+  'after two rounds': { ends: (witness) => roundOf(witness) === 5, round: 5 },
 }
 
 for (const [when, { begins = () => true, ends, round }] of Object.entries(absences))
   test(`a site that returns ${when} downloads the model once`, () =>
     simulateDaemons(1, async (swarm) => {
-      const { founder, away } = await reachRound3(swarm)
+      const { witness, away } = await reachRound3(swarm)
       await swarm.until(() => begins(away))
       away.kill()
-      await swarm.until(() => ends(founder))
+      await swarm.until(() => ends(witness))
 
       const copies = await measureReturn(swarm, away)
       assert.ok(copies <= maxCopies, `${copies} copies`)
       assert.equal(away.life.gradients[0]?.step, round)
-      assertSameModel(away, founder)
+      assertSameModel(away, witness)
     }))
 
 test('a site that returns in a closed round lets it pass, although it has downloaded none of its models', () =>
   simulateDaemons(1, async (swarm) => {
-    const { founder, away } = await reachRound3(swarm, ['synchrony.roundLimitMs=60000'])
-    const { learner } = swarm.at(1).life
+    const { witness, away, slow } = await reachRound3(swarm, ['synchrony.roundLimitMs=60000'])
+    const { learner } = slow.life
     const { apply } = learner
     // The others wait for this site's model, so round 3 stays open.
     learner.apply = (direction, step) => setTimeout(step === 3 ? 3_000 : 0).then(() => apply(direction, step))
     away.kill()
-    await swarm.until(() => hasSigned(founder, 3, 'model'))
+    await swarm.until(() => hasSigned(witness, 3, 'model'))
     // On a slow link, the site could decide before the announcements have arrived.
     swarm.network.bytesPerMs = Number.POSITIVE_INFINITY
 
@@ -119,9 +122,9 @@ test('a site that returns in a closed round lets it pass, although it has downlo
 
 test('a member that attests the model, but does not send it, cannot keep a site from returning', (t) =>
   simulateDaemons(1, async (swarm) => {
-    const { founder, away } = await reachRound3(swarm)
+    const { witness, away } = await reachRound3(swarm)
     away.kill()
-    await swarm.until(() => roundOf(founder) === 4)
+    await swarm.until(() => roundOf(witness) === 4)
     const { read } = ServedModels.prototype
     let staller: Machine | undefined
     t.mock.method(
@@ -139,5 +142,5 @@ test('a member that attests the model, but does not send it, cannot keep a site 
     const copies = await measureReturn(swarm, away)
     assert.ok(staller)
     assert.ok(copies <= maxCopies, `${copies} copies`)
-    assertSameModel(away, founder)
+    assertSameModel(away, witness)
   }))

@@ -35,7 +35,10 @@ test('a member that is still connecting when the others leave says so, and finis
   simulateDaemons(114, async (swarm) => {
     const { members, other, away } = await missLastRounds(swarm)
     await swarm.until(() => other.status?.step === steps)
+    // The others' next dial may come after their end. The partition makes that certain.
+    const heal = swarm.partition([away])
     assert.equal(await restartInTime(away, members), false)
+    heal()
 
     await swarm.until(() => away.life.log.includes('the run may have ended without this peer'))
     other.start()
