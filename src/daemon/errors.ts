@@ -27,6 +27,13 @@ export type DaemonProblem =
       readonly protocol: string
     }
   | { readonly code: 'DAEMON_FEW_FINAL_MODELS'; readonly received: number }
+  | {
+      readonly code: 'DAEMON_FINAL_MODELS_DIFFER'
+      readonly others: readonly string[]
+      /** The members that have saved the most common model. Empty unless they are more than f. */
+      readonly takeFrom: readonly string[]
+    }
+  | { readonly code: 'DAEMON_MODEL_UNCONFIRMED'; readonly signers: number; readonly needed: number }
   | { readonly code: 'DAEMON_MODEL_OVERWRITTEN'; readonly path: string }
   | {
       readonly code: 'DAEMON_INTERRUPTED'
@@ -227,6 +234,16 @@ export const daemonSentences: Sentences<DaemonProblem> = {
   /** Warning: The peer got only 2f final models. If another member's is better, copy it. */
   DAEMON_FEW_FINAL_MODELS: ({ received }) =>
     `This peer missed the last round, and only ${received} members sent their final model. If an attacker is among them, the model of this peer may be outdated. Compare its accuracy with that of another member.`,
+  /**
+   * Warning: Under LEARN, members have signed different final models. Use the most common one.
+   *
+   * A member was cut off or stalled until the others had finished, has medoid 0.11.0 or earlier, or attacks.
+   */
+  DAEMON_FINAL_MODELS_DIFFER: ({ others, takeFrom }) =>
+    `This peer has ended with another model than ${others.join(', ')}. ${takeFrom.length > 0 ? `All members should use the model of ${takeFrom.join(', ')}.` : 'No model has more than f signers.'} medoid verify shows who has signed which, and accepts a model that enough members vouch for.`,
+  /** Warning: Under LEARN, too few members have signed this peer's final model. The others may have another one. */
+  DAEMON_MODEL_UNCONFIRMED: ({ signers, needed }) =>
+    `The others may have ended with another model: that of this peer has ${signers} of the ${needed} signatures that it needs. To compare the models, start this peer and another finished member again at the same time.`,
   /**
    * Warning: A script has replaced `model.safetensors`.
    *

@@ -5,7 +5,7 @@
 import type { Step, Tag } from '../messaging/mesh.ts'
 import type { Protocol, ProtocolPlan, RecoveryMethod } from './protocol.ts'
 
-interface PlannedProtocol {
+export interface PlannedProtocol {
   readonly protocol: Protocol
   readonly plan: ProtocolPlan
 }

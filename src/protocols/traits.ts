@@ -1,5 +1,6 @@
 /** The facts about a protocol on which a daemon acts. They follow from its row, so a user's own protocol has them too. */
-import type { CatchUp, Protocol, ProtocolPlan } from './protocol.ts'
+import type { CatchUp, Protocol } from './protocol.ts'
+import type { PlannedProtocol } from './recovery-method.ts'
 
 export interface ProtocolTraits {
   /** Whether members send trained models, and not gradients. */
@@ -31,15 +32,17 @@ export function traitsOf({ recovery, localSteps }: Protocol): ProtocolTraits {
  * Whether honest members end each round with the same bits, so that another digest shows an accident. Otherwise their
  * models differ by design: for example, a rule's memory lacks the rounds that its member has missed.
  */
-export function areModelsEqual({
-  protocol,
-  plan,
-}: {
-  readonly protocol: Protocol
-  readonly plan: ProtocolPlan
-}): boolean {
+export function areModelsEqual({ protocol, plan }: PlannedProtocol): boolean {
   const { policy, rule } = plan
   const isSameForAll =
     policy === 'synchronous' && rule.sameForAll === 'always' && rule.withRound === undefined
   return traitsOf(protocol).needsSameModel && isSameForAll
+}
+
+/**
+ * Whether members compare their final models, and take one of them. Under LEARN, members that receive the same vectors
+ * end with the same bits. With f = 0, they always do.
+ */
+export function endsWithOneModel({ protocol, plan }: PlannedProtocol): boolean {
+  return protocol.hasProfiles === true && plan.f > 0 && plan.modelRule.sameForAll === 'always'
 }

@@ -122,7 +122,8 @@ async function readProgress(data: string, hasRecordedEnd: boolean): Promise<Prog
   const run = { ...plan, membership, swarmId: swarmIdOf(membership.document), modelStep }
   const hasModel = (modelStep ?? -1) >= run.steps
   const hasCheckpoint = (checkpointStep ?? -1) >= run.steps
-  if (hasModel || hasCheckpoint || hasRecordedEnd) return { kind: 'finished', run, hasModel, hasCheckpoint }
+  // With only the checkpoint of the last step, a member must still evaluate, save and sign its model.
+  if (hasModel || hasRecordedEnd) return { kind: 'finished', run, hasModel, hasCheckpoint }
   if (run.steps < run.plannedSteps) return { kind: 'closing', run }
   return { kind: membership.hasBegun ? 'training' : 'admitted', run }
 }

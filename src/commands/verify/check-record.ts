@@ -7,6 +7,7 @@ import { verifyRoster } from '../../peer/membership/roster.ts'
 import { hasMember } from '../../peer/membership/roster-history.ts'
 import { verifyDocument } from '../../peer/membership/swarm-document.ts'
 import { maxAttackersByRole, peersWithRole } from '../../protocols/roles.ts'
+import { endsWithOneModel } from '../../protocols/traits.ts'
 import { agreedNames } from '../../record/agreed-model.ts'
 import { attendanceOf } from '../../record/attendance.ts'
 import { openEnvelope, signerOf } from '../../record/envelope.ts'
@@ -165,6 +166,8 @@ export async function checkRecord(content: unknown, file: string) {
     /** Members may hold different statements, so their files of the earlier record can differ. */
     previousRecords: previousRecord ? [previousRecord] : [...new Set(previousRecords)],
     models: models.sort((a, b) => b.vouching - b.f - (a.vouching - a.f)),
+    /** Present if the members should have ended with one model, but have signed several. */
+    ...(models.length > 1 && endsWithOneModel(swarm) && { isSplit: true }),
     /** The ONNX files. */
     graphs: tally(({ subject }) => subject[1]?.digest.graphSha256),
     /** The same without statistics of batch normalisation, by the signers that find these statistics typical. */

@@ -31,6 +31,9 @@ export function judge(findings: RecordFindings, model: VouchedModel, { file, isP
   } = findings.models.find((one) => one.weights === weights) ?? {}
   const isNear = !suffice(known(savedBy))
   const agreed = findings.agreedFiles.some((one) => one.vouching > one.f)
+  const rivals = findings.isSplit ? findings.models.filter((one) => one.weights !== weights) : []
+  // Up to f members may have signed other weights only to cast doubt on these.
+  const hasHonestRival = rivals.some((one) => suffice(one.savedBy.filter((peer) => !vouchers.includes(peer))))
   const reservations = Object.entries({
     'signers not checked':
       !isChecked &&
@@ -38,6 +41,8 @@ export function judge(findings: RecordFindings, model: VouchedModel, { file, isP
     'not near enough':
       !suffice(known(nearVouchers)) &&
       `A model that differs by more than ${distanceText(maxNearDistance)} can predict very differently.`,
+    'one of several final models':
+      hasHonestRival && 'More than f members have ended with one other model, which can predict differently.',
     "with one site's statistics":
       statisticsSigners &&
       !suffice(known(statisticsSigners)) &&
@@ -56,6 +61,8 @@ export function judge(findings: RecordFindings, model: VouchedModel, { file, isP
     `${[head, ...reasons].join(', ')}: ${vouched}.`,
     isNear &&
       `Only ${names(savedBy)} saved these weights. Those of the others differ by up to ${distanceText(distance)}.`,
+    rivals.length > 0 &&
+      `The members have not ended with one model: ${names(rivals.flatMap((one) => one.savedBy))} saved other weights.`,
     ...reservations.map(([, explanation]) => explanation),
     unknown.length > 0 && `Not checked: whose keys signed as ${names(unknown)}.`,
     file &&

@@ -46,7 +46,7 @@ export class CheckpointSaver {
     const { step, isBlend } = latest.model
     if (settings.saveEverySteps === 0) return
 
-    // A checkpoint of the last step marks the run as finished, so it is left to the end of the run.
+    // The end of the run saves the last step, whatever `saveEverySteps` is.
     if (step >= settings.training.steps) return
 
     // A checkpoint does not say that it is a blend. After a restart, this member would attest it as the model of its step.

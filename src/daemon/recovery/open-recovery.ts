@@ -23,6 +23,7 @@ import { fileTimeoutMs, modelBytes } from './handover.ts'
 import { LatestModel } from './latest-model.ts'
 import { attestationOf, digestOfModel } from './model-digest.ts'
 import type { StepModel } from './model-source.ts'
+import { type AgreeOnFinalModel, openFinalModel } from './open-final-model.ts'
 import { openSavedRound } from './open-saved-round.ts'
 import { otherMembersOf } from './other-members.ts'
 import { findOwnModel } from './own-model.ts'
@@ -57,6 +58,8 @@ export interface Recovery extends RecoveryParts {
   readonly save: () => Promise<void>
   /** Like `save`, unless the swarm saves nothing in mid-run. A full disk is no error. */
   readonly saveProgress: () => Promise<void>
+  /** Undefined if this member keeps the model of its last step in any case. */
+  readonly agreeOnFinalModel: AgreeOnFinalModel | undefined
   /** This member's model from before an early end, if that lacks the last round. */
   readonly modelWithoutLastRound: Attestation | undefined
 }
@@ -129,6 +132,8 @@ export async function openRecovery(
       served.release((_, step) => step < model.step - window)
     },
 
+    // A script may have got the result already.
+    agreeOnFinalModel: start.result ? undefined : openFinalModel(options, others, latest),
     modelWithoutLastRound: own.endedRound === 'lacking' ? await attestationOf(own.model) : undefined,
 
     save: () => saver.save(),

@@ -10,6 +10,7 @@ import { writeChanges } from '../../state/state-directory.ts'
 import { allowsAbsence } from '../../swarm-file/absent-members.ts'
 import { canChangeRoster } from '../../swarm-file/resize-swarm.ts'
 import type { Cleanup } from '../../util/cleanup.ts'
+import type { CodedError } from '../../util/coded-error.ts'
 import { daemonError } from '../errors.ts'
 import { compareStatedFacts } from '../learner/compare-stated-facts.ts'
 import { type OwnFirstModel, openOwnFirstModel } from '../learner/own-first-model.ts'
@@ -44,6 +45,8 @@ export interface AdmittedPeer extends GatheredSwarm {
   readonly ending: Ending
   readonly best: BestRound | undefined
   readonly ownFirstModel: OwnFirstModel | undefined
+  /** Later stages add to these warnings, which the status and the final report repeat. */
+  readonly warnings: CodedError[]
 }
 
 export async function becomeMember(
@@ -79,6 +82,7 @@ export async function becomeMember(
     previousRun: swarm.settings.continues?.run,
     hasLeftStoredRun: swarm.isContinuing === true,
   })
+  const warnings: CodedError[] = []
   tracker.setMemberSources({
     roster: () => rosters.status(),
     ending: ending.status,
@@ -87,10 +91,23 @@ export async function becomeMember(
         ...dataWarnings,
         ...waiting.warnings,
         ...(ownFirstModel?.warnings ?? []),
+        ...warnings,
       ]),
   })
 
-  return { ...gathered, peer, swarm, tracker, rosters, privacy, waiting, ending, best, ownFirstModel }
+  return {
+    ...gathered,
+    peer,
+    swarm,
+    tracker,
+    rosters,
+    privacy,
+    waiting,
+    ending,
+    best,
+    ownFirstModel,
+    warnings,
+  }
 }
 
 function limitHeap(swarm: KnownSwarm, cleanup: Cleanup): void {

@@ -33,19 +33,25 @@ export async function finishRun(
   // Members that were away at the same time may have skipped the last step and taken a later one instead.
   const step = Math.max(swarm.settings.training.steps, tracker.step)
 
-  const isSaved = await options.waiting.rounds.whileOutsideRounds(async () => {
-    // 1. Evaluate. A restart evaluates again, but leaves the best round of a saved result as it is.
-    if (hasModel && !isEvaluationRun(swarm.settings)) await evaluate(options, step, { canRetry: true })
+  const hasTrainedModel = hasModel && !isEvaluationRun(swarm.settings)
 
-    // 2. Save. A restart keeps the stored files.
+  // 1. Put the model on disk, and take the others' if it differs. A restart takes no round again, but compares again.
+  if (hasTrainedModel) await options.saveUnevaluated(step)
+  if (hasTrainedModel && !isRepeated) await takeCommonModel(options, step, untilOutdated)
+
+  const isSaved = await options.waiting.rounds.whileOutsideRounds(async () => {
+    // 2. Evaluate. A restart evaluates again, but leaves the best round of a saved result as it is.
+    if (hasTrainedModel) await evaluate(options, step, { canRetry: true })
+
+    // 3. Save the model's files. A restart keeps the stored files.
     const isSaved = !hasModel || (await save(step))
 
-    // 3. Sign, before the others hear that this member has finished. A restart signs only under a new roster.
+    // 4. Sign, before the others hear that this member has finished. A restart signs only under a new roster.
     if (hasModel && isSaved) await record.sign(step)
     return isSaved
   })
 
-  // 4. Deliver the published metrics, and wait for the others. Once a process has got past this, a restart waits only
+  // 5. Deliver the published metrics, and wait for the others. Once a process has got past this, a restart waits only
   // for those that lack the model.
   // A member that attackers hold in the closing agreement is awaited until `limits.lingerMs` after the timetable. One
   // that still evaluates or saves gets the limit on training, or any time if f = 0. One that has crashed gets
@@ -57,17 +63,17 @@ export async function finishRun(
   // Until now, another member could have needed the saved messages.
   await options.recovery?.resuming?.discard()
 
-  // 5. On a full disk, make up for stages 2 and 3. The others must not wait for that.
+  // 6. On a full disk, make up for stages 3 and 4. The others must not wait for that.
   if (!isSaved) {
     tracker.enterPhase('done', 'waiting for room to save the model')
     await saveWhenPossible(save, step, { signal })
     await record.sign(step)
   }
 
-  // 6. Collect the statements, and compare models that differ. A restart adds only what is missing.
+  // 7. Collect the statements, and compare models that differ. A restart adds only what is missing.
   await record.complete(isRepeated || !isSaved ? signal : untilOutdated)
 
-  // 7. Hand over to a script that was busy or away in stage 1. A restart repeats this with its new script.
+  // 8. Hand over to a script that was busy or away in stage 2. A restart repeats this with its new script.
   const lastAnswer = hasModel ? script?.endRounds?.() : undefined
   if (lastAnswer === undefined) return
   log.info('the model is saved; the trainer gets it after its round or its restart')
@@ -75,6 +81,28 @@ export async function finishRun(
   await lastAnswer
   signal.throwIfAborted()
   await evaluate(options, step, { canRetry: false })
+}
+
+async function takeCommonModel(
+  { recovery, learner, waiting, log, saveUnevaluated }: TrainOptions,
+  step: Step,
+  signal: AbortSignal,
+): Promise<void> {
+  // More than f members have signed that model, and the others have left.
+  if (recovery?.source.isFromRestartedMember) return
+
+  await recovery?.agreeOnFinalModel?.({
+    whileDownloading: (download) => waiting.rounds.whileOutsideRounds(download),
+    async onModel(model) {
+      log.info(
+        'the last round has left the members with different models, so this peer takes their common one',
+      )
+      recovery.onModel(model)
+      await learner.load(model.parameters, { isLent: true })
+      await saveUnevaluated(step)
+    },
+    signal,
+  })
 }
 
 async function evaluate(

@@ -54,6 +54,16 @@ export class ModelSaver {
     await this.#saveBoth(step)
   }
 
+  /**
+   * Puts the final model on disk before it is evaluated. The model's file states the evaluation, so it is written
+   * twice only if the protocol has no checkpoint.
+   */
+  async saveUnevaluated(step: Step): Promise<void> {
+    const { run, recovery, stored } = this.#options
+    if (stored.isFinished) return
+    await (recovery ? recovery.save() : this.writerOf(step)(run.peer.data))
+  }
+
   /** Saves the swarm's last model. Within a step, the learner may hold this member's private one instead. */
   async saveInterrupted(step: Step): Promise<void> {
     const { run, opened } = this.#options

@@ -6,6 +6,7 @@ import { isExternal, type Learner, wrapLearner } from '../../model/learner.ts'
 import { findDamagedCheckpoint } from '../../state/damage/damaged-files.ts'
 import { logFailedSave, tolerateFullDisk } from '../../state/save-model.ts'
 import { writeMembership } from '../../state/state-directory.ts'
+import { silentLog } from '../../util/log.ts'
 import { wrapForAttack } from '../learner/attacker.ts'
 import type { OpenedLearner } from '../learner/open-learner.ts'
 import { statisticsMetadata } from '../learner/script-statistics.ts'
@@ -72,6 +73,8 @@ export async function openTraining(
     role: tracker.role,
     isHonest,
     save: tolerateFullDisk((step) => saver.save(step, tracker.isDone), log),
+    // If the disk is full, `save` says so after the evaluation.
+    saveUnevaluated: tolerateFullDisk((step) => saver.saveUnevaluated(step), silentLog),
     saveInterrupted: logFailedSave((step) => saver.saveInterrupted(step), log),
     keepIfBest:
       best && !stored.isFinished

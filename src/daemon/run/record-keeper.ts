@@ -8,6 +8,7 @@ import { onnxName } from '../../model/files/trained-model.ts'
 import type { Host } from '../../peer/host/host.ts'
 import { serveCalls } from '../../peer/membership/json-call.ts'
 import { maxAttackersByRole } from '../../protocols/roles.ts'
+import { endsWithOneModel } from '../../protocols/traits.ts'
 import { statisticsProtocol } from '../../record/agreed-model.ts'
 import { attendanceOf } from '../../record/attendance.ts'
 import { sealEnvelope, signerOf } from '../../record/envelope.ts'
@@ -49,8 +50,9 @@ import { type JsonFile, jsonFile } from '../../state/stored-file.ts'
 import type { DaemonStatus } from '../../status/status.ts'
 import { recordF } from '../../swarm-file/resize-swarm.ts'
 import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
-import { reasonOf } from '../../util/coded-error.ts'
+import { type CodedError, reasonOf } from '../../util/coded-error.ts'
 import { sha256, toHex } from '../../util/digest.ts'
+import { logLineOf } from '../../util/log.ts'
 import { unlessAbsent, writeFileAtomic } from '../../util/write-file.ts'
 import type { AttendanceKeeper } from '../attendance/attendance-keeper.ts'
 import { hasOwnData } from '../learner/open-learner.ts'
@@ -60,6 +62,7 @@ import type { PeerContext } from '../start/open-peer.ts'
 import { isIgnored, isMiss } from '../status/member-history.ts'
 import type { StatusTracker } from '../status/status-tracker.ts'
 import { readEarlierRuns } from './earlier-runs.ts'
+import { judgeFinalModels } from './judge-final-models.ts'
 import { pastRunsFile } from './past-runs.ts'
 import { signAgreedModel, vouchForNearModels } from './vouch-for-one-model.ts'
 
@@ -69,6 +72,8 @@ interface RecordingPeer extends Pick<GatheredSwarm, 'membership' | 'history'> {
   readonly tracker: StatusTracker
   readonly rosters: RosterService
   readonly attendance: AttendanceKeeper | undefined
+  /** The status and the final report repeat these. */
+  readonly warnings: CodedError[]
 }
 
 /** How long after a step the journal is written. A crash loses the observations of that time. */
@@ -235,6 +240,7 @@ export class RecordKeeper {
       )
     }
     await this.#store()
+    this.#warnOfOtherModels()
   }
 
   get exchange(): Pick<StatementExchange, 'statements' | 'connected' | 'fetch'> {
@@ -272,6 +278,16 @@ export class RecordKeeper {
     own.subject[0].digest.meaningSha256 = undefined
     this.#seal(own)
     await this.#exchange.settle(signal, hasField)
+  }
+
+  #warnOfOtherModels(): void {
+    const { swarm, peer, warnings } = this.#member
+    if (!endsWithOneModel(swarm)) return
+    const { members, recordF } = this.#fellows()
+    const warning = judgeFinalModels(this.#host.self, this.#exchange.statements, members, recordF)
+    if (warning === undefined) return
+    warnings.push(warning)
+    peer.log.warn(...logLineOf(warning))
   }
 
   #seal(statement: Statement): void {

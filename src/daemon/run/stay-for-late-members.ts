@@ -1,4 +1,7 @@
-/** A finished member that is started again serves the final model to members that have missed the end of the run. */
+/**
+ * A finished member that is started again serves the final model to members that have missed the end of the run. It also
+ * gets the statements of members that had not signed yet.
+ */
 import type { Milliseconds } from '../../messaging/mesh.ts'
 import { fileTimeoutMs, modelBytes } from '../recovery/handover.ts'
 import type { TrainOptions } from './train-options.ts'
@@ -19,10 +22,8 @@ export async function stayForLateMembers(
     ({ role }) => role === protocol.resultRole || role === protocol.trainer,
   )
   const findLate = () => withModel.map(({ peer }) => peer).filter((peer) => !exchange.statements.has(peer))
-  // Late members take only a model that enough members vouch for.
-  const { signers = [], needed = 1 } = tracker.status().record ?? {}
   let late = findLate()
-  if (late.length === 0 || signers.length < needed) return
+  if (late.length === 0) return
 
   log.info('offering the final model to the members that may lack it', { members: late.join(',') })
   tracker.enterPhase('done', 'offering the final model')

@@ -63,8 +63,9 @@ async function takeSteps(options: TrainOptions, signal: AbortSignal): Promise<un
   const reports = startProtocol(options, signal)
   // Evaluate before the first step, so that even a run that ends early has an evaluation.
   // After a change of the roster, it has one already, and a script may be busy with the next round.
-  const needsEvaluation =
-    holdsResult && evaluation.everySteps > 0 && !options.isEnded && !tracker.hasEvaluated
+  // The end of the run evaluates a final model that has only its checkpoint.
+  const isAtEnd = options.isEnded || (options.recovery?.rules.isDone === true && !options.isRepeated)
+  const needsEvaluation = holdsResult && evaluation.everySteps > 0 && !isAtEnd && !tracker.hasEvaluated
   // Without its checkpoint, this peer would evaluate the initial model with trained local tensors, and call that round 0.
   if (needsEvaluation && options.damagedCheckpoint === undefined && !options.isPastEvaluation)
     await options.waiting.rounds.whileOutsideRounds(() => evaluate(options.recovery?.savedStep ?? 0))

@@ -66,6 +66,8 @@ export interface TrainOptions {
   /** Whether this member is honest. An attacker does not evaluate its model, and saves only checkpoints. */
   readonly isHonest: boolean
   readonly save: TrySave
+  /** See `ModelSaver.saveUnevaluated`. */
+  readonly saveUnevaluated: TrySave
   /** Saves the swarm's last model when the run is interrupted. `step` is the last completed step. Never rejects. */
   readonly saveInterrupted: (step: Step) => Promise<void>
   /** Keeps the learner's model if `evaluation` shows that it is the best so far. Undefined if only the last one is kept. */
