@@ -33,6 +33,7 @@ import { settleSwarm } from './start/settle-swarm.ts'
  * @throws DAEMON_ALREADY_BEGAN, DAEMON_TOO_FAR_BEHIND if this peer was away, and the protocol does not let
  *   members return
  * @throws DAEMON_REMOVED if the members remove this peer, DAEMON_KEY_IN_USE if another process has its key
+ * @throws DAEMON_MISSED_END if the others have finished and left, under `synchrony.timetable`
  * @throws DAEMON_CANNOT_RECORD if the disk is full
  * @throws PRIVACY_* if the run could break this member's promise of privacy
  * @throws the reason of `signal`, and other PEER_*, SWARM_*, DAEMON_*, MODEL_* and DATA_* errors

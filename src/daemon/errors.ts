@@ -156,6 +156,7 @@ export type DaemonProblem =
   | { readonly code: 'DAEMON_OVERTAKEN'; readonly step: number; readonly hasRoundLimit?: boolean }
   | { readonly code: 'DAEMON_MODELS_SPLIT'; readonly rounds: number; readonly others: readonly string[] }
   | { readonly code: 'DAEMON_ROUND_UNFINISHED'; readonly step: number }
+  | { readonly code: 'DAEMON_MISSED_END' }
   | { readonly code: 'DAEMON_OVERDUE'; readonly ms: number }
   | {
       readonly code: 'DAEMON_TOO_FAR_BEHIND'
@@ -221,7 +222,7 @@ export const daemonSentences: Sentences<DaemonProblem> = {
     `The vote on the end of the run has no effect: ${printable(reason, 4096)}.`,
   /** This swarm has no round limit to vote on. */
   DAEMON_NO_ROUND_LIMIT: () =>
-    `This swarm has no round limit to vote on. That needs f > 0, and either commitments or LEARN with synchrony.roundLimitMs. To give slow members more time, run: ${medoidCommand('members', 'patience', 'TIME')}`,
+    `This swarm has no round limit to vote on. That needs f > 0, and either commitments or LEARN with synchrony.timetable or synchrony.roundLimitMs. To give slow members more time, run: ${medoidCommand('members', 'patience', 'TIME')}`,
   /** The checkpoint is damaged, and at most f others have a trained model. */
   DAEMON_NO_SOUND_MODEL: ({ path }) =>
     `The checkpoint ${path} is damaged, and too few other members have a trained model. Restore checkpoint.safetensors from a backup, or move the damaged file out of its directory to train on from the initial model. To start a new swarm from model.safetensors: ${medoidCommand('init', 'next.yaml', '--from', dirname(path))}`,
@@ -463,6 +464,13 @@ export const daemonSentences: Sentences<DaemonProblem> = {
    */
   DAEMON_TOO_FAR_BEHIND: ({ step, window, theirStep }) =>
     `This peer is at round ${step} and the others are at round ${theirStep}. Members keep messages for ${window} rounds, so it cannot catch up. The swarm goes on without it.`,
+  /**
+   * The others have left, so this peer lacks the final model. A finished member can send it.
+   *
+   * Under `synchrony.timetable`, more than f members have said that they have finished, or have been away for an hour in the last two rounds.
+   */
+  DAEMON_MISSED_END: () =>
+    'The other members have left, and have probably finished the run without this peer. Start this peer again. Then start a member at which medoid status says "finished", and it sends the final model. If none has finished, start all, and the run goes on.',
   /** Warning: This peer starts or finishes without late members. */
   DAEMON_MEMBERS_MISSING: ({ phase }) =>
     `The wait is over, and not all members are ${phase}; going on without them. ${phase === 'done' ? 'The result may lack their metrics and signatures. ' : ''}Ask their operators to check their logs.`,

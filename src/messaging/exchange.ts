@@ -10,8 +10,8 @@
  *   The deadline is fixed, or adapts to the pace of the swarm (adaptive-deadline.ts). Members that still work on more
  *   data, or at their usual speed, get longer (patience.ts).
  *
- * exchange-wait.ts decides when an exchange ends, also under LEARN without a round limit. Rounds with commitments, and
- * those of LEARN with a limit, do not use this file. They wait by waiting/round-wait.ts.
+ * exchange-wait.ts decides when an exchange ends, also under LEARN without a timetable. Rounds with commitments, and
+ * those of LEARN with one, do not use this file. They wait by waiting/round-wait.ts.
  *
  * Assumes: at most f of the n members attack or stay silent for good.
  *

@@ -1,4 +1,4 @@
-/** Runs LEARN under the swarm's limit on a round, and measures this member's training time. */
+/** Runs LEARN by the swarm's timetable, if it has one, and measures this member's training time. */
 
 import type { ExchangeVectors } from '../agreement/averaging-agreement.ts'
 import { maxGradientBytes } from '../agreement/gradients/format.ts'
@@ -10,7 +10,7 @@ import type { Learner } from '../model/learner.ts'
 import type { RoundWaiting } from '../waiting/interfaces.ts'
 import { TimedExchanges } from '../waiting/timed-exchanges.ts'
 import { exchangeTimes } from '../waiting/wait-times.ts'
-import type { WorkTimer } from '../waiting/work-timer.ts'
+import { WorkTimer } from '../waiting/work-timer.ts'
 
 export async function* timedLearn(
   mesh: Mesh,
@@ -18,7 +18,7 @@ export async function* timedLearn(
   options: LearnOptions,
 ): AsyncGenerator<StepReport, void, undefined> {
   const { wait } = options
-  const waiting = wait.policy === 'synchronous' ? wait.rounds : undefined
+  const waiting = wait.policy === 'synchronous' && wait.rounds ? withWorkTimer(wait.rounds) : undefined
   const work = waiting?.work
   const ended = new AbortController()
   const signal = AbortSignal.any([options.signal, ended.signal])
@@ -36,7 +36,12 @@ export async function* timedLearn(
   }
 }
 
-/** Returns undefined without a limit, and with f = 0, where every exchange needs all members. */
+/** The default limit follows from the training time, so a simulated member must measure that too. */
+function withWorkTimer(waiting: RoundWaiting): RoundWaiting {
+  return waiting.settings.timetable ? { ...waiting, work: waiting.work ?? new WorkTimer() } : waiting
+}
+
+/** Returns undefined without a timetable, and with f = 0, where every exchange needs all members. */
 function exchangeWithinLimit(
   mesh: Mesh,
   { dimension }: Learner,
@@ -44,7 +49,8 @@ function exchangeWithinLimit(
   options: LearnOptions,
 ): ExchangeVectors | undefined {
   const { f, wait, onProgress, signal } = options
-  if (f === 0 || waiting.settings.roundLimitMs === undefined) return undefined
+  const { timetable, roundLimitMs } = waiting.settings
+  if (f === 0 || (!timetable && roundLimitMs === undefined)) return undefined
   const n = mesh.members.length
   const updateBytes = maxGradientBytes({ ...options, n, dimension, policy: wait.policy })
   const times = exchangeTimes(waiting.settings, { n, updateBytes, modelBytes: 4 * dimension })

@@ -132,20 +132,25 @@ export function synchronySchema({ maxMembers, late, deadlineMs }: SynchronyDefau
       ).default(late),
     ),
     deadlineMs: setting(
-      'How long members wait for missing ones, in milliseconds (docs/guides/outages.md). With commitments, or under LEARN with roundLimitMs, it is the time for one exchange of vectors; without roundLimitMs, a member may also train this much longer than the others. auto derives the time from minMbitPerSecond. In other swarms, it counts from the start of an exchange, and must cover the lag between members. Against attackers it must be four times the time to compute once and send twice. auto then follows the pace of the swarm: a peer may take about four times as long as the others, and a worker one and a half times. A script with more samples gets more time. Protocols under which a member cannot return (liubei, two-server, btard, allreduce, the profile single) wait 10 s.',
+      'How long members wait for missing ones, in milliseconds (docs/guides/outages.md). With commitments, or under LEARN with timetable or roundLimitMs, it is the time for one exchange of vectors; without roundLimitMs, a member may also train this much longer than the others. auto derives the time from minMbitPerSecond. In other swarms, it counts from the start of an exchange, and must cover the lag between members. Against attackers it must be four times the time to compute once and send twice. auto then follows the pace of the swarm: a peer may take about four times as long as the others, and a worker one and a half times. A script with more samples gets more time. Protocols under which a member cannot return (liubei, two-server, btard, allreduce, the profile single) wait 10 s.',
       describeAllowed(
         `auto or a whole number from 10 to ${day}`,
         z.union([z.literal('auto'), z.int().min(10).max(day)]),
       ).default(deadlineMs),
     ),
     missLimit: setting(
-      'Deadlines that a member may miss in a row before the others stop waiting for it. Swarms with commitments, and LEARN with roundLimitMs, ignore this setting.',
+      'Deadlines that a member may miss in a row before the others stop waiting for it. Swarms with commitments, and LEARN with timetable or roundLimitMs, ignore this setting.',
       wholeSetting(1, 1000).default(2),
     ),
     waitForSlow: setting(
-      'For deadlineMs: auto and f > 0: whether a working member may take up to 128 times as long as the others. Otherwise it gets about four times as long, and more if its script has more samples. roundLimitMs replaces both limits. Without commitments, a slow member must also keep its usual speed (docs/guides/outages.md).',
+      'For deadlineMs: auto and f > 0: whether a working member may take up to 128 times as long as the others. Otherwise it gets about four times as long, and more if its script has more samples. roundLimitMs replaces both limits. Without commitments or timetable, a slow member must also keep its usual speed (docs/guides/outages.md).',
       describeAllowed('true or false', z.boolean()).optional(),
       '0.6.0',
+    ),
+    timetable: setting(
+      'For LEARN with f > 0 and the policy synchronous: whether rounds wait by the rules of the default protocol, also without roundLimitMs (docs/guides/outages.md). The others then wait for a restarted member while it loads, and a member that has missed the end of the run exits with an error.',
+      describeAllowed('true or false', z.boolean()).optional(),
+      '0.12.0',
     ),
     roundLimitMs: setting(
       'For f > 0, with commitments or under LEARN with the policy synchronous: how long a member may train in one round, in milliseconds. Choose more than twice the time of the slowest site. Nobody waits for the limit if all members answer, but an attacker can use it up in every round. Without it, the limit follows the training time: see waitForSlow.',
@@ -153,7 +158,7 @@ export function synchronySchema({ maxMembers, late, deadlineMs }: SynchronyDefau
       '0.7.0',
     ),
     minMbitPerSecond: setting(
-      'For f > 0 and deadlineMs: auto, with commitments or under LEARN with roundLimitMs: the bandwidth of the slowest link, in Mbit/s. Members wait for vectors at most as long as the downloads take at this speed. Without it, they assume 1 Mbit/s.',
+      'For f > 0 and deadlineMs: auto, with commitments or under LEARN with timetable or roundLimitMs: the bandwidth of the slowest link, in Mbit/s. Members wait for vectors at most as long as the downloads take at this speed. Without it, they assume 1 Mbit/s.',
       numberSetting(0.001, 1_000_000).optional(),
       '0.7.0',
     ),

@@ -16,6 +16,7 @@ export interface DefenceSettings {
   readonly synchrony: {
     readonly policy: string
     readonly deadlineMs: number | 'auto'
+    readonly timetable?: boolean | undefined
     readonly roundLimitMs?: number | undefined
   }
 }
@@ -80,11 +81,19 @@ export function canWaitForSlow({ f, synchrony: { policy, deadlineMs } }: Defence
   return f > 0 && policy === 'synchronous' && deadlineMs === 'auto'
 }
 
+/** Whether `synchrony.timetable` would have an effect. */
+export function canTimeLearn({ f, agreement, synchrony }: DefenceSettings): boolean {
+  return splitName(agreement.protocol).name === 'learn' && f > 0 && synchrony.policy === 'synchronous'
+}
+
+/** Whether `synchrony.timetable` holds. */
+export function hasLearnTimetable(settings: DefenceSettings): boolean {
+  return canTimeLearn(settings) && settings.synchrony.timetable === true
+}
+
 /** Whether `synchrony.roundLimitMs` would have an effect. */
 export function canLimitRounds(settings: DefenceSettings): boolean {
-  const { f, agreement, synchrony } = settings
-  const isLearn = splitName(agreement.protocol).name === 'learn'
-  return hasCommitments(settings) || (isLearn && f > 0 && synchrony.policy === 'synchronous')
+  return hasCommitments(settings) || canTimeLearn(settings)
 }
 
 /** Whether `synchrony.roundLimitMs` holds. It then takes the place of `synchrony.waitForSlow`. */
@@ -94,7 +103,7 @@ export function hasRoundLimit(settings: DefenceSettings): boolean {
 
 /** Whether rounds wait by the rules of waiting/round-wait.ts, under which members can vote on the limit. */
 export function hasTimetable(settings: DefenceSettings): boolean {
-  return hasCommitments(settings) || hasRoundLimit(settings)
+  return hasCommitments(settings) || hasRoundLimit(settings) || hasLearnTimetable(settings)
 }
 
 /** Whether `synchrony.minMbitPerSecond` would have an effect. */

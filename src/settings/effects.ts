@@ -11,6 +11,7 @@ import { splitName } from '../util/parameter.ts'
 import {
   canBoundTraffic,
   canLimitRounds,
+  canTimeLearn,
   canWaitForSlow,
   type DefenceSettings,
   hasDefences,
@@ -158,13 +159,16 @@ export const protocolEffects: readonly Effect[] = [
   needing(['synchrony.late'], 'the policy synchronous or quorum', ({ plan }) => plan.policy !== 'reliable'),
   needing(
     ['synchrony.missLimit'],
-    'the policy synchronous and a swarm without commitments or a round limit',
+    'the policy synchronous and a swarm without commitments, a timetable or a round limit',
     ({ plan, settings }) => plan.policy === 'synchronous' && !hasTimetable(settings),
   ),
   needing(
     ['synchrony.waitForSlow'],
     'f > 0, the policy synchronous, deadlineMs: auto and a protocol with recovery',
     (swarm) => canWaitForSlow(swarm.settings) && canReturn(swarm),
+  ),
+  needing(['synchrony.timetable'], 'f > 0, the protocol learn and the policy synchronous', ({ settings }) =>
+    canTimeLearn(settings),
   ),
   needing(
     ['synchrony.roundLimitMs'],
@@ -173,7 +177,7 @@ export const protocolEffects: readonly Effect[] = [
   ),
   needing(
     ['synchrony.minMbitPerSecond'],
-    'f > 0, deadlineMs: auto, and commitments (agreement.commitReveal) or LEARN with a round limit',
+    'f > 0, deadlineMs: auto, and commitments (agreement.commitReveal) or LEARN with a timetable or a round limit',
     ({ settings }) => waitsByBandwidth(settings),
   ),
 ]

@@ -5,6 +5,7 @@
  * of an ONNX file. Members of f7370257 cannot follow these additions, and a swarm without them reads data and treats
  * buffers in the earlier, worse way. So the founder leaves them out only if `ResolvedSwarm.oldestMember` asks for it.
  */
+import { hasTimetable } from '../settings/defences.ts'
 import { inFirstEdition, isLaterThan } from '../settings/edition.ts'
 import { withoutTableKeyword } from '../settings/lookup-tables.ts'
 import type { CodedError } from '../util/coded-error.ts'
@@ -57,6 +58,11 @@ function withoutSparseColumns(release: Release, settings: SwarmSettings): SwarmS
   return isBefore(release, '0.12.0') && sparseColumns !== true ? { ...settings, agreement } : settings
 }
 
+function withoutTimetable(release: Release, settings: SwarmSettings): SwarmSettings {
+  const { timetable, ...synchrony } = settings.synchrony
+  return isBefore(release, '0.12.0') ? { ...settings, synchrony } : settings
+}
+
 const plainMdaWarning = (release: Release): CodedError =>
   swarmError({
     code: 'DAEMON_PLAIN_MDA',
@@ -64,7 +70,7 @@ const plainMdaWarning = (release: Release): CodedError =>
     remedy: 'Upgrade them, and start a new swarm without --oldest-member',
   })
 
-/** Says what `withEarlierLearn` costs the swarm, if anything. */
+/** Says what `withEarlierLearn` and `withoutTimetable` cost the swarm, if anything. */
 function earlierLearnWarning(
   release: Release,
   given: SwarmSettings,
@@ -80,6 +86,9 @@ function earlierLearnWarning(
     isLost('gradientBits') &&
       given.agreement.gradientBits !== 32 &&
       'Without agreement.gradientBits, gradients take several times the bytes.',
+    hasTimetable(given) &&
+      !hasTimetable(signed) &&
+      'Without synchrony.timetable or a round limit, a restart can cost a member many rounds.',
   ].filter(Boolean)
   if (losses.length === 0) return undefined
   return swarmError({ code: 'SWARM_OLD_MEMBERS', release, losses: losses.join(' ') })
@@ -106,7 +115,7 @@ function withoutDefences(settings: SwarmSettings): SwarmSettings {
 export function forMembersOf(name: EarlierRelease, given: ResolvedSwarm): ResolvedSwarm {
   const release: Release = Reflect.get(releaseOfCommit, name) ?? name
   const plainMda = withPlainMda(release, given)
-  const earlier = withEarlierLearn(release, plainMda ?? given.settings)
+  const earlier = withEarlierLearn(release, withoutTimetable(release, plainMda ?? given.settings))
   const settings = withoutLaterDefaults(release, withoutSparseColumns(release, earlier))
   const later = unknownTo(release, settings)
   if (later !== undefined) {

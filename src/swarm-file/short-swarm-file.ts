@@ -35,6 +35,7 @@ const optionalComments: Comments = {
   'agreement.measuringRound': "the last round only measures BatchNorm's statistics, if there are any",
   'agreement.sparseColumns': 'rare columns get a sound common deviation',
   'agreement.tableLeeway': 'lookupTables applies under LEARN',
+  'synchrony.timetable': 'a round waits for members that train or restart',
   'synchrony.roundLimitMs': "the limit on a round's training: milliseconds, or a time such as 3h",
 }
 

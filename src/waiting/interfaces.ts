@@ -36,6 +36,8 @@ export interface RoundWaiting {
    * @default none
    */
   readonly measuring?: () => readonly PeerId[]
+  /** Returns for how long the limit has stood still so far, because restarted members were loading. @default 0 */
+  readonly loadingMs?: () => Milliseconds
   /** @default no member sends hellos */
   readonly skips?: AnnouncedSkips | undefined
   /** How much later than this member another one may begin the first round, which no timetable precedes. @default 0 */

@@ -1,6 +1,6 @@
 /**
  * Decides all waits of one round, which is one step of a protocol. This is a state machine without a clock, sockets or
- * vectors. The default protocol drives it in commit-reveal.ts, and LEARN with a round limit in timed-exchanges.ts.
+ * vectors. The default protocol drives it in commit-reveal.ts, and LEARN with a timetable in timed-exchanges.ts.
  *
  * A member has *trained* once its first message of the round has arrived. It has *closed* once it no longer waits for
  * the others' training. Each protocol shows both by messages of its own.

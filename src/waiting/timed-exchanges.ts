@@ -1,5 +1,5 @@
 /**
- * Lets LEARN with a round limit wait by the rules of round-wait.ts. Each step is a training, and then a series of
+ * Lets LEARN with a timetable wait by the rules of round-wait.ts. Each step is a training, and then a series of
  * exchanges among all members. One `RoundWait` decides all exchanges of a step.
  *
  * A vector of the step's first exchange shows that its sender has trained. Any later vector shows that it has closed.
@@ -86,6 +86,8 @@ export class TimedExchanges {
   #startedBy: Milliseconds
   /** The time at which the latest exchange has ended here. */
   #endedAt: Milliseconds
+  /** The part of `RoundWaiting.loadingMs` that belongs to earlier steps. */
+  #earlierLoadingMs: Milliseconds
   #current: StepState | undefined
   #open: OpenExchange | undefined
 
@@ -119,9 +121,10 @@ export class TimedExchanges {
       updateQuorum: quorum,
       modelQuorum: quorum,
       // A large vector can take longer than any margin that an operator adds to the limit.
-      limitMs: () => pace.limitMs + firstLagMs(times),
+      limitMs: () => pace.limitMs + firstLagMs(times) + this.#loadingMs - this.#earlierLoadingMs,
       takesEveryStep: true,
     }
+    this.#earlierLoadingMs = this.#loadingMs
     this.#endedAt = mesh.clock.now()
     this.#startedBy = this.#endedAt + times.updatesMs + (waiting.startSpreadMs ?? 0)
     const failure = new AbortController()
@@ -157,6 +160,10 @@ export class TimedExchanges {
 
     this.#endExchange(current)
     return resultOf(this.#rules.quorums.members)
+  }
+
+  get #loadingMs(): Milliseconds {
+    return this.#waiting.loadingMs?.() ?? 0
   }
 
   /** A member that has missed the first exchange, and is not back yet, will find the step closed and let it pass. */
@@ -207,6 +214,7 @@ export class TimedExchanges {
 
   #endExchange(current: StepState): void {
     this.#endedAt = this.#mesh.clock.now()
+    this.#earlierLoadingMs = this.#loadingMs
     const timetableEnd = current.wait.end(this.#endedAt)
     if (current.stage === 'training') current.stage = 'closing'
     else this.#startedBy = timetableEnd

@@ -10,6 +10,8 @@ import type { Milliseconds } from '../messaging/mesh.ts'
 export interface WaitSettings {
   readonly deadlineMs: Milliseconds | 'auto'
   readonly waitForSlow?: boolean | undefined
+  /** Whether LEARN has a timetable even without `roundLimitMs`. */
+  readonly timetable?: boolean | undefined
   /** The agreed limit on a member's training in one round. */
   readonly roundLimitMs?: Milliseconds | undefined
   /** The slowest link that a member may have, in Mbit/s. @default 1 */
@@ -93,6 +95,12 @@ export function exchangeTimes(
     graceMs: usual.graceMs,
   }
 }
+
+/**
+ * Under LEARN without an agreed limit, the limit stands still while a restarted member loads. Each member gets this much
+ * of that time in all, because attackers can claim it too.
+ */
+export const maxLoadingMs: Milliseconds = 30 * 60_000
 
 /** What the members' votes and sizes add to the settings. */
 export interface LimitWishes {

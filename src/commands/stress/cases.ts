@@ -117,12 +117,13 @@ function asFedAvg(swarm: ResolvedSwarm): ResolvedSwarm {
   const isLearn = swarm.protocol.hasProfiles
   const { commitReveal, serverOptimiser, measuringRound, ...undefended } = settings.agreement
   const { gradientBits, equalModels, boundedTraffic, tableLeeway, ...plain } = undefended
+  const { timetable, ...synchrony } = settings.synchrony
   const averaging = resolveUncheckedSwarm({
     ...settings,
     f: 0,
     lookupTables: 'none',
     agreement: { ...plain, rule, ...(isLearn && { protocol: averagedSteps }) },
-    synchrony: { ...settings.synchrony, late: 0, ...(isLearn && { policy: 'synchronous' }) },
+    synchrony: { ...synchrony, late: 0, ...(isLearn && { policy: 'synchronous' }) },
   })
   return { ...swarm, ...averaging }
 }

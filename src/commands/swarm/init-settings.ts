@@ -66,6 +66,8 @@ function scenarioFields(set: readonly string[], options?: number | InitOptions):
   const { edition, n, f, model, data, agreement, privacy, lookupTables, seed, evaluation } = settings
   const { scriptMomentum: _, ...training } = settings.training
   const stated = applyAssignments(set)
+  // This default is for restarts of daemons. It would hide the stored results of sweeps, and change their times.
+  const { timetable, ...synchrony } = settings.synchrony
 
   // The demo's models have no tables, and a further field would hide their sweeps' stored results.
   const mayHaveTables = hasBehaviour(settings, 'simulatedTables') && modelKind !== 'reference'
@@ -77,7 +79,7 @@ function scenarioFields(set: readonly string[], options?: number | InitOptions):
     data,
     training,
     agreement,
-    synchrony: settings.synchrony,
+    synchrony: valueAt(stated, ['synchrony', 'timetable']) === undefined ? synchrony : settings.synchrony,
     ...(privacy && { privacy }),
     ...((mayHaveTables || 'lookupTables' in stated) && { lookupTables }),
     ...('seed' in stated && { seed }),

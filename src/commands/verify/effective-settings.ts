@@ -5,6 +5,7 @@ import { predictsClass } from '../../data/data-settings.ts'
 import {
   canWaitForSlow,
   chosenOptimiser,
+  hasLearnTimetable,
   hasRoundLimit,
   replaceAutoOptimiser,
   waitsByBandwidth,
@@ -67,6 +68,7 @@ function conditionsOf(settings: SwarmSettings): Readonly<Record<string, boolean>
       : task.data === 'own' && scalesByCommonStatistics(data),
     'agreement.growingBatch': agreement.growingBatch,
     'synchrony.waitForSlow': canWaitForSlow(settings) && !hasRoundLimit(settings),
+    'synchrony.timetable': hasLearnTimetable(settings),
     'synchrony.roundLimitMs': hasRoundLimit(settings),
     'synchrony.minMbitPerSecond': waitsByBandwidth(settings),
     'membership.peers': membership.policy === 'listed',

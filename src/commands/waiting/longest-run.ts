@@ -1,5 +1,6 @@
 /** How long f attackers can make a run with a timetable take. It assumes sound links, and no vote on the limit. */
 
+import { loadingAllowanceMs } from '../../daemon/waiting/loading-time.ts'
 import { swarmTimes } from '../../daemon/waiting/swarm-times.ts'
 import { maxStretch } from '../../messaging/deadlines/patience.ts'
 import { hasCommitments } from '../../settings/defences.ts'
@@ -51,7 +52,8 @@ export function longestRun(swarm: ResolvedSwarm, isForScript: boolean): LongestR
     const { updatesMs, modelsMs } = times
     const betweenRevealsMs =
       updatesMs + trainingLimitMs(synchrony, times, trainingMs, wishes) + delaysMs(times)
-    return limits.readyTimeoutMs + rounds * betweenRevealsMs + updatesMs + exchanges * modelsMs
+    const waitsMs = limits.readyTimeoutMs + plan.f * loadingAllowanceMs(settings)
+    return waitsMs + rounds * betweenRevealsMs + updatesMs + exchanges * modelsMs
   }
   const fixedMs = totalMs(times, 0)
   return {

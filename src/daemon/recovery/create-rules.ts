@@ -4,6 +4,7 @@ import { fixedDeadlineMs } from '../../messaging/deadlines/adaptive-deadline.ts'
 import { trainerCount } from '../../messaging/quorums.ts'
 import { peersWithRole } from '../../protocols/roles.ts'
 import { traitsOf } from '../../protocols/traits.ts'
+import { hasLearnTimetable } from '../../settings/defences.ts'
 import { pausesInOutage } from '../../swarm-file/pausing.ts'
 import { startTimeoutMs } from './handover.ts'
 import type { OpenRecoveryOptions } from './recovery-inputs.ts'
@@ -25,6 +26,8 @@ export function createRules(
   const quorum = servers.members.length > 0 ? settings.n - f : minVectors({ n: trainerCount(plan), f })
   // All members then skip what one gives up, so blocks are as short as possible.
   const isEveryoneNeeded = f === 0 && pausesInOutage(settings)
+  // A restart then costs at most one round, however short that is.
+  const reservesSingleSteps = hasLearnTimetable(settings)
 
   return new RecoveryRules(
     {
@@ -39,7 +42,7 @@ export function createRules(
       firstStep: (settings.continues?.step ?? 0) + 1,
       hasClosingStep: needsSameModel || servers.members.length > 0,
       entersInAnyStep: !handsOver,
-      areStepsLong: lengths && (() => lengths.areStepsLong),
+      areStepsLong: lengths && (() => reservesSingleSteps || lengths.areStepsLong),
       evaluators: plan.evaluators,
       isAbsent: attendance?.isAbsent,
       isLatecomer: attendance?.isLatecomer,

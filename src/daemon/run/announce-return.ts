@@ -4,7 +4,7 @@
  */
 
 import { protocolId } from '../../gossip/wire.ts'
-import type { Milliseconds } from '../../messaging/mesh.ts'
+import type { Milliseconds, PeerId } from '../../messaging/mesh.ts'
 import { timeoutSignal } from '../../peer/base/own-time.ts'
 import { keepConnected } from '../../peer/host/connections.ts'
 import type { Host } from '../../peer/host/host.ts'
@@ -96,6 +96,8 @@ async function loadingNote(data: string, { settings }: KnownSwarm, run: string):
 
 /** Speaks for a member until it has notes of its own. */
 export class ReturnAnnouncement {
+  /** The members that have said that they have taken the last round. */
+  readonly finished = new Set<PeerId>()
   readonly #host: Host
   readonly #swarm: KnownSwarm
   readonly #note: Note
@@ -113,7 +115,8 @@ export class ReturnAnnouncement {
     this.#log = log
     this.#notes = shareWithMembers(host, noteProtocol, {
       valueFor: () => note,
-      onValue: (_, { trainingMs = 0 }) => {
+      onValue: (member, { trainingMs = 0, hasFinished }) => {
+        if (hasFinished) this.finished.add(member)
         this.#longestTrainingMs = Math.max(this.#longestTrainingMs, trainingMs)
       },
     })
@@ -149,7 +152,7 @@ export class ReturnAnnouncement {
 
   /** A script that hangs while it loads would otherwise make each of the others' rounds last until its limit. */
   #giveUpIfOverdue(): void {
-    const overdueMs = startOverdueAfterMs(this.#swarm.settings.synchrony, this.#longestTrainingMs)
+    const overdueMs = startOverdueAfterMs(this.#swarm.settings, this.#longestTrainingMs)
     if (!this.#note.isWorking || performance.now() - this.#startedAt < overdueMs) return
 
     this.#log.warn('this member has still not joined its round, so the others no longer wait for it')

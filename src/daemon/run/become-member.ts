@@ -68,7 +68,7 @@ export async function becomeMember(
 
   // The announcement and the notes answer the same calls, and a host takes only one handler for each.
   await announcement?.handOver()
-  const { waiting, voteEnd } = await openNotes(peer, swarm, gathered, tracker, ending)
+  const { waiting, voteEnd } = await openNotes(peer, swarm, gathered, tracker, ending, announcement?.finished)
   control.acceptVotes({
     request: (change) => rosters.request(change),
     withdraw: (id) => rosters.withdraw(id),

@@ -2,18 +2,21 @@
 import type { PeerId } from '../../messaging/mesh.ts'
 import { timeoutSignal } from '../../peer/base/own-time.ts'
 import { stretchFactor } from '../../peer/base/stretch-factor.ts'
+import { systemClock } from '../../peer/base/system.ts'
 import { notePauseMs } from '../../peer/limits/notes.ts'
 import { type Note, noteProtocol } from '../../peer/services/member-notes.ts'
 import { shareWithMembers } from '../../peer/services/share-with-members.ts'
-import { hasTimetable } from '../../settings/defences.ts'
+import { hasLearnTimetable, hasTimetable } from '../../settings/defences.ts'
 import { ownFeatures } from '../../swarm-file/features.ts'
 import { pausesInOutage } from '../../swarm-file/pausing.ts'
 import { hasBehaviour } from '../../util/behaviours.ts'
 import { reasonOf } from '../../util/coded-error.ts'
+import { daemonError } from '../errors.ts'
 import type { KnownSwarm } from '../membership/find-swarm.ts'
 import type { GatheredSwarm } from '../membership/gather-members.ts'
 import type { PeerContext } from '../start/open-peer.ts'
 import type { StatusTracker } from '../status/status-tracker.ts'
+import { MissedEnd } from '../waiting/missed-end.ts'
 import type { Ending } from './open-ending.ts'
 import { type MemberWaiting, openWaiting } from './open-waiting.ts'
 
@@ -23,22 +26,26 @@ export interface Notes {
   readonly voteEnd: Ending['vote']
 }
 
+/** @param finished the members that have said, while this one was loading, that they have taken the last round */
 export async function openNotes(
   peer: PeerContext,
   swarm: KnownSwarm,
   gathered: GatheredSwarm,
   tracker: StatusTracker,
   ending: Ending,
+  finished = new Set<PeerId>(),
 ): Promise<Notes> {
   const { identity, options, cleanup, log } = peer
   const { names, features } = gathered
   const stalled = new Set<PeerId>()
+  const endsIfLeft = hasLearnTimetable(swarm.settings)
   const notes = shareWithMembers(await peer.openHost(), noteProtocol, {
     valueFor: (member): Note => ({
       ...waiting.noteFor(member),
       name: names.signed.findLast((one) => one.peer === identity.peer),
       wantsEnd: ending.isWanted(),
       ...(tracker.isStalled && { isStalled: true }),
+      ...(endsIfLeft && tracker.isDone && { hasFinished: true }),
       features: ownFeatures,
     }),
     onValue(member, note) {
@@ -46,6 +53,7 @@ export async function openNotes(
       waiting.hear(member, note)
       if (note.name !== undefined) names.hear(note.name)
       ending.hear(member, note.wantsEnd === true)
+      if (note.hasFinished) finished.add(member)
       if (note.isStalled) stalled.add(member)
       else stalled.delete(member)
     },
@@ -54,11 +62,18 @@ export async function openNotes(
   await notes.serve()
   const isPaused = () =>
     tracker.isStalled || gathered.history.current.members.some((member) => stalled.has(member.peer))
+  const run = () => {
+    const { members, f, end } = gathered.history.current
+    return { members: members.map(({ peer }) => peer), f, steps: end ?? swarm.settings.training.steps }
+  }
+  const missedEnd = new MissedEnd({ self: identity.peer, run, finished, tracker })
   let ticks = 0
   const timer = setInterval(() => {
     waiting.rounds.update()
     if (++ticks % stretchFactor(gathered.history.current.members.length - 1) === 0) notes.changed()
     if (pausesInOutage(swarm.settings) && isPaused()) ending.duringPause(tracker.step)
+    if (endsIfLeft && missedEnd.isDue(systemClock.now()))
+      peer.fail(daemonError({ code: 'DAEMON_MISSED_END' }))
   }, notePauseMs).unref()
   let isClosed = false
   cleanup.add(async () => {

@@ -21,6 +21,7 @@ import type { PeerContext } from '../start/open-peer.ts'
 import type { StatusTracker } from '../status/status-tracker.ts'
 import { WaitStatus } from '../status/wait-status.ts'
 import { DaemonWaiting } from '../waiting/daemon-waiting.ts'
+import { loadingAllowanceMs } from '../waiting/loading-time.ts'
 import { startOverdueAfterMs } from '../waiting/overdue.ts'
 import { OwnClaim } from '../waiting/own-claim.ts'
 import { openPaceFile, type PaceFile } from '../waiting/pace-file.ts'
@@ -175,6 +176,7 @@ class NotedWaiting implements MemberWaiting {
     return new DaemonWaiting({
       self: peer.identity.peer,
       settings: swarm.settings.synchrony,
+      loadingAllowanceMs: loadingAllowanceMs(swarm.settings),
       roster: () => rosterOf(this.#context),
       isRestarting: () => this.#script.isRestarting,
       patience: this.patience,
@@ -214,7 +216,7 @@ function createOwnClaim(context: WaitingContext, script: ScriptSteps, votes: Wai
     votes,
     isPrivate: isPrivate(context),
     waitsForSlow: synchrony.waitForSlow === true,
-    maxLoadingMs: startOverdueAfterMs(synchrony, paceFile.earlier?.trainingMs ?? 0),
+    maxLoadingMs: startOverdueAfterMs(swarm.settings, paceFile.earlier?.trainingMs ?? 0),
     size: () => claimedSize(context, script),
     hasBegun: () => gathered.membership.hasBegun,
     isTimed: () => isTimed(context),

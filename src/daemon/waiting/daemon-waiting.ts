@@ -23,6 +23,7 @@ import type { RecoveryRules } from '../recovery/recovery-rules.ts'
 import type { StatusTracker } from '../status/status-tracker.ts'
 import type { FaultCounter } from '../status/throttled-warnings.ts'
 import type { WaitSource } from '../status/wait-status.ts'
+import { LoadingTime } from './loading-time.ts'
 import { overdueAfterMs } from './overdue.ts'
 import type { PaceFile } from './pace-file.ts'
 import type { WaitWarnings } from './wait-warnings.ts'
@@ -41,6 +42,8 @@ const unnoticedMs: Milliseconds = 30_000
 export interface DaemonWaitingOptions {
   readonly self: PeerId
   readonly settings: WaitSettings
+  /** See `loadingAllowanceMs`. @default 0 */
+  readonly loadingAllowanceMs?: Milliseconds
   readonly roster: PatienceOptions['roster']
   /** Whether this member's script has failed, and does not run again yet. */
   readonly isRestarting: () => boolean
@@ -66,6 +69,7 @@ export class DaemonWaiting implements WaitSource {
   readonly work = new WorkTimer()
   readonly waitedMs = new Map<PeerId, Milliseconds>()
   readonly #options: DaemonWaitingOptions
+  readonly #loading: LoadingTime
   readonly #watchers = new Set<() => void>()
   #term: (WaitingTerm & { readonly pace: RoundPace }) | undefined
   #round: Pick<RoundWait, 'isClosing'> | undefined
@@ -85,6 +89,7 @@ export class DaemonWaiting implements WaitSource {
 
   constructor(options: DaemonWaitingOptions) {
     this.#options = options
+    this.#loading = new LoadingTime(options.loadingAllowanceMs ?? 0)
   }
 
   /** Whether the current roster has rounds with a timetable. It loses them if f drops to 0. */
@@ -147,7 +152,8 @@ export class DaemonWaiting implements WaitSource {
   wasOutsideRounds(peer: PeerId, since: Milliseconds): boolean {
     if (since >= (this.#outsideRoundsAt.get(peer) ?? since)) return false
     if (this.#term === undefined) return this.#options.roster().f === 0
-    return this.#lastWait !== undefined && since < this.#lastWait.dueAt + this.#term.pace.limitMs
+    const limitMs = this.#term.pace.limitMs + this.#loading.usedBy(peer)
+    return this.#lastWait !== undefined && since < this.#lastWait.dueAt + limitMs
   }
 
   get limit(): WaitSource['limit'] {
@@ -167,6 +173,7 @@ export class DaemonWaiting implements WaitSource {
       settings,
       statementOf: (peer, step) => this.#statementOf(peer, step),
       measuring: () => term.quorums.members.filter((peer) => this.#worksOutsideRounds(peer)),
+      loadingMs: () => this.#loading.totalMs,
       skips: term.skips,
       trainingMsOf: (peer) => patience.claimOf(peer)?.trainingMs ?? 0,
       wishes: () => this.#wishes(term.quorums),
@@ -236,8 +243,11 @@ export class DaemonWaiting implements WaitSource {
     for (const peer of roster().members) {
       if (!tracker.isConnected(peer)) this.#downMs.set(peer, (this.#downMs.get(peer) ?? unnoticedMs) + ms)
       else if (patience.claimOf(peer)?.isAgreeing) this.#agreeingAt.set(peer, now)
-      if (this.#worksOutsideRounds(peer)) this.#outsideRoundsAt.set(peer, now)
     }
+
+    const outsideRounds = roster().members.filter((peer) => this.#worksOutsideRounds(peer))
+    for (const peer of outsideRounds) this.#outsideRoundsAt.set(peer, now)
+    this.#loading.add(outsideRounds, ms)
   }
 
   #keepPace(roundMs: Milliseconds): void {

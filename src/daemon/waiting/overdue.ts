@@ -5,6 +5,7 @@
 
 import { tolerance } from '../../messaging/deadlines/patience.ts'
 import type { Milliseconds } from '../../messaging/mesh.ts'
+import type { DefenceSettings } from '../../settings/defences.ts'
 import { never } from '../../waiting/member-table.ts'
 import {
   agreedLimitMs,
@@ -14,13 +15,15 @@ import {
   type WaitTimes,
 } from '../../waiting/wait-times.ts'
 import type { WorkTimer } from '../../waiting/work-timer.ts'
+import { loadingAllowanceMs } from './loading-time.ts'
 
 /** A script with short rounds may pause for this long, for example to compile a kernel or to fill a cache. */
 const minOverdueMs: Milliseconds = 120_000
 
 /** Returns the time after which a restarted member is overdue if it still loads its script, data or model. */
-export function startOverdueAfterMs({ roundLimitMs }: WaitSettings, trainingMs: Milliseconds): Milliseconds {
-  return roundLimitMs ?? Math.max(minOverdueMs, tolerance * trainingMs)
+export function startOverdueAfterMs(settings: DefenceSettings, trainingMs: Milliseconds): Milliseconds {
+  const usualMs = Math.max(minOverdueMs, tolerance * trainingMs, loadingAllowanceMs(settings))
+  return settings.synchrony.roundLimitMs ?? usualMs
 }
 
 export interface OwnTraining {

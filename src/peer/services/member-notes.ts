@@ -28,6 +28,8 @@ export const noteSchema = z.object({
   isAgreeing: z.boolean().optional(),
   /** Whether the sender loads, evaluates or saves the model before its first round, or after the last one. */
   isMeasuring: z.boolean().optional(),
+  /** Whether the sender has taken the last round. Sent only under `synchrony.timetable`. */
+  hasFinished: z.boolean().optional(),
   /** Whether the sender wants to end the run early. */
   wantsEnd: z.boolean().optional(),
   /** Whether the sender's step is stalled. A member whose own script causes that would not notice. */

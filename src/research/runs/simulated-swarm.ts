@@ -80,6 +80,8 @@ export interface SimulatedSwarmOptions extends WorldOptions, Partial<Omit<Protoc
   readonly missLimit?: number
   /** The setting `synchrony.waitForSlow`. Every connected member counts as working. @default false */
   readonly waitForSlow?: boolean
+  /** The setting `synchrony.timetable`. @default false */
+  readonly timetable?: boolean | undefined
   /** The setting `synchrony.roundLimitMs`. */
   readonly roundLimitMs?: Milliseconds | undefined
   /** The setting `synchrony.minMbitPerSecond`. @default 1 */
@@ -344,8 +346,8 @@ function worldOf(
 
 function runSettingsOf(options: SimulatedSwarmOptions, protocol: Protocol, dimension: number): RunSettings {
   const { steps, batch, deadlineMs = defaultDeadlineMs, missLimit = 2 } = options
-  const { waitForSlow, roundLimitMs, minMbitPerSecond } = options
-  const synchrony = { deadlineMs, missLimit, waitForSlow, roundLimitMs, minMbitPerSecond }
+  const { waitForSlow, timetable, roundLimitMs, minMbitPerSecond } = options
+  const synchrony = { deadlineMs, missLimit, waitForSlow, timetable, roundLimitMs, minMbitPerSecond }
   const plan = planOf(options, dimension)
   const window = Math.max(defaultWindow, protocol.window?.(plan) ?? 0)
   return { protocol, plan, steps, batch, window, synchrony }

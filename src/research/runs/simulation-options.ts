@@ -16,11 +16,12 @@ export function simulationOptions({
   settings,
 }: Swarm): Omit<SimulatedSwarmOptions, 'learner'> {
   const { steps, batch, synchrony } = scheduleOf(settings)
-  const { deadlineMs, missLimit, waitForSlow, roundLimitMs, minMbitPerSecond } = synchrony
+  const { deadlineMs, missLimit, waitForSlow, timetable, roundLimitMs, minMbitPerSecond } = synchrony
   const waiting = {
     deadlineMs,
     missLimit,
     ...(waitForSlow && { waitForSlow }),
+    ...(timetable && { timetable }),
     ...(roundLimitMs && { roundLimitMs }),
     ...(minMbitPerSecond && { minMbitPerSecond }),
   }

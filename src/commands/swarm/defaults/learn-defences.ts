@@ -1,6 +1,6 @@
 /** Chooses the defences that `medoid init --learn` adds. docs/results.md has the measurements. */
 import { repeatsExchanges } from '../../../agreement/profile.ts'
-import { canBoundTraffic, canWaitForSlow } from '../../../settings/defences.ts'
+import { canBoundTraffic, canTimeLearn, canWaitForSlow } from '../../../settings/defences.ts'
 import { hasGradientBits } from '../../../settings/effects.ts'
 import { canRelaxLearn } from '../../../settings/lookup-tables.ts'
 import { masksClasses } from '../../../swarm-file/class-mask.ts'
@@ -40,6 +40,7 @@ export function learnDefences(
     ...(masksClasses(settings) && !isForScript ? [`training.softMask=${softMasks[rule]}`] : []),
     ...(isForScript ? scriptDefences(settings, set) : []),
     ...(canWaitForSlow(settings) ? ['synchrony.waitForSlow=true'] : []),
+    ...(isForScript && canTimeLearn(settings) ? ['synchrony.timetable=true'] : []),
   ]
 }
 

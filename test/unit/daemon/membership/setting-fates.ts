@@ -141,6 +141,7 @@ export const fates: Readonly<Record<string, Fate | readonly Fate[]>> = {
   'synchrony.deadlineMs': kept(1234),
   'synchrony.missLimit': kept(5),
   'synchrony.waitForSlow': kept(false),
+  'synchrony.timetable': kept(true),
   'synchrony.roundLimitMs': kept(7_200_000),
   'synchrony.minMbitPerSecond': kept(0.5),
   'membership.policy': kept('listed'),
