@@ -85,7 +85,11 @@ export function parseMethod(text: string, common: readonly string[] = []): Metho
 export function assignmentsOf({ learn, set }: Method, ofTask: readonly string[], script = false): string[] {
   const given = [...ofTask, ...set]
   const unsized = given.filter((text) => !text.startsWith('n='))
-  return [...withFlagDefaults(unsized, { learn, script }), ...given]
+  // As in `initScenario`, simulated runs go without the default that is for restarts of daemons.
+  const ofInit = withFlagDefaults(unsized, { learn, script }).filter(
+    (text) => text !== 'synchrony.timetable=true',
+  )
+  return [...ofInit, ...given]
 }
 
 /**

@@ -88,7 +88,7 @@ async function takePart(run: MemberRun): Promise<TrainingOutcome> {
     // 6. Wait until enough members are ready, and train.
     const divergence = await train(training.options, signals)
 
-    // 7. Evaluate, save and sign the model, and collect the others' signed statements.
+    // 7. Save, evaluate and sign the model, and collect the others' signed statements.
     await finishTraining(training.options, divergence, signals)
     const { isRepeated } = training.options
     return { ...outcomeOfTraining(run, training.saver, divergence), ...(isRepeated && { isRepeated }) }

@@ -9,13 +9,22 @@ import {
   type Accident,
   crashDuringEnd,
   crashInEachRound,
+  crashInLastRounds,
   crashInRoundTwo,
   crashOnce,
   failCall,
   failRead,
   warnInRoundTwo,
 } from './oracle/accidents.ts'
-import { assertCostsOneRound, assertEndsWhole, assertUnchanged, type Outcome, play } from './oracle/oracle.ts'
+import { arriveLate, arriveLateAndStall, crashInEvaluation } from './oracle/last-rounds.ts'
+import {
+  assertCostsOneRound,
+  assertEndsWhole,
+  assertOneModel,
+  assertUnchanged,
+  type Outcome,
+  play,
+} from './oracle/oracle.ts'
 import type { Setup } from './oracle/sites.ts'
 
 interface Case extends Setup {
@@ -77,6 +86,7 @@ const learn = ['agreement.protocol=learn', 'agreement.rule=median', 'agreement.m
 const limited = [...learn, 'synchrony.roundLimitMs=1h']
 const quantised = [...learn, 'agreement.gradientBits=4', 'agreement.equalModels=true']
 const all = [1, 0, 2, 3]
+const asInitWrites = { sites: 5, learn: 'mda' } as const
 
 /** Nine rounds cross the end of a block. */
 const learnCases: Record<string, Case> = {
@@ -106,6 +116,20 @@ const learnCases: Record<string, Case> = {
     victims: [1, 2],
     set: [...limited, 'agreement.profile=proven', 'agreement.rule=trmean'],
     sample: [20],
+  },
+  'one of five loads for a minute, as init writes it': {
+    ...asInitWrites,
+    victims: [2],
+    rounds: 8,
+    scriptStartMs: 55_000,
+    sample: [13],
+  },
+  'one of five loads for five minutes, at the end': {
+    ...asInitWrites,
+    victims: [0],
+    scriptStartMs: 300_000,
+    accident: crashInLastRounds,
+    sample: [16],
   },
 }
 
@@ -162,6 +186,56 @@ for (const [name, setup] of Object.entries(learnCases))
       assertCostsOneRound(setup, outcome),
     ),
   )
+
+const shortDeadline = ['synchrony.deadlineMs=2000']
+const lateSite = { ...asInitWrites, victims: [2], set: shortDeadline, accident: arriveLate }
+const amongSeven = { ...lateSite, sites: 7, learn: 'median' } as const
+
+const lastRoundCases: Record<string, Case & Required<Pick<Case, 'accident'>>> = {
+  'one of five is late': { ...lateSite, sample: [18] },
+  'the founder is late, in a swarm of 0.11.0': {
+    ...lateSite,
+    victims: [0],
+    learn: undefined,
+    set: [...shortDeadline, 'agreement.protocol=learn', 'agreement.rule=mda', 'agreement.modelRule=mda'],
+    sample: [12],
+  },
+  'one of five is late, and then stalls': {
+    ...lateSite,
+    victims: [1],
+    accident: arriveLateAndStall,
+    sample: [10],
+  },
+  'one of five is late in an early end': { ...lateSite, rounds: 9, endsIn: 3, sample: [18] },
+  'one of five is late in the measuring round': { ...lateSite, rounds: 5, measures: true, sample: [18] },
+  'one of seven is late, beside a silent attacker': { ...amongSeven, hasSilentAttacker: true, sample: [24] },
+  'two of seven are late': { ...amongSeven, victims: [1, 3], sample: [16] },
+}
+
+for (const [name, setup] of Object.entries(lastRoundCases))
+  test(`LEARN ends with one model: ${name}`, { skip: isLeftOut(`one model: ${name}`) }, (t) =>
+    tryPoints(t, { countsRounds: true, ...setup }, (outcome) => assertOneModel(setup, outcome)),
+  )
+
+const evaluating = { sites: 5, victims: [1, 0, 2, 3, 4], evaluationMs: 20_000 }
+
+const evaluationCases: Record<string, Case> = {
+  'under LEARN': { ...evaluating, ...asInitWrites, sample: [2] },
+  'under LEARN, after a power cut': { ...evaluating, ...asInitWrites, crash: 'cutPower', sample: [0] },
+  'without saved rounds': { ...evaluating, set: ['saveEverySteps=0'], sample: [2] },
+}
+
+for (const [name, setup] of Object.entries(evaluationCases))
+  test(`a crash of all in the last evaluation changes nothing: ${name}`, {
+    skip: isLeftOut(`evaluation: ${name}`),
+  }, async (t) => {
+    const undisturbed = await play(setup)
+    await tryPoints(t, { accident: crashInEvaluation, ...setup }, (outcome) => {
+      assert.deepEqual(outcome.trainings, undisturbed.trainings, 'a site has trained again')
+      assert.deepEqual(outcome.models, undisturbed.models, 'the final model has changed')
+      assertOneModel(setup, outcome)
+    })
+  })
 
 const withoutMomentum = ['agreement.serverOptimiser=none']
 const ending = { sites: 4, rounds: 9, endsIn: 3, measures: true, countsRounds: true, set: withoutMomentum }

@@ -25,6 +25,8 @@ import type { StepModel } from './model-source.ts'
 
 /** What the end of a run adds to the settings. */
 export interface FinalModelRequest {
+  /** How long an honest member can be held up in the last exchange. */
+  readonly lastExchangeMs: Milliseconds
   /** Runs a download, for which finished members should stay. */
   readonly whileDownloading: <T>(download: () => Promise<T>) => Promise<T>
   /** Must make `model` the one that this member attests. */
@@ -40,8 +42,6 @@ export interface FinalModelOptions
   readonly steps: Step
   /** How long to wait for members that are restarting. */
   readonly lingerMs: Milliseconds
-  /** How long an honest member can be held up in the last exchange. */
-  readonly lastExchangeMs: Milliseconds
 }
 
 type Answers = ReadonlyMap<PeerId, AttestationAnswer>

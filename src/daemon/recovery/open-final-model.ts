@@ -1,6 +1,5 @@
 /** Connects `agreeOnFinalModel` to a member's connections and to the settings of its swarm. */
 import { endsWithOneModel } from '../../protocols/traits.ts'
-import { timesWithLimit } from '../waiting/swarm-times.ts'
 import { agreeOnFinalModel, type FinalModelRequest } from './final-model.ts'
 import type { LatestModel } from './latest-model.ts'
 import type { OtherMembers } from './other-members.ts'
@@ -17,7 +16,6 @@ export function openFinalModel(
   if (!endsWithOneModel(swarm)) return undefined
 
   const { training, synchrony, limits } = swarm.settings
-  const { updatesMs = 0, modelsMs = 0 } = timesWithLimit(swarm) ?? {}
   const common = {
     ...witnesses,
     holders,
@@ -25,8 +23,6 @@ export function openFinalModel(
     scratch: mesh.scratch,
     minMbitPerSecond: synchrony.minMbitPerSecond,
     lingerMs: limits.lingerMs,
-    // Adaptive deadlines have no bound that all members know.
-    lastExchangeMs: Math.max(updatesMs + modelsMs, limits.readyTimeoutMs),
   }
   return (request) => agreeOnFinalModel(latest.model, { ...common, ...request })
 }

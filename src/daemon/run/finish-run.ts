@@ -5,6 +5,7 @@ import { waitForFinish } from '../../protocols/rendezvous.ts'
 import { saveWhenPossible } from '../../state/save-model.ts'
 import { isEvaluationRun } from '../../swarm-file/evaluation-run.ts'
 import { hasBehaviour } from '../../util/behaviours.ts'
+import { timesWithLimit } from '../waiting/swarm-times.ts'
 import { logMissing, rendezvousOptions } from './rendezvous-options.ts'
 import { stayForLateMembers } from './stay-for-late-members.ts'
 import type { TrainOptions, TrainSignals } from './train-options.ts'
@@ -84,14 +85,17 @@ export async function finishRun(
 }
 
 async function takeCommonModel(
-  { recovery, learner, waiting, log, saveUnevaluated }: TrainOptions,
+  { recovery, swarm, learner, waiting, log, saveUnevaluated }: TrainOptions,
   step: Step,
   signal: AbortSignal,
 ): Promise<void> {
   // More than f members have signed that model, and the others have left.
   if (recovery?.source.isFromRestartedMember) return
 
+  const { updatesMs = 0, modelsMs = 0 } = timesWithLimit(swarm) ?? {}
   await recovery?.agreeOnFinalModel?.({
+    // Adaptive deadlines have no bound that all members know.
+    lastExchangeMs: Math.max(updatesMs + modelsMs, swarm.settings.limits.readyTimeoutMs),
     whileDownloading: (download) => waiting.rounds.whileOutsideRounds(download),
     async onModel(model) {
       log.info(

@@ -2,7 +2,7 @@
  * A finished member that is started again serves the final model to members that have missed the end of the run. It also
  * gets the statements of members that had not signed yet.
  */
-import type { Milliseconds } from '../../messaging/mesh.ts'
+import type { Milliseconds, PeerId } from '../../messaging/mesh.ts'
 import { fileTimeoutMs, modelBytes } from '../recovery/handover.ts'
 import type { TrainOptions } from './train-options.ts'
 
@@ -10,10 +10,10 @@ const checkEveryMs: Milliseconds = 200
 
 /**
  * Waits for the members without a statement in the record: `limits.lingerMs` for them to connect, and then for the time of
- * their downloads. Nothing that they send prolongs this.
+ * their downloads. One that still evaluates or saves gets the limit on training.
  */
 export async function stayForLateMembers(
-  { mesh, swarm, record, tracker, log }: TrainOptions,
+  { mesh, swarm, record, tracker, waiting, log }: TrainOptions,
   signal: AbortSignal,
 ): Promise<void> {
   const { protocol, settings, plan } = swarm
@@ -32,7 +32,9 @@ export async function stayForLateMembers(
   for (; late.length > 0; late = findLate()) {
     const connected = exchange.connected()
     const deadline = late.some((peer) => connected.has(peer)) ? finishBy : connectBy
-    if (mesh.clock.now() >= deadline) break
+    const now = mesh.clock.now()
+    const isWorking = (peer: PeerId) => waiting.rounds.wasOutsideRounds(peer, now - settings.limits.lingerMs)
+    if (now >= deadline && !late.some(isWorking)) break
     tracker.setWaitingFor(late)
     await mesh.clock.sleep(checkEveryMs, { signal })
     signal.throwIfAborted()

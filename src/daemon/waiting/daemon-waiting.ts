@@ -71,7 +71,7 @@ export class DaemonWaiting implements WaitSource {
   readonly #options: DaemonWaitingOptions
   readonly #loading: LoadingTime
   readonly #watchers = new Set<() => void>()
-  #term: (WaitingTerm & { readonly pace: RoundPace }) | undefined
+  #term: (WaitingTerm & { readonly pace: RoundPace; readonly begunAt: Milliseconds }) | undefined
   #round: Pick<RoundWait, 'isClosing'> | undefined
   #wait: Wait | undefined
   #lastWait: Wait | undefined
@@ -153,7 +153,8 @@ export class DaemonWaiting implements WaitSource {
     if (since >= (this.#outsideRoundsAt.get(peer) ?? since)) return false
     if (this.#term === undefined) return this.#options.roster().f === 0
     const limitMs = this.#term.pace.limitMs + this.#loading.usedBy(peer)
-    return this.#lastWait !== undefined && since < this.#lastWait.dueAt + limitMs
+    // A member that has restarted with the final model has taken no round.
+    return since < (this.#lastWait?.dueAt ?? this.#term.begunAt) + limitMs
   }
 
   get limit(): WaitSource['limit'] {
@@ -204,7 +205,7 @@ export class DaemonWaiting implements WaitSource {
       },
     }
     this.#downMs.clear()
-    this.#term = { ...term, pace: new RoundPace(waiting, term.times, term.quorums) }
+    this.#term = { ...term, begunAt, pace: new RoundPace(waiting, term.times, term.quorums) }
     return waiting
   }
 

@@ -5,7 +5,7 @@ import { advanceWarning } from '../../../src/util/signal.ts'
 import { systemError } from '../../virtual/process.ts'
 import type { Stage } from './oracle.ts'
 import { watchCalls, watchMessages, watchReads, watchWrites } from './points.ts'
-import type { Setup } from './sites.ts'
+import { lastRoundOf, type Setup } from './sites.ts'
 
 export type Accident = (stage: Stage, setup: Setup, point: number, happened: string[]) => void
 
@@ -19,6 +19,10 @@ export const crashOnce: Accident = (...call) =>
 /** Crashes the victims once, after an undisturbed round. */
 export const crashInRoundTwo: Accident = (...call) =>
   crashAtPoint((round) => (round === 2 ? 'anew' : 'none'), ...call)
+
+/** Crashes the victims once. The points run through the last two rounds, until they are done. */
+export const crashInLastRounds: Accident = (stage, setup, ...rest) =>
+  crashAtPoint((round) => (round < lastRoundOf(setup) - 1 ? 'none' : 'on'), stage, setup, ...rest)
 
 /** Crashes the victims once. The points run from the round in which the scripts ask for the end, until they are done. */
 export const crashDuringEnd: Accident = (stage, setup, ...rest) =>

@@ -5,7 +5,8 @@
  * - no site reports another result for a round that it has evaluated before;
  * - without quantisation, the final model has the bits of the undisturbed run.
  *
- * LEARN saves no messages, so a restart may cost a round (`assertCostsOneRound`).
+ * LEARN saves no messages, so a restart may cost a round (`assertCostsOneRound`). Its members may also train from
+ * different models, but must end with one (`assertOneModel`).
  */
 import assert from 'node:assert/strict'
 import { setTimeout } from 'node:timers/promises'
@@ -16,7 +17,7 @@ import { countRounds, type Rounds } from '../../../src/record/rounds.ts'
 import { sha256, toHex } from '../../../src/util/digest.ts'
 import { bytesOf } from '../../../src/util/typed-array.ts'
 import { recordOf } from '../../virtual/listed-swarm.ts'
-import { simulateDaemons, type VirtualSwarm } from '../../virtual/swarm.ts'
+import { patienceMs, simulateDaemons, type VirtualSwarm } from '../../virtual/swarm.ts'
 import { consortiumOf, type Setup, startScript, swarmOf } from './sites.ts'
 
 export interface Stage {
@@ -32,7 +33,7 @@ export interface Stage {
 }
 
 export interface Outcome {
-  /** Each site's final model. */
+  /** Each honest site's final model. */
   readonly models: readonly Float32Array[]
   /** The rounds that some member has completed. */
   readonly completed: ReadonlySet<number>
@@ -44,6 +45,14 @@ export interface Outcome {
   readonly endedAfter: number | undefined
   /** The rounds that the model lacks according to the founder's record. */
   readonly lacking: Rounds
+  /** For each site's record, the numbers of members that have signed each model. */
+  readonly signers: readonly (readonly number[])[]
+  /** For each site, the rounds in which its processes have begun to train. */
+  readonly trainings: readonly (readonly number[])[]
+  /** The sites that have replaced the model of their last round. */
+  readonly followers: readonly number[]
+  /** The sites that have warned that too few have signed their model. */
+  readonly unconfirmed: readonly number[]
 }
 
 const digestOf = (model: Float32Array) => toHex(sha256(bytesOf(model)))
@@ -54,11 +63,13 @@ const restartMs = 300
 /** Rejects unless all sites finish, and train from equal models. @param prepare arranges the accidents */
 export async function play(setup: Setup, prepare: (stage: Stage) => void = () => {}): Promise<Outcome> {
   const outcome = Promise.withResolvers<Outcome>()
-  await simulateDaemons(1, async (swarm) => {
+  await simulateDaemons(setup.seed ?? 1, async (swarm) => {
     swarm.network.bytesPerMs = setup.bytesPerMs ?? Number.POSITIVE_INFINITY
     using patches = new DisposableStack()
     const stage: Stage = { swarm, patches, onTraining() {}, mayEndWith: () => false, isHeld: () => false }
-    const learners = await addSites(setup, stage)
+    const trainings = Array.from({ length: setup.sites }, (): number[] => [])
+    const learners = await addSites(setup, stage, trainings)
+    if (setup.hasSilentAttacker) swarm.at(-1).attack = 'silent'
     const { missing, completed } = watchRounds(stage)
     prepare(stage)
     const peers = swarm.machines.map(({ id }) => id)
@@ -68,12 +79,19 @@ export async function play(setup: Setup, prepare: (stage: Stage) => void = () =>
     }
     await restartUntilDone(setup, stage, completed)
 
-    const models = await Promise.all(learners.map((one) => one.parameters()))
-    const records = await Promise.all(swarm.machines.map(recordOf))
+    const models = await Promise.all(learners.slice(0, swarm.honest.length).map((one) => one.parameters()))
+    const records = await Promise.all(swarm.honest.map(recordOf))
     const recorded = records.map(({ members }) => members.map(({ observed }) => observed?.trained))
     const endedAfter = swarm.at(0).status?.ending?.step
     const lacking = records[0]?.lackingRounds ?? []
-    outcome.resolve({ models, completed, missing, recorded, endedAfter, lacking })
+    const signers = records.map(({ models }) => models.map(({ savedBy }) => savedBy.length))
+    const sitesThatLog = (text: string) =>
+      swarm.honest.flatMap(({ lives }, site) => (lives.some(({ log }) => log.includes(text)) ? site : []))
+    outcome.resolve({
+      ...{ models, completed, missing, recorded, endedAfter, lacking, signers, trainings },
+      followers: sitesThatLog('takes their common one'),
+      unconfirmed: sitesThatLog('DAEMON_MODEL_UNCONFIRMED'),
+    })
   })
   return outcome.promise
 }
@@ -91,20 +109,26 @@ export function assertUnchanged(
 
 /** A restart costs each victim at most one round. It costs the others and the model none, unless there are over f victims. */
 export function assertCostsOneRound(setup: Setup, { models, completed, missing }: Outcome): void {
-  const { rounds, f, sites } = consortiumOf(setup)
-  const commonCost = setup.victims.length > f ? 1 : 0
-  // After a restart of all, at most f members may have saved the last round. The others then repeat it.
-  const equal = Math.max(...[...Map.groupBy(models, digestOf).values()].map(({ length }) => length))
-  assert.ok(
-    equal >= sites.length - (setup.victims.length === sites.length ? f : 0),
-    'the final models differ',
-  )
+  const { rounds, f } = consortiumOf(setup)
+  const commonCost = setup.victims.length + Number(setup.hasSilentAttacker ?? false) > f ? 1 : 0
+  assert.equal(new Set(models.map(digestOf)).size, 1, 'the final models differ')
   for (const [site, [roundsInModel = 0]] of models.entries()) {
     const lacking = rounds - Math.round(roundsInModel)
     assert.ok(lacking >= 0 && lacking <= commonCost, `the model of site ${site} lacks ${lacking} rounds`)
     const least = rounds - (setup.victims.includes(site) ? 1 : commonCost)
     const counted = [...completed].filter((round) => !missing.get(round)?.includes(site))
     assert.ok(counted.length >= least, `site ${site} counts only in the rounds ${counted}`)
+  }
+}
+
+/** All honest sites end with the same bits, and each record has enough signatures, all for that model. */
+export function assertOneModel(setup: Setup, { models, signers, unconfirmed }: Outcome): void {
+  assert.equal(new Set(models.map(digestOf)).size, 1, 'the final models differ')
+  for (const [site, counts] of signers.entries()) {
+    // Nobody waits for a site that has signed its model, and then restarts slowly.
+    const isExcused = unconfirmed.includes(site) && setup.victims.includes(site) && setup.scriptStartMs
+    const isSound = counts.length === 1 && (Number(counts[0]) > consortiumOf(setup).f || isExcused)
+    assert.ok(isSound, `the models in the record of site ${site} have ${counts.join(' and ')} signers`)
   }
 }
 
@@ -117,7 +141,7 @@ export function assertEndsWhole({ models, endedAfter, lacking }: Outcome, mayLac
 }
 
 /** Returns a list that always has the learner of each site's latest process. */
-async function addSites(setup: Setup, stage: Stage): Promise<Learner[]> {
+async function addSites(setup: Setup, stage: Stage, trainings: readonly number[][]): Promise<Learner[]> {
   const { swarm } = stage
   const learners: Learner[] = []
   const startModels = new Map<number, string>()
@@ -128,6 +152,7 @@ async function addSites(setup: Setup, stage: Stage): Promise<Learner[]> {
       // Under LEARN, members keep models that differ, and the next exchange brings them together.
       if (startModels.get(round) !== digestOf(model) && !setup.countsRounds)
         swarm.violations.push(`${machine.name} trains round ${round} from another model`)
+      trainings[site]?.push(round)
       stage.onTraining(site, round)
     }
     const losses = new Map<number, number | null>()
@@ -167,7 +192,7 @@ function watchRounds({ swarm, patches }: Stage): Pick<Outcome, 'missing' | 'comp
 }
 
 async function restartUntilDone(
-  { victims, absenceMs = 0 }: Setup,
+  { victims, absenceMs = 0, scriptStartMs = 0, evaluationMs = 0 }: Setup,
   stage: Stage,
   completed: Outcome['completed'],
 ): Promise<void> {
@@ -180,7 +205,8 @@ async function restartUntilDone(
     return stopped.find((machine) => machine !== last || absenceMs === 0) ?? stopped[0]
   }
   for (;;) {
-    await swarm.until(() => findStopped() ?? swarm.machines.every(({ life }) => life.outcome === 'done'))
+    const isOver = () => swarm.honest.every(({ life }) => life.outcome === 'done')
+    await swarm.until(() => findStopped() ?? isOver(), 2 * patienceMs + scriptStartMs + evaluationMs)
     const machine = findStopped()
     if (machine === undefined) return
     const { outcome = '', log } = machine.life

@@ -1,5 +1,6 @@
 /** The swarms of the oracle, and their deterministic scripts. */
 import { setTimeout } from 'node:timers/promises'
+import type { LearnRule } from '../../../src/commands/shared/choices.ts'
 import { privateRule } from '../../../src/commands/swarm/defaults/private-defaults.ts'
 import { layoutOf } from '../../../src/model/flatten.ts'
 import { type ExternalLearner, wrapLearner } from '../../../src/model/learner.ts'
@@ -18,6 +19,14 @@ import type { Machine } from '../../virtual/machine.ts'
 
 export interface Setup {
   readonly sites: number
+  /** @default 1 */
+  readonly seed?: number
+  /** Gives the swarm the settings of `medoid init --script --learn`. */
+  readonly learn?: LearnRule | undefined
+  /** Whether the last site stays connected, but sends no vector. */
+  readonly hasSilentAttacker?: boolean
+  /** How long the final evaluation takes at all sites but the founder. @default 0 */
+  readonly evaluationMs?: number | undefined
   /** The sites that crash together. The points are those of the first. */
   readonly victims: readonly number[]
   readonly isQuantised?: boolean
@@ -60,6 +69,7 @@ export function consortiumOf({
   slowestMs = 1_500,
   set = [],
   measures,
+  learn,
 }: Setup): Consortium {
   // Site 0 has committed before site 1 is back from any crash, and site 2 still trains when site 1 has committed.
   const trainingMs = [300, 700, slowestMs]
@@ -68,6 +78,7 @@ export function consortiumOf({
     f: Math.floor((sites - 1) / 3),
     rounds,
     every,
+    learn,
     set: [...set, ...(measures ? ['agreement.measuringRound=true'] : [])],
     statistics: measures ? 2 : 0,
     dimension: isQuantised ? 10_240 : 8,
@@ -81,6 +92,8 @@ export function consortiumOf({
     accidents: [],
   }
 }
+
+export const lastRoundOf = (setup: Setup): number => setup.endsIn ?? consortiumOf(setup).rounds
 
 export function swarmOf(setup: Setup, peers: readonly string[]): ResolvedSwarm {
   const swarm = scriptSwarm(consortiumOf(setup), peers)
@@ -108,6 +121,9 @@ export function startScript(
     },
     async evaluate(options) {
       const evaluation = await learner.evaluate(options)
+      // Only the final evaluation takes all samples.
+      if (setup.evaluationMs && site > 0 && options?.samples === undefined)
+        await setTimeout(setup.evaluationMs)
       const trainings = setup.hasLocalTensors ? await readLocalTensor(disk.directory) : 0
       return { ...evaluation, loss: evaluation.loss + trainings }
     },

@@ -1,6 +1,7 @@
 /** Describes a run of sites that train a script. Both the simulator and whole daemons can play it. */
 
-import { admitOnly, newSwarm } from '../../../src/commands/swarm/init.ts'
+import type { LearnRule } from '../../../src/commands/shared/choices.ts'
+import { admitOnly, newSwarm, withFlagDefaults } from '../../../src/commands/swarm/init.ts'
 import { scriptProtocol } from '../../../src/daemon/learner/script-facts.ts'
 import type { Milliseconds, PeerId, Step } from '../../../src/messaging/mesh.ts'
 import type { Learner, ScriptModel } from '../../../src/model/learner.ts'
@@ -77,6 +78,8 @@ export interface Consortium {
   /** How many of the values after those are running statistics. */
   readonly statistics?: number | undefined
   readonly every?: number | undefined
+  /** As for `--learn`. Only the oracle's sites play that (test/recovery/oracle). */
+  readonly learn?: LearnRule | undefined
   /** Further settings, as for `--set`. */
   readonly set?: readonly string[] | undefined
   /** The bandwidth that the swarm file assumes, and that each site has. @default unlimited links */
@@ -130,7 +133,9 @@ export function scriptSwarm(consortium: Consortium, peers: readonly PeerId[]): R
     ...(consortium.set ?? []),
   ]
   const stated = assignments.map((text) => text.slice(0, text.indexOf('=')))
-  const file = formatScriptSwarmFile(withDirectory(newSwarm(assignments)), stated)
+  const { learn } = consortium
+  const withDefaults = learn ? withFlagDefaults(assignments, { learn, script: true }) : assignments
+  const file = formatScriptSwarmFile(withDirectory(newSwarm(withDefaults)), stated)
   const { settings } = parseSwarmFile(withFormat(file, 'script-1'))
   const agreement = { ...settings.agreement, protocol: scriptProtocol(settings) }
   return resolveSwarm({

@@ -3,6 +3,7 @@
  * violates an invariant. Without `--protocol`, half of the seeds play a `consortium`, with the file of
  * `medoid init --script`. `--protocol simulated-consortium` plays those in the simulator, which is much faster.
  * A third of the consortia on daemons have a large model, and `--protocol returns` plays only such ones.
+ * Every twentieth seed plays `last-rounds`: late, stalling and restarting members at the end of LEARN.
  * With `LOG=1`, prints the logs of all daemons.
  *
  *     npm run life-cycle:daemons -- [--schedules 50] [--seed 1] [--protocol NAME] [--jobs CORES] [--real-crypto] [--real-idling]
@@ -18,6 +19,7 @@ import { fork } from 'node:child_process'
 import { availableParallelism } from 'node:os'
 import { parseArgs } from 'node:util'
 import { z } from 'zod'
+import { searchLastRounds } from '../../recovery/oracle/draw-last-rounds.ts'
 import { playSchedule, swarmNames, swarmOfSeed, swarmTurns } from '../../virtual/schedule.ts'
 import { searchConsortium } from '../consortium/search.ts'
 
@@ -41,7 +43,9 @@ function readOptions() {
     .object({
       schedules: whole.default(2 * swarmTurns.length),
       seed: whole.default(1),
-      protocol: z.enum([...swarmNames, 'consortium', 'simulated-consortium', 'returns']).optional(),
+      protocol: z
+        .enum([...swarmNames, 'consortium', 'simulated-consortium', 'returns', 'last-rounds'])
+        .optional(),
       jobs: whole.default(Math.min(availableParallelism(), 8)),
     })
     .safeParse(values)
@@ -52,12 +56,13 @@ function readOptions() {
 }
 
 const options = readOptions()
-const protocolOf = (seed: number) => options.protocol ?? swarmOfSeed(seed)
+const protocolOf = (seed: number) => options.protocol ?? (seed % 20 === 7 ? 'last-rounds' : swarmOfSeed(seed))
 
 function playSeed(seed: number): Promise<Outcome> {
   const name = protocolOf(seed)
   if (name === 'consortium') return searchConsortium(seed, 'daemons', options)
   if (name === 'returns') return searchConsortium(seed, 'returns', options)
+  if (name === 'last-rounds') return searchLastRounds(seed)
   if (name === 'simulated-consortium') return searchConsortium(seed, 'simulator')
   return playSchedule(seed, name, options)
 }

@@ -10,10 +10,13 @@
  * Members suffer crashes between any two writes, power cuts, sleeps, partitions, clock jumps and restored backups.
  * Attackers know everything, and forge hellos, steps, vectors and votes. No honest member may equivocate or leave the
  * honest range, and afterwards all must train under one roster.
+ *
+ * Each seed also plays an end of LEARN with the real `agreeOnFinalModel`, in which late members hold different models.
  */
 import { parseArgs } from 'node:util'
 import { z } from 'zod'
 import { runFailingSwarm } from '../../unit/daemon/life-cycle/failing-swarm.ts'
+import { runFinalModels } from '../../unit/daemon/life-cycle/final-models.ts'
 import { type Omission, omissions } from '../../unit/daemon/life-cycle/world.ts'
 
 const text = { type: 'string' } as const
@@ -35,7 +38,12 @@ const totals: Record<string, number> = {}
 let violations = 0
 let slowestMs = 0
 for (let seed = first; seed < first + schedules; seed++) {
-  const { violation, counts, settledMs = 0 } = runFailingSwarm(seed, without)
+  const { violation: inRun, counts, settledMs = 0 } = runFailingSwarm(seed, without)
+  const atEnd = await runFinalModels(seed).then(
+    (taken) => void Object.assign(counts, { finalModelsTaken: taken }),
+    (error: Error) => error.message,
+  )
+  const violation = inRun ?? atEnd
   for (const [name, count] of Object.entries(counts)) totals[name] = (totals[name] ?? 0) + count
   slowestMs = Math.max(slowestMs, settledMs)
   if (violation === undefined) continue

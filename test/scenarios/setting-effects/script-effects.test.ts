@@ -5,6 +5,7 @@ import { test } from 'node:test'
 import { gradientFormatOf } from '../../../src/agreement/gradients/format.ts'
 import { foundingModel } from '../../../src/commands/swarm/founding-model.ts'
 import { startTimeoutMs } from '../../../src/daemon/recovery/handover.ts'
+import { swarmTimes } from '../../../src/daemon/waiting/swarm-times.ts'
 import { modelShape, writeModel } from '../../../src/model/files/model-file.ts'
 import type { Trainer } from '../../../src/model/trainer/trainer.ts'
 import { deviationOptions } from '../../../src/settings/common-deviation.ts'
@@ -107,6 +108,8 @@ const trials: readonly (readonly [change: string, observe: Observer, base?: read
   ['synchrony.deadlineMs=4000', outage, hurried],
   ['synchrony.missLimit=1', outage, [...hurried, 'agreement.commitReveal=false']],
   ['synchrony.waitForSlow=false', waiting],
+  // test/recovery/run-end.test.ts restarts members under it.
+  ['synchrony.timetable=true', (set) => swarmTimes(swarmWith(set)), learn],
   ['synchrony.roundLimitMs=5000', roundLimits],
   ['synchrony.minMbitPerSecond=10', roundLimits],
   ['membership.policy=listed', training, ['membership.peers=[M1, M2, M5]']],

@@ -9,7 +9,7 @@ export interface Exception {
 export const exceptions: readonly Exception[] = [
   {
     trials:
-      /^(?:agreement\.(?:boundedTraffic|commitReveal|equalModels|measuringRound|sparseColumns|tableLeeway)|synchrony\.waitForSlow|lookupTables|data\.normalise)=(?:auto|false|none) /,
+      /^(?:agreement\.(?:boundedTraffic|commitReveal|equalModels|measuringRound|sparseColumns|tableLeeway)|synchrony\.(?:timetable|waitForSlow)|lookupTables|data\.normalise)=(?:auto|false|none) /,
     reason: 'the value asks for nothing, or for something wherever that is possible',
   },
   {
@@ -25,7 +25,7 @@ export const exceptions: readonly Exception[] = [
     reason: 'the setting concerns the guard, which reports what is proven and may refuse the run',
   },
   {
-    trials: /^synchrony\.(?:deadlineMs|missLimit|roundLimitMs|waitForSlow|minMbitPerSecond)=/,
+    trials: /^synchrony\.(?:deadlineMs|missLimit|roundLimitMs|timetable|waitForSlow|minMbitPerSecond)=/,
     reason: 'the setting limits a wait, and changes only a run that reaches the limit',
   },
   {

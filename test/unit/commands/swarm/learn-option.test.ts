@@ -8,6 +8,7 @@ import { learnRules } from '../../../../src/commands/shared/choices.ts'
 import { planCases, swarmOfCase } from '../../../../src/commands/stress/cases.ts'
 import { type DemoFlags, withLearnSizes, withQuickRounds } from '../../../../src/commands/swarm/demo.ts'
 import { type InitFlags, init, newSwarm, withFlagDefaults } from '../../../../src/commands/swarm/init.ts'
+import { initScenario } from '../../../../src/commands/swarm/init-settings.ts'
 import { initStudy } from '../../../../src/commands/swarm/init-study.ts'
 import { requireGuarantee } from '../../../../src/daemon/start/check-settings.ts'
 import { readOrCreateIdentity } from '../../../../src/peer/identity.ts'
@@ -270,4 +271,15 @@ test('--quick shortens only a plain demo whose rounds the user has not chosen', 
   assert.deepEqual([roundsOf({}), roundsOf({ quick: true })], [28, 20])
   for (const other of [{ steps: 28 }, { learn: 'mda' }, { epsilon: 3 }] as const)
     assert.equal(roundsOf({ quick: true, ...other }), 28)
+})
+
+test('scripts get a timetable, which members of earlier releases and stored sweeps do without', async () => {
+  const flags = { learn: 'mda', script: true } as const
+  assert.equal((await written(flags)).settings.synchrony.timetable, true)
+  assert.equal((await written({ learn: 'mda' })).settings.synchrony.timetable, undefined)
+  assert.equal(initScenario([], flags).synchrony.timetable, undefined)
+
+  const { settings, weakenedRule } = await written(flags, undefined, '0.11.0')
+  assert.equal(unknownTo('0.11.0', settings), undefined)
+  assert.match(`${weakenedRule?.message}`, /synchrony\.timetable/)
 })

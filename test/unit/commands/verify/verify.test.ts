@@ -437,3 +437,23 @@ test('mean weights that add up to more than 1 get an explanation', async () => {
   assert.match(await textWith(0.3), /can add up to more than 1/)
   assert.doesNotMatch(await textWith(0.25), /add up/)
 })
+
+test('under LEARN, the verdict names members with other weights, and more than f of them are a reservation', async () => {
+  const learn = await signedRun(5, { agreement: { protocol: 'learn' } })
+  const withOthers = (count: number, flags = {}) => {
+    const statements = learn.members.map((one, i) =>
+      sealedBy(one, learn.statement(i < count ? other : weights)),
+    )
+    return verify(statements, flags, learn.id)
+  }
+
+  assert.doesNotMatch(await withOthers(0), /one model/)
+  assert.match(
+    await withOthers(1, { strict: true }),
+    /Accepted: 4 members[\s\S]*have not ended with one model/,
+  )
+  for (const count of [2, 3]) {
+    assert.match(await withOthers(count), /Consistent, one of several final models: /)
+    await assert.rejects(withOthers(count, { strict: true }), { code: 'RECORD_NOT_ACCEPTED' })
+  }
+})
