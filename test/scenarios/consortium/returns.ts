@@ -105,6 +105,16 @@ function* noFloorAhead({ floors }: PlayedRun) {
   }
 }
 
+/** A needed site that restarts with a damaged checkpoint makes all give up its round, unless they have just completed it. */
+function countOvertakenRounds(log: RunLog, site: number): number {
+  const { accidents, f } = log.consortium
+  const isOvertaken = (round: Step) =>
+    log.result(site, round) === undefined && log.trainers.some((other) => log.result(other, round))
+  return accidents.filter(
+    ({ damage, sites, round }) => damage && sites.length > f && !sites.includes(site) && isOvertaken(round),
+  ).length
+}
+
 /** Counts until the last round begins, because the closing agreement may exchange models. */
 function* oneDownload({ log, traffic }: PlayedRun) {
   const { consortium } = log
@@ -125,8 +135,9 @@ function* oneDownload({ log, traffic }: PlayedRun) {
     // A return may also cost each other member's position. `noPositions` checks that there was a reason.
     const pulled = traffic.positions.filter((one) => one.site === site).length
     const positions = Math.min(pulled, own.length * (log.trainers.length - 1))
-    const allowed = Math.max(spareCopies, own.length * perReturn + positions * hedging)
-    const text = `m${site} downloads ${extra.toFixed(2)} copies beyond the usual updates, for ${own.length} returns and ${positions} positions`
+    const returns = own.length + countOvertakenRounds(log, site)
+    const allowed = Math.max(spareCopies, returns * perReturn + positions * hedging)
+    const text = `m${site} downloads ${extra.toFixed(2)} copies beyond the usual updates, for ${returns} returns and ${positions} positions`
     log.note(text)
     assert.ok(extra <= allowed, text)
     if (own.length > 0) yield 'downloads of a return'
