@@ -44,9 +44,9 @@ const plainLearn = ['--learn', 'median', ...setFlags(['training.scriptMomentum=0
  * By how many rounds quantisation may move a weight.
  *
  * Local steps correct each rounding error in the next round. LEARN's errors add up, so its trainer sends updates that 4 bits
- * hold exactly. Only its last round is then rounded, with 8 bits: by under 1/127 of a speed 7 times the smallest.
+ * hold exactly. Only its last round is then rounded, with 8 bits, whose levels are under 1/16 of a block's least speed apart.
  */
-const maxError = { localSteps: 1, learn: 7 / 127 }
+const maxError = { localSteps: 1, learn: 1 / 16 }
 
 const cases: Readonly<Record<string, Case>> = {
   'all four members upgrade': { n: 4, f: 1, old: [] },
