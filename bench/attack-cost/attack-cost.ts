@@ -27,6 +27,7 @@ const usualAttacks = [
   'early-models.ts',
   'equivocate',
   'rare-equivocation.ts',
+  'withhold-gossip:victims=2',
 ]
 
 interface Peer {
