@@ -39,7 +39,7 @@ interface Peer {
 const folder = mkdtempSync(join(tmpdir(), 'medoid-attack-cost-'))
 const cli = join(import.meta.dirname, '../../bin/medoid.js')
 const medoid = (...words: string[]) =>
-  execFileSync(process.execPath, [cli, ...words], { cwd: folder, stdio: 'pipe' })
+  execFileSync(process.execPath, [cli, ...words], { cwd: folder, encoding: 'utf8', stdio: 'pipe' })
 const read = (name: string) => readFileSync(join(folder, name), 'utf8')
 const perRound = (bytes: number) => bytes / 1e6 / Number(values.rounds)
 const site = [process.execPath, join(import.meta.dirname, 'site.ts'), values.parameters]

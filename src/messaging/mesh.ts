@@ -212,6 +212,12 @@ export interface TagDescription {
    */
   readonly follows?: Tag | undefined
   /**
+   * With `follows`: how long the wait also goes on while that exchange is held up, for example until gossip brings a
+   * withheld message. The protocol's deadlines must leave time for that.
+   * @default 0
+   */
+  readonly heldUpMs?: Milliseconds | undefined
+  /**
    * With `follows`: once this many members have announced the same payload, no other payload can change the protocol's
    * result. A mesh over sockets then downloads no other, and delivers the common payload in its place. The number must
    * exceed half of the members.

@@ -21,6 +21,7 @@ import type { ScratchSpace } from '../../util/stored-data.ts'
 import { dataAgreementTraffic, describeDataAgreement } from '../learner/agree-on-data.ts'
 import { hasScriptStatistics } from '../learner/script-statistics.ts'
 import type { FaultCounter, PeerFault } from '../status/throttled-warnings.ts'
+import { swarmTimes } from '../waiting/swarm-times.ts'
 import { roundOfTag } from './round-of-tag.ts'
 
 export interface MeshOptions {
@@ -86,11 +87,25 @@ const agreesOnData = ({ modelKind, settings }: ResolvedSwarm) =>
 /** Describes all messages that the mesh accepts: the protocol's messages, and the messages before the first step. */
 function describeTags(swarm: ResolvedSwarm, members: readonly Member[]): DescribeTag {
   const { settings, protocol, plan } = swarm
-  const describe = protocol.describe(plan, members)
+  const describe = waitingForGossip(protocol.describe(plan, members), swarm)
   if (!agreesOnData(swarm)) return describe
   const peers = members.map(({ peer }) => peer)
   const describeData = describeDataAgreement(peers, settings.f + protocol.serverF)
   return (tag) => (tag.step === 0 && describeData(tag)) || describe(tag)
+}
+
+/**
+ * An attacker can leave a member out of its gossip, so that the others announce their models first. A timetable has room
+ * for the relayed gradient, after which the member's own model is equal to theirs.
+ */
+function waitingForGossip(describe: DescribeTag, swarm: ResolvedSwarm): DescribeTag {
+  const times = swarm.plan.boundedTraffic ? swarmTimes(swarm) : undefined
+  if (times === undefined) return describe
+
+  return (tag) => {
+    const description = describe(tag)
+    return description?.follows ? { ...description, heldUpMs: times.messageMs / 4 } : description
+  }
 }
 
 /** An attack reads the honest models before it publishes its own, so its mesh must not wait for that one. */

@@ -31,6 +31,8 @@ const lookEveryMs: Milliseconds = 20
 export interface WaitTerms extends SenderCounts {
   /** Returns the state of the exchange under `TagDescription.follows`. */
   readonly previous?: (() => ExchangeState) | undefined
+  /** See `TagDescription.heldUpMs`. */
+  readonly heldUpMs?: Milliseconds | undefined
   /** With `decidedBy`: returns the members whose digests are still worth a wait. @default none */
   readonly expected?: (() => readonly PeerId[]) | undefined
   readonly onEvent?: ((event: DownloadEvent) => void) | undefined
@@ -146,7 +148,7 @@ export class EqualPayloads {
   /** Resolves when this peer's own payload is no longer worth a wait. */
   async #giveUpOwn(
     envelope: Envelope,
-    { overtakenBy, previous, onEvent }: WaitTerms,
+    { overtakenBy, previous, heldUpMs = 0, onEvent }: WaitTerms,
     signal: AbortSignal,
   ): Promise<undefined> {
     const announced = this.#announcedUnder(envelope)
@@ -158,7 +160,7 @@ export class EqualPayloads {
     if (!isTakingPart) return
 
     if (overtakenBy === undefined) await sleep(limitMs, signal)
-    else if (previous !== undefined) await untilHeldUp(previous, limitMs, signal)
+    else if (previous !== undefined) await untilHeldUp(previous, { limitMs, heldUpMs }, signal)
     if (!signal.aborted && announced.own === undefined) onEvent?.('own-is-late')
   }
 
@@ -194,21 +196,25 @@ async function waitWhile(
   while (!signal.aborted && condition() && systemClock.now() < endsAt) await sleep(lookEveryMs, signal)
 }
 
-/** Resolves when the exchange is held up, at the limit, or when `signal` aborts. Arriving messages restart the limit. */
+/**
+ * Resolves when the exchange has been held up for `heldUpMs`, at the limit, or when `signal` aborts. Arriving messages
+ * restart the limit.
+ */
 async function untilHeldUp(
   stateOf: () => ExchangeState,
-  limitMs: Milliseconds,
+  { limitMs, heldUpMs }: { readonly limitMs: Milliseconds; readonly heldUpMs: Milliseconds },
   signal: AbortSignal,
 ): Promise<undefined> {
   let endsAt = systemClock.now() + limitMs
-  let wasHeldUp = false
+  let heldUpSince: Milliseconds | undefined
 
   while (!signal.aborted) {
-    const state = stateOf()
-    if (state === 'arriving') endsAt = systemClock.now() + limitMs
-    if ((state === 'held-up' && wasHeldUp) || systemClock.now() >= endsAt) return
+    const [state, now] = [stateOf(), systemClock.now()]
+    if (state === 'arriving') endsAt = now + limitMs
+    const isOverdue = state === 'held-up' && heldUpSince !== undefined && now >= heldUpSince + heldUpMs
+    if (isOverdue || now >= endsAt) return
 
-    wasHeldUp = state === 'held-up'
+    heldUpSince = state === 'held-up' ? (heldUpSince ?? now) : undefined
     await sleep(lookEveryMs, signal)
   }
 }

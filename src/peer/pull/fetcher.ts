@@ -135,7 +135,8 @@ export class Fetcher {
     return payload
   }
 
-  #waitTerms(envelope: Envelope, { overtakenBy, follows, decidedBy }: TagDescription): WaitTerms {
+  #waitTerms(envelope: Envelope, description: TagDescription): WaitTerms {
+    const { overtakenBy, follows, decidedBy, heldUpMs } = description
     const onEvent = (event: DownloadEvent) => this.#report(envelope, event)
     if (follows === undefined || overtakenBy === undefined) return { overtakenBy, onEvent }
     // Other members' small payloads come inside their announcements, and so would not be counted.
@@ -144,6 +145,7 @@ export class Fetcher {
     return {
       overtakenBy,
       decidedBy,
+      heldUpMs,
       previous: () => this.#progress.stateOf(follows),
       // An overtaken peer must end its exchange soon (pacemaker.ts).
       expected: () =>

@@ -190,3 +190,23 @@ test("a member that differs downloads the others' model, and a download that the
   )
   assert.ok(downloads[0]?.signal.aborted)
 })
+
+test('a member whose exchange is held up downloads after two looks, unless its deadlines leave time to wait', async (t) => {
+  const countDownloads = async (heldUpMs: number | undefined) => {
+    const equal = new EqualPayloads(1)
+    equal.addOwn({ ...envelope('self'), tag: { ...modelTag(2), phase: 'gradient' } }, undefined)
+    const run = t.mock.fn(async () => payload)
+    let looks = 0
+    const previous = () => {
+      if (++looks === 5) equal.addOwn(envelope('self'), payload)
+      return 'held-up' as const
+    }
+    await equal.get(envelope('a'), { run, isFast: () => true }, t.signal, {
+      overtakenBy: 1,
+      previous,
+      heldUpMs,
+    })
+    return run.mock.callCount()
+  }
+  assert.deepEqual([await countDownloads(undefined), await countDownloads(60_000)], [1, 0])
+})
