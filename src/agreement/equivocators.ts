@@ -13,13 +13,14 @@ export interface EquivocatorOptions {
   readonly lastEquivocationOf?: ((peer: PeerId) => Step | undefined) | undefined
 }
 
-/** Returns a test for the members whose gradients `step` leaves out. */
+/** Returns a test for the members whose gradients `step` leaves out. A member always trusts its own. */
 export function recentEquivocators(
+  self: PeerId,
   step: Step,
   window: Step,
   { lastEquivocationOf }: EquivocatorOptions,
 ): (peer: PeerId) => boolean {
-  return (peer) => step <= (lastEquivocationOf?.(peer) ?? Number.NEGATIVE_INFINITY) + window
+  return (peer) => peer !== self && step <= (lastEquivocationOf?.(peer) ?? Number.NEGATIVE_INFINITY) + window
 }
 
 /**

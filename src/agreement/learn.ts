@@ -121,7 +121,7 @@ export async function* learn(
       rule,
       firstCodec: format && (await quantiseGradient(mesh, g, format, common)),
       combineFirst: combineGradients(step),
-      isLeftOut: recentEquivocators(step, window, options),
+      isLeftOut: recentEquivocators(mesh.self, step, window, options),
       // A separate view, because the members' influence is recorded for each result object.
       into: spare?.subarray(),
       share: isMeasuring ? undefined : share,

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { followsEqualVectors } from '../../../src/agreement/equal-inputs.ts'
-import { leaveOut } from '../../../src/agreement/equivocators.ts'
+import { leaveOut, recentEquivocators } from '../../../src/agreement/equivocators.ts'
 import { loadQuantised } from '../../../src/agreement/gradients/decoder.ts'
 import { gradientFormatOf } from '../../../src/agreement/gradients/format.ts'
 import { plainViewOf } from '../../../src/agreement/gradients/plain-view.ts'
@@ -152,6 +152,11 @@ test('all members leave out one that has equivocated towards a single member, an
   assert.deepEqual(usedBy.slice(0, 2), [4, 4])
   // The proof reaches the members in the course of the steps 3 to 5. It counts until step 3 + 4.
   assert.deepEqual(usedBy.slice(5), [0, 0, 4, 4, 4, 4, 4])
+})
+
+test('an attacker that hears its own forged gradient does not count itself as missing', () => {
+  const isLeftOut = recentEquivocators('a', 5, 4, { lastEquivocationOf: () => 5 })
+  assert.deepEqual(['a', 'b'].map(isLeftOut), [false, true])
 })
 
 test("an equivocator's gradient still counts if the others are no quorum", () => {
