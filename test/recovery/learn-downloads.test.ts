@@ -19,13 +19,17 @@ const bytesPerMs = 125
 /** One copy, and the bytes of frames and announcements. */
 const maxCopies = 1.2
 
-/** Starts five sites under `init --learn mda`, and returns when one of them begins round 3. */
-async function reachRound3(swarm: VirtualSwarm, changes: readonly string[] = []) {
-  const set = [`model=${dimension}`, 'training.steps=20', 'limits.inlineBytes=1024', ...changes]
+/**
+ * Starts five sites under `init --learn mda`, and returns when one of them begins round 3.
+ *
+ * @param scale multiplies the size of the model and the speed of the links
+ */
+async function reachRound3(swarm: VirtualSwarm, changes: readonly string[] = [], scale = 1) {
+  const set = [`model=${scale * dimension}`, 'training.steps=20', 'limits.inlineBytes=1024', ...changes]
   const resolved = newSwarm(withFlagDefaults(set, { learn: 'mda', script: true }))
   swarm.createLearner = () =>
     quadraticLearner({
-      center: Float32Array.from({ length: dimension }, (_, k) => Math.sin(k)),
+      center: Float32Array.from({ length: scale * dimension }, (_, k) => Math.sin(k)),
       noise: { deviation: 0.1, seed: swarm.random.below(2 ** 30), member: 0 },
       schedule: { kind: 'constant', rate: 0.1 },
     })
@@ -35,7 +39,7 @@ async function reachRound3(swarm: VirtualSwarm, changes: readonly string[] = [])
     machine.start(i === 0 ? { kind: 'found', swarm: resolved } : swarm.at(0).invitation)
     await setTimeout(100)
   }
-  swarm.network.bytesPerMs = bytesPerMs
+  swarm.network.bytesPerMs = scale * bytesPerMs
   swarm.network.limitsDownloads = true
 
   // After a restart, the site with the smallest id dials all others at once.
@@ -118,6 +122,27 @@ test('a site that returns in a closed round lets it pass, although it has downlo
     const copies = await measureReturn(swarm, away)
     assert.equal(away.life.gradients[0]?.step, 4)
     assert.ok(copies <= maxCopies, `${copies} copies`)
+  }))
+
+test('a site that returns after the last round downloads the final model at most twice', () =>
+  simulateDaemons(1, async (swarm) => {
+    // At 12 Mbit/s, a model of 2 MB takes long enough for the site to ask further members.
+    const scale = 8
+    const { witness, away } = await reachRound3(swarm, ['training.steps=4'], scale)
+    swarm.network.bytesPerMs = 12 * bytesPerMs
+    await swarm.until(() => roundOf(away) === 4, 600_000)
+    away.kill()
+    await swarm.until(() => hasSigned(witness, 4, 'model'), 600_000)
+
+    let received = 0
+    swarm.network.onBulk = (_, to, bytes) => {
+      if (to === away) received += bytes
+    }
+    away.start()
+    await swarm.until(() => swarm.machines.every(({ life }) => life.outcome !== undefined), 600_000)
+    const copies = received / (scale * modelBytes)
+    // The state transfer begins before the site knows that the mesh brings the same model.
+    assert.ok(copies >= 1 && copies <= 1 + maxCopies, `${copies} copies`)
   }))
 
 test('a member that attests the model, but does not send it, cannot keep a site from returning', (t) =>

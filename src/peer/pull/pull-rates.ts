@@ -13,6 +13,12 @@ import { defaultWireLimits, pieceBytes } from '../limits/pulls.ts'
  */
 const minShare = 1 / 3
 
+/**
+ * The reference until enough members are measured, as after a restart: 8 Mbit/s, and a first byte within a second. A state
+ * transfer gives its first sender as long. With a stricter one, an ordinary link would get one copy from each member.
+ */
+const assumed = { rate: 1000, waitMs: 500 }
+
 /** Measures the download speed of one pull. */
 export interface PullMeter {
   add(bytes: number): void
@@ -96,16 +102,16 @@ export class PullRates {
     }
   }
 
-  /**
-   * Returns the medians over the latest answers of the members other than `server`. A member that was never measured
-   * counts as infinitely fast.
-   */
+  /** Returns the medians over the latest answers of the members other than `server`. */
   #medianWithout(server: PeerId): { rate: number; waitMs: Milliseconds } {
     const latest = new Map(this.#lastEnded)
     for (const answer of this.#running) latest.set(answer.server, answer)
     latest.delete(server)
     const rates = Array.from(latest.values(), ({ rate }) => rate()).sort((a, b) => a - b)
     const waits = Array.from(latest.values(), ({ waitMs }) => waitMs).sort((a, b) => b - a)
-    return { rate: rates[this.#medianRank] ?? Number.POSITIVE_INFINITY, waitMs: waits[this.#medianRank] ?? 0 }
+    return {
+      rate: rates[this.#medianRank] ?? assumed.rate,
+      waitMs: waits[this.#medianRank] ?? assumed.waitMs,
+    }
   }
 }
