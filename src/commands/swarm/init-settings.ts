@@ -41,7 +41,7 @@ export interface InitOptions {
  *
  *     defineScenario({ name: 'mine', ...initScenario(['n=7'], { learn: 'mda' }), attack: ['none', 'alie'] })
  *
- * The result has `seed` and `task` only if `set` names them. A field that you write after it replaces a whole section,
+ * The result has `seed`, `task`, `agreement.boundedTraffic` and `synchrony.timetable` only if `set` names them. A field that you write after it replaces a whole section,
  * so extend one as in `task: { ...fields.task, data: 'table.csv' }`.
  *
  * Without an object of options, it also suits programs of 0.9.0. It then only warns of settings that cannot be
@@ -66,8 +66,9 @@ function scenarioFields(set: readonly string[], options?: number | InitOptions):
   const { edition, n, f, model, data, agreement, privacy, lookupTables, seed, evaluation } = settings
   const { scriptMomentum: _, ...training } = settings.training
   const stated = applyAssignments(set)
-  // This default is for restarts of daemons. It would hide the stored results of sweeps, and change their times.
+  // These defaults are for the restarts and downloads of daemons. They would hide the stored results of sweeps.
   const { timetable, ...synchrony } = settings.synchrony
+  const { boundedTraffic, ...unbounded } = agreement
 
   // The demo's models have no tables, and a further field would hide their sweeps' stored results.
   const mayHaveTables = hasBehaviour(settings, 'simulatedTables') && modelKind !== 'reference'
@@ -78,7 +79,7 @@ function scenarioFields(set: readonly string[], options?: number | InitOptions):
     model: `${model}`,
     data,
     training,
-    agreement,
+    agreement: valueAt(stated, ['agreement', 'boundedTraffic']) === undefined ? unbounded : agreement,
     synchrony: valueAt(stated, ['synchrony', 'timetable']) === undefined ? synchrony : settings.synchrony,
     ...(privacy && { privacy }),
     ...((mayHaveTables || 'lookupTables' in stated) && { lookupTables }),

@@ -107,5 +107,23 @@ for (const options of [{ learn: 'median' }, { script: true }, { learn: 'mda', sc
     const { scriptMomentum: _, ...builtIn } = training
     const own = options.script ? { training, config, lookupTables } : { training: builtIn }
     assert.equal(arms.length, 1)
-    assert.partialDeepStrictEqual(arms[0]?.settings, { n, f, agreement, synchrony, ...own })
+    const [{ boundedTraffic, ...unbounded }, { timetable, ...untimed }] = [agreement, synchrony]
+    assert.partialDeepStrictEqual(arms[0]?.settings, {
+      n,
+      f,
+      agreement: unbounded,
+      synchrony: untimed,
+      ...own,
+    })
   })
+
+test("the defaults for daemons' restarts and downloads are left out unless stated, so stored results still apply", () => {
+  const valuesWith = (set: readonly string[]) => {
+    const fields = initScenario(set, { learn: 'mda', script: true })
+    const { settings } =
+      defineScenario({ name: 'same', ...fields, trainer: 'node train.ts' }).arms[0] ?? assert.fail()
+    return [settings.agreement.boundedTraffic, settings.synchrony.timetable]
+  }
+  assert.deepEqual(valuesWith([]), [undefined, undefined])
+  assert.deepEqual(valuesWith(['agreement.boundedTraffic=true', 'synchrony.timetable=true']), [true, true])
+})
