@@ -39,7 +39,7 @@ test('a swarm that has lost its founder and another member learns again when the
     for (const machine of [founder, lost]) machine.kill()
     const one = await startCandidate(swarm, swarm.at(3))
     const two = await startCandidate(swarm, last)
-    assert.ok(one.life.log.includes(`run at 4 of them: medoid members add ${one.id}`))
+    assert.match(one.life.log, new RegExp(`until 4 members vote for it.*: medoid members add ${one.id}`))
 
     // These votes must count for the next roster too.
     for (const voter of voters) await voter.members('replace', lost.id, two.id)

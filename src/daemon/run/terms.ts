@@ -17,6 +17,7 @@ import { checkBeforeStart } from '../start/check-settings.ts'
 import { openMesh } from '../start/open-mesh.ts'
 import { QuorumMonitor } from '../status/quorum.ts'
 import type { StatusTracker } from '../status/status-tracker.ts'
+import { swarmTimes } from '../waiting/swarm-times.ts'
 import type { MemberRun, Term } from './open-run.ts'
 
 /**
@@ -66,6 +67,7 @@ async function openTerm(run: MemberRun): Promise<Term> {
       host: await peer.openHost(),
       roster,
       swarm,
+      times: swarmTimes(swarm),
       memory,
       scratch,
       faults: peer.faults,

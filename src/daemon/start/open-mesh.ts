@@ -18,10 +18,10 @@ import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
 import type { Cleanup } from '../../util/cleanup.ts'
 import type { Log } from '../../util/log.ts'
 import type { ScratchSpace } from '../../util/stored-data.ts'
+import type { WaitTimes } from '../../waiting/wait-times.ts'
 import { dataAgreementTraffic, describeDataAgreement } from '../learner/agree-on-data.ts'
 import { hasScriptStatistics } from '../learner/script-statistics.ts'
 import type { FaultCounter, PeerFault } from '../status/throttled-warnings.ts'
-import { swarmTimes } from '../waiting/swarm-times.ts'
 import { roundOfTag } from './round-of-tag.ts'
 
 export interface MeshOptions {
@@ -29,6 +29,8 @@ export interface MeshOptions {
   readonly roster: ChangedRoster
   readonly addresses: AddressBook
   readonly swarm: ResolvedSwarm
+  /** Undefined for a swarm without a timetable. */
+  readonly times: WaitTimes | undefined
   /**
    * Set only at an attacker, to its own id. It keeps the attacker from blaming itself when other members forward its
    * forged messages back to it, and lets it download models before it has its own.
@@ -49,11 +51,11 @@ export async function openMesh(options: MeshOptions, cleanup: Cleanup): Promise<
   const { host, roster, swarm, memory, faults, drops, onTooFarBehind, attacker } = options
   const { settings, protocol } = swarm
   const { members } = roster
+  const describe = describeTags(swarm, members)
   const mesh = await createLibp2pMesh({
     host,
     roster,
-    describe:
-      attacker === undefined ? describeTags(swarm, members) : pullingAtOnce(describeTags(swarm, members)),
+    describe: attacker === undefined ? waitingForGossip(describe, options) : pullingAtOnce(describe),
     roundOf: attacker === undefined ? roundOfTag(swarm) : undefined,
     limits: inboxLimits(swarm),
     wire: { inlineLimit: settings.limits.inlineBytes },
@@ -87,7 +89,7 @@ const agreesOnData = ({ modelKind, settings }: ResolvedSwarm) =>
 /** Describes all messages that the mesh accepts: the protocol's messages, and the messages before the first step. */
 function describeTags(swarm: ResolvedSwarm, members: readonly Member[]): DescribeTag {
   const { settings, protocol, plan } = swarm
-  const describe = waitingForGossip(protocol.describe(plan, members), swarm)
+  const describe = protocol.describe(plan, members)
   if (!agreesOnData(swarm)) return describe
   const peers = members.map(({ peer }) => peer)
   const describeData = describeDataAgreement(peers, settings.f + protocol.serverF)
@@ -98,9 +100,8 @@ function describeTags(swarm: ResolvedSwarm, members: readonly Member[]): Describ
  * An attacker can leave a member out of its gossip, so that the others announce their models first. A timetable has room
  * for the relayed gradient, after which the member's own model is equal to theirs.
  */
-function waitingForGossip(describe: DescribeTag, swarm: ResolvedSwarm): DescribeTag {
-  const times = swarm.plan.boundedTraffic ? swarmTimes(swarm) : undefined
-  if (times === undefined) return describe
+function waitingForGossip(describe: DescribeTag, { swarm, times }: MeshOptions): DescribeTag {
+  if (!swarm.plan.boundedTraffic || times === undefined) return describe
 
   return (tag) => {
     const description = describe(tag)

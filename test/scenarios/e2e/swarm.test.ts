@@ -51,7 +51,7 @@ test('a stranger is told how to become a member, and a swarm of another id is no
   peers[1]?.kill('SIGSTOP')
   const [flag = '', address = ''] = joining
   const stranger = new MedoidProcess(directory, 'up', flag, address, '--data', 'stranger', ...onLoopback)
-  await stranger.says(/run at 2 of them: medoid members add 12D3/)
+  await stranger.says(/until 2 members vote for it.*: medoid members add 12D3/)
   const other = new MedoidProcess(
     directory,
     'up',
