@@ -91,8 +91,8 @@ export async function readRunState(directory: string): Promise<StoredRunState> {
   await checkStateFormat(directory)
   const options = await readOptions(directory).catch((error: Error) => error)
   const lastStart = await readLastStart(directory).catch((error: Error) => error)
-  const hasRecordedEnd = !(lastStart instanceof Error) && (lastStart?.ended ?? 'stopped') !== 'stopped'
-  const progress = await readProgress(directory, hasRecordedEnd).catch((error: unknown): Progress => {
+  const ended = lastStart instanceof Error ? undefined : lastStart?.ended
+  const progress = await readProgress(directory, ended).catch((error: unknown): Progress => {
     if (!isCodedError(error)) throw error
     return { kind: 'damaged', error }
   })
@@ -111,7 +111,7 @@ export async function readAllChanges(data: string, membership: StoredMembership)
   return [...(membership.changes ?? []), ...changes]
 }
 
-async function readProgress(data: string, hasRecordedEnd: boolean): Promise<Progress> {
+async function readProgress(data: string, ended: LastStart['ended'] | undefined): Promise<Progress> {
   const membership = await readMembership(data)
   if (membership === undefined) return { kind: 'new' }
   const preview = await readFirstReleaseRun(data)
@@ -122,8 +122,9 @@ async function readProgress(data: string, hasRecordedEnd: boolean): Promise<Prog
   const run = { ...plan, membership, swarmId: swarmIdOf(membership.document), modelStep }
   const hasModel = (modelStep ?? -1) >= run.steps
   const hasCheckpoint = (checkpointStep ?? -1) >= run.steps
-  // With only the checkpoint of the last step, a member must still evaluate, save and sign its model.
-  if (hasModel || hasRecordedEnd) return { kind: 'finished', run, hasModel, hasCheckpoint }
+  // A member that has stopped with only the checkpoint of the last step must still evaluate, save and sign its model.
+  const hasEnded = ended === undefined ? hasCheckpoint : ended !== 'stopped'
+  if (hasModel || hasEnded) return { kind: 'finished', run, hasModel, hasCheckpoint }
   if (run.steps < run.plannedSteps) return { kind: 'closing', run }
   return { kind: membership.hasBegun ? 'training' : 'admitted', run }
 }
