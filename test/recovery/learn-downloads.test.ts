@@ -126,10 +126,10 @@ test('a site that returns in a closed round lets it pass, although it has downlo
 
 test('a site that returns after the last round downloads the final model at most twice', () =>
   simulateDaemons(1, async (swarm) => {
-    // At 12 Mbit/s, a model of 2 MB takes long enough for the site to ask further members.
+    // At 20 Mbit/s, a model of 2 MB takes long enough for the site to ask further members.
     const scale = 8
     const { witness, away } = await reachRound3(swarm, ['training.steps=4'], scale)
-    swarm.network.bytesPerMs = 12 * bytesPerMs
+    swarm.network.bytesPerMs = 20 * bytesPerMs
     await swarm.until(() => roundOf(away) === 4, 600_000)
     away.kill()
     await swarm.until(() => hasSigned(witness, 4, 'model'), 600_000)
