@@ -1,10 +1,11 @@
 /** A member restarts just as the others end a run of short rounds, after which they wait for nobody that is disconnected. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { newSwarm, withFlagDefaults } from '../../src/commands/swarm/init.ts'
 import { restartInTime } from '../virtual/ending.ts'
 import type { Machine } from '../virtual/machine.ts'
 import { returningSwarms } from '../virtual/schedule.ts'
-import { simulateDaemons, type VirtualSwarm } from '../virtual/swarm.ts'
+import { dimension, simulateDaemons, type VirtualSwarm } from '../virtual/swarm.ts'
 
 const steps = 9
 
@@ -44,3 +45,29 @@ test('a member that is still connecting when the others leave says so, and finis
     other.start()
     await swarm.finish([away])
   }))
+
+for (const [protocol, flags] of [
+  ['LEARN', { learn: 'mda', script: true }],
+  ['the default protocol', { script: true }],
+] as const)
+  test(`under ${protocol}, a member that was cut off in the last round needs no restart to get the final model`, () =>
+    simulateDaemons(1, async (swarm) => {
+      const set = ['n=5', `model=${dimension}`, `training.steps=${steps}`]
+      const [other = assert.fail(), ...rest] = await swarm.gather(
+        newSwarm(withFlagDefaults(set, flags)).settings,
+      )
+      const away = rest.at(-1) ?? assert.fail()
+      for (const machine of swarm.machines) machine.gradientMs = 3_000
+
+      await swarm.until(() => away.status?.step === steps - 1, 1_200_000)
+      const heal = swarm.partition([away])
+      await swarm.finish([other, ...rest.slice(0, -1)], 1_200_000)
+      heal()
+
+      other.start()
+      await swarm.finish([away])
+      assert.match(
+        away.life.log,
+        /the run has ended without this peer, which has now received the final model/,
+      )
+    }))

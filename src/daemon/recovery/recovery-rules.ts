@@ -235,11 +235,10 @@ export class RecoveryRules {
     return this.#settings.areStepsLong?.() === true
   }
 
-  /** Whether a member that has gone on from its saved round lacks a quorum. The others may have finished and left. */
+  /** Whether a member lacks a quorum in mid-round, or for its saved round. The others may have finished and left. */
   get isStranded(): boolean {
-    return (
-      this.isResuming && !this.isQuorum((peer) => peer === this.#settings.self || this.#present.has(peer))
-    )
+    const isInRound = this.isResuming || this.#mode === 'LEARN'
+    return isInRound && !this.isQuorum((peer) => peer === this.#settings.self || this.#present.has(peer))
   }
 
   get mode(): 'WAIT' | 'LEARN' {
@@ -486,7 +485,8 @@ export class RecoveryRules {
     // The others have finished after all, so nobody is left to repeat the last step with this member.
     if (this.isRepeatingLastStep && modelsOf >= steps && modelsOf < this.#learnsFrom)
       return this.#wait(this.#nextBlock(this.#at), 'behind')
-    if (this.#mode === 'LEARN' && this.isStranded && modelsOf >= steps) return this.skipReserved()
+    if (this.#mode === 'LEARN' && this.isStranded && modelsOf >= steps)
+      return this.isResuming ? this.skipReserved() : this.#wait(this.#nextBlock(this.#at), 'behind')
     // ADOPT: take over the latest model that n - f members have sent. But not that of the first step, in which the
     // others wait for this member: a fast member's vector can arrive before the last hello.
     const isAwaited = this.#isAtStart && modelsOf === this.#at && modelsOf < steps
