@@ -10,8 +10,9 @@ import { wrapMesh } from '../../messaging/wrap-mesh.ts'
 import { withoutPauses } from '../../util/block-pass.ts'
 import { sha256, toHex } from '../../util/digest.ts'
 import { seededRandom } from '../../util/prng.ts'
+import { loadBytes, loadVector, type StoredBytes } from '../../util/stored-data.ts'
 import { allFinite, bytesOf, copyBytes } from '../../util/typed-array.ts'
-import { loadQuantised } from './decoder.ts'
+import { gradientDecoder, loadQuantised } from './decoder.ts'
 import {
   finestFormat,
   type GradientFormat,
@@ -36,6 +37,12 @@ export function plainViewOf(plan: GradientPlan): PlainView | undefined {
     return 'fault' in decoded ? payload : bytesOf(decoded.value)
   }
 
+  /** Unlike `plainOf`, shares the vector with nobody, so it is freed as soon as the attack has copied it. */
+  const plainOfFile = (stored: StoredBytes) => {
+    const decoded = gradientDecoder(format, true).decodeStored(stored)
+    return 'fault' in decoded ? loadBytes(stored) : bytesOf(loadVector(decoded.value))
+  }
+
   const decodeOwn = (tag: Tag, payload: Uint8Array) => {
     if (!isFirstGradient(tag)) return payload
 
@@ -55,8 +62,9 @@ export function plainViewOf(plan: GradientPlan): PlainView | undefined {
 
   async function* decodeAll(messages: AsyncIterable<Delivery>): AsyncGenerator<Delivery, void> {
     for await (const message of messages) {
-      const { from, tag } = message
-      yield isFirstGradient(tag) ? { from, tag, payload: plainOf(message.payload) } : message
+      const { from, tag, stored } = message
+      if (!isFirstGradient(tag)) yield message
+      else yield { from, tag, payload: stored ? plainOfFile(stored) : plainOf(message.payload) }
     }
   }
 

@@ -10,15 +10,18 @@ import { requireEffect } from '../../attack/attack-conditions.ts'
 import type { AttackContext } from '../../attack/attack-context.ts'
 import { afterQuorumWarnings } from '../../attack/attack-log.ts'
 import { attackersFirst, takesFirstVectors } from '../../attack/attackers-first.ts'
+import { mapIterable } from '../../attack/map-iterable.ts'
 import type { Attack } from '../../attack/parse-attack.ts'
 import { createAttackLog, StagedAttacker } from '../../attack/staged-attacker.ts'
 import { fixedDeadlineMs } from '../../messaging/deadlines/adaptive-deadline.ts'
 import type { Mesh, PeerId } from '../../messaging/mesh.ts'
+import { wrapMesh } from '../../messaging/wrap-mesh.ts'
 import type { Layout } from '../../model/flatten.ts'
 import { type Learner, wrapLearner } from '../../model/learner.ts'
 import { attackConditionsFor } from '../../protocols/attack-conditions.ts'
 import { membersAggregate } from '../../protocols/members-aggregate.ts'
 import type { RunOptions } from '../../protocols/protocol.ts'
+import { Collector } from '../../state/collector.ts'
 import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
 import type { Cleanup } from '../../util/cleanup.ts'
 import type { CodedError } from '../../util/coded-error.ts'
@@ -57,7 +60,7 @@ export function wrapForAttack(
   honest: MeshAndLearner,
   { swarm, cleanup, layout, tracker, fail }: AttackerOptions,
 ): MeshAndLearner & Pick<RunOptions, 'onStart'> {
-  const { mesh } = honest
+  const mesh = honest.mesh.scratch ? collectingGarbage(honest.mesh) : honest.mesh
   const role = mesh.members.find(({ peer }) => peer === mesh.self)?.role ?? ''
   requireEffect(kind, attackConditionsFor(swarm.protocol, role, swarm.plan))
   const { protocol, plan } = swarm
@@ -91,6 +94,22 @@ export function wrapForAttack(
     learner: decoder ? wrapLearner(learner, decoder.observe(learner)) : learner,
     onStart: decoder?.onStart,
   }
+}
+
+/** An attack leaves several copies of each large vector that it reads or sends. V8 would let them pile up to gigabytes. */
+function collectingGarbage(mesh: Mesh): Mesh {
+  const collector = new Collector()
+  return wrapMesh(mesh, {
+    publish(tag, payload, options) {
+      collector.collectBuffers()
+      return mesh.publish(tag, payload, options)
+    },
+    listen: (pattern, options) =>
+      mapIterable(mesh.listen(pattern, options), (message) => {
+        if (message.stored) collector.collectBuffers()
+        return message
+      }),
+  })
 }
 
 /** In a rehearsal, lets an honest member get the forged vectors first. Otherwise returns `mesh`. */
