@@ -26,6 +26,7 @@ import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
 import type { Cleanup } from '../../util/cleanup.ts'
 import type { CodedError } from '../../util/coded-error.ts'
 import type { StatusTracker } from '../status/status-tracker.ts'
+import { sharesHonestView, withHonestView } from './honest-view.ts'
 
 export interface AttackChoice {
   /** The attack to carry out: built in (`parseAttack`), or written by the user (`ownAttack`, `ownAdversary`). */
@@ -60,7 +61,9 @@ export function wrapForAttack(
   honest: MeshAndLearner,
   { swarm, cleanup, layout, tracker, fail }: AttackerOptions,
 ): MeshAndLearner & Pick<RunOptions, 'onStart'> {
-  const mesh = honest.mesh.scratch ? collectingGarbage(honest.mesh) : honest.mesh
+  const { scratch } = honest.mesh
+  const collecting = scratch ? collectingGarbage(honest.mesh) : honest.mesh
+  const mesh = sharesHonestView(kind, scratch) ? withHonestView(collecting) : collecting
   const role = mesh.members.find(({ peer }) => peer === mesh.self)?.role ?? ''
   requireEffect(kind, attackConditionsFor(swarm.protocol, role, swarm.plan))
   const { protocol, plan } = swarm

@@ -11,6 +11,7 @@ import { swarmUnder } from '../../swarm-file/resize-swarm.ts'
 import type { Cleanup } from '../../util/cleanup.ts'
 import { type Log, silentLog } from '../../util/log.ts'
 import { daemonError } from '../errors.ts'
+import { sharesHonestView } from '../learner/honest-view.ts'
 import type { KnownSwarm } from '../membership/find-swarm.ts'
 import { rosterChanged } from '../membership/roster-service.ts'
 import { checkBeforeStart } from '../start/check-settings.ts'
@@ -74,7 +75,10 @@ async function openTerm(run: MemberRun): Promise<Term> {
       drops: peer.drops,
       log: peer.log,
       addresses: run.addresses(),
-      ...(peer.options.attack !== undefined && { attacker: peer.identity.peer }),
+      ...(peer.options.attack !== undefined && {
+        attacker: peer.identity.peer,
+        sharesHonestView: sharesHonestView(peer.options.attack.kind, scratch),
+      }),
       onTooFarBehind(theirStep) {
         // If the protocol lets members return, `learnWithRecovery` brings this peer back. Otherwise the run
         // fails.

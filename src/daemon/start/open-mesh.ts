@@ -36,6 +36,8 @@ export interface MeshOptions {
    * forged messages back to it, and lets it download models before it has its own.
    */
   readonly attacker?: PeerId
+  /** Whether that attacker computes the honest members' model, and so should wait for its own. @default false */
+  readonly sharesHonestView?: boolean
   /** The memory for received payloads. */
   readonly memory: PayloadMemory
   /** Temporary files for large payloads. Undefined if this peer keeps payloads in memory. */
@@ -55,7 +57,7 @@ export async function openMesh(options: MeshOptions, cleanup: Cleanup): Promise<
   const mesh = await createLibp2pMesh({
     host,
     roster,
-    describe: attacker === undefined ? waitingForGossip(describe, options) : pullingAtOnce(describe),
+    describe: attacker === undefined ? waitingForGossip(describe, options) : forAttacker(describe, options),
     roundOf: attacker === undefined ? roundOfTag(swarm) : undefined,
     limits: inboxLimits(swarm),
     wire: { inlineLimit: settings.limits.inlineBytes },
@@ -109,11 +111,12 @@ function waitingForGossip(describe: DescribeTag, { swarm, times }: MeshOptions):
   }
 }
 
-/** An attack reads the honest models before it publishes its own, so its mesh must not wait for that one. */
-function pullingAtOnce(describe: DescribeTag): DescribeTag {
+/** An attack reads every honest model, and may do so before it publishes its own. */
+function forAttacker(describe: DescribeTag, { sharesHonestView }: MeshOptions): DescribeTag {
   return (tag) => {
     const description = describe(tag)
     if (!description?.isOftenEqual) return description
+    if (sharesHonestView) return { ...description, decidedBy: undefined }
     return { ...description, overtakenBy: 1, follows: undefined, decidedBy: undefined }
   }
 }
