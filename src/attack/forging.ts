@@ -7,9 +7,11 @@
  * not wait for each other.
  */
 
-import type { Mesh, PeerId } from '../messaging/mesh.ts'
+import type { Delivery, Mesh, PeerId } from '../messaging/mesh.ts'
 import type { Learner } from '../model/learner.ts'
 import { isCodedError } from '../util/coded-error.ts'
+import { getOrCreate } from '../util/get-or-create.ts'
+import type { StoredBytes } from '../util/stored-data.ts'
 import { allFinite } from '../util/typed-array.ts'
 import { type AttackContext, rankOf } from './attack-context.ts'
 import { decodeVector, encodeVector, type InterceptedMessage, interceptMessagesLater } from './intercept.ts'
@@ -204,9 +206,15 @@ async function collectHonestVectors(
   const received = new Map<PeerId, Float32Array>()
   const done = new AbortController()
   const { signal } = done
-  const receive = (from: PeerId, payload: Uint8Array) => {
+  // Equal models share one file, and attacks change no honest vector.
+  const loaded = new Map<StoredBytes, Float32Array>()
+  const vectorOf = (message: Delivery) =>
+    message.stored
+      ? getOrCreate(loaded, message.stored, () => decodeVector(message.payload))
+      : decodeVector(message.payload)
+  const receive = (from: PeerId, read: () => Float32Array) => {
     if (signal.aborted || isIgnored(from)) return
-    received.set(from, decodeVector(payload))
+    received.set(from, read())
     if (received.size === honest.length) done.abort()
   }
   const wait = async () => {
@@ -220,12 +228,13 @@ async function collectHonestVectors(
   if (means === 'asked')
     for (const { peer } of honest)
       mesh.ask(peer, tag, { signal }).then(
-        (payload) => receive(peer, payload),
+        (payload) => receive(peer, () => decodeVector(payload)),
         () => {},
       )
   else {
     const listen = means === 'some' ? (eavesdrop ?? mesh.listen) : mesh.listen
-    for await (const { from, payload } of listen.call(mesh, tag, { signal })) receive(from, payload)
+    for await (const message of listen.call(mesh, tag, { signal }))
+      receive(message.from, () => vectorOf(message))
   }
   await deadline
   return [...received].sort(([a], [b]) => (a < b ? -1 : 1))
