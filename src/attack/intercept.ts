@@ -4,7 +4,8 @@
  *
  * An attacker can do what the holder of one key can do: send different messages to different members, send nothing,
  * send late or again, or send garbage. It cannot send in another member's name, nor stop messages between honest
- * members. Its protocol code always receives its own honest message, and so continues as if nothing had changed.
+ * members. Its protocol code receives its own honest message, and so continues as if nothing had changed. The exception
+ * is a daemon with a large model (daemon/learner/honest-view.ts).
  */
 
 import type { Mesh, PeerId, Tag } from '../messaging/mesh.ts'

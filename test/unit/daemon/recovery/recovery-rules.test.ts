@@ -177,10 +177,11 @@ test('in rounds of hours, a returning member does not make the others leave a st
   assert.deepEqual(rules.decide(200, 0), { is: 'pause', until: 7_200_000 })
 })
 
-test('late final models end a repetition of the last step, but not the closing agreement itself', () => {
+test('late final models end a repetition of the last step, and the closing agreement only once the others have left', () => {
   const learningFrom = (step: number) => {
     const rules = rulesOf({ floor: step - 1, modelStep: 99 }, true)
     rules.start()
+    rules.setPresent(new Set(members))
     for (const peer of members.slice(1)) rules.heardHello(peer, step, 0)
     assert.deepEqual(decisions(rules, 0), [{ is: 'learn', step }])
     rules.reserve(step + 1)
@@ -189,6 +190,10 @@ test('late final models end a repetition of the last step, but not the closing a
   assert.deepEqual(decisions(learningFrom(100), 1, 100), [])
   const [leaving, adopting] = decisions(learningFrom(105), 1, 100)
   assert.deepEqual([leaving?.is, adopting], ['wait', { is: 'adopt', step: 100 }])
+
+  const alone = learningFrom(100)
+  alone.setPresent(new Set(['a', 'b']))
+  assert.deepEqual(decisions(alone, 1, 100).at(-1), { is: 'adopt', step: 100 })
 })
 
 test('a member does not leave a step for which a quorum is ready, whatever the other hellos say', () => {
