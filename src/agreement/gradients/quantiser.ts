@@ -10,7 +10,7 @@ import type { Mesh, Step } from '../../messaging/mesh.ts'
 import type { Layout } from '../../model/flatten.ts'
 import { withoutPauses, withPauses } from '../../util/block-pass.ts'
 import { seededRandom } from '../../util/prng.ts'
-import type { Vector } from '../../util/stored-data.ts'
+import { loadVector, type Vector } from '../../util/stored-data.ts'
 import { agreementError } from '../errors.ts'
 import { isMeasuringStep, type MeasuringOptions } from '../measuring-round.ts'
 import { gradientDecoder } from './decoder.ts'
@@ -33,7 +33,8 @@ interface QuantisedStep extends QuantiserOptions, MeasuringOptions {
 }
 
 /**
- * Returns the codec for the exchange in which this member sends `gradient`. It encodes only that vector.
+ * Returns the codec for the exchange in which this member sends `gradient`. That vector is encoded in advance, because
+ * `encode` cannot pause for other work.
  *
  * @throws AGREEMENT_DIVERGED if a value rounds up to infinity
  */
@@ -49,10 +50,18 @@ export async function quantiseGradient(
 
   const endsTraining = step >= steps || isMeasuringStep(step + 1, options)
   const bits = endsTraining ? (finestFormat(format, step, options)?.bits ?? lastStepBits) : format.bits
-  const exactGroups = chooseExactGroups(gradient, layout, format)
+  const blocksOf = (vector: Float32Array) =>
+    writeQuantised(vector, { ...format, bits, exactGroups: chooseExactGroups(vector, layout, format) }, seed)
+  const requireFinite = (payload: Uint8Array | undefined) => {
+    if (payload === undefined) throw agreementError({ code: 'AGREEMENT_DIVERGED', step, phase: 'gradient' })
+    return payload
+  }
 
-  const blocks = writeQuantised(gradient, { ...format, bits, exactGroups }, seed)
-  const payload = worksInBlocks ? await mesh.clock.hold(withPauses(blocks)) : withoutPauses(blocks)
-  if (payload === undefined) throw agreementError({ code: 'AGREEMENT_DIVERGED', step, phase: 'gradient' })
-  return { name: 'bytes', encode: () => payload, ...gradientDecoder(format, worksInBlocks) }
+  const blocks = blocksOf(gradient)
+  const prepared = requireFinite(
+    worksInBlocks ? await mesh.clock.hold(withPauses(blocks)) : withoutPauses(blocks),
+  )
+  const encode = (vector: Vector) =>
+    vector === gradient ? prepared : requireFinite(withoutPauses(blocksOf(loadVector(vector))))
+  return { name: 'bytes', encode, ...gradientDecoder(format, worksInBlocks) }
 }

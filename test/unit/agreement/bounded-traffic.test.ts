@@ -84,6 +84,15 @@ test('after an early end, an honest member still sends only what the others acce
   assert.deepEqual([await sentIn(5, 5), await sentIn(12, 12)], [bytesOf4Bits, bytesOf8Bits])
 })
 
+test("a step's codec encodes the vector that it is given, and not always the prepared one", async () => {
+  const { plan } = swarmOf()
+  const format = gradientFormatOf(plan) ?? assert.fail()
+  const codecFor = (gradient: Float32Array) =>
+    quantiseGradient(someMesh(), gradient, format, { ...plan, step: 1, worksInBlocks: false })
+  const other = normals(2)
+  assert.deepEqual((await codecFor(normals(1))).encode(other), (await codecFor(other)).encode(other))
+})
+
 test('an attacking daemon rounds its forged gradient alike for all recipients, and keeps its faults', async () => {
   const { plan } = swarmOf()
   const format = gradientFormatOf(plan) ?? assert.fail()
