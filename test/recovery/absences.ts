@@ -61,7 +61,7 @@ export async function runWithAbsences({ n, steps, momentum, attack, period }: Ab
   const accuracies: number[] = []
   const end = Promise.withResolvers<void>()
   const random = seededRandom(1, 'absences')
-  let away: { readonly position: number; until: number } | undefined
+  let away: { readonly position: number; until: number; learnsFrom?: number } | undefined
 
   /** An absence begins when it is due and the previous member is back. */
   const onStep = (step: number) => {
@@ -141,9 +141,7 @@ export async function runWithAbsences({ n, steps, momentum, attack, period }: Ab
         }),
       onReturn: (peer) => wait.attendance.forgive(peer),
       onLearn(step) {
-        if (away?.position !== position) return
-        returns.push({ position, step })
-        away = undefined
+        if (away?.position === position) away.learnsFrom = step
       },
       ...{
         onAdopt: ignore,
@@ -159,6 +157,11 @@ export async function runWithAbsences({ n, steps, momentum, attack, period }: Ab
       const record = records[step]
       if (position >= honest || !record || !gradient || !model) continue
       record.gradients.set(position, gradient.before)
+      // A member may start some steps behind the others, and then have to wait again. So it is back only once it is level.
+      if (away?.position === position && away.learnsFrom !== undefined && !records[step + 1]?.models.length) {
+        returns.push({ position, step: away.learnsFrom })
+        away = undefined
+      }
       if (record.models.push(model.after) === 1) world.clock.after(1, () => onStep(step))
     }
     if (position < honest && accuracies.push((await learner.evaluate()).accuracy) === honest) end.resolve()
