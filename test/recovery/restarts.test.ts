@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setTimeout } from 'node:timers/promises'
+import { defaultDialSettings } from '../../src/peer/host/connections.ts'
 import { Libp2pMesh } from '../../src/peer/libp2p-mesh.ts'
 import type { Machine } from '../virtual/machine.ts'
 import { systemError } from '../virtual/process.ts'
@@ -29,14 +30,14 @@ async function assertReturn(swarm: VirtualSwarm, machine: Machine, blockSteps = 
   await swarm.learnTogether(swarm.machines)
 }
 
-/** The steps of `machine`, each once for every deadline that it lasted. */
-function slowSteps({ life: { gradients } }: Machine): number[] {
+/** The steps of `machine`, each once for every `slowMs` that it lasted. */
+function slowSteps({ life: { gradients } }: Machine, slowMs = deadlineMs): number[] {
   return gradients.flatMap(({ step, atMs }, i) =>
-    Array<number>(Math.floor(((gradients[i + 1]?.atMs ?? atMs) - atMs) / deadlineMs)).fill(step),
+    Array<number>(Math.floor(((gradients[i + 1]?.atMs ?? atMs) - atMs) / slowMs)).fill(step),
   )
 }
 
-test('a member that is killed again and again returns each time, and nobody waits for a deadline', () =>
+test('a member that is killed again and again returns each time, and is awaited only until it connects', () =>
   simulateDaemons(1, async (swarm) => {
     await swarm.learnTogether(await swarm.gather({ training: { steps: shortOrFull(20, 400) } }))
     for (const machine of swarm.machines) machine.gradientMs = 300
@@ -46,7 +47,9 @@ test('a member that is killed again and again returns each time, and nobody wait
       swarm.at(3).start()
       await assertReturn(swarm, swarm.at(3))
     }
-    assert.deepEqual(swarm.machines.slice(0, 3).flatMap(slowSteps), [])
+    // The others dial a member less often if its connections are brief. It dials them itself after `tieBreakMs`.
+    const slowMs = defaultDialSettings.tieBreakMs + 3 * 300
+    for (const other of swarm.machines.slice(0, 3)) assert.deepEqual(slowSteps(other, slowMs), [])
     await swarm.finish()
   }))
 
@@ -62,10 +65,17 @@ test('under learn, a member that has slept returns, and starts its momentum anew
     const { step } = swarm.at(0)
     life.process.wake()
     await assertReturn(swarm, swarm.at(3), learnBlock)
-    // A stopped process looks like a slow one. So the others wait for it in `missLimit` exchanges, and never again.
+    // A stopped process looks like a slow one. So the others wait for it in `missLimit` exchanges, and not again while
+    // it sleeps. After a long sleep it must dial anew, and the first member that it reaches may await it once in vain.
+    const waitsAtReturn = shortOrFull(0, 1)
     for (const other of swarm.machines.toSpliced(3, 1)) {
       const waits = slowSteps(other)
-      assert.ok(waits.length === 2 && waits.every((slow) => slow <= sleptAt + 1), `waited in steps ${waits}`)
+      const asleep = waits.filter((slow) => slow <= step)
+      assert.ok(
+        asleep.length === 2 && asleep.every((slow) => slow <= sleptAt + 1),
+        `waited in steps ${waits}`,
+      )
+      assert.ok(waits.length <= asleep.length + waitsAtReturn, `waited in steps ${waits}`)
     }
     const first = life.gradients.find((gradient) => gradient.step > step)
     const sent = life.signed.find((message) => message.step === first?.step)
