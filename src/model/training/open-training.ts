@@ -8,6 +8,7 @@ import { isFirstReading } from '../../data/reading.ts'
 import { redacting, withRedactedErrors } from '../../data/redact.ts'
 import type { Dataset, Samples } from '../../data/samples.ts'
 import { combineSummaries, encodeSampleFormat } from '../../data/shared-facts.ts'
+import { Cleanup } from '../../util/cleanup.ts'
 import { canonicalJson, type Json } from '../../util/digest.ts'
 import type { EngineResult } from '../engines/choose-engine.ts'
 import { onnxruntimeEngine } from '../engines/onnxruntime.ts'
@@ -40,7 +41,18 @@ export interface OpenedSamples {
  *   MB in each thread
  * @throws DATA_*
  */
-export async function openSamples(
+export async function openSamples(data: LearnerData, parsed?: DataSettings): Promise<OpenedSamples> {
+  const cleanup = new Cleanup()
+  try {
+    return { ...(await readSamples(data, parsed, cleanup)), close: () => cleanup.run() }
+  } catch (error) {
+    await cleanup.run()
+    throw error
+  }
+}
+
+/** Adds the closing of each opened data set to `cleanup`. */
+async function readSamples(
   {
     source,
     commonTest,
@@ -52,8 +64,9 @@ export async function openSamples(
     scratch,
     reservedBytes = 0,
   }: LearnerData,
-  parsed?: DataSettings,
-): Promise<OpenedSamples> {
+  parsed: DataSettings | undefined,
+  cleanup: Cleanup,
+): Promise<Omit<OpenedSamples, 'close'>> {
   const settings = parsed ?? (await import('../../data/data-settings.ts')).parseDataSettings(samples)
   const options = { reservedBytes, ...(scratch !== undefined && { scratch }) }
   const isPrivate = heldOutKey !== undefined
@@ -62,6 +75,7 @@ export async function openSamples(
   const data = await redacting(isPrivate, source, () =>
     openLocalData({ ...settings, holdout }, source, { ...options, isolated: isIsolated }),
   )
+  cleanup.add(() => data.close())
   const facts = shared ?? declaredFacts(settings) ?? combineSummaries([data.summary], 0)
   const { train, test } = await redacting(isPrivate, source, async () => {
     const opened = await data.open(facts)
@@ -81,12 +95,9 @@ export async function openSamples(
     commonTest === undefined
       ? undefined
       : await openLocalData({ ...settings, classes, holdout: 1 }, commonTest, options)
+  cleanup.add(() => commonData?.close())
   const common = (await commonData?.open(facts))?.test
-  const close = async () => {
-    await data.close()
-    await commonData?.close()
-  }
-  return { train, test, common, format, settings, close }
+  return { train, test, common, format, settings }
 }
 
 /**

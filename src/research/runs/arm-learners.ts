@@ -125,7 +125,12 @@ async function datasetLearners(arm: ResolvedArm): Promise<ArmLearners> {
     await Promise.allSettled(opened.splice(0).map(async (learner) => (await learner).close()))
   }
   const learners: Learner[] = []
-  for (const position of roles.keys()) learners.push(wrapLearner(await open(position), { close }))
+  try {
+    for (const position of roles.keys()) learners.push(wrapLearner(await open(position), { close }))
+  } catch (error) {
+    await close()
+    throw error
+  }
   const sites = honest.filter((position) => position >= first)
   const trainers = sites.filter((position) => isSiteMeasured(settings, position - first))
   // Servers can be measured at the same time, so each needs learners of its own for that.

@@ -88,7 +88,7 @@ test("a step's codec encodes the vector that it is given, and not always the pre
   const { plan } = swarmOf()
   const format = gradientFormatOf(plan) ?? assert.fail()
   const codecFor = (gradient: Float32Array) =>
-    quantiseGradient(someMesh(), gradient, format, { ...plan, step: 1, worksInBlocks: false })
+    quantiseGradient(someMesh(), gradient, format, { ...plan, step: 1, steps: 12, worksInBlocks: false })
   const other = normals(2)
   assert.deepEqual((await codecFor(normals(1))).encode(other), (await codecFor(other)).encode(other))
 })

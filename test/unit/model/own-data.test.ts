@@ -1,6 +1,6 @@
 /** A model on a peer's own table, in a thread, as a program gives it to `runDaemon`. */
 import assert from 'node:assert/strict'
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { mkdtemp, readdir, readlink, realpath, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
@@ -117,4 +117,16 @@ test('a common test set is measured whole, and a part of it has all classes alth
     [true, true],
   )
   await learner.close()
+})
+
+// From Node.js 25 on, a file that only the garbage collector closes ends the process, and with it a whole sweep.
+test('data that are refused leave no file open', { skip: process.platform !== 'linux' }, async () => {
+  const refused = join(directory, 'refused.csv')
+  await writeFile(refused, ['x,y,signs', ...rows].join('\n'))
+  const samples = { kind: 'table', target: 'signs', predict: 'number' } as const
+  await assert.rejects(createLearner({ ...options, data: { source: refused, samples } }), /DATA_/)
+
+  const descriptors = await readdir('/proc/self/fd')
+  const files = await Promise.all(descriptors.map((one) => readlink(`/proc/self/fd/${one}`).catch(() => '')))
+  assert.ok(!files.includes(await realpath(refused)))
 })
