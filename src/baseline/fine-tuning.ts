@@ -49,6 +49,6 @@ export function fineTuningLines(results: ReadonlyMap<string, FineTuning>): strin
 
 function fineTuningSentence(names: readonly string[], { hasWon }: FineTuning): string {
   return hasWon
-    ? `On the held-out samples of ${listMembers(names)}, fine-tuning clearly beat the global model, so use the personalised one there. Only --baseline shows whether it beats training alone.`
+    ? `On the held-out samples of ${listMembers(names)}, fine-tuning clearly beat the global model in accuracy or in loss, so use the personalised one there. Only --baseline shows whether it beats training alone.`
     : `On the held-out samples of ${listMembers(names)}, fine-tuning did not beat the global model by more than chance, so the personalised model there is the global one.`
 }

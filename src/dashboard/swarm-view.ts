@@ -70,7 +70,7 @@ export function adviceOn({ peer, name }: MemberView, { phase, roster }: DaemonSt
   const ask = `Ask the operator of ${name} for the cause`
   if (phase === 'done' || roster === undefined) return `${ask} before you train together again.`
   const how = roster.equivocators.includes(peer) ? 'run here' : `${roster.needed} members run`
-  return `${ask}. To remove it, ${how}: medoid members remove ${peer}`
+  return `${ask}. To remove it, ${how}: ${roster.command ?? 'medoid members'} remove ${peer}`
 }
 
 /** Computes the content of the browser page. Returns undefined until a peer has reported its status. */

@@ -16,7 +16,13 @@ export type PeerProblem =
   | { readonly code: 'PEER_KEY_UNREADABLE'; readonly path: string }
   // Joining a swarm.
   | { readonly code: 'PEER_FORGED_SWARM'; readonly founder: string }
-  | { readonly code: 'PEER_WRONG_SWARM'; readonly expected: string; readonly found: string }
+  | {
+      readonly code: 'PEER_WRONG_SWARM'
+      readonly expected: string
+      readonly found: string
+      /** The founder's total, if its swarm continues this member's run. */
+      readonly rounds?: number
+    }
   | { readonly code: 'PEER_NOT_A_MEMBER_YET'; readonly self: string; readonly needed: number }
   | { readonly code: 'PEER_BAD_ROSTER'; readonly reason: string }
   | {
@@ -97,8 +103,10 @@ export const peerSentences: Sentences<PeerProblem> = {
   PEER_FORGED_SWARM: ({ founder }) =>
     `The swarm description is not signed by its founder ${founder}. Join through another member.`,
   /** The swarm's id is not the requested one. */
-  PEER_WRONG_SWARM: ({ expected, found }) =>
-    `The swarm id is ${found}, not ${expected}. Check --swarm-id and the address. With --rounds, the founder must have begun, with the same --rounds, --add and --drop.`,
+  PEER_WRONG_SWARM: ({ expected, found, rounds }) =>
+    rounds === undefined
+      ? `The swarm id is ${found}, not ${expected}. Check --swarm-id and the address. With --rounds, the founder must have begun, with the same --rounds, --add and --drop.`
+      : `The founder continues the run in another way than this member's command. Repeat the command with the founder's --rounds ${rounds}, and with the same --add and --drop as the founder. The swarm id is ${found}, not ${expected}.`,
   /**
    * The roster is invalid.
    *
@@ -114,7 +122,7 @@ export const peerSentences: Sentences<PeerProblem> = {
     `"${address}" is not ${addressUses[use].name}: ${reason}. ${isLeftOut ? 'This peer uses the other addresses.' : `An address looks like ${addressUses[use].example}`}`,
   /** No peer answers at the address, or one with another key. */
   PEER_UNREACHABLE: ({ address, reason }) =>
-    `No peer can be reached at ${address}: ${reason}. Check the address, and that the other peer runs. If its run has ended without this peer, start it again. medoid up keeps trying.`,
+    `No peer can be reached at ${address}: ${reason}. Check the address, and that the other peer runs. If the run has ended without this peer, leave this peer running, and start the finished members again. medoid up keeps trying.`,
   /** The other peer uses another wire version. */
   PEER_WIRE_VERSION: ({ peer, ours, theirs }) =>
     `${peer} uses ${theirs}, and this peer uses ${ours}. Run the same version of medoid on both.`,
@@ -129,7 +137,7 @@ export const peerSentences: Sentences<PeerProblem> = {
     `The swarm of ${peer} already has all its members. Its founder must start a new one to admit more.`,
   /** Warning: The swarm is full, so this peer waits for the members' votes. */
   PEER_NOT_A_MEMBER_YET: ({ self, needed }) =>
-    `This peer is not a member yet, and waits until ${needed} members vote for it. Each of them runs the following command. To let this peer replace a member, they write "replace" and that member's name or id in place of "add": ${medoidCommand('members', 'add', self)}`,
+    `This peer is not a member yet, and waits until ${needed} members vote for it. If this peer takes a member's place, each of them runs: ${medoidCommand('members', 'replace', 'NAME', self)} and fills in that member's name. If this peer is a further member, each of them runs: ${medoidCommand('members', 'add', self)}`,
   /**
    * The remaining places are reserved for other peers.
    *

@@ -276,6 +276,8 @@ const currentStatus = z.object({
       shares: z.record(z.string(), z.number()),
       /** The members that have provably signed conflicting messages. Their removal needs no votes. */
       equivocators: z.array(z.string()),
+      /** The command that votes at this peer, such as `npx medoid members`. Absent up to medoid 0.11.0. */
+      command: z.string().optional(),
     })
     .optional(),
   /** Statistics on how the members' gradients were exchanged and aggregated in the last step. */

@@ -171,7 +171,10 @@ function judgeLimit(
 ): Parameters<ReportFinding> | undefined {
   if (roundLimitMs === undefined)
     return waitForSlow && deadlineMs === 'auto'
-      ? ['ok', `${waits} if the others need at least ${formatMs(ms / maxStretch)} for a round`]
+      ? [
+          'ok',
+          `${waits} if the others need at least ${formatMs(ms / maxStretch)} for a round, because a member may be ${maxStretch} times as slow as the others`,
+        ]
       : undefined
   const limit = `its limit on a round is ${formatMs(roundLimitMs)}`
   if (safeLimitMs(times, ms) <= roundLimitMs) return ['ok', `${waits}: ${limit}`]

@@ -19,7 +19,7 @@ export function progressLine(status: DaemonStatus): string {
     evaluation && `${evaluationText(evaluation, 1)} at step ${shownStep({ step: evaluation.step, swarm })}`
   const unproven =
     status.unprovenRounds > 0 &&
-    `${status.unprovenRounds} ${status.unprovenRounds === 1 ? 'exchange' : 'exchanges'} without a late member`
+    `${status.unprovenRounds} ${status.unprovenRounds === 1 ? 'exchange' : 'exchanges'} lacked a late member's vector`
   const faultCount = count > 0 && `${count} faults`
   const join = (...parts: readonly unknown[]) => parts.filter(Boolean).join(' | ')
   if (!isSummarised(swarm))

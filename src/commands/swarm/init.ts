@@ -336,6 +336,9 @@ function privacyNotes(
   const isAssumed = !script && (records ?? shareOfMnist(swarm)) === undefined
   return [
     `epsilon ${privacy.epsilon}, delta ${privacy.delta} for each ${protectedUnit(swarm.settings)}; medoid check says what that costs`,
+    ...(script
+      ? ['the script must train by private steps, so an ordinary loop is refused: see docs/guides/privacy.md']
+      : []),
     ...(isAssumed
       ? [`the learning rate suits ${assumedRecords} records per member; --records N chooses another`]
       : []),

@@ -80,6 +80,7 @@ export async function members(
     show({ ...answer, change }, [
       `the change: ${resolved}`,
       ...formatAnswer(answer, data),
+      ...(answer.isDecided ? [] : replacementNotes(change, status, data)),
       ...studyNote(data, words),
     ])
   } else if (isOnEnd) {
@@ -213,6 +214,17 @@ function studyNote(data: string, words: readonly string[]): string[] {
   const study = join(data, '..', '..', '..')
   if (!isStudyDirectory(study)) return []
   return [`this changes only the current run. For the study's later runs: ${studyCommand(study, words)}`]
+}
+
+/** A new member is often meant to replace one that has failed, whose place `add` would keep. */
+function replacementNotes({ out, in: added }: Proposal, status: DaemonStatus, data: string): string[] {
+  if (out !== undefined || added === undefined) return []
+
+  const away = status.members.filter(({ self, connected }) => !self && !connected)
+  return away.map(({ peer, name = peer }) => {
+    const replace = medoidCommand('members', 'replace', name, added, '--data', data)
+    return `${name} is away, and stays a member. To replace it instead, take this vote back, and run: ${replace}`
+  })
 }
 
 function formatAnswer(answer: ChangeAnswer, data: string): string[] {

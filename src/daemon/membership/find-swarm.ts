@@ -209,7 +209,11 @@ async function requestDocument(
     if (!isDerived || membership === undefined || !isCodedError(error, 'PEER_WRONG_SWARM')) throw error
     const { document, swarm } = parseReceived(await fetchDocument(node, request), undefined)
     if (await followsMissedRun(data, membership, swarm.settings)) return document
-    throw error
+
+    const { continues, training } = swarm.settings
+    if (continues?.swarm !== swarmIdOf(membership.document)) throw error
+    const ids = { expected: `${swarmId}`, found: swarmIdOf(document) }
+    throw peerError({ code: 'PEER_WRONG_SWARM', ...ids, rounds: training.steps })
   }
 }
 

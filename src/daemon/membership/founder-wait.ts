@@ -20,7 +20,9 @@ export class FounderWait implements Disposable {
   addFailure(problem: CodedError): void {
     if (!this.#isUsual) this.#log.warn(...logLineOf(problem))
     else if (this.#problem === undefined)
-      this.#log.info('waiting until the founder continues the run with the same --rounds')
+      this.#log.info(
+        'the founder does not answer yet; waiting until the founder continues the run with the same --rounds',
+      )
     this.#problem = problem
   }
 

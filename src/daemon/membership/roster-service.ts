@@ -27,6 +27,7 @@ import { canChangeRoster, resizeSwarm } from '../../swarm-file/resize-swarm.ts'
 import { assessSwarm, type ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
 import { toHex } from '../../util/digest.ts'
 import type { Log } from '../../util/log.ts'
+import { medoidCommand } from '../../util/shell-command.ts'
 import { daemonError } from '../errors.ts'
 import type { ChangeAnswer, RosterControl } from '../status/control-socket.ts'
 
@@ -192,6 +193,7 @@ export class RosterService implements Pick<RosterControl, 'request' | 'withdraw'
         members.flatMap(({ peer, share }) => (share === undefined ? [] : [[peer, share]])),
       ),
       equivocators: [...this.#equivocations.keys()],
+      command: medoidCommand('members'),
     }
   }
 

@@ -5,6 +5,7 @@ import { test } from 'node:test'
 import { parseAttack } from '../../../src/attack/parse-attack.ts'
 import { exitCodeOf } from '../../../src/commands/shared/exit-codes.ts'
 import { members } from '../../../src/commands/swarm/members.ts'
+import { newIdentity } from '../../../src/peer/identity.ts'
 import { assertNobodyBlamed, type LocalPeer, LocalSwarm } from './local-swarm.ts'
 
 /** Runs `medoid members` at a peer. Returns the output, or the exit code and the error. */
@@ -72,4 +73,19 @@ test('a new member gets the model file and the facts about the data long after t
   for (const name of ['first-model.onnx', 'data-facts.json'])
     assert.deepEqual(await readFile(join(added.data, name)), await readFile(join(founder.data, name)))
   assertNobodyBlamed(swarm.peers)
+})
+
+test('a vote to add a member names the replacement of one that is away', async (t) => {
+  const swarm = await LocalSwarm.create(t)
+  const [a, , , gone] = await swarm.gather({ n: 4 })
+  assert.ok(a && gone)
+  await swarm.until(() => a.status.roster && a.status.members.every(({ connected }) => connected))
+  const [early, late] = [await newIdentity(), await newIdentity()]
+  assert.doesNotMatch(await command(a, 'add', early.peer), /is away/)
+
+  await gone.stop()
+  await swarm.until(() => a.status.members.some(({ connected }) => !connected))
+  const replace = new RegExp(`is away, .* medoid members replace ${gone.id} ${late.peer} --data `)
+  assert.match(await command(a, 'add', late.peer), replace)
+  assert.equal(a.status.roster?.command, 'medoid members')
 })

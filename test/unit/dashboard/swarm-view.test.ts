@@ -20,6 +20,10 @@ test('the advice on a faulty member names a removal only while one is possible, 
     adviceOn(member, { ...status, roster: { ...roster, equivocators: [member.peer] } }),
     /run here/,
   )
+  assert.match(
+    adviceOn(member, { ...status, roster: { ...roster, command: 'npx medoid members' } }),
+    /run: npx medoid members remove /,
+  )
   assert.doesNotMatch(adviceOn(member, { ...status, roster, phase: 'done' }), /remove/)
   assert.doesNotMatch(adviceOn(member, status), /remove/)
 })

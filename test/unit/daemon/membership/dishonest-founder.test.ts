@@ -117,6 +117,12 @@ test('more rounds with other members need the same --add and --drop in edition 2
   assert.match(warning.log, namesSwap)
 })
 
+test("a member with another total of rounds learns the founder's", async (t) => {
+  const { outcome, log } = await continueById(t, 2, { ...swap, ...withoutId, rounds: 9 })
+  assert.equal(outcome, 'PEER_WRONG_SWARM')
+  assert.match(log, /with the founder's --rounds 8,/)
+})
+
 test('more rounds cannot open the swarm, or leave its edition', async (t) => {
   const membership = {
     policy: 'open',
