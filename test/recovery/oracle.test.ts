@@ -77,7 +77,7 @@ const cases: Record<string, Case> = {
     ...veryLate,
     sample: [11],
   },
-  'three of seven': { sites: 7, victims: [1, 2, 3], sample: [7] },
+  'three of seven': { sites: 7, victims: [1, 2, 3], sample: [7, 36] },
   'a call fails': { sites: 4, victims: [1], isQuantised: true, accident: failCall, sample: [12] },
   'a read fails': { sites: 3, victims: [1], isQuantised: true, accident: failRead, sample: [20] },
 }
@@ -243,7 +243,7 @@ const ending = { sites: 4, rounds: 9, endsIn: 3, measures: true, countsRounds: t
 /** `mayLack` is how many rounds the accident may cost the model, if the record names them. */
 const endingCases: Record<string, Case & { readonly mayLack?: number }> = {
   'all of four lose power': { ...ending, victims: all, crash: 'cutPower', sample: [28, 40] },
-  'one of four': { ...ending, victims: [1], sample: [28] },
+  'one of four': { ...ending, victims: [1], sample: [28, 49] },
   'all of four, under LEARN': { ...ending, victims: all, set: learn, mayLack: 1, sample: [28] },
   'one of four, with quantised gradients': {
     ...ending,

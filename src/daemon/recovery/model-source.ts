@@ -19,6 +19,8 @@ export interface StepModel {
 }
 
 export interface ModelSource {
+  /** Whether a final model is ready that more than f members have signed. @default false */
+  readonly isEndSigned?: boolean
   /** Calls `onNews` when a newer model may be available; check with `latest`. Stops when `signal` aborts. */
   watch?(onNews: () => void, signal: AbortSignal): Promise<void>
   /**

@@ -454,7 +454,7 @@ class Recovery {
     }
     rules.setPresent(present)
     this.#updateAwaited()
-    return rules.decide(mesh.clock.now(), source.latest(this.#meshStep - window))
+    return rules.decide(mesh.clock.now(), source.latest(this.#meshStep - window), source.isEndSigned)
   }
 
   /**

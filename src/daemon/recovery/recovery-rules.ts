@@ -456,8 +456,9 @@ export class RecoveryRules {
    * decision, and whenever something has changed.
    *
    * @param modelsOf the latest step for which n - f members have sent their resulting model; 0 if there is none
+   * @param isEndSigned whether this member is offered a final model that more than f members have signed
    */
-  decide(now: Milliseconds, modelsOf: Step): RecoveryAction {
+  decide(now: Milliseconds, modelsOf: Step, isEndSigned = false): RecoveryAction {
     this.#startedAt ??= now
     const { window, steps } = this.#settings
     const { reached } = this
@@ -485,8 +486,11 @@ export class RecoveryRules {
     // The others have finished after all, so nobody is left to repeat the last step with this member.
     if (this.isRepeatingLastStep && modelsOf >= steps && modelsOf < this.#learnsFrom)
       return this.#wait(this.#nextBlock(this.#at), 'behind')
-    if (this.#mode === 'LEARN' && this.isStranded && modelsOf >= steps)
-      return this.isResuming ? this.skipReserved() : this.#wait(this.#nextBlock(this.#at), 'behind')
+    if (this.#mode === 'LEARN' && this.isStranded) {
+      if (this.isResuming && modelsOf >= steps) return this.skipReserved()
+      // Exchanged models do not show that the run is over: their senders may only be restarting in the closing agreement.
+      if (isEndSigned) return this.#wait(this.#nextBlock(this.#at), 'behind')
+    }
     // ADOPT: take over the latest model that n - f members have sent. But not that of the first step, in which the
     // others wait for this member: a fast member's vector can arrive before the last hello.
     const isAwaited = this.#isAtStart && modelsOf === this.#at && modelsOf < steps

@@ -56,6 +56,10 @@ export class VouchedModels implements ModelSource {
     this.#options = options
   }
 
+  get isEndSigned(): boolean {
+    return this.#offers.length > 0
+  }
+
   async watch(onNews: () => void, signal: AbortSignal): Promise<void> {
     const { usual, greeter } = this.#options
     const asking = Array.from(greeter.states.keys(), async (holder) => {
@@ -67,7 +71,7 @@ export class VouchedModels implements ModelSource {
 
   latest(oldest: Step): Step {
     const { usual, steps } = this.#options
-    return Math.max(usual.latest(oldest), this.#offers.length > 0 ? steps : 0)
+    return Math.max(usual.latest(oldest), this.isEndSigned ? steps : 0)
   }
 
   async adopt(step: Step, own: StepModel, signal: AbortSignal): Promise<StepModel> {

@@ -5,6 +5,7 @@ import { waitForFinish } from '../../protocols/rendezvous.ts'
 import { saveWhenPossible } from '../../state/save-model.ts'
 import { isEvaluationRun } from '../../swarm-file/evaluation-run.ts'
 import { hasBehaviour } from '../../util/behaviours.ts'
+import { savesRounds } from '../cost/predict-cost.ts'
 import { timesWithLimit } from '../waiting/swarm-times.ts'
 import { logMissing, rendezvousOptions } from './rendezvous-options.ts'
 import { stayForLateMembers } from './stay-for-late-members.ts'
@@ -135,11 +136,11 @@ function hasRestartedAtEnd({ recovery, swarm }: TrainOptions): boolean {
 
 /** Whether a member without a connection may be restarting, and would then miss only the end of the run. */
 function mayReturn(options: TrainOptions, peer: PeerId, lastStep: Step): boolean {
-  const { recovery } = options
+  const { recovery, swarm } = options
   const reached = recovery?.greeter.states.get(peer)?.reached ?? 0
   if (recovery?.rules.hasLongSteps) return reached >= Math.max(1, lastStep - 1)
   // Such a member has taken part in the closing agreement. After a restart of all, nobody knows who has.
-  return recovery?.resuming !== undefined && (hasRestartedAtEnd(options) || reached > lastStep)
+  return savesRounds(swarm) && (hasRestartedAtEnd(options) || reached > lastStep)
 }
 
 async function stayForOthers(options: TrainOptions, step: Step, signal: AbortSignal): Promise<void> {

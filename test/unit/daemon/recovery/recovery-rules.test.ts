@@ -177,7 +177,7 @@ test('in rounds of hours, a returning member does not make the others leave a st
   assert.deepEqual(rules.decide(200, 0), { is: 'pause', until: 7_200_000 })
 })
 
-test('late final models end a repetition of the last step, and the closing agreement only once the others have left', () => {
+test('late final models end a repetition of the last step, and only a signed one ends the closing agreement', () => {
   const learningFrom = (step: number) => {
     const rules = rulesOf({ floor: step - 1, modelStep: 99 }, true)
     rules.start()
@@ -193,7 +193,9 @@ test('late final models end a repetition of the last step, and the closing agree
 
   const alone = learningFrom(100)
   alone.setPresent(new Set(['a', 'b']))
-  assert.deepEqual(decisions(alone, 1, 100).at(-1), { is: 'adopt', step: 100 })
+  assert.deepEqual(decisions(alone, 1, 100), [])
+  assert.equal(alone.decide(2, 100, true).is, 'wait')
+  assert.deepEqual(decisions(alone, 2, 100), [{ is: 'adopt', step: 100 }])
 })
 
 test('a member does not leave a step for which a quorum is ready, whatever the other hellos say', () => {
