@@ -155,7 +155,9 @@ test('a member that arrives after the end is told the remedy, which gives it the
     await swarm.finish(present)
     const late = swarm.at(3)
     late.start(swarm.at(1).invitation)
-    await swarm.until(() => /If its run has ended without this peer, start it again/.test(late.life.log))
+    await swarm.until(() =>
+      /If the run has ended without this peer, .* start the finished members/.test(late.life.log),
+    )
     swarm.at(1).start()
     await swarm.until(() => /start 2 of them again/.test(late.life.log))
     await swarm.finish([swarm.at(1)])
