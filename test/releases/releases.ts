@@ -87,8 +87,9 @@ export async function restoreFiles(release: string, folder: string, directory: s
   for (const file of globSync(join(directory, '**/*.json'))) {
     const text = await readFile(file, 'utf8')
     if (!text.includes(recordedIn)) continue
-    // An edited file must lose its checksum: a blank first line in 0.7.0, and later a first field.
-    const unchecked = text.trimStart().replace(/^\{ "crc32": "\w+",/, '{')
-    await writeFile(file, unchecked.replaceAll(recordedIn, directory))
+    await writeFile(file, withoutChecksum(text).replaceAll(recordedIn, directory))
   }
 }
+
+/** An edited JSON file must lose its checksum: a blank first line in 0.7.0, and later a first field. */
+export const withoutChecksum = (text: string): string => text.trimStart().replace(/^\{ "crc32": "\w+",/, '{')

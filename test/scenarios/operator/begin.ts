@@ -6,7 +6,13 @@ import { basename, join } from 'node:path'
 import { readIdentity } from '../../../src/peer/identity.ts'
 import { placesOf } from '../../../src/privacy/bookmarks.ts'
 import { setFlags } from '../../harness/medoid-process.ts'
-import { folderOf, recordedIn, restoreDirectory, versionOf } from '../../releases/releases.ts'
+import {
+  folderOf,
+  recordedIn,
+  restoreDirectory,
+  versionOf,
+  withoutChecksum,
+} from '../../releases/releases.ts'
 import { filesUnder, readText } from './files.ts'
 import type { Life } from './life.ts'
 import type { Site, Spelling } from './site.ts'
@@ -83,11 +89,11 @@ async function restore(life: Life, release: string): Promise<void> {
     for (const [port] of readText(site.state('swarm.json')).matchAll(/\/tcp\/\d+/g))
       if (!ports.has(port)) ports.set(port, `/tcp/${await freePort()}`)
     for (const file of filesUnder(site.state()).filter((file) => file.endsWith('.json'))) {
-      const text = readText(site.state(file)).replaceAll(recordedIn, site.home)
-      writeFileSync(
-        site.state(file),
-        text.replace(/\/tcp\/\d+/g, (port) => ports.get(port) ?? port),
-      )
+      const recorded = readText(site.state(file))
+      const moved = recorded
+        .replaceAll(recordedIn, site.home)
+        .replace(/\/tcp\/\d+/g, (port) => ports.get(port) ?? port)
+      if (moved !== recorded) writeFileSync(site.state(file), withoutChecksum(moved))
     }
     if (kind === 'private') restoreLedger(site, release)
     site.hasJoined = true
@@ -101,7 +107,7 @@ function restoreLedger(site: Site, release: string): void {
   const bookmark = site.file(join('ledgers', basename(placesOf(site.file('table.csv')).bookmark)))
   for (const name of readdirSync(from))
     if (name.endsWith('.json'))
-      writeFileSync(bookmark, readText(join(from, name)).replaceAll(recordedIn, site.home))
+      writeFileSync(bookmark, withoutChecksum(readText(join(from, name))).replaceAll(recordedIn, site.home))
     else copyFileSync(join(from, name), site.file(join('ledgers', name)))
 }
 
