@@ -129,7 +129,7 @@ test('a rehearsal suggests twice the slowest honest training, plus the downloads
 test('doctor compares a round with the limit, and a link with the assumed bandwidth', () => {
   const judge = (minutes: number, ...set: string[]) =>
     judgeWaiting(swarmOf(...set), minutes * minute).join(': ')
-  assert.match(judge(64), /^ok: .* at least 30 s for a round$/)
+  assert.match(judge(64), /^ok: .* at least 30 s for a round, .* 128 times as slow as the others$/)
   assert.match(judge(29, limited), /^ok: .* limit on a round is 60 min$/)
   assert.match(judge(30, limited), /^warning: .* after an outage.* members round-limit 61min$/)
   assert.match(judge(61, limited), /^warning: .* may not wait .* members round-limit 3h$/)
