@@ -112,3 +112,15 @@ test('doctor warns of a cache that its trial has left in the working directory, 
   assert.match(ofJoiner.replace(/\s+/g, ' '), /guessed number and partition: cache\/prepared.json/)
   assert.doesNotMatch(await doctor(...origin), /MODEL_TRAINER_PROVISIONAL_FILES/)
 })
+
+test('doctor warns a founder of a cache that its trial has made with placeholder statistics', async () => {
+  const directory = await temporaryDirectory()
+  await writeFile(join(directory, 'train.mjs'), script)
+  await writeFile(join(directory, 'go'), '')
+  await initScriptFile(join(directory, 'swarm.yaml'), 'n=3', 'f=0')
+  const trainer = `'${process.execPath}' '${join(directory, 'train.mjs')}' . scales`
+  const options = ['--swarm', join(directory, 'swarm.yaml'), '--trainer', trainer, ...onLoopback]
+
+  const output = await new MedoidProcess(await temporaryDirectory(), 'doctor', ...options).succeeds()
+  assert.match(output.replace(/\s+/g, ' '), /statistics: cache\/prepared.json/)
+})
