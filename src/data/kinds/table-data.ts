@@ -9,7 +9,7 @@ import { openTableParts, requireColumns, type TableParts } from '../parts/table-
 import { isFirstReading } from '../reading.ts'
 import type { Dataset } from '../samples.ts'
 import { type DataSummary, emptySummary } from '../shared-facts.ts'
-import type { TableReader } from '../values/table-reader.ts'
+import { type Cell, numberOf, type TableReader } from '../values/table-reader.ts'
 import { withClassesOf } from '../values/terms.ts'
 import { tableDataset, tableLayout } from './table-dataset.ts'
 import { type SurveyOptions, surveyTable, type TableSurvey } from './table-survey.ts'
@@ -123,6 +123,10 @@ function surveyTest(
   )
 }
 
+/** A workbook has numbers where its export has their spellings. */
+const fingerprintOfRow = (row: readonly Cell[]) =>
+  fingerprintOf(JSON.stringify(row.map((cell) => numberOf(cell) ?? cell)))
+
 async function surveyPart(
   table: TableReader,
   wanted: readonly string[],
@@ -134,7 +138,7 @@ async function surveyPart(
   const fingerprints: number[] = []
   const survey = await surveyTable(table, wanted, {
     ...given,
-    ...(isThorough && { onRow: (row) => fingerprints.push(fingerprintOf(JSON.stringify(row))) }),
+    ...(isThorough && { onRow: (row) => fingerprints.push(fingerprintOfRow(row)) }),
   })
   const leftOut = new Set(given.like?.columns.filter(({ kind }) => kind === 'prose').map(({ name }) => name))
   const columns = survey.columns.filter(({ name }) => !leftOut.has(name))

@@ -106,6 +106,16 @@ test('a directory has a training and a test part, and duplicates have one finger
   await data.close()
 })
 
+test('a row has one fingerprint in every format, and with every spelling of its numbers', async () => {
+  const home = join(directory, 'formats')
+  await mkdir(home)
+  await writeFile(join(home, 'a.csv'), 'x,label\n1.50,a\n2,b\n')
+  await writeFile(join(home, 'b.jsonl'), '{"x":1.5,"label":"a"}\n{"x":3,"label":"b"}\n')
+  const data = await openTableData(settingsOf({ target: 'label' }), home, { isThorough: true })
+  assert.deepEqual([data.train.samples, new Set(data.train.fingerprints).size], [4, 3])
+  await data.close()
+})
+
 test('without a test part a share is held out, always the same', async () => {
   const file = join(directory, 'many.csv')
   await writeFile(
