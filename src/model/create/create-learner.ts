@@ -70,7 +70,7 @@ async function learnerOn(samples: OpenedSamples, options: LearnerOptions): Promi
     softMask: options.softMask,
     calibration: options.calibration === false ? undefined : calibration,
   })
-  const warnings = engineWarnings(engines).concat(gradients?.warning ?? [])
+  const warnings = engineWarnings(engines).concat(gradients?.warnings ?? [])
   const summary: LearnerSummary = {
     model,
     dimension: learner.dimension,

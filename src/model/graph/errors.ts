@@ -83,9 +83,12 @@ export const graphSentences: Sentences<GraphProblem> = {
   /** The output for a record depends on other records or random numbers. */
   MODEL_NOT_PRIVATE: ({ cause, layer }) =>
     `The model's output for a record depends on ${place({ operation: cause, layer })}, so it cannot be trained privately. ` +
-    (cause === 'random numbers'
-      ? 'Export it without that layer.'
-      : 'Use group normalisation in place of batch normalisation, or freeze the layers with their stored statistics.'),
+    {
+      'random numbers': 'Export it without that layer.',
+      'other records': 'Export it without the layer that mixes the samples of a batch.',
+      'batch normalisation':
+        'Use group normalisation in its place, or add "*.running_*" to training.freeze, which keeps the stored statistics.',
+    }[cause],
   /** The model's separate file of weights is missing or too short. */
   MODEL_WEIGHTS_MISSING: ({ file, reason }) =>
     `The weights in ${printable(file)} cannot be used (${printable(reason)}). ` +

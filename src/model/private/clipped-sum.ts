@@ -6,6 +6,7 @@
  * (`clipping-graph.ts`). The slow way runs the ordinary graph once for each record, and clips in float64.
  */
 import { type Samples, takeRows } from '../../data/samples.ts'
+import { printable } from '../../util/coded-error.ts'
 import type { CompiledGraph, Engine } from '../engines/engine.ts'
 import { roundsProducts } from '../engines/tf32.ts'
 import { graphError } from '../graph/errors.ts'
@@ -37,8 +38,8 @@ export interface ClippingStep {
 export interface ClippedSum {
   /** The number of records that one run of the engine computes; 1 on the slow way. */
   readonly chunk: number
-  /** Says why the records go one by one. Absent on the fast way, and with the option `oneByOne`. */
-  readonly warning?: string
+  /** They say that dropout is off, and why the records go one by one without the option `oneByOne`. */
+  readonly warnings: readonly string[]
   /**
    * Returns the sum of g / max(C, |g|) over the records' gradients g. A record counts as 0 if its gradient is not
    * finite, or if anything fails on it: an error would reveal the record. `skipped` counts these records, and must not
@@ -103,12 +104,16 @@ export async function openClippedSum(options: ClippedSumOptions): Promise<Clippe
     throw error
   }
 
+  const dropout = randomNodeOf(
+    new GraphNetwork(options).gradientGraph(rowsOf(madeUp, [0]), options.hasOffsets),
+  )
   const { chunk } = clipper
   return {
     chunk,
-    ...(obstacle && {
-      warning: `The private gradient takes its records one by one, which is slow: ${obstacle}`,
-    }),
+    warnings: [
+      ...(obstacle ? [`The private gradient takes its records one by one, which is slow: ${obstacle}`] : []),
+      ...(dropout ? [idleDropoutWarning(dropout.layer)] : []),
+    ],
     async sum(samples, step) {
       const sum = new Float64Array(network.dimension)
       const skipped = await addRows(clipper, sum, samples, indicesBelow(samples.size), step)
@@ -223,7 +228,7 @@ async function requireSeparateRecords(
   madeUp: Samples,
   parameters: Float32Array,
 ): Promise<void> {
-  const random = single.nodes.find(({ operation }) => /^(?:Dropout|Random|Bernoulli)/.test(operation))
+  const random = randomNodeOf(single)
   if (random) throw graphError({ code: 'MODEL_NOT_PRIVATE', cause: 'random numbers', layer: random.layer })
   if (network.estimatesStatistics)
     throw graphError({ code: 'MODEL_NOT_PRIVATE', cause: 'batch normalisation', layer: '' })
@@ -240,6 +245,12 @@ async function requireSeparateRecords(
     await network.close()
   }
 }
+
+const randomNodeOf = ({ nodes }: Graph) =>
+  nodes.find(({ operation }) => /^(?:Dropout|Random|Bernoulli)/.test(operation))
+
+const idleDropoutWarning = (layer: string) =>
+  `A private swarm trains this model without its dropout${layer && `, as in layer ${printable(layer)}`}. A private script can keep dropout`
 
 const indicesBelow = (count: number) => Array.from({ length: count }, (_, index) => index)
 

@@ -21,8 +21,8 @@ export interface PrivateGradients {
   readonly hasOffsets: boolean
   /** Whether the member is simulated. Only then may an attack differentiate on its records, which adds no noise. */
   readonly isSimulated: boolean
-  /** See `ClippedSum.warning`. */
-  readonly warning: string | undefined
+  /** See `ClippedSum.warnings`. */
+  readonly warnings: readonly string[]
   /** @param isClean see `GradientOptions.isClean` */
   gradient(parameters: Float32Array, isClean?: boolean): Promise<Float32Array>
   /** See `Evaluation.skippedShare`. */
@@ -83,7 +83,7 @@ export async function openPrivateGradients(
     mechanism,
     hasOffsets,
     isSimulated: !('heldOutKey' in privacy),
-    warning: clipped.warning,
+    warnings: clipped.warnings,
     skippedShare: () => seen.skipped / Math.max(1, seen.records),
     gradient(parameters, isClean) {
       const sumOf = async (indices: Uint32Array) => {

@@ -143,7 +143,10 @@ test('a model that mixes records or draws random numbers is refused', async () =
   const centred = written((w, x) =>
     w.linear('dense', w.node('Sub', [x, w.node('ReduceMean', [x, w.integers(0)])]), 4, 3),
   )
-  await assert.rejects(openClippedSum(centred), { code: 'MODEL_NOT_PRIVATE', message: /other records/ })
+  await assert.rejects(openClippedSum(centred), {
+    code: 'MODEL_NOT_PRIVATE',
+    message: /other records.*mixes the samples/,
+  })
   const noisy = written((w, x) =>
     w.linear('dense', w.add(x, w.node('RandomNormalLike', [x], {}, 'noise')), 4, 3),
   )
@@ -151,6 +154,18 @@ test('a model that mixes records or draws random numbers is refused', async () =
     code: 'MODEL_NOT_PRIVATE',
     message: /random numbers in layer noise/,
   })
+})
+
+test('a model that has to train without its dropout gets a warning', async () => {
+  const warningsAt = async (ratio: number) => {
+    const clipped = await openClippedSum(
+      written((w, x) => w.linear('dense', w.node('Dropout', [x, w.scalar(ratio)], {}, 'drop'), 4, 3)),
+    )
+    await clipped.close()
+    return clipped.warnings
+  }
+  assert.match((await warningsAt(0.5)).join(), /without its dropout, as in layer drop/)
+  assert.deepEqual(await warningsAt(0), [])
 })
 
 test("PyTorch's exports are clipped in chunks, with the result of a batch of one", async () => {
@@ -211,9 +226,9 @@ test('on a card that multiplies with TF32, records go one by one, and a warning 
   }
   const options = written((w, x) => w.linear('dense', x, 4, 3))
   const exact = await openClippedSum({ ...options, engine: { ...engine, keepsTensors: true } })
-  assert.deepEqual([exact.chunk, exact.warning], [5, undefined])
+  assert.deepEqual([exact.chunk, exact.warnings], [5, []])
   const coarse = await openClippedSum({ ...options, engine: tf32 })
   assert.equal(coarse.chunk, 1)
-  assert.match(`${coarse.warning}`, /one by one.*TF32/)
+  assert.match(coarse.warnings.join(), /one by one.*TF32/)
   await Promise.all([exact.close(), coarse.close()])
 })
