@@ -90,7 +90,7 @@ export const privacySentences: Sentences<PrivacyProblem> = {
     `The file ${path} no longer proves how much privacy budget is spent: ${reason}. Put back its latest copy, or count the budget as spent.`,
   /** Another peer trains on the same data. */
   PRIVACY_LEDGER_IN_USE: ({ ledger }) =>
-    `Another peer is using the ledger ${ledger}, and so the same data. Wait until it has ended.`,
+    `Another peer is using the ledger ${ledger}, and so the same data. Wait until it has ended. The next run must fit what is then left of the budget.`,
   /** The ledger cannot be read or written. */
   PRIVACY_LEDGER_FAILED: ({ path, reason }) =>
     `The file ${path} cannot be read or written: ${reason}. Repair the disk or the permissions. Only if these data have never been trained on privately, choose another place with MEDOID_LEDGERS, or with --ledger if you passed that. For data that need no privacy, add --no-ledger.`,

@@ -65,7 +65,7 @@ export function labelByOwnPath(
   if (pictures.length > 1 && new Set(pictures.map(({ key }) => key)).size === 1)
     throw notIsolated(
       root,
-      'all images lie in one folder, which counts as their patient. Name that folder in --dataset',
+      'all images lie in one folder, which counts as their patient. If the folders of the classes are inside it, name it in --dataset. Otherwise use folders such as CLASS/PATIENT',
     )
   return pictures
 }
@@ -91,7 +91,7 @@ export async function labelByOwnRow(
   if (!(await isOnlyColumn(table, listed.column, find, settings)))
     throw notIsolated(
       table.file,
-      'it does not show which column names the images. Remove the columns that are not used',
+      'it does not show which column names the images. Give that column a name, such as file, and remove the columns that are not used',
     )
   const place = picturePlacer(root, settings)
   const tablePart = partOfPath(root, table.file)

@@ -92,7 +92,7 @@ export async function findPictures(
     if (found !== usual && found.train.length > 0)
       throw notIsolated(
         root,
-        'a text file may be the table of its images. Name that file in --dataset, or rename it to .csv',
+        'a text file may be the table of its images. Name that file in --dataset, or save it as a .csv file with commas between the cells',
       )
     return isolatedPictures({ root, files, tables: usual, isTableGiven: root !== path }, settings, options)
   }

@@ -184,7 +184,7 @@ export async function requireTables(path: string, reading: Reading): Promise<Fou
   if (reading.isolated && files.some((file) => file !== path && !tablePatternOf(reading).test(file)))
     throw notIsolated(
       path,
-      'its tables would be ignored beside a .csv file. Rename them to .csv or .tsv, or name one file in --dataset',
+      'its tables would be ignored once a .csv file is added. Name one file in --dataset, or save them as .csv files with commas between the cells',
     )
   return divideFiles(path, files, reading)
 }

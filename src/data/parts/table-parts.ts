@@ -128,7 +128,7 @@ function chooseFiles(
   if (settings.isolated && exported !== undefined)
     throw notIsolated(
       exported.file,
-      'a CSV file has the same name, and may have the same rows. Remove or rename one of them',
+      'a CSV file has the same name, and may have the same rows. Remove one of them. Rename one only if their rows differ',
     )
   const findingOf = (leftOut: readonly TableReader[], cause: string) =>
     leftOut.length === 0

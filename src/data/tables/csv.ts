@@ -147,7 +147,7 @@ async function* rowsOf(
     if (isolated && breaks > 0)
       throw notIsolated(
         file,
-        `a quote in line ${line} ends in a later line. Close it, remove line breaks from the cells, or save the table as Parquet`,
+        `a quote in line ${line} ends in a later line. Close it, remove line breaks from the cells, or save the table as Parquet in place of this file`,
       )
     line += 1 + breaks
     return row

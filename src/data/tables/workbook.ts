@@ -37,7 +37,7 @@ export async function openWorkbook(source: ByteSource, options: TableOptions): P
   if (options.isolated && (isHeaderless(expectedColumns(options)) ? sheets : candidates).length > 1)
     throw notIsolated(
       file,
-      'several of its sheets may have samples. Save each sheet with samples as a file of its own',
+      'several of its sheets may have samples. Save each sheet with samples as a file of its own, in place of this workbook',
     )
   const [longest] = candidates.sort((a, b) => b.data.length - a.data.length)
   const chosen = longest ?? sheets[0]

@@ -178,7 +178,11 @@ test('a record whose values name columns is no second header, unless it names th
     [1, 2],
   )
   for (const header of ['fever,dose,outcome,dx1,dx2', 'outcome,fever,dose,dx1,dx2'])
-    await assert.rejects(withRow(header), { code: 'DATA_NOT_ISOLATED', message: /lines 1 and 3 both look/ })
+    await assert.rejects(withRow(header), {
+      code: 'DATA_NOT_ISOLATED',
+      // Without the second header, its rows would be read with swapped columns.
+      message: /lines 1 and 3 both look.*begins another table, save .* as a file of their own/,
+    })
 })
 
 test('marked samples keep their side, and marked beside unmarked ones are refused', async () => {
