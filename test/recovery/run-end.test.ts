@@ -122,6 +122,33 @@ test('a member that is cut off before anybody has signed says that its model is 
     assert.deepEqual(machines.map(warningsOf), [[], [], [], ['DAEMON_MODEL_UNCONFIRMED']])
   }))
 
+test('a member that crashes after it has signed completes its record when another one starts again', () =>
+  simulateDaemons(1, async (swarm) => {
+    changeLearners(swarm, (machine) => (learner) => ({
+      learner: wrapLearner(learner, {
+        async evaluate(options) {
+          if (machine.status?.phase === 'done' && machine !== swarm.at(3)) await setTimeout(10_000)
+          return learner.evaluate(options)
+        },
+      }),
+    }))
+    const machines = await swarm.gather({ ...returningSwarms.default, training: { steps } })
+    const [first, crashed] = [swarm.at(0), swarm.at(3)]
+    await swarm.until(() => crashed.life.signed.some(({ phase }) => phase === 'done'))
+    await setTimeout(1_000)
+    crashed.kill()
+    await swarm.finish(machines.slice(0, 3))
+
+    crashed.start()
+    await swarm.finish([crashed])
+    assert.equal(crashed.status?.record?.signers.length, 1)
+
+    crashed.start()
+    first.start()
+    await swarm.finish([crashed, first])
+    assert.ok(Number(crashed.status?.record?.signers.length) >= Number(crashed.status?.record?.needed))
+  }))
+
 /** Kills a site while it trains the last round. */
 async function killInLastRound(swarm: VirtualSwarm, settings: SwarmInput) {
   const machines = await swarm.gather(settings)

@@ -1,6 +1,6 @@
 /**
  * The oracle for restarts. Nobody attacks, the disks stay intact, and each accident ends while the others wait. Then:
- * - every round of every site counts, also in each signed record;
+ * - every round of every site counts, also in each signed record, unless its site has crashed after it signed;
  * - all members train from equal models in every round, and end with equal models;
  * - no site reports another result for a round that it has evaluated before;
  * - without quantisation, the final model has the bits of the undisturbed run.
@@ -98,11 +98,16 @@ export async function play(setup: Setup, prepare: (stage: Stage) => void = () =>
 
 export function assertUnchanged(
   setup: Setup,
-  { models, missing, recorded }: Outcome,
+  { models, missing, recorded, signers }: Outcome,
   undisturbed: Outcome,
 ): void {
   assert.deepEqual(missing, new Map())
-  assert.deepEqual(new Set(recorded.flat()), new Set([consortiumOf(setup).rounds]))
+  // Nobody waits for a site that has signed. If it crashes then, too few signatures may reach it to confirm any round.
+  const { rounds, f } = consortiumOf(setup)
+  const haveAllSigned = signers.some(([count]) => count === setup.sites)
+  const isLeftBehind = (site: number) =>
+    haveAllSigned && setup.victims.includes(site) && Number(signers[site]?.[0]) <= f
+  assert.deepEqual(new Set(recorded.filter((_, site) => !isLeftBehind(site)).flat()), new Set([rounds]))
   assert.equal(new Set(models.map(digestOf)).size, 1, 'the final models differ')
   if (!setup.isQuantised) assert.deepEqual(models, undisturbed.models, 'the final model has changed')
 }
@@ -136,7 +141,8 @@ export function assertOneModel(setup: Setup, { models, signers, unconfirmed }: O
 export function assertEndsWhole({ models, endedAfter, lacking }: Outcome, mayLack: number): void {
   assert.ok(endedAfter !== undefined, 'the run has not ended early')
   assert.ok(countRounds(lacking) <= mayLack, `the model lacks the rounds ${lacking.join(' and ')}`)
-  const roundsInModels = models.map(([count = 0]) => Math.round(count))
+  // Under LEARN, the model can hold half of a round that counts as lacking. The margin is for quantised gradients.
+  const roundsInModels = models.map(([count = 0]) => Math.floor(count + 0.25))
   assert.deepEqual(new Set(roundsInModels), new Set([endedAfter - countRounds(lacking)]))
 }
 
