@@ -13,7 +13,7 @@ const usualGrowthFactor = 2
 /** The old generation may grow by this much between two full collections, which also free its dead objects' buffers. */
 const oldGrowthPercent = 20
 
-export const youngGenerationBytes = (): number =>
+const youngGenerationBytes = (): number =>
   getHeapSpaceStatistics().find(({ space_name }) => space_name === 'new_space')?.space_size ?? 0
 
 /** Returns the function that lifts the limit. With a large model, V8 would begin one full collection after another. */
@@ -23,7 +23,10 @@ export function limitOldGeneration(): () => void {
   return () => setFlagsFromString('--heap-growing-percent=0')
 }
 
-/** Returns the function that lifts the limit. */
+/**
+ * Returns the function that lifts the limit. While V8 marks objects for a full collection, it lets the young generation
+ * overflow any limit, until that collection ends.
+ */
 export function limitYoungGeneration(): () => void {
   let factor = usualGrowthFactor
   const setFactor = (next: number) => {
