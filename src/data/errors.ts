@@ -6,7 +6,12 @@ export type DataProblem =
   | { readonly code: 'DATA_UNREADABLE'; readonly file: string; readonly reason: string }
   | { readonly code: 'DATA_NO_SPACE'; readonly directory: string; readonly reason: string }
   | { readonly code: 'DATA_TABLE_BAD_HEADER'; readonly file: string; readonly reason: string }
-  | { readonly code: 'DATA_TABLE_BAD_ROW'; readonly file: string; readonly reason: string }
+  | {
+      readonly code: 'DATA_TABLE_BAD_ROW'
+      readonly file: string
+      readonly reason: string
+      readonly remedy?: string
+    }
   | {
       readonly code: 'DATA_COLUMN_MISSING'
       readonly file: string
@@ -89,7 +94,8 @@ export const dataSentences: Sentences<DataProblem> = {
   DATA_TABLE_BAD_HEADER: ({ file, reason }) =>
     `The first row of ${file} does not name its columns: ${reason}. Correct that row.`,
   /** A row has another length, or an unclosed quote. */
-  DATA_TABLE_BAD_ROW: ({ file, reason }) => `${file} has an invalid row: ${reason}. Correct the row.`,
+  DATA_TABLE_BAD_ROW: ({ file, reason, remedy = 'Correct the row' }) =>
+    `${file} has an invalid row: ${reason}. ${remedy}.`,
   /** A table lacks the named column. */
   DATA_COLUMN_MISSING: ({ file, column, known }) =>
     `${file} has no column "${printable(column, 80)}". Its columns are: ${printable(known.join(', '))}. Name the right column (--set data.target=NAME, or --swarm FILE). If the swarm requires this name, rename yours, or add an empty column if you have no such values.${known[0] === '1' ? ' Columns without a header are named by their position.' : ''}`,

@@ -137,8 +137,9 @@ async function* dataRows(
       return false
     if (names.every((name, place) => name === folded(cells[place]))) return true
     if (start.isDoubtful || new Set(cells.map(folded)).size < isName.size) return false
-    const reason = `line ${line} is a second header, with the columns in another order. Save the rows below it as a file of their own`
-    throw dataError({ code: 'DATA_TABLE_BAD_ROW', file, reason })
+    const reason = `line ${line} is a second header, with the columns in another order`
+    const remedy = 'Move that line and the rows below it to a file of their own'
+    throw dataError({ code: 'DATA_TABLE_BAD_ROW', file, reason, remedy })
   }
   const isNote = (row: GridRow) => {
     const text = row.cells[first]

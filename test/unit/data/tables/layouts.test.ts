@@ -119,7 +119,10 @@ test('rows that do not fit the header are refused with their line', async () => 
     ),
     /line 2 has 5 cells/,
   )
-  await refused(lines(header, rows, 'crp,age,ward,outcome', rows), /line 6 is a second header/)
+  await refused(
+    lines(header, rows, 'crp,age,ward,outcome', rows),
+    /line 6 is a second header, .*\. Move that line and the rows below it to a file of their own\.$/,
+  )
   await refused(lines(header, rows, '61,3.5'), /line 6 has 2 cells/)
   await refused(lines(header, '61,3,"east,a', '47,2,"west",b', rows), /quote in line 2 is not closed/)
 })
