@@ -69,9 +69,7 @@ export class ProvisionalFiles implements ProvisionalWatch {
 
   constructor({ data, elsewhere = [], selectOwn = (paths) => paths, log }: ProvisionalFilesOptions) {
     this.#data = realPathOf(resolve(data))
-    const home = homeFolder()
-    const roots = [this.#data, ...elsewhere.map((path) => realPathOf(resolve(path)))]
-    this.#roots = roots.filter((root) => !isWithin(root, home))
+    this.#roots = watchedRoots([data, ...elsewhere])
     this.#selectOwn = selectOwn
     this.#log = log
     this.#noteFile = jsonFile(data, 'medoid-provisional.json', noteSchema)
@@ -187,14 +185,10 @@ export class ProvisionalFiles implements ProvisionalWatch {
   }
 }
 
-/** Returns the files that an unsettled start has left outside the state directory `data`, as the user would name them. */
-export async function provisionalFilesOutside(data: string): Promise<string[]> {
-  const state = realPathOf(resolve(data))
-  const note = await jsonFile(data, 'medoid-provisional.json', noteSchema).read()
-  return Object.keys(note?.staying ?? {})
-    .map((name) => join(state, name))
-    .filter((path) => !isWithin(state, path) && mayHoldData(path))
-    .map((path) => shownPath(realPathOf(process.cwd()), path))
+/** Returns the real paths of `folders`, without those that hold the user's home folder. */
+export function watchedRoots(folders: readonly string[]): string[] {
+  const home = homeFolder()
+  return folders.map((path) => realPathOf(resolve(path))).filter((root) => !isWithin(root, home))
 }
 
 function stampOf(path: string): string {
@@ -202,4 +196,5 @@ function stampOf(path: string): string {
   return stats === undefined ? 'absent' : `${stats.size} ${stats.mtimeMs}`
 }
 
-const mayHoldData = (path: string): boolean => !harmlessPattern.test(path) && (statsOf(path)?.size ?? 0) > 0
+export const mayHoldData = (path: string): boolean =>
+  !harmlessPattern.test(path) && (statsOf(path)?.size ?? 0) > 0

@@ -4,15 +4,10 @@ import { existsSync } from 'node:fs'
 import { cp, symlink } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
 import { Writable } from 'node:stream'
-import { provisionalFilesOutside } from '../../baseline/provisional-files.ts'
 import { type CheckedStart, checkStart } from '../../daemon/daemon.ts'
 import { daemonError } from '../../daemon/errors.ts'
-import { hasScriptStatistics } from '../../daemon/learner/script-statistics.ts'
-import { listedNumber } from '../../daemon/membership/member-number.ts'
 import { describeOthers } from '../../daemon/membership/show-members.ts'
 import type { DaemonOptions } from '../../daemon/start/options.ts'
-import { modelError } from '../../model/errors.ts'
-import { chosenIdentity } from '../../model/trainer/script-environment.ts'
 import { Trainer } from '../../model/trainer/trainer.ts'
 import { peerError } from '../../peer/errors.ts'
 import { findDamagedFiles } from '../../state/damage/damaged-files.ts'
@@ -28,7 +23,6 @@ import {
 import { filesFor, rowOf } from '../../state/state-files.ts'
 import { canChangeRoster } from '../../swarm-file/resize-swarm.ts'
 import { decodeSwarmDescription } from '../../swarm-file/swarm-file.ts'
-import type { CodedError } from '../../util/coded-error.ts'
 import { silentLog } from '../../util/log.ts'
 import { valueAt } from '../../util/settings-table.ts'
 import { medoidCommand } from '../../util/shell-command.ts'
@@ -45,6 +39,7 @@ import { chooseDirectory } from '../swarm/script-directory.ts'
 import { up } from '../swarm/up.ts'
 import type { DoctorFlags, ReportFinding } from './checks.ts'
 import { ScriptWatch, type TrialRound, tryRound } from './trainer.ts'
+import { watchTrialFiles } from './trial-files.ts'
 
 /** Adds the options that `up` would recall. Without `--data`, it looks for the swarm's directory under `.medoid`. */
 export async function withRememberedFlags(typed: DoctorFlags): Promise<DoctorFlags> {
@@ -102,6 +97,7 @@ export async function tryStart(flags: DoctorFlags, data: string, signal: AbortSi
   )
   const copy = folder.path
   const watch = new ScriptWatch(signal)
+  const checkTrialFiles = flags.trainer === undefined ? undefined : await watchTrialFiles(flags)
   const isChecked = new Error('the start is checked')
   let tried: TriedStart | undefined
   const daemon = async (options: DaemonOptions): Promise<never> => {
@@ -112,8 +108,8 @@ export async function tryStart(flags: DoctorFlags, data: string, signal: AbortSi
     const round = learner && tryRound(learner, checked.swarm, { ...flags, watch }, isEvaluator)
     await Promise.allSettled([round])
     await learner?.abort()
-    const warning = learner && (await provisionalFilesWarning(checked, copy))
-    if (warning) learner.warnings.add(warning)
+    const warning = await checkTrialFiles?.(checked, copy)
+    if (warning) learner?.warnings.add(warning)
     tried = { ...checked, data, hasKey: existsSync(keyPath(data)), learner, round }
     throw isChecked
   }
@@ -147,26 +143,6 @@ export async function tryStart(flags: DoctorFlags, data: string, signal: AbortSi
     if (error !== isChecked) throw error
   }
   return tried as TriedStart
-}
-
-/** `up` would take these files for the user's own, because they are older than its first start. */
-async function provisionalFilesWarning(
-  { swarm, peer }: CheckedStart,
-  data: string,
-): Promise<CodedError | undefined> {
-  const { settings, membership, document } = swarm
-  const hasNumber =
-    peer === document.founder ||
-    membership !== undefined ||
-    (chosenIdentity().member ?? listedNumber(settings, document.founder, peer)) !== undefined
-  const causes = [
-    ...(hasNumber ? [] : ['number' as const]),
-    ...(hasScriptStatistics(settings) ? ['statistics' as const] : []),
-  ]
-  const files = causes.length === 0 ? [] : await provisionalFilesOutside(data)
-  return files.length === 0
-    ? undefined
-    : modelError({ code: 'MODEL_TRAINER_PROVISIONAL_FILES', files, causes })
 }
 
 /**

@@ -192,8 +192,8 @@ async function start(
   const provisionalWatch = new ProvisionalFiles({
     data,
     log: options.log,
-    ...((folderUse || phase === 'doctor') && {
-      elsewhere: dataset === undefined ? ['.'] : ['.', dataset],
+    ...(folderUse && {
+      elsewhere: scriptFolders(dataset),
       selectOwn: (paths: string[]) => ownFilesAmong(paths, run.name, folderUse),
     }),
   })
@@ -210,8 +210,12 @@ async function start(
   return trainer
 }
 
+/** The folders outside its state directory in which a script is likely to save. */
+export const scriptFolders = (dataset: string | undefined): string[] =>
+  dataset === undefined ? ['.'] : ['.', dataset]
+
 /** In a working directory that several members share, only the member's name shows whose file a path is. */
-function ownFilesAmong(paths: string[], name: string, folderUse: FolderUse | undefined): string[] {
+export function ownFilesAmong(paths: string[], name: string, folderUse?: FolderUse): string[] {
   const isShared = isFolderUsed(process.cwd(), 'swarm', folderUse)
   return isShared ? paths.filter((path) => relative('.', path).includes(name)) : paths
 }

@@ -113,14 +113,51 @@ test('doctor warns of a cache that its trial has left in the working directory, 
   assert.doesNotMatch(await doctor(...origin), /MODEL_TRAINER_PROVISIONAL_FILES/)
 })
 
-test('doctor warns a founder of a cache that its trial has made with placeholder statistics', async () => {
+test('doctor warns a founder and a joiner of a cache that its trial has made with placeholder statistics', async () => {
   const directory = await temporaryDirectory()
   await writeFile(join(directory, 'train.mjs'), script)
   await writeFile(join(directory, 'go'), '')
   await initScriptFile(join(directory, 'swarm.yaml'), 'n=3', 'f=0')
   const trainer = `'${process.execPath}' '${join(directory, 'train.mjs')}' . scales`
-  const options = ['--swarm', join(directory, 'swarm.yaml'), '--trainer', trainer, ...onLoopback]
+  const options = ['--data', 'state', '--trainer', trainer, ...onLoopback]
+  const origin = ['--swarm', join(directory, 'swarm.yaml')]
+  const founder = new MedoidProcess(await temporaryDirectory(), 'up', ...origin, ...options)
+  const doctor = async (...origin: readonly string[]) => {
+    const output = await new MedoidProcess(
+      await temporaryDirectory(),
+      'doctor',
+      ...origin,
+      ...options,
+    ).succeeds()
+    return output.replace(/\s+/g, ' ')
+  }
 
-  const output = await new MedoidProcess(await temporaryDirectory(), 'doctor', ...options).succeeds()
-  assert.match(output.replace(/\s+/g, ' '), /statistics: cache\/prepared.json/)
+  assert.match(
+    await doctor(...origin),
+    /ran with placeholders for the common statistics: cache\/prepared.json/,
+  )
+  assert.match(
+    await doctor(...(await founder.invitation())),
+    /partition, and with placeholders for the common statistics: cache\/prepared.json/,
+  )
+})
+
+test("doctor warns of a cache that its trial's round has made with this site's own statistics", async () => {
+  const directory = await temporaryDirectory()
+  const cachesInLoop = `import { writeFileSync } from 'node:fs'
+import * as medoid from '${new URL('../../../src/client.ts', import.meta.url)}'
+const { mean } = await medoid.commonStatistics(Array.from({ length: 20 }, (_, i) => [i]), ['x'])
+const model = { w: new Float32Array(1) }
+const swarm = await medoid.join(model)
+while (await swarm.receive()) {
+  writeFileSync('scaled.json', JSON.stringify(mean))
+  model.w[0] += 1
+  await swarm.send({ samples: 20 })
+}`
+  await writeFile(join(directory, 'train.mjs'), cachesInLoop)
+  await initScriptFile(join(directory, 'swarm.yaml'), 'n=3', 'f=0')
+  const options = ['--swarm', 'swarm.yaml', '--trainer', `'${process.execPath}' train.mjs`, ...onLoopback]
+
+  const output = await new MedoidProcess(directory, 'doctor', ...options).succeeds()
+  assert.match(output.replace(/\s+/g, ' '), /statistics: scaled.json\./)
 })
