@@ -84,7 +84,7 @@ export interface RunResult {
   readonly attackers?: readonly AttackerResult[]
   /** The rules and attacks of the arm that did not act, such as `agreement.rule`. Absent if all did. */
   readonly unused?: readonly string[]
-  /** The warnings about the members' scripts. Absent if there is none. */
+  /** The warnings about the members' scripts, or their private model. Absent if there is none. */
   readonly warnings?: readonly string[]
 }
 

@@ -57,6 +57,8 @@ export interface LearnerMakers {
   readonly makers: (() => Learner)[]
   readonly layout: Layout
   readonly tables: readonly string[]
+  /** The warnings of the members' private gradients, each once. */
+  readonly warnings: readonly string[]
   /** Returns a probe on the joint training samples of some members, without poison. Servers have the lowest indices. */
   readonly jointProbe: (members: readonly number[]) => ProbeFunction
 }
@@ -98,11 +100,13 @@ export async function learnerMakers(options: SwarmLearnerOptions): Promise<Learn
     })
   }
   const trainers: (() => Learner)[] = []
+  const warnings = new Set<string>()
   for (const [position, rows] of shares.entries()) {
     const share = privacy ? await decodedOnce(subsetOf(all, rows)) : subsetOf(all, rows)
     const { train, poisoning } = trainingSamples(share, poison?.(position), options.poisonOptions?.(position))
     const own = privacy?.[position]
     const gradients = own && (await openPrivateGradients(network, train, own, poisoning))
+    for (const warning of gradients?.warnings ?? []) warnings.add(warning)
     trainers.push(() => make({ train, poisoning, member: isShared ? 0 : position }, false, gradients))
   }
   const keepers = Array.from(
@@ -113,7 +117,8 @@ export async function learnerMakers(options: SwarmLearnerOptions): Promise<Learn
     const rows = Uint32Array.from(new Set(members.flatMap((member) => [...(shares[member - servers] ?? [])])))
     return networkProbe({ network, train: subsetOf(all, rows), seed, member: 0, batch, batches })
   }
-  return { makers: [...keepers, ...trainers], layout: network.layout, tables: network.tables, jointProbe }
+  const { layout, tables } = network
+  return { makers: [...keepers, ...trainers], layout, tables, warnings: [...warnings], jointProbe }
 }
 
 /** The most input values of a member that are kept decoded. */

@@ -172,12 +172,12 @@ export function tableNotes({ arms }: Scenario, results: readonly RunResult[]): s
     ...equalArmNotes(arms, results),
     ...earlierRoundsNote(results),
     ...new Set(lines),
-    ...scriptWarnings(results),
+    ...runWarnings(results),
   ]
 }
 
-/** Most warnings about a script recur in every run, so each stands once. */
-function scriptWarnings(results: readonly RunResult[]): string[] {
+/** Most warnings about a script or a model recur in every run, so each stands once. */
+function runWarnings(results: readonly RunResult[]): string[] {
   const all = results.flatMap(({ arm, warnings = [] }) => warnings.map((text) => ({ arm, text })))
   return Array.from(
     Map.groupBy(all, ({ text }) => text),

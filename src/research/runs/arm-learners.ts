@@ -58,6 +58,8 @@ export interface ArmLearners {
   /** Measures the success of a backdoor in the model of `learners[position]`. Absent if no attacker plants one. */
   readonly measureBackdoor?: (position: number) => Promise<number | null>
   readonly privacy?: ArmPrivacy | undefined
+  /** What private daemons would say of this model. */
+  readonly warnings?: readonly string[] | undefined
 }
 
 /**
@@ -73,7 +75,7 @@ export async function createArmLearners(arm: ResolvedArm): Promise<ArmLearners> 
   const { servers, data, momentum: momentumAt } = protocol
   const options = { ...modelOptions(settings), momentumAt }
   const privacy = armPrivacy(arm)
-  const { makers, layout, tables, jointProbe } = await learnerMakers({
+  const { makers, layout, tables, warnings, jointProbe } = await learnerMakers({
     ...options,
     privacy: privacy?.members,
     data: { ...sourceOf(settings), split: data === 'shared' ? { kind: 'whole' } : splitOf(task), members: n },
@@ -88,6 +90,7 @@ export async function createArmLearners(arm: ResolvedArm): Promise<ArmLearners> 
     tables,
     jointProbe,
     privacy,
+    warnings,
     ...creationIn(learners, makers),
     measure: (position, samples) => scoreOf(learners[position], samples),
     ...(hasBackdoor(arm) && {
@@ -139,10 +142,11 @@ async function datasetLearners(arm: ResolvedArm): Promise<ArmLearners> {
   // Servers can be measured at the same time, so each needs learners of its own for that.
   const testers = await Promise.all(protocol.servers.map(() => Promise.all(sites.map(open))))
   const dimension = learners[0]?.dimension ?? 0
-  const { layout, tables } = (await opened[0])?.summary ?? {}
+  const { layout, tables, warnings } = (await opened[0])?.summary ?? {}
   return {
     learners,
     privacy,
+    warnings: privacy && warnings,
     layout,
     tables,
     hasOwnTests: true,

@@ -66,7 +66,13 @@ export async function runArm(settings: ArmSettings, options: RunArmOptions = {})
 
   const arm = resolveArm(settings)
   const plan = planOfArm(arm, await readDimension(settings))
-  return findRefusal(arm, plan) ?? runWithLearners(arm, plan, await createArmLearners(arm), options)
+  const refusal = findRefusal(arm, plan)
+  if (refusal !== undefined) return refusal
+
+  const swarm = await createArmLearners(arm)
+  const result = await runWithLearners(arm, plan, swarm, options)
+  const { warnings = [] } = swarm
+  return warnings.length === 0 ? result : { ...result, warnings }
 }
 
 /** Returns the result of an arm that must not start. @param obstacle a reason that the caller has found */

@@ -4,6 +4,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
 import { parseAgreementRule } from '../../../src/agreement/rule.ts'
+import { ModelWriter } from '../../../src/model/built-in/model-writer.ts'
+import { writeGraph } from '../../../src/model/graph/write.ts'
 import { makeRun, relabelResult } from '../../../src/research/report/runs.ts'
 import { summarise, summaryCsv } from '../../../src/research/report/summary.ts'
 import { runArm } from '../../../src/research/runs/run-arm.ts'
@@ -45,6 +47,23 @@ test('a private arm learns under attack, spends its epsilon, and repeats from it
   const scenario = defineScenario({ name: 'private' })
   const results = scenario.arms.map((arm) => relabelResult(makeRun(arm, 1, ''), result))
   assert.match(summaryCsv(summarise(scenario, results)), /,sentence,epsilon,.*\n.*,(?:2\.999|3)/)
+})
+
+test('a private arm warns once that its model trains without dropout', async (t) => {
+  const models = mkdtempSync(join(tmpdir(), 'medoid-private-arms-'))
+  t.after(() => rmSync(models, { recursive: true }))
+  const model = join(models, 'dropout.onnx')
+  const writer = new ModelWriter(1)
+  const numbers = writer.input({ name: 'numbers', type: 'float32', shape: [1] })
+  const dropped = writer.node('Dropout', [numbers, writer.scalar(0.5)], {}, 'drop')
+  writeFileSync(model, writeGraph(writer.toGraph(writer.linear('out', dropped, 1, 2), [2])))
+
+  for (const task of [{ data: folder }, { datasets: [folder, folder, folder, folder] }]) {
+    const { warnings = [] } = await run({ model, task })
+    assert.equal(warnings.length, 1)
+    assert.match(warnings.join(), /without its dropout, as in layer drop/)
+    assert.equal((await run({ task })).warnings, undefined)
+  }
 })
 
 test('privacy needs local steps and records, and history a protocol that keeps its memory', async () => {
