@@ -3,6 +3,7 @@ import type { Dirent } from 'node:fs'
 import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { holdsState } from '../project/paths.ts'
+import { isPythonCopy } from '../project/python-copy.ts'
 import { holdsNoResults } from './written-files.ts'
 
 /** The other members may be waiting, and a data set can have millions of files. Deeper folders are left out first. */
@@ -11,7 +12,10 @@ const maxEntries = 100_000
 /** The entries of each listed folder, by their names. */
 export type FolderListing = ReadonlyMap<string, ReadonlyMap<string, Dirent>>
 
-/** Lists `roots` and the folders below them. It follows no links, and leaves out tools and other state directories. */
+/**
+ * Lists `roots` and the folders below them. It follows no links, and leaves out tools, working copies and other state
+ * directories.
+ */
 export async function listFolders(roots: readonly string[]): Promise<FolderListing> {
   const listing = new Map<string, Map<string, Dirent>>()
   const folders = new Set(roots)
@@ -19,7 +23,8 @@ export async function listFolders(roots: readonly string[]): Promise<FolderListi
 
   for (const folder of folders) {
     if (count > maxEntries) break
-    if (!roots.includes(folder) && (holdsNoResults(folder) || holdsState(folder))) continue
+    if (!roots.includes(folder) && (holdsNoResults(folder) || holdsState(folder) || isPythonCopy(folder)))
+      continue
     const entries = await readdir(folder, { withFileTypes: true }).catch(() => undefined)
     if (entries === undefined) continue
 

@@ -8,6 +8,8 @@ import { findChanges } from './find-changes.ts'
 import { entryNames, listEntries } from './list-folder.ts'
 import { realPathOf } from './paths.ts'
 
+export const isPythonCopy = (path: string): boolean => basename(path).startsWith('medoid-copy-')
+
 /**
  * Returns the originals that have changed behind the links which the script has followed. Without access times, as on
  * macOS, it finds none.
@@ -17,7 +19,7 @@ import { realPathOf } from './paths.ts'
  */
 export async function findChangedOriginals(state: string, sinceMs: number): Promise<string[]> {
   const followed: string[] = []
-  for (const name of entryNames(state).filter((name) => name.startsWith('medoid-copy-'))) {
+  for (const name of entryNames(state).filter(isPythonCopy)) {
     const root = realPathOf(join(state, name))
     for await (const { path, kind, stats } of listEntries(root, () => false)) {
       const original = path.slice(root.length)

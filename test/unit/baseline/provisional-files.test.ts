@@ -109,3 +109,12 @@ test('files that appear while the script waits for the swarm stay, with a warnin
   assert.deepEqual(present('cache', 'invitation.txt'), ['invitation.txt'])
   assert.match((await files.settle())?.message ?? '', /partition: [^ ]*invitation\.txt\. /)
 })
+
+test("the Python client's copy of the working directory is no cache", async (t) => {
+  const { files, write } = await guessedStart(t)
+  write('medoid-copy-u9ryb3pe/project/train.py')
+  await files.noteFiles('later')
+
+  await files.beforeStart(asMember(3))
+  assert.equal(await files.settle(), undefined)
+})
