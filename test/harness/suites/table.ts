@@ -130,7 +130,7 @@ export const table: readonly Row[] = [
     'test/unit/state/{format,member-ips,state-directory}.test.ts': 4,
     'test/unit/daemon/status/control-socket.test.ts': 4,
     'test/unit/swarm-file/streaming.test.ts': 15,
-    'test/unit/research/own-model.test.ts': 4,
+    'test/unit/research/{own-model,private-arms}.test.ts': 4,
     'test/unit/model/{calibration,native-calls,trained-model}.test.ts': 4,
     'test/unit/model/{learner-contract,own-data}.test.ts': 15,
     'test/unit/model/engines/{graphics-cards,series}.test.ts': 4,
