@@ -25,6 +25,8 @@ test('verify accepts the model, names the signers and proves the fault; it refus
   await waitForStatus(aarau, ({ step, roster }) => step === 3 && roster?.equivocators.includes(liar) === true)
   const advice = new RegExp(`^FINDING_ATTACKER: The member Eve .* members remove ${liar} --data `)
   await waitForStatus(aarau, ({ warnings = [] }) => warnings.some(({ message }) => advice.test(message)))
+  // The checks below need round 3 at each member, and a change of the roster can interrupt a round.
+  for (const data of [basel, chur, davos]) await waitForStatus(data, ({ step }) => step === 3)
   await members(['remove', 'Eve'], { data: aarau, json: false, outsideProof: false }, () => {})
   await waitForStatus(basel, ({ members }) => members.length === 4)
   while (!/"rounds":\[\[1,3\]\]/.test(await readFile(join(basel, 'journal.json'), 'utf8')))
