@@ -32,9 +32,12 @@ process.once('exit', () => {
   for (const medoid of running) medoid.kill('SIGKILL')
 })
 
+export const runningIn = (directory: string): Medoid[] => [...running].filter(({ cwd }) => cwd === directory)
+
 /** One `medoid` process. It is killed when this process exits. */
 export class Medoid {
   readonly args: readonly string[]
+  readonly cwd: ProcessOptions['cwd']
   readonly child: ChildProcessWithoutNullStreams
   readonly #ended: Promise<number | null>
   readonly #changes = new EventEmitter().setMaxListeners(0)
@@ -44,6 +47,7 @@ export class Medoid {
   constructor(args: readonly string[], options: ProcessOptions = {}) {
     const { cli = testedCli, nodeOptions = [], host = { spawn }, onLog, ...place } = options
     this.args = args
+    this.cwd = place.cwd
     this.child = host.spawn(process.execPath, [...nodeOptions, cli, ...args], place)
     running.add(this)
     const { stdin, stdout, stderr } = this.child

@@ -12,17 +12,13 @@ const swarm = await medoid.join({ w: new Float32Array(1) })
 await swarm.receive()
 setInterval(() => {}, 1000)`
 
-test('members see a chosen partition, and the one that also has it is told a free one', async (t) => {
+test('members see a chosen partition, and the one that also has it is told a free one', async () => {
   const cwd = await temporaryDirectory()
   await writeFile(join(cwd, 'train.mjs'), script)
   await initScriptFile(join(cwd, 'swarm.yaml'), 'n=3', 'f=0')
-  const started: Medoid[] = []
-  t.after(() => killAll(started))
   const up = (data: string, MEDOID_MEMBER: string, ...origin: readonly string[]) => {
     const options = ['--data', data, '--trainer', `'${process.execPath}' train.mjs`, ...onLoopback]
-    const peer = new Medoid(['up', ...origin, ...options], { cwd, env: { ...process.env, MEDOID_MEMBER } })
-    started.push(peer)
-    return peer
+    return new Medoid(['up', ...origin, ...options], { cwd, env: { ...process.env, MEDOID_MEMBER } })
   }
   const newKey = async (data: string) => {
     const [id = ''] = /12D3KooW\w+/.exec(await new MedoidProcess(cwd, 'key', '--data', data).succeeds()) ?? []

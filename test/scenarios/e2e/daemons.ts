@@ -11,19 +11,22 @@ import { createIdentity } from '../../../src/peer/identity.ts'
 import { keyPath, makeStateDirectory } from '../../../src/state/state-directory.ts'
 import type { DaemonReport, DaemonStatus } from '../../../src/status/status.ts'
 import { makeTemporaryDirectory } from '../../../src/util/temporary-directory.ts'
-import { killAll, Medoid, onLoopback, setFlags } from '../../harness/medoid-process.ts'
+import { killAll, Medoid, onLoopback, runningIn, setFlags } from '../../harness/medoid-process.ts'
 import { keepPromiseHook } from '../../harness/suites/promise-hook.ts'
 
 keepPromiseHook()
 
-/** All processes that were started, by their working directory. */
-const started = new Map<string, MedoidProcess[]>()
+const started: MedoidProcess[] = []
 
 /** A fresh directory. At the end of the test, the processes that run in it are killed, and the directory is deleted. */
 export async function temporaryDirectory(): Promise<string> {
   const directory = await mkdtemp(join(tmpdir(), 'medoid-e2e-'))
-  after(async () => {
-    await killAll(started.get(directory) ?? [])
+  after(async (context) => {
+    const left = runningIn(directory)
+    // After a test has timed out, only the logs tell what it was waiting for.
+    if ('passed' in context && !context.passed)
+      for (const { args, errors } of left) console.error(`medoid ${args.join(' ')}\n${errors.slice(-3000)}`)
+    await killAll(left)
     await rm(directory, { recursive: true, force: true })
   })
   return directory
@@ -34,7 +37,7 @@ export class MedoidProcess extends Medoid {
   constructor(cwd: string, ...args: readonly string[]) {
     // A test may have replaced process.env, which a child does not inherit by default.
     super(args, { cwd, env: process.env })
-    started.set(cwd, [...(started.get(cwd) ?? []), this])
+    started.push(this)
   }
 }
 
@@ -117,7 +120,7 @@ export async function waitForStatus(
   data: string,
   holds: (status: DaemonStatus) => boolean,
 ): Promise<DaemonStatus> {
-  const daemon = [...started.values()].flat().findLast(({ args }) => args.includes(data))
+  const daemon = started.findLast(({ args }) => args.includes(data))
   for (;;) {
     if (daemon?.hasEnded) throw new Error(`the daemon ended before its status was right:\n${daemon.errors}`)
     const status = await askStatus(data).catch(() => undefined)
