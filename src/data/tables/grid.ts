@@ -138,7 +138,8 @@ async function* dataRows(
     if (names.every((name, place) => name === folded(cells[place]))) return true
     if (start.isDoubtful || new Set(cells.map(folded)).size < isName.size) return false
     const reason = `line ${line} is a second header, with the columns in another order`
-    const remedy = 'Move that line and the rows below it to a file of their own'
+    const remedy =
+      'Move that line and the rows below it to a file of their own, put both files in one folder, and name that folder as the data'
     throw dataError({ code: 'DATA_TABLE_BAD_ROW', file, reason, remedy })
   }
   const isNote = (row: GridRow) => {

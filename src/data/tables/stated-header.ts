@@ -72,7 +72,7 @@ export function findStatedHeader(
   if (rival !== undefined)
     throw notIsolated(
       file,
-      `lines ${header.line} and ${rival.line} both look like its header. If the second begins another table, save it and the rows below it as a file of their own. If the first is a title, remove it. If the second is a record, change its values that are names of columns`,
+      `lines ${header.line} and ${rival.line} both look like its header. If the second begins another table, save it and the rows below it as a file of their own, put both files in one folder, and name that folder as the data. If the first is a title, remove it. If the second is a record, change its values that are names of columns`,
     )
   return { names: namesOf(header, rows[at - 1]), header, skipped: rows.slice(0, at), dataAt: at + 1 }
 }

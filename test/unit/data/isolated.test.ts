@@ -181,7 +181,8 @@ test('a record whose values name columns is no second header, unless it names th
     await assert.rejects(withRow(header), {
       code: 'DATA_NOT_ISOLATED',
       // Without the second header, its rows would be read with swapped columns.
-      message: /lines 1 and 3 both look.*begins another table, save .* as a file of their own/,
+      message:
+        /lines 1 and 3 both look.*begins another table, save .* as a file of their own, .* name that folder/,
     })
 })
 

@@ -121,7 +121,7 @@ test('rows that do not fit the header are refused with their line', async () => 
   )
   await refused(
     lines(header, rows, 'crp,age,ward,outcome', rows),
-    /line 6 is a second header, .*\. Move that line and the rows below it to a file of their own\.$/,
+    /line 6 is a second header, .*\. Move that line and the rows below it to a file of their own, put both files in one folder, and name that folder as the data\.$/,
   )
   await refused(lines(header, rows, '61,3.5'), /line 6 has 2 cells/)
   await refused(lines(header, '61,3,"east,a', '47,2,"west",b', rows), /quote in line 2 is not closed/)
