@@ -81,6 +81,10 @@ export type DataProblem =
       readonly n: number
     }
 
+/** A remedy may change the data's path, by which a private member finds its ledger. */
+export const keepLedger =
+  'If the data have been in a private run and their path changes, name their ledger with --ledger FILE, or they get a fresh privacy budget'
+
 export const dataSentences: Sentences<DataProblem> = {
   /** The data set is missing or not installed. */
   DATA_MISSING: ({ source, remedy }) => `There are no data in ${printable(source)}: ${remedy}.`,
@@ -107,7 +111,7 @@ export const dataSentences: Sentences<DataProblem> = {
     `${printable(value, 80)} in the column "${printable(column, 80)}" of ${file} can have a decimal mark or a thousands mark, and the file does not show which. Set data.decimal to point or comma, or save the file without thousands marks and with another number of decimals.`,
   /** In a private swarm, one record could [change how others are read](docs/guides/data.md). */
   DATA_NOT_ISOLATED: ({ file, reason }) =>
-    `A private swarm cannot use ${printable(file)}, because one record could change how others are read: ${reason}.`,
+    `A private swarm cannot use ${printable(file)}, because one record could change how others are read: ${reason}. ${keepLedger}.`,
   /** The target does not suit `data.predict`, or members share fewer than two classes. */
   DATA_BAD_TARGET: ({ target, reason }) => `"${printable(target, 80)}" cannot be predicted: ${reason}.`,
   /** `data.scales` or `data.levels` contradicts another setting. */

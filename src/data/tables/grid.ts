@@ -11,6 +11,7 @@ import {
   isNumberCell,
   type TableStart,
 } from './find-header.ts'
+import { secondHeaderError, secondHeaderFinder } from './second-header.ts'
 import { findStatedHeader } from './stated-header.ts'
 
 export interface Grid {
@@ -128,20 +129,7 @@ async function* dataRows(
   const length = (places.at(-1) ?? 0) + 1
   const isUsed = new Set(places)
   const beginsWithNumbers = hasNumbers(sample, first)
-  const folded = (cell: GridCell) => `${cell ?? ''}`.toLowerCase()
-  const names = start.header?.cells.map(folded) ?? []
-  const isName = new Set(names)
-  /** Whether the row repeats the header, as files that were joined do. */
-  const isHeader = ({ line, cells }: GridRow) => {
-    if (names.length === 0 || !cells.every((cell) => isName.has(folded(cell))) || cells.every(isNumberCell))
-      return false
-    if (names.every((name, place) => name === folded(cells[place]))) return true
-    if (start.isDoubtful || new Set(cells.map(folded)).size < isName.size) return false
-    const reason = `line ${line} is a second header, with the columns in another order`
-    const remedy =
-      'Move that line and the rows below it to a file of their own, put both files in one folder, and name that folder as the data'
-    throw dataError({ code: 'DATA_TABLE_BAD_ROW', file, reason, remedy })
-  }
+  const findSecondHeader = secondHeaderFinder(start, sample)
   const isNote = (row: GridRow) => {
     const text = row.cells[first]
     if (places.length < 2 || typeof text !== 'string' || isNumberCell(text)) return false
@@ -165,12 +153,15 @@ async function* dataRows(
   for await (const block of rows()) {
     const data: GridRow[] = []
     for (const row of block) {
-      if (row.line <= lastTitleLine || isBlank(row) || isHeader(row)) continue
+      if (row.line <= lastTitleLine || isBlank(row)) continue
+      const secondHeader = findSecondHeader(row)
+      if (secondHeader === 'same') continue
       if (isNote(row)) {
         skipBelowHeader(row)
         continue
       }
       const { line, cells } = row
+      if (secondHeader === 'other') throw secondHeaderError(file, line, isolated)
       if (cells.length < length || cells.some((cell, place) => cell !== undefined && !isUsed.has(place))) {
         const reason = `line ${line} has ${cells.length} cells, which do not fit the ${places.length} columns. A value that contains the separator needs quotes, and each column needs a name`
         throw dataError({ code: 'DATA_TABLE_BAD_ROW', file, reason })

@@ -186,6 +186,21 @@ test('a record whose values name columns is no second header, unless it names th
     })
 })
 
+test('a remedy that moves the data says to keep their ledger', async () => {
+  const settings: Settings = { scales: { dose: [0, 1], fever: [0, 1] } }
+  for (const [length, second, code] of [
+    [2, 'fever,dose,outcome', 'DATA_NOT_ISOLATED'],
+    [250, 'fever,dose,outcome', 'DATA_TABLE_BAD_ROW'],
+    [250, 'fever,amount,outcome', 'DATA_TABLE_BAD_ROW'],
+  ] as const) {
+    const rows = Array.from({ length }, (_, i) => `${i},1,ill`)
+    await assert.rejects(read({ 'a.csv': lines('dose,fever,outcome', rows, second, rows) }, settings), {
+      code,
+      message: /name that folder as the data\..* --ledger FILE, or they get a fresh privacy budget\./,
+    })
+  }
+})
+
 test('marked samples keep their side, and marked beside unmarked ones are refused', async () => {
   const sidesOf = async (files: Files) =>
     (await read(files, { holdout: 0.9 })).map(({ side, values }) => `${side} ${values[0]}`)

@@ -127,6 +127,49 @@ test('rows that do not fit the header are refused with their line', async () => 
   await refused(lines(header, '61,3,"east,a', '47,2,"west",b', rows), /quote in line 2 is not closed/)
 })
 
+test('a second header is refused also if it renames, adds or lacks a column', async () => {
+  for (const second of [
+    'crp,years,ward,outcome',
+    'crp,age,unit,result',
+    'age,crp,outcome,unit',
+    'age,crp,ward,outcome,sex',
+    'age,crp,outcome',
+  ])
+    await assert.rejects(
+      readSaved(csv(lines(header, rows, second, rows))),
+      {
+        code: 'DATA_TABLE_BAD_ROW',
+        message: /line 6 is a second header, .* name that folder as the data\.$/,
+      },
+      second,
+    )
+})
+
+test('a second header is refused also if most of its columns have kept their place', async () => {
+  const rows = ['1,2,3,4,5,ill', '6,7,8,9,0,well']
+  await assert.rejects(readSaved(csv(lines('a,b,c,d,e,outcome', rows, 'b,a,c,d,e,outcome', rows))), {
+    code: 'DATA_TABLE_BAD_ROW',
+    message: /line 4 is a second header/,
+  })
+})
+
+test('a comment that names columns is skipped, as is a repeated header with a final separator', async () => {
+  for (const line of ['# sorted by ward,age,crp', `${header},`]) {
+    const { train } = await readSaved(csv(lines(header, rows.slice(0, 2), line, rows.slice(2))))
+    assert.deepEqual(train, right, line)
+  }
+})
+
+test('a sample whose values are names of columns is no second header', async () => {
+  for (const [first, others, sample] of [
+    ['fever,cough,first,second,outcome', ['1,0,flu,gout,a', '0,1,gout,flu,b'], 'NA,NA,cough,fever,a'],
+    ['red,green,blue,outcome', ['dark,pale,dim,a', 'pale,dim,dark,b'], 'green,red,blue,a'],
+  ] as const) {
+    const { train } = await readSaved(csv(lines(first, [...others], sample)))
+    assert.equal(train.length, 3, sample)
+  }
+})
+
 test('a column that one file lacks is missing there, and the file is named', async () => {
   const { train, said } = await readSaved({ 'a.csv': 'x,y,outcome\n1,5,a\n', 'b.csv': 'x,outcome\n2,b\n' })
   assert.deepEqual(train, [
