@@ -287,7 +287,7 @@ export const modelSentences: Sentences<ModelProblem> = {
       number: 'a guessed number and partition',
       statistics: 'placeholders for the common statistics',
     }
-    return `These files appeared while the trainer ran with ${causes.map((cause) => values[cause]).join(', and with ')}: ${listOf(files)}. A plain download is harmless. But if they hold data that the script has prepared by those values, it trains on wrong data. Then delete them, let the script prepare its data at each start or cache them in its own state directory, and start this peer again. A later start cannot tell these files from your own, and will not warn again.`
+    return `These files appeared while the trainer ran with ${causes.map((cause) => values[cause]).join(', and with ')}: ${listOf(files)}. A plain download is harmless. But if they hold data that the script has prepared by those values, it trains on wrong data. Then delete them, let the script prepare its data at each start or cache them in its own state directory, and start this peer again. If it has trained meanwhile, repeat the run. A later start cannot tell these files from your own, and will not warn again.`
   },
   /** Warning: Training alone changed files outside its copy of the working directory, such as in `../out`. */
   MODEL_TRAINER_LEFT_COPY: (p) =>
