@@ -170,6 +170,14 @@ test('a sample whose values are names of columns is no second header', async () 
   }
 })
 
+test('a name in a column of numbers gets a warning, unless the row shows that columns have moved', async () => {
+  for (const row of ['crp,unknown,east,Grün', 'crp,12,age,Grün', 'years,crp,ward,Grün']) {
+    const { train, said } = await readSaved(csv(lines(header, rows, rows, row)))
+    assert.equal(train.length, 9, row)
+    assert.match(said, /"age" is not a number in 1 of 9/, row)
+  }
+})
+
 test('a column that one file lacks is missing there, and the file is named', async () => {
   const { train, said } = await readSaved({ 'a.csv': 'x,y,outcome\n1,5,a\n', 'b.csv': 'x,outcome\n2,b\n' })
   assert.deepEqual(train, [
