@@ -19,8 +19,8 @@ const softMasks: Readonly<Record<LearnRule, number>> = { mda: 2, median: 4 }
  * Returns the `name=value` assignments that harden `draft`, the swarm of `learnDefaults` and of the user's `set`.
  *
  * Without NNM, an attacker that wins MDA's ties can choose which honest member is dropped.
- * The clamp costs plain SGD a little accuracy, and gains nothing. Adam and most scripts move all coordinates about
- * equally far, so there an attacker's norm does far more harm in the coordinates that it chooses.
+ * Without the clamp, it can spend its whole norm on the coordinates that it chooses. Over many rounds, that switches
+ * off a network's hidden units (the attack `switch-off`).
  */
 export function learnDefences(
   rule: LearnRule,
@@ -32,9 +32,8 @@ export function learnDefences(
   const { settings } = draft
   // `normalise` contracts nothing, so it cannot serve an agreement on gradients of several exchanges.
   const isNormalised = rule === 'mda' && settings.f > 0 && !repeatsExchanges(draft.plan)
-  const isClamped = isForScript || settings.training.optimiser.kind !== 'sgd'
   return [
-    ...(isNormalised ? [`agreement.rule=normalise>nnm>mda${isClamped ? '>clamp' : ''}`] : []),
+    ...(isNormalised ? ['agreement.rule=normalise>nnm>mda>clamp'] : []),
     ...(hasGradientBits(draft) ? ['agreement.gradientBits=4'] : []),
     ...(isForScript && settings.n > 1 ? ['agreement.equalModels=true'] : []),
     ...(canDefendLearn(settings) ? ['agreement.boundedTraffic=true'] : []),
