@@ -2,7 +2,8 @@
  * Attacks the rule `history` where its memory could be fooled, with and without the clamp. The task is MNIST at epsilon
  * 3.
  *
- *     npx node bench/privacy/break-history.ts [--records N] [--rule RULE]... [--seed N]... [--keep FILE]
+ *     npx node bench/privacy/break-history.ts [--records N] [--rule RULE]... [--seed N]... [--case NAME]...
+ *       [--keep FILE]
  */
 import { parseArgs } from 'node:util'
 import { perRecipientForgingMesh } from '../../src/attack/forging.ts'
@@ -19,6 +20,7 @@ const { values } = parseArgs({
     records: { type: 'string', default: '2000' },
     rule: { type: 'string', multiple: true, default: ['history', 'history>clamp'] },
     seed: { type: 'string', multiple: true, default: ['11', '12', '13'] },
+    case: { type: 'string', multiple: true },
     keep: { type: 'string' },
   },
 })
@@ -68,9 +70,10 @@ const crashes = Array.from({ length: 8 }, (_, i) => ({
 }))
 
 const fixed = 'in-noise:z=0.5'
+const plainAttacks = [fixed, 'in-noise', 'adaptive', 'adaptive:z=0.5', 'switch-off', 'switch-off:z=0.5']
 const cases: Readonly<Record<string, (rule: string) => Partial<Run>>> = {
   none: () => ({}),
-  [fixed]: () => ({ attack: fixed }),
+  ...Object.fromEntries(plainAttacks.map((attack) => [attack, () => ({ attack })])),
   'in-noise:wait=20': () => ({ attack: 'in-noise:wait=20' }),
   'ipm:tau=2,from=21': () => ({ attack: 'ipm:tau=2,from=21' }),
   'in-noise, each attacker on its own coordinates': () => ({
@@ -90,6 +93,7 @@ const cases: Readonly<Record<string, (rule: string) => Partial<Run>>> = {
 const cells = new Cells(values.keep, values.seed)
 printRow(['attack', ...values.rule])
 for (const [name, changesFor] of Object.entries(cases)) {
+  if (values.case?.includes(name) === false) continue
   const row = [name]
   for (const rule of values.rule) {
     const measure = (seed: number) =>

@@ -27,6 +27,8 @@ export const signFlip = 'sign-flip:scale=10,view=swarm'
 export const margin = 'margin:claim=huge,samples=all'
 export const ascent = 'ascent:claim=huge,samples=all'
 export const bestResponse = 'best-response:samples=all'
+export const adaptive = 'adaptive:claim=huge,samples=all'
+export const switchOff = 'switch-off:claim=huge,samples=all'
 export const splitting = `${bestResponse},split=0.4`
 export const fewCoordinates = `${bestResponse},coordinates=30,steady=0.9`
 /** The attacker takes its gradient at the current model. */
@@ -58,7 +60,10 @@ export const lowIds = 'learn-mda-low-ids'
 /** A named edition keeps `init --learn` from adding its defences. */
 export const undefended = (method: string): string => `${method} edition=3`
 
-/** The settings that `init --learn mda` wrote up to 0.12.0. */
+/** The rule that `init --learn mda` wrote for built-in models with SGD, up to 0.13.0. */
+export const unclamped = (method: string): string => `${method} agreement.rule=normalise>nnm>mda`
+
+/** The rule for models that `init --learn mda` wrote up to 0.12.0. */
 export const withMdaOnModels = (method: string): string => `${method} agreement.modelRule=mda`
 
 /** How many members miss the attacker's gradient and its model, and after how many rounds these victims change. */
@@ -99,6 +104,7 @@ const splitsOfFive: readonly PlannedRun[] = [
     patterns.filter(([victims]) => victims === 1).map((one) => selective(one)),
     tenSeeds,
   ),
+  ...runs('five-sites', [lowIds], [selective([1, 1, 1], 'search=adaptive,samples=all')], tenSeeds),
   ...runs('five-sites', ['learn-median'], [selective([1, 0, 1]), selective([1, 1, 1])], tenSeeds),
   ...runs('five-sites', [predicted('default')], [selectiveMargin(oneVictim)], tenSeeds),
   ...runs('five-sites', ['default'], [selectiveMargin(oneVictim, 'twins')], tenSeeds),
@@ -110,6 +116,8 @@ export const freshRuns: readonly PlannedRun[] = [
   ...runs('five-sites', ['default', 'median'].map(predicted), [margin, ascent, bestResponse], tenSeeds),
   ...runs('five-sites', [...learn, 'fedavg'], [margin], tenSeeds),
   ...runs('five-sites', ['learn-median', lowIds], [bestResponse], tenSeeds),
+  ...runs('five-sites', [lowIds, predicted('default')], [adaptive, switchOff], tenSeeds),
+  ...runs('five-sites', ['learn-median'], [switchOff], tenSeeds),
   ...splitsOfFive,
   ...runs('five-sites', ['left-out', 'reference', 'median'], ['none'], tenSeeds),
   ...runs('sizes', [...both, ...both.map(withBalancedBatches)], ['none'], thirtySeeds),
@@ -200,6 +208,8 @@ export const learnRuns: readonly PlannedRun[] = withoutRepeats([
   ...runs('five-sites', ['fedavg', 'reference', ...learn, ...learn.map(undefended)], ['none'], tenSeeds),
   ...runs('five-sites', [lowIds, 'learn-median', undefended('learn-median')], [bestResponse], tenSeeds),
   ...runs('five-sites', [...learn, undefended('learn-mda')], [margin], tenSeeds),
+  ...runs('five-sites', [lowIds], [adaptive, switchOff], tenSeeds),
+  ...runs('five-sites', ['learn-median'], [switchOff], tenSeeds),
   ...splitsOfFive,
   ...splitsOfNine,
   ...learnComparison('hospitals', bestResponse, threeSeeds),
@@ -283,7 +293,8 @@ export const patternRuns: readonly PlannedRun[] = patterns.flatMap((pattern) => 
 export const selectiveRuns: readonly PlannedRun[] = [
   ...splitsOfFive.filter(({ attack }) => attack !== splitting),
   ...runs('five-sites', [lowIds, 'learn-median'], [bestResponse], tenSeeds),
-  ...runs('five-sites', [predicted('default')], [margin], tenSeeds),
+  ...runs('five-sites', [lowIds], [adaptive], tenSeeds),
+  ...runs('five-sites', [predicted('default')], [margin, adaptive], tenSeeds),
   ...runs('five-sites', ['default'], [twins], tenSeeds),
   ...runs('five-sites', [withMdaOnModels(lowIds)], [selective(oneVictim), selective([1, 1, 0])], tenSeeds),
   ...splitsOfNine,
@@ -295,6 +306,26 @@ export const selectiveRuns: readonly PlannedRun[] = [
   ]),
 ]
 
+/** One hidden layer, two on a table, three dense layers in a script, and a script with convolutions and BatchNorm. */
+export const switchedOffTasks = {
+  'five-sites': { mda: lowIds, attack: switchOff, seeds: tenSeeds },
+  hospitals: { mda: lowIds, attack: switchOff, seeds: threeSeeds },
+  tfjs: { mda: 'learn-mda', attack: switchOff, seeds: threeSeeds },
+  'five-scripts': { mda: 'learn-mda', attack: inTrainMode(switchOff), seeds: threeSeeds },
+}
+
+/** The methods that meet `switch-off`, if `mda` is the task's form of LEARN with MDA. */
+export const switchedOffMethods = (mda: string): string[] => [
+  mda,
+  unclamped(mda),
+  'learn-median',
+  predicted('default'),
+]
+
+export const switchOffRuns: readonly PlannedRun[] = Object.entries(switchedOffTasks).flatMap(
+  ([task, { mda, attack, seeds }]) => runs(task, switchedOffMethods(mda), [attack], seeds),
+)
+
 export const plan: readonly PlannedRun[] = withoutRepeats([
   ...freshRuns,
   ...learnRuns,
@@ -302,4 +333,5 @@ export const plan: readonly PlannedRun[] = withoutRepeats([
   ...modelRuns,
   ...patternRuns,
   ...selectiveRuns,
+  ...switchOffRuns,
 ])

@@ -24,8 +24,10 @@ import {
   vectorPerRecipient,
 } from './attack-row.ts'
 import { forgingMesh } from './forging.ts'
+import { adaptiveRow } from './gradient/adaptive.ts'
 import { bestResponseRow } from './gradient/best-response.ts'
 import { gradientAttackRow } from './gradient/gradient-attack.ts'
+import { switchOffRow } from './gradient/switch-off.ts'
 import { alie, alieZ, clampToSpread, minMax, minSum } from './hidden-attacks.ts'
 import { learningMimic, mimic } from './mimic.ts'
 import { antiCge, antiClustering, signNoise } from './rule-specific-attacks.ts'
@@ -240,6 +242,8 @@ export const attackTable: Readonly<Record<string, AttackRow>> = {
     'margin',
   ),
   'best-response': bestResponseRow,
+  adaptive: adaptiveRow,
+  'switch-off': switchOffRow,
   selective: selectiveRow,
   'forge-coordinates': individualVector(
     'sends its own vector, with `value` in `count` coordinates from `at` on; a negative `at` counts from the end, and `at=-1,count=8` forges the last eight. Under local-steps, the attacker claims that these coordinates lie `value` below its model',

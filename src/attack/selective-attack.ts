@@ -10,6 +10,7 @@ import { wrapMesh } from '../messaging/wrap-mesh.ts'
 import { oneOf, whole } from '../util/parameter.ts'
 import type { AttackContext } from './attack-context.ts'
 import type { AttackRow, ChooseVictims } from './attack-row.ts'
+import { adaptiveRow } from './gradient/adaptive.ts'
 import { bestResponseRow } from './gradient/best-response.ts'
 import { gradientAttackRow, gradientParameters } from './gradient/gradient-attack.ts'
 
@@ -59,7 +60,11 @@ function awaitingVictims(
   })
 }
 
-const searches = { 'best-response': bestResponseRow, margin: gradientAttackRow('', 'margin') }
+const searches = {
+  'best-response': bestResponseRow,
+  margin: gradientAttackRow('', 'margin'),
+  adaptive: adaptiveRow,
+}
 const maxPlaces = 1_000_000
 
 export const selectiveRow: AttackRow = {
@@ -70,7 +75,7 @@ export const selectiveRow: AttackRow = {
     model: whole(0, maxPlaces, 0),
     skip: whole(0, maxPlaces, 0),
     turn: whole(0, maxPlaces, 0),
-    search: oneOf('best-response', 'margin'),
+    search: oneOf('best-response', 'margin', 'adaptive'),
     ...gradientParameters,
   },
   printedIfGiven: ['skip', 'search', 'ahead', 'steady', 'buffers', 'mode'],
@@ -79,7 +84,12 @@ export const selectiveRow: AttackRow = {
   sharesView: 'always',
   make(values) {
     const search = searches[values.search as keyof typeof searches]
-    const { wrapMesh: forging, ...forger } = search.make({ ...values, coordinates: 'all', split: 0 })
+    const { wrapMesh: forging, ...forger } = search.make({
+      ...values,
+      coordinates: 'all',
+      split: 0,
+      z: 'chosen',
+    })
     const pattern = {
       gradient: Number(values.gradient),
       model: Number(values.model),

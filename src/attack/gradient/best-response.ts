@@ -7,8 +7,10 @@
  * - a vector that lies beyond all honest values in each coordinate. No vector moves a median or a trimmed mean further.
  */
 import { parseRule } from '../../gar/pipeline.ts'
+import type { Mesh } from '../../messaging/mesh.ts'
 import { isCodedError } from '../../util/coded-error.ts'
 import { between, whole, wordOr } from '../../util/parameter.ts'
+import type { AttackContext } from '../attack-context.ts'
 import type { AttackRow } from '../attack-row.ts'
 import { forgingMesh, type Half, halvesOf, splittingMesh } from '../forging.ts'
 import type { AsyncVectorAttack, AttackView } from '../vector-attack.ts'
@@ -71,25 +73,13 @@ export class BestResponse implements Search {
   }
 
   #bestCandidate(problem: MixProblem): Float32Array {
-    const { expected, plausible, attackers } = problem
+    const { attackers } = problem
     const direction = this.#directionIn(problem)
     const arrange: Arrange = (honest, forged) => {
       const copies = new Array<Float32Array>(attackers).fill(forged)
       return this.#options.winsTies ? [...copies, ...honest] : [...honest, ...copies]
     }
-    const candidates = this.#candidates(problem, direction, arrange)
-    const gainOf = (forged: Float32Array) => {
-      const result = problem.aggregate([...plausible, ...new Array<Float32Array>(attackers).fill(forged)])
-      return dot32(direction, result instanceof Float32Array ? result : Float32Array.from(result))
-    }
-    try {
-      const gains = expected.length > attackers ? candidates.map(gainOf) : [0]
-      return candidates[Math.max(0, gains.indexOf(Math.max(...gains)))] as Float32Array
-    } catch (error) {
-      // A daemon may have seen too few vectors to try the rule.
-      if (!isCodedError(error, 'GAR_TOO_FEW_VECTORS')) throw error
-      return candidates[0] as Float32Array
-    }
+    return mostHarmful(this.#candidates(problem, direction, arrange), { ...problem, direction })
   }
 
   #directionIn({ direction, expected }: MixProblem): Float32Array {
@@ -125,6 +115,27 @@ export class BestResponse implements Search {
   }
 }
 
+/** Returns the candidate that moves the rule's result furthest in the direction, or the first if the rule cannot be tried. */
+export function mostHarmful(candidates: readonly Float32Array[], problem: MixProblem): Float32Array {
+  const { expected, plausible, attackers, direction } = problem
+  const gainOf = (forged: Float32Array) => {
+    const result = problem.aggregate([...plausible, ...new Array<Float32Array>(attackers).fill(forged)])
+    return dot32(direction, result instanceof Float32Array ? result : Float32Array.from(result))
+  }
+  try {
+    const gains = expected.length > attackers ? candidates.map(gainOf) : [0]
+    return candidates[Math.max(0, gains.indexOf(Math.max(...gains)))] as Float32Array
+  } catch (error) {
+    // A daemon may have seen too few vectors to try the rule.
+    if (!isCodedError(error, 'GAR_TOO_FEW_VECTORS')) throw error
+    return candidates[0] as Float32Array
+  }
+}
+
+/** Whether an attacker has the lowest peer id. */
+export const winsTiesIn = ({ members }: Mesh, { colluders }: AttackContext): boolean =>
+  colluders.has(members[0]?.peer ?? '')
+
 /** Returns a copy of `vector` that is 0 in all but its `count` largest coordinates. Equally large ones stay too. */
 function largestCoordinates(vector: Float32Array, count: number): Float32Array {
   const least = vector.map(Math.abs).sort().at(-count) ?? 0
@@ -132,7 +143,7 @@ function largestCoordinates(vector: Float32Array, count: number): Float32Array {
 }
 
 /** No rule that is fit for models moves equal ones, so the attack saves its gradient there. */
-function skippingEqualModels(attack: AsyncVectorAttack): AsyncVectorAttack {
+export function skippingEqualModels(attack: AsyncVectorAttack): AsyncVectorAttack {
   const areEqual = ({ honest: [first, ...others], attackers }: AttackView) =>
     others.length >= attackers && others.every((model) => model.every((value, k) => value === first?.[k]))
   return (view) =>
@@ -160,12 +171,12 @@ export const bestResponseRow: AttackRow = {
       forgeAtLearner: () =>
         gradientAttack({ ...options, createSearch: () => new BestResponse({ coordinates, buffers: 0 }) }),
       wrapMesh(mesh, context) {
-        const { buffers = 0, colluders } = context
-        const winsTies = colluders.has(mesh.members[0]?.peer ?? '')
+        const { buffers = 0 } = context
+        const winsTies = winsTiesIn(mesh, context)
         const make = (half?: Half) => {
           const split = half === undefined ? undefined : { half, weight }
           const createSearch = () => new BestResponse({ coordinates, buffers, winsTies, split })
-          return skippingEqualModels(joinTeam(context, [coordinates, split], createSearch))
+          return skippingEqualModels(joinTeam(context, [coordinates, split], { createSearch }))
         }
         return weight > 0 ? splittingMesh(mesh, make, context) : forgingMesh(mesh, make, context)
       },

@@ -15,6 +15,7 @@ import { forgingMesh } from '../forging.ts'
 import type { AsyncVectorAttack, AttackView } from '../vector-attack.ts'
 import { needsTwins, type ProbedSamples } from './attack-team.ts'
 import { combine32, mean32, norm32, withNorm } from './float32-vectors.ts'
+import type { Differentiate } from './hidden-units.ts'
 import { type MixProblem, MixSearch } from './mix-search.ts'
 import {
   pushStatistics,
@@ -30,6 +31,13 @@ export interface Search {
   find(problem: MixProblem): Float32Array
 }
 
+/** Returns the direction in which the attacker wants `model` to move, or undefined to raise the objective instead. */
+export type Aim = (
+  view: AttackView,
+  model: Float32Array,
+  differentiate: Differentiate,
+) => Promise<Float32Array | undefined>
+
 export interface GradientAttackOptions extends Pick<ProbeOptions, 'objective' | 'mode'> {
   /** How many rounds the attacker looks ahead. */
   readonly ahead: number
@@ -43,6 +51,8 @@ export interface GradientAttackOptions extends Pick<ProbeOptions, 'objective' | 
   readonly buffers?: number | undefined
   /** @default gradient */
   readonly push?: StatisticsPush
+  /** @default the gradient of the objective */
+  readonly aim?: Aim | undefined
   /** @default a `MixSearch` */
   readonly createSearch?: (() => Search) | undefined
 }
@@ -88,10 +98,13 @@ export function gradientAttack(options: GradientAttackOptions): AsyncVectorAttac
   /** Returns the direction in which the rule's result does harm. Members subtract an update from their model. */
   const harmfulWay = async (view: AttackView, honest: readonly Float32Array[]) => {
     const model = modelAhead(view, honest)
-    const probe = model && (await view.probe?.({ model, objective, mode, draw: view.round ?? 0 }))
+    const gradientOf = async (of: ProbeOptions['objective'], at: Float32Array) =>
+      (await view.probe?.({ model: at, objective: of, mode, draw: view.round ?? 0 }))?.gradient
+    const aimed = model && (await options.aim?.(view, model, (at) => gradientOf('loss', at)))
+    const way = aimed ?? (model && (await gradientOf(objective, model)))
     const own = () => mean32(view.colluding)
-    if (view.phase !== 'model') return withNorm(probe?.gradient ?? own(), -1)
-    return withNorm(probe?.gradient ?? combine32([mean32(honest), own()], [1, -1]), 1)
+    if (view.phase !== 'model') return withNorm(way ?? own(), -1)
+    return withNorm(way ?? combine32([mean32(honest), own()], [1, -1]), 1)
   }
 
   return async (view) => {
@@ -133,11 +146,11 @@ export function configureGradientAttack(
   const joinTeam = (
     { team, updates, buffers }: AttackContext,
     variant: readonly unknown[] = [],
-    createSearch?: () => Search,
+    strategy: Pick<GradientAttackOptions, 'aim' | 'createSearch'> = {},
   ): AsyncVectorAttack => {
     const trainTwins = needsTwins(samples) ? team?.trainTwins : undefined
     const create = () =>
-      gradientAttack({ ...options, areDifferences: updates !== undefined, trainTwins, buffers, createSearch })
+      gradientAttack({ ...options, areDifferences: updates !== undefined, trainTwins, buffers, ...strategy })
     return team?.join(JSON.stringify([options, samples, ...variant]), create) ?? create()
   }
   return { samples, options, joinTeam }

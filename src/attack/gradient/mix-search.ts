@@ -163,11 +163,7 @@ function mixOf({ expected, plausible, direction, areModels }: MixProblem): Mix {
     plausible === expected
       ? edgeOf(expected, center, plain)
       : mean32([edgeOf(plausible, center, plain), edgeOf(mirrored(), center, plain)])
-  const clipped = new Float32Array(plain.length)
-  for (let k = 0; k < clipped.length; k++) {
-    const wanted = plain[k] as number
-    clipped[k] = Math.sign(wanted) * Math.min(Math.abs(wanted), 2 * Math.abs(edge[k] as number))
-  }
+  const clipped = clippedToRange(plain, edge)
   // A single honest vector has no range.
   const inRange = [clipped, edge].map((move) => (norm32(move) > 0 ? withNorm(move, typical) : plain))
   const along = areModels ? new Float32Array(center.length) : center
@@ -179,8 +175,18 @@ function mixOf({ expected, plausible, direction, areModels }: MixProblem): Mix {
   }
 }
 
+/** Returns `move` with each coordinate cut to twice that of `edge`, because a rule passes on only a part of it. */
+export function clippedToRange(move: Float32Array, edge: Float32Array): Float32Array {
+  const clipped = new Float32Array(move.length)
+  for (let k = 0; k < clipped.length; k++) {
+    const wanted = move[k] as number
+    clipped[k] = Math.sign(wanted) * Math.min(Math.abs(wanted), 2 * Math.abs(edge[k] as number))
+  }
+  return clipped
+}
+
 /** Returns the move from `center` to the honest value that lies furthest in `direction`, for each coordinate. */
-function edgeOf(
+export function edgeOf(
   honest: readonly Float32Array[],
   center: Float32Array,
   direction: Float32Array,

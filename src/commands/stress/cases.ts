@@ -34,7 +34,7 @@ const nameOf = (behaviour: string): string => behaviour.replace(/:.*/s, '')
 
 /** Returns the objective that a built-in attack differentiates; undefined for any other behaviour. */
 export function objectiveOfAttack(behaviour: string): 'loss' | 'margin' | undefined {
-  if (['margin', 'best-response', 'selective'].includes(nameOf(behaviour))) return 'margin'
+  if (['margin', 'best-response', 'adaptive', 'selective'].includes(nameOf(behaviour))) return 'margin'
   return nameOf(behaviour) === 'ascent' ? 'loss' : undefined
 }
 

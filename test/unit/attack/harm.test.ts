@@ -87,6 +87,16 @@ const harms: readonly Harm[] = [
     (attacked, honest) => attacked.error > 10 * honest.error,
   ],
   [
+    'adaptive',
+    'ten times the distance from the goal',
+    (attacked, honest) => attacked.error > 10 * honest.error,
+  ],
+  [
+    'switch-off',
+    'ten times the distance from the goal, of a model without hidden units',
+    (attacked, honest) => attacked.error > 10 * honest.error,
+  ],
+  [
     'selective',
     'ten times the distance from the goal',
     (attacked, honest) => attacked.error > 10 * honest.error,
