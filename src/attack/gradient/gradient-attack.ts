@@ -33,7 +33,7 @@ export interface Search {
 
 /** Returns the direction in which the attacker wants `model` to move, or undefined to raise the objective instead. */
 export type Aim = (
-  view: AttackView,
+  view: Pick<AttackView, 'layout' | 'round' | 'rounds'>,
   model: Float32Array,
   differentiate: Differentiate,
 ) => Promise<Float32Array | undefined>

@@ -9,8 +9,8 @@ const ruleMeanings: ReadonlyMap<string, string> = new Map([
   ['trmean', 'drops the extreme values of each parameter, and averages the rest (trimmed mean)'],
   ['mda', 'averages the vectors that lie closest together (minimum-diameter averaging, MDA)'],
   [
-    'normalise>nnm>mda',
-    "evens out the gradients' norms, blends each with its nearest neighbours, and applies MDA",
+    'normalise>nnm>mda>clamp',
+    "evens out the gradients' norms, blends each with its neighbours, applies MDA, and stays within the honest range",
   ],
   ['median', 'takes the middle value of each parameter'],
   ['average', 'takes the plain mean, so a single attacker can move it anywhere'],

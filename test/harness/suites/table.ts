@@ -190,7 +190,7 @@ export const table: readonly Row[] = [
   }),
   row('rest', 'unit', shared, {
     'test/unit/agreement/{learn,reliable-broadcast}.test.ts': 10,
-    'test/unit/attack/{backdoor,harm,poisoning}.test.ts': 10,
+    'test/unit/attack/{backdoor,harm,poisoning,switch-off}.test.ts': 10,
     'test/unit/attack/strength.test.ts': 35,
     'test/unit/model/probe.test.ts': 8,
     'test/unit/privacy/guide-figures.test.ts': 4,

@@ -13,7 +13,7 @@ export function smoothedError(tf: typeof Core, labels: Core.Tensor, logits: Core
   return tf.mean(tf.sigmoid(tf.div(tf.sub(rivals, tf.sum(tf.mul(logits, labels), 1)), 2)))
 }
 
-/** Records one round of `train`. All probes are at another model, whose values are positive, as variances must be. */
+/** Records one round of `train`. By default, probes are at another model, whose values are positive, as variances must be. */
 export async function recordRound(tf: typeof Core, model: unknown, train: () => unknown) {
   const exchange = new TensorExchange(model, {})
   const replay = new Replay(requireTfEngine(), exchange, model)
@@ -34,7 +34,8 @@ export async function recordRound(tf: typeof Core, model: unknown, train: () => 
     exchange.allTensors().map(({ read }) => [...read()]),
   ]
 
-  const probe = (request: Partial<ProbeRequest>) => {
+  const probe = (request: Partial<ProbeRequest>, at?: Float32Array) => {
+    if (at) shared.set(at)
     assert.deepEqual(report, { replays: true })
     const before = state()
     const answer = replay.answer(

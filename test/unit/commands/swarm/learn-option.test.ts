@@ -75,13 +75,13 @@ async function printedBy(flags: Partial<InitFlags>): Promise<string> {
 
 test('each choice gets the defences that suit its model', async () => {
   const cases: readonly [Partial<InitFlags>, string, number | undefined][] = [
-    [{ learn: 'mda' }, 'normalise>nnm>mda', 2],
+    [{ learn: 'mda' }, 'normalise>nnm>mda>clamp', 2],
     [{ learn: 'median' }, 'median', 4],
     [{ learn: 'mda', script: true }, 'normalise>nnm>mda>clamp', undefined],
     [{ learn: 'mda', set: ['training.optimiser.kind=adam'] }, 'normalise>nnm>mda>clamp', 2],
     [
       { learn: 'mda', set: ['task.data=own', 'model=table', 'data.predict=number'] },
-      'normalise>nnm>mda',
+      'normalise>nnm>mda>clamp',
       undefined,
     ],
     [{ learn: 'mda', set: ['f=0'] }, 'mda', 2],
