@@ -3,6 +3,7 @@ import { code, table } from '../../scripts/reference/table.ts'
 import { largestLead, percent, spread } from './format.ts'
 import { type Measurements, valuesOf } from './measurements.ts'
 import {
+  adaptive,
   ascent,
   bestResponse,
   lowIds,
@@ -82,6 +83,7 @@ function knowledge(runs: Measurements): string {
       row('`margin`, with predicted batches', rules.map(predicted), margin),
       row('`ascent`, with predicted batches', rules.map(predicted), ascent),
       row('`best-response`, with predicted batches', rules.map(predicted), bestResponse),
+      row('`adaptive`, with predicted batches', rules.map(predicted), adaptive),
     ],
   )
 }

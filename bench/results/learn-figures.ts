@@ -2,7 +2,17 @@
 import { code, table } from '../../scripts/reference/table.ts'
 import { mean, spread } from './format.ts'
 import type { Measurements } from './measurements.ts'
-import { bestResponse, fewCoordinates, lowIds, margin, splitting, undefended } from './plan.ts'
+import {
+  adaptive,
+  bestResponse,
+  fewCoordinates,
+  lowIds,
+  margin,
+  selectiveAdaptive,
+  splitting,
+  switchOff,
+  undefended,
+} from './plan.ts'
 
 const tasks = ['five-sites', 'five-scripts', 'hospitals', 'nine-sites', 'landmine', 'fashion']
 
@@ -43,6 +53,9 @@ function learnAttacks(runs: Measurements): string {
       row('`margin`', 'learn-mda', margin),
       row('`best-response` with the lowest peer id', lowIds, bestResponse),
       row('the same, with different gradients and models for two halves (`split=0.4`)', lowIds, splitting),
+      row('`adaptive` with the lowest peer id', lowIds, adaptive),
+      row('the same, while a changing member misses it (`selective`)', lowIds, selectiveAdaptive),
+      row('`switch-off` with the lowest peer id', lowIds, switchOff),
     ],
   )
 }

@@ -76,6 +76,9 @@ export const selective = ([gradient, model, turn]: Pattern, rest = 'samples=all'
 export const selectiveMargin = (pattern: Pattern, samples = 'all'): string =>
   selective(pattern, `search=margin,claim=huge,samples=${samples}`)
 
+/** The worst pattern of `best-response`, with the stronger search. */
+export const selectiveAdaptive = selective([1, 1, 1], 'search=adaptive,samples=all')
+
 /** Each number of victims among four honest members, with and without the model, and with fixed and changing victims. */
 export const patterns: readonly Pattern[] = [1, 2, 3].flatMap((victims) =>
   [0, victims].flatMap((model) => [0, 1].map((turn): Pattern => [victims, model, turn])),
@@ -104,7 +107,7 @@ const splitsOfFive: readonly PlannedRun[] = [
     patterns.filter(([victims]) => victims === 1).map((one) => selective(one)),
     tenSeeds,
   ),
-  ...runs('five-sites', [lowIds], [selective([1, 1, 1], 'search=adaptive,samples=all')], tenSeeds),
+  ...runs('five-sites', [lowIds], [selectiveAdaptive], tenSeeds),
   ...runs('five-sites', ['learn-median'], [selective([1, 0, 1]), selective([1, 1, 1])], tenSeeds),
   ...runs('five-sites', [predicted('default')], [selectiveMargin(oneVictim)], tenSeeds),
   ...runs('five-sites', ['default'], [selectiveMargin(oneVictim, 'twins')], tenSeeds),
@@ -113,11 +116,16 @@ const splitsOfFive: readonly PlannedRun[] = [
 export const freshRuns: readonly PlannedRun[] = [
   // The README's table and limits.
   ...runs('five-sites', [...both, ...learn], ['none', signFlip], tenSeeds),
-  ...runs('five-sites', ['default', 'median'].map(predicted), [margin, ascent, bestResponse], tenSeeds),
+  ...runs(
+    'five-sites',
+    ['default', 'median'].map(predicted),
+    [margin, ascent, bestResponse, adaptive],
+    tenSeeds,
+  ),
   ...runs('five-sites', [...learn, 'fedavg'], [margin], tenSeeds),
   ...runs('five-sites', ['learn-median', lowIds], [bestResponse], tenSeeds),
-  ...runs('five-sites', [lowIds, predicted('default')], [adaptive, switchOff], tenSeeds),
-  ...runs('five-sites', ['learn-median'], [switchOff], tenSeeds),
+  ...runs('five-sites', [lowIds], [adaptive], tenSeeds),
+  ...runs('five-sites', [lowIds, 'learn-median', predicted('default')], [switchOff], tenSeeds),
   ...splitsOfFive,
   ...runs('five-sites', ['left-out', 'reference', 'median'], ['none'], tenSeeds),
   ...runs('sizes', [...both, ...both.map(withBalancedBatches)], ['none'], thirtySeeds),

@@ -15,6 +15,7 @@ import { drawPicture } from './picture.ts'
 import { learnRuns, measuringRuns, modelRuns } from './plan.ts'
 import { quantisedQuotesOf, quantisedTablesOf } from './quantised-figures.ts'
 import { selectiveTablesOf } from './selective-figures.ts'
+import { switchOffTablesOf } from './switch-off-figures.ts'
 import { worstQuotesOf } from './worst-runs.ts'
 
 export const generatedTable = /(?<=<!-- (\w+): generated -->).*?(?=<!-- \1: end -->)/gs
@@ -40,6 +41,7 @@ export async function publishedFiles(lines: readonly Line[]): Promise<Map<string
     ...quantisedTablesOf(ofModels),
     ...modelTablesOf(ofModels),
     ...selectiveTablesOf(lines),
+    ...switchOffTablesOf(lines),
   }
   const quotes = {
     ...quotesOf(measured),

@@ -1,7 +1,7 @@
 /** The README's worst cases. They come from the whole journal, so that a worse run on any task replaces them. */
 import { lowest } from './format.ts'
 import type { Line } from './lines.ts'
-import { lowIds, predicted, undefended, unmeasured, unmeasuredDefault } from './plan.ts'
+import { lowIds, predicted, unclamped, undefended, unmeasured, unmeasuredDefault } from './plan.ts'
 
 const learn = ['learn-mda', lowIds, 'learn-median']
 
@@ -15,6 +15,11 @@ export function worstQuotesOf(lines: readonly Line[]): Record<string, string> {
   return {
     worstDefault: worstOf(['default', predicted('default')]),
     worstLearn: worstOf(learn),
-    worstUndefended: worstOf([unmeasuredDefault, unmeasured, ...learn.map(undefended)]),
+    worstUndefended: worstOf([
+      unmeasuredDefault,
+      unmeasured,
+      ...learn.map(undefended),
+      ...learn.map(unclamped),
+    ]),
   }
 }

@@ -45,14 +45,23 @@ test('the last layer is found in the layouts of all frameworks, if a hidden one 
 test('in a script with two hidden layers, the aim inflates one unit, and then switches all off', async () => {
   const shapes = { w1: [4, 8], b1: [8], w2: [8, 6], b2: [6], w3: [6, 3], b3: [3] }
   const layout = layoutOfShapes(shapes)
-  const variables = layout.map(({ shape }, i) => tf.variable(tf.randomNormal([...shape], 0, 0.5, 'float32', i + 1)))
+  const variables = layout.map(({ shape }, i) =>
+    tf.variable(tf.randomNormal([...shape], 0, 0.5, 'float32', i + 1)),
+  )
   const features = tf.randomNormal([12, 4], 0, 1, 'float32', 1)
-  const labels = tf.oneHot(Array.from({ length: 12 }, (_, i) => i % 3), 3)
+  const labels = tf.oneHot(
+    Array.from({ length: 12 }, (_, i) => i % 3),
+    3,
+  )
   const dense = (inputs: tf.Tensor, tensors: readonly tf.Tensor[], layer: number) =>
     tf.add(tf.matMul(inputs, tensors[2 * layer] as tf.Tensor), tensors[2 * layer + 1] as tf.Tensor)
-  const hidden = (tensors: readonly tf.Tensor[]) => tf.relu(dense(tf.relu(dense(features, tensors, 0)), tensors, 1))
-  const loss = () => tf.losses.softmaxCrossEntropy(labels, dense(hidden(variables), variables, 2)) as tf.Scalar
-  const { probe } = await recordRound(tf, variables, () => tf.train.sgd(0.01).minimize(loss, false, variables))
+  const hidden = (tensors: readonly tf.Tensor[]) =>
+    tf.relu(dense(tf.relu(dense(features, tensors, 0)), tensors, 1))
+  const loss = () =>
+    tf.losses.softmaxCrossEntropy(labels, dense(hidden(variables), variables, 2)) as tf.Scalar
+  const { probe } = await recordRound(tf, variables, () =>
+    tf.train.sgd(0.01).minimize(loss, false, variables),
+  )
 
   let model: Float32Array = Float32Array.from(variables.flatMap((variable) => [...variable.dataSync()]))
   const meanOutputs = () => {
