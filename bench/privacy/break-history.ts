@@ -1,9 +1,8 @@
 /**
- * Attacks the rule `history` where its memory could be fooled, with and without the clamp. The task is MNIST at epsilon
- * 3.
+ * Attacks the rule `history` where its memory could be fooled, with and without the clamp. The task is MNIST.
  *
- *     npx node bench/privacy/break-history.ts [--records N] [--rule RULE]... [--seed N]... [--case NAME]...
- *       [--keep FILE]
+ *     npx node bench/privacy/break-history.ts [--records N] [--epsilon E] [--rule RULE]... [--seed N]...
+ *       [--case NAME]... [--keep FILE]
  */
 import { parseArgs } from 'node:util'
 import { perRecipientForgingMesh } from '../../src/attack/forging.ts'
@@ -18,6 +17,7 @@ import { Cells, printRow, type Run } from './runs.ts'
 const { values } = parseArgs({
   options: {
     records: { type: 'string', default: '2000' },
+    epsilon: { type: 'string', default: '3' },
     rule: { type: 'string', multiple: true, default: ['history', 'history>clamp'] },
     seed: { type: 'string', multiple: true, default: ['11', '12', '13'] },
     case: { type: 'string', multiple: true },
@@ -97,8 +97,8 @@ for (const [name, changesFor] of Object.entries(cases)) {
   const row = [name]
   for (const rule of values.rule) {
     const measure = (seed: number) =>
-      accuracyOf(Number(values.records), 3, { ...changesFor(rule), rule, seed })
-    row.push(await cells.mean(`${values.records}, 3, ${rule}, ${name}`, measure))
+      accuracyOf(Number(values.records), Number(values.epsilon), { ...changesFor(rule), rule, seed })
+    row.push(await cells.mean(`${values.records}, ${values.epsilon}, ${rule}, ${name}`, measure))
   }
   printRow(row)
 }
