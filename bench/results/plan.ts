@@ -76,7 +76,7 @@ export const selective = ([gradient, model, turn]: Pattern, rest = 'samples=all'
 export const selectiveMargin = (pattern: Pattern, samples = 'all'): string =>
   selective(pattern, `search=margin,claim=huge,samples=${samples}`)
 
-/** The worst pattern of `best-response`, with the stronger search. */
+/** The worst pattern of `best-response`, with the search of `adaptive`. */
 export const selectiveAdaptive = selective([1, 1, 1], 'search=adaptive,samples=all')
 
 /** Each number of victims among four honest members, with and without the model, and with fixed and changing victims. */
@@ -314,10 +314,9 @@ export const selectiveRuns: readonly PlannedRun[] = [
   ]),
 ]
 
-/** One hidden layer, two on a table, three dense layers in a script, and a script with convolutions and BatchNorm. */
+/** One hidden layer, three dense layers in a script, and a script with convolutions and BatchNorm. */
 export const switchedOffTasks = {
   'five-sites': { mda: lowIds, attack: switchOff, seeds: tenSeeds },
-  hospitals: { mda: lowIds, attack: switchOff, seeds: threeSeeds },
   tfjs: { mda: 'learn-mda', attack: switchOff, seeds: threeSeeds },
   'five-scripts': { mda: 'learn-mda', attack: inTrainMode(switchOff), seeds: threeSeeds },
 }
