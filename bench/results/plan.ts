@@ -1,4 +1,5 @@
 /** The runs behind the README and docs/results.md, in order of importance. */
+import { asMeasured, unclamped } from './unclamped-tasks.ts'
 
 /** A task of ../robustness/tasks.ts, a method of ../robustness/methods.ts, and an attack or `none`. */
 export interface Case {
@@ -60,9 +61,6 @@ export const lowIds = 'learn-mda-low-ids'
 /** A named edition keeps `init --learn` from adding its defences. */
 export const undefended = (method: string): string => `${method} edition=3`
 
-/** The rule that `init --learn mda` wrote for built-in models with SGD, up to 0.13.0. */
-export const unclamped = (method: string): string => `${method} agreement.rule=normalise>nnm>mda`
-
 /** The rule for models that `init --learn mda` wrote up to 0.12.0. */
 export const withMdaOnModels = (method: string): string => `${method} agreement.modelRule=mda`
 
@@ -91,7 +89,9 @@ export const isPlotted = ({ task, attack }: Case): boolean => task === 'five-sit
 
 function runs(task: string, methods: string[], attacks: string[], seeds = fiveSeeds): PlannedRun[] {
   return methods.flatMap((method) =>
-    attacks.flatMap((attack) => seeds.map((seed) => ({ task, method, attack, seed }))),
+    attacks.flatMap((attack) =>
+      seeds.map((seed) => ({ task, method: asMeasured(task, method), attack, seed })),
+    ),
   )
 }
 

@@ -1,5 +1,5 @@
 /** The tables on the attack `selective`, in docs/results.md and this folder's README. */
-import { code, table } from '../../scripts/reference/table.ts'
+import { table } from '../../scripts/reference/table.ts'
 import { spread } from './format.ts'
 import type { Line } from './lines.ts'
 import { Measurements } from './measurements.ts'
@@ -14,6 +14,7 @@ import {
   selectiveRuns,
   withMdaOnModels,
 } from './plan.ts'
+import { labelUnderMda } from './unclamped-tasks.ts'
 
 const isSelective = ({ attack }: PlannedRun) => attack.startsWith('selective')
 
@@ -26,7 +27,7 @@ function selectiveHarm(lines: readonly Line[]): string {
   const row = (label: string, task: string, method: string) => {
     const withMda = split.worst(task, withMdaOnModels(method))
     return [
-      `${label}, ${code(task)}`,
+      `${label}, ${labelUnderMda(task)}`,
       spread(heardByAll.worst(task, method)),
       spread(split.worst(task, method)),
       method === lowIds || method === 'learn-mda' ? spread(withMda) : '',
