@@ -10,17 +10,21 @@ import { Medoid, onLoopback, setFlags } from '../../test/harness/medoid-process.
 import { recordedIn } from '../../test/releases/releases.ts'
 
 const local = [...onLoopback, '--threads', '1', '--dataset', 'table.csv']
-const table = ['task.data=own', 'data.kind=table', 'data.target=outcome']
-const facts = `data: {kind: table, target: outcome, group: patient, classes: [ill, well],
+export const tableSettings = ['task.data=own', 'data.kind=table', 'data.target=outcome']
+export const facts = `data: {kind: table, target: outcome, group: patient, classes: [ill, well],
   scales: {age: [50, 20], dose: [1, 0.5]}, levels: {ward: [a, b, c]}}\n`
 
-function tableText(): string {
+export function tableText(): string {
   const rows = Array.from({ length: 600 }, (_, i) => {
     const [age, dose] = [20 + ((i * 37) % 61), ((i * 53) % 200) / 100]
     return [`p${i >> 1}`, age, dose, 'abc'[i % 3], age + 10 * dose > 70 ? 'ill' : 'well'].join(',')
   })
   return `${['patient,age,dose,ward,outcome', ...rows].join('\n')}\n`
 }
+
+/** An ignore file would keep the stored keys out of this repository. */
+export const isWorthStoring = (path: string): boolean =>
+  !/(?:\.gitignore|\.in-use|\.lock|\.log|page\.json|facts\.yaml|finished\.yaml)$/.test(path)
 
 /** @param cli the release's bin/medoid.js */
 export async function recordState(cli: string, stored: string): Promise<void> {
@@ -51,7 +55,7 @@ export async function recordState(cli: string, stored: string): Promise<void> {
   try {
     writeFileSync(join(cwd, 'table.csv'), tableText())
     writeFileSync(join(cwd, 'facts.yaml'), facts)
-    const grouped = [...table, 'data.group=patient', 'model=table:hidden=8']
+    const grouped = [...tableSettings, 'data.group=patient', 'model=table:hidden=8']
     medoid('init', 'finished.yaml', '--data', 'finished', ...set(...grouped, 'n=1', 'training.steps=20'))
     medoid('up', '--swarm', 'finished.yaml', '--data', 'finished', ...local)
     writeFileSync(join(cwd, 'predictions.csv'), medoid('predict', 'finished', 'table.csv'))
@@ -64,10 +68,7 @@ export async function recordState(cli: string, stored: string): Promise<void> {
     medoid('init', 'private.yaml', '--data', 'private', ...privately, ...set(...long, 'n=1'))
     await runAndStop('private.yaml', ['private'])
 
-    // An ignore file would keep the stored keys out of this repository.
-    const filter = (path: string) =>
-      !/(?:\.gitignore|\.in-use|\.lock|page\.json|facts\.yaml|finished\.yaml)$/.test(path)
-    cpSync(cwd, stored, { recursive: true, filter })
+    cpSync(cwd, stored, { recursive: true, filter: isWorthStoring })
   } finally {
     rmSync(cwd, { recursive: true })
   }

@@ -26,6 +26,7 @@ const versions = new Map([
   ['868da163', '0.10.0'],
   ['c392403c', '0.11.0'],
   ['4fde118d', '0.12.0'],
+  ['dd64eda5b', '0.13.0'],
 ])
 
 /** Seeded searches draw from this list, so its order matters. */
@@ -57,6 +58,8 @@ export const recordedIn = '/tmp/medoid-release'
 
 /** The path may be a link to an equal file: see equal-files.ts. */
 export const folderOf = (release: string, ...path: string[]) => join(import.meta.dirname, release, ...path)
+
+export const halvingTrainer = join(import.meta.dirname, 'halving-trainer.ts')
 
 /** The oldest comes first. */
 export const releaseFolders: readonly string[] = [...versions.keys()].map((release) => folderOf(release))

@@ -10,7 +10,7 @@ import { check } from '../../../src/commands/swarm/check.ts'
 import { init } from '../../../src/commands/swarm/init.ts'
 import { status } from '../../../src/commands/swarm/status.ts'
 import { Medoid } from '../../harness/medoid-process.ts'
-import { folderOf } from '../../releases/releases.ts'
+import { halvingTrainer } from '../../releases/releases.ts'
 import { MedoidProcess, temporaryDirectory } from './daemons.ts'
 
 async function printed(command: (print: (line: string) => void) => Promise<void>): Promise<string> {
@@ -27,7 +27,7 @@ test('after a run, status, check, curves and pack work, and the pack has no key 
   )
   const words = ['up', '--swarm', file, '--data', data, '--listen', '/ip4/127.0.0.1/tcp/0', '--no-page']
   const forgot = new MedoidProcess(directory, ...words)
-  const trainer = `echo "$MEDOID_NAME reads Mrs Miller"; "${process.execPath}" "${folderOf('f7370257', 'trainer.ts')}"`
+  const trainer = `echo "$MEDOID_NAME reads Mrs Miller"; "${process.execPath}" "${halvingTrainer}"`
   const up = new MedoidProcess(directory, ...words, '--name', 'CHU Liège', '--trainer', trainer)
   await up.succeeds()
   assert.equal(await forgot.ended(), 2)

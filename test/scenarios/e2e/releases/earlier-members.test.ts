@@ -9,11 +9,11 @@ import { newIdentity } from '../../../../src/peer/identity.ts'
 import { AdmissionServer } from '../../../../src/peer/membership/admission-server.ts'
 import { signDocument } from '../../../../src/peer/membership/swarm-document.ts'
 import { readMembership } from '../../../../src/state/state-directory.ts'
-import { folderOf } from '../../../releases/releases.ts'
+import { folderOf, halvingTrainer } from '../../../releases/releases.ts'
 import { MedoidProcess, temporaryDirectory } from '../daemons.ts'
 
 const listen = ['/ip4/127.0.0.1/tcp/0']
-const trainer = `"${process.execPath}" "${folderOf('f7370257', 'trainer.ts')}"`
+const trainer = `"${process.execPath}" "${halvingTrainer}"`
 const descriptionIn = async (data: string) => (await readMembership(data))?.document.description ?? ''
 
 async function founder(file: string) {

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { readTensorFile } from '../../../../src/model/files/model-file.ts'
-import { folderOf, restoreDirectory } from '../../../releases/releases.ts'
+import { folderOf, halvingTrainer, restoreDirectory } from '../../../releases/releases.ts'
 import { assertNoFaults, MedoidProcess, readReport, temporaryDirectory } from '../daemons.ts'
 
 const pathOf = (name: string) => fileURLToPath(new URL(name, import.meta.url))
@@ -13,7 +13,7 @@ test('a run that 0.1.0 stopped after round 4 goes on, with its swarm file and a 
   const directory = await temporaryDirectory()
   const data = ['founder', 'peer-1', 'peer-2', 'peer-3'].map((name) => join(directory, '.medoid', name))
   for (const [i, path] of data.entries()) await restoreDirectory('f7370257', `stopped/${i + 1}`, path)
-  const trainer = `"${process.execPath}" "${pathOf('../../../releases/f7370257/trainer.ts')}"`
+  const trainer = `"${process.execPath}" "${halvingTrainer}"`
   const up = (path = '', ...words: string[]) =>
     new MedoidProcess(
       directory,

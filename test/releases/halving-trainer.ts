@@ -1,10 +1,11 @@
 /**
- * A trainer that knows only protocol version 1 as the release f7370257 described it. Each round moves every number halfway
- * to a target. Argument: a round in which it hangs.
+ * A trainer of version 1 of the trainer protocol. Each round moves every number halfway to a target. Its arguments are
+ * a round in which it hangs, and the milliseconds that a round takes.
  */
 import { openSync, readSync, writeSync } from 'node:fs'
 import { connect } from 'node:net'
 import { createInterface } from 'node:readline'
+import { setTimeout } from 'node:timers/promises'
 
 const target = [0.25, 3, -1]
 const model = Float32Array.of(1, 0, 0)
@@ -26,6 +27,7 @@ for await (const line of createInterface({ input: socket })) {
     send({ kind: 'ready' })
   } else if (request.kind !== 'train') throw new Error(`version 1 has no ${request.kind}`)
   else if (request.step !== Number(process.argv[2])) {
+    await setTimeout(Number(process.argv[3] ?? 0))
     readSync(memory, model, 0, model.byteLength, 0)
     const trained = model.map((x, k) => (x + (target[k] ?? 0)) / 2)
     writeSync(memory, trained, 0, model.byteLength, 0)

@@ -1,0 +1,1 @@
+../../../../../../../1942febc/stored/study/code/train.mjs

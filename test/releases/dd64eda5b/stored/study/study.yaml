@@ -1,0 +1,1 @@
+founder/accepted-study.yaml

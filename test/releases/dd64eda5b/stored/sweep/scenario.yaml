@@ -1,0 +1,1 @@
+../../../8ddb182/stored/sweep/scenario.yaml

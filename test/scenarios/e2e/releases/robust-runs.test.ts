@@ -1,0 +1,92 @@
+/** Stopped runs of four members with f = 1 finish: with their training, without blame, and within their budget. */
+import assert from 'node:assert/strict'
+import { existsSync, globSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { type TestContext, test } from 'node:test'
+import { readTensorFile } from '../../../../src/model/files/model-file.ts'
+import { modelPath, readMembership } from '../../../../src/state/state-directory.ts'
+import type { DaemonReport } from '../../../../src/status/status.ts'
+import { killAll, Medoid } from '../../../harness/medoid-process.ts'
+import { restoreFiles, storedSince, versionOf } from '../../../releases/releases.ts'
+import {
+  ledgersOf,
+  type RobustRun,
+  robustMembers,
+  roundsOf,
+  startMember,
+} from '../../../releases/robust-runs.ts'
+import { assertNoFaults, readReport, temporaryDirectory } from '../daemons.ts'
+
+async function restore(release: string): Promise<string> {
+  const cwd = await temporaryDirectory()
+  await restoreFiles(release, 'stored/robust', cwd)
+  return cwd
+}
+
+/** Starts the founder with its swarm file, as its user would. Returns the members' reports. */
+async function finish(t: TestContext, cwd: string, run: RobustRun): Promise<DaemonReport[]> {
+  const directories = robustMembers.map((member) => join(cwd, run, member))
+  const [first, ...others] = robustMembers
+  const stored = await readMembership(join(cwd, run, first))
+  const start = (member: string, words: readonly string[]) =>
+    startMember(run, member, [...words, '--report', join(run, member, 'report.json')], { cwd })
+
+  const founder = start(first, ['--swarm', join(run, 'swarm.yaml')])
+  const members = [founder]
+  t.after(() => killAll(members))
+  for (const member of others) members.push(start(member, await founder.invitation()))
+  await Promise.all(members.map((member) => member.succeeds()))
+
+  assert.deepEqual((await readMembership(join(cwd, run, first)))?.document, stored?.document)
+  await new Medoid(['verify', join(run, first, 'record.json')], { cwd }).succeeds()
+
+  const reports = await Promise.all(directories.map(readReport))
+  for (const report of reports) {
+    assertNoFaults(report)
+    assert.ok(report.step >= roundsOf(run), `it ended after round ${report.step}`)
+    assert.ok(report.stepMs.length < roundsOf(run), `${report.stepMs.length} rounds were taken`)
+  }
+  return reports
+}
+
+for (const release of storedSince('dd64eda5b')) {
+  for (const run of ['local-steps', 'learn'] as const)
+    test(`a run of ${run} with f = 1 that ${versionOf(release)} stopped finishes`, async (t) => {
+      for (const { evaluation } of await finish(t, await restore(release), run))
+        assert.ok((evaluation?.accuracy ?? 0) > 0.85, `${evaluation?.accuracy}`)
+    })
+
+  for (const run of ['script', 'handwritten'] as const)
+    test(`the run ${run} that ${versionOf(release)} stopped within a saved round finishes`, async (t) => {
+      const cwd = await restore(release)
+      assert.ok(existsSync(join(cwd, run, '1/medoid-round.json')))
+
+      await finish(t, cwd, run)
+
+      // These are the targets of halving-trainer.ts.
+      for (const member of robustMembers) {
+        const { tensors } = await readTensorFile(modelPath(join(cwd, run, member)))
+        const named = tensors.map(({ name, values }) => [name, Array.from(values, (x) => x.toFixed(2))])
+        assert.deepEqual(Object.fromEntries(named), { 'norm.running_var': ['0.25'], weight: ['3.00', '-1.00'] })
+      }
+    })
+
+  test(`a private run with f = 1 that ${versionOf(release)} stopped finishes with its ledgers`, async (t) => {
+    const cwd = await restore(release)
+    const ledgers = robustMembers.flatMap((member) =>
+      globSync(join(ledgersOf(cwd, 'private', member), '*.ledger')),
+    )
+    const paid = ledgers.map((ledger) => readFileSync(ledger, 'utf8'))
+
+    const reports = await finish(t, cwd, 'private')
+
+    assert.deepEqual(
+      reports.map(({ privacy }) => privacy?.ledger),
+      ledgers,
+    )
+    for (const { privacy } of reports)
+      assert.ok(privacy && privacy.total > 2.5 && privacy.total <= 3, `${privacy?.total}`)
+    for (const [i, ledger] of ledgers.entries())
+      assert.ok(readFileSync(ledger, 'utf8').startsWith(paid[i] ?? assert.fail()))
+  })
+}
