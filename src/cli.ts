@@ -5,11 +5,7 @@ import { declareAudit } from './commands/audit/declare.ts'
 import { declareDoctor } from './commands/doctor/declare.ts'
 import * as models from './commands/models/declare.ts'
 import * as research from './commands/research/declare.ts'
-import {
-  type CommandContext,
-  checkCompatVariable,
-  watchRepeatedOptions,
-} from './commands/shared/declaration.ts'
+import { type CommandContext, watchRepeatedOptions } from './commands/shared/declaration.ts'
 import { type ExitCode, exitCodeOf, exitCodes } from './commands/shared/exit-codes.ts'
 import { onStopRequest } from './commands/shared/stop-requests.ts'
 import { flushOutput, onOutputFailure, Screen } from './commands/shared/terminal.ts'
@@ -122,7 +118,6 @@ Train your own model, with TensorFlow.js or in Python:
   .configureHelp({ optionDescription, subcommandTerm: (command) => command.name() })
   .configureOutput({ outputError: (text, write) => write(withoutCredentials(text)) })
   .exitOverride()
-  .hook('preAction', checkCompatVariable)
   .hook('preAction', (_, command) => {
     if (trainingCommands.has(command.name())) requireAddressSpace(leastAddressSpace)
   })

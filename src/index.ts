@@ -18,27 +18,23 @@
  * @module medoid
  */
 
-// Run a peer. daemon/daemon.ts implements `runDaemon`; compat/ lets it accept the arguments of every release.
+// Run a peer.
 
+export type { EmbeddedPeerOptions as DaemonOptions } from './commands/swarm/embedded-options.ts'
+export { runEmbeddedPeer as runDaemon } from './commands/swarm/embedded-peer.ts'
 export type { DaemonWarning } from './commands/swarm/embedded-warnings.ts'
-export {
-  type AnyAttackChoice as AttackChoice,
-  type AnyDaemonOptions as DaemonOptions,
-  type AnyOrigin as SwarmOrigin,
-  parseAnySwarmFile as parseSwarmFile,
-  readAnySwarmFile as readSwarmFile,
-  runAnyDaemon as runDaemon,
-} from './compat/swarms.ts'
+export type { AttackChoice } from './daemon/learner/attacker.ts'
+export type { SwarmOrigin } from './daemon/membership/find-swarm.ts'
 export { askStatus } from './daemon/status/control-socket.ts'
 export type { DaemonReport, DaemonStatus } from './status/status.ts'
 export type { OwnRuleCopy } from './swarm-file/own-rule-setting.ts'
 export { type ResolvedSwarm, resolveSwarm } from './swarm-file/resolve-swarm.ts'
-export { formatSwarmFile } from './swarm-file/swarm-file.ts'
+export { formatSwarmFile, parseSwarmFile, readSwarmFile } from './swarm-file/swarm-file.ts'
 export type { SwarmInput, SwarmSettings } from './swarm-file/swarm-schema.ts'
 
 // Train a model.
 
-export { readAnyModel as readModel } from './compat/models.ts'
+export { readStoredModel as readModel } from './model/files/read-stored-model.ts'
 export type { Evaluation, GradientOptions, Learner, Probe, ProbeOptions } from './model/learner.ts'
 export type { LearnerOptions, LearnerSummary, LocalLearner } from './model/learner-options.ts'
 export type { PrivateLearner } from './model/private/own-learner.ts'
@@ -46,15 +42,11 @@ export { startLearner } from './model/thread/worker-learner.ts'
 
 // Aggregate vectors.
 
-export {
-  type AnyOwnRule as OwnRule,
-  type AnyPipeline as Pipeline,
-  anyOwnRule as ownRule,
-  parseAnyRule as parseRule,
-} from './compat/rules.ts'
 export { openVectorFile, type VectorFile } from './data/formats/vector-file.ts'
 export { type AggregateOptions, aggregate, type RuleName, type RuleOptions } from './gar/aggregate.ts'
 export { type Explanation, explain, type MeasuredDistances } from './gar/explain.ts'
+export { type OwnRule, ownRule } from './gar/own-rule.ts'
+export { type Pipeline, parseRule } from './gar/pipeline.ts'
 export {
   type Aggregator,
   type AggregatorOptions,
@@ -67,7 +59,3 @@ export { aggregateStream, type StreamOptions, type VectorSource } from './gar/th
 
 export { CodedError, isCodedError } from './util/coded-error.ts'
 export { createLog, type Log, silentLog } from './util/log.ts'
-
-// Deprecated names, which programs of earlier releases import.
-
-export * from './compat/deprecated.ts'

@@ -17,7 +17,7 @@ export function settingsFor(
   records: number,
 ): InitScenario {
   const privacy = epsilon === undefined ? [] : [`privacy.epsilon=${epsilon}`]
-  return initScenario([`n=${members}`, 'f=2', 'task.data=own', ...privacy, ...set], records)
+  return initScenario([`n=${members}`, 'f=2', 'task.data=own', ...privacy, ...set], { records })
 }
 
 export interface Run extends ArmInput {

@@ -15,7 +15,7 @@ export const manifest: {
 const copies = {
   'python/pyproject.toml': /(?<=^version = ")[^"]+/gm,
   'python/medoid/__init__.py': /(?<=^__version__ = ")[^"]+/gm,
-  '{README.md,docs/**/!(upgrading|upgrading-archive).md,scripts/require-dependencies.js}':
+  '{README.md,docs/**/!(upgrading).md,scripts/require-dependencies.js}':
     /(?<=\bmedoid(?:-|==))\d+\.\d+\.\d+/g,
 }
 

@@ -17,7 +17,7 @@ const meanings: Readonly<Record<string, string>> = {
   MEDOID_ROUNDS: 'the rounds of a script without a daemon',
   'MEDOID_TENSORS MEDOID_WATCH': "a script's [exchanged tensors and watchers](../../python/README.md)",
   'MEDOID_PYTHON MLFLOW_EXPERIMENT_NAME': 'the Python and experiment of `medoid track`',
-  'MEDOID_COMPAT MEDOID_WRAPPED_ORDER': '[compatibility](../upgrading-archive.md)',
+  MEDOID_WRAPPED_ORDER: '[the order of stored tensors](../upgrading.md#stored-runs-and-models)',
   NOTIFY_SOCKET: "systemd's socket for readiness",
   'npm_command npm_lifecycle_event': 'make medoid print commands with `npx`, and exit with npm',
 }

@@ -16,7 +16,8 @@ import { recordSweep } from './record-sweep.ts'
 const recorders = { finished: recordState, robust: recordRobustRuns, sweep: recordSweep, study: recordStudy }
 
 const [name, clone] = process.argv.slice(2)
-if (name === undefined || clone === undefined) throw new Error('usage: node scripts/releases/add.ts NAME CLONE')
+if (name === undefined || clone === undefined)
+  throw new Error('usage: node scripts/releases/add.ts NAME CLONE')
 
 console.log(`Recording ${versionOf(name)}.`)
 const stored = folderOf(name, 'stored')

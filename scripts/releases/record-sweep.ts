@@ -28,6 +28,5 @@ async function recordScenario(cli: string, scenario: string, folder: string): Pr
     execFileSync(process.execPath, [...simulate, ...flags], { cwd: scratch.path })
 
   // medoid reads only the journal, and writes the tables and plots anew.
-  for (const file of ['scenario.yaml', 'out/runs.jsonl'])
-    cpSync(join(scratch.path, file), join(folder, file))
+  for (const file of ['scenario.yaml', 'out/runs.jsonl']) cpSync(join(scratch.path, file), join(folder, file))
 }

@@ -1,7 +1,6 @@
 /** The verdict: whether the swarm's model serves a member better than what it could have had alone. */
 import type { BestMetric } from '../state/best-round.ts'
 import { wilsonInterval } from '../util/wilson-interval.ts'
-import { differSignificantly } from './chance.ts'
 import { type Judgement, judgeModels } from './judgement.ts'
 import type { Candidate } from './personalised-model.ts'
 import type { Measured, Tested } from './scores.ts'
@@ -28,10 +27,7 @@ export interface VerdictScore extends Measured {
 }
 
 export interface MemberVerdict {
-  /**
-   * The verdict that medoid shows. Absent if no metric suits, and in a verdict of 0.12.0 or earlier. The fields from
-   * `decidedBy` on ignore the task and `--metric`, and remain for programs that read them.
-   */
+  /** The verdict that medoid shows. Absent if no metric suits, and in a verdict of 0.12.0 or earlier. */
   readonly judgement?: Judgement | undefined
   readonly samples: number
   readonly together: VerdictScore
@@ -42,15 +38,9 @@ export interface MemberVerdict {
   readonly mostFrequent: (VerdictScore & { readonly class: string }) | null
   /** The accuracy decides if each sample has one class, or if a script reports it. Null if a script reports neither. */
   readonly decidedBy: 'accuracy' | 'loss' | null
-  /** Whether `together` beats both `alone` and `mostFrequent`. */
-  readonly hasHelped: boolean
-  /** Whether the difference from the better of the two is too large for chance, at 95 %. Null without intervals. */
-  readonly isSignificant: boolean | null
-  /** The same comparison for `own`. Present only if that is the swarm's model after local fine-tuning. */
-  readonly fineTuned?: Comparison | undefined
+  /** Only in a verdict of 0.12.0 or earlier, where it shows that `own` is the swarm's model after fine-tuning. */
+  readonly fineTuned?: object | undefined
 }
-
-type Comparison = Pick<MemberVerdict, 'hasHelped' | 'isSignificant'>
 
 /**
  * @param together the result of the swarm's model on the member's test samples, which a script need not count
@@ -78,13 +68,6 @@ export function compareWithBaseline(
     own: own ? score(own) : null,
     mostFrequent: mostFrequent && { class: mostFrequent.name, ...score({ accuracy: guessed, loss: null }) },
   }
-  const best = Math.max(alone?.accuracy ?? 0, guessed)
-  const compare = ({ accuracy, loss }: Measured): Comparison => {
-    if (!byAccuracy)
-      return { hasHelped: loss !== null && loss < (alone?.loss ?? Infinity), isSignificant: null }
-    const isSignificant = hasIntervals ? differSignificantly(accuracy ?? 0, best, samples) : null
-    return { hasHelped: (accuracy ?? 0) > best, isSignificant }
-  }
   const hasNoLoss = isScript && loss === null && alone?.loss === null
   // An own model that comes from training alone owes nothing to the swarm.
   const isFineTuned = own !== undefined && ownModel?.from === 'swarm' && ownModel.rounds > 0
@@ -96,8 +79,6 @@ export function compareWithBaseline(
     ...scores,
     ...(judgement && { judgement }),
     decidedBy: byAccuracy ? 'accuracy' : hasNoLoss ? null : 'loss',
-    ...compare(together),
-    ...(isFineTuned && { fineTuned: compare(own) }),
   }
 }
 

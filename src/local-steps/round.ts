@@ -30,7 +30,6 @@ export async function* takeRound(
   const begun: BegunRound = {
     step,
     isTooLateToTrain,
-    isInHurry: isTooLateToTrain,
     withPositions: (use) => positions.withSaved(step, use),
   }
   await saver?.beginRound(begun)

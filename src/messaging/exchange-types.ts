@@ -26,8 +26,6 @@ export interface SynchronousPolicy {
   readonly patience?: Patience
   /** Lets `patience` wait for members that are always slow. It applies only in exchanges with a pacemaker. */
   readonly usualTimes?: UsualTimes
-  /** @deprecated Has no effect. */
-  readonly stages?: object
   /** Rounds with commitments, and LEARN with a limit, wait by this alone (waiting/round-wait.ts). @default by `deadlineMs` */
   readonly rounds?: RoundWaiting
   /** Whether a protocol that could average fewer values waits for all but f, also after the deadline. @default false */
@@ -62,8 +60,6 @@ export interface CollectOptions<T> {
    * @default false
    */
   readonly maySkip?: boolean
-  /** @deprecated Has no effect: each stage of an exchange has a deadline of its own. */
-  readonly stage?: 'first' | 'second'
   /**
    * Yields senders that need not be waited for any more. Their values still count if they arrive, and they miss no
    * deadline here. If there can be no quorum without them, the stall is reported at once.

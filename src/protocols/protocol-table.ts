@@ -23,7 +23,6 @@ import { readParameters, splitName } from '../util/parameter.ts'
 import { refuseLostMemory, refuseServerOptimiser } from './guard.ts'
 import { learnRow } from './learn-row.ts'
 import type { Protocol, ProtocolRow } from './protocol.ts'
-import { withRecoveryFields } from './recovery-method.ts'
 
 export const protocolTable: Readonly<Record<string, ProtocolRow>> = {
   learn: learnRow,
@@ -58,11 +57,11 @@ export function parseProtocol(text: string): Protocol {
     .filter(([parameter]) => given.has(parameter) || !row.printedIfGiven?.includes(parameter))
     .map(([parameter, { default: defaultValue }]) => `${parameter}=${given.get(parameter) ?? defaultValue}`)
   const made = row.make(values)
-  return withRecoveryFields({
+  return {
     text: [name, parameters.join(',')].filter(Boolean).join(':'),
     ...made,
     assess: (plan) => refuseLostMemory(made, plan) ?? refuseServerOptimiser(made, plan) ?? made.assess(plan),
-  })
+  }
 }
 
 /**

@@ -330,15 +330,6 @@ export interface Protocol {
   /** Without a method, a member that was away cannot take part again. */
   readonly recovery?: RecoveryMethod | undefined
   run(mesh: Mesh, learner: Learner, options: RunOptions): AsyncGenerator<StepReport, void, undefined>
-
-  /** @deprecated Use `recovery: { kind: 'exchange', models }`. */
-  readonly models?: ModelTags
-  /** @deprecated Use `recovery: { kind: 'catch-up', models, update, blockSteps, decodeModels }`. */
-  readonly catchUp?: CatchUp
-  /** @deprecated Use `recovery: { kind: 'handover' }`. */
-  readonly handsOver?: boolean
-  /** @deprecated Use `recovery.canRejoin`. */
-  readonly canRejoin?: boolean
 }
 
 /** A protocol that users can select by name in `protocolTable`. `make` creates it from its parameters' values. */

@@ -118,7 +118,7 @@ export interface SiteMeasurement extends Pick<Measurement, 'loss' | 'accuracy' |
 }
 
 export interface FinalMeasurement extends Measurement {
-  /** The result of each measured member on its own test data. Absent unless `task.datasets` or `trainer` is set. */
+  /** What results of medoid up to 0.11.0 have in place of `bySite`. */
   readonly byMember?: readonly Pick<Measurement, 'loss' | 'accuracy' | 'metrics'>[]
   /**
    * The result at each honest site that has finished. Under a protocol with servers, it is the mean over the honest

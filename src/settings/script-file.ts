@@ -5,7 +5,6 @@
 import { readFile } from 'node:fs/promises'
 import { basename, extname } from 'node:path'
 import { attackError } from '../attack/errors.ts'
-import { withFormerNames } from '../attack/former-names.ts'
 import { ownAdversary, ownAttack } from '../attack/own-attack.ts'
 import type { Attack } from '../attack/parse-attack.ts'
 import type { Script } from '../attack/script.ts'
@@ -59,7 +58,7 @@ export async function readScriptFile(text: string): Promise<ScriptFile> {
     throw attackError({ code: 'ATTACK_BAD_PARAMETER', attack: name, parameter: parameters, known: [] })
   if (isScript(exported)) {
     const options = { decoded: exports.decoded === true }
-    return { attack: ownAdversary(name, withFormerNames(exported, source), options), source }
+    return { attack: ownAdversary(name, exported, options), source }
   }
   if (isAttack(attack)) return { attack, source }
   if (typeof attack !== 'function') throw attackError({ code: 'ATTACK_NO_SCRIPT', path })

@@ -100,7 +100,7 @@ export const stateSentences: Sentences<StateProblem> = {
     `Cannot create or write the state directory ${data}: ${printable(reason)}. Choose a directory that this user may write to, with --data.`,
   /** Warning: A key or a ledger can reach git or a package, [although medoid lists it](docs/reference/FILES.md). */
   DAEMON_SECRET_EXPOSED: ({ path, exposure }) => `${path} is secret, but ${describeExposure(path, exposure)}`,
-  /** The state directory is [too old](docs/upgrading-archive.md#from-the-preview) to resume. */
+  /** The state directory is [too old](docs/upgrading.md#stored-runs-and-models) to resume. */
   DAEMON_EARLIER_RELEASE: ({ data, model }) =>
     `${data} was written by medoid 0.1.0 (the preview), whose runs cannot be resumed. It holds ${model}. To join a new run with the same peer id, copy identity.key to a new directory and name that with --data. To found a new run with this key, these settings and this model, run: ${medoidCommand('init', 'next.yaml', '--from', data)}`,
   /** The state directory is too new, or `format.json` is damaged. */

@@ -1,15 +1,7 @@
 /** The releases that scripts/releases/add.ts has recorded. Their keys protect nothing. */
-import { globSync, readFileSync } from 'node:fs'
+import { globSync } from 'node:fs'
 import { chmod, cp, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import type { Command } from '../../scripts/usage.ts'
-
-export interface ReleaseRecord {
-  /** The exported values of each entry point. */
-  readonly values: Record<string, readonly string[]>
-  /** The results of `wordsOf` for all commands. */
-  readonly commands: readonly string[]
-}
 
 /** A release's folder is named after its commit. The oldest comes first. */
 const versions = new Map([
@@ -59,24 +51,19 @@ export const recordedIn = '/tmp/medoid-release'
 /** The path may be a link to an equal file: see equal-files.ts. */
 export const folderOf = (release: string, ...path: string[]) => join(import.meta.dirname, release, ...path)
 
+/** Copies the newest release's examples into `project`. Returns their folder. */
+export async function restoreExamples(project: string): Promise<string> {
+  const examples = join(project, 'examples')
+  await restoreFiles(newestRelease, 'examples', examples)
+  return examples
+}
+
 export const halvingTrainer = join(import.meta.dirname, 'halving-trainer.ts')
 
 /** The oldest comes first. */
-export const releaseFolders: readonly string[] = [...versions.keys()].map((release) => folderOf(release))
-
-export const readRecord = (release: string): ReleaseRecord =>
-  JSON.parse(readFileSync(folderOf(release, 'stored/release.json'), 'utf8'))
-
-/** Lists what a user can type: the command, each flag with whether it takes a value, and each of its choices. */
-export function wordsOf({ name, options }: Command): string[] {
-  const words = options.flatMap(({ flags, about }) => {
-    const choices = /choices: ((?:"[^"]+"(?:, )?)+)/.exec(about)?.[1]?.match(/[^", ]+/g) ?? []
-    const value = flags.includes('<') ? ' VALUE' : ''
-    const names = flags.match(/(?<![\w<])--?\w[\w-]*/g) ?? []
-    return names.flatMap((flag) => [`${flag}${value}`, ...choices.map((choice) => `${flag} ${choice}`)])
-  })
-  return ['', ...words].map((word) => `medoid ${name} ${word}`.replace(/ +/g, ' ').trim())
-}
+export const releaseFolders: readonly string[] = [...versions.keys()].map((release) =>
+  folderOf(release, 'stored'),
+)
 
 /** Copies a state directory. Git does not keep the key's permissions. */
 export async function restoreDirectory(release: string, name: string, to: string): Promise<void> {

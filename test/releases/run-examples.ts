@@ -1,11 +1,11 @@
 /**
- * Runs the examples of every release, unchanged, against the packed package, installed outside the clone.
+ * Runs the examples of the newest release, unchanged, against the packed package, installed outside the clone.
  *
  *     npm run test:releases -- [--short] [WORD ...]
  *
  * With words, it runs the examples whose path contains one of them. With --short, a scenario on real data runs three of
  * its arms for two steps. An example that lacks a data set or a program ends with code 2, and counts as skipped.
- * So does one that needs the variable CIFAR, unless that names the data. An example that several releases share runs once.
+ * So does one that needs the variable CIFAR, unless that names the data.
  */
 import { execFileSync, spawnSync } from 'node:child_process'
 import {
@@ -19,11 +19,9 @@ import {
   writeFileSync,
 } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { basename, dirname, join } from 'node:path'
-import { pathToFileURL } from 'node:url'
+import { basename, dirname, join, relative } from 'node:path'
 import { parseArgs } from 'node:util'
-import { digestOfExample } from './example-digest.ts'
-import { releases, restoreFiles } from './releases.ts'
+import { restoreExamples } from './releases.ts'
 
 const { values, positionals: words } = parseArgs({
   options: { short: { type: 'boolean' } },
@@ -55,42 +53,11 @@ function install(): void {
   symlinkSync(join(clone, 'node_modules/sharp'), join(project, 'node_modules/sharp'))
 }
 
-/**
- * Returns the module that an example gets for a file of its release's `src`. No package has private files, so they come
- * from the clone, where they are found by name.
- */
-function moduleFor(file: string): string {
-  const entry = { 'index.ts': 'medoid', 'protocol.ts': 'medoid/protocol', 'lab.ts': 'medoid/lab' }[file]
-  if (entry !== undefined) return entry
-  const [found] =
-    file === 'cli.ts'
-      ? [join(installed, 'bin/medoid.js')]
-      : [dirname(file), '.'].flatMap((folder) => globSync(join(clone, 'src', folder, '**', basename(file))))
-  if (found === undefined) throw new Error(`src/${file} has no successor of that name`)
-  return pathToFileURL(found).href
-}
-
-/** Private files, each with the file to which some of its exports have moved. */
-const splitFiles: Readonly<Record<string, string>> = { 'terminal.ts': 'util/format.ts' }
-
-function reexportsFor(file: string): string {
-  const rest = splitFiles[basename(file)]
-  const successors = rest === undefined ? [file] : [file, rest]
-  return successors.map((successor) => `export * from '${moduleFor(successor)}'\n`).join('')
-}
-
-/** Gives the copied examples a `src` that leads to the package. Returns those that are programs. */
-function prepare(release: string): string[] {
-  const folder = join(project, release)
-  cpSync(join(installed, 'python'), join(folder, 'python'), { recursive: true })
-  const files = globSync(join(folder, 'examples/**/*.ts')).sort()
-  for (const file of files)
-    for (const [, name = ''] of readFileSync(file, 'utf8').matchAll(/'(?:\.\.\/)+src\/([\w/-]+\.ts)'/g))
-      write(join(folder, 'src', name), reexportsFor(name))
+/** Returns those of the copied examples that are programs. */
+function programsIn(examples: string): string[] {
   const isProgram = (file: string) =>
-    dirname(file) === join(folder, 'examples') ||
-    readFileSync(file, 'utf8').includes(`node ${file.slice(folder.length + 1)}`)
-  return files.filter(isProgram)
+    dirname(file) === examples || readFileSync(file, 'utf8').includes(`node ${relative(project, file)}`)
+  return globSync(join(examples, '**/*.ts')).sort().filter(isProgram)
 }
 
 /** Returns the arguments of Node.js that run the example. */
@@ -111,22 +78,14 @@ function commandFor(file: string): string[] {
 }
 
 install()
-for (const release of releases) await restoreFiles(release, 'examples', join(project, release, 'examples'))
-const examples = releases.flatMap((release) =>
-  prepare(release).map((file) => ({
-    file,
-    name: file.slice(project.length + 1),
-    digest: digestOfExample(join(project, release, 'examples'), file),
-  })),
-)
+cpSync(join(installed, 'python'), join(project, 'python'), { recursive: true })
+const examples = programsIn(await restoreExamples(project)).map((file) => ({
+  file,
+  name: relative(project, file),
+}))
 const chosen = examples.filter(({ name }) => words.length === 0 || words.some((word) => name.includes(word)))
 if (chosen.length === 0) throw new Error(`no example matches ${words.join(' ')}`)
-for (const { file, name, digest } of chosen) {
-  const first = chosen.find((other) => other.digest === digest)?.name
-  if (first !== name) {
-    console.log(`same    ${name}, as ${first}`)
-    continue
-  }
+for (const { file, name } of chosen) {
   const command = commandFor(file)
   const startedAt = performance.now()
   const { status, stdout, stderr } = spawnSync(process.execPath, command, {

@@ -145,23 +145,6 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
   ],
   dashboard: ['privacy', 'scores', 'status', 'util'],
   client: ['model', 'util'],
-  compat: [
-    'agreement',
-    'attack',
-    'commands',
-    'daemon',
-    'data',
-    'gar',
-    'messaging',
-    'model',
-    'protocols',
-    'research',
-    'research/simulator',
-    'state',
-    'status',
-    'swarm-file',
-    'util',
-  ],
   commands: [
     'agreement',
     'attack',
@@ -387,12 +370,6 @@ test('cli.ts imports commands, and no source imports an entry point of the packa
     [],
     'src/index.ts is the only index file: import from the file that defines a name',
   )
-})
-
-test('only src/index.ts imports compat', () => {
-  const importers = imports.filter((item) => isLocal(item) && folderOf(resolved(item)) === 'compat')
-  const outside = importers.map(({ file }) => file).filter((file) => folderOf(file) !== 'compat')
-  assert.deepEqual([...new Set(outside)], ['src/index.ts'])
 })
 
 for (const { what, only, why } of guarded)

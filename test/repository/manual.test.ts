@@ -39,7 +39,6 @@ const writtenPages = [
   'threat-model',
   'results',
   'upgrading',
-  'upgrading-archive',
 ]
 
 const generatedPages = ['CLI', 'ERRORS', 'FILES', 'LIMITS', 'PYTHON', 'RULES', 'SETTINGS', 'TYPESCRIPT']
@@ -60,7 +59,7 @@ test('no page reports figures of earlier code', () => {
   assert.deepEqual(diaries, [], 'measure the figure again, or state its weakness without a number')
 })
 
-const historyPages = ['docs/upgrading.md', 'docs/upgrading-archive.md', 'docs/reference/SETTINGS.md']
+const historyPages = ['docs/upgrading.md', 'docs/reference/SETTINGS.md']
 
 /** The meaning of these options depends on a release or an edition. */
 const rowOfHistoryOption = /^\| `--(?:oldest-member|await-vote|min-count)\b/

@@ -3,7 +3,6 @@ import { readFile } from 'node:fs/promises'
 import { parse } from 'yaml'
 import { scenarioError } from '../../research/errors.ts'
 import { checkScenario, type Scenario } from '../../research/scenarios/scenario.ts'
-import { withSingleValues } from '../../research/scenarios/single-values.ts'
 import { isSection } from '../../research/scenarios/sweep.ts'
 import { withScripts } from '../../research/scenarios/with-scripts.ts'
 import { importModule, isModulePath, isReadAsCommonJs } from '../../util/module-file.ts'
@@ -56,9 +55,8 @@ export async function resolveScenario(
   }
   // Each process of a sweep reads the scenario, and most need none of the daemon's modules.
   const { readScenarioSwarm } = await import('./scenario-swarm.ts')
-  const fields = withSingleValues(scenario)
-  const { defaults, ...swarm } = await readScenarioSwarm(fields, path)
-  const { swarm: _, ...own } = fields
+  const { defaults, ...swarm } = await readScenarioSwarm(scenario, path)
+  const { swarm: _, ...own } = scenario
   return { ...file, scenario: checkScenario(own, defaults), ...swarm }
 }
 

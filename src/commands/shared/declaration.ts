@@ -2,11 +2,9 @@
 
 import type { EventEmitter } from 'node:events'
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { listedWaysBack, waysBack } from '../../model/trainer/ways-back.ts'
 import { createLog, logLineOf } from '../../util/log.ts'
 import { splitWords } from '../../util/split-words.ts'
 import { backendChoices, kernelChoices } from './choices.ts'
-import { commandError } from './errors.ts'
 import type { ExitCode } from './exit-codes.ts'
 import { type GivenOption, repeatedOptionWarnings } from './repeated-options.ts'
 import type { Screen } from './terminal.ts'
@@ -120,11 +118,4 @@ export function decimalNumber(value: string): number {
   if (!/^\d{1,9}(?:\.\d{1,17})?$/.test(value))
     throw new InvalidArgumentError('It must be a number, such as 2.5.')
   return Number(value)
-}
-
-export function checkCompatVariable(): void {
-  const value = listedWaysBack().find((word) => !waysBack.some((way) => way === word))
-  const allowed = `one of ${waysBack.join(', ')}`
-  if (value)
-    throw commandError({ code: 'COMMAND_BAD_OPTION', option: 'A word of MEDOID_COMPAT', value, allowed })
 }

@@ -13,6 +13,15 @@ import { EmbeddedWarnings } from './embedded-warnings.ts'
 import { PeerScript, scriptReport } from './peer-script.ts'
 import { overwrittenModelWarning, warnOfKeptFiles } from './replaced-files.ts'
 
+/**
+ * Runs a peer until its model is trained and no other member needs this peer any more. If training diverges, `failure`
+ * in the report contains the error.
+ *
+ * It does what `medoid up` does, without the terminal output and the comparison with training alone. It cannot extend a
+ * finished run: for that, use `medoid up --rounds` on the directory `data`.
+ *
+ * @throws the reason of `signal`, and AGREEMENT_*, PEER_*, SWARM_*, DAEMON_*, MODEL_* and DATA_* errors (docs/reference/ERRORS.md)
+ */
 export async function runEmbeddedPeer(given: EmbeddedPeerOptions): Promise<DaemonReport> {
   const warnings = new EmbeddedWarnings(given)
   const { log, signal } = warnings

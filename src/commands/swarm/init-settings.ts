@@ -49,23 +49,13 @@ export interface InitOptions {
  * The model `table` has ramps only if `set` names them, as in `model=table:ramps=24`, because they would hide the stored
  * results of sweeps. A warning says where `medoid init` would add them, and `ramps=0` declines them.
  *
- * Without an object of options, it also suits programs of 0.9.0. It then only warns of settings that cannot be
- * simulated, and keeps the other values of a `task` or `evaluation` that you write before it.
- *
  * @param set the values of `--set`. Data other than MNIST need `task.data=own`, and a private swarm `privacy.epsilon`
- * @param options further options, or the value of `--records`
- * @throws SWARM_*, and with an object of options COMMAND_BAD_OPTION for a setting that changes rounds but cannot be
- *   simulated
+ * @throws SWARM_*, and COMMAND_BAD_OPTION for a setting that changes rounds but cannot be simulated
  */
-export function initScenario(set: readonly string[] = [], options?: number | InitOptions): InitScenario {
-  const fields = scenarioFields(set, options)
-  return isObject(options) ? fields : asSingleValues(fields, set)
-}
+export function initScenario(set: readonly string[] = [], flags: InitOptions = {}): InitScenario {
+  if (typeof flags !== 'object')
+    throw badOption('The second argument of initScenario', `${flags}`, 'an object, such as { records: 5000 }')
 
-const isObject = (value: unknown): boolean => typeof value === 'object' && value !== null
-
-function scenarioFields(set: readonly string[], options?: number | InitOptions): InitScenario {
-  const flags = typeof options === 'number' ? { records: options } : (options ?? {})
   const swarm = writtenSwarm(set, flags)
   const { settings, modelKind } = swarm
   const { edition, n, f, model, data, agreement, privacy, lookupTables, seed, evaluation } = settings
@@ -93,43 +83,18 @@ function scenarioFields(set: readonly string[], options?: number | InitOptions):
     ...taskField(swarm, stated),
     ...(flags.script && scriptFields(settings)),
   }
-  reportUnsimulated(stated, settings, fields, { isStrict: isObject(options) })
+  reportUnsimulated(stated, settings, fields)
   return fields
 }
 
-/**
- * Lets a spread of `fields` copy single values (research/scenarios/single-values.ts) instead of `task` and `evaluation`.
- * Programs of 0.9.0 write these sections themselves, and those of 0.10.0 read them from the result.
- */
-function asSingleValues<Fields extends InitSettings>(fields: Fields, set: readonly string[]): Fields {
-  const stated = applyAssignments(set)
-  for (const section of ['task', 'evaluation'] as const) {
-    const values = fields[section]
-    if (values === undefined) continue
-
-    for (const [name, value] of Object.entries(values)) {
-      const isWanted = name === 'everySteps' || valueAt(stated, [section, name]) !== undefined
-      // The scenario itself names the members' own data.
-      if (isWanted && value !== 'own') Object.assign(fields, { [`${section}.${name}`]: value })
-    }
-
-    Reflect.deleteProperty(fields, section)
-    Object.defineProperty(fields, section, {
-      configurable: true,
-      get: () => values,
-      set: (value) => Object.defineProperty(fields, section, { value, enumerable: true, writable: true }),
-    })
-  }
-  return fields
-}
+const badOption = (option: string, value: string, allowed: string): Error =>
+  commandError({ code: 'COMMAND_BAD_OPTION', option, value, allowed })
 
 /** Returns the swarm as a founder would read it from the file of `medoid init`. */
 function writtenSwarm(
   set: readonly string[],
   { learn, script = false, records, ...others }: InitOptions,
 ): ResolvedSwarm {
-  const badOption = (option: string, value: string, allowed: string) =>
-    commandError({ code: 'COMMAND_BAD_OPTION', option, value, allowed })
   const [unknown] = Object.keys(others)
   if (unknown !== undefined) throw badOption('An option of initScenario', unknown, 'learn, script or records')
   if (learn !== undefined && !learnRules.includes(learn))
@@ -185,17 +150,14 @@ function withoutSweeps(config: Config) {
  * second. Stored sweeps are found by their settings, so this result must not gain a field that `set` does not name.
  *
  * @param set the values of `--set`
- * @param options as for `initScenario`. Pass an object, if only `{}`, so that a copy of the result has `task` and
- *   `evaluation`
  * @throws as `initScenario`
  */
-export function initSettings(set: readonly string[] = [], options?: number | InitOptions): InitSettings {
-  const { synchrony: _, ...settings } = scenarioFields(set, options)
+export function initSettings(set: readonly string[] = [], options: InitOptions = {}): InitSettings {
+  const { synchrony: _, ...settings } = initScenario(set, options)
   const stated = applyAssignments(set)
   if ('synchrony' in stated) warnOfIgnored('synchrony', 'only initScenario returns it')
 
   const { sparseColumns, ...agreement } = settings.agreement
   const isNamed = valueAt(stated, ['agreement', 'sparseColumns']) !== undefined
-  const fields = isNamed ? settings : { ...settings, agreement }
-  return isObject(options) ? fields : asSingleValues(fields, set)
+  return isNamed ? settings : { ...settings, agreement }
 }

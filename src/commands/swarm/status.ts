@@ -19,7 +19,6 @@ import {
 } from '../../dashboard/member-view.ts'
 import { missingNotes, missingSentences } from '../../dashboard/missing-text.ts'
 import { privacyText } from '../../dashboard/privacy-text.ts'
-import { isRestored } from '../../model/trainer/ways-back.ts'
 import { formatInvitation } from '../../peer/network/invitation.ts'
 import { readRunState } from '../../state/run-state.ts'
 import { isInUse, readLockHolder } from '../../state/state-directory.ts'
@@ -57,7 +56,7 @@ export async function status(flags: StatusFlags, print: (line: string) => void):
   const found = data === undefined ? await answersUnder(stateRoot) : await statusIn(data)
   const ended = found.length > 0 ? [] : data === undefined ? recentDirectories() : [data]
   const shown: (readonly [data: string, status: ShownStatus])[] = [...found]
-  for (const directory of isRestored('status-fails') ? [] : ended) {
+  for (const directory of ended) {
     const status = await recordedStatus(directory)
     // Only the latest swarm counts, so that an earlier success hides no failure.
     if (status && status.swarm.id === (shown[0]?.[1] ?? status).swarm.id) shown.push([directory, status])

@@ -11,14 +11,9 @@ export const withoutEffect =
 /**
  * Warns of each `stated` setting that the `fields` of a scenario lack.
  *
- * @throws COMMAND_BAD_OPTION with `isStrict`, if such a setting would change the rounds
+ * @throws COMMAND_BAD_OPTION if such a setting would change the rounds
  */
-export function reportUnsimulated(
-  stated: object,
-  settings: SwarmSettings,
-  fields: object,
-  { isStrict }: { readonly isStrict: boolean },
-): void {
+export function reportUnsimulated(stated: object, settings: SwarmSettings, fields: object): void {
   for (const { path, allowed, fallback } of settingRows()) {
     const names = path.split('.')
     const value = valueAt(settings, names)
@@ -30,8 +25,6 @@ export function reportUnsimulated(
     if (path === 'config' || path === 'training.scriptMomentum')
       warnOfIgnored(path, 'it needs the option script')
     else if (withoutEffect.test(path)) warnOfIgnored(path, 'it changes no round')
-    else if (!isStrict)
-      warnOfIgnored(path, 'scenarios lack it, so a real swarm can differ. medoid rehearse can try it')
     else {
       const shown = typeof value === 'string' ? value : JSON.stringify(value)
       const allowed = 'left out, because scenarios lack this setting. medoid rehearse can try it'

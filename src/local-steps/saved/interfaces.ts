@@ -21,8 +21,6 @@ export interface SavedPosition extends PositionFacts {
 export interface BegunRound {
   readonly step: Step
   readonly isTooLateToTrain: boolean
-  /** @deprecated The name of `isTooLateToTrain` up to 0.9.0. */
-  readonly isInHurry: boolean
   /** Keeps the positions unchanged while `use` runs. */
   readonly withPositions: (use: (positions: readonly SavedPosition[]) => Promise<void>) => Promise<void>
 }

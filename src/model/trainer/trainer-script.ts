@@ -40,7 +40,6 @@ import { type ScriptExit, ScriptProcess } from './script-process.ts'
 import { isBuffer, placeTensors, type ScriptTensors } from './script-tensors.ts'
 import { SharedModel } from './shared-model.ts'
 import { freezeFact, type StatedFacts } from './stated-facts.ts'
-import { isRestored } from './ways-back.ts'
 
 export interface TrainerScriptOptions extends EnvironmentOptions {
   /** The command that starts the script. A shell runs it. */
@@ -287,7 +286,7 @@ export class TrainerScript {
       await this.#memory?.write(model, this.tensors.stretches)
       await this.#request({ kind: 'end' })
       const savingMs = this.#savingMs
-      const endMs = Math.max(savingMs, isHurried || isRestored('after-loop-warns') ? 0 : this.#timeoutMs)
+      const endMs = Math.max(savingMs, isHurried ? 0 : this.#timeoutMs)
       const exit = await this.#process.waitForExit(endMs, this.#options.signal, savingMs)
       await this.#closed
       const { how, lastLine, hasSucceeded } = this.#withError(exit)
@@ -592,7 +591,7 @@ export class TrainerScript {
     const { isJavaScript } = this
     this.#socket?.destroy()
     this.#fail(
-      hasSucceeded && this.#farewell?.left && (this.#isDisposable || !isRestored('break-restarts'))
+      hasSucceeded && this.#farewell?.left
         ? modelError({ code: 'MODEL_TRAINER_LEFT' })
         : (oldPytorchIn(lastLine) ??
             modelError({ code: 'MODEL_TRAINER_EXITED', how, lastLine, pythonFolder, isJavaScript })),

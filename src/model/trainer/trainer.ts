@@ -39,7 +39,6 @@ import { SpareVectors } from './spare-vectors.ts'
 import { freezeFact, type StatedFacts } from './stated-facts.ts'
 import { fillStatisticsTensors, type StatisticsTensors } from './statistics-tensors.ts'
 import type { TrainerScript, Training } from './trainer-script.ts'
-import { isRestored } from './ways-back.ts'
 
 export type { TrainerOptions }
 
@@ -550,7 +549,7 @@ export class Trainer implements ExternalLearner {
       return error
     }, true)
     if (this.#validates && !this.validates) this.warnings.add(modelError({ code: 'MODEL_TRAINER_UNGUARDED' }))
-    return failure && isRestored('after-loop-warns') ? void this.warnings.add(failure) : failure
+    return failure
   }
 
   /** Ends the script. An idle script first receives the model, and has some time to save its own files. */

@@ -91,11 +91,6 @@ export class LearningCurve {
         backdoorSuccess.push(backdoorSuccess[alike] ?? (await swarm.measureBackdoor(position)))
       models.push(this.#models.share(model))
     }
-    const byMember = scores.map((score) => ({
-      loss: finiteOrNull(score.loss),
-      accuracy: score.accuracy,
-      ...meanMetrics([score]),
-    }))
     const sites = locateScores(scores, positions).filter(([position]) => isCounted(position))
     // With several servers, the last one's model stands for all.
     const numbered = new Map(sites.map(([position, score]) => [position - servers + 1, score]))
@@ -105,7 +100,7 @@ export class LearningCurve {
         scores.filter((_, i) => isCounted(positions[i] as number)),
         models,
       ),
-      ...(swarm.hasOwnTests && { byMember, bySite: scoresBySite(scores, positions, servers) }),
+      ...(swarm.hasOwnTests && { bySite: scoresBySite(scores, positions, servers) }),
       ...(pooledScores && { pooledScores }),
       ...(swarm.measureBackdoor && { backdoorSuccess }),
     }

@@ -17,7 +17,6 @@ import { numberNamesakes } from './namesakes.ts'
 import { measureAtSameSites } from './same-sites.ts'
 import { type ArmInput, type ArmSettings, armSchema } from './scenario-schema.ts'
 import { withScriptData, withScriptDefaults } from './script-arm.ts'
-import { withSingleValues } from './single-values.ts'
 import { expandCombinations, isSection, mergeSections, type Section } from './sweep.ts'
 
 type Leaf = string | number | boolean | AgreementRule | Attack
@@ -94,10 +93,10 @@ export function checkScenario(value: unknown, defaults: Section = {}): Scenario 
       value: JSON.stringify(value) ?? 'absent',
       allowed: 'a mapping of settings',
     })
-  const { claim: stated, ...described } = withSingleValues(value)
+  const { claim: stated, ...described } = value
   const claim = stated === undefined ? undefined : checkClaim(stated)
   const { name, about = claim ? `Claim: ${claim.text}.` : '', arms = [{}], ...common } = described
-  const listedArms = listOfArms(arms).map(withSingleValues)
+  const listedArms = listOfArms(arms)
   const combinations = listedArms.flatMap((arm, position) =>
     expandCombinations(mergeSections(common, arm)).map((combination) => ({ position, arm, combination })),
   )

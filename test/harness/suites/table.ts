@@ -12,14 +12,12 @@
  *
  * The stages need these tools:
  * - lint, types, pytorch, exports, package: `PYTHON`, an interpreter with the packages that .ci/install lists;
- * - unit, operator, replay: python3; unit also git, and setpriv if root runs it;
+ * - unit, operator: python3; unit also git, and setpriv if root runs it;
  * - python, webgpu, package: micromamba;
  * - e2e, package: zsh;
  * - hosts, chaos: iproute2, nftables, strace, python3; hosts also the npm registry;
  * - cuda, tensorflow: pip, gcc, g++, binutils, micromamba.
  */
-
-import { newestRelease } from '../../releases/releases.ts'
 
 export interface Row {
   /** `npm test` runs `quick`, and `npm run test:all` adds `rest`. A `manual` check has a command of its own. */
@@ -51,11 +49,6 @@ const inTurn = {
     command: `ONE_RELEASE_PER_FORMAT=1 ${batched.command}`,
     leavesOut: 'stored runs of all but the newest release of each format',
   },
-}
-
-const replay = {
-  command: 'node "$@"',
-  short: { command: `node "$@" --release ${newestRelease}`, leavesOut: 'all but the newest release' },
 }
 
 /** Refuses sockets and processes, and is twice as fast in simulations. */
@@ -163,8 +156,6 @@ export const table: readonly Row[] = [
     'test/unit/project/{copies,common-files,home-folder}.test.ts': 15,
     'test/unit/record/exchange.test.ts': 4,
     'test/releases/8ddb182/state.test.ts': 4,
-    'test/releases/8ddb182/release.test.ts': 15,
-    'test/releases/f7370257/release.test.ts': 15,
     'test/unit/research/simulator/seeded.test.ts': 4,
     'test/unit/study/{channel,continuation,missed-runs,restored-founder,supervisors}.test.ts': 15,
     'test/unit/study/membership/{dishonest-founder,votes}.test.ts': 15,
@@ -216,7 +207,6 @@ export const table: readonly Row[] = [
     'test/unit/local-steps/{updates/error-feedback,two-groups}.test.ts': 8,
     'test/unit/local-steps/optimiser/{idle-rounds,optimiser-gaps}.test.ts': 8,
     'test/unit/local-steps/commitments/{commit-reveal,staged-attackers}.test.ts': 6,
-    'test/releases/behaviour/behaviour.test.ts': 6,
     'test/unit/state/checksum-formats.test.ts': 4,
   }),
   row('quick', 'fast', shared, {
@@ -265,7 +255,6 @@ export const table: readonly Row[] = [
     'test/scenarios/package/tutorial.ts': 150,
     'test/scenarios/package/oldest-node.ts': 20,
   }),
-  row('rest', 'replay', replay, { 'test/releases/replay.ts': 280 }),
   row('rest', 'hosts', 'node "$@"', { 'test/scenarios/hosts/{any-network,isolation}.ts': 90 }),
   row('rest', 'hosts', 'node --test-reporter=spec "$@"', {
     'test/scenarios/hosts/deployment-tutorial.ts': 110,
@@ -313,7 +302,6 @@ export const nightly: Readonly<Record<string, readonly string[]>> = {
   ],
   'further checks of earlier releases': [
     'test/scenarios/e2e/{more-rounds,releases/stored-models}.test.ts',
-    'test/releases/*/release.test.ts',
     'test/unit/protocols/first-recipes.test.ts',
   ],
   'other engines, platforms and versions': [

@@ -105,7 +105,7 @@ test("daemons agree with the simulator, and a rule's state survives a kill", asy
   )
   const { attackCounts } = await readReport(attacker)
   assert.ok(Number(attackCounts?.forged) > steps / 2, JSON.stringify(attackCounts))
-  for (const [i, simulated] of (final?.byMember ?? assert.fail()).entries()) {
+  for (const [i, simulated] of (final?.bySite ?? assert.fail()).entries()) {
     const { evaluation } = await readReport(data[i] ?? '')
     t.diagnostic(`accuracy ${evaluation?.accuracy}, simulated ${simulated.accuracy}`)
     assert.ok(Number(simulated.accuracy) > 0.85)

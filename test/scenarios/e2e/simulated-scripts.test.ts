@@ -242,7 +242,7 @@ test('a member that crashes in virtual time returns with a new process', async (
   const pids = join(await temporaryDirectory(), 'pids')
   const crashes = [{ members: [1], atMs: 500, backAtMs: 900 }]
   const { runs } = await simulate({ f: 1, agreement: {}, training: { steps: 30 }, crashes, config: { pids } })
-  assert.equal(runs[0]?.final?.byMember?.length, 4)
+  assert.equal(runs[0]?.final?.bySite?.length, 4)
   assert.equal((await readFile(pids, 'utf8')).trim().split('\n').length, 5)
   await assertEnded(pids)
 })

@@ -9,7 +9,6 @@ import { curves, pack } from '../../../src/commands/support/pack.ts'
 import { check } from '../../../src/commands/swarm/check.ts'
 import { init } from '../../../src/commands/swarm/init.ts'
 import { status } from '../../../src/commands/swarm/status.ts'
-import { Medoid } from '../../harness/medoid-process.ts'
 import { halvingTrainer } from '../../releases/releases.ts'
 import { MedoidProcess, temporaryDirectory } from './daemons.ts'
 
@@ -40,14 +39,6 @@ test('after a run, status, check, curves and pack work, and the pack has no key 
     /\(finished, in .*^name +CHU Liège$.*^step +3 of 3: done$.*^record .*: vouched for by CHU Liège \(enough/ms,
   )
   assert.equal(JSON.parse(await printed((print) => status({ data, json: true }, print))).ended, 'finished')
-  const asBefore = async (MEDOID_COMPAT: string) => {
-    const asked = new Medoid(['status', '--data', data, '--json'], {
-      env: { ...process.env, MEDOID_COMPAT },
-    })
-    return `${await asked.ended()} ${asked.output}${asked.errors}`
-  }
-  assert.match(await asBefore('status-fails'), /^1 DAEMON_NOT_RUNNING/)
-  assert.match(await asBefore('break-restarts,status'), /^2 COMMAND_BAD_OPTION.*"status".*status-fails/)
   const checked = await printed((print) => check({ file: data, json: false, outsideProof: false }, print))
   const paragraphs = [first, up.output, up.errors, shown, checked].map(
     (text) => text.split('distance between honest models').length - 1,

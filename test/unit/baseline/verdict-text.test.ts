@@ -35,15 +35,14 @@ function ranker(found: number): Tested {
   )
 }
 
-test('with a rare class the AUC decides, and the old fields keep their meaning', () => {
-  const { judgement, decidedBy, hasHelped, isSignificant } = verdictOf(ranker(8), ranker(4))
+test('with a rare class the AUC decides', () => {
+  const { judgement } = verdictOf(ranker(8), ranker(4))
   assert.deepEqual([judgement?.metric, judgement?.reason], ['auc', 'rare class'])
   // Half of the ties count: 0.8 + 0.2 / 2, and 0.4 + 0.6 / 2.
   assert.deepEqual(
     judgement?.together?.values.map((x) => x.toFixed(6)),
     ['0.900000', '0.700000'],
   )
-  assert.deepEqual([decidedBy, hasHelped, isSignificant], ['accuracy', false, false])
   const text = textOf(ranker(8), ranker(4)).join('\n')
   assert.match(text, /^A +auc +0\.9000 +0\.7000 +\+0\.200 \(\+0\.130 to \+0\.270\)$/m)
   assert.match(text, /^The auc decides for A, because a class is rare.*\nThe swarm helped A\.$/m)
@@ -172,8 +171,6 @@ test('the verdict counts a fine-tuned model, but none that was trained alone', (
     `The swarm did not help A: training alone has the better accuracy. ${advice}`,
   )
   assert.match(sentenceOf(of(4), of(20), tuned), /^The swarm helped A\. The global model is clearly better/)
-  const { hasHelped, fineTuned } = verdictOf(of(90), of(20), tuned)
-  assert.deepEqual([hasHelped, fineTuned], [false, { hasHelped: true, isSignificant: true }])
 })
 
 test('members with the same outcome share a sentence', () => {

@@ -28,23 +28,9 @@ test('the intervals are those of scipy.stats.binomtest(k, n).proportion_ci(metho
   assert.deepEqual(interval(1, 29), ['0.0061', '0.1718'])
 })
 
-test('hasHelped needs a higher accuracy than training alone and the most frequent class', () => {
-  const verdicts = [
-    judge(1000, 800, 700, 500),
-    judge(1000, 700, 800, 500),
-    judge(16, 14, 10, 15),
-    judge(16, 15, 15, 15, 0.5),
-  ]
-  assert.deepEqual(
-    verdicts.map(({ hasHelped }) => hasHelped),
-    [true, false, false, false],
-  )
-  assert.deepEqual([judge(10, 9, 3, 0).isSignificant, judge(10, 9, 6, 0).isSignificant], [true, false])
-})
-
 test('if training alone diverges, only the most frequent class is left to beat', () => {
   const verdict = judge(100, 90, null, 50)
-  assert.deepEqual([verdict.alone, verdict.hasHelped, verdict.isSignificant], [null, true, true])
+  assert.equal(verdict.alone, null)
   assert.match(
     verdictLines(new Map([['A', verdict]]))[2] ?? '',
     /^A +100 +0\.900 \(0\.83 to 0\.94\) .* diverged$/,
@@ -57,11 +43,7 @@ test('without one class for each sample the loss decides, and no interval is cla
       { samples: 50, accuracy: 0.9, loss },
       { alone: { samples: 50, accuracy: 0.1, loss: 2 }, mostFrequent: null },
     )
-  assert.deepEqual(
-    [1, 3, null].map((loss) => of(loss).hasHelped),
-    [true, false, false],
-  )
-  assert.deepEqual([of(1).together.interval, of(1).isSignificant], [null, null])
+  assert.deepEqual([of(1).decidedBy, of(1).together.interval], ['loss', null])
 })
 
 test('training alone is cheap if all steps together take under a minute to compute', () => {
@@ -84,14 +66,14 @@ test("a script's accuracy decides, with an interval only if it is a share of cou
       },
     )
   assert.deepEqual(
-    [of(1000, 0.8, 0.7), of(0, 0.8, 0.7), of(1000, 80, 70)].map(({ decidedBy, isSignificant }) => [
+    [of(1000, 0.8, 0.7), of(0, 0.8, 0.7), of(1000, 80, 70)].map(({ decidedBy, together }) => [
       decidedBy,
-      isSignificant,
+      together.interval !== null,
     ]),
     [
       ['accuracy', true],
-      ['accuracy', null],
-      ['accuracy', null],
+      ['accuracy', false],
+      ['accuracy', false],
     ],
   )
   const [titles, row] = verdictLines(new Map([['A', of(0, null, null)]]))

@@ -64,7 +64,7 @@ test('sparseColumns reaches the statistics', async () => {
 test('each member is measured on its own test rows, also if the models are equal', async () => {
   const { final } = await runArm(armWith({ attack: 'backdoor' }))
   assert.deepEqual(
-    final?.byMember?.map(({ accuracy }) => accuracy),
+    final?.bySite?.map(({ accuracy }) => accuracy),
     [1, 0.8, 0.6],
   )
   assert.equal(final?.leastAccuracy, 0.6)
@@ -89,7 +89,7 @@ test("a server's result is the mean over the honest members' test rows", async (
 test('a member that crashes returns with its own data', async () => {
   const crashes = [{ members: [1], atMs: 300, backAtMs: 900 }]
   const { final } = await runArm(armWith({ attack: 'none', crashes }))
-  assert.equal(final?.byMember?.[1]?.accuracy, 0.8)
+  assert.equal(final?.bySite?.[1]?.accuracy, 0.8)
 })
 
 test('a site keeps its number if an earlier one has crashed for good', async () => {

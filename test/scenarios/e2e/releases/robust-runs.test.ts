@@ -67,7 +67,10 @@ for (const release of storedSince('dd64eda5b')) {
       for (const member of robustMembers) {
         const { tensors } = await readTensorFile(modelPath(join(cwd, run, member)))
         const named = tensors.map(({ name, values }) => [name, Array.from(values, (x) => x.toFixed(2))])
-        assert.deepEqual(Object.fromEntries(named), { 'norm.running_var': ['0.25'], weight: ['3.00', '-1.00'] })
+        assert.deepEqual(Object.fromEntries(named), {
+          'norm.running_var': ['0.25'],
+          weight: ['3.00', '-1.00'],
+        })
       }
     })
 

@@ -13,7 +13,7 @@ import { folderOf, restoreDirectory, storedSince, versionOf } from '../../../rel
 import { temporaryDirectory } from '../daemons.ts'
 
 const table = folderOf('c2db4067', 'stored/table.csv')
-const wages = folderOf('f7370257', 'examples/own-data/wages.csv')
+const wages = join(import.meta.dirname, '../../../../examples/own-data/wages.csv')
 
 const modelsIn = (data: string) =>
   readdirSync(data)

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { init } from '../../../../src/commands/swarm/init.ts'
 import { initScenario, initSettings } from '../../../../src/commands/swarm/init-settings.ts'
-import { defineScenario, type ScenarioInput } from '../../../../src/research/scenarios/scenario.ts'
+import { defineScenario } from '../../../../src/research/scenarios/scenario.ts'
 import { readSwarmFile } from '../../../../src/swarm-file/swarm-file.ts'
 
 test('a scenario gets the split, the seed and the evaluation that the user has set', () => {
@@ -23,9 +23,10 @@ test('a scenario gets the split, the seed and the evaluation that the user has s
 
 test('a setting that scenarios lack is refused if it changes rounds, and otherwise gets a warning', (t) => {
   assert.throws(
-    () => initScenario(['task.data=own', 'weights=first.safetensors'], {}),
+    () => initScenario(['task.data=own', 'weights=first.safetensors']),
     /COMMAND_BAD_OPTION: weights/,
   )
+  assert.throws(() => initScenario([], 5000 as never), /must be an object, such as \{ records: 5000 \}/)
   assert.throws(() => initScenario([], { learn: 'krum' as never }), /must be mda or median/)
   assert.throws(() => initScenario([], { private: true } as never), /must be learn, script or records/)
 
@@ -35,59 +36,10 @@ test('a setting that scenarios lack is refused if it changes rounds, and otherwi
   assert.deepEqual(named, ['name', 'config', 'synchrony'])
 })
 
-test('with an object of options, a copy of the result has whole sections, as in 0.10.0', () => {
+test('a copy of the result has whole sections', () => {
   for (const call of [initScenario, initSettings]) {
-    const { task, evaluation, ...rest } = { ...call(['task.split=dirichlet', 'evaluation.everySteps=2'], {}) }
+    const { task, evaluation } = { ...call(['task.split=dirichlet', 'evaluation.everySteps=2']) }
     assert.deepEqual([task, evaluation?.everySteps], [{ split: 'dirichlet' }, 2])
-    assert.ok(!('task.split' in rest))
-  }
-})
-
-test('a call in the form of 0.9.0 only warns of a setting that scenarios lack', (t) => {
-  const { mock } = t.mock.method(process, 'emitWarning', () => {})
-  const settings = ['membership.waitForAbsentMs=60000', 'limits.window=16', 'weights=first.safetensors']
-
-  for (const call of [initScenario, initSettings])
-    for (const setting of settings) {
-      mock.resetCalls()
-      const { arms } = defineScenario({ name: 'mine', ...call(['n=7', setting]) })
-      assert.equal(arms[0]?.settings.n, 7)
-      const named = mock.calls.map((call) => /setting (\S+):/.exec(`${call.arguments[0]}`)?.[1])
-      assert.deepEqual(named, [setting.split('=')[0]])
-    }
-})
-
-test('a spread keeps the values that a program has written before it, and nothing is lost in silence', (t) => {
-  const { mock } = t.mock.method(process, 'emitWarning', () => {})
-  const task = { data: './images', split: 'dirichlet', alpha: 0.1 } as const
-  const [path, skew] = [initScenario(['task.data=./images']), initSettings(['task.split=dirichlet'])]
-  const own = initScenario(['task.data=own', 'task.split=dirichlet'])
-  const often = initScenario(['evaluation.everySteps=2'])
-  const assigned = Object.assign(initScenario(['task.data=./images']), { task })
-
-  const cases: [fields: Partial<ScenarioInput>, expected: object, warning?: RegExp][] = [
-    // Programs of 0.9.0.
-    [{ task, ...path }, { task }],
-    [{ arms: [{ task, ...path }] }, { task }],
-    [{ task, ...own }, { task }],
-    [assigned, { task }],
-    [{ task: { data: 'quadratic' }, ...skew }, { task: { data: 'quadratic' } }],
-    [{ evaluation: { samples: 50 }, ...often }, { evaluation: { samples: 50, everySteps: 2 } }],
-    [
-      { ...skew, task: { data: 'a.csv' } },
-      { task: { data: 'a.csv', split: 'iid' } },
-      /ignores .* task.split/,
-    ],
-    // Programs of 0.10.0.
-    [path, { task: { data: './images', split: 'iid' } }],
-    [JSON.parse(JSON.stringify(skew)), { task: { split: 'dirichlet' } }],
-    [{ ...own, task: { ...own.task, data: 'a.csv' } }, { task: { data: 'a.csv', split: 'dirichlet' } }],
-    [{ task: { split: 'shards' }, ...skew }, { task: { split: 'dirichlet' } }, /sets task.split twice/],
-  ]
-  for (const [fields, expected, warning = /^$/] of cases) {
-    mock.resetCalls()
-    assert.partialDeepStrictEqual(defineScenario({ name: 'mine', ...fields }).arms[0]?.settings, expected)
-    assert.match(mock.calls.map((call) => call.arguments[0]).join(), warning)
   }
 })
 

@@ -45,7 +45,7 @@ export function begun(step: number): BegunRound {
     { ...facts, peer: 'present', step: step - 1, bytes: new Uint8Array(4) },
     { ...facts, peer: 'gone', step: 1, bytes: new Uint8Array(4) },
   ]
-  return { step, isTooLateToTrain: false, isInHurry: false, withPositions: (use) => use(positions) }
+  return { step, isTooLateToTrain: false, withPositions: (use) => use(positions) }
 }
 
 export type StateDirectory = Awaited<ReturnType<typeof openStateDirectory>>

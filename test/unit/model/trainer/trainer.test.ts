@@ -342,23 +342,6 @@ test('a caught error is no vote and a break is one, in loops of many shapes', wi
   )
 })
 
-test('each way back restores one behaviour of 0.2.0, and leaves the other', withPython, async (t) => {
-  t.after(() => delete process.env.MEDOID_COMPAT)
-  for (const way of ['break-restarts', 'after-loop-warns']) {
-    process.env.MEDOID_COMPAT = `status-fails, ${way}`
-    const { trainer } = await open(await counter('break'))
-    t.after(() => trainer.abort())
-    for (const step of [1, 2]) await trainer.gradient({ step })
-    near(await trainer.gradient({ step: 3 }), [way === 'break-restarts' ? -1 : 0])
-    const failing = await open(await counter('pass', 'main(); open("/no/file")'))
-    const code = 'MODEL_TRAINER_BAD_END'
-    assert.deepEqual(
-      [(await failing.trainer.finish())?.code, failing.codes()],
-      way === 'after-loop-warns' ? [undefined, [code]] : [code, []],
-    )
-  }
-})
-
 test('an exception after the final model is an error, also behind a wrapper', withPython, async () => {
   const { trainer } = await open(`${await counter('pass', 'main(); open("/no/file")')}; echo finished`)
   assert.match(`${await trainer.finish()}`, /MODEL_TRAINER_BAD_END.*FileNotFoundError/)

@@ -1,1 +1,0 @@
-../../../7105fb2c/examples/language-model/flower_fedavg.py

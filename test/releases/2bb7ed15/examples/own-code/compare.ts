@@ -1,1 +1,0 @@
-../../../1942febc/examples/own-code/compare.ts

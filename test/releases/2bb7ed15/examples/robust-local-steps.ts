@@ -1,1 +1,0 @@
-../../1942febc/examples/robust-local-steps.ts

@@ -1,1 +1,0 @@
-../../616f8cde/stored/types-client.ts

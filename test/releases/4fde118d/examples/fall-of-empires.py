@@ -1,1 +1,0 @@
-../../1942febc/examples/fall-of-empires.py

@@ -1,1 +1,0 @@
-../../868da163/examples/lying-server.ts

@@ -1,1 +1,0 @@
-../../2bb7ed15/examples/own-learner.ts

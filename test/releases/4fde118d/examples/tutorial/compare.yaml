@@ -1,1 +1,0 @@
-../../../c392403c/examples/tutorial/compare.yaml

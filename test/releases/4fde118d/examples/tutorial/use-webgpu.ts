@@ -1,1 +1,0 @@
-../../../868da163/examples/tutorial/use-webgpu.ts

@@ -1,1 +1,0 @@
-../../../b1114abd/examples/vessels/prepare.py

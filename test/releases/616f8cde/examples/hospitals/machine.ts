@@ -1,1 +1,0 @@
-../../../bcc3c1fb/examples/hospitals/machine.ts

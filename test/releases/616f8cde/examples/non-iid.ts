@@ -1,1 +1,0 @@
-../../7105fb2c/examples/non-iid.ts

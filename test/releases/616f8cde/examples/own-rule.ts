@@ -1,1 +1,0 @@
-../../1942febc/examples/own-rule.ts

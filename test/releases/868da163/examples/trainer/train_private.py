@@ -1,1 +1,0 @@
-../../../1942febc/examples/trainer/train_private.py

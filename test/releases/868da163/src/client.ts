@@ -1,1 +1,0 @@
-../../1942febc/src/client.ts

@@ -1,1 +1,0 @@
-../../8ddb182/src/index.ts

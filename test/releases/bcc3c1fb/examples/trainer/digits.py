@@ -1,1 +1,0 @@
-../../../c2db4067/examples/trainer/digits.py

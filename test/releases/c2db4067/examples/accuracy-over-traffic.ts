@@ -1,1 +1,0 @@
-../../f7370257/examples/accuracy-over-traffic.ts

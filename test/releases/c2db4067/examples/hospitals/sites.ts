@@ -1,1 +1,0 @@
-../../../f7370257/examples/hospitals/sites.ts

@@ -1,1 +1,0 @@
-../../f7370257/src/protocol.ts

@@ -1,1 +1,0 @@
-../../ce0d7e40/examples/accuracy-over-traffic.ts

@@ -1,1 +1,0 @@
-../../868da163/examples/two-server.ts

@@ -1,1 +1,0 @@
-../../1942febc/examples/unequal-sizes.ts
