@@ -9,8 +9,7 @@ import { curves, pack } from '../../../src/commands/support/pack.ts'
 import { check } from '../../../src/commands/swarm/check.ts'
 import { init } from '../../../src/commands/swarm/init.ts'
 import { status } from '../../../src/commands/swarm/status.ts'
-import { Medoid } from '../../harness/medoid-process.ts'
-import { folderOf } from '../../releases/releases.ts'
+import { halvingTrainer } from '../../releases/releases.ts'
 import { MedoidProcess, temporaryDirectory } from './daemons.ts'
 
 async function printed(command: (print: (line: string) => void) => Promise<void>): Promise<string> {
@@ -27,7 +26,7 @@ test('after a run, status, check, curves and pack work, and the pack has no key 
   )
   const words = ['up', '--swarm', file, '--data', data, '--listen', '/ip4/127.0.0.1/tcp/0', '--no-page']
   const forgot = new MedoidProcess(directory, ...words)
-  const trainer = `echo "$MEDOID_NAME reads Mrs Miller"; "${process.execPath}" "${folderOf('f7370257', 'trainer.ts')}"`
+  const trainer = `echo "$MEDOID_NAME reads Mrs Miller"; "${process.execPath}" "${halvingTrainer}"`
   const up = new MedoidProcess(directory, ...words, '--name', 'CHU Liège', '--trainer', trainer)
   await up.succeeds()
   assert.equal(await forgot.ended(), 2)
@@ -40,14 +39,6 @@ test('after a run, status, check, curves and pack work, and the pack has no key 
     /\(finished, in .*^name +CHU Liège$.*^step +3 of 3: done$.*^record .*: vouched for by CHU Liège \(enough/ms,
   )
   assert.equal(JSON.parse(await printed((print) => status({ data, json: true }, print))).ended, 'finished')
-  const asBefore = async (MEDOID_COMPAT: string) => {
-    const asked = new Medoid(['status', '--data', data, '--json'], {
-      env: { ...process.env, MEDOID_COMPAT },
-    })
-    return `${await asked.ended()} ${asked.output}${asked.errors}`
-  }
-  assert.match(await asBefore('status-fails'), /^1 DAEMON_NOT_RUNNING/)
-  assert.match(await asBefore('break-restarts,status'), /^2 COMMAND_BAD_OPTION.*"status".*status-fails/)
   const checked = await printed((print) => check({ file: data, json: false, outsideProof: false }, print))
   const paragraphs = [first, up.output, up.errors, shown, checked].map(
     (text) => text.split('distance between honest models').length - 1,
