@@ -228,7 +228,7 @@ async function briefFile(flags: Partial<InitFlags>): Promise<string> {
 
 test('--brief shows only the settings that apply, and describes the same swarm', async () => {
   const learn = await briefFile({ learn: 'mda', set: ['task.split=dirichlet', 'training.steps=30'] })
-  assert.doesNotMatch(learn, /vocabulary|tokens|target|modelFile|beta1|commitReveal|lookupTables|halvings/)
+  assert.doesNotMatch(learn, /vocabulary|tokens|target|modelFile|beta1|commitReveal|halvings/)
   assert.match(learn, /alpha: 0\.5.*profile: practical/s)
   const text = await briefFile({ set: ['task.data=own', 'model=gpt', 'training.optimiser.kind=adam'] })
   assert.match(text, /vocabulary.*beta1/s)

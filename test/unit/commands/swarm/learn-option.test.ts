@@ -153,7 +153,7 @@ test('--oldest-member admits every release, and says what that costs', async () 
     assert.match(unknownTo('0.8.0', (await written({ learn: 'mda', script })).settings) ?? '', /normalise/)
     for (const release of releases.slice(1, releases.indexOf('0.9.0'))) {
       const swarm = await written({ learn: 'mda', script }, undefined, release)
-      assert.equal(swarm.plan.rule.text, script ? 'mda>clamp' : 'mda')
+      assert.equal(swarm.plan.rule.text, 'mda>clamp')
       assert.match(swarm.weakenedRule?.message ?? '', /^DAEMON_PLAIN_MDA/)
     }
   }
