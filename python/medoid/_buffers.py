@@ -13,7 +13,7 @@ from torch import nn
 
 from ._model import Use
 from ._statistics import may_hold_statistics
-from ._torch import TorchTensor
+from ._torch import TorchTensor, is_float8
 
 #: Names of running statistics, and of the vectors of spectral normalisation.
 _STATISTIC = re.compile(r"(^|_)(running|moving|ema|avg|queue)(_|$)|_[uv]$")
@@ -29,7 +29,8 @@ def use_of_buffer(owner: nn.Module, key: str, value: torch.Tensor, root: nn.Modu
     # Counters of batches, and the class weights of a loss, depend on the member's data.
     if not (value.is_floating_point() or value.is_complex()) or isinstance(owner, nn.modules.loss._Loss):
         return Use.LOCAL
-    if "running_var" in owner._buffers and _is_frozen_norm(owner, root):
+    # float8 is too coarse for statistics. It holds the quantised weights of a frozen base.
+    if is_float8(value) or ("running_var" in owner._buffers and _is_frozen_norm(owner, root)):
         return Use.FROZEN
     tensor = TorchTensor(value)
     if tensor.is_infinite() or value.layout != torch.strided:

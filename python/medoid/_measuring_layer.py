@@ -81,11 +81,19 @@ class LayerWatch:
         # Early stopping sees no progress in this round, and so it may take back all of it.
         return self._all if now.equal(self._first) else self._kept_at(now)
 
-    def is_overwritten(self) -> bool:
-        """Whether the script has given the layer statistics of its own making since the last call."""
-        now = self._statistics()
-        known = [self._first, self._latest, *(statistics for statistics, _ in self._history)]
-        return not any(now.equal(one) for one in known)
+    @staticmethod
+    def is_overwritten(watches: Sequence[LayerWatch]) -> bool:
+        """Whether the script has given a layer statistics of its own making since the last call.
+
+        The `watches` are all those of the layer. `nn.DataParallel` makes a replica of it for each batch, and each
+        replica writes to the same statistics.
+        """
+        known = {
+            _key_of(statistics)
+            for watch in watches
+            for statistics in (watch._first, watch._latest, *(earlier for earlier, _ in watch._history))
+        }
+        return any(_key_of(watch._statistics()) not in known for watch in watches)
 
     def _is_reset(self, now: Tensor) -> bool:
         means, variances = now
@@ -141,6 +149,10 @@ class _Calls(TorchFunctionMode):
             call.apply_defaults()
             self._observe(function, call.arguments)
         return result
+
+
+def _key_of(statistics: Tensor) -> tuple[float, ...]:
+    return tuple(statistics.flatten().tolist())
 
 
 def _moments_of(batch: Tensor, is_per_instance: bool) -> Tensor:

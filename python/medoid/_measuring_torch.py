@@ -95,7 +95,7 @@ class TorchMeasurement:
         values: dict[str, memoryview] = {}
         scarce: list[str] = []
         for names, watches in self._observed_layers().items():
-            if outcome.is_known and any(watch.is_overwritten() for watch in watches):
+            if outcome.is_known and LayerWatch.is_overwritten(watches):
                 continue
             sums = functools.reduce(Sums.plus, (watch.sums() for watch in watches))
             if sums.samples < MIN_SAMPLES:

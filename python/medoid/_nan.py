@@ -10,7 +10,7 @@ from typing import Callable, Iterable, Iterator, Mapping
 import torch
 from torch import nn
 
-from ._torch import is_dtensor
+from ._torch import is_dtensor, with_operators
 
 _LIGHTNING_MODULES = ("lightning.pytorch.core.module", "pytorch_lightning.core.module")
 
@@ -56,7 +56,7 @@ class NanWatch:
             return
         for tensor in _floats_in(output):
             # The maximum is NaN if any value is, and needs no copy of the output.
-            flag = tensor.detach().as_subclass(torch.Tensor).max().isnan()
+            flag = with_operators(tensor.detach().as_subclass(torch.Tensor)).max().isnan()
             earlier = self._found.get(flag.device)
             self._found[flag.device] = flag if earlier is None else flag | earlier
 

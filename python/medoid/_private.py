@@ -17,6 +17,7 @@ from ._model import Role, Use, is_instance
 from ._modules import Module, unwrapped
 from ._optimiser_state import OptimiserState
 from ._private_advice import ClassWeightWatch, idle_dropout_layers
+from ._private_scalers import forbid_unscaling
 from ._records import Reader, Records
 from ._torch import TorchTensor
 from ._trial import Trial
@@ -121,7 +122,9 @@ class PrivateModule(Module):
         _secure.add_noise(clipped.total, privacy["noise"])
         gradient = clipped.total / (privacy["sampling"] * privacy["records"])
         for value, part in zip(gradients.parameters.values(), gradient.split(clipped.sizes)):
-            value.grad = part.view(value.shape).to(value.dtype).to(value.device)
+            # Fused optimisers rely on a gradient with the strides of its parameter, as autograd gives it.
+            value.grad = torch.empty_like(value).copy_(part.view(value.shape).to(value.dtype))
+            forbid_unscaling(value.grad)
 
     def _clipped_sum(self, gradients: Gradients, reader: Reader, privacy: Privacy) -> ClippedSum:
         if not self._is_tried:

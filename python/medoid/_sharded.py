@@ -51,6 +51,7 @@ class ShardedTensor(TorchTensor):
         whole = torch.view_as_complex(whole.clone()) if value.is_complex() else whole
         shard = distribute_tensor(whole, value.device_mesh, value.placements, src_data_rank=None)
         value.to_local().copy_(shard.to_local())
+        torch.clear_autocast_cache()
 
     def store(self, memory: memoryview) -> None:
         self.whole().store(memory)

@@ -15,6 +15,15 @@ def is_dtensor(value: torch.Tensor) -> bool:
     return type(value).__name__ == "DTensor"
 
 
+def is_float8(value: torch.Tensor) -> bool:
+    return value.is_floating_point() and value.element_size() == 1
+
+
+def with_operators(value: torch.Tensor) -> torch.Tensor:
+    """The same numbers in a type that PyTorch can compute with. The types of float8 lack most operators."""
+    return value.bfloat16() if is_float8(value) else value
+
+
 class TorchTensor(Tensor):
     def __init__(self, value: torch.Tensor) -> None:
         value = value.detach()
@@ -34,6 +43,8 @@ class TorchTensor(Tensor):
     def load(self, memory: memoryview) -> None:
         # The CPU converts, here and in `store`, because Apple's GPU has no float64.
         self._value.copy_(self._view(memory).to(self._value.dtype))
+        # Autocast keeps its converted weights until the outermost block ends, which may enclose the script's loop.
+        torch.clear_autocast_cache()
 
     def store(self, memory: memoryview) -> None:
         if self._value.is_meta:
@@ -75,10 +86,10 @@ class TorchTensor(Tensor):
         return str(self._value.dtype), int(sum(sums))
 
     def is_infinite(self) -> bool:
-        return any(piece.isinf().any() for piece in self._split())
+        return any(with_operators(piece).isinf().any() for piece in self._split())
 
     def is_filled_with(self, number: float) -> bool:
-        return all((piece == number).all() for piece in self._split())
+        return all((with_operators(piece) == number).all() for piece in self._split())
 
     def identity(self) -> Hashable:
         value = self._value
