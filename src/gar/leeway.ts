@@ -12,7 +12,7 @@
  * - Cost: one more pass over the parameters.
  * - Bound: in each coordinate, the result is at most four times as large as an honest input (src/agreement/PROOFS.md 15).
  */
-import { type BlockPass, finishPass } from '../util/block-pass.ts'
+import { finishPass } from '../util/block-pass.ts'
 import type { Vector } from '../util/stored-data.ts'
 import { largestSize } from '../util/typed-array.ts'
 import type { AggregateFunction } from './gar.ts'
@@ -21,6 +21,14 @@ import { squaredDistanceInRange } from './kernels/reference-loops.ts'
 import type { Pipeline, ReadyRule } from './pipeline.ts'
 import type { CombinationPass, Plan } from './plan.ts'
 import { runPlan } from './run.ts'
+import {
+  addTerm,
+  dividedPass,
+  type Range,
+  type RangeWork,
+  type Sweep,
+  type Sweeps,
+} from './threads/divided-pass.ts'
 import { combineRange, originsOf, type StoredInputs } from './threads/stored-passes.ts'
 
 /** The coordinates `start` to `end - 1` of a model. */
@@ -85,32 +93,55 @@ export function watchClamp<R extends Rule>(rule: R) {
 }
 
 /** Gives `result` its leeway. Returns by how much that changes each input's squared distance from it. */
-export const leewayPass: BlockPass<ClampedRound & Leeway, Float64Array> = {
-  name: 'leeway',
-  *run({ tables, n, widened = 0, f, result, ...round }) {
-    let changes = new Float64Array(round.origins.length)
-    function* widen(range: Omit<TensorRange, 'name'>, roomOf: (rows: Float32Array[]) => Room) {
-      for (const { from, rows, combined } of combineRange(round, range)) {
-        const block = result.subarray(from, from + combined.length)
-        const distance = (j: number) =>
-          squaredDistanceInRange(rows[j] as Float32Array, block, 0, block.length)
-        changes = changes.map((sum, j) => sum - distance(j))
-        approach(block, combined, roomOf(rows))
-        changes = changes.map((sum, j) => sum + distance(j))
-        yield
-      }
+export const leewayPass = dividedPass(
+  'leeway',
+  function* ({ tables, n, widened = 0, ...round }: ClampedRound & Leeway): Sweeps<Float64Array> {
+    const width = round.origins.length
+    const changes = new Float64Array(width)
+    const widen = (range: Range, room: Widening['room']): Sweep<Widening> => {
+      const onTerm = (term: Float64Array) => addTerm(changes, term)
+      return { work: widenRows, input: { ...round, room }, range, width, onTerm }
     }
-    yield* widen({ start: 0, end: widened }, (rows) => outageRoom(rows, f))
+    yield widen({ start: 0, end: widened }, 'outage')
     for (const table of tables) {
-      let largest = new Float64Array(changes.length)
-      for (const { rows } of combineRange(round, table)) {
-        largest = largest.map((most, j) => Math.max(most, largestSize(rows[j] as Float32Array)))
-        yield
+      let largest = new Float64Array(width)
+      const onTerm = (sizes: Float64Array) => {
+        largest = largest.map((most, j) => Math.max(most, sizes[j] as number))
       }
-      const room = (largest.sort().at(-f - 1) as number) / n
-      yield* widen(table, () => room)
+      yield { work: measureRows, input: round, range: table, width, onTerm }
+      yield widen(table, (largest.sort().at(-round.f - 1) as number) / n)
     }
     return changes
+  },
+)
+
+/** Its terms are each input's largest absolute value in a row. */
+export const measureRows: RangeWork<ClampedRound> = {
+  name: 'measure',
+  *run(round, range, onTerm) {
+    for (const { rows } of combineRange(round, range))
+      yield onTerm(Float64Array.from(rows, (row) => largestSize(row)))
+    return true
+  },
+}
+
+interface Widening extends ClampedRound {
+  readonly room: number | 'outage'
+}
+
+/** Its terms take away each input's squared distance from a row of the result, and add the new one. */
+export const widenRows: RangeWork<Widening> = {
+  name: 'widen',
+  *run({ result, f, room, ...round }, range, onTerm) {
+    for (const { from, rows, combined } of combineRange(round, range)) {
+      const block = result.subarray(from, from + combined.length)
+      const distances = () =>
+        Float64Array.from(rows, (row) => squaredDistanceInRange(row, block, 0, block.length))
+      onTerm(distances().map((squared) => -squared))
+      approach(block, combined, room === 'outage' ? outageRoom(rows, f) : room)
+      yield onTerm(distances())
+    }
+    return true
   },
 }
 

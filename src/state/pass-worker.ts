@@ -1,9 +1,16 @@
-/** The thread that runs the passes over scratch files, one after another. */
+/** A thread that runs passes over scratch files, one after another. */
 
 import { runInNewContext } from 'node:vm'
 import { parentPort } from 'node:worker_threads'
-import { leewayPass } from '../gar/leeway.ts'
-import { combineStoredInto, reduceStored, subtractFrom } from '../gar/threads/stored-passes.ts'
+import { leewayPass, measureRows, widenRows } from '../gar/leeway.ts'
+import { threadPass } from '../gar/threads/divided-pass.ts'
+import {
+  combineRows,
+  combineStoredInto,
+  reduceRows,
+  reduceStored,
+  subtractFrom,
+} from '../gar/threads/stored-passes.ts'
 import { protocolPasses } from '../protocols/protocol-passes.ts'
 import { type BlockPass, finishPass } from '../util/block-pass.ts'
 import { readPlace, writeAt } from '../util/open-file.ts'
@@ -15,6 +22,10 @@ const passes: readonly BlockPass<unknown, unknown>[] = [
   leewayPass,
   reduceStored,
   subtractFrom,
+  threadPass(combineRows),
+  threadPass(measureRows),
+  threadPass(reduceRows),
+  threadPass(widenRows),
 ]
 
 function openReference(value: object) {

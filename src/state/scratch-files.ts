@@ -4,13 +4,14 @@
  * Each file is unlinked as soon as it is open, so its space is freed even if the process is killed. A file has no
  * single owner: the inbox, pulls by other members and a running rule may all use it. It is therefore closed when its
  * object is garbage-collected. Payloads on their way from or to the network go through the thread pool, because a
- * busy disk can hold up a single write for a second. Passes over whole files run on a thread of their own.
+ * busy disk can hold up a single write for a second. Passes over whole files run on threads of their own.
  */
 import { randomUUID } from 'node:crypto'
 import { close, openSync, unlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import { allFiniteBySimd } from '../gar/kernels/block-memory.ts'
 import { type BlockPass, withPauses } from '../util/block-pass.ts'
+import { affordableThreads } from '../util/machine/address-space.ts'
 import { readAt, readAtLater, writeAt, writeAtLater } from '../util/open-file.ts'
 import type { ReservedFile, ScratchFile, ScratchSpace, StoredBytes } from '../util/stored-data.ts'
 import { copyBytes, joinInto } from '../util/typed-array.ts'
@@ -35,12 +36,18 @@ export class ScratchFiles implements ScratchSpace {
   readonly #pending = new Map<Promise<void>, StoredBytes>()
   /** Memory for pieces that wait for the disk. */
   readonly #spare: Uint8Array[] = []
-  #thread: PassThread | undefined
+  /** Each starts with its first pass. */
+  readonly #threads = new Map<number, PassThread>()
+  readonly #threadCount: number
   readonly #collector = new Collector()
   #isClosed = false
 
-  /** @param onFailure called with the error DAEMON_CANNOT_STREAM just before a failed file operation throws */
-  constructor(directory: string, onFailure: (error: Error) => void) {
+  /**
+   * @param onFailure called with the error DAEMON_CANNOT_STREAM just before a failed file operation throws
+   * @param threads how many threads may share one pass
+   */
+  constructor(directory: string, onFailure: (error: Error) => void, threads = 1) {
+    this.#threadCount = Math.min(threads, affordableThreads())
     this.#directory = directory
     this.#onFailure = onFailure
   }
@@ -90,10 +97,27 @@ export class ScratchFiles implements ScratchSpace {
   }
 
   allocate(byteLength: number): SharedArrayBuffer {
-    return this.#collector.allocateShared(byteLength, () => this.#thread?.collectGarbage())
+    return this.#collector.allocateShared(byteLength, () => {
+      for (const thread of this.#threads.values()) thread.collectGarbage()
+    })
   }
 
   async run<Input, Output>(pass: BlockPass<Input, Output>, input: Input): Promise<Output> {
+    if (this.#forOtherThread(input) === undefined) return withPauses(pass.run(input))
+    if (this.#threadCount === 1 || pass.runOnThreads === undefined) return this.#runOnThread(pass, input, 0)
+    return pass.runOnThreads(input, { count: this.#threadCount, run: this.#runOnThread.bind(this) })
+  }
+
+  /** Frees all files. They can no longer be used. */
+  async close(): Promise<void> {
+    this.#isClosed = true
+    await Promise.all(Array.from(this.#threads.values(), (thread) => thread.close()))
+    await Promise.allSettled(this.#pending.keys())
+    await Promise.all([...this.#descriptors].map((descriptor) => this.#free(descriptor)))
+  }
+
+  /** Returns `input` with references in place of its files; undefined if another thread cannot reach all of it. */
+  #forOtherThread(input: unknown): unknown {
     let isShared = true
     const sent = replaceObjects(input, (value): FileReference | undefined => {
       const { byteLength, place } = value as StoredBytes
@@ -105,24 +129,23 @@ export class ScratchFiles implements ScratchSpace {
       if (isVector ? !(value.buffer instanceof SharedArrayBuffer) : 'read' in value) isShared = false
       return undefined
     })
-    if (!isShared) return withPauses(pass.run(input))
-    const thread = this.#attempt(() => this.#thread ?? new PassThread())
-    this.#thread = thread
+    return isShared ? sent : undefined
+  }
+
+  async #runOnThread<Input, Output>(
+    pass: BlockPass<Input, Output>,
+    input: Input,
+    index: number,
+  ): Promise<Output> {
+    const thread = this.#attempt(() => this.#threads.get(index) ?? new PassThread())
+    this.#threads.set(index, thread)
     this.#inUse.add(input)
-    const reply = await thread.run(pass.name, sent)
+    const reply = await thread.run(pass.name, this.#forOtherThread(input))
     this.#inUse.delete(input)
     return this.#attempt(() => {
       if ('failure' in reply) throw new Error(reply.failure)
       return reply.output as Output
     })
-  }
-
-  /** Frees all files. They can no longer be used. */
-  async close(): Promise<void> {
-    this.#isClosed = true
-    if (this.#thread !== undefined) await this.#thread.close()
-    await Promise.allSettled(this.#pending.keys())
-    await Promise.all([...this.#descriptors].map((descriptor) => this.#free(descriptor)))
   }
 
   #register<File extends object>(file: File, descriptor: number): File {

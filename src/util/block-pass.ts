@@ -1,6 +1,6 @@
 /**
  * A pass reads large vectors once, block by block. It is written once, as a generator that yields after each block, and
- * runs in one of three ways: at once, with pauses for the event loop, or on another thread (`ScratchSpace.run`).
+ * runs in one of three ways: at once, with pauses for the event loop, or on other threads (`ScratchSpace.run`).
  */
 import { setImmediate } from 'node:timers/promises'
 import { bytesOf, copyInto } from './typed-array.ts'
@@ -10,6 +10,14 @@ export interface BlockPass<Input, Output> {
   readonly name: string
   /** The input and the output are plain data. The input may also hold files. */
   run(input: Input): Generator<void, Output, void>
+  /** Gives the same output as `run`, and divides the work among the threads. */
+  runOnThreads?(input: Input, threads: PassThreads): Promise<Output>
+}
+
+export interface PassThreads {
+  readonly count: number
+  /** @param thread below `count` */
+  run<Input, Output>(pass: BlockPass<Input, Output>, input: Input, thread: number): Promise<Output>
 }
 
 /** Runs a pass without a pause. */

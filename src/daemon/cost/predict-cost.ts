@@ -4,6 +4,7 @@
  */
 
 import { isLargeModel } from '../../agreement/model-buffers.ts'
+import { threadsFor } from '../../gar/threads/divided-pass.ts'
 import { memberCount } from '../../peer/membership/roster.ts'
 import { stateVectorCount } from '../../protocols/parse-optimiser.ts'
 import { traitsOf } from '../../protocols/traits.ts'
@@ -69,8 +70,12 @@ function predictMemory(swarm: ResolvedSwarm, choice: CostChoice): Need {
   const least = 4 * copy
   const vectors = isStreaming(swarm, choice) ? 0 : memberVectors(swarm).usual
   const copies = trainingCopies(swarm, choice) + ownRuleCopies(swarm)
-  return { least, peak: baseCost.memory.peak + least + copies * copy + vectors }
+  const threads = isStreaming(swarm, choice) ? (threadsFor(swarm.plan.dimension) - 1) * passThreadBytes : 0
+  return { least, peak: baseCost.memory.peak + least + copies * copy + vectors + threads }
 }
+
+/** What each further thread of a rule takes. The base cost includes the first. */
+const passThreadBytes = 20e6
 
 /** A user's function needs all vectors whole, and gets copies of them. A rule whose file is not known counts as such. */
 function ownRuleCopies({ settings, plan }: ResolvedSwarm): number {

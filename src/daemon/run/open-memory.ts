@@ -1,4 +1,5 @@
 /** Decides where a peer keeps the members' vectors, and how their memory is reused. */
+import { availableParallelism } from 'node:os'
 import { isLargeModel } from '../../agreement/model-buffers.ts'
 import type { PayloadMemory } from '../../peer/pull/payload.ts'
 import type { RunOptions } from '../../protocols/protocol.ts'
@@ -40,9 +41,9 @@ export function openMemory(peer: PeerContext, swarm: ResolvedSwarm, memory: Payl
   }
 }
 
-function openScratch({ data, log, fail, cleanup }: PeerContext): ScratchSpace {
+function openScratch({ data, log, fail, cleanup, options }: PeerContext): ScratchSpace {
   log.info('the vectors of members are kept on disk', { directory: data })
-  const scratch = new ScratchFiles(data, fail)
+  const scratch = new ScratchFiles(data, fail, options.rules?.threads ?? availableParallelism())
   cleanup.add(() => scratch.close())
   return scratch
 }

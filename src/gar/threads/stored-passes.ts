@@ -15,6 +15,7 @@ import { referenceKernels } from '../kernels/reference.ts'
 import type { DifferenceKernel, DifferenceKernels, Differences } from '../kernels/simd/difference-kernels.ts'
 import { type CombinationPass, distanceCount, mirrorDistances, type ReductionPass } from '../plan.ts'
 import { toFirstRow } from '../spread.ts'
+import { dividedPass, type OnTerm, type Range, type RangeWork, sumOfSweep } from './divided-pass.ts'
 
 export interface StoredInputs {
   readonly origins: readonly VectorOrigin[]
@@ -32,25 +33,31 @@ export function originsOf(vectors: readonly Vector[]): VectorOrigin[] | undefine
   return origins.every((origin) => origin !== undefined) ? origins : undefined
 }
 
+type ReductionInputs = StoredInputs & { readonly pass: ReductionPass }
+type CombinationInputs = StoredInputs & { readonly pass: CombinationPass; readonly into: Float32Array }
+
 /** Returns the squared distances that `pass` asks for; undefined if an input is not finite. */
-export const reduceStored: BlockPass<
-  StoredInputs & { readonly pass: ReductionPass },
-  Float64Array | undefined
-> = {
+export const reduceStored = dividedPass('reduce', function* (input: ReductionInputs) {
+  const range = { start: 0, end: input.d }
+  const total = yield* sumOfSweep({ work: reduceRows, input, range, width: distanceCount(input.pass) })
+  return total && mirrorDistances(input.pass, total)
+})
+
+export const reduceRows: RangeWork<ReductionInputs> = {
   name: 'reduce',
-  *run({ pass, ...inputs }) {
-    const total = new Float64Array(distanceCount(pass))
+  *run({ pass, ...inputs }, { start, end }, onTerm) {
+    const stripes = { sums: new Float64Array(distanceCount(pass)), onTerm }
     const fused = pass.reduction.kind === 'inner-products' ? fusedKernels(inputs, pass)?.gram : undefined
-    let from = 0
-    for (; fused !== undefined && from + rowLength <= inputs.d; from += rowLength) {
-      if (!fused(readDifferences(inputs, from), total)) return undefined
+    let from = start
+    for (; fused !== undefined && from + rowLength <= end; from += rowLength) {
+      if (!fused(readDifferences(inputs, from), stripes.sums.length, onTerm)) return false
       yield
     }
-    for (; from < inputs.d; from += rowLength) {
-      if (!addDistances(inputs, pass, readRows(inputs, pass, from), total)) return undefined
+    for (; from < end; from += rowLength) {
+      if (!sumStripes(inputs, pass, readRows(inputs, pass, from), stripes)) return false
       yield
     }
-    return mirrorDistances(pass, total)
+    return true
   },
 }
 
@@ -58,32 +65,37 @@ export const reduceStored: BlockPass<
  * Writes the result of the rule to `into`, which may be the vector `start`. Returns the squared distance of each input
  * from the result; undefined if an input or the result is not finite.
  */
-export const combineStoredInto: BlockPass<
-  StoredInputs & { readonly pass: CombinationPass; readonly into: Float32Array },
-  Float64Array | undefined
-> = {
+export const combineStoredInto = dividedPass('combine', (input: CombinationInputs) =>
+  sumOfSweep({ work: combineRows, input, range: { start: 0, end: input.d }, width: input.origins.length }),
+)
+
+export const combineRows: RangeWork<CombinationInputs> = {
   name: 'combine',
-  *run({ pass, into, ...inputs }) {
+  *run({ pass, into, ...inputs }, { start, end }, onTerm) {
     const n = inputs.origins.length
     const reduction = toFirstRow(1 + n)
-    const total = new Float64Array(1 + n)
+    // The first sum is the result's distance from itself.
+    const stripes = {
+      sums: new Float64Array(1 + n),
+      onTerm: (sums: Float64Array) => onTerm(sums.subarray(1)),
+    }
     const fused = fusedSum(inputs, pass)
-    let from = 0
-    for (; fused !== undefined && from + rowLength <= inputs.d; from += rowLength) {
+    let from = start
+    for (; fused !== undefined && from + rowLength <= end; from += rowLength) {
       const differences = readDifferences(inputs, from)
-      if (!fused(differences, total.subarray(1))) return undefined
+      if (!fused(differences, n, onTerm)) return false
       yield copyInto(bytesOf(differences.minuend), bytesOf(into.subarray(from)))
     }
-    for (; from < inputs.d; from += rowLength) {
+    for (; from < end; from += rowLength) {
       const rows = readRows(inputs, pass, from)
-      const result = blockMemory().row(0, Math.min(rowLength, inputs.d - from))
-      if (!kernelsOf(inputs).combine(pass.combination, rows, 0, result.length, result)) return undefined
+      const result = blockMemory().row(0, Math.min(rowLength, end - from))
+      if (!kernelsOf(inputs).combine(pass.combination, rows, 0, result.length, result)) return false
       const vectors = [result, ...rows.vectors.slice(0, n)]
-      if (!addDistances(inputs, { reduction }, { ...rows, vectors, mixes: [], checked: false }, total))
-        return undefined
+      if (!sumStripes(inputs, { reduction }, { ...rows, vectors, mixes: [], checked: false }, stripes))
+        return false
       yield copyInto(bytesOf(result), bytesOf(into.subarray(from)))
     }
-    return total.subarray(1)
+    return true
   },
 }
 
@@ -94,7 +106,7 @@ export const combineStoredInto: BlockPass<
  */
 export function* combineRange(
   { pass, ...inputs }: Pick<StoredInputs, 'origins' | 'start'> & { readonly pass: CombinationPass },
-  { start, end }: { readonly start: number; readonly end: number },
+  { start, end }: Range,
   stride = 1,
 ) {
   for (let from = start; from < end; from += rowLength) {
@@ -154,19 +166,18 @@ function kernelsOf({ kernels }: StoredInputs): Kernels {
   return kernels === 'reference' ? referenceKernels : blockMemory().kernels
 }
 
-/** Adds stripe by stripe, in the order that `Kernels.reduce` prescribes. Returns whether the rows are finite. */
-function addDistances(
+/** Gives the sums of each stripe, in the order that `Kernels.reduce` prescribes. Returns whether the rows are finite. */
+function sumStripes(
   inputs: StoredInputs,
   { reduction }: Pick<ReductionPass, 'reduction'>,
   rows: Rows,
-  total: Float64Array,
+  { sums, onTerm }: { readonly sums: Float64Array; readonly onTerm: OnTerm },
 ): boolean {
   const length = rows.vectors[0]?.length ?? 0
-  const sums = new Float64Array(total.length)
   for (let from = 0; from < length; from += stripeLength) {
     const to = Math.min(from + stripeLength, length)
     if (!kernelsOf(inputs).reduce(reduction, rows, from, to, sums.fill(0))) return false
-    for (let i = 0; i < total.length; i++) total[i] = (total[i] as number) + (sums[i] as number)
+    onTerm(sums)
   }
   return true
 }

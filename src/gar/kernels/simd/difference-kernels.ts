@@ -14,8 +14,10 @@ export interface Differences {
   readonly rows: readonly Float32Array[]
 }
 
-/** Adds its sums to `total`. Returns false if a difference is not finite, which makes its own sum not finite. */
-export type DifferenceKernel = (differences: Differences, total: Float64Array) => boolean
+type OnStripe = (sums: Float64Array) => void
+
+/** Gives the `count` sums of each stripe. Returns false if a difference is not finite, and so its own sum. */
+export type DifferenceKernel = (differences: Differences, count: number, onStripe: OnStripe) => boolean
 
 const blockBytes = 4 * blockLength
 const stripeBytes = 4 * stripeLength
@@ -30,11 +32,11 @@ export class DifferenceKernels {
   }
 
   /** Sums the upper triangle of the Gram matrix. */
-  readonly gram: DifferenceKernel = ({ minuend, rows }, total) => {
+  readonly gram: DifferenceKernel = ({ minuend, rows }, count, onStripe) => {
     const { kernel } = this.#binary
     const table = this.#begin(rows)
     const work = this.#space.take(kernel.gramWorkBytes(rows.length))
-    return this.#sumBlocks(minuend.byteLength, total, (at, sums) =>
+    return this.#sumBlocks(minuend.byteLength, count, onStripe, (at, sums) =>
       kernel.addGramOfDifferences(table, rows.length, minuend.byteOffset, at, work, sums),
     )
   }
@@ -46,12 +48,12 @@ export class DifferenceKernels {
   clampedSum(weights: Float64Array, f: number): DifferenceKernel | undefined {
     const kernel = this.#binary.clampedSum(weights.length)
     if (kernel === undefined) return undefined
-    return ({ minuend, rows }, total) => {
+    return ({ minuend, rows }, count, onStripe) => {
       const table = this.#begin(rows)
       const factors = this.#space.take(weights.byteLength)
       const work = this.#space.take(this.#binary.kernel.gramWorkBytes(rows.length))
       this.#space.setNumbers(factors, weights)
-      return this.#sumBlocks(minuend.byteLength, total, (at, sums) =>
+      return this.#sumBlocks(minuend.byteLength, count, onStripe, (at, sums) =>
         kernel(table, minuend.byteOffset, factors, f, at, work, sums),
       )
     }
@@ -66,15 +68,21 @@ export class DifferenceKernels {
     return table
   }
 
-  /** Adds blocks to stripes and stripes to `total`, as `blockLength` describes. */
-  #sumBlocks(bytes: number, total: Float64Array, addBlock: (at: number, sums: number) => void): boolean {
-    const address = this.#space.take(total.byteLength)
-    const sums = new Float64Array(this.#space.memory.buffer, address, total.length)
+  /** Adds blocks to stripes, as `blockLength` describes. */
+  #sumBlocks(
+    bytes: number,
+    count: number,
+    onStripe: OnStripe,
+    addBlock: (at: number, sums: number) => void,
+  ): boolean {
+    const address = this.#space.take(count * Float64Array.BYTES_PER_ELEMENT)
+    const sums = new Float64Array(this.#space.memory.buffer, address, count)
     for (let stripe = 0; stripe < bytes; stripe += stripeBytes) {
       sums.fill(0)
       for (let at = stripe; at < stripe + stripeBytes; at += blockBytes) addBlock(at, address)
-      for (let i = 0; i < total.length; i++) total[i] = total[i]! + sums[i]!
+      if (!allFinite(sums)) return false
+      onStripe(sums)
     }
-    return allFinite(total)
+    return true
   }
 }

@@ -61,6 +61,7 @@ test('a rule of your own needs memory for all vectors and its copies of them, al
 test('LEARN needs fewer copies of the model where it reuses its vectors', () => {
   const swarm = swarmOf(4, 20e6, 'agreement.protocol=learn', 'agreement.rule=median')
   const peakOf = (choice: CostChoice) => predictCost(swarm, choice).memory.peak
-  assert.equal(peakOf({ stream: true }), 300e6 + 7 * 80e6)
+  // 20 million parameters get four threads.
+  assert.equal(peakOf({ stream: true }), 300e6 + 7 * 80e6 + 3 * 20e6)
   assert.equal(peakOf({ stream: false, attack: {} }) - peakOf({ stream: false }), 3 * 80e6)
 })
