@@ -13,7 +13,7 @@ export interface Page {
 
 export const pages: readonly Page[] = globSync('**/*.md', {
   cwd: root,
-  exclude: ['node_modules/**', 'dist/**', '.git/**'],
+  exclude: ['node_modules/**', 'engines/**', 'dist/**', '.git/**'],
 }).map((path) => ({ path, text: readFileSync(join(root, path), 'utf8') }))
 
 export function pageOf(path: string): Page {

@@ -175,7 +175,7 @@ export const table: readonly Row[] = [
   // These train or search for seconds.
   row('rest', 'unit', sealed, {
     'test/unit/daemon/life-cycle/failing-swarm.test.ts': 15,
-    'test/unit/gar/{kernels/vector-cache,threads/run-on-threads}.test.ts': 15,
+    'test/unit/gar/{kernels/vector-cache,threads/{divided-pass,run-on-threads}}.test.ts': 15,
     'test/unit/model/{engines/tfjs,worker-learner}.test.ts': 15,
     'test/unit/protocols/first-recipes.test.ts': 70,
   }),
@@ -282,6 +282,7 @@ export const table: readonly Row[] = [
   row('manual', 'five-sites', 'test/scenarios/tensorflow/run "$@"', {
     'test/scenarios/tensorflow/five-sites.ts': 120,
   }),
+  row('manual', 'gpu', 'npm run test:gpu', { 'test/scenarios/gpu/check.ts': 1200 }),
   row('manual', 'private-sites', 'test/scenarios/tensorflow/run "$@"', {
     'test/scenarios/tensorflow/private-sites.ts': 600,
   }),

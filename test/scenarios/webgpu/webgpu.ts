@@ -5,6 +5,7 @@
  */
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
+import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { promisify } from 'node:util'
@@ -58,6 +59,16 @@ test('under LEARN, three members on WebGPU learn one model, although a fourth at
     assert.ok(record && record.digest === reports[0]?.record?.digest)
   }
   assert.match(attacker.output, /^attack +forged [1-9]/m)
+})
+
+test('the check of a GPU fails on this driver, and calls its result imitated if that is allowed', async () => {
+  const report = join(await temporaryDirectory(), 'report.json')
+  const check = [join(tests, 'scenarios/gpu/check.ts'), '--report', report, 'doctor-built-in-webgpu']
+  const resultOf = async () => JSON.parse(await readFile(report, 'utf8')).results[0]
+  await assert.rejects(promisify(execFile)(process.execPath, check), { code: 1 })
+  assert.equal((await resultOf()).reason, 'fell back to the CPU: onnxruntime on webgpu')
+  await promisify(execFile)(process.execPath, [...check, '--imitate'])
+  assert.equal((await resultOf()).outcome, 'imitated')
 })
 
 test('frozen weights go to the device once, and trained ones once a round', async () => {
