@@ -29,9 +29,8 @@ export interface KeepOptions {
   /**
    * - `second`: a baseline or an own model, which train without noise.
    * - `trial`: a short start, as by `doctor`.
-   * - `rehearsal`: its files are results too, so they stay in place, and the earlier versions are kept.
    */
-  readonly run: 'second' | 'trial' | 'rehearsal'
+  readonly run: 'second' | 'trial'
   /** The caller's own mark on the folder. */
   readonly turn?: FolderUse | undefined
   readonly warn: Warn
@@ -76,7 +75,7 @@ export async function keepScriptFiles(
       `${folder} is a home directory or is in use by another training, so no private file could be put back`,
       'Let that training end, or give the script a folder of its own',
     )
-  const restores = run !== 'rehearsal' && (isStrict || settings.privacy !== undefined) && !isShared()
+  const restores = (isStrict || settings.privacy !== undefined) && !isShared()
   const backup = await makeBackup(
     data,
     written,

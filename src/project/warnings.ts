@@ -27,7 +27,3 @@ export function changeWarnings(
     )
   return warnings
 }
-
-/** @param setting how the user gives each member a copy */
-export const commonFilesWarning = (project: string, files: readonly string[], setting: string): string =>
-  `These files, or their temporary copies, were written in a folder that all members share: ${namePaths(project, files)}. If several members use one of them as a cache or a checkpoint, a member may have used another's. Then delete it from the project if it is there, and give each member a copy with ${setting}.`

@@ -166,7 +166,7 @@ with open(f"final-{medoid.member}", "a") as file:
 
 @pytest.mark.parametrize("kind", ["plain", "private"])
 def test_a_script_that_validates_gets_an_own_model_and_its_last_lines_see_only_the_swarms(tmp_path, kind, preloaded):
-    (tmp_path / "train.py").write_text(OWN)
+    (tmp_path / "train.py").write_text(OWN.replace('f"final-', f'f"{tmp_path}/final-'))
     size = ["--private", "--set=n=1"] if kind == "private" else ["--set=n=2"]
     medoid(tmp_path, "init", "swarm.yaml", *size, "--set=f=0", "--set=training.steps=8")
     options = [f"--trainer='{preloaded.torch()}' train.py {kind}", "--no-page", "--report=report.json"]

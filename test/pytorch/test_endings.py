@@ -69,7 +69,7 @@ def test_a_script_that_loads_another_model_after_its_loop_gets_no_plain_done(tmp
 
 
 OWN_WAY = """
-import medoid, numpy
+import sys, medoid, numpy
 random = numpy.random.default_rng(medoid.member)
 x, truth = random.normal(size=(64, 50)), random.normal(size=50)
 model = {"w": numpy.random.normal(size=50)}
@@ -80,7 +80,7 @@ while swarm.receive():
         model["w"][:] = own
     model["w"] -= 0.1 * x.T @ (x @ (model["w"] - truth)) / len(x)
     own = model["w"].copy()
-    with open(f"log-{medoid.member}", "a") as file:
+    with open(f"{sys.argv[1]}/log-{medoid.member}", "a") as file:
         print(medoid.phase, file=file)
     swarm.send()
 assert medoid.member == 2, "no room for the file"
@@ -90,7 +90,7 @@ assert medoid.member == 2, "no room for the file"
 def test_a_rehearsal_names_a_member_that_trains_alone_and_runs_no_script_twice_unasked(tmp_path):
     (tmp_path / "train.py").write_text(OWN_WAY)
     medoid(tmp_path, "init", "swarm.yaml", "--set=n=2", "--set=f=0", "--set=training.steps=6")
-    options = [f"--trainer='{sys.executable}' train.py", "--no-page", "--report=report.json"]
+    options = [f"--trainer='{sys.executable}' train.py '{tmp_path}'", "--no-page", "--report=report.json"]
     done = medoid(tmp_path, "rehearse", "--swarm=swarm.yaml", *options)
     assert done.returncode != 0 and "MODEL_TRAINER_BAD_END" in done.stderr and "diverged" not in done.stdout, done
     peers = json.loads((tmp_path / "report.json").read_text())["peers"]

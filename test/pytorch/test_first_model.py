@@ -9,9 +9,10 @@ from test_daemons import medoid
 from torch import nn
 
 SCRIPT = """
-import json, medoid, os, torch
+import json, medoid, os, sys, torch
 from torch import nn
 
+os.chdir(sys.argv[1])
 model = nn.Sequential(nn.Linear(2, 2), nn.BatchNorm1d(2))
 optimizer = torch.optim.SGD(model.parameters(), 0.1)
 
@@ -38,7 +39,7 @@ def test_all_scripts_start_from_one_model_also_for_the_verdict(tmp_path, weights
     state = nn.Sequential(nn.Linear(2, 2), nn.BatchNorm1d(2)).to(torch.bfloat16).state_dict()
     save_file(state, tmp_path / "w.safetensors")
     medoid(tmp_path, "init", "s.yaml", "--set=n=2", "--set=f=0", "--set=training.steps=2", f"--set=weights={weights}")
-    options = [f"--trainer='{preloaded.torch()}' train.py", "--no-page", "--baseline"]
+    options = [f"--trainer='{preloaded.torch()}' train.py '{tmp_path}'", "--no-page", "--baseline"]
     done = medoid(tmp_path, "rehearse", "--swarm=s.yaml", *options)
     assert done.returncode == 0 and "no verdict" not in done.stdout, done
 

@@ -27,6 +27,8 @@ export interface LocalSwarmOptions {
   readonly members: readonly RehearsalMember[]
   /** Returns a member's options of `medoid up`. */
   readonly optionsOf: (member: RehearsalMember) => readonly string[]
+  /** Absent without a script. */
+  readonly folderOf?: ((member: RehearsalMember) => string) | undefined
   readonly threads: number
   readonly screen: Screen
   readonly neverPauses?: boolean | undefined
@@ -120,7 +122,7 @@ export class LocalSwarm implements AsyncDisposable {
   }
 
   async #start(member: RehearsalMember, origin: readonly string[]): Promise<void> {
-    const { members, optionsOf, threads, neverPauses } = this.#options
+    const { members, optionsOf, folderOf, threads, neverPauses } = this.#options
     const colluders = members.flatMap(({ peer, attack }) => (attack === undefined ? [] : [peer]))
     const started = await startMember(member, {
       options: [
@@ -128,6 +130,7 @@ export class LocalSwarm implements AsyncDisposable {
         ...optionsOf(member),
         ...(member.attack === undefined ? [] : ['--colluders', colluders.join()]),
       ],
+      folder: folderOf?.(member),
       threads,
       neverPauses,
       members: members.length,

@@ -1,21 +1,23 @@
-/** The folders in which the scripts of a rehearsal work. */
-import { statsOf } from '../../project/find-changes.ts'
+/** The copies of the project in which the scripts of a rehearsal work. */
 import { realPlaceOf } from '../../project/paths.ts'
-import type { Workdir } from '../../settings/workdir.ts'
-import { modelPath } from '../../state/state-directory.ts'
-import { openScriptFolders, rehearsalWords } from '../shared/script-folders.ts'
+import { openScriptFolders, openSnapshot } from '../shared/script-folders.ts'
 import type { RehearsalMember } from './members.ts'
 
 export interface MemberFolders extends AsyncDisposable {
+  readonly folderOf: (member: RehearsalMember) => string
   /** Returns the command that starts the member's script in its folder. */
   readonly commandOf: (member: RehearsalMember) => string
-  /** Names the files that members had in common during their training. */
-  warnOfCommonFiles(): Promise<void>
 }
 
-export interface MemberFolderOptions {
+/** The project as it was at the start of a rehearsal. */
+export interface RehearsedProject extends AsyncDisposable {
+  /** Gives each of the members a new copy. @throws COMMAND_NOT_WRITTEN */
+  copyFor(members: readonly RehearsalMember[]): Promise<MemberFolders>
+}
+
+export interface ProjectOptions {
   readonly command: string
-  readonly workdir: Workdir
+  readonly memberCount: number
   /** Also that of a site which a stress test leaves out. */
   readonly datasets: readonly string[]
   /** The files and folders to which medoid itself writes. */
@@ -25,28 +27,35 @@ export interface MemberFolderOptions {
 }
 
 /** The disposal names the user's files that have changed despite the copies. @throws COMMAND_NOT_WRITTEN */
-export async function openMemberFolders(
-  members: readonly RehearsalMember[],
-  { own, ...options }: MemberFolderOptions,
-): Promise<MemberFolders> {
-  const { command, workdir, print } = options
+export async function openRehearsedProject({
+  own,
+  memberCount,
+  ...given
+}: ProjectOptions): Promise<RehearsedProject> {
+  const { command, print } = given
   const ownPaths = own.map(realPlaceOf)
-  const isOwn = (path: string) => ownPaths.includes(path)
-  const folders = await openScriptFolders('.', { ...options, members, isOwn, words: rehearsalWords })
-  const warn = (warnings: readonly string[]) => {
-    for (const warning of warnings) print(`warning: ${warning}`)
-  }
+  const options = { ...given, dataOption: '--dataset', isOwn: (path: string) => ownPaths.includes(path) }
+  // A member's baseline gets a new copy, which lacks the checkpoints of the swarm's run.
+  const copies = { copies: 2 * memberCount, copiesAtOnce: memberCount }
+  const snapshot = await openSnapshot('.', { ...options, ...copies, commands: [command] })
 
   return {
-    commandOf: ({ number }) => (workdir === 'original' ? command : folders.commandOf(number, command)),
-    async warnOfCommonFiles() {
-      // A daemon saves the final model before its script leaves the loop.
-      const savedAt = members.flatMap(({ data }) => statsOf(modelPath(data))?.mtimeMs ?? [])
-      warn(await folders.checkCommonFiles(Math.min(...savedAt)))
+    async copyFor(members) {
+      const numbers = members.map(({ number }) => number)
+      const folders = await openScriptFolders('.', {
+        ...options,
+        members: numbers,
+        snapshot: snapshot.source,
+      })
+      return {
+        ...folders,
+        folderOf: ({ number }) => folders.folderOf(number),
+        commandOf: ({ number }) => folders.commandOf(number, command),
+      }
     },
     async [Symbol.asyncDispose]() {
-      await using _folders = folders
-      warn(await folders.checkOriginals())
+      await using _snapshot = snapshot
+      for (const warning of await snapshot.checkOriginals()) print(`warning: ${warning}`)
     },
   }
 }

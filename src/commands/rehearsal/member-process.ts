@@ -41,6 +41,8 @@ export interface StartMemberOptions {
   readonly members: number
   /** The variables that give the member its share of the GPUs. */
   readonly gpuVariables: NodeJS.ProcessEnv
+  /** The copy of the project in which the member's script works. */
+  readonly folder: string | undefined
   readonly neverPauses?: boolean | undefined
   /** Undefined if nobody attacks. */
   readonly attacks: RehearsedAttacks | undefined
@@ -56,7 +58,17 @@ export interface StartMemberOptions {
  */
 export async function startMember(
   member: RehearsalMember,
-  { options, threads, members, gpuVariables, neverPauses, attacks, onHeard, onLine }: StartMemberOptions,
+  {
+    options,
+    threads,
+    members,
+    gpuVariables,
+    folder,
+    neverPauses,
+    attacks,
+    onHeard,
+    onLine,
+  }: StartMemberOptions,
 ): Promise<MemberProcess> {
   const { data, dataset, ledger, attack, number, name } = member
   const child = spawn(
@@ -92,6 +104,7 @@ export async function startMember(
         MEDOID_NAME: name,
         MEDOID_REHEARSAL: '1',
         MEDOID_REHEARSAL_MEMBERS: `${members}`,
+        MEDOID_REHEARSAL_FOLDER: folder,
         MEDOID_REHEARSAL_FIRST: member.firstSenders?.join() || undefined,
         MEDOID_REHEARSAL_ATTACKS: attacks && JSON.stringify(attacks),
         MEDOID_REHEARSAL_NO_PAUSE: neverPauses ? '1' : undefined,

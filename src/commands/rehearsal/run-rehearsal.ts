@@ -1,22 +1,18 @@
 /** Runs a whole swarm on this machine, with a process of `medoid up` for each member. */
 
-import { globSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
 import { availableParallelism } from 'node:os'
 import { dirname, join } from 'node:path'
 import { takesFirstVectors } from '../../attack/attackers-first.ts'
 import { parseAttack, requireOwnSamples } from '../../attack/parse-attack.ts'
 import { verdictError } from '../../baseline/errors.ts'
-import type { Warn } from '../../baseline/file-backup.ts'
 import { asksForBaseline, idleOptions, trains } from '../../baseline/idle-options.ts'
 import { canTrainAlone, type Outcome, showOutcome } from '../../baseline/outcome.ts'
 import { ownPath } from '../../baseline/personalised-model.ts'
-import { keepScriptFiles } from '../../baseline/script-files.ts'
 import { requireGuarantee } from '../../daemon/start/check-settings.ts'
 import type { Poison } from '../../data/sampling/poison.ts'
 import type { BackendChoice } from '../../model/learner-options.ts'
 import { isScriptPath, readScriptFile } from '../../settings/script-file.ts'
-import type { Workdir } from '../../settings/workdir.ts'
 import type { DaemonStatus } from '../../status/status.ts'
 import { checkPrivateSwarm } from '../../swarm-file/private-swarm.ts'
 import { formatSwarmFile } from '../../swarm-file/swarm-file.ts'
@@ -35,7 +31,7 @@ import { glossaryLines, learnGlossary } from './glossary.ts'
 import { describeRules } from './idle-values.ts'
 import { labelSkewAdvice, needsBalancedLoss } from './label-skew.ts'
 import { LocalSwarm } from './local-swarm.ts'
-import { type MemberFolders, openMemberFolders } from './member-folders.ts'
+import { openRehearsedProject, type RehearsedProject } from './member-folders.ts'
 import {
   createMembers,
   listedSizeLines,
@@ -71,8 +67,6 @@ export interface Rehearsal extends RehearsalFlags, MemberChoices {
   readonly kind: 'demo' | 'rehearsal'
   /** The command that starts the user's training script. */
   readonly trainer?: string
-  /** Where the scripts work. @default in the working directory */
-  readonly workdir?: Workdir
   /** How long to wait for an answer of the script, in seconds. */
   readonly trainerTimeout?: number
   readonly minCount?: number
@@ -115,7 +109,7 @@ export async function runRehearsal(
   rehearsal: Rehearsal,
   context: RehearsalContext,
 ): Promise<RehearsalReport> {
-  const { kind, swarm, attacks, trainer, datasets, workdir = 'original', out, testOut } = rehearsal
+  const { kind, swarm, attacks, trainer, datasets, out, testOut } = rehearsal
   const { screen, signal, printOnFiles = (line) => screen.print(line) } = context
   checkPrivateSwarm(swarm)
   requireGuarantee(swarm, rehearsal.outsideProof ?? false)
@@ -123,20 +117,15 @@ export async function runRehearsal(
   await checkOutputFile(rehearsal.report)
   const { path: root, remove } = await makeTemporaryDirectory(`medoid-${kind}-`)
   try {
-    const warn: Warn = ({ message }) => screen.print(`warning: ${message}`)
-    const protection = { settings: swarm.settings, run: 'rehearsal', warn } as const
-    await using _kept =
-      trainer === undefined
-        ? undefined
-        : await keepScriptFiles({ folder: process.cwd(), data: root }, protection)
     const members = await createMembers(root, rehearsal)
     const own = [root, out, testOut, rehearsal.report].filter((path) => path !== undefined)
-    await using folders =
+    const memberCount = members.length
+    await using project =
       trainer === undefined
         ? undefined
-        : await openMemberFolders(members, {
+        : await openRehearsedProject({
             command: trainer,
-            workdir,
+            memberCount,
             datasets,
             own,
             print: printOnFiles,
@@ -160,7 +149,7 @@ export async function runRehearsal(
       ...context,
       members,
       swarmFile,
-      folders,
+      project,
     }).finally(async () => {
       // Members also save their models when they are stopped.
       if (out !== undefined) for (const member of members) kept.push(await keepModel(member, out))
@@ -188,9 +177,7 @@ export async function runRehearsal(
     signal.throwIfAborted()
     return report
   } finally {
-    // A warning has pointed the user to these copies.
-    const hasCopies = globSync('*/{overwritten,medoid-second-run,medoid-backup}-*', { cwd: root }).length > 0
-    if (rehearsal.keep || hasCopies) screen.print(`kept: ${root}`)
+    if (rehearsal.keep) screen.print(`kept: ${root}`)
     else await remove()
   }
 }
@@ -223,13 +210,14 @@ export async function poisonsOf({ attacks, trainer }: Rehearsal): Promise<Poison
 interface Members extends RehearsalContext {
   readonly members: readonly RehearsalMember[]
   readonly swarmFile: string
-  readonly folders: MemberFolders | undefined
+  readonly project: RehearsedProject | undefined
 }
 
 async function runMembers(
   rehearsal: Rehearsal,
-  { members, swarmFile, folders, screen, signal }: Members,
+  { members, swarmFile, project, screen, signal }: Members,
 ): Promise<Pick<EndedRun, 'endings' | 'seconds' | 'splits' | 'verdicts'>> {
+  await using folders = await project?.copyFor(members)
   const startedAt = performance.now()
   const { threads = Math.max(1, Math.floor(availableParallelism() / members.length)) } = rehearsal
   const { neverPauses } = rehearsal
@@ -243,7 +231,15 @@ async function runMembers(
   // The options concern the members that train.
   const onStatus = (status: DaemonStatus) =>
     (trains(status) ? idleOptions(outcomeFlags, status) : []).forEach(warnOnce)
-  await using swarm = new LocalSwarm({ members, optionsOf, threads, screen, neverPauses, onStatus })
+  await using swarm = new LocalSwarm({
+    members,
+    optionsOf,
+    folderOf: folders?.folderOf,
+    threads,
+    screen,
+    neverPauses,
+    onStatus,
+  })
   const { seed, config } = rehearsal.swarm.settings
   swarm.source.addNotes({ settings: { seed, config } })
   const directory = join(stateRoot, rehearsal.kind)
@@ -256,21 +252,19 @@ async function runMembers(
   })
   const seconds = (performance.now() - startedAt) / 1000
   const { splits } = swarm
-  await folders?.warnOfCommonFiles()
+  // The baselines need the room.
+  await folders?.[Symbol.asyncDispose]()
   const baseline = asksForBaseline(outcomeFlags)
   const { own = true, trainer: command, trainerTimeout, backend } = rehearsal
   const { personalise: onlyFineTunes = false } = rehearsal
-  // A second run of a script may overwrite its files, so the script or its user must ask for that.
+  // A second run of a script may take long, so the script or its user must ask for that.
   const isDefault = command === undefined || endings.some(({ validates }) => validates)
   const isAsked = onlyFineTunes ? isDefault : (baseline ?? isDefault)
   if (onlyFineTunes && !isAsked) warnOnce(verdictError({ code: 'COMMAND_NO_VALIDATION' }))
   else if (baseline === undefined && !isAsked && endings.some((ending) => canTrainAlone(ending, own)))
     warn('To compare with training alone, add --baseline. It runs each script a second time.')
   if (!isAsked) return { endings, seconds, splits, verdicts: undefined }
-  const script = folders && {
-    commandOf: folders.commandOf,
-    timeoutMs: trainerTimeout && trainerTimeout * 1000,
-  }
+  const script = project && { project, timeoutMs: trainerTimeout && trainerTimeout * 1000 }
   const verdicts = await findVerdicts(members, endings, {
     own,
     onlyFineTunes,

@@ -1,7 +1,6 @@
 /** Compares each member of a rehearsal with itself alone, and gives it a model of its own. */
 import { availableParallelism } from 'node:os'
 import { verdictError } from '../../baseline/errors.ts'
-import type { Warn } from '../../baseline/file-backup.ts'
 import type { LoneScriptOptions } from '../../baseline/lone-script.ts'
 import {
   canFineTune,
@@ -11,17 +10,15 @@ import {
   type Outcome,
   type OutcomeOptions,
 } from '../../baseline/outcome.ts'
-import type { KeptFiles } from '../../baseline/script-files.ts'
-import { withResultsProtected } from '../../baseline/second-run.ts'
 import { reasonOf } from '../../util/coded-error.ts'
 import { shareGpus } from './gpu-sharing.ts'
-import type { MemberFolders } from './member-folders.ts'
+import type { RehearsedProject } from './member-folders.ts'
 import { sharedEnvironment } from './member-process.ts'
 import type { RehearsalMember } from './members.ts'
 import type { FinalStatus } from './report.ts'
 
 export interface VerdictsOptions extends Omit<OutcomeOptions, 'script'> {
-  readonly script: (Pick<LoneScriptOptions, 'timeoutMs'> & Pick<MemberFolders, 'commandOf'>) | undefined
+  readonly script: (Pick<LoneScriptOptions, 'timeoutMs'> & { readonly project: RehearsedProject }) | undefined
   /** Whether members only make personalised models, as under `--personalise`. */
   readonly onlyFineTunes: boolean
   readonly print: (line: string) => void
@@ -59,7 +56,7 @@ export async function findVerdicts(
   const outcomes = new Map<RehearsalMember, Outcome>()
   const threads = Math.max(1, Math.floor(availableParallelism() / waiting.length))
   const gpuVariablesOf = shareGpus(members.length)
-  const work = async (kept?: KeptFiles) => {
+  const work = async () => {
     for (let next = waiting.shift(); next !== undefined && !options.signal.aborted; next = waiting.shift()) {
       const { member, ending } = next
       const identity = { member: member.number, name: member.name }
@@ -67,11 +64,11 @@ export async function findVerdicts(
       try {
         if (onlyFineTunes && script && !ending.validates)
           throw verdictError({ code: 'COMMAND_NO_VALIDATION' })
-        const own = script && {
-          command: script.commandOf(member),
-          timeoutMs: script.timeoutMs,
+        await using folders = await script?.project.copyFor([member])
+        const own = folders && {
+          command: folders.commandOf(member),
+          timeoutMs: script?.timeoutMs,
           identity,
-          kept,
           onWarning: ({ message }: Error) => onWarning(message),
           environment: { ...(await sharedEnvironment(threads)), ...gpuVariablesOf(member.number) },
         }
@@ -81,18 +78,6 @@ export async function findVerdicts(
       }
     }
   }
-  const workAll = (kept?: KeptFiles) =>
-    Promise.all(Array.from({ length: availableParallelism() }, () => work(kept)))
-  const [founder] = members
-  if (script === undefined || founder === undefined || waiting.length === 0) await workAll()
-  else {
-    // All scripts share the working directory, and the founder's has started first. So one backup serves all.
-    const warn: Warn = ({ message }) => print(`warning: ${message}`)
-    await withResultsProtected(
-      { folder: process.cwd(), data: founder.data, datasets: members.map(({ dataset }) => dataset) },
-      { mayDropNoise: true, say: print, warn, signal: options.signal },
-      workAll,
-    ).catch((error) => print(`warning: ${reasonOf(error)}`))
-  }
+  await Promise.all(Array.from({ length: availableParallelism() }, work))
   return outcomes
 }

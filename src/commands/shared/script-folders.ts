@@ -1,40 +1,24 @@
 /** Opens the folders of the scripts that a simulation, rehearsal or stress test starts. */
 import { NoRoomForCopy } from '../../project/copy-entries.ts'
-import { type FolderOptions, type RunFolders, workInCopies, workInPlace } from '../../project/run-folders.ts'
+import { type RunFolders, workInCopies } from '../../project/run-folders.ts'
 import { type CopySource, type Snapshot, type SnapshotOptions, takeSnapshot } from '../../project/snapshot.ts'
-import { copiesOfRun, type Workdir } from '../../settings/workdir.ts'
 import { Cleanup } from '../../util/cleanup.ts'
 import { formatBytes } from '../../util/format.ts'
 import { commandError } from './errors.ts'
 
-/** How a command's user names data, and chooses a `Workdir`. */
-export interface FolderWords {
-  readonly dataOption: string
-  readonly choose: (workdir: Workdir) => string
-}
+/** How a scenario names data. */
+export const scenarioDataOption = 'task.data or task.datasets'
 
-export const scenarioWords: FolderWords = {
-  dataOption: 'task.data or task.datasets',
-  choose: (workdir) => `workdir: ${workdir}`,
-}
-
-export const rehearsalWords: FolderWords = {
-  dataOption: '--dataset',
-  choose: (workdir) => `--workdir ${workdir}`,
-}
-
-export interface ScriptFolders extends AsyncDisposable, Omit<RunFolders, 'checkCommonFiles'> {
-  /** Returns warnings on the files that members had in common. @param untilMs the end of the training */
-  checkCommonFiles(untilMs?: number): Promise<string[]>
+export interface ScriptFolders extends RunFolders {
   /** Returns warnings on the user's files that have changed; none if the caller has passed a snapshot. */
   checkOriginals(): Promise<string[]>
 }
 
-export interface ScriptFolderOptions extends FolderOptions, Pick<SnapshotOptions, 'datasets' | 'print'> {
+export interface ScriptFolderOptions extends Omit<SnapshotOptions, 'commands' | 'copies' | 'copiesAtOnce'> {
   readonly command: string
-  readonly workdir: Workdir
-  readonly words: FolderWords
-  /** The snapshot of a sweep. @default a new one of the directory */
+  /** The members' numbers. */
+  readonly members: readonly number[]
+  /** A snapshot that serves several runs. @default a new one of the directory */
   readonly snapshot?: CopySource | undefined
 }
 
@@ -43,44 +27,35 @@ export async function openScriptFolders(
   directory: string,
   options: ScriptFolderOptions,
 ): Promise<ScriptFolders> {
-  const { command, workdir, words, members } = options
+  const { command, members, dataOption, signal } = options
   await using cleanup = new Cleanup()
   let own: Snapshot | undefined
-  let folders: RunFolders
-
-  if (workdir === 'original') folders = await workInPlace(directory, options)
-  else {
-    let source = options.snapshot
-    if (source === undefined) {
-      const copies = copiesOfRun(workdir, members.length)
-      own = cleanup.use(await openSnapshot(directory, { ...options, commands: [command], copies }))
-      source = own.source
-    }
-    folders = await workInCopies(source, workdir === 'member-copies', options).catch(explainNoRoom(words))
+  let source = options.snapshot
+  if (source === undefined) {
+    own = cleanup.use(
+      await openSnapshot(directory, { ...options, commands: [command], copies: members.length }),
+    )
+    source = own.source
   }
-  cleanup.use(folders)
+  const folders = cleanup.use(await workInCopies(source, members, signal).catch(explainNoRoom(dataOption)))
 
   const opened = cleanup.move()
   return {
     ...folders,
-    checkCommonFiles: (untilMs) => folders.checkCommonFiles(words.choose('member-copies'), untilMs),
     checkOriginals: async () => (await own?.checkOriginals()) ?? [],
     [Symbol.asyncDispose]: () => opened.run(),
   }
 }
 
 /** @throws COMMAND_NOT_WRITTEN if the disk has no room */
-export function openSnapshot(
-  directory: string,
-  { words, ...options }: Omit<SnapshotOptions, 'dataOption'> & { readonly words: FolderWords },
-): Promise<Snapshot> {
-  return takeSnapshot(directory, { ...options, dataOption: words.dataOption }).catch(explainNoRoom(words))
+export function openSnapshot(directory: string, options: SnapshotOptions): Promise<Snapshot> {
+  return takeSnapshot(directory, options).catch(explainNoRoom(options.dataOption))
 }
 
-function explainNoRoom({ dataOption, choose }: FolderWords): (error: unknown) => never {
+function explainNoRoom(dataOption: string): (error: unknown) => never {
   return (cause) => {
     if (!(cause instanceof NoRoomForCopy)) throw cause
-    const remedy = `Name large data in ${dataOption}, set TMPDIR, or copy nothing with ${choose('original')}`
+    const remedy = `Name large data in ${dataOption}, move them out of this directory, or set TMPDIR to a larger disk`
     const reason = `a copy of the working directory needs ${formatBytes(cause.bytes)}. ${remedy}`
     throw commandError({ code: 'COMMAND_NOT_WRITTEN', file: cause.folder, reason }, { cause })
   }

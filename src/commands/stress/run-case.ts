@@ -64,7 +64,6 @@ export async function runStressCase(
     leftOut: one.behaviour === 'left-out' ? attacker : undefined,
     ruleFile: one.method === 'FedAvg' ? undefined : setup.ruleFile,
     ...(setup.trainer !== undefined && { trainer: withSameParts(setup) }),
-    workdir: setup.workdir ?? 'copy',
     testOut: setup.out,
   }
   const logged = new LoggedScreen(join(out, logName), screen)

@@ -136,7 +136,6 @@ async function inputsOf(setup: StressSetup, attacks: readonly string[]): Promise
     '--trainer': trainer,
     '--dataset': datasets,
     '--backend': backend,
-    '--workdir': setup.workdir ?? 'copy',
     ...(membership.sizes && { 'the order of membership.sizes': Object.values(membership.sizes) }),
   }
   const attackFiles = attacks.filter(isScriptPath).map((text) => text.replace(/:\w+=.*/, ''))

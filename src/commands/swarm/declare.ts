@@ -2,7 +2,6 @@
 
 import { Argument, type Command, InvalidArgumentError, Option } from 'commander'
 import { exampleTrainer } from '../../model/trainer/script-language.ts'
-import { workdirs } from '../../settings/workdir.ts'
 import { logFormats, logLevels } from '../../util/log.ts'
 import { founderDirectory, learnRules, modelChoices, studyDirectory } from '../shared/choices.ts'
 import {
@@ -511,12 +510,6 @@ export function declareRehearse(program: Command, { screen, signal, setGraceMs }
       )
       .addOption(trainingOptions().trainer)
       .addOption(trainingOptions().trainerTimeout)
-      .addOption(
-        new Option(
-          '--workdir <where>',
-          'where the scripts work: in one temporary copy of this directory, in a copy for each member, or here (default: original, or copy with --stress)',
-        ).choices(workdirs),
-      )
       .addOption(minCountOption())
       .option(
         '--attack <attacks>',

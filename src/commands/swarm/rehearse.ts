@@ -31,7 +31,6 @@ export interface RehearseFlags
     Pick<
       Rehearsal,
       | 'trainer'
-      | 'workdir'
       | 'trainerTimeout'
       | 'minCount'
       | 'outsideProof'
@@ -90,8 +89,6 @@ async function prepare(flags: RehearseFlags, context: RehearsalContext): Promise
   readMetricOption(flags)
   if (flags.threads === 0)
     throw commandError({ code: 'COMMAND_BAD_OPTION', option: '--threads', value: '0', allowed: 'at least 1' })
-  if (flags.workdir !== undefined && flags.trainer === undefined)
-    context.screen.print('--workdir has no effect without --trainer')
   const ownRule = ruleFile === undefined ? undefined : await readOwnRule(ruleFile)
   const override = (written: object) => applyAssignments(flags.set ?? [], written)
   const swarm = withOwnRule(await readSwarmFile(flags.swarm, undefined, override), ownRule)

@@ -210,13 +210,16 @@ async function start(
   return trainer
 }
 
+/** A rehearsal's command changes to the member's copy of the project. */
+const scriptFolder = (): string => process.env.MEDOID_REHEARSAL_FOLDER ?? '.'
+
 /** The folders outside its state directory in which a script is likely to save. */
 export const scriptFolders = (dataset: string | undefined): string[] =>
-  dataset === undefined ? ['.'] : ['.', dataset]
+  dataset === undefined ? [scriptFolder()] : [scriptFolder(), dataset]
 
 /** In a working directory that several members share, only the member's name shows whose file a path is. */
 export function ownFilesAmong(paths: string[], name: string, folderUse?: FolderUse): string[] {
-  const isShared = isFolderUsed(process.cwd(), 'swarm', folderUse)
+  const isShared = isFolderUsed(scriptFolder(), 'swarm', folderUse)
   return isShared ? paths.filter((path) => relative('.', path).includes(name)) : paths
 }
 

@@ -23,7 +23,7 @@ import { simulationOptions } from './simulation-options.ts'
 
 /** Options for arms with a `trainer`. */
 export interface SimulatedScriptOptions {
-  /** The scripts work in this directory, or in copies of it, as `workdir` says. @default the working directory */
+  /** The scripts work in copies of this directory. @default the working directory */
   readonly directory?: string | undefined
   /** The folder in which those copies are made. @default the system's temporary folder */
   readonly scratch?: string | undefined

@@ -14,7 +14,6 @@ import { lookupTablesSchema } from '../../settings/lookup-tables.ts'
 import { aboutPrivacy, privacySettings } from '../../settings/privacy.ts'
 import { alphaSetting, evaluationSchema, modelSetting } from '../../settings/task.ts'
 import { trainingSettings } from '../../settings/training.ts'
-import { workdirs } from '../../settings/workdir.ts'
 import {
   choiceSetting,
   describeAllowed,
@@ -262,10 +261,6 @@ export const armSchema = z.strictObject({
   trainer: setting(
     'Instead of model: the command of a training script, such as node train.ts. Each member runs it, and gets its entry of task.datasets, or a path in task.data, as medoid.dataset.',
     textSetting('a shell command in one line', /^(?=\S)\P{C}{1,4096}$/u).optional(),
-  ),
-  workdir: setting(
-    'Where the scripts work. copy, if this setting is absent: each run has a temporary copy of the working directory. member-copies: each member has one. original: in the directory itself.',
-    choiceSetting(...workdirs).optional(),
   ),
   config: setting(
     'Values for the script, such as {lr: 0.1}. A list is a sweep, so write a value that is itself a list as [[64, 32]].',

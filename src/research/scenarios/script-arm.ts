@@ -75,7 +75,7 @@ export const scriptArmEffects: readonly Effect<ArmSettings>[] = [
         : undefined,
   },
   {
-    paths: ['config', 'workdir', 'training.scriptMomentum'],
+    paths: ['config', 'training.scriptMomentum'],
     whyNone: ({ settings }) => (settings.trainer === undefined ? 'that needs a trainer' : undefined),
   },
 ]

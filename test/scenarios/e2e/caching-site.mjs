@@ -1,7 +1,11 @@
 // Keeps its prepared data in the file `config.cache`, and saves a model at its end. The metric `own` is 1 if that cache
 // has this member's data.
-import { linkSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, linkSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import * as medoid from '../../../src/client.ts'
+
+if (medoid.config.get('refusesModel', false) && existsSync('model')) throw new Error('it would resume')
+if (medoid.config.get('scales', false))
+  await medoid.commonStatistics(Array.from({ length: 20 }, (_, i) => [i]))
 
 const rows = readFileSync(`${medoid.dataset}/rows`, 'utf8')
 const cache = medoid.config.get('cache', 'prepared').replace('DATA', medoid.dataset)

@@ -28,24 +28,17 @@ async function makeProject(fields: object = {}) {
   return { directory, at, simulate }
 }
 
-test('a simulation names the cache that members share, and member-copies gives each its own', async () => {
-  const { at, simulate } = await makeProject({ workdir: ['copy', 'member-copies'] })
+test('each simulated member has a cache of its own, and none writes into the project', async () => {
+  const { at, simulate } = await makeProject()
 
-  const output = await simulate().succeeds()
+  assert.doesNotMatch(await simulate().succeeds(), /have changed/)
 
-  assert.match(output, /warning: arm 1: .* all members share: prepared\. .*workdir: member-copies/)
-  assert.doesNotMatch(output, /arms? (?:1, )?2: |have changed/)
   const lines = [...(await readJournal(at('out/runs.jsonl'))).values()]
-  const shares = lines.map(({ result }) => [result?.arm, result?.final?.metrics?.own])
-  assert.deepEqual(Object.fromEntries(shares), { 1: 0.5, 2: 1 })
+  assert.deepEqual(
+    lines.map(({ result }) => result?.final?.metrics?.own),
+    [1],
+  )
   assert.ok(!existsSync(at('prepared')) && !existsSync(at('model')))
-})
-
-test('with workdir original, the scripts save into the project', async () => {
-  const { at, simulate } = await makeProject({ workdir: 'original' })
-
-  assert.match(await simulate().succeeds(), /can overwrite your files.*all members share: prepared\. /s)
-  assert.equal(await readFile(at('model'), 'utf8'), 'trained')
 })
 
 test('a cache in the data set is named and repeats no run, but new data do', async () => {
@@ -66,23 +59,40 @@ test('a simulated script that fails at its end gets no advice for daemons', asyn
   assert.doesNotMatch(sweep.output, /Start the member again/)
 })
 
-test('a rehearsal names the cache that members share, and member-copies gives each its own', async () => {
-  const { directory, at } = await makeProject()
+async function rehearse(directory: string, ...flags: string[]): Promise<string> {
   const medoid = (...words: string[]) => new MedoidProcess(directory, ...words).succeeds()
   await medoid('init', 'swarm.yaml', '--script', '--set=n=2', '--set=f=0', '--set=training.steps=2')
-  const rehearse = async (...flags: string[]) => {
-    const inputs = ['--swarm=swarm.yaml', `--trainer=${trainer}`, '--dataset=a', '--dataset=b']
-    const output = await medoid('rehearse', ...inputs, '--no-page', '--report=report.json', ...flags)
-    const { peers } = JSON.parse(await readFile(at('report.json'), 'utf8'))
-    return { output, own: peers.map(({ metrics }: { metrics: { own: number } }) => metrics.own).sort() }
-  }
+  const inputs = ['--swarm=swarm.yaml', `--trainer=${trainer}`, '--dataset=a', '--dataset=b']
+  return medoid('rehearse', ...inputs, '--no-page', '--report=report.json', ...flags)
+}
 
-  const apart = await rehearse('--workdir=member-copies')
-  assert.deepEqual(apart.own, [1, 1])
-  assert.doesNotMatch(apart.output, /all members share|have changed/)
+test("each rehearsed member has a cache of its own, and the user's results stay", async () => {
+  const { directory, at } = await makeProject()
+  await writeFile(at('model'), 'a real result')
+
+  assert.doesNotMatch(await rehearse(directory), /have changed/)
+
+  const { peers } = JSON.parse(await readFile(at('report.json'), 'utf8'))
+  assert.deepEqual(
+    peers.map(({ metrics }: { metrics: { own: number } }) => metrics.own),
+    [1, 1],
+  )
   assert.ok(!existsSync(at('prepared')))
+  assert.equal(await readFile(at('model'), 'utf8'), 'a real result')
+})
 
-  const together = await rehearse()
-  assert.deepEqual(together.own, [0, 1])
-  assert.match(together.output, /all members share: prepared\. .*--workdir member-copies/)
+test("a rehearsal's baseline finds no file of the swarm's run", async () => {
+  const { directory } = await makeProject()
+
+  const output = await rehearse(directory, '--baseline', '--set=config.refusesModel=true')
+
+  assert.match(output, /now trains alone/)
+  assert.doesNotMatch(output, /no verdict/)
+})
+
+test('a cache of placeholder statistics is named in a rehearsal and in a simulation', async () => {
+  const { directory, simulate } = await makeProject({ edition: 3, config: { scales: true } })
+
+  assert.match(await rehearse(directory, '--set=config.scales=true'), /PROVISIONAL_FILES.*prepared/)
+  assert.match(await simulate().succeeds(), /PROVISIONAL_FILES.*prepared/)
 })

@@ -101,15 +101,6 @@ test('edition 1 keeps a copy, but puts a private file back and names the new one
   )
 })
 
-test('a rehearsal keeps the files of a member nearby, and names older copies first', async (t) => {
-  const results = ['state/model.safetensors', 'state/overwritten-older/final.pt', 'final.pt']
-  const { at, write, read, warnings, during } = await site(t, results)
-  fs.utimesSync(at('state/overwritten-older'), 1, 1)
-  await during(() => write(['final.pt'], 'rehearsal'), { run: 'rehearsal' }, { data: at('none') })
-  const [first, second] = `${warnings}`.match(/overwritten-\w+/g) ?? []
-  assert.deepEqual([first, read(`state/${second}/final.pt`)], ['overwritten-older', ['swarm']])
-})
-
 test('without room for the backup, edition 2 does not run the script and edition 1 warns', async (t) => {
   const { at, warnings, during } = await site(t, ['large.pt'])
   const full = t.mock.method(fs, 'statfsSync', () => ({ bavail: 1, bsize: 1 }))

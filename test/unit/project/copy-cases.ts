@@ -11,7 +11,7 @@ import { isSweepFile, withDirectoryLock } from '../../../src/commands/research/s
 import {
   openScriptFolders,
   openSnapshot,
-  scenarioWords,
+  scenarioDataOption,
 } from '../../../src/commands/shared/script-folders.ts'
 import { pythonFolder } from '../../../src/model/trainer/script-environment.ts'
 import { startOfWatch } from '../../../src/project/find-changes.ts'
@@ -92,7 +92,7 @@ export async function playCase(t: TestContext, one: CopyCase, copier: Copier): P
     return assert.ok(said.includes(`${one.names}`), said)
   }
   if (outcome === 'refused')
-    await assert.rejects(playing, /COMMAND_NOT_WRITTEN.*task\.data.*workdir: original|STUDY_NO_ROOM/)
+    await assert.rejects(playing, /COMMAND_NOT_WRITTEN.*task\.data.*TMPDIR|STUDY_NO_ROOM/)
   else if (one.advice !== undefined && copier === 'run')
     assert.match((await playing).join('\n'), new RegExp(`^note: .*${one.advice}.*$`))
   else assert.deepEqual(await playing, [])
@@ -101,7 +101,7 @@ export async function playCase(t: TestContext, one: CopyCase, copier: Copier): P
 
 async function playRuns({ one, project, datasets, scratch, runs }: Play): Promise<string[]> {
   const said: string[] = []
-  const common = { datasets, words: scenarioWords, scratch }
+  const common = { datasets, dataOption: scenarioDataOption, scratch }
   const sweep = async () => {
     await using snapshot = await openSnapshot(project, {
       ...common,
@@ -114,8 +114,7 @@ async function playRuns({ one, project, datasets, scratch, runs }: Play): Promis
       await using folders = await openScriptFolders(project, {
         ...common,
         command: one.command,
-        workdir: 'copy',
-        members: [{ number: 1, dataset: datasets[0] }],
+        members: [1],
         snapshot: snapshot.source,
       })
       await runAsScript(folders.commandOf(1, one.command), scratch)

@@ -5,8 +5,6 @@ import { syncBuiltinESMExports } from 'node:module'
 import { dirname, join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { setTimeout } from 'node:timers/promises'
-import { findCommonFiles } from '../../../src/project/common-files.ts'
-import { startOfWatch } from '../../../src/project/find-changes.ts'
 import { snapshotRoot, takeSnapshot } from '../../../src/project/snapshot.ts'
 import { makeTemporaryDirectory } from '../../../src/util/temporary-directory.ts'
 
@@ -24,7 +22,7 @@ interface Layout {
 }
 
 /** Returns the warnings of a simulation, during which other programs write too. */
-async function simulate(t: TestContext, layout: Layout): Promise<{ warnings: string; common: string[] }> {
+async function simulate(t: TestContext, layout: Layout): Promise<string> {
   const { dataset, links = {}, written = [], opened } = layout
   await using top = await makeTemporaryDirectory('medoid-test-')
   const home = join(fs.realpathSync(top.path), 'Users', 'me')
@@ -42,18 +40,13 @@ async function simulate(t: TestContext, layout: Layout): Promise<{ warnings: str
   for (const [name, target] of Object.entries(links)) fs.symlinkSync(join(home, target), join(home, name))
 
   const datasets = dataset === undefined ? [] : [join(home, dataset)]
-  const sinceMs = startOfWatch()
   await using snapshot = await takeSnapshot(project, { commands: [], datasets, copies: 1, dataOption: '' })
   // The times of files lag by up to a tick of the kernel's clock.
   await setTimeout(20)
   if (opened !== undefined) fs.readdirSync(join(snapshotRoot(snapshot.source), home, opened))
   for (const name of [...othersFiles, ...written]) write(name)
 
-  const members = [1, 2].map((number) => ({ number, dataset: datasets[0] }))
-  return {
-    warnings: (await snapshot.checkOriginals()).join('\n'),
-    common: await findCommonFiles(project, { members, sinceMs }),
-  }
+  return (await snapshot.checkOriginals()).join('\n')
 }
 
 /** Imitates a file system on which following a link leaves no trace. */
@@ -83,14 +76,14 @@ for (const hasAccessTimes of [true, false])
   for (const [name, layout] of Object.entries(layouts))
     test(`${name}, ${hasAccessTimes ? 'with' : 'without'} access times: no file of another program is named`, async (t) => {
       if (!hasAccessTimes) dropAccessTimes(t)
-      assert.deepEqual(await simulate(t, layout), { warnings: '', common: [] })
+      assert.equal(await simulate(t, layout), '')
     })
 
 test('without access times, changes in the project, its packages and its data set are still named', async (t) => {
   dropAccessTimes(t)
   const written = ['digits/best.pt', 'digits/node_modules/a/cache', 'digits/.venv/pyvenv.cfg', 'scans/cache']
 
-  const { warnings } = await simulate(t, { written, dataset: 'scans' })
+  const warnings = await simulate(t, { written, dataset: 'scans' })
 
   assert.match(
     warnings,
@@ -99,8 +92,7 @@ test('without access times, changes in the project, its packages and its data se
 })
 
 test('a project that is the home folder, as in many containers, is searched', async (t) => {
-  const { warnings, common } = await simulate(t, { project: '.', written: ['best.pt'] })
+  const warnings = await simulate(t, { project: '.', written: ['best.pt'] })
 
   assert.match(warnings, /best\.pt/)
-  assert.match(common.join(), /best\.pt/)
 })

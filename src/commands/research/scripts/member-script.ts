@@ -95,7 +95,11 @@ export class MemberScript {
       run,
       environment,
       timeoutMs,
-      provisionalWatch: new ProvisionalFiles({ data: run.state, log: silentLog }),
+      provisionalWatch: new ProvisionalFiles({
+        data: run.state,
+        elsewhere: [folders.folderOf(run.member)],
+        log: silentLog,
+      }),
       log: silentLog,
       signal: this.#signal,
       onOutput: (line) => this.#keepLine(line),

@@ -16,7 +16,7 @@ import {
 import { planOfArm, type ResolvedArm, resolveArm } from '../../../research/scenarios/resolve-arm.ts'
 import type { ArmSettings } from '../../../research/scenarios/scenario-schema.ts'
 import { scriptDatasets } from '../../../research/scenarios/script-arm.ts'
-import { openScriptFolders, scenarioWords } from '../../shared/script-folders.ts'
+import { openScriptFolders, scenarioDataOption } from '../../shared/script-folders.ts'
 import { isSweepFile } from '../sweep-directory.ts'
 import { type RunFileOptions, RunFiles } from './run-files.ts'
 import { SimulatedScripts } from './simulated-scripts.ts'
@@ -57,9 +57,8 @@ export async function runScriptArm(
   const datasets = scriptDatasets(settings)
   await using folders = await openScriptFolders(directory, {
     command,
-    workdir: settings.workdir ?? 'copy',
-    words: scenarioWords,
-    members: Array.from({ length: settings.n }, (_, i) => ({ number: i + 1, dataset: datasets[i] })),
+    dataOption: scenarioDataOption,
+    members: Array.from({ length: settings.n }, (_, i) => i + 1),
     datasets,
     isOwn: isSweepFile,
     snapshot,
@@ -71,12 +70,7 @@ export async function runScriptArm(
 
   // The simulator ignores an attacker's errors. If its script has failed, neither a result nor a stall is an answer.
   const result = await train(arm, swarm, options, { files, onNotice }).finally(() => signal.throwIfAborted())
-  const warnings = [
-    ...swarm.warnings,
-    ...(files?.warnings ?? []),
-    ...(await swarm.checkCommonFiles()),
-    ...(await folders.checkOriginals()),
-  ]
+  const warnings = [...swarm.warnings, ...(files?.warnings ?? []), ...(await folders.checkOriginals())]
   return warnings.length === 0 ? result : { ...result, warnings }
 }
 

@@ -2,12 +2,11 @@
 import { realPlaceOf } from '../../../project/paths.ts'
 import type { Run } from '../../../research/report/runs.ts'
 import { scriptDatasets } from '../../../research/scenarios/script-arm.ts'
-import { copiesOfRun } from '../../../settings/workdir.ts'
 import { Cleanup } from '../../../util/cleanup.ts'
 import { formatBytes } from '../../../util/format.ts'
 import { freeMemory, memoryLimit } from '../../../util/machine/memory-limit.ts'
 import { makeTemporaryDirectory } from '../../../util/temporary-directory.ts'
-import { openSnapshot, scenarioWords } from '../../shared/script-folders.ts'
+import { openSnapshot, scenarioDataOption } from '../../shared/script-folders.ts'
 import { MemoryGate } from '../memory-gate.ts'
 import { isSweepFile } from '../sweep-directory.ts'
 import { watchDataCaches } from './data-caches.ts'
@@ -43,12 +42,9 @@ export async function openScriptSweep(
   const arms = runs.map(({ settings }) => settings).filter(({ trainer }) => trainer !== undefined)
   if (arms.length === 0) return undefined
 
-  const copiesByRun = arms.map(({ workdir = 'copy', n }) => copiesOfRun(workdir, n))
+  const copiesByRun = arms.map(({ n }) => n)
   const copies = copiesByRun.reduce((sum, count) => sum + count)
-  if (copies > 0)
-    print('Scripts run in temporary copies of this directory, so the files that they save are not kept.')
-  if (copiesByRun.includes(0))
-    print("With workdir: original, scripts can overwrite your files, and runs can find each other's.")
+  print('Scripts run in temporary copies of this directory, so the files that they save are not kept.')
 
   const cores = shareCores(
     arms.map(({ n }) => n),
@@ -63,23 +59,20 @@ export async function openScriptSweep(
 
   const ownPaths = [scratch, ...(trace === undefined ? [] : [trace])].map(realPlaceOf)
   const mostOfRun = copiesByRun.reduce((most, count) => Math.max(most, count))
-  const snapshot =
-    copies === 0
-      ? undefined
-      : await openSnapshot('.', {
-          commands: [...new Set(arms.flatMap(({ trainer }) => trainer ?? []))],
-          datasets,
-          isOwn: (path) => ownPaths.includes(path) || isSweepFile(path),
-          copies,
-          copiesAtOnce: Math.min(copies, mostOfRun * cores.jobs),
-          words: scenarioWords,
-          print,
-          scratch,
-          signal,
-        })
+  const snapshot = await openSnapshot('.', {
+    commands: [...new Set(arms.flatMap(({ trainer }) => trainer ?? []))],
+    datasets,
+    isOwn: (path) => ownPaths.includes(path) || isSweepFile(path),
+    copies,
+    copiesAtOnce: Math.min(copies, mostOfRun * cores.jobs),
+    dataOption: scenarioDataOption,
+    print,
+    scratch,
+    signal,
+  })
   cleanup.use(snapshot)
   cleanup.add(async () => {
-    for (const warning of (await snapshot?.checkOriginals()) ?? []) print(`warning: ${warning}`)
+    for (const warning of await snapshot.checkOriginals()) print(`warning: ${warning}`)
   })
 
   const onLimit = (count: number, bytes: number) => {
@@ -89,7 +82,7 @@ export async function openScriptSweep(
   const opened = cleanup.move()
   return {
     optionsOf: (run) => ({
-      snapshot: snapshot?.source,
+      snapshot: snapshot.source,
       scratch,
       trainerTimeoutMs: trainerTimeout && 1000 * trainerTimeout,
       kept: out === undefined ? undefined : { folder: runFolder(out, run), savesModel: saveModels },

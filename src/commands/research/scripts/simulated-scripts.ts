@@ -51,7 +51,6 @@ export class SimulatedScripts implements AsyncDisposable {
   /** After `start`, it includes the founder's model. */
   #swarm: ResolvedSwarm
   #firstModel: Float32Array = new Float32Array()
-  #commonFiles: Promise<string[]> | undefined
 
   /** @throws SWARM_*, PRIVACY_* if daemons would refuse these settings */
   constructor(arm: ResolvedArm, options: SharedOptions) {
@@ -118,14 +117,7 @@ export class SimulatedScripts implements AsyncDisposable {
 
   /** Lets a member's script run to its end. @throws SCENARIO_TRAINER_FAILED */
   async finish(position: number): Promise<void> {
-    await this.checkCommonFiles()
     await this.member(position).finish()
-  }
-
-  /** Looks only once, before the first script ends. What scripts save after their loops cannot change a result. */
-  checkCommonFiles(): Promise<string[]> {
-    this.#commonFiles ??= this.#options.folders.checkCommonFiles()
-    return this.#commonFiles
   }
 
   /** Returns undefined for a small model. Call it after `start`. */
