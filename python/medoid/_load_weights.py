@@ -19,7 +19,8 @@ def load_weights(model: object, *paths: str | os.PathLike[str]) -> None:
 
     No file has the frozen weights, so load those first. It warns if they may differ from those of the training.
     The buffers of a private script count as frozen, and it refuses other values than the training's.
-    It also warns if `common_statistics` returns other values than the file's, which `load_statistics` reads.
+    If `common_statistics` returns other values than the file's, which `load_statistics` reads, it warns in a swarm,
+    and raises elsewhere.
     """
     files = [read_model_file(Path(path)) for path in paths]
     # A personalised model has local tensors of its own, which win over those of local.safetensors.

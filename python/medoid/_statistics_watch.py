@@ -1,4 +1,4 @@
-"""Warns if a program scales by other statistics than those of a model that it has loaded."""
+"""Notices if a program scales by other statistics than those of a model that it has loaded."""
 
 from __future__ import annotations
 
@@ -20,28 +20,30 @@ _loaded: dict[str, list[tuple[float, float]]] = {}
 
 def note_returned_statistics(mean: Sequence[float], std: Sequence[float]) -> None:
     _returned.append(list(zip(mean, std)))
-    _warn_of_other_statistics()
+    _check_statistics()
 
 
 def note_loaded_statistics(path: str, mean: Sequence[float], std: Sequence[float]) -> None:
     _loaded[path] = list(zip(mean, std))
-    _warn_of_other_statistics()
+    _check_statistics()
 
 
-def _warn_of_other_statistics() -> None:
-    remedy = (
-        "To keep a model's statistics in a new swarm, name the file under weights in the swarm file."
-        if "MEDOID_SOCKET" in os.environ
-        else "Outside a swarm, it describes only the given rows. "
-        "To predict, call medoid.load_statistics with the model's path instead."
-    )
+def _check_statistics() -> None:
+    """A swarm may go on training a model under new statistics. Without one, the program would predict wrongly."""
     for path, trained in list(_loaded.items()):
-        if not all(_are_equal(one, trained) for one in _returned):
-            del _loaded[path]
-            warn(
-                f"{path} was trained with other statistics than common_statistics has returned, "
-                f"so its inputs may be scaled wrongly. {remedy}"
+        if all(_are_equal(one, trained) for one in _returned):
+            continue
+        del _loaded[path]
+        problem = (
+            f"{path} was trained with other statistics than common_statistics has returned, "
+            "so its inputs may be scaled wrongly."
+        )
+        if "MEDOID_SOCKET" not in os.environ:
+            raise ValueError(
+                f"{problem} Outside a swarm, it describes only the given rows. "
+                "Call medoid.load_statistics with the model's path instead."
             )
+        warn(f"{problem} To keep a model's statistics in a new swarm, name the file under weights in the swarm file.")
 
 
 def _are_equal(given: list[tuple[float, float]], trained: list[tuple[float, float]]) -> bool:

@@ -16,7 +16,8 @@ import { noteLoadedStatistics } from './statistics-watch.ts'
  * they must have all its tensors but the frozen ones, so add `local.safetensors` if the script had local tensors.
  * Load the frozen weights first: it warns if they may differ from those of the training.
  * BatchNorm's statistics of a private script count as frozen, and it refuses other values than the training's.
- * It also warns if `commonStatistics` returns other values than the file's, which `loadStatistics` reads.
+ * If `commonStatistics` returns other values than the file's, which `loadStatistics` reads, it warns in a swarm, and
+ * throws elsewhere.
  * After an error, the model is unchanged.
  *
  * @throws CLIENT_BAD_MODEL, CLIENT_GPU_FAILED, MODEL_FILE_FAILED, MODEL_FILE_DAMAGED, MODEL_SAFETENSORS_*

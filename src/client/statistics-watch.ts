@@ -1,5 +1,6 @@
-/** Warns if a program scales by other statistics than those of a model that it has loaded. */
+/** Notices if a program scales by other statistics than those of a model that it has loaded. */
 import type { Statistics } from './column-moments.ts'
+import { clientError } from './errors.ts'
 import { warn } from './output.ts'
 import { isPlainObject } from './plain-object.ts'
 
@@ -18,22 +19,26 @@ const loaded = new Map<string, Statistics>()
 export function noteReturnedStatistics(statistics: Statistics): void {
   // The program may change its lists.
   returned.push(structuredClone(statistics))
-  warnOfOtherStatistics()
+  checkStatistics()
 }
 
 export function noteLoadedStatistics(path: string, statistics: Statistics): void {
   loaded.set(path, statistics)
-  warnOfOtherStatistics()
+  checkStatistics()
 }
 
-function warnOfOtherStatistics(): void {
+/** A swarm may go on training a model under new statistics. Without one, the program would predict wrongly. */
+function checkStatistics(): void {
   for (const [path, trained] of loaded) {
     if (returned.every((one) => areEqual(one, trained))) continue
-    const remedy = process.env.MEDOID_SOCKET
-      ? "To keep a model's statistics in a new swarm, name the file under weights in the swarm file."
-      : "Outside a swarm, it describes only the given rows. To predict, call medoid.loadStatistics with the model's path instead."
+    const reason = `${path} was trained with other statistics than commonStatistics has returned, so its inputs may be scaled wrongly`
+    if (!process.env.MEDOID_SOCKET) {
+      const remedy =
+        "Outside a swarm, it describes only the given rows. Call medoid.loadStatistics with the model's path instead"
+      throw clientError({ code: 'CLIENT_BAD_MODEL', reason, remedy })
+    }
     warn(
-      `${path} was trained with other statistics than commonStatistics has returned, so its inputs may be scaled wrongly. ${remedy}`,
+      `${reason}. To keep a model's statistics in a new swarm, name the file under weights in the swarm file.`,
     )
   }
 }

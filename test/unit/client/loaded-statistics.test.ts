@@ -74,13 +74,18 @@ for (const [client, program, options] of [
       assert.match(read(given).stderr, message)
   })
 
-  test(`${client}: a model warns of other statistics, whichever call comes first`, options, () => {
-    const warning = /^medoid: warning: model was trained with other statistics.*load_?statistics[^\n]*\n$/i
-    assert.match(program(ask(otherRows), load).stderr, warning)
-    assert.match(program(load, ask(otherRows)).stderr, warning)
-    assert.equal(program(ask(sameRows), load).stderr, '')
-    assert.equal(program(ask(otherRows), load.replace("'model'", "'plain'")).stderr, '')
-  })
+  test(
+    `${client}: without medoid, a model refuses other statistics, whichever call comes first`,
+    options,
+    () => {
+      for (const { status, stderr } of [program(ask(otherRows), load), program(load, ask(otherRows))]) {
+        assert.match(stderr, /model was trained with other statistics.*load_?statistics/i)
+        assert.equal(status, 1)
+      }
+      assert.equal(program(ask(sameRows), load).stderr, '')
+      assert.equal(program(ask(otherRows), load.replace("'model'", "'plain'")).stderr, '')
+    },
+  )
 
   test(`${client}: a second call warns without medoid, because a swarm refuses it`, options, () => {
     const { stderr, status } = program(ask(sameRows), ask('[[1], [2]]'))
