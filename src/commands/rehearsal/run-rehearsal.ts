@@ -23,6 +23,7 @@ import { commandError } from '../shared/errors.ts'
 import { readMetricOption } from '../shared/options.ts'
 import { checkOutputFile, writeOutputFile } from '../shared/output-file.ts'
 import { watchRun } from '../shared/page.ts'
+import { copiesNotice } from '../shared/script-folders.ts'
 import type { Screen } from '../shared/terminal.ts'
 import { readMeasuredRun, roundLimitAdvice } from '../waiting/suggest-limit.ts'
 import { batchNormAdvice, needsFrozenBatchNorm } from './batch-norm.ts'
@@ -141,6 +142,7 @@ export async function runRehearsal(
     if (kind === 'demo')
       for (const line of glossaryLines([swarm.plan.rule.text, agreement.modelRule], attacks))
         screen.print(line)
+    if (project !== undefined) screen.print(copiesNotice)
     for (const line of listedSizeLines(swarm.settings)) screen.print(line)
     const swarmFile = join(root, 'swarm.yaml')
     await writeFile(swarmFile, formatSwarmFile(withMembers(swarm, members)))

@@ -9,6 +9,9 @@ import { commandError } from './errors.ts'
 /** How a scenario names data. */
 export const scenarioDataOption = 'task.data or task.datasets'
 
+export const copiesNotice =
+  'Scripts run in temporary copies of this directory, so the files that they save there are not kept.'
+
 export interface ScriptFolders extends RunFolders {
   /** Returns warnings on the user's files that have changed; none if the caller has passed a snapshot. */
   checkOriginals(): Promise<string[]>

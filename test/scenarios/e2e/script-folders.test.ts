@@ -70,8 +70,10 @@ test("each rehearsed member has a cache of its own, and the user's results stay"
   const { directory, at } = await makeProject()
   await writeFile(at('model'), 'a real result')
 
-  assert.doesNotMatch(await rehearse(directory), /have changed/)
+  const output = await rehearse(directory)
 
+  assert.match(output, /files that they save there are not kept/)
+  assert.doesNotMatch(output, /have changed/)
   const { peers } = JSON.parse(await readFile(at('report.json'), 'utf8'))
   assert.deepEqual(
     peers.map(({ metrics }: { metrics: { own: number } }) => metrics.own),

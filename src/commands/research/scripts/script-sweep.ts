@@ -6,7 +6,7 @@ import { Cleanup } from '../../../util/cleanup.ts'
 import { formatBytes } from '../../../util/format.ts'
 import { freeMemory, memoryLimit } from '../../../util/machine/memory-limit.ts'
 import { makeTemporaryDirectory } from '../../../util/temporary-directory.ts'
-import { openSnapshot, scenarioDataOption } from '../../shared/script-folders.ts'
+import { copiesNotice, openSnapshot, scenarioDataOption } from '../../shared/script-folders.ts'
 import { MemoryGate } from '../memory-gate.ts'
 import { isSweepFile } from '../sweep-directory.ts'
 import { watchDataCaches } from './data-caches.ts'
@@ -44,7 +44,7 @@ export async function openScriptSweep(
 
   const copiesByRun = arms.map(({ n }) => n)
   const copies = copiesByRun.reduce((sum, count) => sum + count)
-  print('Scripts run in temporary copies of this directory, so the files that they save are not kept.')
+  print(copiesNotice)
 
   const cores = shareCores(
     arms.map(({ n }) => n),
