@@ -26,12 +26,13 @@ services:
           chown -R node /state /swarm
         }
 
+  # No port is published, so only the containers of this file can join.
   founder:
     <<: *peer
     depends_on: { init: { condition: service_completed_successfully } }
     volumes: ["founder:/state", "swarm:/swarm:ro"]
     command:
-      ["up", "--swarm", "/swarm/swarm.yaml", "--data", "/state/peer", "--listen", "/ip4/0.0.0.0/tcp/4001", "--announce", "/dns4/founder/tcp/4001"]
+      ["up", "--swarm", "/swarm/swarm.yaml", "--data", "/state/peer", "--listen", "/ip4/0.0.0.0/tcp/4001", "--announce", "/dns4/founder/tcp/4001", "--admit-anyone"]
 
   peer:
     <<: *peer

@@ -48,6 +48,7 @@ function flagsOf(index: number): string[] {
   return [
     `--trainer=${[python, ...script].map((word) => quoteWord(word)).join(' ')}`,
     `--listen=/ip4/${addressOf(index)}/tcp/4001`,
+    '--admit-anyone',
     '--no-baseline',
     ...(dataset ? [`--dataset=${resolve(dataset)}`] : []),
     ...(attack && index === members - 1 ? [`--attack=${attack}`] : []),

@@ -29,7 +29,7 @@ def run_swarm(medoid: list[str], options: list[str]) -> None:
     if workload.SITES < 4:
         size.append("--set=f=0")
     subprocess.run([*medoid, "init", "swarm.yaml", "--data", "0", *size, *options], check=True)
-    founder = workload.start(0, *up(0), "--swarm", "swarm.yaml", stdout=subprocess.PIPE)
+    founder = workload.start(0, *up(0), "--swarm", "swarm.yaml", "--admit-anyone", stdout=subprocess.PIPE)
     assert founder.stdout is not None
     invitation = next(match[1] for line in founder.stdout if (match := re.search(r"--join '?([^\s']+)", line)))
     subprocess.Popen(["cat"], stdin=founder.stdout)

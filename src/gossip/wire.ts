@@ -70,6 +70,7 @@ export function topicOf(rosterDigest: Uint8Array): string {
  */
 export const prefixes = {
   announcement: `medoid/announcement/${wireVersion}\n`,
+  caller: 'medoid/caller\0',
   change: `medoid/${wireVersion}/change\0`,
   /** The prefix `swarm` of wire version 1. It serves only to recognise stored documents. */
   firstSwarm: 'medoid/1/swarm\0',

@@ -52,7 +52,7 @@ export type PeerProblem =
   // Admitting others.
   | { readonly code: 'PEER_BAD_REQUEST'; readonly peer: string; readonly reason: string }
   // The network.
-  | { readonly code: 'PEER_OPEN_SWARM'; readonly address: string }
+  | { readonly code: 'PEER_OPEN_SWARM'; readonly option: string }
   | {
       readonly code: 'PEER_CANNOT_LISTEN'
       readonly addresses: string
@@ -169,13 +169,12 @@ export const peerSentences: Sentences<PeerProblem> = {
   PEER_BAD_REQUEST: ({ peer, reason }) =>
     `${peer} sent an invalid admission request and was disconnected: ${reason}. You need not do anything.`,
   /**
-   * Warning: Anybody who reaches this peer can join. medoid cannot see firewalls or tunnels.
+   * The swarm lists no members, and an option of its founder would let other machines reach it.
    *
-   * The swarm has no list of members, and this peer listens on, announces or joins through an address other than
-   * loopback.
+   * medoid cannot see a tunnel that ends on this machine.
    */
-  PEER_OPEN_SWARM: ({ address }) =>
-    `This swarm admits the first peers that ask, and other machines can reach ${address}. One stranger can take all free places, read the updates and control the model. Outside a trusted network, each joiner runs medoid key, and the founder lists their ids: by medoid init --admit ID,ID,ID, or in the swarm file by policy: listed and peers.`,
+  PEER_OPEN_SWARM: ({ option }) =>
+    `This swarm lists no members, so with ${option} a stranger could take its free places, read the updates and control the model. Let each joiner run medoid key, and list their ids: by medoid init --admit ID,ID,ID, or in the swarm file by policy: listed and peers. On a network that you control, you can pass --admit-anyone instead.`,
   /** This peer cannot listen on the address. */
   PEER_CANNOT_LISTEN: ({ addresses, reason, remedy = 'Choose another address or port with --listen' }) =>
     `Cannot listen on ${addresses}: ${reason}. ${remedy}.`,

@@ -93,8 +93,8 @@ export function isPeerId(text: string): text is PeerId {
   }
 }
 
-/** The kinds of signed documents: those of a founder, and the polls of a study's sites. */
-export type DocumentKind = 'roster' | 'swarm' | 'study'
+/** The kinds of signed documents: those of a founder, the polls of a study's sites, and a site's throwaway keys. */
+export type DocumentKind = 'roster' | 'swarm' | 'study' | 'caller'
 
 /** Returns the signature of a document. The signature is valid only for documents of the kind `kind`. */
 export async function signDocumentBytes(

@@ -132,6 +132,7 @@ export class Machine implements Host {
         const kind = typeof this.attack === 'string' ? parseAttack(this.attack) : this.attack
         const { failure } = await runDaemon({
           ...{ origin, data: this.disk.directory, listen: [`/ip4/${this.ip}/tcp/4001`], outsideProof: true },
+          admitAnyone: true,
           attack: kind && { kind, colluders: [] },
           ...this.optionsFor(this.#paced(life)),
           rules: { threads: 1, kernels: 'reference' },

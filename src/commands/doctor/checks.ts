@@ -26,7 +26,6 @@ import { findGraphicsCards } from '../../model/engines/graphics-cards.ts'
 import { createHost, type Host } from '../../peer/host/host.ts'
 import { missingIpv6Warning } from '../../peer/host/listen-failure.ts'
 import { newIdentity } from '../../peer/identity.ts'
-import { fetchDocument } from '../../peer/membership/admission-client.ts'
 import { type ReachableAddress, reachOf } from '../../peer/network/address-scope.ts'
 import { requestDialBacks } from '../../peer/network/dial-back.ts'
 import { withUsableAddresses } from '../../peer/network/given-addresses.ts'
@@ -41,6 +40,7 @@ import { formatBytes } from '../../util/format.ts'
 import { commandError } from '../shared/errors.ts'
 import { joinWarnings, type OriginFlags, readOrigin } from '../shared/options.ts'
 import { type NetworkFlags, readNetwork } from '../swarm/network-options.ts'
+import { defaultDirectories, fetchWithKeysIn } from '../swarm/site-keys.ts'
 import type { UpFlags } from '../swarm/up.ts'
 
 /** The options of `up`. Those that only shape its output may be absent. */
@@ -89,7 +89,7 @@ export async function checkListening(
  * @throws SWARM_*, PEER_*, COMMAND_*, DAEMON_BAD_STATE
  */
 export async function findSwarmToCheck(
-  flags: OriginFlags & { readonly data?: string; readonly rounds?: number },
+  flags: OriginFlags & Pick<UpFlags, 'data' | 'from' | 'rounds'>,
   {
     say,
     host,
@@ -116,7 +116,9 @@ export async function findSwarmToCheck(
     throw commandError({ code: 'COMMAND_CONFLICT', options: 'doctor and --mdns without --join' })
   if (host === undefined) return undefined
   const unreachable = new AbortController()
-  const { description } = await fetchDocument(host.node, {
+  const named = flags.from ?? flags.data
+  const directories = named === undefined ? defaultDirectories() : [named]
+  const { description } = await fetchWithKeysIn(host.node, directories, {
     ...origin,
     onRetry: (problem) => unreachable.abort(problem),
     signal: AbortSignal.any([signal, unreachable.signal]),

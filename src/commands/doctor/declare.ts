@@ -17,7 +17,7 @@ const listed: Readonly<Record<string, string | true>> = {
   '--outside-proof': 'accept a swarm even if no proof covers its settings',
   '--json': 'print one line of JSON',
   ...Object.fromEntries(
-    'listen announce dial-only upnp certificate dataset backend gpu rule epsilon budget unit ledger no-ledger'
+    'listen announce admit-anyone dial-only upnp certificate dataset backend gpu rule epsilon budget unit ledger no-ledger'
       .split(' ')
       .map((name) => [`--${name}`, true]),
   ),

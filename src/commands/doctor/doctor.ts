@@ -3,6 +3,7 @@
 import { keepScriptFiles } from '../../baseline/script-files.ts'
 import { baseCost, predictCost } from '../../daemon/cost/predict-cost.ts'
 import { withKindOfData } from '../../daemon/learner/founder-data.ts'
+import { admitsOnlyLocalPeers, onlyLocalPeers } from '../../daemon/start/interfaces.ts'
 import { readMachine } from '../../daemon/start/machine.ts'
 import { hasRoster } from '../../peer/membership/admission-client.ts'
 import { memberCount } from '../../peer/membership/roster.ts'
@@ -116,7 +117,13 @@ export async function doctor(words: DoctorFlags, { print, signal }: DoctorContex
     // The connection to the member may not outlast the start.
     const connection = host?.node.getConnections().at(-1)
     const hasBegun = host && connection && (await hasRoster(host.node, connection))
-    if (host && (connection || flags.join === undefined))
+    if (
+      found &&
+      flags.swarm !== undefined &&
+      admitsOnlyLocalPeers(found, { ...flags, origin: { kind: 'found', swarm: found } })
+    )
+      await examine('reach', (say) => say('warning', onlyLocalPeers))
+    else if (host && (connection || flags.join === undefined))
       await examine('reach', (say) => checkReach(host, say))
     const { trainer, backend, dataset = found?.dataset } = flags
     const isFounder = flags.swarm !== undefined

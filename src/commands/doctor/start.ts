@@ -7,6 +7,7 @@ import { Writable } from 'node:stream'
 import { type CheckedStart, checkStart } from '../../daemon/daemon.ts'
 import { daemonError } from '../../daemon/errors.ts'
 import { describeOthers } from '../../daemon/membership/show-members.ts'
+import { refuseOpenNetwork } from '../../daemon/start/interfaces.ts'
 import type { DaemonOptions } from '../../daemon/start/options.ts'
 import { Trainer } from '../../model/trainer/trainer.ts'
 import { peerError } from '../../peer/errors.ts'
@@ -103,6 +104,7 @@ export async function tryStart(flags: DoctorFlags, data: string, signal: AbortSi
   const daemon = async (options: DaemonOptions): Promise<never> => {
     // The check of the port holds it.
     const checked = await checkStart({ ...options, listen: [], announce: [] })
+    refuseOpenNetwork(checked.swarm, { ...options, announce: options.announce ?? [] })
     const learner = checked.learner instanceof Trainer ? checked.learner : undefined
     const isEvaluator = checked.swarm.plan.evaluators?.has(checked.peer)
     const round = learner && tryRound(learner, checked.swarm, { ...flags, watch }, isEvaluator)

@@ -138,7 +138,7 @@ async function superviseMember(site: StudySite, network: NetworkSettings, addres
     const trial = await createHost({ ...network, key: site.options.identity.key })
     await trial.close()
   }
-  await using channel = await openFounderChannel(address, site.options.signal)
+  await using channel = await openFounderChannel(address, site.options.identity, site.options.signal)
   await new StudyMember(site, channel, address).supervise()
 }
 

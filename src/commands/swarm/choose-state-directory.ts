@@ -6,8 +6,7 @@ import type { SwarmOrigin } from '../../daemon/membership/find-swarm.ts'
 import { arrayPattern, findFiles, picturePattern } from '../../data/parts/find-files.ts'
 import { tablePattern } from '../../data/tables/table-formats.ts'
 import { createHost } from '../../peer/host/host.ts'
-import { newIdentity, readIdentity } from '../../peer/identity.ts'
-import { fetchDocument } from '../../peer/membership/admission-client.ts'
+import { type Identity, newIdentity, readIdentity } from '../../peer/identity.ts'
 import { swarmIdOf } from '../../peer/membership/swarm-document.ts'
 import { isPresent } from '../../state/damage/unreadable-file.ts'
 import { type FirstReleaseRun, readFirstReleaseRun, refuseFirstRelease } from '../../state/first-release.ts'
@@ -29,6 +28,7 @@ import { type Log, logLineOf } from '../../util/log.ts'
 import { valueAt } from '../../util/settings-table.ts'
 import { founderDirectory, joinerDirectory, stateRoot } from '../shared/choices.ts'
 import { commandError } from '../shared/errors.ts'
+import { defaultDirectories, fetchWithAnyKey, isUnknownKey } from './site-keys.ts'
 
 export interface ChoiceOptions {
   /** Decides whether a directory belongs to the swarm. By default, its settings must be those of `origin`. */
@@ -93,14 +93,13 @@ async function findListedKey(
   origin: Extract<SwarmOrigin, { kind: 'join' }>,
   { log, signal = new AbortController().signal }: ChoiceOptions,
 ): Promise<string | undefined> {
-  const spare = new Map<string, string>()
-  for (const name of origin.address !== '' && existsSync(stateRoot) ? readdirSync(stateRoot) : []) {
-    const data = join(stateRoot, name)
+  const spare = new Map<string, Identity>()
+  for (const data of origin.address === '' ? [] : defaultDirectories()) {
     try {
-      const { peer } = (await readIdentity(keyPath(data))) ?? {}
-      if (peer === undefined || isInUse(data)) continue
+      const key = await readIdentity(keyPath(data))
+      if (key === undefined || isInUse(data)) continue
       const membership = await readMembership(data)
-      if (membership === undefined) spare.set(data, peer)
+      if (membership === undefined) spare.set(data, key)
       else if (isOfSwarm(membership, origin)) return undefined
     } catch {
       // A damaged directory is reported when it is chosen.
@@ -110,9 +109,17 @@ async function findListedKey(
   const host = await createHost({ key: (await newIdentity()).key, listen: [] })
   try {
     const onRetry = (problem: CodedError) => log?.warn(...logLineOf(problem))
-    const { description, founder } = await fetchDocument(host.node, { ...origin, onRetry, signal })
+    const { description, founder } = await fetchWithAnyKey(host.node, [...spare.values()], {
+      ...origin,
+      onRetry,
+      signal,
+    })
     const named = JSON.stringify(valueAt(decodeSwarmDescription(description), ['membership']) ?? {})
-    return [...spare].find(([, peer]) => peer !== founder && named.includes(peer))?.[0]
+    return [...spare].find(([, { peer }]) => peer !== founder && named.includes(peer))?.[0]
+  } catch (error) {
+    // The daemon gets the same refusal, and names the key that it has taken.
+    if (isUnknownKey(error)) return undefined
+    throw error
   } finally {
     await host.close()
   }

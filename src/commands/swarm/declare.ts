@@ -242,7 +242,7 @@ export function declareUp(program: Command, { signal, setGraceMs, outliveOutput 
     )
     .option(
       '--listen <multiaddr>',
-      'address to listen on; repeatable (default: /ip4/0.0.0.0/tcp/0, a free port)',
+      'address to listen on; repeatable (default: a free port, which other machines reach only if the founder lists the members, or passes --admit-anyone)',
       addressList,
       [],
     )
@@ -256,6 +256,10 @@ export function declareUp(program: Command, { signal, setGraceMs, outliveOutput 
       'public address that other peers connect to, if it differs from --listen; repeatable',
       addressList,
       [],
+    )
+    .option(
+      '--admit-anyone',
+      'as the founder of a swarm without listed members, give its places to the first peers that ask from any machine; only for a network that you control',
     )
     .option('--dial-only', 'make only outgoing connections; other members relay messages to this peer')
     .option('--upnp', 'ask the router, by UPnP, to forward the port of --listen')

@@ -132,6 +132,7 @@ async function forgottenOptionsWarning(given: EmbeddedPeerOptions): Promise<Code
 }
 
 const knownOptions: Readonly<Record<keyof EmbeddedPeerOptions, true>> = {
+  admitAnyone: true,
   announce: true,
   answerPoll: true,
   attack: true,

@@ -1,9 +1,12 @@
 /** The options that say how a peer can be reached. `medoid up` and `medoid doctor` share them. */
 import { readFile } from 'node:fs/promises'
-import { defaultListen } from '../../daemon/start/options.ts'
 import { isMultiaddr } from '../../peer/network/addresses.ts'
 import type { Certificate } from '../../peer/network/certificate.ts'
-import { multiaddrOfEndpoint, readListenAddresses } from '../../peer/network/given-addresses.ts'
+import {
+  everyInterface,
+  multiaddrOfEndpoint,
+  readListenAddresses,
+} from '../../peer/network/given-addresses.ts'
 import { splitWords } from '../../util/split-words.ts'
 import { commandError } from '../shared/errors.ts'
 
@@ -23,6 +26,9 @@ export interface NetworkSettings {
   readonly upnp: boolean
   readonly certificate: Certificate | undefined
 }
+
+export const choosesInterfaces = ({ listen, dialOnly = false }: Pick<NetworkFlags, 'listen' | 'dialOnly'>) =>
+  listen.length > 0 || dialOnly
 
 /**
  * Checks the options. The addresses stay as they were given, so that `withUsableAddresses` can warn once a log is open.
@@ -50,7 +56,7 @@ export async function readNetwork(flags: NetworkFlags, swarm?: string): Promise<
   }
   readListenAddresses(listen)
   return {
-    listen: dialOnly || listen.length > 0 ? listen : defaultListen,
+    listen: choosesInterfaces(flags) ? listen : everyInterface,
     announce,
     upnp,
     certificate: certificate === undefined ? undefined : await readCertificate(certificate),

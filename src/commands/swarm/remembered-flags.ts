@@ -13,6 +13,7 @@ import { hasBehaviour } from '../../util/behaviours.ts'
 import { printable, reasonOf } from '../../util/coded-error.ts'
 import type { Log } from '../../util/log.ts'
 import { commandError } from '../shared/errors.ts'
+import { choosesInterfaces } from './network-options.ts'
 
 type Network = RememberedOptions['network']
 
@@ -96,8 +97,6 @@ function isReturn({ run }: StoredRunState, { swarmId }: RememberedOptions, origi
   if (run !== undefined || origin.kind === 'resume') return true
   return origin.kind === 'join' && swarmId !== undefined && origin.swarmId === swarmId
 }
-
-const choosesInterfaces = ({ listen, dialOnly = false }: Network) => listen.length > 0 || dialOnly
 
 /** Returns the remembered network options that still hold. `--announce` and `--upnp` depend on the listening address. */
 function mergeNetwork(typed: Network, remembered: Network): Partial<Network> {

@@ -1,4 +1,5 @@
 /** `--from`: a new swarm takes over the settings and the model of an earlier run, and a member its key and choices. */
+
 import { copyFile, readFile } from 'node:fs/promises'
 import { basename, dirname, extname, join } from 'node:path'
 import { daemonError } from '../../daemon/errors.ts'
@@ -8,6 +9,7 @@ import { listSome } from '../../data/findings.ts'
 import { readWeights } from '../../model/files/weight-files.ts'
 import { isModelFile } from '../../model/training/open-model.ts'
 import { readIdentity } from '../../peer/identity.ts'
+import { loopbackOnly } from '../../peer/network/given-addresses.ts'
 import { readBookmark } from '../../privacy/bookmarks.ts'
 import { ignoresAutoTables, signedTables } from '../../settings/lookup-tables.ts'
 import { requireUndamaged } from '../../state/damage/damaged-files.ts'
@@ -164,7 +166,7 @@ export function takeOverOptions({ options }: RunToTakeOver, settings: SwarmSetti
   if (options === undefined) return []
   const { network, other } = options
   // A founder must listen, but nobody dials one that has no other members.
-  const listen = network.dialOnly && settings.n === 1 ? ['/ip4/127.0.0.1/tcp/0'] : network.listen
+  const listen = network.dialOnly && settings.n === 1 ? loopbackOnly : network.listen
   const keepsListen = hasBehaviour(settings, 'inheritedListenAddresses')
   const minimum = inheritedMinimum(options)
   if (keepsListen || minimum.minCount !== undefined)

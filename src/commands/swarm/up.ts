@@ -42,7 +42,7 @@ import {
   readNextOrigin,
   withRunToContinue,
 } from './continue-run.ts'
-import { type NetworkFlags, readNetwork } from './network-options.ts'
+import { choosesInterfaces, type NetworkFlags, readNetwork } from './network-options.ts'
 import { PeerScript, scriptReport } from './peer-script.ts'
 import {
   lostOptionsWarning,
@@ -65,6 +65,8 @@ export interface UpFlags extends ContinueFlags, NetworkFlags, PrivacyFlags {
   /** The state directory of an earlier run, whose key, name and privacy choices a joiner keeps. */
   readonly from?: string
   readonly name?: string
+  /** Whether the founder of a swarm without listed members admits peers from other machines. */
+  readonly admitAnyone?: boolean
   readonly dataset?: string
   readonly gpu?: number
   readonly commonTest?: string
@@ -297,6 +299,9 @@ async function readDaemonOptions(flags: UpFlags) {
   const scriptDigest = flags.signScript === undefined ? undefined : await digestOfScript(flags.signScript)
   return {
     ...network,
+    // Otherwise the daemon chooses, because the choice depends on the swarm.
+    listen: choosesInterfaces(flags) ? network.listen : undefined,
+    admitAnyone: flags.admitAnyone,
     name: flags.name,
     mdns: flags.mdns,
     backend: flags.backend,

@@ -29,11 +29,11 @@ import { requireStage } from '../learner/rehearsal-stage.ts'
 import type { KnownSwarm } from '../membership/find-swarm.ts'
 import { tellOfOtherFact } from '../membership/stopped-joiner.ts'
 import type { RunFacts } from '../status/status-tracker.ts'
+import { admitsOnlyLocalPeers, onlyLocalPeers } from './interfaces.ts'
 import type { PeerContext } from './open-peer.ts'
 import type { CompleteOptions } from './options.ts'
 import { runFactsOf } from './run-facts.ts'
 import { checkLocalTensorsStay, checkScriptFit, checkScriptStatistics } from './script-fit.ts'
-import { warnOfOpenSwarm } from './warn-of-open-swarm.ts'
 
 type CheckedOptions = Pick<
   CompleteOptions,
@@ -140,7 +140,7 @@ export function warnBeforeAdmission({ options, log }: PeerContext, swarm: KnownS
   // Only a swarm that names no edition may be meant for earlier releases. A joiner that is too old says so itself.
   if (ofReleases) log[settings.edition === undefined ? 'info' : 'debug'](ofReleases)
 
-  warnOfOpenSwarm(swarm, options, log)
+  if (options.listen === undefined && admitsOnlyLocalPeers(swarm, options)) log.info(onlyLocalPeers)
   logWarnings(log, [idleWaitWarning(swarm)])
 }
 

@@ -27,6 +27,7 @@ import { type Log, logLineOf } from '../../util/log.ts'
 import { keepAddresses, storedAddresses } from '../membership/member-addresses.ts'
 import { logWithNames } from '../membership/member-names.ts'
 import { FaultCounter, type PeerFault } from '../status/throttled-warnings.ts'
+import { listenAddresses } from './interfaces.ts'
 import { localLocksWarning } from './local-locks.ts'
 import type { CompleteOptions } from './options.ts'
 
@@ -110,7 +111,7 @@ export async function openPeer(options: CompleteOptions, cleanup: Cleanup): Prom
 }
 
 async function startHost(
-  { data, origin, listen, announce, certificate, answerPoll, log }: CompleteOptions,
+  options: CompleteOptions,
   { key, peer }: Identity,
   {
     faults,
@@ -119,6 +120,7 @@ async function startHost(
   }: Pick<PeerContext, 'faults' | 'drops'> & { readonly excused: ReadonlySet<string> },
   cleanup: Cleanup,
 ): Promise<Host> {
+  const { data, origin, announce, certificate, answerPoll, log } = options
   let opened: Host | undefined
   const onRefused = (refusal: ConnectionRefusal) => {
     // Some members receive the roster earlier than this peer, and use protocols for members at once.
@@ -130,6 +132,7 @@ async function startHost(
   const start = (listen: readonly string[]) => createHost({ key, listen, announce, certificate, onRefused })
   // Ignore a damaged file here. It is reported when the swarm is read.
   const membership = await readMembership(data).catch(() => undefined)
+  const listen = listenAddresses(options, peer, membership)
   const port = membership && lastPort(await storedAddresses(data, membership, peer))
   const host =
     port === undefined

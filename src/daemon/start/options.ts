@@ -58,9 +58,15 @@ export interface DaemonOptions {
   readonly ownRule?: OwnRuleCopy | undefined
   /**
    * Multiaddrs on which this peer listens. With an empty list, this peer only dials out, and members relay for it.
-   * @default a free TCP port on all interfaces
+   * @default a free TCP port. Other machines can reach it if this peer founds a swarm with listed members or with
+   *   `admitAnyone`, joins one on another machine, or was reachable at its admission
    */
   readonly listen?: readonly string[] | undefined
+  /**
+   * Whether the founder of a swarm without listed members gives its places to the first peers that ask from any machine.
+   * @default false
+   */
+  readonly admitAnyone?: boolean | undefined
   /**
    * Multiaddrs at which other peers can dial this peer.
    * @default the addresses on which this peer listens
@@ -195,9 +201,7 @@ export interface DaemonOptions {
   readonly signal?: AbortSignal | undefined
 }
 
-export const defaultListen: readonly string[] = ['/ip4/0.0.0.0/tcp/0']
-
-type Defaults = 'listen' | 'announce' | 'backend' | 'rules' | 'outsideProof' | 'log' | 'signal'
+type Defaults = 'announce' | 'backend' | 'rules' | 'outsideProof' | 'log' | 'signal'
 
 /** `DaemonOptions`, with defaults for all missing options. */
 export type CompleteOptions = Omit<DaemonOptions, Defaults> & {
@@ -206,11 +210,13 @@ export type CompleteOptions = Omit<DaemonOptions, Defaults> & {
 
 /** Also warns of each address that can never work. @throws PEER_BAD_ADDRESS */
 export function completeOptions(options: DaemonOptions): CompleteOptions {
-  const { listen = defaultListen, announce = [], log = silentLog } = options
+  const { listen, announce = [], log = silentLog } = options
   const warn = (warning: CodedError) => log.warn(...logLineOf(warning))
+  const usable = withUsableAddresses({ listen: listen ?? [], announce }, warn)
   return {
     ...options,
-    ...withUsableAddresses({ listen, announce }, warn),
+    listen: listen && usable.listen,
+    announce: usable.announce,
     origin: withUsableOrigin(options.origin, warn),
     dataset: options.dataset ?? (options.origin.kind === 'found' ? options.origin.swarm.dataset : undefined),
     backend: options.backend ?? 'auto',

@@ -16,6 +16,7 @@ import { findSwarm, type KnownSwarm, type SwarmOrigin } from '../membership/find
 import { ownName } from '../membership/member-names.ts'
 import type { RunFacts } from '../status/status-tracker.ts'
 import { checkBeforeStart, checkBestMetric, checkOwnLearner, warnOfIdleSettings } from './check-settings.ts'
+import { refuseOpenNetwork } from './interfaces.ts'
 import { findMembersNearby } from './local-network.ts'
 import type { PeerContext } from './open-peer.ts'
 import { checkMachineBeforeStart } from './preflight.ts'
@@ -39,6 +40,7 @@ export async function settleSwarm(
 ): Promise<CheckedPeer> {
   const located = await findMembersNearby(opened)
   const found = await findSwarm({ ...located, origin: await withFoundersModel(located), known: stored })
+  refuseOpenNetwork(found, located.options)
   if (found.settings.privacy !== undefined) await turnTf32Off()
 
   const peer = await withNameAndLearner(located, found)

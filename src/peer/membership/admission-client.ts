@@ -14,6 +14,7 @@ import { type CodedError, isCodedError, printable, reasonOf } from '../../util/c
 import { abortable } from '../../util/signal.ts'
 import { systemClock } from '../base/system.ts'
 import { peerError } from '../errors.ts'
+import type { Identity } from '../identity.ts'
 import {
   candidatePauseMs,
   firstJoinPauseMs,
@@ -37,6 +38,7 @@ import {
   receiveJson,
   sendJson,
 } from './admission-frames.ts'
+import { proveKey } from './key-proof.ts'
 import type { SignedName } from './names.ts'
 import { type SwarmRoles, verifyRoster } from './roster.ts'
 import type { ProvenChange } from './roster-change.ts'
@@ -58,6 +60,11 @@ export interface FetchDocumentOptions {
   readonly swarmId?: string
   /** The id of the swarm that `swarmId` continues. A member that still answers with that one is asked again. */
   readonly earlierId?: string
+  /**
+   * For a host with a throwaway key: the key of the site that asks. Such a caller does not wait for the members' votes.
+   * @default the host's own key
+   */
+  readonly actsFor?: Identity | 'nobody'
   /** Tells the member which signed fact stops this peer. Only releases that sign facts know this field. */
   readonly otherFact?: string
   /** Called when the first attempt fails and will be retried, and again whenever the error code changes. */
@@ -68,13 +75,14 @@ export interface FetchDocumentOptions {
 /**
  * Gets the swarm's signed settings from the member at `address` and checks them. Waits until the member can be reached.
  *
- * @throws PEER_BAD_ADDRESS, PEER_WIRE_VERSION, PEER_BAD_ANSWER, PEER_WRONG_SWARM, PEER_FORGED_SWARM
+ * @throws PEER_BAD_ADDRESS, PEER_WIRE_VERSION, PEER_BAD_ANSWER, PEER_WRONG_SWARM, PEER_FORGED_SWARM; if the member
+ *   withholds the settings: PEER_NOT_LISTED, PEER_SWARM_FULL, PEER_OTHER_SWARM, PEER_NOT_A_MEMBER_YET
  */
 export async function fetchDocument(host: Libp2p, options: FetchDocumentOptions): Promise<SwarmDocument> {
   const targets = parseAddresses(options.address)
   return tryUntilAnswered(
     () => askAny(host, targets, (target) => fetchOnce(host, target, options), options.signal),
-    options,
+    { ...options, waitsForVotes: options.actsFor === undefined },
   )
 }
 
@@ -84,9 +92,19 @@ async function fetchOnce(
   options: FetchDocumentOptions,
 ): Promise<SwarmDocument> {
   const signal = AbortSignal.any([options.signal, AbortSignal.timeout(answerTimeoutMs)])
-  const [peer, { otherFact }] = [peerOf(target), options]
+  const [peer, caller] = [peerOf(target), host.peerId.toString()]
+  const { otherFact, swarmId, actsFor } = options
+  const self = actsFor === 'nobody' ? 'the id that medoid key prints' : (actsFor?.peer ?? caller)
+  const proof = typeof actsFor === 'object' ? await proveKey(actsFor, caller) : undefined
   try {
-    for await (const answer of request(host, [target], { ask: 'document', otherFact }, signal)) {
+    for await (const answer of request(
+      host,
+      [target],
+      { ask: 'document', swarmId, proof, otherFact },
+      signal,
+    )) {
+      if (answer.is === 'refused') throw peerError({ code: answer.code, peer, self, name: '' })
+      if (answer.is === 'candidate') throw await leaveUntilVoted(host, peer, self, answer.needed)
       if (answer.is !== 'document')
         throw peerError({ code: 'PEER_BAD_ANSWER', peer, reason: 'it did not send the swarm document' })
       if (swarmIdOf(answer.document) === options.earlierId) {
@@ -102,6 +120,17 @@ async function fetchOnce(
     throw peerError({ code: 'PEER_ADMISSION_LOST', peer, reason: 'it did not answer in time' }, { cause })
   }
   throw peerError({ code: 'PEER_ADMISSION_LOST', peer, reason: 'it closed the stream' })
+}
+
+/** Hangs up, because the member would report a connection that stays idle until the next request. */
+async function leaveUntilVoted(
+  host: Libp2p,
+  peer: PeerId,
+  self: string,
+  needed: number,
+): Promise<CodedError> {
+  await host.hangUp(peerIdFromString(peer))
+  return peerError({ code: 'PEER_NOT_A_MEMBER_YET', self, needed })
 }
 
 export interface JoinOptions {
@@ -160,7 +189,11 @@ const temporaryFailures = new Set(['PEER_UNREACHABLE', 'PEER_ADMISSION_LOST', 'P
  */
 async function tryUntilAnswered<T>(
   attempt: () => Promise<T>,
-  { onRetry, signal }: Pick<JoinOptions, 'onRetry' | 'signal'>,
+  {
+    onRetry,
+    signal,
+    waitsForVotes = true,
+  }: Pick<JoinOptions, 'onRetry' | 'signal'> & { readonly waitsForVotes?: boolean },
 ): Promise<T> {
   let reported: string | undefined
   for (let pauseMs = firstJoinPauseMs; ; pauseMs = Math.min(2 * pauseMs, lastJoinPauseMs)) {
@@ -170,6 +203,7 @@ async function tryUntilAnswered<T>(
     } catch (error) {
       signal.throwIfAborted()
       if (!isCodedError(error) || !temporaryFailures.has(error.code)) throw error
+      if (error.code === 'PEER_NOT_A_MEMBER_YET' && !waitsForVotes) throw error
       if (error.code === 'PEER_NOT_A_MEMBER_YET') pauseMs = Math.min(pauseMs, candidatePauseMs)
       if (error.code !== reported) onRetry?.(error)
       reported = error.code
@@ -249,9 +283,7 @@ async function requestAdmission(
         if (names.push(answer.signed) <= 2 * maxMembers + maxRosterChanges) break
         throw peerError({ code: 'PEER_BAD_ANSWER', peer, reason: 'it sent too many names' })
       case 'candidate':
-        // The member would report a connection that stays idle until the next request.
-        await host.hangUp(peerIdFromString(peer))
-        throw peerError({ code: 'PEER_NOT_A_MEMBER_YET', self, needed: answer.needed })
+        throw await leaveUntilVoted(host, peer, self, answer.needed)
       case 'roster':
         await verifyRoster(answer.signed, { document, roles, self: changes.length > 0 ? undefined : self })
         return {

@@ -2,8 +2,9 @@
  * Frames of the admission protocol, with which a stranger joins a swarm. One stream carries one request and its
  * answers. Each frame is JSON in UTF-8 and starts with its length, as a varint.
  *
- *     joiner -> peer    {"ask":"document"}
+ *     joiner -> peer    {"ask":"document","swarmId":"...","proof":{...}}     both are optional
  *     peer   -> joiner  {"is":"document","document":{"description":"{...}","founder":"12D3...","signature":"..."}}
+ *                   or  "candidate" or "refused", as below, if the joiner may not read the settings
  *
  *     joiner -> peer    {"ask":"admission","swarmId":"<64 hex digits>","addresses":["/ip4/..."],"process":"..."}
  *     peer   -> joiner  {"is":"waiting","present":2,"n":7}     when `present` changes, and every 20 seconds
@@ -25,6 +26,7 @@ import { abortable } from '../../util/signal.ts'
 import { isInvalidFrame, isTruncatedFrame, receiveFrames, sendFrame } from '../base/stream-io.ts'
 import { maxAdmissionRequestBytes, maxMembers } from '../limits/membership.ts'
 import { maxAddresses } from '../limits/network.ts'
+import { keyProofSchema } from './key-proof.ts'
 import { nameSchema, type SignedName, signedNameSchema } from './names.ts'
 import { rosterSchema, type SignedRoster } from './roster.ts'
 import { type ProvenChange, provenChangeSchema } from './roster-change.ts'
@@ -49,7 +51,13 @@ export interface CompleteSwarm {
 const addresses = z.array(z.string().max(256)).max(maxAddresses)
 
 export const joinerRequestSchema = z.discriminatedUnion('ask', [
-  z.strictObject({ ask: z.literal('document'), otherFact: z.string().max(64).optional() }),
+  z.strictObject({
+    ask: z.literal('document'),
+    /** Shows that a new peer was invited. */
+    swarmId: z.string().max(64).optional(),
+    proof: keyProofSchema.optional(),
+    otherFact: z.string().max(64).optional(),
+  }),
   z.strictObject({
     ask: z.literal('admission'),
     swarmId: digestSchema,

@@ -1,6 +1,6 @@
 /**
  * Answers peers that want to join the swarm (joiners). Every peer runs an admission server, and sends the swarm's
- * signed settings to anyone who asks.
+ * signed settings to those that may join. They name columns and classes, so other strangers get only a refusal.
  *
  * The founder also chooses the members. The settings say how many members the swarm has, and the founder gives out that
  * many places:
@@ -45,6 +45,7 @@ import {
   receiveRequest,
   sendJson,
 } from './admission-frames.ts'
+import { provenPeer } from './key-proof.ts'
 import { findLookAlike, type SignedName, signName } from './names.ts'
 import { assignRoles, memberCount, rosterOf, type SwarmRoles, signRoster } from './roster.ts'
 import { hasMember, type RosterHistory } from './roster-history.ts'
@@ -112,6 +113,7 @@ export interface ChangingRoster {
   readonly addresses: () => AddressBook
 }
 
+type DocumentRequest = Extract<JoinerRequest, { readonly ask: 'document' }>
 type AdmissionRequest = Extract<JoinerRequest, { readonly ask: 'admission' }>
 
 export class AdmissionServer {
@@ -214,7 +216,7 @@ export class AdmissionServer {
       }
       const answer: AdmissionAnswer | undefined =
         request.ask === 'document'
-          ? { is: 'document', document: this.#options.document }
+          ? await this.#describe(connection, request)
           : this.#admit(connection, request, stream)
       if (answer?.is === 'roster')
         for (const proven of this.#changing?.history.changes ?? []) sendJson(stream, { is: 'change', proven })
@@ -250,6 +252,26 @@ export class AdmissionServer {
   #report(peer: PeerId, cause: unknown): void {
     const reason = printable(cause instanceof Error ? cause.message : String(cause))
     this.#options.onProblem?.(peerError({ code: 'PEER_BAD_REQUEST', peer, reason }, { cause }))
+  }
+
+  /** Returns the signed settings, or else the answer that the caller would get to a request for admission. */
+  async #describe(
+    { remotePeer, remoteAddr }: Connection,
+    { swarmId, proof }: DocumentRequest,
+  ): Promise<AdmissionAnswer> {
+    const { document, listed } = this.#options
+    const settings = { is: 'document', document } as const
+    const peer = await provenPeer(remotePeer.toString(), proof)
+    if (peer === document.founder || listed?.has(peer)) return settings
+    if (this.#swarm === undefined)
+      return listed === undefined ? settings : { is: 'refused', code: 'PEER_NOT_LISTED' }
+    if (listed === undefined && isOnThisMachine(remoteAddr)) return settings
+
+    const answer = answerFor(this.#swarm, peer, this.#changing)
+    if (answer.is === 'roster') return settings
+    if (answer.is !== 'candidate' || swarmId === undefined) return answer
+    // A member has given this peer the swarm id, so that it can check its data before the members vote.
+    return swarmId === this.#swarmId ? settings : { is: 'refused', code: 'PEER_OTHER_SWARM' }
   }
 
   /**

@@ -51,6 +51,11 @@ export function readAnnounceAddresses(texts: readonly string[]): GivenAddresses 
   return { addresses: checked.map(({ address }) => address), warnings }
 }
 
+/** A free TCP port that other machines can reach. */
+export const everyInterface: readonly string[] = ['/ip4/0.0.0.0/tcp/0']
+/** A free TCP port that only this machine can reach. */
+export const loopbackOnly: readonly string[] = ['/ip4/127.0.0.1/tcp/0']
+
 /** Returns the options with their addresses in one spelling. @throws PEER_BAD_ADDRESS */
 export function withUsableAddresses<Options extends Record<'listen' | 'announce', readonly string[]>>(
   options: Options,

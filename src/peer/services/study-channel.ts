@@ -11,7 +11,7 @@ import type { Milliseconds, PeerId } from '../../messaging/mesh.ts'
 import { abortable } from '../../util/signal.ts'
 import { sendFrame } from '../base/stream-io.ts'
 import { createHost, type Host } from '../host/host.ts'
-import { newIdentity } from '../identity.ts'
+import { type Identity, newIdentity } from '../identity.ts'
 import { maxAdmissionAnswerBytes } from '../limits/membership.ts'
 import { fetchDocument } from '../membership/admission-client.ts'
 import { answerOf, call, requestHandler } from '../membership/json-call.ts'
@@ -62,7 +62,11 @@ export interface FounderChannel extends AsyncDisposable {
 }
 
 /** Opens no port. @param address multiaddrs that end in the founder's id, which the handshake then proves */
-export async function openFounderChannel(address: string, signal: AbortSignal): Promise<FounderChannel> {
+export async function openFounderChannel(
+  address: string,
+  site: Identity,
+  signal: AbortSignal,
+): Promise<FounderChannel> {
   const targets = parseAddresses(address)
   const host = await createHost({ key: (await newIdentity()).key, listen: [] })
   host.node.addEventListener('connection:open', ({ detail }) => {
@@ -85,7 +89,9 @@ export async function openFounderChannel(address: string, signal: AbortSignal): 
       return answer
     },
     fetchDocument: () =>
-      withTimeout(dialTimeoutMs, signal, (signal) => fetchDocument(host.node, { address, signal })),
+      withTimeout(dialTimeoutMs, signal, (signal) =>
+        fetchDocument(host.node, { address, actsFor: site, signal }),
+      ),
     [Symbol.asyncDispose]: () => host.close(),
   }
 }

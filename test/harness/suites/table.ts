@@ -119,7 +119,7 @@ export const table: readonly Row[] = [
     'test/unit/daemon/{announce-early,roster-changes}.test.ts': 15,
     'test/unit/daemon/learner/batch-norm.test.ts': 4,
     'test/unit/daemon/membership/{absent-members,dishonest-founder,large-swarm-log,moved-members}.test.ts': 4,
-    'test/unit/daemon/start/{open-peer,preflight,warn-of-open-swarm}.test.ts': 4,
+    'test/unit/daemon/start/{interfaces,open-peer,preflight}.test.ts': 4,
     'test/unit/state/{format,member-ips,state-directory}.test.ts': 4,
     'test/unit/daemon/status/control-socket.test.ts': 4,
     'test/unit/swarm-file/streaming.test.ts': 15,

@@ -72,6 +72,7 @@ try {
     data,
     origin: origin ?? { kind: 'found', swarm: swarmOf(task) },
     listen: [`/ip4/${ip}/tcp/4001`],
+    admitAnyone: true,
     rules: { threads: 1 },
     attack: isLiar(task, position) ? { kind: liar.attack, colluders: [] } : undefined,
     learner: wrapLearner(learner, {

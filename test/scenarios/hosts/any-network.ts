@@ -147,7 +147,7 @@ test('eight daemons train through NATs, a firewall, IPv6 and a change of address
   for (const file of ['hold-2', 'hold-5']) await writeFile(join(directory, file), '')
   const [ip4, ip6, tls] = ['/ip4/0.0.0.0/tcp/4001', '/ip6/::/tcp/4001', '/ip4/0.0.0.0/tcp/443/tls/ws']
   const everywhere = [ip4, ip6, tls].flatMap((address) => ['--listen', address])
-  up('founder', '--swarm', 'swarm.yaml', '--mdns', ...everywhere)
+  up('founder', '--swarm', 'swarm.yaml', '--admit-anyone', '--mdns', ...everywhere)
   await until('the founder runs', () => statuses.has('founder'))
   const printed = await medoid('founder', 'status', '--data', 'founder').succeeds()
   const invited = ['--join', /^invitation (\S+)$/m.exec(printed)?.[1] ?? assert.fail(printed)]

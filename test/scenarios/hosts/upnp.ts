@@ -49,7 +49,7 @@ test('with --upnp, a founder behind a NAT can be reached', { timeout: 300_000 },
   while (!log.includes('HTTP listening') && daemon.exitCode === null) await pause()
 
   await writeFile(join(directory, 'swarm.yaml'), '{ n: 6, f: 1 }')
-  const founder = medoidOn(host, directory, ['up', '--swarm', 'swarm.yaml', '--upnp'])
+  const founder = medoidOn(host, directory, ['up', '--swarm', 'swarm.yaml', '--upnp', '--admit-anyone'])
   const [, addresses = ''] = await founder.invitation()
   assert.ok(addresses.includes(`/${subnet}.2/`), `${founder.output}\n${log}`)
   const report = await medoidOn(outside, directory, [

@@ -56,8 +56,8 @@ export const harmless: Record<string, readonly string[]> = {
   'changes only the format of a log': ['study up --log'],
   'chooses where the same numbers are computed': ['up --gpu --kernels', 'doctor --gpu'],
   'speaks to the local network; test/scenarios/hosts tries it in namespaces': [
-    'up --mdns --upnp',
-    'doctor --upnp',
+    'up --mdns --upnp --admit-anyone',
+    'doctor --upnp --admit-anyone',
   ],
   'changes only the messages to other members': ['up --attack --colluders --min-count'],
   'changes only the settings of a new swarm': ['init --rule --learn --round-limit', 'up --oldest-member'],

@@ -616,3 +616,18 @@ test('a member that answers cannot hide the other addresses of an invitation', a
   await server.announce()
   assert.deepEqual((await joined).addresses[hidden.identity.peer], [hidden.address])
 })
+
+test('a swarm with listed members sends its settings only to their keys', async () => {
+  const [listed, stranger] = [await node(), await node()]
+  const { founder, document } = await foundSwarm(3, { listed: new Set([listed.identity.peer]) })
+  const options = { address: founder.address, signal: never }
+  const refusal = { code: 'PEER_NOT_LISTED' }
+  await assert.rejects(fetchDocument(stranger.host, options), refusal)
+  await assert.rejects(fetchDocument(stranger.host, { ...options, swarmId: swarmIdOf(document) }), refusal)
+  // It names the listed id, but signs with its own key.
+  const pretender = { ...stranger.identity, peer: listed.identity.peer }
+  await assert.rejects(fetchDocument(stranger.host, { ...options, actsFor: pretender }), refusal)
+
+  assert.deepEqual(await fetchDocument(listed.host, options), document)
+  assert.deepEqual(await fetchDocument(stranger.host, { ...options, actsFor: listed.identity }), document)
+})

@@ -14,7 +14,7 @@ test('more sites than the limit on strangers all reach the founder, and nobody e
   )
   const [address = ''] = founder.addresses()
   const open = async (target: string) => {
-    const channel = await openFounderChannel(target, t.signal)
+    const channel = await openFounderChannel(target, await newIdentity(), t.signal)
     t.after(() => channel[Symbol.asyncDispose]())
     return channel
   }
