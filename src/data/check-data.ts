@@ -1,7 +1,7 @@
 /** Checks a member's data before training. Each finding of the report says what to do about it. */
 import { isCodedError, printable } from '../util/coded-error.ts'
 import { numericTargetAdvice, publicClassesAdvice } from './common/class-advice.ts'
-import type { DataSettings } from './data-settings.ts'
+import { type DataSettings, groupOf } from './data-settings.ts'
 import {
   type Finding,
   errorFinding as failure,
@@ -18,6 +18,7 @@ import { openLocalData } from './open-data.ts'
 import {
   areTestFiles,
   findingOfMostlyTestData,
+  findingsOfDoubtfulNames,
   findingsOfOnlyTestData,
   sortFiles,
 } from './parts/find-files.ts'
@@ -56,16 +57,19 @@ export async function checkData(
   return reportData(data, settings, path)
 }
 
-/**
- * Returns the report on data that have been opened.
- *
- * @param isRedacted whether the findings must quote no record
- */
+export interface ReportOptions {
+  /** Whether the findings must quote no record. @default false */
+  readonly isRedacted?: boolean
+  /** Whether the member has been admitted with these data, so that its run must go on. @default false */
+  readonly isAdmitted?: boolean
+}
+
+/** Returns the report on data that have been opened. */
 export async function reportData(
   { train, test }: Pick<LocalData, 'train' | 'test'>,
   settings: DataSettings,
   path: string,
-  isRedacted = false,
+  { isRedacted = false, isAdmitted = false }: ReportOptions = {},
 ): Promise<DataReport> {
   const { read = [], ignored = [] } = path === 'mnist' ? {} : await sortFiles(path, settings)
   const { tables = [] } = train
@@ -75,6 +79,9 @@ export async function reportData(
   const findings = [
     ...(await findingsOfIgnored(unread, settings)),
     ...(isAllTest ? findingsOfOnlyTestData(settings) : []),
+    ...(test && settings.holdout < 1
+      ? findingsOfDoubtfulNames(path, settings.kind === 'images' ? tables : read, settings)
+      : []),
     ...(isMostlyTest ? [findingOfMostlyTestData(path, read, settings)] : []),
     ...findingsOfPart(train, settings.holdout === 1 ? 'test' : 'training', settings),
     ...(test ? findingsOfPart(test, 'test', settings) : []),
@@ -85,7 +92,9 @@ export async function reportData(
     ...(train.findings ?? []),
     ...(test?.findings ?? []),
   ]
-  const distinct = [...new Map(findings.map((one) => [one.text, one])).values()]
+  const distinct = [...new Map(findings.map((one) => [one.text, one])).values()].map(
+    (one): Finding => (isAdmitted && one.isRefusal ? { ...one, level: 'warning' } : one),
+  )
   const shown = isRedacted ? redactFindings(distinct) : distinct.map(({ level, text }) => ({ level, text }))
   return {
     path,
@@ -238,10 +247,8 @@ function* findingsOfDuplicates(train: PartSurvey, test: PartSurvey | undefined):
     )
 }
 
-function* findingsOfHeldOut(
-  { samples, heldOut }: PartSurvey,
-  { holdout, group }: DataSettings,
-): Generator<Finding> {
+function* findingsOfHeldOut({ samples, heldOut }: PartSurvey, settings: DataSettings): Generator<Finding> {
+  const [group, { holdout }] = [groupOf(settings), settings]
   if (group === undefined || samples === 0 || holdout === 0 || holdout === 1) return
   if (heldOut === samples)
     yield failure(

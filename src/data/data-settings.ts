@@ -108,7 +108,7 @@ export const dataSettings = z
       numberSetting(0, 0.9).default(0.1),
     ),
     group: setting(
-      'A column, such as a patient id, whose samples are held out together. It is not an input. For images in folders: folder.',
+      'A column, such as a patient id, whose samples are held out together. It is not an input. For images in folders: folder. none: each row is a patient of its own, whatever the columns are called.',
       name.optional(),
       '0.2.0',
     ),
@@ -140,7 +140,19 @@ export type ReaderSettings = DataSettings &
   Reading & {
     /** Whether rows without a value of `group` are left out. */
     readonly needsGroup?: boolean | undefined
+    /** Whether the setting `group` is `none`. The readers then get no `group`. */
+    readonly isUngrouped?: boolean | undefined
   }
+
+/** Returns the column or folder whose samples belong together, if there is one. */
+export const groupOf = ({ group }: Pick<DataSettings, 'group'>): string | undefined =>
+  group === 'none' ? undefined : group
+
+export const readerSettings = (settings: DataSettings): ReaderSettings => ({
+  ...settings,
+  group: groupOf(settings),
+  isUngrouped: settings.group === 'none',
+})
 
 /**
  * Whether the task is classification: always for images, never for text. For tables and arrays, the setting

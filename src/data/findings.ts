@@ -8,10 +8,13 @@ export interface Finding {
   readonly text: string
   /** The text without cells, ids and file names. A private member logs only findings that have it. */
   readonly redacted?: string
+  /** Whether training would be possible, but give a wrong result. A member that was admitted earlier only warns. */
+  readonly isRefusal?: true
 }
 
 export const warningFinding = (text: string): Finding => ({ level: 'warning', text })
 export const errorFinding = (text: string): Finding => ({ level: 'error', text })
+export const refusalFinding = (text: string): Finding => ({ level: 'error', text, isRefusal: true })
 
 /** Returns `finding` with the text that a private member logs. By default, its own text quotes no record. */
 export const loggable = (finding: Finding, redacted = finding.text): Finding => ({ ...finding, redacted })

@@ -1,5 +1,5 @@
 /** Opens a member's data with the reader for that kind of data. */
-import type { DataSettings, ReaderSettings } from './data-settings.ts'
+import { type DataSettings, type ReaderSettings, readerSettings } from './data-settings.ts'
 import { notIsolated } from './errors.ts'
 import type { LocalData, LocalDataOptions } from './local-data.ts'
 import { mnistDirectory } from './mnist.ts'
@@ -29,7 +29,7 @@ export async function openLocalData(
   const isolated = given.isolated === true && !isFirstReading(settings)
   const { needsGroup = isolated } = given
   const data = await openKind(
-    { ...settings, isolated, needsGroup, ...(isolated && { holdout: 0 }) },
+    { ...readerSettings(settings), isolated, needsGroup, ...(isolated && { holdout: 0 }) },
     path === 'mnist' ? mnistDirectory() : path,
     { ...given, isolated, reading: settings.reading },
   )

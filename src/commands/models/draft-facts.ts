@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { Document, isMap, isSeq } from 'yaml'
 import { defaultMinCount } from '../../data/common/minimum-count.ts'
-import { type DataSettings, dataSettings, predictsClass } from '../../data/data-settings.ts'
+import { type DataSettings, dataSettings, groupOf, predictsClass } from '../../data/data-settings.ts'
 import { openWithExactColumns } from '../../data/exact-columns.ts'
 import { inQuotes } from '../../data/findings.ts'
 import { commonValues } from '../../data/kinds/common-values.ts'
@@ -12,14 +12,15 @@ import { type Moments, sortTerms } from '../../data/shared-facts.ts'
 /** A rarer value could point to a person, and a private model could not learn it anyway. */
 const leastRecords = defaultMinCount
 
-function warningOf({ group }: DataSettings, hasRare: boolean): string {
+function warningOf(settings: DataSettings, hasRare: boolean): string {
+  const group = groupOf(settings)
   const records = group === undefined ? 'samples' : `values of ${inQuotes(group)}`
   return [
     'THIS DRAFT IS NOT PRIVATE. It was computed from your records without noise, and all members will read it.',
     'Replace its values by public ones, as from a code book or a paper, or check that each could be published.',
     'Rough values are enough. Numbers are rounded.',
     `Classes, categories and numeric columns with fewer than ${leastRecords} ${records} are left out${hasRare ? ', as some are here: medoid data without --draft lists all classes' : ''}.`,
-    ...(group === undefined
+    ...(settings.group === undefined
       ? ['If a patient has several samples, draft again with --set group=COLUMN.']
       : []),
     'Use it with: medoid init swarm.yaml --private --facts THIS-FILE',

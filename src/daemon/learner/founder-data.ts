@@ -6,6 +6,8 @@ import { inQuotes, listSome } from '../../data/findings.ts'
 import type { LocalData } from '../../data/local-data.ts'
 import { guessKind, openLocalData } from '../../data/open-data.ts'
 import { type DataSummary, maxSummaryBytes, summaryBytes } from '../../data/shared-facts.ts'
+import { identifiesPersons } from '../../data/tables/id-columns.ts'
+import { isSplitName } from '../../data/values/part-names.ts'
 import { isModelFile } from '../../model/training/open-model.ts'
 import { maxDescriptionLength } from '../../peer/limits/membership.ts'
 import { swarmError } from '../../swarm-file/errors.ts'
@@ -79,7 +81,11 @@ export async function openFounderData(
   stored: string | undefined,
   onWarning?: Warn,
 ): Promise<{ readonly own: LocalData; readonly samples: DataSettings; readonly source: string }> {
-  const { samples, source } = completeDataSource(await withKindOfData(swarm, dataset, onWarning), dataset)
+  const { samples: stated, source } = completeDataSource(
+    await withKindOfData(swarm, dataset, onWarning),
+    dataset,
+  )
+  const samples = withSignedInputs(stated, stored)
   const signed = stored && valueAt(decodeSwarmDescription(stored), ['data', 'exact'])
   // Stated facts must not depend on the founder's records.
   const isOpen = swarm.settings.privacy === undefined && declaredFacts(samples) === undefined
@@ -93,6 +99,15 @@ export async function openFounderData(
       `The values of ${listSome(added.map(inQuotes))} differ only in their case, so these columns are added to data.exact. If they are spellings of one value, write them alike.`,
     )
   return { own: data, samples: settings, source }
+}
+
+/** A stored run keeps its inputs, even if a new one would leave out some of them. */
+function withSignedInputs(samples: DataSettings, stored: string | undefined): DataSettings {
+  const inputs = stored && valueAt(decodeSwarmDescription(stored), ['data', 'inputs'])
+  if (samples.kind !== 'table' || samples.inputs.length > 0 || !Array.isArray(inputs)) return samples
+  return inputs.some((column) => identifiesPersons(column) || isSplitName(column))
+    ? { ...samples, inputs }
+    : samples
 }
 
 /** Room for the settings that the first model adds. */

@@ -24,7 +24,7 @@ import type { CompleteOptions } from './options.ts'
 export async function checkOwnData(
   swarm: ResolvedSwarm,
   dataset: string | undefined,
-  { isThorough = false, isTest = false, isRedacted = false } = {},
+  { isThorough = false, isTest = false, isRedacted = false, isAdmitted = false } = {},
 ): Promise<DataReport | undefined> {
   const { source, samples } = dataSource(swarm, dataset)
   if (samples === undefined) return undefined
@@ -33,7 +33,7 @@ export async function checkOwnData(
     const settings = isTest ? { ...samples, holdout: 1 } : samples
     const data = await openLocalData(settings, source, { isThorough, isolated })
     await data.close()
-    return reportData(data, settings, source, isRedacted)
+    return reportData(data, settings, source, { isRedacted, isAdmitted })
   })
   const failure = report.findings.find(({ level }) => level === 'error')
   if (failure === undefined) return report
@@ -113,10 +113,12 @@ export async function checkMachineBeforeStart(
   if (warning !== undefined) log.warn(warning)
   if (learner !== undefined) return []
   const isRedacted = swarm.settings.privacy !== undefined
-  const report = await checkOwnData(swarm, dataset, { isRedacted, isTest: isEvaluator })
+  const isAdmitted = swarm.membership !== undefined
+  const report = await checkOwnData(swarm, dataset, { isRedacted, isAdmitted, isTest: isEvaluator })
   if (!isEvaluator) requireOneBatch(swarm, report)
   for (const { text } of report?.findings ?? []) log.warn(text)
-  if (commonTest !== undefined) await checkOwnData(swarm, commonTest, { isTest: true, isRedacted })
+  if (commonTest !== undefined)
+    await checkOwnData(swarm, commonTest, { isTest: true, isRedacted, isAdmitted })
   const lasting = report?.findings.filter(({ text }) => text === trainsOnTestData) ?? []
   return lasting.map(({ text }) => daemonError({ code: 'DAEMON_TRAINS_ON_TEST_DATA', text }))
 }

@@ -1,4 +1,4 @@
-/** Advice on a target's classes. Anybody can read the swarm's settings, so no advice may put single records' values there. */
+/** Advice on a target's classes. All members read the swarm's settings, and its record has them, so no advice may put single records' values there. */
 import type { DataSettings } from '../data-settings.ts'
 import { inQuotes } from '../findings.ts'
 import { defaultMinCount } from './minimum-count.ts'

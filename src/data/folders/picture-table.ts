@@ -6,10 +6,10 @@ import { inQuotes, listSome, warningFinding } from '../findings.ts'
 import type { PartSurvey } from '../local-data.ts'
 import { picturePattern } from '../parts/find-files.ts'
 import { namesGroup, ungroupedFindings } from '../parts/groups.ts'
+import { findingsOfPatients } from '../parts/patients.ts'
 import { requireColumns } from '../parts/table-parts.ts'
 import { isFirstReading, type Reading } from '../reading.ts'
-import { findingsOfPersons, namesPersons } from '../tables/id-columns.ts'
-import { findSplitColumn, splitWarnings } from '../tables/split-column.ts'
+import { findSplitColumn, hasRows, rowsOfPart, splitFindings } from '../tables/split-column.ts'
 import { nameMatcher, spellingKey } from '../values/spelling.ts'
 import { type Cell, type TableReader, textOf } from '../values/table-reader.ts'
 import { classMatcher } from '../values/terms.ts'
@@ -110,19 +110,12 @@ export async function labelByTable(
   const unreadable: { file: string; reason: string }[] = []
   const [unlabelled, ungrouped]: [string[], string[]] = [[], []]
   const marked = new Set<string>()
-  const persons = new Map(table.columns.filter(namesPersons).map((name) => [name, new Map<string, number>()]))
-  const others = [group, split?.column, ...persons.keys()].filter(
-    (name) => name !== undefined && table.columns.includes(name),
-  )
+  const others = [group, split?.column].filter((name) => name !== undefined && table.columns.includes(name))
   const columns = [...new Set([column, target, ...others])].filter((name) => name !== undefined)
   const cellIn = (row: readonly Cell[], name: string | undefined) => row[columns.indexOf(name ?? '')]
   for await (const block of table.blocks(columns, columns))
     for (const row of block) {
       const [name, label] = row
-      for (const [person, counts] of persons) {
-        const id = cellIn(row, person)
-        if (id !== undefined) counts.set(textOf(id), (counts.get(textOf(id)) ?? 0) + 1)
-      }
       const file = name === undefined ? undefined : find(textOf(name), table.file)
       if (label === undefined) unlabelled.push(file ?? textOf(name ?? ''))
       else if (needsGroup && group !== undefined && !namesGroup(cellIn(row, group)))
@@ -146,16 +139,17 @@ export async function labelByTable(
       }
     }
   const missing = `${inQuotes(target)} is missing in ${unlabelled.length} rows of ${table.file}, which are left out. Fill it in if you can.`
-  const warnings = [
-    ...(table.warnings?.() ?? []),
-    ...splitWarnings(table, split, settings),
-    ...(unlabelled.length > 0 ? [missing] : []),
-  ]
-  const ofPersons = [...persons].flatMap(([person, counts]) => findingsOfPersons(person, counts, settings))
+  const warnings = [...(table.warnings?.() ?? []), ...(unlabelled.length > 0 ? [missing] : [])]
+  const tested = split && rowsOfPart(table, split, 'test')
+  const ofPatients =
+    tested && (await hasRows(tested))
+      ? await findingsOfPatients([rowsOfPart(table, split, 'train')], [tested], settings)
+      : await findingsOfPatients([table], [], settings)
   const findings = [
     ...warnings.map(warningFinding),
     ...ungroupedFindings(group, ungrouped.length),
-    ...ofPersons,
+    ...splitFindings(table, split, settings),
+    ...ofPatients,
   ]
   return { pictures, unreadable, unlabelled: [...unlabelled, ...ungrouped], column, marked, findings }
 }

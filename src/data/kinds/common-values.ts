@@ -1,5 +1,5 @@
 /** Finds the classes, categories and numeric columns that enough records have to be named in a draft. */
-import type { DataSettings } from '../data-settings.ts'
+import { type DataSettings, readerSettings } from '../data-settings.ts'
 import type { LocalData } from '../local-data.ts'
 import { requireTables } from '../parts/find-files.ts'
 import { openTableParts } from '../parts/table-parts.ts'
@@ -44,7 +44,7 @@ async function addCells(
   path: string,
   add: AddValue,
 ): Promise<void> {
-  const { group, target } = settings
+  const { group, target } = readerSettings(settings)
   const numberIn = numberReader(settings)
   const readerOf = (column: string): ((cell: Cell) => string | undefined) => {
     const terms = summary.terms.get(column)
@@ -59,7 +59,7 @@ async function addCells(
   const readers = columns.map((column) => ({ column, termOf: readerOf(column) }))
   const ids = group === undefined ? [] : [group]
   const parts = await openTableParts(
-    { ...settings, needsGroup: true },
+    { ...readerSettings(settings), needsGroup: true },
     path,
     await requireTables(path, settings),
     {},

@@ -1,6 +1,6 @@
 /** Data of kind `table`: rows of files in one of the `tableFormats`. */
 import type { DataSettings } from '../data-settings.ts'
-import { type Finding, inQuotes, loggable, warningFinding } from '../findings.ts'
+import { type Finding, inQuotes, loggable, refusalFinding, warningFinding } from '../findings.ts'
 import { fingerprintOf } from '../formats/fingerprint.ts'
 import type { LocalData, LocalDataOptions, PartSurvey } from '../local-data.ts'
 import { requireTables } from '../parts/find-files.ts'
@@ -9,7 +9,8 @@ import { openTableParts, requireColumns, type TableParts } from '../parts/table-
 import { isFirstReading } from '../reading.ts'
 import type { Dataset } from '../samples.ts'
 import { type DataSummary, emptySummary } from '../shared-facts.ts'
-import { type Cell, numberOf, type TableReader } from '../values/table-reader.ts'
+import { identifiesPersons } from '../tables/id-columns.ts'
+import { type Cell, expectedColumns, numberOf, type TableReader } from '../values/table-reader.ts'
 import { withClassesOf } from '../values/terms.ts'
 import { tableDataset, tableLayout } from './table-dataset.ts'
 import { type SurveyOptions, surveyTable, type TableSurvey } from './table-survey.ts'
@@ -81,22 +82,38 @@ function withUnits(
   return { ...samples, readUnits }
 }
 
-/** Returns the inputs and the target. Unless `inputs` lists it, the index of a table is no input. */
+/** Returns the inputs and the target. Unless `inputs` lists them, the index of a table and patients' ids are no inputs. */
 function chooseColumns(
   { columns, indexColumns = [] }: TableReader,
   settings: DataSettings,
 ): { readonly columns: readonly string[]; readonly findings: readonly Finding[] } {
   const { target, inputs, group } = settings
   const isInput = (column: string) => column !== target && column !== group
-  if (inputs.length > 0) return { columns: [...inputs.filter(isInput), target], findings: [] }
-  const index = isFirstReading(settings) ? [] : [...new Set(indexColumns)].filter(isInput)
-  return {
-    columns: columns.filter((column) => column === target || (isInput(column) && !index.includes(column))),
-    findings: index.map((column) =>
-      warningFinding(
-        `The column ${inQuotes(column)} is left out: it has no name or is a row index, as pandas and R write it. List it under data.inputs to learn from it.`,
+  const isPersonal = (column: string) => isInput(column) && identifiesPersons(column)
+  const listed = settings.holdout === 1 ? [] : expectedColumns(settings).filter(isPersonal)
+  const refusals = listed.map((column) =>
+    loggable(
+      refusalFinding(
+        `The settings make ${inQuotes(column)} an input, but it seems to identify patients, and members send each other their categories. The founder must remove it from the settings. If it does not identify patients, rename it.`,
       ),
     ),
+  )
+  if (inputs.length > 0) return { columns: [...inputs.filter(isInput), target], findings: refusals }
+
+  const index = isFirstReading(settings) ? [] : [...new Set(indexColumns)].filter(isInput)
+  const personal = columns.filter(
+    (column) => isPersonal(column) && !expectedColumns(settings).includes(column),
+  )
+  const leftOut = new Set([...index, ...personal])
+  const leftOutFinding = (column: string) =>
+    warningFinding(
+      personal.includes(column)
+        ? `The column ${inQuotes(column)} is left out: it seems to identify patients. If it does not, rename it to learn from it.`
+        : `The column ${inQuotes(column)} is left out: it has no name or is a row index, as pandas and R write it. List it under data.inputs to learn from it.`,
+    )
+  return {
+    columns: columns.filter((column) => column === target || (isInput(column) && !leftOut.has(column))),
+    findings: [...refusals, ...Array.from(leftOut, leftOutFinding)],
   }
 }
 

@@ -3,11 +3,18 @@ import { readdir, realpath, stat } from 'node:fs/promises'
 import { basename, join, relative, resolve, sep } from 'node:path'
 import type { DataSettings } from '../data-settings.ts'
 import { dataError, notIsolated, printableReason } from '../errors.ts'
-import { type Finding, listSome, loggable, warningFinding } from '../findings.ts'
+import { type Finding, listSome, loggable, refusalFinding, warningFinding } from '../findings.ts'
 import { medicalRemedy } from '../formats/medical-formats.ts'
 import { isFirstReading, type Reading } from '../reading.ts'
 import { missingTableRemedy, plainTablePattern, tablePatternOf } from '../tables/table-formats.ts'
-import { type DataPart, hasTestWord, isSplitName, isTestName, partInName } from '../values/part-names.ts'
+import {
+  type DataPart,
+  hasTestWord,
+  isSplitName,
+  isTestName,
+  marksTestDataClearly,
+  partInName,
+} from '../values/part-names.ts'
 
 export interface FoundFiles {
   readonly train: readonly string[]
@@ -111,13 +118,27 @@ export const trainsOnTestData =
 export const findingsOfOnlyTestData = ({ holdout }: Pick<DataSettings, 'holdout'>): Finding[] =>
   holdout === 1 ? [] : [loggable(warningFinding(trainsOnTestData))]
 
-/** The warning for more test than training samples. A name such as `blood_tests.csv` may not mean test data. */
+/** The warning for more test than training samples. */
 export function findingOfMostlyTestData(root: string, files: readonly string[], reading: Reading): Finding {
   const { test } = divideFiles(root, files, { ...reading, isolated: false })
   const named = test.length > 0 ? `: ${listSome(test.map((file) => relative(root, file)))}` : ''
   const text = (examples: string) =>
     `Most samples are not trained on, because they are named or marked as test data${examples}. If that is not intended, remove words such as test from their paths or columns.`
   return loggable(warningFinding(text(named)), text(''))
+}
+
+/** Refuses a name such as `blood_tests.csv`, which may or may not mark test data. */
+export function findingsOfDoubtfulNames(root: string, files: readonly string[], reading: Reading): Finding[] {
+  const paths = namesBelow(root, files)
+  const { test = [], train = [] } = Object.groupBy(paths, (names) => outermostPart(names) ?? 'train')
+  const trained = [...new Set(train.flat())]
+  const doubtful = [...new Set(test.flatMap((names) => names.find(partOfFolderOrFile) ?? []))].filter(
+    (name) => isTestName(name, reading) && !marksTestDataClearly(name, trained),
+  )
+  if (doubtful.length === 0 || train.length === 0) return []
+  const text = (examples: string) =>
+    `It is unclear whether some files are test data, because their names only contain a word such as test${examples}. Move test data into a folder test. Rename other files without that word.`
+  return [loggable(refusalFinding(text(`: ${listSome(doubtful)}`)), text(''))]
 }
 
 /** Whether all `files` are named as test data. The name of `root` counts too, unless a name below it says `train`. */

@@ -7,7 +7,7 @@ import type { StoreOptions } from '../formats/byte-source.ts'
 import { type Portion, portionOf } from '../local-data.ts'
 import { isFirstReading } from '../reading.ts'
 import { joinTables, openEachTable } from '../tables/open-table.ts'
-import { findSplitColumn, hasRows, rowsOfPart, splitWarnings } from '../tables/split-column.ts'
+import { findSplitColumn, hasRows, rowsOfPart, splitFindings } from '../tables/split-column.ts'
 import { spellingKey } from '../values/spelling.ts'
 import { type TableReader, textOf } from '../values/table-reader.ts'
 import {
@@ -19,6 +19,7 @@ import {
 } from './find-files.ts'
 import { rowsWithGroup, sharedGroupFindings, ungroupedFindings } from './groups.ts'
 import { chooseTestRows, isTestKey } from './held-out.ts'
+import { findingsOfPatients } from './patients.ts'
 
 export interface TableParts {
   readonly train: TableReader
@@ -81,6 +82,7 @@ export async function openTableParts(
         ...findings,
         ...ungroupedFindings(group, ungrouped),
         ...shared,
+        ...(await findingsOfPatients(train, test, settings)),
       ],
       heldOutRows,
       async readKeys(column) {
@@ -174,11 +176,12 @@ async function divideRows(
   settings: ReaderSettings,
 ): Promise<ChosenFiles & Pick<TableParts, 'marked'>> {
   const [train, test]: [TableReader[], TableReader[]] = [[], [...files.test]]
-  const warnings = new Set<string>()
+  const findings: Finding[] = []
   const areMarked: boolean[] = []
   for (const file of files.train) {
     const split = isFirstReading(settings) ? undefined : await findSplitColumn(file, settings)
-    for (const warning of splitWarnings(file, split, settings)) warnings.add(warning)
+    const isNew = ({ text }: Finding) => findings.every((earlier) => earlier.text !== text)
+    findings.push(...splitFindings(file, split, settings).filter(isNew))
     const hasMarkedPath = partOfPath(root, file.file) === 'train'
     areMarked.push(hasMarkedPath || split !== undefined)
     if (!hasMarkedPath && split?.isComplete === false) areMarked.push(false)
@@ -194,7 +197,6 @@ async function divideRows(
       if (await hasRows(rows)) tables.push(rows)
     }
   }
-  const findings = [...warnings].map(warningFinding)
   const marked = portionOf(areMarked)
   if (settings.isolated && train.length === 0 && test.length > 0) throw onlyTestData(root)
   // If all rows look like test data, they are the training data.

@@ -90,22 +90,12 @@ function kindOfNumbers(column: ColumnValues, values: readonly number[]): ColumnK
     }
   const doubt = asDates
     ? `is an input, but may have ${dates}. Name the columns to learn from under data.inputs`
-    : doubtOfNumbers(column, values)
+    : doubtOfNumbers(column)
   return { kind: 'number', ...(doubt && { finding: warningFinding(`${inQuotes(column.name)} ${doubt}.`) }) }
 }
 
-/** Returns why some numbers may be codes: for a missing value, as -999 is, or for a place, as 04103 is. */
-function doubtOfNumbers({ counts, isListed }: ColumnValues, values: readonly number[]): string | undefined {
-  const { codes = [], others = [] } = Object.groupBy(values, (value) =>
-    /^(?:-9+|99+)$/.test(`${value}`) ? 'codes' : 'others',
-  )
-  const [lowest, highest] = [Math.min(...others), Math.max(...others)]
-  const reach = 2 * (highest - lowest)
-  const far = codes.filter(
-    (code) => (code < 0 && lowest >= 0) || code < lowest - reach || code > highest + reach,
-  )
-  if (far.length > 0 && others.length > 1)
-    return `has ${far.join(' and ')}, and its other numbers lie between ${lowest} and ${highest}. If that stands for a missing value, leave the cells empty`
+/** Returns why some numbers may be codes for a place, as 04103 is. */
+function doubtOfNumbers({ counts, isListed }: ColumnValues): string | undefined {
   const padded = isListed ? [] : [...counts.keys()].filter((text) => /^0\d{2,}$/.test(text))
   if (padded.length === 0) return undefined
   return `counts as numbers, but has leading zeros (${someOf(padded)}). If these are codes, list the column under data.categories`

@@ -10,7 +10,8 @@ import { spellingOf } from '../values/spelling.ts'
 import { type Cell, textOf } from '../values/table-reader.ts'
 import { nameTerms } from '../values/terms.ts'
 import { type ColumnKind, kindOfColumn, manyValues } from './column-kind.ts'
-import { findingsOfPersons, numbersRows } from './id-columns.ts'
+import { numbersRows } from './id-columns.ts'
+import { MissingCodes } from './missing-codes.ts'
 
 /**
  * Maximum number of categories in a column. A column with more distinct values is assumed to contain free text or ids.
@@ -48,6 +49,7 @@ export class ColumnCounter {
   /** The numbers with a bound or a unit. */
   readonly #decorated = new Examples()
   readonly #units = new UnitsSeen()
+  readonly #codes = new MissingCodes()
   #missing = 0
   #placeholders = 0
   #bounds = 0
@@ -91,6 +93,7 @@ export class ColumnCounter {
     this.#areWhole &&= Number.isInteger(number)
     this.#isRising &&= number > this.#last
     this.#last = number
+    this.#codes.add(number)
     if (!isDecorated(cell)) return
     this.#decorated.add(cell)
     this.#units.add(cell)
@@ -108,8 +111,7 @@ export class ColumnCounter {
     }
     const decided = this.#kind()
     if (decided.kind === 'prose') return { ...base, ...decided, findings: [] }
-    const ofPersons = findingsOfPersons(this.#name, this.#counts, this.#settings)
-    const findings = [...(decided.finding ? [decided.finding] : []), ...ofPersons]
+    const findings = decided.finding ? [decided.finding] : []
     if (decided.kind === 'number')
       return {
         ...base,
@@ -121,7 +123,7 @@ export class ColumnCounter {
       }
     const spelling = this.#role === 'classes' ? this.#settings : spellingOf(this.#settings, this.#name)
     const terms = nameTerms(this.#name, this.#counts, spelling)
-    if (this.#isProse(terms.counts.size)) return { ...base, kind: 'prose', findings: ofPersons }
+    if (this.#isProse(terms.counts.size)) return { ...base, kind: 'prose', findings: [] }
     return {
       ...base,
       kind: 'category',
@@ -172,6 +174,7 @@ export class ColumnCounter {
 
   *#findingsOfNumbers(): Generator<Finding> {
     const column = inQuotes(this.#name)
+    if (!isFirstReading(this.#settings)) yield* this.#codes.findings(this.#name)
     if (this.#decorated.count > 0)
       yield warningFinding(
         `${column} has ${this.#decorated.count} values with a bound or a unit (${this.#decorated.text}), which count as the bare number. All rows and all members must have the same unit. For grades, list the column under data.categories.`,

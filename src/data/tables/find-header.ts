@@ -36,7 +36,7 @@ export const isPositionName = (name: string): boolean => /^\d+$/.test(name)
 export const isNumberCell = (cell: GridCell): boolean =>
   typeof cell === 'number' || (cell !== undefined && parseWrittenNumber(cell) !== undefined)
 
-const isWord = (cell: GridCell) =>
+export const isWord = (cell: GridCell) =>
   typeof cell === 'string' && !missingTexts.has(cell) && !isPlaceholder(cell) && !isNumberCell(cell)
 
 export const filledCells = ({ cells }: GridRow): GridCell[] => cells.filter((cell) => cell !== undefined)

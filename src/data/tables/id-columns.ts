@@ -1,14 +1,41 @@
 /** Recognises the columns that name rows or patients. */
-import type { DataSettings } from '../data-settings.ts'
-import { type Finding, inQuotes, warningFinding } from '../findings.ts'
 import { manyValues } from './column-kind.ts'
 
 const counterName = /^(?:index|level_0|row|row[_ ]?(?:no|num|number)|#|nr\.?)$/i
 
-/** Whether a column with this name usually has the ids of patients. */
-export const namesPersons = (column: string): boolean =>
-  /patient|subject|participant|person|^mrn$|^(?:p|case[_ ]?)id$/i.test(column) &&
-  /^[a-z]+$|id|n[or]\b|num|code|name/i.test(column)
+const person = '(?:patient(?:en|in)?|subject|participant|person|proband(?:en)?)'
+/** These words name a person only before a word such as `id`. */
+const abbreviation = '(?:pat|pt|p|u?subj|case|medical ?record|nhs)'
+const idWord = '(?:id|identifier|uu?id|no|nr|nbr|num|number|nummer|code|key|pseudonym|hash)'
+const nameWord = '(?:(?:first|last|full|given|family|middle|sur|fore|vor|nach|familien) ?name)'
+const personId = new RegExp(
+  [
+    `^${person}s?$`,
+    `(?:^| )${person}s? (?:\\p{L}+ )?(?:${idWord}|name|${nameWord})s?(?: |$)`,
+    `(?:^| )${person}(?:${idWord}|name)(?: |$)`,
+    `^(?:id|name|code|nr|no) (?:of )?${person}$`,
+    `^${abbreviation} ?${idWord}$`,
+    '^(?:pat|pt) ?name$',
+    '(?:^| )(?:mrn|ssn)(?: |$)',
+  ].join('|'),
+  'u',
+)
+const personalName = new RegExp(`^name$|(?:^| )${nameWord}(?: |$)`, 'u')
+
+/** Returns the words of a name such as `PatientID` or `patient_no.`, in lower case and separated by spaces. */
+const wordsOf = (column: string): string =>
+  column
+    .replaceAll(/(?<=\p{Ll})(?=\p{Lu})/gu, ' ')
+    .replaceAll(/\P{L}+/gu, ' ')
+    .trim()
+    .toLowerCase()
+
+/** Whether a column with this name usually tells patients apart. `inpatient_visits` and `patient_age` do not. */
+export const namesPersons = (column: string): boolean => personId.test(wordsOf(column))
+
+/** Whether the values of a column with this name must stay at their site. Several patients can share a surname. */
+export const identifiesPersons = (column: string): boolean =>
+  namesPersons(column) || personalName.test(wordsOf(column))
 
 /**
  * Whether a column of whole numbers only tells the rows apart.
@@ -17,21 +44,6 @@ export const namesPersons = (column: string): boolean =>
  */
 export function numbersRows(column: string, counts: ReadonlyMap<string, number>, isRising: boolean): boolean {
   if (counts.size < manyValues || [...counts.values()].some((count) => count > 1)) return false
-  const isId = namesPersons(column) || /(?:^|[-_. ])id$/i.test(column) || /\p{Ll}I[dD]$/u.test(column)
+  const isId = /(?:^|[-_. ])id$/i.test(column) || /\p{Ll}I[dD]$/u.test(column)
   return isId || (isRising && counterName.test(column))
-}
-
-/** Warns if a column of patient ids has several rows for a patient, and `data.group` is not set. */
-export function findingsOfPersons(
-  column: string,
-  counts: ReadonlyMap<string, number>,
-  { group, holdout, target }: DataSettings,
-): Finding[] {
-  if (group !== undefined || holdout === 0 || column === target || !namesPersons(column)) return []
-  if (counts.size < manyValues || [...counts.values()].every((count) => count === 1)) return []
-  return [
-    warningFinding(
-      `${inQuotes(column)} repeats its values. If it names patients, set data.group to it: otherwise a patient's rows are both trained and tested on, and results look better than they are.`,
-    ),
-  ]
 }

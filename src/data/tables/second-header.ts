@@ -1,6 +1,13 @@
 /** Recognises the header of another table among the rows of a table, as in files that were joined. */
 import { dataError, keepLedger } from '../errors.ts'
-import { type GridCell, type GridRow, hasNumbers, isNumberCell, type TableStart } from './find-header.ts'
+import {
+  type GridCell,
+  type GridRow,
+  hasNumbers,
+  isNumberCell,
+  isWord,
+  type TableStart,
+} from './find-header.ts'
 
 const folded = (cell: GridCell) => `${cell ?? ''}`.toLowerCase()
 
@@ -18,7 +25,8 @@ export function secondHeaderFinder(
   const names = header.cells.map(folded)
   const known = new Set(names)
   const isName = (cell: GridCell) => cell !== undefined && known.has(folded(cell))
-  const hasNumberColumn = names.some((_, place) => hasNumbers(sample, place))
+  const numberPlaces = [...names.keys()].filter((place) => hasNumbers(sample, place))
+  const hasNumberColumn = numberPlaces.length > 0
 
   /** A name in a column of numbers tells a header from a sample whose values are names of columns. */
   const namesOtherColumns = (cells: readonly GridCell[]) => {
@@ -31,6 +39,16 @@ export function secondHeaderFinder(
     )
   }
 
+  /** A sample with a remark in each column of numbers repeats that remark, or else the values of other samples. */
+  const renamesColumns = (cells: readonly GridCell[]) => {
+    if (!hasNumberColumn || !numberPlaces.every((place) => isWord(cells[place]))) return false
+    const named = cells.filter((_, place) => names[place])
+    if (named.length < 2 || !named.every(isWord) || new Set(named).size < named.length) return false
+    const isUsual = (cell: GridCell, place: number) =>
+      sample.some((other) => other.cells[place] === cell && other.cells.some(isNumberCell))
+    return !cells.some((cell, place) => cell !== undefined && isUsual(cell, place))
+  }
+
   return (row) => {
     const hasFinalSeparator =
       row.cells.length > names.length && row.cells.slice(names.length).every((cell) => cell === undefined)
@@ -38,7 +56,7 @@ export function secondHeaderFinder(
     const hasOnlyNames = cells.every((cell) => known.has(folded(cell))) && !cells.every(isNumberCell)
     if (hasOnlyNames && names.every((name, place) => name === folded(cells[place]))) return 'same'
     const isReordered = hasOnlyNames && !isDoubtful && new Set(cells.map(folded)).size === known.size
-    return isReordered || namesOtherColumns(cells) ? 'other' : undefined
+    return isReordered || namesOtherColumns(cells) || renamesColumns(cells) ? 'other' : undefined
   }
 }
 

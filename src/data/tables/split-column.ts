@@ -1,6 +1,6 @@
 /** Divides the rows of a table by a column that says which of them are for testing. */
 import { notIsolated } from '../errors.ts'
-import { inQuotes, listSome } from '../findings.ts'
+import { type Finding, inQuotes, listSome, loggable, refusalFinding, warningFinding } from '../findings.ts'
 import { isFirstReading } from '../reading.ts'
 import { type DataPart, isSplitName, partInName, partNamed } from '../values/part-names.ts'
 import { spellingKey } from '../values/spelling.ts'
@@ -9,7 +9,7 @@ import { type Cell, expectedColumns, type TableOptions, type TableReader } from 
 export interface SplitColumn {
   readonly column: string
   isTest(cell: Cell): boolean
-  /** The values that name no part, with '' for an empty cell. Their rows are trained on. */
+  /** The values that name no part, with '' for an empty cell. Their rows count as training data, which a new run refuses. */
   readonly others: readonly string[]
   /** With `isolated`: whether the cell names a part. */
   isMarked?(cell: Cell): boolean
@@ -91,11 +91,11 @@ async function splitByValues(
  *
  * @param split the result of `findSplitColumn`
  */
-export function splitWarnings(
+export function splitFindings(
   table: TableReader,
   split: SplitColumn | undefined,
-  options: TableOptions,
-): string[] {
+  options: TableOptions & { readonly holdout: number },
+): Finding[] {
   if (isFirstReading(options)) return []
   const { kind, inputs = [] } = options
   const isTable = kind === 'table'
@@ -104,19 +104,24 @@ export function splitWarnings(
     const expected = new Set(expectedColumns(options))
     return table.columns
       .filter((column) => !expected.has(column) && mayMarkRows(column))
-      .map(
-        (column) =>
+      .map((column) =>
+        warningFinding(
           `${inQuotes(column)} ${effect}. If it says which rows are for testing, give it the values train and test.`,
+        ),
       )
   }
   const column = inQuotes(split.column)
   const others = split.others.map((value) => (value === '' ? 'an empty cell' : inQuotes(value)))
   const remedy = isTable ? ', and is not an input. List it under data.inputs to learn from it' : ''
+  const unclear = (values: string) =>
+    `In ${column}, ${values} names neither training nor test data. Write train or test there, or remove the rows.`
+  const findingOfOthers = options.holdout === 1 ? warningFinding : refusalFinding
   return [
-    others.length > 0 &&
-      `In ${column}, ${listSome(others)} names neither training nor test data, so these rows are trained on. Rename the value to test, or remove the rows, if they must not be.`,
-    !isSplitName(split.column) && `${column} says which rows are for testing${remedy}.`,
-  ].filter((text) => text !== false)
+    ...(others.length > 0 ? [loggable(findingOfOthers(unclear(listSome(others))), unclear('a value'))] : []),
+    ...(isSplitName(split.column)
+      ? []
+      : [warningFinding(`${column} says which rows are for testing${remedy}.`)]),
+  ]
 }
 
 /** Whether the name of a column is one such as `split`, `is_valid`, `holdout` or `train`. */
@@ -167,7 +172,7 @@ function splitBy(column: string, values: readonly string[]): SplitColumn | undef
   const isSplit =
     test.length > 0
       ? train.length > 0 || isSplitName(column)
-      : train.length > 0 && others.every((value) => value === '')
+      : train.length > 0 && (isSplitName(column) || others.every((value) => value === ''))
   return isSplit ? { column, others, isTest: (cell) => test.includes(`${cell}`) } : undefined
 }
 

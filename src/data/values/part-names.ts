@@ -32,6 +32,28 @@ export function isTestName(name: string, reading: Reading = {}): boolean {
   return isFirstReading(reading) ? firstTestWord.test(name) : partInName(name) === 'test'
 }
 
+/** Returns what is left of a file's or folder's name without digits, extensions and the words for its part. */
+const subjectOf = (name: string): string =>
+  wordsOf(name.replace(/(?<=.)(?:\.\w+)?(?:\.gz)?$/, ''))
+    .replace(testWord, ' ')
+    .replace(trainWord, ' ')
+    .replaceAll(/\P{L}/gu, '')
+    .toLowerCase()
+
+/**
+ * Whether a name with a word such as `test` can mean nothing but test data, unlike `blood_tests.csv`. That is so for
+ * `test_2024.csv`, for `heart_test.csv` beside `heart.csv` or `train.csv`, and for `holdout`.
+ *
+ * @param trained the names of the files and folders that are trained on
+ */
+export function marksTestDataClearly(name: string, trained: readonly string[]): boolean {
+  const subject = subjectOf(name)
+  if (subject === '' || name.includes('=') || /t10k|h[eo]ld[-_ ]?out|validat|validier/i.test(name))
+    return true
+  if (/tests/i.test(name)) return false
+  return trained.some((other) => subjectOf(other) === subject || partInName(other) === 'train')
+}
+
 /** Whether a column or a partition with this name usually says which rows are for testing. */
 export const isSplitName = (name: string): boolean =>
   /^(?:data[-_ ]?)?(?:split|set|subset|partition|usage|train[-_ /]?test(?:[-_ ]?split)?)$/i.test(name)

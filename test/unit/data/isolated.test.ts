@@ -38,7 +38,7 @@ async function logged(files: Files, given: Settings, isRedacted = true): Promise
   const [path, settings] = [await save(files), dataSettings.parse(given)]
   const data = await openLocalData(settings, path, { isolated: true })
   await data.close()
-  const { findings } = await reportData(data, settings, path, isRedacted)
+  const { findings } = await reportData(data, settings, path, { isRedacted })
   const inputs = Object.keys({ ...settings.scales, ...settings.levels })
   const differences = differencesFromFacts(
     data,

@@ -1,0 +1,66 @@
+/** Refuses tables in which the rows of one patient would count as different people. */
+import type { ReaderSettings } from '../data-settings.ts'
+import { type Finding, inQuotes, loggable, refusalFinding } from '../findings.ts'
+import { namesPersons } from '../tables/id-columns.ts'
+import { spellingKey } from '../values/spelling.ts'
+import { type TableReader, textOf } from '../values/table-reader.ts'
+import { namesGroup } from './groups.ts'
+
+/** A column `patient` with two values tells patients from controls. */
+const leastPatients = 3
+
+/** @param test empty if a share of `train` is held out */
+export async function findingsOfPatients(
+  train: readonly TableReader[],
+  test: readonly TableReader[],
+  { group, isUngrouped, target, holdout, isolated }: ReaderSettings,
+): Promise<Finding[]> {
+  if (group !== undefined || isUngrouped || holdout === 1) return []
+  const columns = new Set(train.flatMap(({ columns }) => columns.filter(namesPersons)))
+  columns.delete(target)
+
+  for (const column of columns) {
+    const text = isolated ? ofPrivateSwarm(column) : await ofLeak(column, train, test, holdout)
+    if (text !== undefined) return [loggable(refusalFinding(text))]
+  }
+  return []
+}
+
+const ifNoPatients = 'If the column does not name patients, set data.group to none.'
+
+/** Only the header decides, because no record may decide whether the others are used. */
+const ofPrivateSwarm = (column: string): string =>
+  `${inQuotes(column)} seems to name patients, and epsilon would hold for each row, but not for a patient with several. The founder must set data.group to ${inQuotes(column)}. ${ifNoPatients}`
+
+async function ofLeak(
+  column: string,
+  train: readonly TableReader[],
+  test: readonly TableReader[],
+  holdout: number,
+): Promise<string | undefined> {
+  if (test.length === 0 && holdout === 0) return undefined
+  const [trained, tested] = [await readPatients(train, column), await readPatients(test, column)]
+  if (trained.patients.size < leastPatients) return undefined
+
+  const effect =
+    "a patient's rows would be both trained and tested on, and results would look better than they are"
+  if (test.length > 0)
+    return [...tested.patients].some((patient) => trained.patients.has(patient))
+      ? `Training and test data share values of ${inQuotes(column)}, so ${effect}. Move each patient's rows to one side. ${ifNoPatients}`
+      : undefined
+  return trained.rows > trained.patients.size
+    ? `${inQuotes(column)} repeats its values, so ${effect}. The founder must set data.group to ${inQuotes(column)}. ${ifNoPatients}`
+    : undefined
+}
+
+async function readPatients(tables: readonly TableReader[], column: string) {
+  const patients = new Set<string>()
+  let rows = 0
+  for (const table of tables.filter(({ columns }) => columns.includes(column)))
+    for await (const block of table.blocks([column], [column]))
+      for (const [cell] of block.filter(([cell]) => namesGroup(cell))) {
+        patients.add(spellingKey(textOf(cell)))
+        rows += 1
+      }
+  return { patients, rows }
+}

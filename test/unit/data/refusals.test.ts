@@ -1,0 +1,140 @@
+/** Data that would train, but give a wrong result or send patients' names, are refused before a member joins. */
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { checkData, reportData } from '../../../src/data/check-data.ts'
+import { openLocalData } from '../../../src/data/open-data.ts'
+import { identifiesPersons } from '../../../src/data/tables/id-columns.ts'
+import { type Files, readSaved, type Settings, save, tableSettings } from './saved-files.ts'
+
+/** A table with the columns x and outcome, after one of the caller's. */
+function table(column: string, cell: (row: number) => string | number, rows = 120): string {
+  const lines = Array.from(
+    { length: rows },
+    (_, row) => `${cell(row)},${row / 4},${row % 2 ? 'ill' : 'well'}`,
+  )
+  return [`${column},x,outcome`, ...lines].join('\n')
+}
+
+async function errorsOf(files: Files, given: Settings = {}, isolated = false): Promise<string> {
+  const { findings } = await checkData(tableSettings({ holdout: 0.3, ...given }), await save(files), {
+    isolated,
+  })
+  return findings.flatMap(({ level, text }) => (level === 'error' ? text : [])).join('\n')
+}
+
+const visits = (column = 'patient_id') => ({ 'a.csv': table(column, (row) => row % 30) })
+
+test('several rows of one patient are refused until data.group is set', async () => {
+  for (const column of ['patient_id', 'PatientID', 'Subject', 'MRN', 'USUBJID', 'Patient No.'])
+    assert.match(await errorsOf(visits(column)), /repeats its values.* set data\.group to/, column)
+  assert.match(await errorsOf(visits(), { inputs: ['x'] }), /"patient_id" repeats its values/)
+  assert.match(await errorsOf({ 'a.csv': table('patient', (row) => `P${row % 4}`) }), /repeats its values/)
+  const lateRepeats = table('patient_id', (row) => Math.min(row, 1500), 1600)
+  assert.match(await errorsOf({ 'a.csv': lateRepeats }), /repeats its values/)
+
+  assert.equal(await errorsOf(visits(), { group: 'patient_id' }), '')
+  assert.equal(await errorsOf(visits(), { group: 'none' }), '')
+  assert.equal(await errorsOf({ 'a.csv': table('patient_id', (row) => row) }), '')
+  assert.equal(await errorsOf({ 'a.csv': table('patient', (row) => (row % 3 ? 'yes' : 'no')) }), '')
+})
+
+test('with test data, only a patient on both sides is refused', async () => {
+  const withTest = (first: number) => ({
+    'train.csv': table('patient_id', (row) => row % 30),
+    'test.csv': table('patient_id', (row) => first + row),
+  })
+  assert.match(await errorsOf(withTest(29)), /share values of "patient_id"/)
+  assert.equal(await errorsOf(withTest(30)), '')
+})
+
+test('a private swarm decides by the header alone', async () => {
+  const files = { 'a.csv': table('patient_id', (row) => row) }
+  const facts: Settings = { classes: ['ill', 'well'], scales: { x: [15, 9] } }
+  assert.match(await errorsOf(files, facts, true), /epsilon would hold for each row/)
+  for (const group of ['patient_id', 'none'])
+    assert.equal(await errorsOf(files, { ...facts, group }, true), '')
+})
+
+test("patients' names are in no summary, and cannot be made an input", async () => {
+  for (const column of ['patient', 'Patient Name', 'last_name', 'name']) {
+    const files = { 'a.csv': table(column, (row) => `Meier ${'ABCDEFGH'[row % 8]}`) }
+    const { data, said } = await readSaved(files, { group: 'none' })
+    assert.deepEqual([...data.summary.terms.keys()], ['outcome'])
+    assert.match(said, /is left out: it seems to identify patients/)
+    for (const listed of [{ inputs: [column] }, { categories: [column] }, { levels: { [column]: ['a'] } }])
+      assert.match(await errorsOf(files, { group: 'none', ...listed }), /an input, but it seems to identify/)
+  }
+})
+
+test('a column that only describes patients stays an input', () => {
+  const columns = 'patient_age number_inpatient inpatient patient_residence personality drug_name lipid'
+  assert.deepEqual(columns.split(' ').filter(identifiesPersons), [])
+})
+
+test('a value of a split column that names no part is refused', async () => {
+  for (const values of [
+    ['train', 'test', 'external'],
+    ['train', 'external'],
+    ['train', 'test', ''],
+  ]) {
+    const files = { 'a.csv': table('split', (row) => `${values[row % values.length]}`) }
+    assert.match(await errorsOf(files), /names neither training nor test data/, values.join())
+  }
+})
+
+test('a file whose name only contains a word such as test is refused', async () => {
+  const rows = table('y', (row) => row % 7)
+  const errors = (names: string) => errorsOf(Object.fromEntries(names.split(' ').map((name) => [name, rows])))
+  for (const names of [
+    'visits.csv blood_tests.csv',
+    'train.csv blood_tests.csv',
+    'visits.csv stress_test.csv',
+    'visits/a.csv test_results/a.csv',
+  ])
+    assert.match(await errors(names), /unclear whether some files are test data/, names)
+  for (const names of [
+    'visits.csv test.csv',
+    'visits.csv test_2024.csv',
+    'heart.csv heart_test.csv',
+    'heartTrain.csv heartTest.csv',
+    'train.csv external_test.csv',
+    'visits.csv bern_holdout.csv',
+    'a/rows.csv Validation_Set/rows.csv',
+  ])
+    assert.equal(await errors(names), '', names)
+})
+
+test('a code for a missing value is refused, wherever it stands', async () => {
+  const withCode = (code: string, rows: number) =>
+    table('crp', (row) => (row === rows - 1 ? code : row / 100), rows)
+  assert.match(await errorsOf({ 'a.csv': withCode('-999', 120) }), /"crp" has -999/)
+  assert.match(await errorsOf({ 'a.csv': withCode('-999.0', 1500) }), /"crp" has -999/)
+  assert.match(
+    await errorsOf({ 'train.csv': withCode('1', 120), 'test.csv': withCode('9999', 120) }),
+    /has 9999/,
+  )
+  assert.equal(await errorsOf({ 'a.csv': withCode('999.01', 120) }), '')
+})
+
+test('a second header that renames every column is refused, but not a row of remarks', async () => {
+  const rows = table('y', (row) => row % 7)
+  for (const pasted of ['dose,weight,diagnosis\n1,2,ill', 'dose,x,outcome\n1,2,ill\ndose,x,outcome\n2,3,ill'])
+    assert.match(await errorsOf({ 'a.csv': `${rows}\n${pasted}` }), /line 122 is a second header/)
+  for (const remarks of ['pending,pending,ill', 'pending,refused,ill'])
+    assert.equal(await errorsOf({ 'a.csv': `${rows}\n${remarks}\n1,2,ill` }), '')
+})
+
+test('a member that has been admitted goes on with a warning', async () => {
+  const [path, settings] = [
+    await save(visits()),
+    tableSettings({ holdout: 0.3, inputs: ['patient_id', 'x'] }),
+  ]
+  const data = await openLocalData(settings, path)
+  await data.close()
+  const { findings } = await reportData(data, settings, path, { isAdmitted: true })
+  assert.deepEqual(
+    findings.map(({ level }) => level),
+    ['warning', 'warning'],
+  )
+  assert.ok(data.summary.numbers.has('patient_id'))
+})
