@@ -79,7 +79,7 @@ for (const missed of [0, 0.1, 0.5]) {
   })
   let signers = 0
   const verifyMs = await processorMs(() =>
-    verifyRecord(recordOf(0), model, { json: true }, (line) => {
+    verifyRecord(recordOf(0), model, { json: true, roster: run.id.roster }, (line) => {
       signers = JSON.parse(line).models[0].vouching
     }),
   )

@@ -134,14 +134,7 @@ async function causeAccidents(context: AccidentContext): Promise<Incident[]> {
 async function countVerified(): Promise<number> {
   const signers = sites.map(({ status }) => status?.peer).join()
   const verify = ({ data }: Site) =>
-    medoid(
-      'verify',
-      join(data, 'record.json'),
-      join(data, 'model.safetensors'),
-      '--strict',
-      '--signer',
-      signers,
-    ).ended()
+    medoid('verify', join(data, 'record.json'), join(data, 'model.safetensors'), '--signer', signers).ended()
   return (await Promise.all(sites.map(verify))).filter((code) => code === 0).length
 }
 

@@ -8,9 +8,11 @@
  * Needs a build, about 15 GB of memory, and NumPy in the interpreter that PYTHON names. The exit code is 1 unless every
  * honest member is within 0.02 of FedAvg among the honest sites, and the record verifies.
  */
+
 import { mkdir } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import { parseArgs } from 'node:util'
+import { rosterIn } from '../../test/harness/recorded-roster.ts'
 import { inTemporaryFolder } from '../real-data/run.ts'
 import { PythonSites } from '../robustness/python-sites.ts'
 import { ConsortiumSwarm } from './consortium-swarm.ts'
@@ -115,7 +117,7 @@ async function measure(directory: string): Promise<boolean> {
   console.log(`missed      the most updates that a member lacked, by round: ${mostMissed.join(' ')}`)
   console.log(`log codes   ${[...swarm.codes].map(([code, count]) => `${code} ${count}`).join(', ')}`)
   const files = ['record.json', 'model.safetensors'].map((name) => join(swarm.dataOf(honest - 1), name))
-  const verify = swarm.run(['verify', ...files])
+  const verify = swarm.run(['verify', ...files, '--roster', rosterIn(`${files[0]}`)])
   const exitCode = await verify.ended()
   console.log(`\n${verify.output}${verify.errors}\nmedoid verify exits with ${exitCode}`)
   return worst >= baseline - tolerance && exitCode === 0

@@ -23,9 +23,9 @@ export interface OwnVerdictOptions extends OutcomeOptions {
   /** The state directory. */
   readonly data: string
   readonly dataset: string | undefined
-  /** Whether to train alone. @default if that takes under a minute, or if the script validates */
+  /** Whether to train alone. @default if that takes under a minute in a swarm without privacy, or if the script validates */
   readonly baseline: boolean | undefined
-  /** Whether to make the own model without a baseline, unless `baseline` asks for one. @default false */
+  /** Whether to make the own model without a baseline, unless `baseline` asks for one. @default if a baseline would take too long */
   readonly personalise?: boolean | undefined
   /** The outcome that an earlier start in this run has recorded. */
   readonly earlier?: Outcome | undefined
@@ -34,13 +34,34 @@ export interface OwnVerdictOptions extends OutcomeOptions {
 
 const cheapMs = 60_000
 
-/** Whether a member with these data trains alone unasked. It has as much to compute as in the swarm. */
+/** Whether training alone is quick. The member has as much to compute as in the swarm. */
 export function isBaselineCheap({
   swarm,
   times,
   stepMs,
 }: Pick<DaemonReport, 'swarm' | 'times' | 'stepMs'>): boolean {
   return swarm.n > 1 && stepMs.length > 0 && (times.compute / stepMs.length) * swarm.steps < cheapMs
+}
+
+type Choices = Pick<OwnVerdictOptions, 'baseline' | 'personalise' | 'metric' | 'own' | 'dataset' | 'script'>
+
+/** Whether a built-in or ONNX model trains again by default. In a private swarm, that would save a model without noise. */
+export const mayTrainUnasked = (
+  { privacy }: Pick<DaemonReport, 'privacy'>,
+  { dataset, script }: Choices,
+): boolean => dataset !== undefined && script === undefined && privacy === undefined
+
+/** Without a personalised model, an unusual site may be left with a useless one. So a long run gets the cheaper kind. */
+export function fineTunesOnly(report: DaemonReport, options: Choices): boolean {
+  if (!options.own) return false
+  if (options.personalise) return !options.baseline
+  const isLong = report.swarm.n > 1 && report.stepMs.length > 0 && !isBaselineCheap(report)
+  return (
+    isLong &&
+    asksForBaseline(options) === undefined &&
+    mayTrainUnasked(report, options) &&
+    canFineTune(report)
+  )
 }
 
 /**
@@ -51,14 +72,14 @@ export async function findOwnVerdict(
   report: DaemonReport,
   { earlier, ...options }: OwnVerdictOptions,
 ): Promise<Outcome> {
-  const { data, baseline, own, script, log } = options
+  const { data, own, script, log } = options
   const hasNewModel = report.stepMs.length > 0 && report.modelPath !== undefined
   if (hasNewModel || (await isOwnModelStale(data)))
     await retireOwnModel(data).then(
       (path) => path && log.info('the personalised model of the earlier run is moved', { path }),
       (error) => log.warn('own.safetensors belongs to an earlier run', { reason: reasonOf(error) }),
     )
-  const train = options.personalise && own && !baseline ? fineTune : trainAlone
+  const train = fineTunesOnly(report, options) ? fineTune : trainAlone
   if (hasNewModel || report.modelPath === undefined) return train(report, options)
 
   const stored = await readOwnModel(data)
@@ -99,11 +120,11 @@ function isOutdatedBy(
 }
 
 async function trainAlone(report: DaemonReport, options: OwnVerdictOptions): Promise<Outcome> {
-  const { dataset, baseline: asked, own, script, log } = options
+  const { baseline: asked, own, script, log } = options
   // An attacker never evaluates, although it runs the same script as the others.
   const baseline =
     asksForBaseline(options) ?? (script && report.validates === true && report.attack === undefined)
-  if (!(baseline ?? (dataset !== undefined && isBaselineCheap(report)))) return {}
+  if (!(baseline ?? (mayTrainUnasked(report, options) && isBaselineCheap(report)))) return {}
   if (report.swarm.evaluators?.includes(report.peer) || !canTrainAlone(report, own)) {
     const needs = script ? 'a script that evaluates' : 'test samples'
     if (baseline) log.warn(`there is no verdict: it needs a member that has trained, and has ${needs}`)

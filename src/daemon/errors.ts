@@ -308,10 +308,10 @@ export const daemonSentences: Sentences<DaemonProblem> = {
   /**
    * Warning: A member claims a newer model, which training will replace.
    *
-   * That model is over two rounds newer than the swarm's. If the member is honest, save its model.
+   * That model is over two rounds newer than the swarm's. The member keeps a copy of it.
    */
   DAEMON_NEWER_MODEL_UNUSED: ({ member, theirStep, modelStep }) =>
-    `${member} says that it holds the model of round ${theirStep}, but too few members confirm that. Training goes on from ${modelStep > 0 ? `round ${modelStep}` : 'the initial model'}, and will replace that model. To keep it, copy that member's state directory now.`,
+    `${member} says that it holds the model of round ${theirStep}, but too few members confirm that. Training goes on from ${modelStep > 0 ? `round ${modelStep}` : 'the initial model'}, and will replace that model. That member keeps a copy in its state directory, as medoid-replaced-ROUND.safetensors.`,
   /**
    * Warning: Two groups hold different models of one round, and all adopt one.
    *

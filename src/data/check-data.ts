@@ -1,7 +1,7 @@
 /** Checks a member's data before training. Each finding of the report says what to do about it. */
 import { isCodedError, printable } from '../util/coded-error.ts'
 import { numericTargetAdvice, publicClassesAdvice } from './common/class-advice.ts'
-import { type DataSettings, groupOf } from './data-settings.ts'
+import { type DataSettings, groupColumn } from './data-settings.ts'
 import {
   type Finding,
   errorFinding as failure,
@@ -248,7 +248,7 @@ function* findingsOfDuplicates(train: PartSurvey, test: PartSurvey | undefined):
 }
 
 function* findingsOfHeldOut({ samples, heldOut }: PartSurvey, settings: DataSettings): Generator<Finding> {
-  const [group, { holdout }] = [groupOf(settings), settings]
+  const [group, { holdout }] = [groupColumn(settings), settings]
   if (group === undefined || samples === 0 || holdout === 0 || holdout === 1) return
   if (heldOut === samples)
     yield failure(

@@ -145,12 +145,12 @@ export type ReaderSettings = DataSettings &
   }
 
 /** Returns the column or folder whose samples belong together, if there is one. */
-export const groupOf = ({ group }: Pick<DataSettings, 'group'>): string | undefined =>
+export const groupColumn = ({ group }: Pick<DataSettings, 'group'>): string | undefined =>
   group === 'none' ? undefined : group
 
 export const readerSettings = (settings: DataSettings): ReaderSettings => ({
   ...settings,
-  group: groupOf(settings),
+  group: groupColumn(settings),
   isUngrouped: settings.group === 'none',
 })
 

@@ -81,9 +81,9 @@ export type DataProblem =
       readonly n: number
     }
 
-/** A remedy may change the data's path, by which a private member finds its ledger. */
+/** A remedy may change both the data's path and their contents, by which a private member finds its ledger. */
 export const keepLedger =
-  'If the data have been in a private run and their path changes, name their ledger with --ledger FILE, or they get a fresh privacy budget'
+  'If the data have been in a private run and both their path and their contents change, name their ledger with --ledger FILE, or they get a fresh privacy budget'
 
 export const dataSentences: Sentences<DataProblem> = {
   /** The data set is missing or not installed. */

@@ -14,6 +14,9 @@ import { writeModelFile } from './files/model-file.ts'
 
 export const calibrationName = 'calibration.json'
 
+/** The entry of a model's metadata that says whether its outputs need a calibration. Files up to 0.13.0 lack it. */
+export const calibrationNote = 'needsCalibration'
+
 export interface Calibration {
   /** The classes, in the order of the model's outputs. */
   readonly classes: readonly string[]

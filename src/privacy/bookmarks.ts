@@ -2,7 +2,7 @@
  * A bookmark says where a ledger lies, and how long it was. The state directory has one, and the directory of ledgers has
  * one for each data set. So a ledger is found without options, and a missing or older one is noticed.
  */
-import { accessSync, constants, statSync } from 'node:fs'
+import { accessSync, constants, existsSync, statSync } from 'node:fs'
 import { readdir, readFile, stat } from 'node:fs/promises'
 import { homedir } from 'node:os'
 import { dirname, join, resolve, sep } from 'node:path'
@@ -15,6 +15,7 @@ import {
 } from '../util/checksums/json-checksum.ts'
 import { sha256, toHex } from '../util/digest.ts'
 import { unlessAbsent, writeFileAtomic } from '../util/write-file.ts'
+import { digestsOfContents, haveSameRecords, keyedDigests } from './content-digests.ts'
 import { accessing, privacyError } from './errors.ts'
 
 const bookmarkSchema = z.object({
@@ -22,6 +23,8 @@ const bookmarkSchema = z.object({
   dataset: z.string().optional(),
   ledger: z.string(),
   id: z.string(),
+  /** In the bookmark of a data set: the `keyedDigests` of its files at the last start. Absent in those up to 0.13.0. */
+  contents: z.array(z.string()).optional(),
   /** The ledger has at least this many charges. */
   length: z.int().min(0),
   /** In a state directory: the member's own choices, which a restart must keep. */
@@ -74,7 +77,7 @@ export async function writeBookmark(path: string, bookmark: Bookmark): Promise<v
 }
 
 /**
- * Returns the bookmark of `dataset`, or else one of data that contain `dataset` or lie in it.
+ * Returns the bookmark of `dataset`, or else one of data that contain `dataset`, lie in it, or have the same files.
  *
  * @throws PRIVACY_LEDGER_DAMAGED, PRIVACY_LEDGER_FAILED for any bookmark that could be the one
  */
@@ -85,14 +88,45 @@ export async function findBookmark(dataset: string): Promise<FoundBookmark | und
   const nearest = enclosing.find((path) => paths.includes(path))
   if (nearest !== undefined) return readBookmark(nearest)
   const status = await accessing(dataset, () => stat(dataset).catch(unlessAbsent))
-  if (status?.isFile()) return undefined
-  // Only its content tells whether a bookmark is of data in this folder.
-  for (const path of paths) {
-    const other = await readBookmark(path)
-    if (other?.dataset?.startsWith(dataset + sep)) return other
+  // Only its content tells whether a bookmark is of data in this folder. A file contains no other data.
+  const others = status?.isFile() ? await readSoundBookmarks(paths) : await readBookmarks(paths)
+  return others.find((other) => other.dataset?.startsWith(dataset + sep)) ?? findByContents(dataset, others)
+}
+
+async function findByContents(
+  dataset: string,
+  bookmarks: readonly FoundBookmark[],
+): Promise<FoundBookmark | undefined> {
+  const own = await digestsOfContents(dataset)
+  for (const bookmark of bookmarks) {
+    const isSame =
+      bookmark.contents === undefined
+        ? bookmark.dataset !== undefined && haveSameRecords(own, await digestsOfContents(bookmark.dataset))
+        : haveSameRecords(keyedDigests(own, bookmark.id), bookmark.contents)
+    if (isSame) return bookmark
   }
   return undefined
 }
+
+/**
+ * Returns a bookmark with charges whose data are gone, and that has no digests by which they could be recognised. Once
+ * a newer bookmark names its ledger, it no longer counts.
+ */
+export async function findLostBookmark(): Promise<FoundBookmark | undefined> {
+  const bookmarks = await readSoundBookmarks(await listBookmarks())
+  const recognisable = new Set(bookmarks.filter(({ contents }) => contents !== undefined).map(({ id }) => id))
+  return bookmarks.find(
+    ({ id, length, dataset }) =>
+      !recognisable.has(id) && length > 0 && dataset !== undefined && !existsSync(dataset),
+  )
+}
+
+const readBookmarks = async (paths: readonly string[]): Promise<FoundBookmark[]> =>
+  (await Promise.all(paths.map(readBookmark))).filter((bookmark) => bookmark !== undefined)
+
+/** A damaged bookmark is reported when its own data are used. */
+const readSoundBookmarks = async (paths: readonly string[]): Promise<FoundBookmark[]> =>
+  (await Promise.all(paths.map((path) => readBookmarks([path]).catch(() => [])))).flat()
 
 async function listBookmarks(): Promise<string[]> {
   const directory = ledgerDirectory()

@@ -78,7 +78,7 @@ export const privacySentences: Sentences<PrivacyProblem> = {
   /**
    * It is unclear which ledger belongs to these data.
    *
-   * The data have moved, overlap with data that have a ledger, or have no known path.
+   * The data have moved, are a copy of or overlap with data that have a ledger, or have no known path.
    */
   PRIVACY_LEDGER_UNCLEAR: ({ reason }) =>
     `It is unclear which ledger belongs to these data: ${reason}. Name it with --ledger FILE. A new file starts a new budget, so choose one only for other records.`,

@@ -3,7 +3,7 @@ import { access, constants, realpath } from 'node:fs/promises'
 import { basename, dirname, join, resolve } from 'node:path'
 import { isLocked, lockFile } from '../util/file-lock.ts'
 import { existingParent, makeDirectory, unlessAbsent } from '../util/write-file.ts'
-import { type FoundBookmark, findBookmark, placesOf } from './bookmarks.ts'
+import { type FoundBookmark, findBookmark, findLostBookmark, placesOf } from './bookmarks.ts'
 import { accessing, privacyError } from './errors.ts'
 import { Ledger } from './ledger.ts'
 import { readLedgerFile } from './ledger-file.ts'
@@ -84,6 +84,8 @@ async function ledgerPath(
     throw unclear(
       `${marked.ledger} is the ledger of ${marked.dataset ?? 'other data'}, which ${remembered ? 'this member has used so far' : 'may have the same records'}`,
     )
+  const lost = (chosen ?? marked) === undefined && dataset !== undefined && (await findLostBookmark())
+  if (lost) throw unclear(`${lost.ledger} is the ledger of ${lost.dataset}, which has been moved or deleted`)
   const path = chosen ?? marked?.ledger ?? (dataset === undefined ? fallback : placesOf(dataset).ledger)
   if (path === undefined) throw unclear('medoid does not know their path without --dataset')
   return accessing(path, () => withoutLinks(resolve(path)))

@@ -30,9 +30,9 @@ export const recordSentences: Sentences<RecordProblem> = {
   /** A key of `--signer` has not signed this model. */
   RECORD_OTHER_SIGNERS: ({ missing }) =>
     `No signature of ${missing.join(', ')} vouches for the model. Ask each of these members for its record.json and its model.`,
-  /** `--strict` found a reservation about the model. */
+  /** The verdict is not "Accepted". */
   RECORD_NOT_ACCEPTED: ({ reservations }) =>
-    `--strict allows no reservation, and the verdict says: ${reservations.join(', ')}. Follow its advice, or ask a member for another model.`,
+    `The model is not accepted, because the verdict says: ${reservations.join(', ')}. Follow its advice, or ask a member for another model.`,
   /** At most f members have signed this model, and all may lie. */
   RECORD_TOO_FEW: ({ vouching, f }) =>
     `Too few members vouch for the model: ${vouching}, of whom ${f} may lie. Pass agreed.onnx if there is one, or else model.safetensors, because members' ONNX files can differ. Or ask another member for its record.json and its model.`,

@@ -39,7 +39,7 @@ export const stateFiles = {
   },
   '.npmignore': { about: 'if you have this file, medoid appends the same lines to it' },
   'model.safetensors': {
-    about: 'the model. Its metadata has the swarm, step, seed and accuracy',
+    about: 'the model. Its metadata has the swarm, step and seed',
     copiedBy: result,
   },
   'model.onnx': { about: 'the model in ONNX format; absent with `--trainer`', copiedBy: result },
@@ -200,7 +200,10 @@ export const stateFiles = {
     about: 'a file of yours, or a damaged one, that had a reserved name',
     copiedBy: ['rehearse'],
   },
-  'medoid-replaced-*': { about: 'a checkpoint that another model has replaced (`DAEMON_MODELS_DISAGREE`)' },
+  'medoid-replaced-*': {
+    about:
+      'a checkpoint that another model has replaced (`DAEMON_MODELS_DISAGREE`, `DAEMON_NEWER_MODEL_UNUSED`)',
+  },
   'medoid-damaged-*': { about: 'a [damaged file](#damaged-files) that medoid has set aside' },
   'medoid-*.crc32': { about: 'the checksum of a file whose bytes must be equal at all members' },
   'script-left': { about: 'empty; marks a script that went on after a `break`' },

@@ -2,7 +2,7 @@
  * The settings that a private swarm may have. Every member checks them itself, because the founder may have chosen them
  * to learn about its records.
  */
-import { groupOf, predictsClass } from '../data/data-settings.ts'
+import { groupColumn, predictsClass } from '../data/data-settings.ts'
 import { declaredFacts } from '../data/declared-facts.ts'
 import { isFirstReading } from '../data/reading.ts'
 import type { RealPrivacy } from '../model/private/options.ts'
@@ -100,7 +100,7 @@ export function privacyTarget(
 
 /** Says what counts as one record. A ledger stores this text. */
 export function protectedUnit(settings: SwarmSettings): string {
-  const [group, { kind }] = [groupOf(settings.data), settings.data]
+  const [group, { kind }] = [groupColumn(settings.data), settings.data]
   if (!readsOwnData(settings)) return 'sample'
   return group !== undefined ? unitOfGroup(group) : kind === 'text' ? 'text file' : 'sample'
 }

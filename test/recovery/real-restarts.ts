@@ -1,4 +1,5 @@
 /** Real daemons train a quantised PyTorch model, and each restarts five times. Needs a build, and `PYTHON` with PyTorch. */
+
 import assert from 'node:assert/strict'
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -7,6 +8,7 @@ import { setTimeout } from 'node:timers/promises'
 import { checkRecord } from '../../src/commands/verify/check-record.ts'
 import { makeTemporaryDirectory } from '../../src/util/temporary-directory.ts'
 import { builtCli as cli, Medoid, setFlags } from '../harness/medoid-process.ts'
+import { rosterIn } from '../harness/recorded-roster.ts'
 import { RestartableSwarm } from '../harness/restartable-swarm.ts'
 
 const rounds = 20
@@ -61,7 +63,8 @@ test('after fifteen restarts among three daemons, all sixty updates count', asyn
       members.map(({ observed }) => observed.trained),
       Array(3).fill(rounds),
     )
-    await new Medoid(['verify', join(data, 'record.json'), join(data, 'model.safetensors')], {
+    const record = join(data, 'record.json')
+    await new Medoid(['verify', record, join(data, 'model.safetensors'), '--roster', rosterIn(record)], {
       cli,
     }).succeeds()
   }

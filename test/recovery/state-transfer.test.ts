@@ -235,6 +235,7 @@ for (const isRunning of [true, false])
     simulateDaemons(1, async (swarm) => {
       const [holder = assert.fail(), ...others] = await gather(swarm, { model: encodings.exact })
       await untilTraining(swarm, 7)
+      const copy = () => holder.disk.backUp().get('medoid-replaced-6.safetensors')
       if (!isRunning) {
         for (const machine of swarm.machines) machine.kill()
         holder.start()
@@ -246,6 +247,13 @@ for (const isRunning of [true, false])
         assert.match(life.log, new RegExp(`${holder.id} says .* round 6, .* from the initial model`))
         if (isRunning) assert.match(life.log, /DAEMON_ROUNDS_LOST.* rounds \(1 to /)
       }
+      await swarm.until(() => {
+        // More than f members have lost their files, so they may sign their first rounds a second time.
+        const others = swarm.violations.filter((violation) => !violation.startsWith('equivocation'))
+        swarm.violations.splice(0, swarm.violations.length, ...others)
+        return copy() !== undefined
+      }, 30_000)
+      assert.match(`${copy()?.toString('latin1')}`, /"step":"6"/)
     }))
 
 test('members say so if they must choose between two models, and keep the checkpoint of the other one', () =>

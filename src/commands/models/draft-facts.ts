@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { Document, isMap, isSeq } from 'yaml'
 import { defaultMinCount } from '../../data/common/minimum-count.ts'
-import { type DataSettings, dataSettings, groupOf, predictsClass } from '../../data/data-settings.ts'
+import { type DataSettings, dataSettings, groupColumn, predictsClass } from '../../data/data-settings.ts'
 import { openWithExactColumns } from '../../data/exact-columns.ts'
 import { inQuotes } from '../../data/findings.ts'
 import { commonValues } from '../../data/kinds/common-values.ts'
@@ -13,7 +13,7 @@ import { type Moments, sortTerms } from '../../data/shared-facts.ts'
 const leastRecords = defaultMinCount
 
 function warningOf(settings: DataSettings, hasRare: boolean): string {
-  const group = groupOf(settings)
+  const group = groupColumn(settings)
   const records = group === undefined ? 'samples' : `values of ${inQuotes(group)}`
   return [
     'THIS DRAFT IS NOT PRIVATE. It was computed from your records without noise, and all members will read it.',

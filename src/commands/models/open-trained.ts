@@ -15,8 +15,14 @@ import {
   emptySummary,
   type SampleFormat,
 } from '../../data/shared-facts.ts'
-import { readCalibration } from '../../model/calibration.ts'
+import {
+  type Calibration,
+  calibrationName,
+  calibrationNote,
+  readCalibration,
+} from '../../model/calibration.ts'
 import { onnxruntimeEngine } from '../../model/engines/onnxruntime.ts'
+import { modelError } from '../../model/errors.ts'
 import { readTensorFile } from '../../model/files/model-file.ts'
 import { withWeights } from '../../model/files/state-dict.ts'
 import { notedLoss, onnxName } from '../../model/files/trained-model.ts'
@@ -57,6 +63,7 @@ export interface TrainedModel {
   readonly isQuantity: boolean
   /** Whether the predictor adds the member's log class frequencies to the logits. */
   readonly isCalibrated: boolean
+  readonly warnings: readonly string[]
 }
 
 /**
@@ -71,7 +78,10 @@ async function openBuiltIn(directory: string): Promise<Graph | undefined> {
   return withWeights(await openModel(model, { seed: 0 }), weights)
 }
 
-/** @returns `directory`: the state directory, unless `model` is an ONNX file */
+/** The files of a state directory to which its class frequencies belong. */
+const stateFile = /^(?:model|own|agreed)\.onnx$/
+
+/** @returns `directory`: the folder that may have the model's calibration */
 async function openGraph({ model, own }: TrainedFlags): Promise<{ graph: Graph; directory?: string }> {
   const refuse = (allowed: string) =>
     commandError({ code: 'COMMAND_BAD_OPTION', option: 'the model', value: model, allowed })
@@ -81,7 +91,8 @@ async function openGraph({ model, own }: TrainedFlags): Promise<{ graph: Graph; 
   if (own && !isDirectory && weights !== 'own') throw refuse('the state directory of a peer, with --own')
   if (!isDirectory && weights === undefined) {
     if (!model.endsWith('.onnx')) throw refuse('an ONNX file, or the state directory of a peer')
-    return { graph: await openModel(model, { seed: 0 }) }
+    const graph = await openModel(model, { seed: 0 })
+    return stateFile.test(basename(model)) ? { graph, directory: dirname(model) } : { graph }
   }
   const directory = isDirectory ? model : dirname(model)
   await checkStateFormat(directory)
@@ -129,10 +140,10 @@ export async function openTrained(flags: TrainedFlags, hasTargets: boolean): Pro
         settings.classes.length === 0 &&
         (hasTargets || (!isFirstReading(settings) && activation !== 'Softmax'))
   const engine = onnxruntimeEngine({ threads: availableParallelism() })
-  const own =
-    directory !== undefined && calibration && known && !isQuantity
-      ? await readCalibration(directory, known.settings.classes)
-      : undefined
+  const { own, warnings } =
+    calibration && known && !isQuantity
+      ? await findCalibration(flags.model, graph, directory, known.settings.classes)
+      : {}
   const predictor = new Predictor(isQuantity ? graph : withLogits(graph), engine, own)
   const facts = known?.facts ?? (await factsOf(settings, data, hasTargets))
   return {
@@ -142,7 +153,24 @@ export async function openTrained(flags: TrainedFlags, hasTargets: boolean): Pro
     activation,
     isQuantity,
     isCalibrated: own !== undefined,
+    warnings: warnings ?? [],
   }
+}
+
+/** @throws MODEL_NOT_CALIBRATED, MODEL_FILE_FAILED */
+async function findCalibration(
+  model: string,
+  { notes }: Graph,
+  directory: string | undefined,
+  classes: readonly string[],
+): Promise<{ readonly own?: Calibration; readonly warnings?: readonly string[] }> {
+  const own = directory === undefined ? undefined : await readCalibration(directory, classes)
+  if (own !== undefined) return { own }
+  const needsCalibration = notes?.get(calibrationNote)
+  if (needsCalibration === 'true') throw modelError({ code: 'MODEL_NOT_CALIBRATED', model })
+  if (needsCalibration !== undefined || classes.length === 0 || !model.endsWith('.onnx')) return {}
+  const warning = `${model} does not say whether it was trained on balanced batches. If so, as by default, it overstates rare classes. Name the state directory with its ${calibrationName} instead.`
+  return { warnings: [warning] }
 }
 
 /** Returns the facts of the given data, for a model file that has none. */

@@ -6,7 +6,7 @@ import { verdictError } from '../../baseline/errors.ts'
 import { formatCsv } from '../../dashboard/figures.ts'
 import { curveNames } from '../../dashboard/member-view.ts'
 import { isPresent } from '../../state/damage/unreadable-file.ts'
-import { readMembership } from '../../state/state-directory.ts'
+import { bookmarkPath, readMembership } from '../../state/state-directory.ts'
 import { readIfExists } from '../../state/stored-file.ts'
 import { decodeSwarmDescription } from '../../swarm-file/swarm-file.ts'
 import { reasonOf } from '../../util/coded-error.ts'
@@ -19,6 +19,7 @@ import { logPaths, versionText, withoutTrainer } from '../shared/log-file.ts'
 import { refuseInputs, writeOutputFile } from '../shared/output-file.ts'
 import { recentDirectories, recordPath } from '../shared/page.ts'
 import { formatStatus, latestStatus } from '../swarm/status.ts'
+import { lineWithoutFigures, statusWithoutMetrics } from './without-metrics.ts'
 
 export interface CurvesFlags {
   readonly data?: string
@@ -56,6 +57,9 @@ async function refuseStateFile(out: string | undefined, data: string): Promise<v
   )
 }
 
+/** Every private member has this file before it asks to join, and it tells even if the other files are damaged. */
+const isPrivateRun = (data: string): boolean => isPresent(bookmarkPath(data))
+
 /** Leaves out the metrics of `send`, because a pack leaves the site. */
 async function readPackedCurves(data: string): Promise<string | undefined> {
   const run = await readRecordedRun(data)
@@ -81,6 +85,13 @@ export async function pack(flags: PackFlags, print: (line: string) => void): Pro
   await refuseStateFile(out, data)
   const json = (value: unknown) =>
     JSON.stringify(value, (_, one) => (typeof one === 'string' ? withoutCredentials(one) : one), 2)
+  const isPrivate = isPrivateRun(data)
+  const readStatus = async () => {
+    const found = await latestStatus(data)
+    return found && isPrivate ? statusWithoutMetrics(found) : found
+  }
+  const blank = (line: string) =>
+    isPrivate ? lineWithoutFigures(withoutRecords(line)) : withoutRecords(line)
   const parts: Record<string, () => Promise<string | undefined>> = {
     'version.txt': async () => `${versionText()}\n`,
     async 'medoid.log'() {
@@ -88,18 +99,18 @@ export async function pack(flags: PackFlags, print: (line: string) => void): Pro
       // Earlier releases logged credentials, and a script may have printed those of its command.
       const hide = credentialFilter(stored.match(/ --trainer .*/g) ?? [])
       const log = withoutCredentials(hide(withoutTrainer(stored)))
-      return wholeLog ? log : log.replace(/[^\n]+/g, withoutRecords)
+      return wholeLog ? log : log.replace(/[^\n]+/g, blank)
     },
     async 'status.txt'() {
-      const found = await latestStatus(data)
+      const found = await readStatus()
       return found && withoutCredentials(formatStatus(data, found, true).join('\n'))
     },
-    'status.json': async () => json(await latestStatus(data)),
+    'status.json': async () => json(await readStatus()),
     async 'settings.json'() {
       const membership = await readMembership(data)
       return membership && json(decodeSwarmDescription(membership.document.description))
     },
-    'curves.csv': () => readPackedCurves(data),
+    ...(!isPrivate && { 'curves.csv': () => readPackedCurves(data) }),
   }
   const files: Record<string, Uint8Array> = {}
   const lines = [`packed ${data} into ${out}:`]
@@ -111,7 +122,11 @@ export async function pack(flags: PackFlags, print: (line: string) => void): Pro
   }
   await writeOutputFile(out, zipSync(files))
   for (const line of lines) print(line)
-  print('It has addresses, names, paths, and metrics on your test data, but no key, model or data file.')
+  print(
+    isPrivate && !wholeLog
+      ? 'It has addresses, names and paths, but no key, model or data file. The swarm is private, so it has no metrics either.'
+      : 'It has addresses, names, paths, and metrics on your test data, but no key, model or data file.',
+  )
   print(
     wholeLog
       ? 'Its log may quote your data. Read it before you send it.'

@@ -297,13 +297,13 @@ export function declareUp(program: Command, { signal, setGraceMs, outliveOutput 
     )
     .option(
       '--baseline',
-      'afterwards train alone, to show whether the swarm helped, and make a personalised model (default: on with --dataset if training took under a minute, and for a script that passes validate)',
+      'afterwards train alone, to show whether the swarm helped, and make a personalised model (default: on with --dataset if training took under a minute and the swarm is not private, and for a script that passes validate)',
     )
     .option('--no-baseline', 'do not train alone afterwards')
     .addOption(
       new Option(
         '--personalise',
-        'afterwards make a personalised model without training alone, by fine-tuning the global model for a quarter of the rounds; a script must pass validate',
+        'afterwards make a personalised model without training alone, by fine-tuning the global model for a quarter of the rounds; a script must pass validate (default: on with --dataset if training took longer and the swarm is not private)',
       ).implies({ baseline: false, own: true }),
     )
     .option(

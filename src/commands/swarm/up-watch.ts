@@ -1,4 +1,5 @@
 /** Shows the peer of `medoid up` on the terminal and the page, and records it for `medoid status`. */
+
 import { spawn } from 'node:child_process'
 import { lstatSync } from 'node:fs'
 import { type Outcome, showOutcome } from '../../baseline/outcome.ts'
@@ -189,10 +190,16 @@ function isAboutRounds({ code, message }: Problem): boolean {
   )
 }
 
+/** People pass the line on, and any argument or variable may be a secret. So only a program with its script is repeated. */
+export const shownCommand = (trainer: string): string =>
+  /^(?:[\w./~-]+ ){0,2}[\w./~-]+\.(?:py|[cm]?[jt]s|sh)$/.test(trainer) && !/ -/.test(trainer)
+    ? trainer
+    : 'COMMAND'
+
 /** Returns the options that the printed command for other peers needs. */
 function joinWords({ trainer, dataset, rule }: WatchFlags): string[] {
   return [
-    ...(trainer === undefined ? [] : ['--trainer', withoutCredentials(trainer)]),
+    ...(trainer === undefined ? [] : ['--trainer', shownCommand(trainer)]),
     ...(dataset === undefined ? [] : ['--dataset', 'PATH']),
     ...(rule === undefined ? [] : ['--rule', rule]),
   ]

@@ -27,6 +27,7 @@ export interface VerifyFlags {
   readonly roster?: string
   /** The peer ids that must vouch for the model. */
   readonly signer?: readonly string[]
+  /** Whether a reservation is an error even if only a card is written. */
   readonly strict?: boolean
   readonly card?: string
   /** The probability for the card's pooled sensitivity and specificity, as typed. */
@@ -84,8 +85,7 @@ export async function verifyRecord(
   const { lines: verdict = [], reservations = [] } = isVouched
     ? judge(findings, model, { file: modelFile, isPinned, signers })
     : {}
-  // True whenever the exit code is 0, so also for a verdict "Consistent", whose reasons `reservations` lists.
-  const isAccepted = isVouched && !(flags.strict && reservations.length > 0)
+  const isAccepted = isVouched && reservations.length === 0
   const record = toHex(sha256(bytes))
   const owner = findings.members.find(({ peer }) => model?.statisticsSigners?.includes(peer))
   const isLarge = isSummarised(settings)
@@ -104,7 +104,6 @@ export async function verifyRecord(
     throw recordError({ code: 'RECORD_OTHER_MODEL', file: modelFile })
   if (vouching <= f) throw recordError({ code: 'RECORD_TOO_FEW', vouching, f })
   if (missing.length > 0) throw recordError({ code: 'RECORD_OTHER_SIGNERS', missing })
-  if (!isAccepted) throw recordError({ code: 'RECORD_NOT_ACCEPTED', reservations })
   if (flags.card !== undefined) {
     const journal = await readJsonFile(journalFile).catch(throwIfUnreadable(journalFile))
     const { result, roster, ...published } = journalSchema.safeParse(journal?.content).data ?? {}
@@ -135,6 +134,9 @@ export async function verifyRecord(
     )
     await writeOutputFile(flags.card, card)
   }
+  // Without a model file, the caller only wants the card, which states the verdict.
+  const isOnlyCard = flags.card !== undefined && modelFile === undefined && !flags.strict
+  if (!isAccepted && !isOnlyCard) throw recordError({ code: 'RECORD_NOT_ACCEPTED', reservations })
 }
 
 function readJsonFile(file: string) {

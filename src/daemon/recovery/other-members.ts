@@ -7,7 +7,7 @@ import type { LatestModel } from './latest-model.ts'
 import { type ModelHolders, modelHolders } from './model-holders.ts'
 import { openStateTransfer, witnessesOf } from './open-state-transfer.ts'
 import type { OpenRecoveryOptions, RecoveringPeer } from './recovery-inputs.ts'
-import { reportDisagreement } from './report-disagreement.ts'
+import { keepUnconfirmedModel, reportDisagreement } from './report-disagreement.ts'
 import type { StateTransfer } from './state-transfer.ts'
 import type { StepLengths } from './step-lengths.ts'
 
@@ -46,9 +46,12 @@ export function otherMembersOf(
   const transfer: StateTransfer = async (own, request) => {
     const resumption = await download(own, request)
 
+    const files = { data, log, saveOwn: () => latest.write(own) }
     // Under the other protocols, honest members' models usually differ.
-    if (traitsOf(protocol).needsSameModel)
-      await reportDisagreement(resumption.claims, witnesses, { data, log, saveOwn: () => latest.write(own) })
+    const { needsSameModel } = traitsOf(protocol)
+    const isOutvoted = needsSameModel && resumption.model !== own && resumption.model.step <= own.step
+    await keepUnconfirmedModel(resumption.claims, witnesses, { ...files, isOutvoted })
+    if (needsSameModel) await reportDisagreement(resumption.claims, witnesses, files)
 
     latest.noteTransfer(own, resumption.model)
     // The wait for the others must not make the next step look long.

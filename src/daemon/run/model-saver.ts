@@ -4,7 +4,6 @@ import type { Step } from '../../messaging/mesh.ts'
 import { ModelFilePace } from '../../state/model-file-pace.ts'
 import { modelPath } from '../../state/state-directory.ts'
 import { restoreOnnx } from '../../state/stored-model.ts'
-import type { DaemonStatus } from '../../status/status.ts'
 import type { OpenedLearner } from '../learner/open-learner.ts'
 import type { statisticsMetadata } from '../learner/script-statistics.ts'
 import type { KnownSwarm } from '../membership/find-swarm.ts'
@@ -55,8 +54,7 @@ export class ModelSaver {
   }
 
   /**
-   * Puts the final model on disk before it is evaluated. The model's file states the evaluation, so it is written
-   * twice only if the protocol has no checkpoint.
+   * Puts the final model on disk before it is compared and evaluated: as a checkpoint, if the protocol has any.
    */
   async saveUnevaluated(step: Step): Promise<void> {
     const { run, recovery, stored } = this.#options
@@ -74,9 +72,8 @@ export class ModelSaver {
 
   /** Returns the function that writes the learner's model into a directory, as that of `step`. */
   writerOf(step: Step): (directory: string) => Promise<void> {
-    const { run, term, opened, statistics } = this.#options
-    return (directory) =>
-      opened.save(directory, { ...modelMetadata(term.swarm, step, run.tracker.status()), ...statistics })
+    const { term, opened, statistics } = this.#options
+    return (directory) => opened.save(directory, { ...modelMetadata(term.swarm, step), ...statistics })
   }
 
   async #saveBoth(step: Step): Promise<void> {
@@ -101,14 +98,10 @@ export class ModelSaver {
 }
 
 /**
- * Returns the metadata for the model file. All values are strings, as the safetensors format requires. The model of a
- * private swarm does not state its accuracy, which has no noise.
+ * Returns the metadata for the model file. All values are strings, as the safetensors format requires. They include no
+ * result of this site, because the file is given to others.
  */
-function modelMetadata(
-  { id, settings }: KnownSwarm,
-  step: Step,
-  { evaluation }: DaemonStatus,
-): Readonly<Record<string, string>> {
+function modelMetadata({ id, settings }: KnownSwarm, step: Step): Readonly<Record<string, string>> {
   return {
     producer: 'medoid',
     swarm: id,
@@ -116,11 +109,5 @@ function modelMetadata(
     step: `${step}`,
     steps: `${settings.training.steps}`,
     seed: `${settings.seed}`,
-    ...(evaluation === undefined ||
-    evaluation.accuracy === null ||
-    (evaluation.fromScript === 'training' && !evaluation.neverEvaluates) ||
-    settings.privacy !== undefined
-      ? {}
-      : { accuracy: `${evaluation.accuracy}`, accuracyStep: `${evaluation.step}` }),
   }
 }

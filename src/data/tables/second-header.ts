@@ -9,6 +9,9 @@ import {
   type TableStart,
 } from './find-header.ts'
 
+/** With a single column of numbers, only the other columns' usual values tell a header from a sample with a remark. */
+const leastRowsForOneNumber = 10
+
 const folded = (cell: GridCell) => `${cell ?? ''}`.toLowerCase()
 
 /**
@@ -42,6 +45,7 @@ export function secondHeaderFinder(
   /** A sample with a remark in each column of numbers repeats that remark, or else the values of other samples. */
   const renamesColumns = (cells: readonly GridCell[]) => {
     if (!hasNumberColumn || !numberPlaces.every((place) => isWord(cells[place]))) return false
+    if (numberPlaces.length === 1 && sample.length < leastRowsForOneNumber) return false
     const named = cells.filter((_, place) => names[place])
     if (named.length < 2 || !named.every(isWord) || new Set(named).size < named.length) return false
     const isUsual = (cell: GridCell, place: number) =>

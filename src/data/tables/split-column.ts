@@ -158,6 +158,9 @@ function partOfValue(column: string, value: string): DataPart | undefined {
   return /^dev$/i.test(value) ? 'test' : (isSplitName(column) ? partInName : partNamed)(value)
 }
 
+/** A column `usage` may as well have the values training and leisure. */
+const onlyDividesRows = (column: string) => isSplitName(column) && !/usage/i.test(column)
+
 function splitBy(column: string, values: readonly string[]): SplitColumn | undefined {
   const flag = flagOf(column)
   if (flag !== undefined) {
@@ -172,7 +175,7 @@ function splitBy(column: string, values: readonly string[]): SplitColumn | undef
   const isSplit =
     test.length > 0
       ? train.length > 0 || isSplitName(column)
-      : train.length > 0 && (isSplitName(column) || others.every((value) => value === ''))
+      : train.length > 0 && (onlyDividesRows(column) || others.every((value) => value === ''))
   return isSplit ? { column, others, isTest: (cell) => test.includes(`${cell}`) } : undefined
 }
 

@@ -10,7 +10,7 @@ import { type Dataset, readClasses, subsetOf } from '../../data/samples.ts'
 import { isBalanced } from '../../data/sampling/batches.ts'
 import { partitionDataset } from '../../data/sampling/partition.ts'
 import { trainingSamples } from '../../data/sampling/poison.ts'
-import { type Calibration, calibrationOf, writeCalibration } from '../calibration.ts'
+import { calibrationNote, calibrationOf, writeCalibration } from '../calibration.ts'
 import { engineWarnings } from '../engines/choose-engine.ts'
 import { lossNotes, writeTrainedModel } from '../files/trained-model.ts'
 import type { Loss } from '../graph/losses.ts'
@@ -61,8 +61,9 @@ async function learnerOn(samples: OpenedSamples, options: LearnerOptions): Promi
   if (classes) for (const label of await readClasses(train)) histogram[label] = (histogram[label] ?? 0) + 1
   const isEven = gradients?.hasOffsets ?? isBalanced(batches, train)
   const frequencies = gradients?.mechanism.histogram ?? histogram
-  const isCalibrated = isEven && !options.isUncalibrated && !data.evaluatesOnly
-  const calibration = isCalibrated ? ownCalibration(train, frequencies, network.loss, options) : undefined
+  const needsCalibration = isEven && !options.isUncalibrated && classifiesOwnData(network.loss, options)
+  const canCalibrate = classes !== undefined && train.size > 0 && !data.evaluatesOnly
+  const calibration = needsCalibration && canCalibrate ? calibrationOf(classes, frequencies) : undefined
   const { learner, model: held } = learnerWith(gradients, {
     ...{ network, train, test, common, seed, member, batch, batches, optimiser, schedule },
     poisoning,
@@ -95,10 +96,11 @@ async function learnerOn(samples: OpenedSamples, options: LearnerOptions): Promi
     const own = network.estimatesStatistics && {
       ownStatistics: JSON.stringify([...network.storedStatistics.keys()]),
     }
+    const use = classes && { [calibrationNote]: `${needsCalibration}` }
     await writeTrainedModel(directory, {
       ...(await held.trainedModel()),
       notes: new Map(
-        Object.entries({ ...notes, ...own, samples: samples.format, ...lossNotes(network.loss) }),
+        Object.entries({ ...notes, ...own, ...use, samples: samples.format, ...lossNotes(network.loss) }),
       ),
     })
   }
@@ -107,20 +109,13 @@ async function learnerOn(samples: OpenedSamples, options: LearnerOptions): Promi
   return { ...result, summary: { ...summary, ...(result.takeSteps && { takesSteps: true }) }, save }
 }
 
-/**
- * Returns the calibration for this member's own data. If the members divide one data set, or all have the same, their
- * test set is a common one, and the result is undefined.
- */
-function ownCalibration(
-  train: Dataset,
-  histogram: readonly number[],
+/** If the members divide one data set, or all have the same, their test set is a common one, and is not calibrated. */
+function classifiesOwnData(
   { kind }: Loss,
   { data: { source, split, members = 1 } }: LearnerOptions,
-): Calibration | undefined {
-  const classes = train.target?.classes
-  const isOwn = source !== 'mnist' && members === 1 && split?.kind !== 'whole' && train.size > 0
-  const hasLogits = kind === 'cross-entropy' || kind === 'bce-logits'
-  return classes && isOwn && hasLogits ? calibrationOf(classes, histogram) : undefined
+): boolean {
+  const isOwn = source !== 'mnist' && members === 1 && split?.kind !== 'whole'
+  return isOwn && (kind === 'cross-entropy' || kind === 'bce-logits')
 }
 
 /** Returns this member's share of the training samples. */

@@ -1,5 +1,5 @@
 /** Trains a graph by the private mechanism. */
-import { groupOf } from '../../data/data-settings.ts'
+import { groupColumn } from '../../data/data-settings.ts'
 import { type Dataset, readClasses, type Samples, subsetOf } from '../../data/samples.ts'
 import type { TrainingSamples } from '../../data/sampling/poison.ts'
 import { privacyError } from '../../privacy/errors.ts'
@@ -40,7 +40,7 @@ export const openPrivateNetwork: typeof openNetworkFor = async (options, samples
   const { train, settings } = samples
   const refuse = (subject: string, remedy: string) =>
     privacyError({ code: 'PRIVACY_UNSUPPORTED', subject, remedy })
-  if (groupOf(settings) !== undefined && (train.readUnits === undefined || settings.kind === 'text'))
+  if (groupColumn(settings) !== undefined && (train.readUnits === undefined || settings.kind === 'text'))
     throw refuse(
       'data.group with arrays or text',
       'Remove it, and give each patient one sample or one text file',

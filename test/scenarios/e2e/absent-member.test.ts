@@ -71,8 +71,15 @@ test(
     for (const name of ['medoid-statistics.json', 'first-model.bin'])
       assert.deepEqual(await read('Riga', name), await read('Rome', name))
     assert.deepEqual(JSON.parse(`${await read('Riga', 'medoid-statistics.json')}`).mean, [30])
-    const verified = await medoid('verify', 'Riga/record.json', 'Oslo/model.safetensors').succeeds()
+    const { roster } = JSON.parse(`${await read('Riga', 'record.json')}`)
+    const verified = await medoid(
+      'verify',
+      'Riga/record.json',
+      'Oslo/model.safetensors',
+      '--roster',
+      roster,
+    ).succeeds()
     assert.match(verified, /Attendance: Riga missed the start and joined later/)
-    assert.match(verified, /3 keys vouch/)
+    assert.match(verified, /3 members vouch/)
   },
 )

@@ -1,4 +1,5 @@
 /** `medoid up --rounds` and `medoid init --from`, with real daemons. */
+
 import assert from 'node:assert/strict'
 import { readFile, rename, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -11,6 +12,7 @@ import { askEnd, askPatience } from '../../../src/daemon/status/control-socket.t
 import { decodeSampleFormat } from '../../../src/data/decode-facts.ts'
 import { readTensorFile } from '../../../src/model/files/model-file.ts'
 import { RunRecord } from '../../../src/status/run-record.ts'
+import { rosterIn } from '../../harness/recorded-roster.ts'
 import { folderOf, restoreDirectory, storedSince, versionOf } from '../../releases/releases.ts'
 import { normalisedTrainer } from '../../unit/model/trainer/line-trainer.ts'
 import {
@@ -110,7 +112,7 @@ test('scripts go on from their model without the founder, and with a new member'
     await verifyRecord(
       join(...path, 'record.json'),
       join(...path, 'model.safetensors'),
-      { json: true },
+      { json: true, roster: rosterIn(join(...path, 'record.json')) },
       (text) => (line = text),
     )
     return JSON.parse(line)
@@ -232,7 +234,8 @@ test('private members keep key, name, epsilon and ledger after an early end, and
   const [north = '', south = '', moved = ''] = ['north', 'south', 'moved'].map((name) =>
     join(tables, `${name}.csv`),
   )
-  for (const path of [north, south]) await writeFile(path, `age,y\n${rows}`)
+  await writeFile(north, `age,y\n${rows}`)
+  await writeFile(south, `age,y\n${rows.replaceAll('50,', '49,')}`)
   const quick = ['--no-baseline', '--backend', 'cpu']
   const own = (name: string, path: string) => [
     '--name',

@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { verifyRecord } from '../../../src/commands/verify/verify.ts'
 import { onLoopback } from '../../harness/medoid-process.ts'
+import { rosterIn } from '../../harness/recorded-roster.ts'
 import { MedoidProcess, readReport, startSwarm, temporaryDirectory } from './daemons.ts'
 
 /** Discards all gradients. A swarm that really uses this rule keeps its first model. */
@@ -36,7 +37,7 @@ test('members aggregate by the rule in their file', async () => {
     await verifyRecord(
       join(one, 'record.json'),
       join(one, 'model.safetensors'),
-      { json: true },
+      { json: true, roster: rosterIn(join(one, 'record.json')) },
       (text) => (line = text),
     )
     const { firstWeights, weights } = JSON.parse(line)

@@ -1,4 +1,5 @@
 /** Five named members, one restarted and one removed for equivocation. `medoid verify` gets only two of their files. */
+
 import assert from 'node:assert/strict'
 import { copyFile, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -7,6 +8,7 @@ import { setTimeout } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { members } from '../../../src/commands/swarm/members.ts'
 import { sha256, toHex } from '../../../src/util/digest.ts'
+import { rosterIn } from '../../harness/recorded-roster.ts'
 import { MedoidProcess, readReport, startSwarm, temporaryDirectory, waitForStatus } from './daemons.ts'
 
 const script = fileURLToPath(new URL('paced-script.ts', import.meta.url))
@@ -48,7 +50,8 @@ test('verify accepts the model, names the signers and proves the fault; it refus
   await copyFile(join(basel, 'record.json'), join(auditor, 'record.json'))
   await copyFile(join(davos, 'model.safetensors'), join(auditor, 'model.safetensors'))
   const verify = (...words: string[]) => new MedoidProcess(auditor, 'verify', ...words)
-  const accepted = verify('record.json', 'model.safetensors', '--swarm-id', id)
+  const roster = rosterIn(join(auditor, 'record.json'))
+  const accepted = verify('record.json', 'model.safetensors', '--swarm-id', id, '--roster', roster)
   await accepted.succeeds()
   t.diagnostic(accepted.output)
   assert.match(
@@ -82,6 +85,7 @@ test('verify accepts the model, names the signers and proves the fault; it refus
   for (const [code, ...files] of [
     ['RECORD_OTHER_MODEL', 'record.json', 'changed.safetensors'],
     ['RECORD_CHANGED', 'changed.json', 'model.safetensors'],
+    ['RECORD_NOT_ACCEPTED', 'record.json', 'model.safetensors'],
     ['RECORD_TOO_FEW', 'few.json', 'model.safetensors'],
   ]) {
     const refused = verify(...files)

@@ -9,6 +9,7 @@ import { isInUse } from '../../../src/state/state-directory.ts'
 import { readStudyResults } from '../../../src/study/results/read-results.ts'
 import { runPaths } from '../../../src/study/study-directory.ts'
 import { killAll, Medoid } from '../../harness/medoid-process.ts'
+import { rosterIn } from '../../harness/recorded-roster.ts'
 import { realSites } from '../../unit/study/real-sites.ts'
 
 async function folderFor(t: TestContext): Promise<string> {
@@ -59,7 +60,9 @@ test('a study outlives kill -9 at both sites and a crashing setting, and continu
   assert.deepEqual(globSync('**/marker', { cwd: root }), [])
 
   const record = join(runPaths(sites.data(1), 3).state, 'record.json')
-  const verified = await new Medoid(['verify', record, '--json'], { cwd: root }).succeeds()
+  const verified = await new Medoid(['verify', record, '--json', '--roster', rosterIn(record)], {
+    cwd: root,
+  }).succeeds()
   const { earlier, origin } = JSON.parse(verified).lineage
   assert.deepEqual([earlier.length, origin], [1, 'script'])
 

@@ -35,7 +35,7 @@ test('four daemons join by multiaddr and train; one is killed on the way and the
     const { metadata } = await readModel(modelPath ?? '', modelShape('mlp'))
     assert.equal(metadata.swarm, swarm.id)
     assert.equal(metadata.step, String(steps))
-    assert.equal(metadata.accuracy, String(evaluation?.accuracy))
+    assert.equal(metadata.accuracy, undefined)
   }
 
   assert.match(printed.output, /step +\d+ of 10: learning/)

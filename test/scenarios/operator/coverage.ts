@@ -18,7 +18,7 @@ export const drawn: Record<string, string> = {
   pack: '--data --out --whole-log',
   evaluate: '--own --no-calibration --json',
   predict: '--own --no-calibration --out --json',
-  verify: '--swarm-id --roster --signer --strict --card --json',
+  verify: '--swarm-id --roster --signer --card --json',
   'study up':
     '--code --trainer --dataset --data --join --listen --dial-only --publish-metrics --new-code --disk --threads',
   'study add': '--set --leave-one-out --hold-out --from --evaluate --data',

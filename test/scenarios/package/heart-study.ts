@@ -7,6 +7,7 @@
  *
  * `--only-absent` plays only that last grid, and uses this checkout in place of a wheel.
  */
+
 import assert from 'node:assert/strict'
 import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -22,6 +23,7 @@ import type { DaemonReport } from '../../../src/status/status.ts'
 import { hasEnded, readStudyRuns } from '../../../src/study/history.ts'
 import { runPaths } from '../../../src/study/study-directory.ts'
 import { builtCli, Medoid, onLoopback, setFlags } from '../../harness/medoid-process.ts'
+import { rosterIn } from '../../harness/recorded-roster.ts'
 
 const sites = ['cleveland', 'hungarian', 'switzerland', 'va'] as const
 type Site = (typeof sites)[number]
@@ -329,7 +331,14 @@ async function playAbsence(): Promise<void> {
       [saved?.tensors, saved?.metadata.statistics],
     )
     assert.equal(fetched?.metadata.accuracy, undefined)
-    await medoid(absentSite, 'verify', join(own, 'record.json'), modelPath(own)).succeeds()
+    await medoid(
+      absentSite,
+      'verify',
+      join(own, 'record.json'),
+      modelPath(own),
+      '--roster',
+      rosterIn(join(own, 'record.json')),
+    ).succeeds()
   }
   say(`${absentSite} has every model and the same table`)
 }

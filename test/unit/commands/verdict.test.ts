@@ -1,11 +1,12 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { isBaselineCheap } from '../../../src/baseline/after-up.ts'
+import { fineTunesOnly, isBaselineCheap, mayTrainUnasked } from '../../../src/baseline/after-up.ts'
 import { compareWithBaseline } from '../../../src/baseline/compare-with-swarm.ts'
 import { fineTuningRounds } from '../../../src/baseline/fine-tuning.ts'
 import { verdictLines } from '../../../src/baseline/verdict-text.ts'
 import { holdOutForValidation } from '../../../src/data/parts/held-out.ts'
 import { type Dataset, memoryDataset } from '../../../src/data/samples.ts'
+import type { PrivacyStatus } from '../../../src/status/status.ts'
 import { wilsonInterval } from '../../../src/util/wilson-interval.ts'
 import { statusOf } from '../dashboard/sample-swarm.ts'
 
@@ -53,6 +54,33 @@ test('training alone is cheap if all steps together take under a minute to compu
   // A restarted member has measured only some steps.
   assert.deepEqual([isCheap(4, 2900, [1, 1]), isCheap(4, 3100, [1, 1])], [true, false])
   assert.deepEqual([isCheap(1, 1, [1]), isCheap(4, 0, [])], [false, false])
+})
+
+test('after a long run, a built-in model is fine-tuned by default, but never unasked in a private swarm', () => {
+  const status = statusOf(0, 1)
+  const afterMs = (compute: number) => ({
+    ...status,
+    swarm: { ...status.swarm, n: 4, steps: 1 },
+    times: { ...status.times, compute },
+    stepMs: [1],
+    modelPath: 'model.safetensors',
+    seconds: 1,
+  })
+  const defaults = { dataset: 'a.csv', own: true, baseline: undefined, script: undefined }
+  assert.deepEqual(
+    [fineTunesOnly(afterMs(61_000), defaults), fineTunesOnly(afterMs(59_000), defaults)],
+    [true, false],
+  )
+  for (const choice of [{ own: false }, { baseline: false }, { baseline: true }])
+    assert.equal(fineTunesOnly(afterMs(61_000), { ...defaults, ...choice }), false)
+
+  const ofPrivateRun = { ...afterMs(61_000), privacy: {} as PrivacyStatus }
+  assert.deepEqual(
+    [mayTrainUnasked(status, defaults), mayTrainUnasked(ofPrivateRun, defaults)],
+    [true, false],
+  )
+  assert.equal(fineTunesOnly(ofPrivateRun, defaults), false)
+  assert.equal(fineTunesOnly(ofPrivateRun, { ...defaults, personalise: true }), true)
 })
 
 test("a script's accuracy decides, with an interval only if it is a share of counted samples", () => {

@@ -42,7 +42,7 @@ test('all members save the same record, which a later start keeps', async (t) =>
     await digestOfTensors([{ name: 'parameters', shape: [8], values: new Float32Array(8) }]),
   )
   for (const { observed } of members) assert.deepEqual(observed.rounds, [[1, 3]])
-  assert.doesNotMatch(await subjectsOf(first), /"sha256"/, 'it would reveal the accuracy in the file')
+  assert.ok((await subjectsOf(first)).includes(await digestOfFile(join(first.data, 'model.safetensors'))))
 
   const countersigned = text.replace('"}]', '"},{"sig":"AAAA"}]')
   await writeFile(summary.path, countersigned)
@@ -92,9 +92,8 @@ test('if all models differ, members still vouch for one', async (t) => {
   )
 })
 
-async function verify(peer: LocalPeer, model: string): Promise<string> {
+async function verify(peer: LocalPeer, model: string, lines: string[] = []): Promise<string> {
   const { roster } = await findingsOf(peer)
-  const lines: string[] = []
   await verifyRecord(join(peer.data, 'record.json'), model, { json: false, roster }, (line) =>
     lines.push(line),
   )
@@ -142,8 +141,8 @@ test("any member's ONNX file is accepted, unless its graph or its classes have c
   const path = join(second.data, 'model.onnx')
   assert.match(await verify(first, path), /Accepted: 4 members/)
   assert.ok((await findingsOf(first)).firstWeights)
-  // The digest of the whole file would reveal the accuracy in its metadata.
-  assert.ok(!(await subjectsOf(first)).includes(await digestOfFile(path)))
+  // The file has no result of its site, so members write the same bytes.
+  assert.equal(await digestOfFile(path), await digestOfFile(join(first.data, 'model.onnx')))
   assert.equal((await subjectsOf(first)).match(/meaningSha256/g)?.length, 4)
   const bytes = await readFile(path)
   await writeFile(path, Buffer.from(bytes.toString('latin1').replace('Relu', 'Tanh'), 'latin1'))
@@ -164,8 +163,12 @@ test('one member vouches for its own statistics of batch normalisation, and all 
   const [first, second] = peers
   const path = join(second.data, 'model.safetensors')
   for (const kind of ['safetensors', 'onnx']) {
+    const lines: string[] = []
+    await assert.rejects(verify(first, join(second.data, `model.${kind}`), lines), {
+      code: 'RECORD_NOT_ACCEPTED',
+    })
     assert.match(
-      await verify(first, join(second.data, `model.${kind}`)),
+      lines.join('\n'),
       /\nConsistent, with one site's statistics: 1 member vouches .*\(Site 1\), and 4 for its weights/,
     )
     assert.match(await verify(first, join(second.data, `agreed.${kind}`)), /\nAccepted: 4 members/)

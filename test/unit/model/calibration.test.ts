@@ -1,9 +1,16 @@
 /** A member's own class frequencies calibrate its outputs, and a member with few samples takes part. */
 import assert from 'node:assert/strict'
-import { readdir, readFile, writeFile } from 'node:fs/promises'
+import { copyFile, readdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { arrayFolder, evaluated, layerFile, predictions, trained } from '../commands/trained-models.ts'
+import {
+  arrayFolder,
+  evaluated,
+  layerFile,
+  newFolder,
+  predictions,
+  trained,
+} from '../commands/trained-models.ts'
 
 /** The input says nothing, so the right probability is the share of the class: 5 %. */
 const n = 400
@@ -20,7 +27,7 @@ for (const ending of [[2], [2, 'Softmax'], [1], [1, 'Sigmoid']] as const)
     const { directory } = await trained(await layerFile([1], outputs, ...operations), data, untrained)
     assert.equal(await riskOf(directory), Number((21 / 402).toPrecision(6)))
     assert.equal(await riskOf(directory, false), 0.5)
-    assert.equal(await riskOf(join(directory, 'model.onnx')), 0.5)
+    assert.equal(await riskOf(join(directory, 'model.onnx')), await riskOf(directory))
     const { loss, calibrated } = await evaluated(directory, data)
     assert.ok(Math.abs(loss + 0.05 * Math.log(21 / 402) + 0.95 * Math.log(381 / 402)) < 1e-6)
     assert.equal(calibrated, true)
@@ -39,15 +46,33 @@ test('a member calibrates on its own test data, and not on a common test set', a
 
 test('the frequencies are in no model file, and uniform batches need none', async () => {
   const model = await layerFile([1], 2)
-  const balanced = await trained(model, data, untrained)
+  const even = await arrayFolder({
+    x: [[n, 1], new Float32Array(n)],
+    label: [[n], label.map((_, i) => i % 2)],
+  })
+  const [rare, frequent] = [await trained(model, data, untrained), await trained(model, even, untrained)]
   const uniform = await trained(model, data, { ...untrained, batches: 'uniform' })
   const files = await readdir(uniform.directory)
   assert.deepEqual(files.sort(), ['model.onnx', 'model.safetensors'])
   for (const file of files)
     assert.deepEqual(
-      await readFile(join(balanced.directory, file)),
-      await readFile(join(uniform.directory, file)),
+      await readFile(join(rare.directory, file)),
+      await readFile(join(frequent.directory, file)),
     )
+})
+
+test('a model file without its frequencies is refused, unless it needs none', async () => {
+  const copyOf = async (batches: 'auto' | 'uniform') => {
+    const { directory } = await trained(await layerFile([1], 2), data, { ...untrained, batches })
+    const copy = join(await newFolder(), 'model.onnx')
+    await copyFile(join(directory, 'model.onnx'), copy)
+    return copy
+  }
+  const balanced = await copyOf('auto')
+  for (const use of [predictions, evaluated])
+    await assert.rejects(use(balanced, data), { code: 'MODEL_NOT_CALIBRATED', message: /--no-calibration/ })
+  assert.equal(await riskOf(balanced, false), 0.5)
+  assert.equal(await riskOf(await copyOf('uniform')), 0.5)
 })
 
 test('a damaged calibration is refused, with the flag that does without it', async () => {

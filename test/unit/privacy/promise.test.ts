@@ -24,7 +24,7 @@ import { completeOptions, type DaemonOptions } from '../../../src/daemon/start/o
 import { type Learner, wrapLearner } from '../../../src/model/learner.ts'
 import { quadraticLearner } from '../../../src/model/quadratic-learner.ts'
 import { accountFor, type GaussianSteps } from '../../../src/privacy/accountant.ts'
-import { placesOf } from '../../../src/privacy/bookmarks.ts'
+import { placesOf, readBookmark, writeBookmark } from '../../../src/privacy/bookmarks.ts'
 import type { PrivacyStatus } from '../../../src/status/status.ts'
 import { resolveSwarm } from '../../../src/swarm-file/resolve-swarm.ts'
 import { formatSwarmDescription } from '../../../src/swarm-file/swarm-file.ts'
@@ -416,3 +416,36 @@ for (const edition of editions)
     await assert.rejects(start({ ...swarm, edition }, { unit: 'patient' }), { code: 'PRIVACY_OTHER_UNIT' })
     await assert.rejects(start({ ...swarm, edition }, { budget: 1, epsilon: 2 }), /budget/)
   })
+
+test('records that are renamed or copied get no second budget, and do not train without noise', async (t) => {
+  const { at, start } = await site(t)
+  await writeFile(at('records/a.csv'), 'age,label\n61,1\n')
+  const { ledger } = await start(swarm)
+  await cp(at('records/a.csv'), at('copy.csv'))
+  await rename(at('records'), at('renamed'))
+  const next = { ...swarm, name: 'next' }
+  for (const name of ['copy.csv', 'renamed', 'renamed/a.csv']) {
+    const moved = { data: at('fresh'), dataset: at(name) }
+    await assert.rejects(start(next, moved), { code: 'PRIVACY_LEDGER_UNCLEAR' })
+    await assert.rejects(start(plain, moved), { code: 'PRIVACY_NOT_OFFERED' })
+  }
+  await assert.rejects(start(next, { data: at('fresh'), dataset: at('renamed'), ledger }), {
+    code: 'PRIVACY_OVER_BUDGET',
+  })
+  await writeFile(at('other.csv'), 'age,label\n47,0\n')
+  assert.equal((await start(next, { data: at('other'), dataset: at('other.csv') })).computed, 8)
+})
+
+test('a bookmark without digests, as 0.13.0 wrote it, protects a copy and moved data', async (t) => {
+  const { at, start } = await site(t)
+  await writeFile(at('records/a.csv'), 'age,label\n61,1\n')
+  await start(swarm)
+  const { path, contents, ...earlier } =
+    (await readBookmark(placesOf(at('records')).bookmark)) ?? assert.fail()
+  await writeBookmark(path, earlier)
+  const copied = { data: at('fresh'), dataset: at('copy') }
+  await cp(at('records'), at('copy'), { recursive: true })
+  await assert.rejects(start(swarm, copied), { code: 'PRIVACY_LEDGER_UNCLEAR', message: /same records/ })
+  await rm(at('records'), { recursive: true })
+  await assert.rejects(start(swarm, copied), { code: 'PRIVACY_LEDGER_UNCLEAR', message: /moved or deleted/ })
+})

@@ -14,6 +14,7 @@ import { test } from 'node:test'
 import { faultKinds } from '../../../../src/messaging/fault.ts'
 import { makeTemporaryDirectory } from '../../../../src/util/temporary-directory.ts'
 import { Medoid, setFlags } from '../../../harness/medoid-process.ts'
+import { rosterIn } from '../../../harness/recorded-roster.ts'
 import { type LogEntry, RestartableSwarm } from '../../../harness/restartable-swarm.ts'
 
 const [clone, word = ''] = process.argv.slice(2)
@@ -83,7 +84,10 @@ const isBlame = ({ code }: LogEntry): boolean =>
   Object.entries(faultKinds).some(([kind, [verdict]]) => kind === code && verdict === 'reject')
 
 async function assertVerifies(cli: string, data: string): Promise<void> {
-  await new Medoid(['verify', 'record.json', 'model.safetensors'], { cli, cwd: data }).succeeds()
+  await new Medoid(
+    ['verify', 'record.json', 'model.safetensors', '--roster', rosterIn(join(data, 'record.json'))],
+    { cli, cwd: data },
+  ).succeeds()
 }
 
 for (const [name, { n, f, old, isFresh, isLearn }] of Object.entries(cases).filter(([name]) =>

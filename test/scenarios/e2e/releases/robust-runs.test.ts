@@ -1,12 +1,13 @@
 /** Stopped runs of four members with f = 1 finish: with their training, without blame, and within their budget. */
 import assert from 'node:assert/strict'
 import { existsSync, globSync, readFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { join, resolve } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { readTensorFile } from '../../../../src/model/files/model-file.ts'
 import { modelPath, readMembership } from '../../../../src/state/state-directory.ts'
 import type { DaemonReport } from '../../../../src/status/status.ts'
 import { killAll, Medoid } from '../../../harness/medoid-process.ts'
+import { rosterIn } from '../../../harness/recorded-roster.ts'
 import { restoreFiles, storedSince, versionOf } from '../../../releases/releases.ts'
 import {
   ledgersOf,
@@ -38,7 +39,8 @@ async function finish(t: TestContext, cwd: string, run: RobustRun): Promise<Daem
   await Promise.all(members.map((member) => member.succeeds()))
 
   assert.deepEqual((await readMembership(join(cwd, run, first)))?.document, stored?.document)
-  await new Medoid(['verify', join(run, first, 'record.json')], { cwd }).succeeds()
+  const record = join(run, first, 'record.json')
+  await new Medoid(['verify', record, '--roster', rosterIn(resolve(cwd, record))], { cwd }).succeeds()
 
   const reports = await Promise.all(directories.map(readReport))
   for (const report of reports) {

@@ -154,6 +154,6 @@ export const verify = question(1, [], async (life, { site, data, ask }) => {
   const files = [`${data}/record.json`, `${data}/model.safetensors`]
   const known = await ask('verify', ...files, ...signers)
   life.expect(known.code === 0, "verify accepts an honest swarm's model", known.text)
-  const unknown = await ask('verify', ...files, '--strict')
+  const unknown = await ask('verify', ...files)
   life.expect(unknown.code !== 0, 'a verdict without known keys says so', unknown.text)
 })

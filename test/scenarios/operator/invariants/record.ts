@@ -13,7 +13,15 @@ interface Findings {
 
 export async function checkRecord(life: Life, site: Site): Promise<void> {
   const files = [`${site.folder}/record.json`, `${site.folder}/model.safetensors`]
-  const { code, output, text } = await life.type(site, ['verify', ...files, '--json', '--card', 'card.md'])
+  const signers = life.members.flatMap(({ peer }) => ['--signer', peer])
+  const { code, output, text } = await life.type(site, [
+    'verify',
+    ...files,
+    ...signers,
+    '--json',
+    '--card',
+    'card.md',
+  ])
   life.expect(code === 0, "verify accepts an honest swarm's model", `${site.name}: ${text.slice(-400)}`)
   if (code !== 0) return
   const findings: Findings = JSON.parse(output)

@@ -1,6 +1,6 @@
 /** What `medoid track` reads, and its errors. test/pytorch/test_tracking.py tests it with the real trackers. */
 import assert from 'node:assert/strict'
-import { chmodSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs'
+import { chmodSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
@@ -10,6 +10,7 @@ import { type TrackFlags, track } from '../../../../src/commands/support/track.t
 import { findRunFolders } from '../../../../src/commands/support/tracked-runs.ts'
 import { trackerPackages } from '../../../../src/commands/support/trackers.ts'
 import { shortPeer } from '../../../../src/dashboard/member-view.ts'
+import { bookmarkPath } from '../../../../src/state/state-directory.ts'
 import type { PlottedPoint, SwarmState } from '../../../../src/status/run-content.ts'
 import { RunRecord } from '../../../../src/status/run-record.ts'
 import type { DaemonStatus } from '../../../../src/status/status.ts'
@@ -261,4 +262,28 @@ test('a stored run gets its seed from its swarm, and an unfinished run before it
     (await read()).map(({ state }) => state),
     ['finished', 'cancelled', 'running'],
   )
+})
+
+test("a private member's pack has none of its results", async (t) => {
+  const { data, add } = stateDirectory(t)
+  add('swarm', 8, { evaluation: { step: 8, accuracy: 0.8125, loss: 0.4375, samples: 1777 } })
+  const lines = [
+    'step 8/8 | accuracy 0.8125 at step 8',
+    'done    8 steps, loss 4.375e-1 on 1777 test samples.',
+  ]
+  writeFileSync(
+    join(data, 'medoid.log'),
+    lines.map((line) => `2026-01-02T03:04:05.678Z info  ${line}\n`).join(''),
+  )
+  const packed = async () => {
+    const out = join(data, 'help.zip')
+    await pack({ data, out, wholeLog: false }, () => {})
+    return Object.values(unzipSync(readFileSync(out)))
+      .map((file) => strFromU8(file))
+      .join()
+  }
+  assert.match(await packed(), /8125/)
+  writeFileSync(bookmarkPath(data), '')
+  assert.doesNotMatch(await packed(), /\.8125|4\.?375|\b1777\b|0\.125/)
+  assert.match(await packed(), /2026-01-02T03:04:05\.678Z info +step 8\/8 \| accuracy # at step 8/)
 })

@@ -5,6 +5,7 @@ import { Command } from 'commander'
 import { startupLines } from '../../../../src/commands/shared/peer-lines.ts'
 import { Screen } from '../../../../src/commands/shared/terminal.ts'
 import { declareUp } from '../../../../src/commands/swarm/declare.ts'
+import { shownCommand } from '../../../../src/commands/swarm/up-watch.ts'
 import { makeTemporaryDirectory } from '../../../../src/util/temporary-directory.ts'
 
 const swarm = {
@@ -44,4 +45,16 @@ test('up asks for 30 s of grace after a signal, and for ten minutes with a scrip
     return graces[0]
   }
   assert.deepEqual([await graceWith(), await graceWith('--trainer', 'true')], [30_000, 600_000])
+})
+
+test("the line to join repeats a script's command only if it has no argument or variable", () => {
+  for (const plain of ['node train.ts', '.venv/bin/python train.py', 'uv run src/train.py'])
+    assert.equal(shownCommand(plain), plain)
+  for (const secret of [
+    'python train.py -p MadeUp',
+    'HF=MadeUp python train.py',
+    'python train.py MadeUp',
+    'run -pMadeUp a.py',
+  ])
+    assert.equal(shownCommand(secret), 'COMMAND')
 })

@@ -66,7 +66,9 @@ test('the record of 71 members takes 45 lines, which name each member that stand
 test('--all lists every member', async () => {
   await writeFile(file, JSON.stringify(record))
   const lines: string[] = []
-  await verifyRecord(file, undefined, { json: false, all: true }, (line) => lines.push(line))
+  await verifyRecord(file, undefined, { json: false, all: true, roster: run.id.roster }, (line) =>
+    lines.push(line),
+  )
   assert.ok(run.peers.every((peer) => lines.some((line) => line.includes(peer))))
 })
 

@@ -38,12 +38,16 @@ const aboutA: Observation = {
 }
 const honest = [a, b, c].map((one) => sealedBy(one, run.statement(weights, { members: [aboutA] })))
 
+/** Returns what is printed, also if a reservation then makes the command fail. */
 async function verify(envelopes: unknown[], flags: object = {}, id = run.id): Promise<string> {
   await writeFile(file, JSON.stringify({ ...id, envelopes }))
   const lines: string[] = []
   await verifyRecord(file, model, { json: false, roster: id.roster, ...flags } as VerifyFlags, (line) =>
     lines.push(line),
-  )
+  ).catch((error) => {
+    const hasReservation = /^Consistent|"isAccepted":false/m.test(lines.join('\n'))
+    if (!(hasReservation && error.code === 'RECORD_NOT_ACCEPTED')) throw error
+  })
   return lines.join('\n')
 }
 const unpinned = { roster: undefined }
@@ -193,7 +197,8 @@ test('every changed character of a record is refused', async () => {
 })
 
 test('a record may be indented and in UTF-16; other files get one error', async () => {
-  const check = (record: string, weights?: string) => verifyRecord(record, weights, { json: false }, () => {})
+  const check = (record: string, weights?: string) =>
+    verifyRecord(record, weights, { json: false, roster: run.id.roster }, () => {})
   await writeFile(file, `\ufeff${JSON.stringify({ ...run.id, envelopes: honest }, undefined, 2)}`, 'utf16le')
   await check(file)
   await writeFile(card, '')
@@ -302,18 +307,17 @@ test('listed names come first, others count as observed, and look-alikes get the
 })
 
 test('demanded keys must vouch, and more than f of them settle who signed', async () => {
-  const demand = (signer: string[], strict = false) => verify(honest, { ...unpinned, signer, strict })
+  const demand = (signer: string[]) => verify(honest, { ...unpinned, signer })
   assert.match(
-    await demand([a.peer, b.peer], true),
+    await demand([a.peer, b.peer]),
     new RegExp(`\nAccepted: 2 members.*\nNot checked: whose keys signed as ${c.peer}`),
   )
   assert.match(await demand([a.peer, a.peer]), /\nConsistent, signers not checked/)
-  await assert.rejects(demand([a.peer], true), { code: 'RECORD_NOT_ACCEPTED' })
   // The founder alone signs the roster, so a place in it proves nothing.
   await assert.rejects(demand([a.peer, b.peer, liar.peer]), { code: 'RECORD_OTHER_SIGNERS' })
   for (const bad of ['Aarau', '']) await assert.rejects(demand([bad]), { code: 'COMMAND_BAD_OPTION' })
   const { isAccepted, reservations } = JSON.parse(await verify(honest, { ...unpinned, json: true }))
-  assert.deepEqual([isAccepted, reservations], [true, ['signers not checked']])
+  assert.deepEqual([isAccepted, reservations], [false, ['signers not checked']])
 })
 
 test('2 % is not near, and passes only in a record of 0.3.0', async () => {
@@ -440,20 +444,31 @@ test('mean weights that add up to more than 1 get an explanation', async () => {
 
 test('under LEARN, the verdict names members with other weights, and more than f of them are a reservation', async () => {
   const learn = await signedRun(5, { agreement: { protocol: 'learn' } })
-  const withOthers = (count: number, flags = {}) => {
+  const withOthers = (count: number) => {
     const statements = learn.members.map((one, i) =>
       sealedBy(one, learn.statement(i < count ? other : weights)),
     )
-    return verify(statements, flags, learn.id)
+    return verify(statements, {}, learn.id)
   }
 
   assert.doesNotMatch(await withOthers(0), /one model/)
-  assert.match(
-    await withOthers(1, { strict: true }),
-    /Accepted: 4 members[\s\S]*have not ended with one model/,
-  )
+  assert.match(await withOthers(1), /Accepted: 4 members[\s\S]*have not ended with one model/)
   for (const count of [2, 3]) {
     assert.match(await withOthers(count), /Consistent, one of several final models: /)
-    await assert.rejects(withOthers(count, { strict: true }), { code: 'RECORD_NOT_ACCEPTED' })
+    await assert.rejects(
+      verifyRecord(file, model, { json: false, roster: learn.id.roster }, () => {}),
+      { code: 'RECORD_NOT_ACCEPTED' },
+    )
   }
+})
+
+test('only the verdict "Accepted" succeeds, unless the caller just wants a card', async () => {
+  await verify(honest)
+  const ask = (weights: string | undefined, flags: Partial<VerifyFlags>) =>
+    verifyRecord(file, weights, { json: false, ...flags }, () => {})
+  for (const flags of [{}, { signer: [a.peer] }, { swarmId: run.id.swarm }, { card }, { json: true }])
+    await assert.rejects(ask(model, flags), { code: 'RECORD_NOT_ACCEPTED', message: /signers not checked/ })
+  await assert.rejects(ask(undefined, {}), { code: 'RECORD_NOT_ACCEPTED' })
+  await ask(undefined, { card })
+  await ask(model, { signer: [a.peer, b.peer] })
 })

@@ -52,7 +52,7 @@ test('the report of a member that has trained on test data says so', async () =>
   await copyFile(folderOf('bcc3c1fb', 'stored/table.csv'), dataset)
   const swarm = resolveSwarm({
     ...{ n: 1, f: 0, model: 'table', task: { data: 'own' }, training: { steps: 1 } },
-    data: { kind: 'table', target: 'outcome' },
+    data: { kind: 'table', target: 'outcome', group: 'none' },
   })
   const { warnings } = await runDaemon({
     data: join(folder, 'state'),

@@ -77,7 +77,7 @@ test('ids that are numbers are no input, in any order', async () => {
       'a.csv': table(0, 20, (row) => `,${(row * 7) % 20}`, `,${name}`),
     })
     assert.deepEqual([...facts.numbers.keys()], ['x'], name)
-    assert.match(said, /is left out: it only numbers the rows/)
+    assert.match(said, /is left out: it (?:only numbers the rows|seems to identify patients)/)
   }
   const { facts } = await readSaved({ 'a.csv': table(0, 20, (row) => `,${row}`, ',uric_acid') })
   assert.ok(facts.numbers.has('uric_acid'))

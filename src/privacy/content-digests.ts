@@ -1,0 +1,50 @@
+/** Recognises data that were renamed, moved or copied, so that they do not get a second privacy budget. */
+import { createHash, createHmac } from 'node:crypto'
+import { createReadStream } from 'node:fs'
+import { readdir, stat } from 'node:fs/promises'
+import { join } from 'node:path'
+
+/** Every start reads this much of a data set at most, however large it is. */
+const [maxFiles, maxBytesOfFile] = [32, 4 * 2 ** 20]
+
+/** Returns digests of the first files of a data set. They depend on no name, and leave out files that cannot be read. */
+export async function digestsOfContents(dataset: string): Promise<string[]> {
+  const digests = new Set<string>()
+  let files = 0
+  for await (const { path, size } of filesAt(dataset, 0)) {
+    await digestOf(path, size).then(
+      (digest) => digests.add(digest),
+      () => {},
+    )
+    if (++files === maxFiles) break
+  }
+  return [...digests]
+}
+
+/** Links can form a loop. */
+const maxDepth = 8
+
+/** Yields the files that are neither empty nor hidden, sorted by name. */
+async function* filesAt(path: string, depth: number): AsyncGenerator<{ path: string; size: number }> {
+  const status = await stat(path).catch(() => undefined)
+  if (status?.isFile() && status.size > 0) yield { path, size: status.size }
+  if (!status?.isDirectory() || depth === maxDepth) return
+  for (const name of (await readdir(path).catch(() => [])).sort())
+    if (!name.startsWith('.')) yield* filesAt(join(path, name), depth + 1)
+}
+
+async function digestOf(file: string, size: number): Promise<string> {
+  const hash = createHash('sha256').update(`${size}\0`)
+  for await (const chunk of createReadStream(file, { end: maxBytesOfFile - 1 })) hash.update(chunk)
+  return hash.digest('hex')
+}
+
+/** Returns the digests as a bookmark stores them. Those of different ledgers cannot be compared. */
+export const keyedDigests = (digests: readonly string[], ledgerId: string): string[] =>
+  digests.map((digest) => createHmac('sha256', ledgerId).update(digest).digest('hex').slice(0, 32))
+
+/** Whether most files of the smaller data set are in the other. Different sites may share a test set or a code book. */
+export function haveSameRecords(some: readonly string[], others: readonly string[]): boolean {
+  const shared = some.filter((digest) => others.includes(digest))
+  return 2 * shared.length > Math.min(some.length, others.length)
+}
