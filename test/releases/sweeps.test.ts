@@ -25,12 +25,15 @@ async function continueSweep(release: string, signal: AbortSignal) {
 const preview = '8ddb182'
 
 for (const release of releases.filter((release) => release !== preview))
-  test(`a sweep of ${versionOf(release)} is reused whole, with its added seed`, async ({ signal }) => {
+  test(`a sweep of ${versionOf(release)} is reused whole, and keeps the result of its added seed`, async ({
+    signal,
+  }) => {
     const { stored, printed, journal, summary } = await continueSweep(release, signal)
 
     assert.match(printed, /2 runs, 2 of which already have results/)
     assert.equal(journal, stored)
-    assert.match(summary, /^1,none,proven,1,1,.*\n2,sign-flip,proven,2,2,/m)
+    assert.match(summary, /^1,none,proven,1,1,.*\n2,sign-flip,proven,1,1,/m)
+    assert.match(printed, /not in the tables: sign-flip, seed 7/)
   })
 
 // Its settings have other digests than those of all later releases.

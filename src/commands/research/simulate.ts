@@ -37,7 +37,6 @@ import { siteTableLines } from './sites/site-tables.ts'
 import { scoreTableLines } from './sites/sweep-scores.ts'
 import { sitesByArm } from './sites/sweep-sites.ts'
 import {
-  addedRunsToRepeat,
   fileReaderLines,
   modelRuleLines,
   omissionLines,
@@ -145,12 +144,12 @@ export async function simulateScenario(
         value: `${value}`,
         allowed: 'a whole number from 1 up',
       })
-  const inputs = await readSweepInputs(file, out)
-  const selected = shardOf(selectRuns(file.scenario, file.source, flags, inputs), flags.shard)
-  if (trace !== undefined && selected.length > 1)
+  const inputs = await readSweepInputs(file, out, [flags.json, trace])
+  const runs = shardOf(selectRuns(file.scenario, file.source, flags, inputs), flags.shard)
+  if (trace !== undefined && runs.length > 1)
     throw commandError({
       code: 'COMMAND_CONFLICT',
-      options: `--trace and ${selected.length} runs (--arm and --seed choose one)`,
+      options: `--trace and ${runs.length} runs (--arm and --seed choose one)`,
     })
   if (flags.shard !== undefined && (out === undefined || flags.json !== undefined))
     throw commandError({
@@ -166,19 +165,19 @@ export async function simulateScenario(
       value: 'set',
       allowed: 'used with --out DIR, which receives the models',
     })
-  if (flags.saveModels && selected.some(({ settings }) => settings.trainer === undefined))
+  if (flags.saveModels && runs.some(({ settings }) => settings.trainer === undefined))
     surroundings.screen.print('--save-models has no effect on arms without a trainer')
   if (flags.rerun && out === undefined)
     surroundings.screen.print('--rerun has no effect without --out, because no results are stored')
-  if (trainerTimeout !== undefined && selected.every(({ settings }) => settings.trainer === undefined))
+  if (trainerTimeout !== undefined && runs.every(({ settings }) => settings.trainer === undefined))
     surroundings.screen.print('--trainer-timeout has no effect, because no arm has a trainer')
   for (const path of [flags.json, trace]) await checkOutputFile(path)
   const sweep = async () => {
-    const arms = selected.map(({ arm }) => arm)
+    const arms = runs.map(({ arm }) => arm)
     // A shard must resume, and its results are merged elsewhere.
     const readers = await findFileReaders(flags.shard === undefined ? arms : [], inputs.code)
     const sweepFile = { ...file, inputs, readers }
-    const runs = await prepareRepetitions(sweepFile, selected, flags, surroundings.screen)
+    await prepareRepetitions(sweepFile, runs, flags, surroundings.screen)
     if (out !== undefined) await renumberRunFolders(out, runs)
     const { done, failures } = await runMissing(sweepFile, runs, flags, surroundings)
     // Tables and pictures of a part of the seeds would mislead.
@@ -213,28 +212,18 @@ interface SweepFile extends ScenarioFile {
   readonly readers: ReadonlyMap<Arm, string>
 }
 
-/**
- * Sets aside the stored results that must not be reused. Returns `selected`, and the stored runs with other seeds that
- * must be repeated with them.
- */
+/** Sets aside the stored results that must not be reused. */
 async function prepareRepetitions(
   file: SweepFile,
-  selected: readonly Run[],
-  { out, seed, shard, trace, rerun = false }: Omit<SimulateFlags, 'file'>,
+  runs: readonly Run[],
+  { out, rerun = false }: Omit<SimulateFlags, 'file'>,
   screen: Screen,
-): Promise<readonly Run[]> {
-  if (out === undefined) return selected
+): Promise<void> {
+  if (out === undefined) return
   const journal = await readJournal(journalPath(out))
   const repeatable = await findRepeatableArms(out, file.readers.keys(), file, journal)
-  const isRepeated = ({ arm }: Run) => rerun || repeatable.has(arm)
-
-  const runs = [...selected]
-  if ([seed, shard, trace].every((flag) => flag === undefined))
-    runs.push(...addedRunsToRepeat(selected, file, journal, isRepeated))
-
-  const replaced = await setResultsAside(out, runs.filter(isRepeated))
-  for (const line of fileReaderLines(replaced, file.readers)) screen.print(line)
-  return runs
+  const repeated = runs.filter(({ arm }) => rerun || repeatable.has(arm))
+  for (const line of fileReaderLines(await setResultsAside(out, repeated), file.readers)) screen.print(line)
 }
 
 interface Ended {
@@ -333,12 +322,12 @@ async function show(
   file: SweepFile,
   runs: readonly Run[],
   done: ReadonlyMap<Run, RunResult>,
-  { out, json }: Pick<SimulateFlags, 'out' | 'json'>,
+  { out, json, seed }: Pick<SimulateFlags, 'out' | 'json' | 'seed'>,
   { screen }: SimulateContext,
   presentation: Presentation,
 ): Promise<readonly RunResult[]> {
   const { scenario } = file
-  const matched = out === undefined ? undefined : await sortJournal(out, file, file.inputs)
+  const matched = out === undefined ? undefined : await sortJournal(out, file, file.inputs, seed)
   const results = matched?.results ?? runs.flatMap((run) => done.get(run) ?? [])
   if (results.length > 0) for (const line of presentation.lines(scenario, results)) screen.print(line)
   if (json !== undefined)

@@ -3,7 +3,6 @@ import { takesFirstVectors } from '../../attack/attackers-first.ts'
 import { correctionOf } from '../../research/report/corrections.ts'
 import { digestInputFiles, inputPaths } from '../../research/report/input-files.ts'
 import {
-  digestWithoutInputs,
   type JournalMatch,
   makeRun,
   type Run,
@@ -11,7 +10,6 @@ import {
   type SweepInputs,
   selectRuns,
   storedLine,
-  storedSeeds,
 } from '../../research/report/runs.ts'
 import { findUnaffectedArms, withoutAutoSparseColumns } from '../../research/report/sparse-columns.ts'
 import type { JournalLine, RunResult } from '../../research/results.ts'
@@ -27,10 +25,14 @@ import { digestTrainerFiles, namesCommonStatistics } from './trainer-files.ts'
 
 type Journal = ReadonlyMap<string, JournalLine>
 
-/** @param out the directory for results. Without it nothing is stored, so the data need no digest */
+/**
+ * @param out the directory for results. Without it nothing is stored, so the data need no digest
+ * @param outputs further files that this command writes
+ */
 export async function readSweepInputs(
   file: ScenarioFile,
   out: string | undefined,
+  outputs: readonly (string | undefined)[] = [],
 ): Promise<Required<SweepInputs>> {
   const { path, scripts = [], scenario } = file
   const arms = scenario.arms.map(({ settings }) => settings)
@@ -47,7 +49,14 @@ export async function readSweepInputs(
         ? new Set()
         : await findUnaffectedArms(arms, (command) => namesCommonStatistics(command, file, out)),
     files: out === undefined ? new Map() : await digestInputFiles(arms, out, await readDataCaches(out)),
-    trainers: out === undefined ? new Map() : await digestTrainerFiles(file, out),
+    trainers:
+      out === undefined
+        ? new Map()
+        : await digestTrainerFiles(
+            file,
+            out,
+            outputs.filter((path) => path !== undefined),
+          ),
   }
 }
 
@@ -59,28 +68,6 @@ export function reusableResults(runs: readonly Run[], journal: Journal): Map<Run
     if (result !== undefined) reusable.set(run, relabelResult(run, result))
   }
   return reusable
-}
-
-/**
- * Returns the runs that `--seed` once added to the arms of `runs`, and that must be repeated to stay in the tables. A
- * result of 0.8.0 does not show which files it had.
- */
-export function addedRunsToRepeat(
-  runs: readonly Run[],
-  { source, inputs }: { readonly source: string; readonly inputs: SweepInputs },
-  journal: Journal,
-  isRepeated: (run: Run) => boolean,
-): Run[] {
-  const seeds = storedSeeds(journal)
-  const arms = [...new Set(runs.map(({ arm }) => arm))]
-  const candidates = arms.flatMap((arm) =>
-    seeds.filter((seed) => !arm.seeds.includes(seed)).map((seed) => makeRun(arm, seed, source, inputs)),
-  )
-  return candidates.filter((run) =>
-    storedLine(run, journal) === undefined
-      ? journal.has(digestWithoutInputs(run.settings, source))
-      : isRepeated(run),
-  )
 }
 
 /** Returns a line for each module of `readers` that causes one of the `replaced` runs to be repeated. */
@@ -206,7 +193,7 @@ export function repetitionLines(
 function suspectsOf({ settings }: Run): string[] {
   return [
     ...(codeOf(settings).length > 0 ? ['your code, its imports, arguments and environment variables'] : []),
-    ...(settings.trainer === undefined ? [] : ['the script, other code or configuration in this directory']),
+    ...(settings.trainer === undefined ? [] : ['the script, other files in this directory']),
     ...(inputPaths(settings).length > 0 ? ['the data and model files'] : []),
   ]
 }

@@ -185,8 +185,9 @@ export async function sortJournal(
   directory: string,
   { scenario, source }: Pick<ScenarioFile, 'scenario' | 'source'>,
   inputs?: SweepInputs,
+  askedSeed?: number,
 ): Promise<JournalMatch> {
-  const matched = matchJournal(scenario, source, await readJournal(journalPath(directory)), inputs)
+  const matched = matchJournal(scenario, source, await readJournal(journalPath(directory)), inputs, askedSeed)
   const lines = [...matched.results.map(formatJournalLine), ...matched.unmatched.map(({ text }) => text)]
   await writeJournal(journalPath(directory), lines)
   return matched

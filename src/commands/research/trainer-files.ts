@@ -1,22 +1,28 @@
-/** Digests the code of training scripts, so that a stored result is reused only for the same code. */
+/** Digests the code and other files of training scripts, so that a stored result is reused only for the same ones. */
+import { existsSync, fstatSync, statSync } from 'node:fs'
 import { readFile, realpath } from 'node:fs/promises'
-import { dirname, relative, resolve, sep } from 'node:path'
+import { dirname, join, relative, resolve, sep } from 'node:path'
+import { digestOfFile } from '../../record/weights.ts'
 import { inputPaths } from '../../research/report/input-files.ts'
-import { digestOfModule, readCodeInputs } from '../../util/code-inputs.ts'
+import { readCodeInputs } from '../../util/code-inputs.ts'
 import { sha256, toHex } from '../../util/digest.ts'
-import { codeOrConfiguration, listCodeFiles } from '../stress/inputs.ts'
+import { codeOrConfiguration, listProjectFiles } from '../stress/inputs.ts'
 import type { ScenarioFile } from './scenario-file.ts'
 
 /**
- * Returns a digest for each `trainer` of a scenario. It covers the code and configuration in the working directory, and
- * such files elsewhere that the command names. It depends on no time or place, so shards on different machines agree.
+ * Returns a digest for each `trainer` of a scenario. It covers the files in the working directory, and code or
+ * configuration elsewhere that the command names. It depends on no time or place, so shards on different machines agree.
  */
-export async function digestTrainerFiles(file: ScenarioFile, out: string): Promise<Map<string, string>> {
+export async function digestTrainerFiles(
+  file: ScenarioFile,
+  out: string,
+  outputs: readonly string[],
+): Promise<Map<string, string>> {
   const commands = new Set(file.scenario.arms.flatMap(({ settings }) => settings.trainer ?? []))
   const digests = new Map<string, string>()
   if (commands.size === 0) return digests
 
-  const project = await describeProject(file, out)
+  const project = await describeProject(file, [out, ...outputs])
   for (const command of commands) {
     const { files } = await readCodeInputs(filesNamedBy(command))
     digests.set(command, toHex(sha256(JSON.stringify([project, Object.values(files)]))))
@@ -35,18 +41,21 @@ export async function namesCommonStatistics(
 ): Promise<boolean> {
   if (statisticsPattern.test(command)) return true
   const { files } = await readCodeInputs(filesNamedBy(command))
-  for (const path of [...Object.keys(files), ...(await listProject(file, out))])
+  for (const path of [
+    ...Object.keys(files),
+    ...(await listProject(file, [out])).filter((path) => codeOrConfiguration.test(path)),
+  ])
     if (statisticsPattern.test(await readFile(path, 'utf8').catch(() => ''))) return true
   return false
 }
 
 const filesNamedBy = (command: string): string[] =>
-  command.split(/[\s'"=;&|]+/).filter((word) => codeOrConfiguration.test(word))
+  command.split(/[\s'"=;&|]+/).filter((word) => codeOrConfiguration.test(word) || word.endsWith('.json'))
 
-async function describeProject(file: ScenarioFile, out: string) {
+async function describeProject(file: ScenarioFile, outputs: readonly string[]) {
   const described: [name: string, digest: string | undefined][] = []
-  for (const path of await listProject(file, out))
-    described.push([path.split(sep).join('/'), await digestOfModule(resolve(path))])
+  for (const path of await listProject(file, outputs))
+    described.push([path.split(sep).join('/'), await digestOfFile(path).catch(() => undefined)])
   return described
 }
 
@@ -54,7 +63,10 @@ async function describeProject(file: ScenarioFile, out: string) {
  * Returns paths relative to the working directory. Leaves out the scenario's own files, so that a new arm or an edited
  * attack keeps the other arms' results.
  */
-async function listProject({ path, scripts = [], swarmPath, scenario }: ScenarioFile, out: string) {
+async function listProject(
+  { path, scripts = [], swarmPath, scenario }: ScenarioFile,
+  outputs: readonly string[],
+) {
   const ofScenario = [
     path,
     ...scripts,
@@ -62,9 +74,28 @@ async function listProject({ path, scripts = [], swarmPath, scenario }: Scenario
   ]
   const datasets = scenario.arms.flatMap(({ settings }) => inputPaths(settings))
   const root = await realpath('.')
-  const files = await listCodeFiles(root, [...new Set([...ofScenario, ...datasets, out])])
+  const files = await listProjectFiles(root, [...new Set([...ofScenario, ...datasets, ...outputs])])
   // Editors and other tools write hidden files.
   return files
     .map((file) => relative(root, file))
     .filter((name) => !name.split(sep).some((part) => part.startsWith('.')))
+    .filter((name) => codeOrConfiguration.test(name) || !isOutput(name))
+}
+
+/** Logs, notes, plots and Python's compiled code change while a sweep runs, or between two of its starts. */
+const outputName = /\.(?:log|out|err|md|ipynb|pdf|svg|html|pyc)$/
+
+/** Whether a file of the project is an output, and so no input of a script. */
+function isOutput(name: string): boolean {
+  const folders = name.split(sep).map((_, depth, parts) => join(...parts.slice(0, depth)))
+  const isOfSweep = folders.slice(1).some((folder) => existsSync(join(folder, 'runs.jsonl')))
+  return outputName.test(name) || isOfSweep || receivesOutput(name)
+}
+
+/** Whether the shell has redirected this process's output to the file. */
+function receivesOutput(name: string): boolean {
+  const file = statSync(name, { throwIfNoEntry: false })
+  return [1, 2]
+    .map((stream) => fstatSync(stream))
+    .some(({ dev, ino }) => dev === file?.dev && ino === file.ino)
 }

@@ -14,8 +14,11 @@ export type Inputs = Readonly<Record<string, string>>
 /** Other files of the working directory, such as logs and notebooks, change while a test runs. */
 export const codeOrConfiguration = /\.(?:py|sh|[cm]?[jt]s|toml|ya?ml|cfg|ini)$/
 
-/** Returns the code below the real path `project`, apart from tools, the results of stress tests and `skipped`. */
-export async function listCodeFiles(project: string, skipped: readonly string[]): Promise<string[]> {
+export const listCodeFiles = async (project: string, skipped: readonly string[]): Promise<string[]> =>
+  (await listProjectFiles(project, skipped)).filter((path) => codeOrConfiguration.test(path))
+
+/** Returns the files below the real path `project`, apart from tools, the results of stress tests and `skipped`. */
+export async function listProjectFiles(project: string, skipped: readonly string[]): Promise<string[]> {
   const skippedPaths = skipped.filter((path) => existsSync(path)).map((path) => realpathSync(path))
   const isSkipped = (path: string, stats: Stats) =>
     skippedPaths.includes(path) ||
@@ -23,7 +26,7 @@ export async function listCodeFiles(project: string, skipped: readonly string[])
 
   const files: string[] = []
   for await (const { path, kind } of listEntries(project, isSkipped))
-    if ((kind === 'file' || kind === 'link') && codeOrConfiguration.test(path)) files.push(path)
+    if (kind === 'file' || kind === 'link') files.push(path)
   return files
 }
 

@@ -14,7 +14,7 @@ import { correctionOf } from './corrections.ts'
 import { unusedOf } from './idle-notes.ts'
 import { inputPaths } from './input-files.ts'
 import { hadEqualModels, withMdaOnModels } from './mda-results.ts'
-import { withoutAutoSparseColumns, withoutIdleSparseColumns } from './sparse-columns.ts'
+import { withoutIdleSparseColumns } from './sparse-columns.ts'
 
 export interface Run {
   readonly digest: string
@@ -130,11 +130,6 @@ function codeTextOf(settings: ArmSettings, source: string): string {
   return JSON.stringify(codeOf(settings).map((code) => fileOfCode(code) ?? source))
 }
 
-/** Returns the digest that releases up to 0.8.0 gave a run. It covers no imports, data or model files. */
-export function digestWithoutInputs(settings: ArmSettings, source: string): string {
-  return digestWith(withoutAutoSparseColumns(settings), source, [])
-}
-
 function inputsOf(
   settings: ArmSettings,
   { code, programArguments = [], files, trainers }: SweepInputs,
@@ -184,17 +179,18 @@ export interface JournalMatch {
  *
  * @param source the text of the scenario file. The file can define custom rules and attacks, so a result that used them
  *   matches only if this text is unchanged
+ * @param askedSeed a seed that counts besides the scenario's own
  */
 export function matchJournal(
   { arms }: Scenario,
   source: string,
   journal: ReadonlyMap<string, JournalLine>,
   inputs: SweepInputs = {},
+  askedSeed?: number,
 ): JournalMatch {
-  const seeds = storedSeeds(journal)
   const others = new Map(journal)
   const results = arms.flatMap((arm) =>
-    [...new Set([...arm.seeds, ...seeds])].flatMap((seed) => {
+    [...new Set(askedSeed === undefined ? arm.seeds : [...arm.seeds, askedSeed])].flatMap((seed) => {
       const run = makeRun(arm, seed, source, inputs)
       const line = storedLine(run, journal)
       if (line?.result === undefined) return []

@@ -108,7 +108,7 @@ test('a line from another version of the program is kept, but not used', async (
   assert.deepEqual([matched, others.map(({ text }) => text)], [[first], [old]])
 })
 
-test('a journal returns the results of a scenario, then those of other seeds, and leaves out other scenarios', () => {
+test('a journal returns the results of a scenario, then those of the seed that is asked for, and leaves out other scenarios', () => {
   const [arm] = scenario.arms
   assert.ok(arm)
   const other = defineScenario({ name: 'y', attack: 'zero', training: { steps: 20 } })
@@ -123,7 +123,9 @@ test('a journal returns the results of a scenario, then those of other seeds, an
     // As if the arms had been numbered differently when the line was written.
     result: { ...result, arm: 77, label: 'old' },
   }))
-  const matched = matchJournal(scenario, '', new Map(lines.map((line) => [line.digest, line])))
+  const journal = new Map(lines.map((line) => [line.digest, line]))
+  assert.deepEqual(matchJournal(scenario, '', journal).results, results)
+  const matched = matchJournal(scenario, '', journal, {}, 9)
   const [one, two, ...rest] = results
   assert.deepEqual(matched.results, [one, two, later, ...rest])
   assert.deepEqual(

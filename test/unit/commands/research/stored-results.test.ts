@@ -108,7 +108,7 @@ test("the digest of a script's run covers its code and data, but no results, oth
   }
   assert.equal(new Set(digests).size, 1 + inputs.length)
 
-  for (const name of ['model.pt', 'loss.png', 'shards/1/runs.jsonl', '.editor/model.py'])
+  for (const name of ['train.log', 'loss.svg', 'shards/1/runs.jsonl', '.editor/model.py'])
     await write(`project/${name}`, '1')
   await writeFile('mine.mjs', attack)
   await writeFile('s.yaml', `${scenario}arms: [{}, { attack: ./mine.mjs }]`)
@@ -154,12 +154,11 @@ async function writeReader(name: string, fields = ''): Promise<void> {
 
 test('code that imports the file system runs again, and keeps its rows', async () => {
   await writeReader('opens')
-  await simulate('opens', '--seed', '7')
-  assert.match(await simulate('opens', '--seed', '1'), /^1 run of other arms or seeds .* included$/m)
+  await simulate('opens')
 
   const [journal, table] = [await read('opens/runs.jsonl'), await read('opens/summary.csv')]
   await write('strength.txt', '-3')
-  assert.match(await simulate('opens'), /repeated: opens.mjs imports node:fs.*\nx: 1 arm, 2 seeds, 2 runs$/m)
+  assert.match(await simulate('opens'), /repeated: opens.mjs imports node:fs.*\nx: 1 arm, 1 seed, 1 run$/m)
   assert.equal(await read('opens/replaced.jsonl'), journal)
   assert.notEqual(await read('opens/summary.csv'), table)
 })
@@ -251,18 +250,32 @@ test('a stress test repeats only the attacks that 0.9.0 staged too weakly', asyn
   assert.deepEqual(await reused({ takesFirstVectors: true }), ['label-flip'])
 })
 
-test('a seed that was added to a sweep of 0.8.0 on a data file stays in the tables', async () => {
-  const rows = Array.from({ length: 400 }, (_, i) => `${Math.sin(i)},${Math.cos(i)},${i % 2}\n`)
-  await write('rows.csv', `a,b,label\n${rows.join('')}`)
-  await write(
-    'added.yaml',
-    'name: x\nn: 4\nf: 1\nmodel: table\ndata: { kind: table }\ntask: { data: rows.csv }\ntraining: { steps: 1 }',
-  )
-  await simulate('added', '--seed', '7')
-  await storeAs('added', '893217f02b8b811d')
+test('a seed that was removed from the scenario leaves the tables, and keeps its stored result', async () => {
+  const withSeeds = async (seeds: string) => {
+    await write('seeds.yaml', `name: x\ntask: { data: quadratic }\ntraining: { steps: 2 }\nseed: ${seeds}`)
+    return { printed: await simulate('seeds'), table: await read('seeds/summary.csv') }
+  }
+  const [alone, both, reduced] = [await withSeeds('[1]'), await withSeeds('[1, 2]'), await withSeeds('[1]')]
+  assert.notEqual(both.table, alone.table)
+  assert.equal(reduced.table, alone.table)
+  assert.match(reduced.printed, /not in the tables: .*, seed 2$/m)
+  assert.match((await withSeeds('[1, 2]')).printed, /2 of which already have results/)
+})
 
-  assert.match(await simulate('added'), /^x: 1 arm, 2 seeds, 2 runs\n1 run is repeated/m)
-  assert.match(await read('added/summary.csv'), /^1,arc>caf,proven,2,2,/m)
+test("the digest of a script's run covers the files that it may open, but no output", async (t) => {
+  const path = await write('project/sweep.yaml', 'name: x\ntrainer: node train.mjs')
+  const before = process.cwd()
+  process.chdir(dirname(path))
+  t.after(() => process.chdir(before))
+  const digests = [await digestOf(path)]
+  for (const name of ['settings.json', 'tables/sites.csv', 'first.safetensors']) {
+    await write(`project/${name}`, '1')
+    digests.push(await digestOf(path))
+  }
+  assert.equal(new Set(digests).size, 4)
+  for (const name of ['slurm-7.out', 'README.md', 'earlier/runs.jsonl', 'earlier/summary.csv'])
+    await write(`project/${name}`, '1')
+  assert.equal(await digestOf(path), digests.at(-1))
 })
 
 test('a stopped and resumed sweep over strengths, rules and protocols equals each arm run alone', async () => {
