@@ -12,7 +12,7 @@ import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { parseArgs } from 'node:util'
 import { createIdentity } from '../src/peer/identity.ts'
-import { keyPath } from '../src/state/state-directory.ts'
+import { keyPath } from '../src/state/key-place.ts'
 import { builtCli, killAll, Medoid, onLoopback, setFlags } from '../test/harness/medoid-process.ts'
 
 const { values, positionals } = parseArgs({

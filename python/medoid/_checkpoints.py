@@ -175,5 +175,7 @@ def _entries_below(root: Path) -> Iterator[os.DirEntry[str]]:
                 if entry.name.startswith(".") or entry.name in ("__pycache__", "site-packages", "node_modules"):
                     continue
                 yield entry
-                if entry.is_dir(follow_symlinks=False) and not os.path.exists(Path(entry, "identity.key")):
+                if entry.is_dir(follow_symlinks=False) and not any(
+                    os.path.exists(Path(entry, mark)) for mark in ("identity.key", "medoid-key.txt")
+                ):
                     folders.append(entry.path)

@@ -5,13 +5,14 @@
  * whatever their number and size, and afterwards puts back those that were overwritten or removed. This does not depend
  * on the script's language, on `with`, or on how a path is spelled. docs/reference/FILES.md states the limits.
  */
-import { existsSync, globSync, statSync } from 'node:fs'
+import { globSync, statSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { dirname, resolve } from 'node:path'
 import { modelError } from '../model/errors.ts'
 import { isWithin, realPathOf, shownPath } from '../project/paths.ts'
 import type { Edition } from '../settings/edition.ts'
-import { keyPath, modelPath } from '../state/state-directory.ts'
+import { hasIdentity } from '../state/key-place.ts'
+import { modelPath } from '../state/state-directory.ts'
 import { hasBehaviour } from '../util/behaviours.ts'
 import { isCodedError, reasonOf } from '../util/coded-error.ts'
 import { makeBackup, settleAbandonedBackups, type Warn } from './file-backup.ts'
@@ -47,7 +48,7 @@ export async function keepScriptFiles(
   { settings, run, turn, warn }: KeepOptions,
 ): Promise<KeptFiles | undefined> {
   const folder = realPathOf(given.folder)
-  const data = hasKey(given.data) ? given.data : oldestMemberIn(folder)
+  const data = hasIdentity(given.data) ? given.data : oldestMemberIn(folder)
   if (data === undefined) return undefined
   const places = { ...given, data }
   const isStrict = hasBehaviour(settings, 'restoredScriptFiles')
@@ -107,13 +108,11 @@ export async function keepScriptFiles(
   }
 }
 
-const hasKey = (data: string) => existsSync(keyPath(data))
-
 function oldestMemberIn(folder: string): string | undefined {
   const modifiedAt = (path: string) => statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? 0
   return globSync(modelPath('{*,.medoid/*}'), { cwd: folder })
     .map((name) => resolve(folder, name))
     .sort((a, b) => modifiedAt(a) - modifiedAt(b))
     .map(dirname)
-    .find(hasKey)
+    .find(hasIdentity)
 }

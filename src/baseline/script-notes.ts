@@ -2,7 +2,7 @@
 import { statSync } from 'node:fs'
 import * as z from 'zod'
 import { isPresent } from '../state/damage/unreadable-file.ts'
-import { keyPath } from '../state/state-directory.ts'
+import { identityPath } from '../state/key-place.ts'
 import { statePath } from '../state/state-files.ts'
 import { jsonFile } from '../state/stored-file.ts'
 
@@ -20,7 +20,7 @@ export async function noteFirstStart(data: string): Promise<void> {
 /** Returns a time before the script wrote its first file. For a run of 0.4.0, that is when the key was made. */
 export async function firstStartMs(data: string): Promise<number> {
   const noted = await startFile(data).read()
-  if (noted === undefined) return statSync(keyPath(data)).mtimeMs
+  if (noted === undefined) return statSync(identityPath(data)).mtimeMs
   // A network disk has a clock of its own, and a directory that was copied has new times.
   return Math.min(noted, statSync(statePath(data, 'medoid-started.json')).mtimeMs)
 }

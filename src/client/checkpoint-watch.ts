@@ -25,6 +25,7 @@ const readBytes = 2 ** 22
 const logOrData = /\.(?:log|txt|csv|tsv|jsonl|png|jpe?g|dcm|tmp)$|tfevents|\.sqlite/i
 
 /** The models that medoid itself writes into the state directory during a rehearsal. */
+const stateMarks = ['identity.key', 'medoid-key.txt']
 const medoidsFile = /^(?:(?:model|checkpoint|local(?:-\w+)?)\.safetensors|first-model\.bin|medoid[-.].*)$/
 
 export class CheckpointWatch {
@@ -96,7 +97,7 @@ function filesBelow(root: string): string[] {
       const path = join(folder, name)
       const isMedoids = folder === stateDirectory && medoidsFile.test(name)
       if (name.startsWith('.') || name === 'node_modules' || isMedoids) continue
-      if (entry.isDirectory() && !existsSync(join(path, 'identity.key'))) folders.push(path)
+      if (entry.isDirectory() && !stateMarks.some((mark) => existsSync(join(path, mark)))) folders.push(path)
       else if (entry.isFile() && !logOrData.test(name)) files.push(path)
     }
   return files

@@ -277,7 +277,7 @@ export const daemonSentences: Sentences<DaemonProblem> = {
     `Cannot read ${path}: ${printable(reason)}. Without it this peer could contradict its earlier messages, and the others would blame it. Make the file readable or restore it. If it is lost, join from a new directory and ask the members to run: ${medoidCommand('members', 'replace', 'OLD', 'NEW')}`,
   /** Warning: This peer gets a new state directory and key. */
   DAEMON_NEW_KEY: ({ data, directories }) =>
-    `This peer gets a new key in ${data}, because the runs in ${directories.join(', ')} are other runs: the swarm, its settings or the script's model differ. To resume one, name its directory with --data. To keep its peer id in a new run, copy its identity.key to a new directory and name that with --data.`,
+    `This peer gets a new key in ${data}, because the runs in ${directories.join(', ')} are other runs: the swarm, its settings or the script's model differ. To resume one, name its directory with --data. To keep its peer id in a new run, copy its identity.key or medoid-key.txt to a new directory and name that with --data.`,
   /**
    * Warning: The state directory is outdated. Unless you restored a backup, stop the other process that uses this key.
    */

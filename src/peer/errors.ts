@@ -12,6 +12,8 @@ export type AddressUse = 'join' | 'listen' | 'announce'
 export type PeerProblem =
   // The key file.
   | { readonly code: 'PEER_KEY_EXISTS'; readonly path: string }
+  | { readonly code: 'PEER_KEY_MISSING'; readonly path: string; readonly data: string }
+  | { readonly code: 'PEER_KEY_NOT_WRITTEN'; readonly path: string; readonly reason: string }
   | { readonly code: 'PEER_KEY_EXPOSED'; readonly path: string }
   | { readonly code: 'PEER_KEY_UNREADABLE'; readonly path: string }
   // Joining a swarm.
@@ -93,6 +95,12 @@ export const peerSentences: Sentences<PeerProblem> = {
   /** There is a key already, and medoid never replaces one. */
   PEER_KEY_EXISTS: ({ path }) =>
     `The key ${path} exists, and medoid never replaces a key. Use it, or choose another directory with --data.`,
+  /** The key lies outside its state directory, and is not on this machine. */
+  PEER_KEY_MISSING: ({ path, data }) =>
+    `The key of ${data} is missing: ${path}. Copy it to that path from your backup or the earlier machine, or to ${data}/identity.key. If it is lost, use a new directory with --data, and let the members replace the old id.`,
+  /** The folder for keys, beside the privacy ledgers, cannot be written. */
+  PEER_KEY_NOT_WRITTEN: ({ path, reason }) =>
+    `Cannot write the new key ${path}: ${reason}. Set XDG_STATE_HOME to a lasting folder, or choose a --data outside the working directory, which then holds its key itself.`,
   /** Other users can read the key. If somebody may have, make a new one. */
   PEER_KEY_EXPOSED: ({ path }) =>
     `Other users of this machine can read ${path}, and with this key they can act as this peer. Run: chmod 600 ${quoteWord(path)} (on a disk without permissions, such as exFAT, mount it with umask=077)`,

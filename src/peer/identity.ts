@@ -30,7 +30,11 @@ export async function newIdentity(): Promise<Identity> {
  * Makes an identity and writes it to `path`. Never replaces a key: if the file exists, rejects with PEER_KEY_EXISTS.
  */
 export async function createIdentity(path: string): Promise<Identity> {
-  const identity = await newIdentity()
+  return writeIdentity(path, await newIdentity())
+}
+
+/** @throws PEER_KEY_EXISTS */
+export async function writeIdentity(path: string, identity: Identity): Promise<Identity> {
   try {
     await writeFileAtomic(path, privateKeyToProtobuf(identity.key), { mode: 0o600, create: true })
   } catch (error) {

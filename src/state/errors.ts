@@ -1,18 +1,8 @@
 /** The errors of state directories. */
 
-import { basename, dirname } from 'node:path'
+import { dirname } from 'node:path'
 import { createErrorFactory, printable, type Sentences } from '../util/coded-error.ts'
 import { medoidCommand } from '../util/shell-command.ts'
-
-/** How a secret can leave: git tracks it, no ignore file lists it, `files` in package.json selects it, or by another tool. */
-export type Exposure =
-  | 'tracked'
-  | 'unlisted'
-  | 'packed'
-  /** The tool needs a line in an ignore file that belongs to the user. */
-  | { readonly tool: string; readonly ignoreFile: string; readonly line: string }
-  /** A setting of the project overrules medoid's lines. */
-  | { readonly tool: string; readonly cause: string; readonly project: string }
 
 export type StateProblem =
   | { readonly code: 'DAEMON_CANNOT_CONTINUE'; readonly data: string; readonly reason: string }
@@ -32,7 +22,7 @@ export type StateProblem =
   | { readonly code: 'DAEMON_FILE_UNREADABLE'; readonly path: string; readonly reason: string }
   | { readonly code: 'DAEMON_BAD_STATE'; readonly path: string; readonly reason: string }
   | { readonly code: 'DAEMON_NO_STATE_DIRECTORY'; readonly data: string; readonly reason: string }
-  | { readonly code: 'DAEMON_SECRET_EXPOSED'; readonly path: string; readonly exposure: Exposure }
+  | { readonly code: 'DAEMON_SECRET_EXPOSED'; readonly path: string; readonly isTracked: boolean }
   | { readonly code: 'DAEMON_EARLIER_RELEASE'; readonly data: string; readonly model: string }
   | {
       readonly code: 'DAEMON_UNKNOWN_FORMAT'
@@ -52,18 +42,6 @@ export type StateProblem =
   | { readonly code: 'DAEMON_LOCAL_TENSORS_STALE'; readonly data: string }
   | { readonly code: 'DAEMON_ROUND_NOT_RESUMED'; readonly path: string }
   | { readonly code: 'DAEMON_MODEL_NOT_SAVED'; readonly step: number; readonly reason: string }
-
-function describeExposure(path: string, exposure: Exposure): string {
-  if (exposure === 'tracked')
-    return 'git tracks it. Remove it with git rm --cached. Earlier commits keep it, so treat it as known to all who have them.'
-  if (exposure === 'unlisted')
-    return 'git or npm pack may take it. List it in a .gitignore, and in any .npmignore beside that.'
-  if (exposure === 'packed')
-    return `npm pack takes it, because of "files" in package.json. Add "!${basename(path)}" to the end of that list. With Yarn 1, move it out of the package instead.`
-  if ('line' in exposure)
-    return `${exposure.tool} may pack it, because it reads no .gitignore in a subfolder. Add the line ${exposure.line} to ${exposure.ignoreFile}.`
-  return `${exposure.tool} may pack it, because ${printable(exposure.cause, 4096)}. Change that, or move the file's folder out of ${exposure.project}.`
-}
 
 export const stateSentences: Sentences<StateProblem> = {
   /** `--rounds`, `--add` or `--drop` do not fit the stored run. */
@@ -98,8 +76,11 @@ export const stateSentences: Sentences<StateProblem> = {
   /** The state directory cannot be created or written. */
   DAEMON_NO_STATE_DIRECTORY: ({ data, reason }) =>
     `Cannot create or write the state directory ${data}: ${printable(reason)}. Choose a directory that this user may write to, with --data.`,
-  /** Warning: A key or a ledger can reach git or a package, [although medoid lists it](docs/reference/FILES.md). */
-  DAEMON_SECRET_EXPOSED: ({ path, exposure }) => `${path} is secret, but ${describeExposure(path, exposure)}`,
+  /** Warning: A key or a ledger can reach git, [although medoid lists it](docs/reference/FILES.md). */
+  DAEMON_SECRET_EXPOSED: ({ path, isTracked }) =>
+    isTracked
+      ? `${path} is secret, but git tracks it. Remove it with git rm --cached. Earlier commits keep it, so treat it as known to all who have them.`
+      : `${path} is secret, but git may take it. List it in a .gitignore.`,
   /** The state directory is [too old](docs/upgrading.md#stored-runs-and-models) to resume. */
   DAEMON_EARLIER_RELEASE: ({ data, model }) =>
     `${data} was written by medoid 0.1.0 (the preview), whose runs cannot be resumed. It holds ${model}. To join a new run with the same peer id, copy identity.key to a new directory and name that with --data. To found a new run with this key, these settings and this model, run: ${medoidCommand('init', 'next.yaml', '--from', data)}`,

@@ -13,7 +13,8 @@ import { printable } from '../util/coded-error.ts'
 import { medoidCommand } from '../util/shell-command.ts'
 import { isPresent } from './damage/unreadable-file.ts'
 import { stateError } from './errors.ts'
-import { keyPath, modelPath, readMembership, type StoredMembership } from './state-directory.ts'
+import { keyPath } from './key-place.ts'
+import { modelPath, readMembership, type StoredMembership } from './state-directory.ts'
 
 export interface FirstReleaseRun {
   readonly data: string

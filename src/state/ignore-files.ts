@@ -13,7 +13,7 @@ const isBelowStateRoot = (folder: string) => basename(dirname(resolve(folder))) 
 const packageSchema = z.object({ files: z.array(z.string()) })
 
 /** Returns the list `files` of the package.json in `folder`, if it has one. */
-export const filesOfPackage = (folder: string): string[] | undefined =>
+const filesOfPackage = (folder: string): string[] | undefined =>
   packageSchema.safeParse(parseJson(readOrEmpty(join(folder, 'package.json')))).data?.files
 
 /** A folder outside `.medoid` may hold the user's files, now or later. And a package may publish a model from within. */
@@ -28,7 +28,7 @@ function mayIgnoreAll(folder: string): boolean {
  * Returns the patterns that match only the file `name`. Since Yarn 2, a leading slash stands for the package's root.
  * Only Yarn understands `./`, and a bare name would also hide the user's files in subfolders.
  */
-export function patternsOf(name: string): { readonly git: string; readonly yarn: string } {
+function patternsOf(name: string): { readonly git: string; readonly yarn: string } {
   // npm trims each line, so a space cannot be escaped.
   const escaped = name.replace(/[\\*?[\]{}()!]/g, '\\$&').replace(/[ \t\r\n]/g, '?')
   return { git: `/${escaped}`, yarn: `./${escaped}` }
@@ -65,10 +65,10 @@ function findNeighbours(data: string): string[] {
 }
 
 /** Returns the file that npm reads in `folder`. It skips `.gitignore` where there is an `.npmignore`. */
-export const npmIgnorePath = (folder: string): string =>
+const npmIgnorePath = (folder: string): string =>
   join(folder, existsSync(join(folder, '.npmignore')) ? '.npmignore' : '.gitignore')
 
-export function readOrEmpty(path: string): string {
+function readOrEmpty(path: string): string {
   try {
     return readFileSync(path, 'utf8')
   } catch {
@@ -76,7 +76,7 @@ export function readOrEmpty(path: string): string {
   }
 }
 
-export const linesOf = (text: string): string[] => text.split('\n').map((line) => line.trim())
+const linesOf = (text: string): string[] => text.split('\n').map((line) => line.trim())
 
 /** Never throws, because a peer also works without these lines. `findExposure` tells whether a secret needs them. */
 function addPatterns(folder: string, patterns: readonly string[]): void {

@@ -19,9 +19,9 @@ import { isPresent, throwIfUnreadable } from './damage/unreadable-file.ts'
 import { stateError } from './errors.ts'
 import { type FirstReleaseRun, readFirstReleaseRun } from './first-release.ts'
 import { checkStateFormat } from './format.ts'
+import { hasIdentity } from './key-place.ts'
 import {
   checkpointPath,
-  keyPath,
   modelPath,
   readChanges,
   readMembership,
@@ -175,7 +175,7 @@ async function readSavedSteps(data: string, { hasBegun, signed: { roster } }: St
 async function readLastStart(data: string): Promise<LastStart | undefined> {
   const path = join(data, 'runs.sqlite')
   // The directory of a demo or a sweep has no key.
-  if (!isPresent(path) || !isPresent(keyPath(data))) return undefined
+  if (!isPresent(path) || !hasIdentity(data)) return undefined
   const membership = await readMembership(data).catch(() => undefined)
   using record = RunRecord.forReading(path)
   const state = record.stateOf(record.currentRun(membership && swarmIdOf(membership.document)))

@@ -55,7 +55,6 @@ const membershipSchema = z.strictObject({
 /** The data that a member needs to return to its swarm. */
 export type StoredMembership = z.infer<typeof membershipSchema>
 
-export const keyPath = (data: string): string => statePath(data, 'identity.key')
 export const modelPath = (data: string): string => statePath(data, 'model.safetensors')
 export const firstModelPath = (data: string): string => statePath(data, 'first-model.onnx')
 export const scriptModelPath = (data: string): string => statePath(data, 'first-model.bin')

@@ -34,6 +34,11 @@ export const stateFiles = {
       "the peer's private Ed25519 key, which is its identity. **Back it up.** medoid never overwrites it, and refuses it if other users can read it",
     copiedBy: ['doctor', 'from'],
   },
+  'medoid-key.txt': {
+    about:
+      'in place of `identity.key` if the directory lies under the working directory: the path of [the key](docs/guides/deploy.md#where-the-key-lies). It is no secret, and a copy gives another directory on this machine the same identity',
+    copiedBy: ['doctor', 'from'],
+  },
   '.gitignore': {
     about: 'keeps [secrets](#git-and-npm) out of git, npm and Yarn. medoid only appends to it',
   },
@@ -278,6 +283,8 @@ export function isStateFile(path: string): boolean {
   const isNamed = Object.hasOwn(stateFiles, name) || ['runs.sqlite', 'medoid.log', 'best.json'].includes(name)
   return (
     isNamed &&
-    ['identity.key', 'medoid.log', 'journal.json', 'best.json'].some((mark) => existsSync(join(folder, mark)))
+    ['identity.key', 'medoid-key.txt', 'medoid.log', 'journal.json', 'best.json'].some((mark) =>
+      existsSync(join(folder, mark)),
+    )
   )
 }

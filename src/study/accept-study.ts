@@ -1,9 +1,11 @@
 /** Binds a directory to the study and the code that its operator has accepted by starting `study up`. */
+
 import { isAbsolute } from 'node:path'
-import { type Identity, readIdentity } from '../peer/identity.ts'
+import type { Identity } from '../peer/identity.ts'
 import { writeWithChecksumFile } from '../state/damage/checksum-file.ts'
 import { isPresent } from '../state/damage/unreadable-file.ts'
-import { keyPath, readMembership, writingDirectory } from '../state/state-directory.ts'
+import { readKey } from '../state/key.ts'
+import { readMembership, writingDirectory } from '../state/state-directory.ts'
 import { formatBytes } from '../util/format.ts'
 import { firstDifference } from './difference.ts'
 import { requireStudyRoom } from './disk.ts'
@@ -22,7 +24,7 @@ import type { Study } from './study-file.ts'
 
 /** @param mayBeNew whether a site that the file does not list may wait for a vote @throws STUDY_NOT_LISTED, PEER_KEY_* */
 export async function readSiteKey(data: string, study: Study, mayBeNew = false): Promise<Identity> {
-  const identity = await readIdentity(keyPath(data))
+  const identity = await readKey(data)
   const hasSeenVote = isPresent(studyPaths(data).siteChanges)
   if (identity === undefined || !(study.sites.includes(identity.peer) || mayBeNew || hasSeenVote))
     throw studyError({ code: 'STUDY_NOT_LISTED', data })

@@ -1,18 +1,17 @@
 /** Takes this site through one run, from acceptance to the end. After a restart it continues where the history stands. */
 
-import { readFile } from 'node:fs/promises'
 import { requireGuarantee } from '../daemon/start/check-settings.ts'
 import type { PeerId } from '../messaging/mesh.ts'
 import { swarmIdOf } from '../peer/membership/swarm-document.ts'
 import { startOfWatch } from '../project/find-changes.ts'
 import { isPresent } from '../state/damage/unreadable-file.ts'
+import { copyIdentity } from '../state/key.ts'
 import { readRunState } from '../state/run-state.ts'
-import { isInUse, keyPath, makeStateDirectory, readMembership } from '../state/state-directory.ts'
+import { isInUse, makeStateDirectory, readMembership } from '../state/state-directory.ts'
 import type { SwarmSettings } from '../swarm-file/swarm-schema.ts'
 import { reasonOf } from '../util/coded-error.ts'
 import { formatDuration } from '../util/format.ts'
 import { advanceWarning } from '../util/signal.ts'
-import { writeFileAtomic } from '../util/write-file.ts'
 import { acceptRun } from './acceptance.ts'
 import { bytesBelow, checkDiskLimit, isDiskFull, requireStudyRoom } from './disk.ts'
 import { changedForEvaluation, readSiteRemarks } from './fidelity/site-remarks.ts'
@@ -253,8 +252,7 @@ class AttendedRun {
     const { code = options.code } = this.#run.sites[identity.peer] ?? {}
     if (!isPresent(paths.work)) await copyFrozenCode(data, code, paths.work)
     await makeStateDirectory(paths.state)
-    if (!isPresent(keyPath(paths.state)))
-      await writeFileAtomic(keyPath(paths.state), await readFile(keyPath(data)), { mode: 0o600 })
+    await copyIdentity(data, paths.state)
     if (!this.#run.hasRoster) await this.#continueEarlierRun()
     await writePastRuns(this.#site, paths.state)
     this.#noteStart(code)

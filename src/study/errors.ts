@@ -35,13 +35,13 @@ export const studySentences: Sentences<StudyProblem> = {
     `${data} holds no study. Run medoid study up first, or name its directory with --data.`,
   /** The study file does not list this site's key. */
   STUDY_NOT_LISTED: ({ data }) =>
-    `${data} has no key that the study file lists. Pass the directory that medoid key printed as --data, or copy its identity.key into ${data}. A new site passes --join and --await-vote.`,
+    `${data} has no key that the study file lists. Pass the directory that medoid key printed as --data, or copy its identity.key or medoid-key.txt into ${data}. A new site passes --join and --await-vote.`,
   /** The vote does not fit the study, or another vote is open. */
   STUDY_BAD_CHANGE: ({ reason }) =>
     `The vote is not possible: ${printable(reason, 500)}. medoid study members shows the sites and the open votes.`,
   /** No vote can remove the founder. */
   STUDY_FOUNDER_STAYS: ({ founder }) =>
-    `${founder} is the founder, which cannot leave its study. Start a successor study: copy the study file, and change study.founder, n and membership. Each site copies identity.key into a new --data, and keeps its --dataset, --ledger and --budget, so its ledger carries on. To keep a model, let the script load runs/NUMBER/state/model.safetensors of this study before medoid.join.`,
+    `${founder} is the founder, which cannot leave its study. Start a successor study: copy the study file, and change study.founder, n and membership. Each site copies identity.key or medoid-key.txt into a new --data, and keeps its --dataset, --ledger and --budget, so its ledger carries on. To keep a model, let the script load runs/NUMBER/state/model.safetensors of this study before medoid.join.`,
   /** The members have removed this site. */
   STUDY_REMOVED: ({ data, firstRun }) =>
     `The members have removed this site from the study, from run ${firstRun} on. Its runs stay in ${data}, where medoid study list shows them, and its ledger is unchanged. To take part again, it needs a new key and a new vote.`,
@@ -50,7 +50,7 @@ export const studySentences: Sentences<StudyProblem> = {
     `Only the founder changes the queue of a study. Ask the operator of ${founder}.`,
   /** The directory holds another study, site or run. */
   STUDY_OTHER_DIRECTORY: ({ data, holds }) =>
-    `${data} holds ${holds}. For a new study, copy identity.key into a new directory, and pass that as --data.`,
+    `${data} holds ${holds}. For a new study, copy identity.key or medoid-key.txt into a new directory, and pass that as --data.`,
   /**
    * The named run does not exist, or does not suit the command.
    *

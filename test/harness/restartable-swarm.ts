@@ -87,7 +87,7 @@ export class RestartableSwarm implements AsyncDisposable {
   async rejoinWithOnlyKey(member: number): Promise<void> {
     const data = this.dataOf(member)
     for (const name of await readdir(data))
-      if (name !== 'identity.key') await rm(join(data, name), { recursive: true })
+      if (!['identity.key', 'medoid-key.txt'].includes(name)) await rm(join(data, name), { recursive: true })
     this.#up(member, ...this.#invitation, ...onLoopback)
   }
 

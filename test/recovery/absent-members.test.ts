@@ -12,7 +12,8 @@ import { decodeSafetensors } from '../../src/model/files/safetensors.ts'
 import { readIdentity } from '../../src/peer/identity.ts'
 import { rosterOf, signRoster } from '../../src/peer/membership/roster.ts'
 import { swarmIdOf } from '../../src/peer/membership/swarm-document.ts'
-import { keyPath, readMembership } from '../../src/state/state-directory.ts'
+import { keyPath } from '../../src/state/key-place.ts'
+import { readMembership } from '../../src/state/state-directory.ts'
 import { formatSwarmDescription } from '../../src/swarm-file/swarm-file.ts'
 import {
   firstTrainingMs,

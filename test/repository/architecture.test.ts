@@ -81,6 +81,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
     'messaging',
     'model',
     'peer',
+    'privacy',
     'protocols',
     'record',
     'scores',

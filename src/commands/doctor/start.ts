@@ -1,6 +1,5 @@
 /** Runs the code of `medoid up` until it would ask for admission, on a copy of the state directory. */
 
-import { existsSync } from 'node:fs'
 import { cp, symlink } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
 import { Writable } from 'node:stream'
@@ -13,14 +12,9 @@ import { Trainer } from '../../model/trainer/trainer.ts'
 import { peerError } from '../../peer/errors.ts'
 import { findDamagedFiles } from '../../state/damage/damaged-files.ts'
 import { stateError } from '../../state/errors.ts'
+import { hasIdentity } from '../../state/key-place.ts'
 import { readRunState } from '../../state/run-state.ts'
-import {
-  isInUse,
-  keyPath,
-  readLockHolder,
-  readMembership,
-  writingDirectory,
-} from '../../state/state-directory.ts'
+import { isInUse, readLockHolder, readMembership, writingDirectory } from '../../state/state-directory.ts'
 import { filesFor, rowOf } from '../../state/state-files.ts'
 import { canChangeRoster } from '../../swarm-file/resize-swarm.ts'
 import { decodeSwarmDescription } from '../../swarm-file/swarm-file.ts'
@@ -112,7 +106,7 @@ export async function tryStart(flags: DoctorFlags, data: string, signal: AbortSi
     await learner?.abort()
     const warning = await checkTrialFiles?.(checked, copy)
     if (warning) learner?.warnings.add(warning)
-    tried = { ...checked, data, hasKey: existsSync(keyPath(data)), learner, round }
+    tried = { ...checked, data, hasKey: hasIdentity(data), learner, round }
     throw isChecked
   }
   const log = new Writable({

@@ -1,16 +1,18 @@
 /** The members of a rehearsal: their keys, roles, data and attacks. */
+
 import { rename } from 'node:fs/promises'
 import { join } from 'node:path'
 import { takesFirstVectors } from '../../attack/attackers-first.ts'
 import { forEachAttacker, parseAttack, splitAttacks } from '../../attack/parse-attack.ts'
 import type { RehearsedAttacks } from '../../daemon/learner/rehearsal-stage.ts'
 import type { PeerId } from '../../messaging/mesh.ts'
-import { createIdentity } from '../../peer/identity.ts'
+import { newIdentity } from '../../peer/identity.ts'
 import { listRosterRoles } from '../../peer/membership/roster.ts'
 import { Ledger } from '../../privacy/ledger.ts'
 import { peersWithRole } from '../../protocols/roles.ts'
 import { isScriptPath, readScriptFile } from '../../settings/script-file.ts'
-import { keyPath, publicLedgerPath } from '../../state/state-directory.ts'
+import { storeKey } from '../../state/key.ts'
+import { publicLedgerPath } from '../../state/state-directory.ts'
 import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
 import type { SwarmSettings } from '../../swarm-file/swarm-schema.ts'
 import { makeTemporaryDirectory } from '../../util/temporary-directory.ts'
@@ -66,7 +68,7 @@ export async function createMembers(
   const keys = await Promise.all(
     roles.map(async () => {
       const { path: directory } = await makeTemporaryDirectory('key-', root)
-      return { directory, peer: (await createIdentity(keyPath(directory))).peer }
+      return { directory, peer: (await storeKey(directory, await newIdentity())).peer }
     }),
   )
   const attacksFrom = firstAttacker ?? roles.length - attacks.length + 1

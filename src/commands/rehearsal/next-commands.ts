@@ -1,6 +1,4 @@
-/** The commands that the end of a rehearsal suggests. */
-import { existsSync } from 'node:fs'
-import { keyPath } from '../../state/state-directory.ts'
+import { hasIdentity } from '../../state/key-place.ts'
 import { medoidCommand } from '../../util/shell-command.ts'
 import { founderDirectory } from '../shared/choices.ts'
 import type { Rehearsal } from './run-rehearsal.ts'
@@ -47,7 +45,7 @@ export function nextAfterRehearsal(
   if (swarm.settings.privacy !== undefined)
     return nextLines([`see what a real run costs in privacy${condition}`, ['check', file, ...unproven]])
   // Only the user knows where `init --data` has put the founder's key.
-  const hasKey = existsSync(keyPath(founderDirectory))
+  const hasKey = hasIdentity(founderDirectory)
   const placeholder = hasKey ? '' : '; for DIRECTORY, put the --data of init'
   const options = Object.entries({
     '--data': hasKey ? undefined : 'DIRECTORY',

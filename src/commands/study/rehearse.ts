@@ -1,11 +1,13 @@
 /** `medoid study rehearse`: runs a whole study on this machine. It needs none of the real sites' keys. */
-import { copyFile, writeFile } from 'node:fs/promises'
+
+import { writeFile } from 'node:fs/promises'
 import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
 import type { StudyResults } from '../../dashboard/study/results.ts'
 import { maxThreads } from '../../gar/threads/aggregator.ts'
-import { createIdentity } from '../../peer/identity.ts'
-import { keyPath, makeStateDirectory, publicLedgerPath } from '../../state/state-directory.ts'
+import { newIdentity } from '../../peer/identity.ts'
+import { storeKey } from '../../state/key.ts'
+import { makeStateDirectory, publicLedgerPath } from '../../state/state-directory.ts'
 import { statusSchema } from '../../status/status.ts'
 import { checkVariations, idleStudyWarnings } from '../../study/feasibility.ts'
 import { listCode } from '../../study/frozen-code.ts'
@@ -111,8 +113,8 @@ async function prepare(flags: StudyRehearseFlags) {
   const given = flags.dataset.length
   if (given !== 0 && given !== draft.n)
     throw commandError({ code: 'COMMAND_DATASET_COUNT', given, members: draft.n, servers: 0 })
-  await using scratch = await makeTemporaryDirectory('medoid-keys-')
-  const keys = await createKeys(scratch.path, draft.n)
+  await using scratch = await makeTemporaryDirectory('medoid-study-')
+  const keys = await createKeys(draft.n)
   const study = withStandIns(
     draft,
     keys.map(({ peer }) => peer),
@@ -124,11 +126,12 @@ async function prepare(flags: StudyRehearseFlags) {
 
   const out = await makeOutDirectory(flags.out)
   const sites: LocalSite[] = []
-  for (const [i, { peer, path }] of keys.entries()) {
+  for (const [i, key] of keys.entries()) {
+    const { peer } = key
     const data = siteFolder(out, i)
     const own = flagsOfSite(flags, study, i, data)
     await makeStateDirectory(data)
-    await copyFile(path, keyPath(data))
+    await storeKey(data, key)
     await writeFile(own.file, study.text)
     sites.push({
       name: siteName(study, peer),
@@ -160,11 +163,8 @@ function planBatches(flags: StudyRehearseFlags, study: Study): RunBatch[] {
 }
 
 /** A roster is sorted by peer id. With sorted keys, each site has the same place in every rehearsal. */
-async function createKeys(folder: string, count: number) {
-  const paths = Array.from({ length: count }, (_, i) => join(folder, `${i}.key`))
-  const keys = await Promise.all(
-    paths.map(async (path) => ({ path, peer: (await createIdentity(path)).peer })),
-  )
+async function createKeys(count: number) {
+  const keys = await Promise.all(Array.from({ length: count }, newIdentity))
   return keys.sort((a, b) => (a.peer < b.peer ? -1 : 1))
 }
 

@@ -8,11 +8,10 @@ import { tablePattern } from '../../data/tables/table-formats.ts'
 import { createHost } from '../../peer/host/host.ts'
 import { type Identity, newIdentity, readIdentity } from '../../peer/identity.ts'
 import { swarmIdOf } from '../../peer/membership/swarm-document.ts'
-import { isPresent } from '../../state/damage/unreadable-file.ts'
 import { type FirstReleaseRun, readFirstReleaseRun, refuseFirstRelease } from '../../state/first-release.ts'
+import { hasIdentity, keyPath } from '../../state/key-place.ts'
 import {
   isInUse,
-  keyPath,
   readMembership,
   reserveDirectory,
   type StoredMembership,
@@ -75,7 +74,7 @@ export async function chooseStateDirectory(
         continue
       }
     }
-    const hasKey = isPresent(keyPath(data))
+    const hasKey = hasIdentity(data)
     if (peer && hasKey && (await readIdentity(keyPath(data)))?.peer !== peer) continue
     if (!hasKey && earlier !== undefined) await refuseFirstRelease(earlier)
     if (!(await take(data))) continue
@@ -186,7 +185,7 @@ function isDescribedBy(description: string, swarm: ResolvedSwarm): boolean {
  * @throws COMMAND_BAD_OPTION
  */
 export async function rejectDatasetAsStateDirectory(data: string): Promise<void> {
-  if (existsSync(keyPath(data))) return
+  if (hasIdentity(data)) return
   for (const pattern of [picturePattern, tablePattern, arrayPattern]) {
     const found = await findFiles(data, pattern).catch(() => undefined)
     if (found === undefined || found.train.length === 0) continue

@@ -4,9 +4,11 @@ import { existsSync } from 'node:fs'
 import { shortStanding } from '../../agreement/standing-text.ts'
 import { daemonError } from '../../daemon/errors.ts'
 import { exampleTrainer } from '../../model/trainer/script-language.ts'
-import { readOrCreateIdentity } from '../../peer/identity.ts'
+import { newIdentity } from '../../peer/identity.ts'
 import { findExposure } from '../../state/exposed-secret.ts'
-import { keyPath, makeStateDirectory, writingDirectory } from '../../state/state-directory.ts'
+import { readKey, storeKey } from '../../state/key.ts'
+import { keyPath } from '../../state/key-place.ts'
+import { makeStateDirectory } from '../../state/state-directory.ts'
 import { checkVariations } from '../../study/feasibility.ts'
 import { formatStudyFile } from '../../study/format-study-file.ts'
 import { parseStudyDraft, withNewSites } from '../../study/rehearsed-study.ts'
@@ -73,7 +75,7 @@ export async function initStudy(flags: InitStudyFlags, print: (line: string) => 
   const vary = Object.fromEntries(varied.map(({ name, value }) => [name, value]))
 
   await makeStateDirectory(data)
-  const { peer: founder } = await writingDirectory(data, () => readOrCreateIdentity(keyPath(data)))
+  const { peer: founder } = (await readKey(data)) ?? (await storeKey(data, await newIdentity()))
   if (admit?.includes(founder)) throw badAdmission(founder)
   const allowsEvaluations = hasBehaviour(swarm.settings, 'studyEvaluations') && !swarm.settings.privacy
   const study = { founder, vary, ...(allowsEvaluations && { evaluations: true }) }

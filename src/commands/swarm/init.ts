@@ -1,19 +1,21 @@
 /** `medoid init`: creates a commented swarm file and the founder's key. */
 
 import { access } from 'node:fs/promises'
-import { dirname, join, resolve } from 'node:path'
+import { dirname, resolve } from 'node:path'
 import { shortStanding } from '../../agreement/standing-text.ts'
 import { daemonError } from '../../daemon/errors.ts'
 import { listSome } from '../../data/findings.ts'
 import { exampleTrainer } from '../../model/trainer/script-language.ts'
 import { isModelFile } from '../../model/training/open-model.ts'
-import { isPeerId, readOrCreateIdentity } from '../../peer/identity.ts'
+import { isPeerId, newIdentity } from '../../peer/identity.ts'
 import { defaultWireLimits } from '../../peer/limits/pulls.ts'
 import { swarmIdOf } from '../../peer/membership/swarm-document.ts'
 import { newestEdition } from '../../settings/edition.ts'
 import { modelNames } from '../../settings/training.ts'
 import { findExposure } from '../../state/exposed-secret.ts'
-import { keyPath, makeStateDirectory, writingDirectory } from '../../state/state-directory.ts'
+import { readKey, storeKey } from '../../state/key.ts'
+import { keyPath } from '../../state/key-place.ts'
+import { makeStateDirectory } from '../../state/state-directory.ts'
 import { idleWaitWarning } from '../../swarm-file/absent-members.ts'
 import { applies } from '../../swarm-file/applicable-settings.ts'
 import { withDirectory } from '../../swarm-file/data-directory.ts'
@@ -161,7 +163,7 @@ export async function init({ file, set, ...flags }: InitFlags, print: (line: str
   await makeStateDirectory(data)
   const divergence = earlier && (await divergenceWarning(earlier))
   if (earlier !== undefined) await copyKeyAndModel(earlier, data, file)
-  const { peer } = await writingDirectory(data, () => readOrCreateIdentity(keyPath(data)))
+  const { peer } = (await readKey(data)) ?? (await storeKey(data, await newIdentity()))
   if (flags.admit?.includes(peer)) throw badAdmission(peer)
   checkFounder(swarm, peer, flags.script === true && settings.weights === 'none')
   await writeFileAtomic(file, formatNewFile(swarm, assignments, flags))
@@ -170,7 +172,7 @@ export async function init({ file, set, ...flags }: InitFlags, print: (line: str
     print(
       `weights      ${settings.weights}: the model of round ${earlier.model.step}. The new run counts its rounds from 1`,
     )
-  print(`key          ${join(data, 'identity.key')} (the founder's identity: back it up, and keep it secret)`)
+  print(`key          ${keyPath(data)} (the founder's identity: back it up, and keep it secret)`)
   print(`founder      ${peer}`)
   const id = swarmIdOf({ description: formatSwarmDescription(settings), founder: peer })
   const continuesScript = earlier !== undefined && modelKind === 'own'

@@ -1,10 +1,10 @@
 /** `medoid key`: creates a joiner's key before there is a swarm, so that the founder can list its id. */
 
-import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { findExposure } from '../../state/exposed-secret.ts'
 import { openKey } from '../../state/key.ts'
-import { keyPath, makeStateDirectory } from '../../state/state-directory.ts'
+import { hasIdentity, keyPath } from '../../state/key-place.ts'
+import { makeStateDirectory } from '../../state/state-directory.ts'
 import { silentLog } from '../../util/log.ts'
 import { medoidCommand } from '../../util/shell-command.ts'
 import { studyDirectory } from '../shared/choices.ts'
@@ -26,7 +26,7 @@ export interface KeyFlags {
 export async function key(flags: KeyFlags, print: (line: string) => void): Promise<void> {
   const data = flags.data ?? (await chooseStateDirectory({ kind: 'join', address: '' }, { isPeek: true }))
   await makeStateDirectory(data)
-  const hadKey = existsSync(keyPath(data))
+  const hadKey = hasIdentity(data)
   const { peer } = await openKey(data, silentLog)
   const exposure = await findExposure(keyPath(data))
   if (exposure) console.error(`warning: ${exposure.message}`)

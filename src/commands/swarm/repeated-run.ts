@@ -1,6 +1,6 @@
 /** Explains a start of `medoid up` that has trained nothing, because its state directory held the finished run. */
 import type { PeerId } from '../../messaging/mesh.ts'
-import { keyPath } from '../../state/state-directory.ts'
+import { identityPath } from '../../state/key-place.ts'
 import type { SwarmSettings } from '../../swarm-file/swarm-schema.ts'
 import { underLabel } from '../shared/terminal.ts'
 
@@ -18,9 +18,13 @@ export function repeatedRunLines(data: string, peer: PeerId, settings: Settings)
     ...underLabel('afresh  ', [
       'to train from the start, every member passes a new directory with --data, which keeps this run',
       'the founder starts with --swarm FILE, and the others with the new join command that it prints',
-      ...(isNamed ? [`the swarm lists this member, so first copy ${keyPath(data)} into that directory`] : []),
+      ...(isNamed
+        ? [`the swarm lists this member, so first copy ${identityPath(data)} into that directory`]
+        : []),
       ...(membership.policy === 'listed' && !isNamed
-        ? ['the swarm lists the others, so each first copies its identity.key into its new directory']
+        ? [
+            'the swarm lists the others, so each first copies its identity.key or medoid-key.txt into its new directory',
+          ]
         : []),
       // A ledger knows a run by its swarm's id, which stays if the founder keeps its key.
       ...(privacy

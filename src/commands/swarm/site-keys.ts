@@ -1,11 +1,13 @@
 /** Asks a member for its swarm's settings before it is known with which of this site's keys the peer will join. */
+
 import { existsSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Host } from '../../peer/host/host.ts'
-import { type Identity, readIdentity } from '../../peer/identity.ts'
+import type { Identity } from '../../peer/identity.ts'
 import { type FetchDocumentOptions, fetchDocument } from '../../peer/membership/admission-client.ts'
 import type { SwarmDocument } from '../../peer/membership/swarm-document.ts'
-import { keyPath, writingDirectory } from '../../state/state-directory.ts'
+import { readKey } from '../../state/key.ts'
+import { writingDirectory } from '../../state/state-directory.ts'
 import { isCodedError } from '../../util/coded-error.ts'
 import { stateRoot } from '../shared/choices.ts'
 
@@ -23,7 +25,7 @@ export async function fetchWithKeysIn(
   options: FetchDocumentOptions,
 ): Promise<SwarmDocument> {
   const read = await Promise.allSettled(
-    directories.map((data) => writingDirectory(data, () => readIdentity(keyPath(data)))),
+    directories.map((data) => writingDirectory(data, () => readKey(data))),
   )
   const keys = read.flatMap((key) => (key.status === 'fulfilled' && key.value) || [])
   return fetchWithAnyKey(host, keys, options).catch((error) => {

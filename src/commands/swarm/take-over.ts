@@ -8,19 +8,18 @@ import { readSignedNames } from '../../daemon/membership/member-names.ts'
 import { listSome } from '../../data/findings.ts'
 import { readWeights } from '../../model/files/weight-files.ts'
 import { isModelFile } from '../../model/training/open-model.ts'
-import { readIdentity } from '../../peer/identity.ts'
 import { loopbackOnly } from '../../peer/network/given-addresses.ts'
 import { readBookmark } from '../../privacy/bookmarks.ts'
 import { ignoresAutoTables, signedTables } from '../../settings/lookup-tables.ts'
 import { requireUndamaged } from '../../state/damage/damaged-files.ts'
 import { readVerifiedRoster } from '../../state/damage/signed-files.ts'
 import { isPresent } from '../../state/damage/unreadable-file.ts'
+import { readKey } from '../../state/key.ts'
 import { inheritLocalTensors } from '../../state/local-tensors.ts'
 import { readRunState } from '../../state/run-state.ts'
 import {
   bookmarkPath,
   firstModelPath,
-  keyPath,
   makeStateDirectory,
   modelPath,
   readMembership,
@@ -87,7 +86,7 @@ export async function readEarlierRun(data: string): Promise<RunToTakeOver> {
       training: { ...settings.training, steps: swarm.settings.training.steps - (continues?.step ?? 0) },
       membership: { ...settings.membership, peers, roles: Object.fromEntries(reserved) },
     }),
-    peer: (await readIdentity(keyPath(data)))?.peer,
+    peer: (await readKey(data))?.peer,
     tables: signedTables(settings.lookupTables)?.map(({ name }) => name),
     options: lostOptions === undefined ? requireOptions(state, '--from') : undefined,
     lostOptions,
@@ -195,7 +194,7 @@ export async function takeOverMember(from: string, origin: SwarmOrigin, given?: 
   // Only the id tells the new swarm from earlier ones of the same founder.
   if (origin.kind !== 'join' || origin.swarmId === undefined || origin.mayContinue)
     throw refuse('given with --join and --swarm-id, and without --rounds. A founder runs medoid init --from')
-  const { peer } = (await readIdentity(keyPath(from))) ?? {}
+  const { peer } = (await readKey(from)) ?? {}
   if (peer === undefined) throw refuse('a state directory with a key')
   const data = given ?? (await chooseStateDirectory(origin, { peer }))
   await makeStateDirectory(data)
@@ -210,7 +209,7 @@ export async function takeOverMember(from: string, origin: SwarmOrigin, given?: 
  * operator deletes that copy and leaves out `--from`.
  */
 async function copyMember({ data: from, peer }: Pick<RunToTakeOver, 'data' | 'peer'>, data: string) {
-  const present = await readIdentity(keyPath(data))
+  const present = await readKey(data)
   if (present !== undefined && present.peer !== peer) throw notNew(data, from)
   const { path, ...bookmark } = (await readBookmark(bookmarkPath(from))) ?? {}
   const names = (await readSignedNames(from)).filter((one) => one.peer === peer)

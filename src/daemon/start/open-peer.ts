@@ -13,9 +13,9 @@ import { findExposure } from '../../state/exposed-secret.ts'
 import { keepFilesBeforeFirstUse } from '../../state/foreign-files.ts'
 import { recordStateFormat } from '../../state/format.ts'
 import { openKey } from '../../state/key.ts'
+import { keyPath } from '../../state/key-place.ts'
 import { keepMemberIps } from '../../state/member-ips.ts'
 import {
-  keyPath,
   makeStateDirectory,
   readMembership,
   takeLock,

@@ -1,9 +1,10 @@
 /** An operator's vote. It is a signed file, so this works whether or not the supervisor is running. */
+
 import { rm } from 'node:fs/promises'
 import { daemonError } from '../../daemon/errors.ts'
 import { requireGuarantee } from '../../daemon/start/check-settings.ts'
-import { readIdentity } from '../../peer/identity.ts'
-import { keyPath, writingDirectory } from '../../state/state-directory.ts'
+import { readKey } from '../../state/key.ts'
+import { writingDirectory } from '../../state/state-directory.ts'
 import { resolveUncheckedSwarm } from '../../swarm-file/resolve-swarm.ts'
 import { studyError } from '../errors.ts'
 import type { StudyHistory } from '../history.ts'
@@ -48,7 +49,7 @@ export async function castSiteVote(
     throw badSiteChange(
       `this site's vote to ${describeSiteChange(study, open)} is still open. Wait until it has passed, or run medoid study members withdraw`,
     )
-  const identity = await readIdentity(keyPath(data))
+  const identity = await readKey(data)
   if (identity?.peer !== self) throw studyError({ code: 'STUDY_NOT_LISTED', data })
   await writingDirectory(data, () => writeOwnVote(data, signSiteVote(identity, change)))
   return next

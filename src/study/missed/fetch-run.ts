@@ -2,6 +2,7 @@
  * Fetches the result of one run from one site, into the run's state directory. Every step can be repeated, and the
  * history notes the result last. So a kill at any point only delays it.
  */
+
 import { readFile, rename, rm, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { buffer } from 'node:stream/consumers'
@@ -11,13 +12,8 @@ import { maxStatementBytes } from '../../peer/limits/statements.ts'
 import { openPortableModel } from '../../record/portable-model.ts'
 import { writeWithChecksumFile } from '../../state/damage/checksum-file.ts'
 import { isPresent } from '../../state/damage/unreadable-file.ts'
-import {
-  isInUse,
-  keyPath,
-  makeStateDirectory,
-  modelPath,
-  writeMembership,
-} from '../../state/state-directory.ts'
+import { copyIdentity } from '../../state/key.ts'
+import { isInUse, makeStateDirectory, modelPath, writeMembership } from '../../state/state-directory.ts'
 import { statePath } from '../../state/state-files.ts'
 import { parseJson } from '../../state/stored-file.ts'
 import { writeFileAtomic } from '../../util/write-file.ts'
@@ -88,8 +84,7 @@ export async function fetchResult(site: StudySite, number: number, download: Dow
   }
   await rm(draft, { force: true })
   if (isNew) {
-    if (!isPresent(keyPath(state)))
-      await writeFileAtomic(keyPath(state), await readFile(keyPath(data)), { mode: 0o600 })
+    await copyIdentity(data, state)
     await writeMembership(state, { ...record.membership, changes: [...record.history.changes] })
     await writeFileAtomic(recordPath, text)
     await extractStatistics(state)

@@ -65,7 +65,8 @@ export async function runJob(
   await using file = await open(log, 'w')
   const began = performance.now()
   const child = spawn('sh', ['-c', `(${job.command}) >&2; code=$?; times; exit $code`, 'sh', ...job.files], {
-    env: { ...env, TMPDIR },
+    // Keys and ledgers must not end up in the user's own folder.
+    env: { ...env, TMPDIR, XDG_STATE_HOME: join(TMPDIR, 'state-home') },
     stdio: ['ignore', 'pipe', file.fd],
     detached: true,
   })

@@ -114,7 +114,7 @@ export const table: readonly Row[] = [
     'test/unit/commands/support/track.test.ts': 4,
     'test/unit/commands/swarm/{check,choose-state-directory,defences,private,remembered-flags,run-state}.test.ts': 4,
     'test/unit/baseline/script-files.test.ts': 4,
-    'test/unit/state/{ignore-files,packed-secrets}.test.ts': 8,
+    'test/unit/state/{ignore-files,key}.test.ts': 8,
     'test/unit/daemon/{damaged-state,names,record,return}.test.ts': 15,
     'test/unit/daemon/{announce-early,roster-changes}.test.ts': 15,
     'test/unit/daemon/learner/batch-norm.test.ts': 4,
@@ -285,9 +285,6 @@ export const table: readonly Row[] = [
   row('manual', 'gpu', 'npm run test:gpu', { 'test/scenarios/gpu/check.ts': 1200 }),
   row('manual', 'private-sites', 'test/scenarios/tensorflow/run "$@"', {
     'test/scenarios/tensorflow/private-sites.ts': 600,
-  }),
-  row('manual', 'packers', 'node --test-reporter=spec "$@"', {
-    'test/scenarios/package/packing-tools.ts': 60,
   }),
   row('manual', 'upnp', 'npm run test:upnp', { 'test/scenarios/hosts/upnp.ts': 60 }),
   row('manual', 'restarts', 'node "$@"', { 'test/recovery/real-restarts.ts': 150 }),

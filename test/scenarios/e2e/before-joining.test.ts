@@ -1,4 +1,5 @@
 /** `medoid key` and `medoid doctor`, beside the `medoid up` that follows them. */
+
 import assert from 'node:assert/strict'
 import { chmod, mkdir, readdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -8,6 +9,7 @@ import { doctor } from '../../../src/commands/doctor/doctor.ts'
 import { readNextOrigin } from '../../../src/commands/swarm/continue-run.ts'
 import { init } from '../../../src/commands/swarm/init.ts'
 import { key } from '../../../src/commands/swarm/key.ts'
+import { keyPath } from '../../../src/state/key-place.ts'
 import { rowOf } from '../../../src/state/state-files.ts'
 import { normalisedTrainer } from '../../unit/model/trainer/line-trainer.ts'
 import { initScriptFile, MedoidProcess, temporaryDirectory } from './daemons.ts'
@@ -80,7 +82,7 @@ test('a listed joiner finds its key, and doctor refuses whatever up would refuse
   const address = await founder.says(/--join (\S+)/)
 
   await newKey('exposed')
-  await chmod('exposed/identity.key', 0o644)
+  await chmod(keyPath('exposed'), 0o644)
   await mkdir('tables')
   await writeFile('tables/a.csv', 'age\n1\n')
   const frozen = normalisedTrainer({ hello: { frozen: 'a'.repeat(64) } })

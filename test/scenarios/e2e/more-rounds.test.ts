@@ -11,6 +11,7 @@ import { verifyRecord } from '../../../src/commands/verify/verify.ts'
 import { askEnd, askPatience } from '../../../src/daemon/status/control-socket.ts'
 import { decodeSampleFormat } from '../../../src/data/decode-facts.ts'
 import { readTensorFile } from '../../../src/model/files/model-file.ts'
+import { keyPath } from '../../../src/state/key-place.ts'
 import { RunRecord } from '../../../src/status/run-record.ts'
 import { rosterIn } from '../../harness/recorded-roster.ts'
 import { folderOf, restoreDirectory, storedSince, versionOf } from '../../releases/releases.ts'
@@ -197,7 +198,7 @@ test('a table keeps its classes, categories and means in more rounds and in a ne
 
   const [file, next] = [join(directory, 'next.yaml'), join(directory, 'next')]
   await init({ file, data: next, from, set: ['n=2', 'membership.policy=open', 'data.classes=[]'] }, () => {})
-  assert.deepEqual(await readFile(join(next, 'identity.key')), await readFile(join(from, 'identity.key')))
+  assert.deepEqual(await readFile(keyPath(next)), await readFile(keyPath(from)))
   const founder = new MedoidProcess(directory, 'up', '--swarm', file, '--data', next, ...local, ...changed)
   const joiner = new MedoidProcess(
     directory,

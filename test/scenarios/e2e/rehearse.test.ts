@@ -76,7 +76,7 @@ test('each script gets its number and its data, and the rehearsal ends with its 
   assert.deepEqual((await readdir(join(directory, '.medoid/founder'))).sort(), [
     '.gitignore',
     '.in-use',
-    'identity.key',
+    'medoid-key.txt',
   ])
 })
 

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { stat } from 'node:fs/promises'
-import { join } from 'node:path'
 import { test } from 'node:test'
 import { modelShape, readModel } from '../../../src/model/files/model-file.ts'
+import { keyPath } from '../../../src/state/key-place.ts'
 import { onLoopback } from '../../harness/medoid-process.ts'
 import { MedoidProcess, readReport, startSwarm, waitForStatus } from './daemons.ts'
 
@@ -41,7 +41,7 @@ test('four daemons join by multiaddr and train; one is killed on the way and the
   assert.match(printed.output, /step +\d+ of 10: learning/)
   assert.match(printed.output, /time +compute \d+ %, network \d+ %, rule \d+ %, waiting \d+ %/)
   assert.equal(printed.output.match(/^member /gm)?.length, 4)
-  assert.equal((await stat(join(data[0] as string, 'identity.key'))).mode & 0o777, 0o600)
+  assert.equal((await stat(keyPath(data[0] as string))).mode & 0o777, 0o600)
 })
 
 test('a stranger is told how to become a member, and a swarm of another id is not joined', async () => {

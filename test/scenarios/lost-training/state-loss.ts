@@ -19,7 +19,7 @@ export function backUp(directory: string): Backup {
 /** Leaves only the key and the files of `backup` in the directory of a stopped daemon. */
 export function replaceState(directory: string, backup: Backup): void {
   for (const name of readdirSync(directory))
-    if (name !== 'identity.key') rmSync(join(directory, name), { recursive: true })
+    if (!['identity.key', 'medoid-key.txt'].includes(name)) rmSync(join(directory, name), { recursive: true })
   for (const [path, bytes] of backup) {
     mkdirSync(dirname(join(directory, path)), { recursive: true })
     writeFileSync(join(directory, path), bytes)

@@ -1,10 +1,12 @@
 /** Begins a sequence: with `init` and `key`, or with the directories of an earlier release. */
+
 import { once } from 'node:events'
 import { copyFileSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs'
 import { type AddressInfo, createServer } from 'node:net'
 import { basename, join } from 'node:path'
 import { readIdentity } from '../../../src/peer/identity.ts'
 import { placesOf } from '../../../src/privacy/bookmarks.ts'
+import { keyPath } from '../../../src/state/key-place.ts'
 import { setFlags } from '../../harness/medoid-process.ts'
 import {
   folderOf,
@@ -69,7 +71,7 @@ export async function newcomer(life: Life, spelling: Spelling): Promise<Site> {
 }
 
 async function moveIn(site: Site): Promise<void> {
-  site.peer = (await readIdentity(site.state('identity.key')))?.peer ?? ''
+  site.peer = (await readIdentity(keyPath(site.state())))?.peer ?? ''
   site.addUserFiles()
 }
 

@@ -129,21 +129,6 @@ test('a deleted * stays deleted, and exposes the model but not the key', async (
   assert.deepEqual(project.staged(), [model])
 })
 
-test('beside a package.json with files, a warning comes exactly if npm takes the key', async () => {
-  await using project = await makeProject()
-  await project.createKey('.')
-
-  for (const files of [['dist'], ['*'], ['./**/*'], ['.'], ['./'], ['*', '!identity.key']]) {
-    project.write('package.json', manifest(files))
-    const warning = await project.warning('identity.key')
-    assert.equal(
-      /Add "!identity\.key"/.test(`${warning}`),
-      project.packed().includes('identity.key'),
-      `${files}`,
-    )
-  }
-})
-
 test('a key that git already tracks gets a warning', async () => {
   await using project = await makeProject({ 'site1/identity.key': '-' })
   assert.deepEqual(project.staged(), ['site1/identity.key'])
@@ -158,14 +143,13 @@ test('an ignore file that medoid cannot extend stays as it is, and the key gets 
   await using project = await makeProject({
     shared: 'data\n',
     'wide/.gitignore': wide,
-    'folder/.npmignore/x': '',
   })
   mkdirSync(project.path('linked'))
   symlinkSync('../shared', project.path('linked/.gitignore'))
 
-  for (const data of ['linked', 'wide', 'folder']) {
+  for (const data of ['linked', 'wide']) {
     await project.createKey(data)
-    assert.match(`${await project.warning(`${data}/identity.key`)}`, /git or npm pack may take it/, data)
+    assert.match(`${await project.warning(`${data}/identity.key`)}`, /git may take it/, data)
   }
   assert.deepEqual(['shared', 'wide/.gitignore'].map(project.read), ['data\n', wide])
 })

@@ -13,7 +13,8 @@ import {
   type FounderChannel,
   unlistedReason,
 } from '../../../src/peer/services/study-channel.ts'
-import { keyPath, writeMembership } from '../../../src/state/state-directory.ts'
+import { keyPath } from '../../../src/state/key-place.ts'
+import { writeMembership } from '../../../src/state/state-directory.ts'
 import { acceptStudy } from '../../../src/study/accept-study.ts'
 import { StudyFounder } from '../../../src/study/founder.ts'
 import { listCode } from '../../../src/study/frozen-code.ts'

@@ -1,7 +1,9 @@
 /** Commands that only read a state directory, on this machine or on another that shares the folder. */
+
 import { parse } from 'csv-parse/sync'
 import fc from 'fast-check'
 import { strFromU8, unzipSync } from 'fflate'
+import { keyPath } from '../../../../src/state/key-place.ts'
 import { onLoopback } from '../../../harness/medoid-process.ts'
 import { finish, getUnderWay } from '../drive.ts'
 import { filesUnder, readBytes, readJson, readModel, readText } from '../files.ts'
@@ -79,7 +81,7 @@ export const pack = question(1, [['--whole-log']], async (life, { site, data, as
   life.expect(code === 0 || site.starts.length === 0, 'a started member can be packed', text)
   const zip = readBytes(site.file('help.zip'))
   const token = readJson<{ token: string }>(site.state('page.json'))?.token ?? secret
-  const secrets = [secret, token, readText(site.state('identity.key')), `notes.txt of ${site.name}`]
+  const secrets = [secret, token, readText(keyPath(site.state())), `notes.txt of ${site.name}`]
   for (const [name, bytes] of Object.entries(zip ? unzipSync(zip) : {}))
     life.expect(!secrets.some((word) => strFromU8(bytes).includes(word)), 'no secret is packed', name)
 })

@@ -7,7 +7,7 @@ import { type Site, userFiles } from '../site.ts'
 
 /** The things of a site that must stay for good. A result may move to another folder. */
 function belongings(site: Site): string[] {
-  const fixed = ['identity.key', 'table.csv', 'train.py', 'swarm.yaml', ...userFiles]
+  const fixed = ['.key', 'medoid-key.txt', 'table.csv', 'train.py', 'swarm.yaml', ...userFiles]
   return filesUnder(site.home).flatMap((path) => {
     const [file, name] = [site.file(path), basename(path)]
     if (/\.tmp$|\.unfinished-/.test(dirname(path))) return []

@@ -8,7 +8,7 @@ import { newSwarm } from '../../../../src/commands/swarm/init.ts'
 import { newIdentity, readIdentity } from '../../../../src/peer/identity.ts'
 import { assignRoles, rosterOf } from '../../../../src/peer/membership/roster.ts'
 import { readLedgerFile } from '../../../../src/privacy/ledger-file.ts'
-import { keyPath } from '../../../../src/state/state-directory.ts'
+import { keyPath } from '../../../../src/state/key-place.ts'
 import { resizeSwarm } from '../../../../src/swarm-file/resize-swarm.ts'
 import { checkFounder, resolveSwarm } from '../../../../src/swarm-file/resolve-swarm.ts'
 

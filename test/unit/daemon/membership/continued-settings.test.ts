@@ -11,7 +11,8 @@ import { planNextRun } from '../../../../src/daemon/membership/next-run.ts'
 import { modelShape, writeModel } from '../../../../src/model/files/model-file.ts'
 import { rosterOf, signRoster } from '../../../../src/peer/membership/roster.ts'
 import { signDocument, swarmIdOf } from '../../../../src/peer/membership/swarm-document.ts'
-import { firstModelPath, keyPath, modelPath, writeMembership } from '../../../../src/state/state-directory.ts'
+import { keyPath } from '../../../../src/state/key-place.ts'
+import { firstModelPath, modelPath, writeMembership } from '../../../../src/state/state-directory.ts'
 import { type ResolvedSwarm, resolveUncheckedSwarm } from '../../../../src/swarm-file/resolve-swarm.ts'
 import {
   formatSwarmDescription,

@@ -6,7 +6,7 @@ import { completeOptions } from '../../../../src/daemon/start/options.ts'
 import { readOrCreateIdentity } from '../../../../src/peer/identity.ts'
 import { readAnnounceAddresses, readListenAddresses } from '../../../../src/peer/network/given-addresses.ts'
 import { parseInvitation } from '../../../../src/peer/network/invitation.ts'
-import { keyPath } from '../../../../src/state/state-directory.ts'
+import { keyPath } from '../../../../src/state/key-place.ts'
 import { silentLog } from '../../../../src/util/log.ts'
 import { makeTemporaryDirectory } from '../../../../src/util/temporary-directory.ts'
 

@@ -152,6 +152,7 @@ export const stateKinds: Record<keyof typeof stateFiles, Kind | Kind[] | Exempti
     write: ({ data }) => copyKey(data),
     read: async ({ path }) => (await readIdentity(path))?.key.raw,
   },
+  'medoid-key.txt': { harmless: 'a damaged path names no key, which PEER_KEY_MISSING says' },
   '.gitignore': ignoreFile,
   '.npmignore': ignoreFile,
   'model.safetensors': [model, atStart(model)],

@@ -1,0 +1,81 @@
+import assert from 'node:assert/strict'
+import { globSync, mkdirSync, mkdtempSync, realpathSync, renameSync, rmSync, statSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { type TestContext, test } from 'node:test'
+import { init } from '../../../src/commands/swarm/init.ts'
+import { key } from '../../../src/commands/swarm/key.ts'
+import { createIdentity } from '../../../src/peer/identity.ts'
+import { openKey } from '../../../src/state/key.ts'
+import { keyPath } from '../../../src/state/key-place.ts'
+import { makeStateDirectory } from '../../../src/state/state-directory.ts'
+import { silentLog } from '../../../src/util/log.ts'
+
+/** Enters the folder `project` of a new account. Returns a function that gives paths beside it. */
+function enterProject(t: TestContext) {
+  const [root, before, environment] = [
+    realpathSync(mkdtempSync(join(tmpdir(), 'medoid-key-'))),
+    process.cwd(),
+    process.env,
+  ]
+  const at = (name: string) => join(root, name)
+  mkdirSync(at('project'))
+  process.chdir(at('project'))
+  process.env = { ...environment, XDG_STATE_HOME: at('home'), MEDOID_LEDGERS: '' }
+  t.after(() => {
+    process.env = environment
+    process.chdir(before)
+    rmSync(root, { recursive: true })
+  })
+  return at
+}
+
+async function peerIn(data: string): Promise<string> {
+  await makeStateDirectory(data)
+  return (await openKey(data, silentLog)).peer
+}
+
+test('init and key put no key under the working directory', async (t) => {
+  const at = enterProject(t)
+  await init({ file: 'swarm.yaml', script: true, set: [] }, () => {})
+  await key({ json: false }, () => {})
+  await key({ data: 'site', json: false }, () => {})
+  assert.deepEqual(globSync(['**/*.key', '.medoid/**/*.key']), [])
+  assert.equal(globSync('*.key', { cwd: at('home/medoid/keys') }).length, 3)
+  assert.equal(keyPath('site'), at(`home/medoid/keys/${await peerIn('site')}.key`))
+  assert.equal(statSync(keyPath('site')).mode & 0o077, 0)
+})
+
+test('an existing key stays, and a directory elsewhere holds its own', async (t) => {
+  const at = enterProject(t)
+  mkdirSync('earlier')
+  const { peer } = await createIdentity('earlier/identity.key')
+  assert.equal(await peerIn('earlier'), peer)
+  await peerIn(at('state'))
+  assert.deepEqual(
+    [keyPath('earlier'), keyPath(at('state'))],
+    ['earlier/identity.key', at('state/identity.key')],
+  )
+})
+
+test('a missing key is an error that names it, until it is in either place', async (t) => {
+  const at = enterProject(t)
+  const peer = await peerIn('site')
+  renameSync(at('home'), at('other-home'))
+  await assert.rejects(peerIn('site'), {
+    code: 'PEER_KEY_MISSING',
+    message: new RegExp(`keys/${peer}\\.key`),
+  })
+
+  process.env.XDG_STATE_HOME = at('other-home')
+  assert.equal(await peerIn('site'), peer)
+  renameSync(keyPath('site'), 'site/identity.key')
+  assert.equal(await peerIn('site'), peer)
+})
+
+test('with MEDOID_LEDGERS, as in the files of deploy, the key lies in that folder', async (t) => {
+  const at = enterProject(t)
+  process.env.MEDOID_LEDGERS = at('project/ledgers')
+  const peer = await peerIn('peer')
+  assert.equal(keyPath('peer'), at(`project/ledgers/keys/${peer}.key`))
+})
