@@ -277,7 +277,7 @@ export const daemonSentences: Sentences<DaemonProblem> = {
     `Cannot read ${path}: ${printable(reason)}. Without it this peer could contradict its earlier messages, and the others would blame it. Make the file readable or restore it. If it is lost, join from a new directory and ask the members to run: ${medoidCommand('members', 'replace', 'OLD', 'NEW')}`,
   /** Warning: This peer gets a new state directory and key. */
   DAEMON_NEW_KEY: ({ data, directories }) =>
-    `This peer gets a new key in ${data}, because the runs in ${directories.join(', ')} are other runs: the swarm, its settings or the script's model differ. To resume one, name its directory with --data. To keep its peer id in a new run, copy its identity.key to a new directory and name that with --data.`,
+    `This peer gets a new key in ${data}, because the runs in ${directories.join(', ')} are other runs: the swarm, its settings or the script's model differ. To resume one, name its directory with --data. To keep its peer id in a new run, copy its identity.key or medoid-key.txt to a new directory and name that with --data.`,
   /**
    * Warning: The state directory is outdated. Unless you restored a backup, stop the other process that uses this key.
    */
@@ -308,10 +308,10 @@ export const daemonSentences: Sentences<DaemonProblem> = {
   /**
    * Warning: A member claims a newer model, which training will replace.
    *
-   * That model is over two rounds newer than the swarm's. If the member is honest, save its model.
+   * That model is over two rounds newer than the swarm's. The member keeps a copy of it.
    */
   DAEMON_NEWER_MODEL_UNUSED: ({ member, theirStep, modelStep }) =>
-    `${member} says that it holds the model of round ${theirStep}, but too few members confirm that. Training goes on from ${modelStep > 0 ? `round ${modelStep}` : 'the initial model'}, and will replace that model. To keep it, copy that member's state directory now.`,
+    `${member} says that it holds the model of round ${theirStep}, but too few members confirm that. Training goes on from ${modelStep > 0 ? `round ${modelStep}` : 'the initial model'}, and will replace that model. That member keeps a copy in its state directory, as medoid-replaced-ROUND.safetensors.`,
   /**
    * Warning: Two groups hold different models of one round, and all adopt one.
    *

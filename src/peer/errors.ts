@@ -12,6 +12,8 @@ export type AddressUse = 'join' | 'listen' | 'announce'
 export type PeerProblem =
   // The key file.
   | { readonly code: 'PEER_KEY_EXISTS'; readonly path: string }
+  | { readonly code: 'PEER_KEY_MISSING'; readonly path: string; readonly data: string }
+  | { readonly code: 'PEER_KEY_NOT_WRITTEN'; readonly path: string; readonly reason: string }
   | { readonly code: 'PEER_KEY_EXPOSED'; readonly path: string }
   | { readonly code: 'PEER_KEY_UNREADABLE'; readonly path: string }
   // Joining a swarm.
@@ -52,7 +54,7 @@ export type PeerProblem =
   // Admitting others.
   | { readonly code: 'PEER_BAD_REQUEST'; readonly peer: string; readonly reason: string }
   // The network.
-  | { readonly code: 'PEER_OPEN_SWARM'; readonly address: string }
+  | { readonly code: 'PEER_OPEN_SWARM'; readonly option: string }
   | {
       readonly code: 'PEER_CANNOT_LISTEN'
       readonly addresses: string
@@ -93,6 +95,12 @@ export const peerSentences: Sentences<PeerProblem> = {
   /** There is a key already, and medoid never replaces one. */
   PEER_KEY_EXISTS: ({ path }) =>
     `The key ${path} exists, and medoid never replaces a key. Use it, or choose another directory with --data.`,
+  /** The key lies outside its state directory, and is not on this machine. */
+  PEER_KEY_MISSING: ({ path, data }) =>
+    `The key of ${data} is missing: ${path}. Copy it to that path from your backup or the earlier machine, or to ${data}/identity.key. If it is lost, use a new directory with --data, and let the members replace the old id.`,
+  /** The folder for keys, beside the privacy ledgers, cannot be written. */
+  PEER_KEY_NOT_WRITTEN: ({ path, reason }) =>
+    `Cannot write the new key ${path}: ${reason}. Set XDG_STATE_HOME to a lasting folder, or choose a --data outside the working directory, which then holds its key itself.`,
   /** Other users can read the key. If somebody may have, make a new one. */
   PEER_KEY_EXPOSED: ({ path }) =>
     `Other users of this machine can read ${path}, and with this key they can act as this peer. Run: chmod 600 ${quoteWord(path)} (on a disk without permissions, such as exFAT, mount it with umask=077)`,
@@ -169,13 +177,12 @@ export const peerSentences: Sentences<PeerProblem> = {
   PEER_BAD_REQUEST: ({ peer, reason }) =>
     `${peer} sent an invalid admission request and was disconnected: ${reason}. You need not do anything.`,
   /**
-   * Warning: Anybody who reaches this peer can join. medoid cannot see firewalls or tunnels.
+   * The swarm lists no members, and an option of its founder would let other machines reach it.
    *
-   * The swarm has no list of members, and this peer listens on, announces or joins through an address other than
-   * loopback.
+   * medoid cannot see a tunnel that ends on this machine.
    */
-  PEER_OPEN_SWARM: ({ address }) =>
-    `This swarm admits the first peers that ask, and other machines can reach ${address}. One stranger can take all free places, read the updates and control the model. Outside a trusted network, each joiner runs medoid key, and the founder lists their ids: by medoid init --admit ID,ID,ID, or in the swarm file by policy: listed and peers.`,
+  PEER_OPEN_SWARM: ({ option }) =>
+    `This swarm lists no members, so with ${option} a stranger could take its free places, read the updates and control the model. Let each joiner run medoid key, and list their ids: by medoid init --admit ID,ID,ID, or in the swarm file by policy: listed and peers. On a network that you control, you can pass --admit-anyone instead.`,
   /** This peer cannot listen on the address. */
   PEER_CANNOT_LISTEN: ({ addresses, reason, remedy = 'Choose another address or port with --listen' }) =>
     `Cannot listen on ${addresses}: ${reason}. ${remedy}.`,

@@ -30,7 +30,11 @@ export async function newIdentity(): Promise<Identity> {
  * Makes an identity and writes it to `path`. Never replaces a key: if the file exists, rejects with PEER_KEY_EXISTS.
  */
 export async function createIdentity(path: string): Promise<Identity> {
-  const identity = await newIdentity()
+  return writeIdentity(path, await newIdentity())
+}
+
+/** @throws PEER_KEY_EXISTS */
+export async function writeIdentity(path: string, identity: Identity): Promise<Identity> {
   try {
     await writeFileAtomic(path, privateKeyToProtobuf(identity.key), { mode: 0o600, create: true })
   } catch (error) {
@@ -93,8 +97,8 @@ export function isPeerId(text: string): text is PeerId {
   }
 }
 
-/** The kinds of signed documents: those of a founder, and the polls of a study's sites. */
-export type DocumentKind = 'roster' | 'swarm' | 'study'
+/** The kinds of signed documents: those of a founder, the polls of a study's sites, and a site's throwaway keys. */
+export type DocumentKind = 'roster' | 'swarm' | 'study' | 'caller'
 
 /** Returns the signature of a document. The signature is valid only for documents of the kind `kind`. */
 export async function signDocumentBytes(

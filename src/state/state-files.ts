@@ -34,12 +34,17 @@ export const stateFiles = {
       "the peer's private Ed25519 key, which is its identity. **Back it up.** medoid never overwrites it, and refuses it if other users can read it",
     copiedBy: ['doctor', 'from'],
   },
+  'medoid-key.txt': {
+    about:
+      'in place of `identity.key` if the directory lies under the working directory: the path of [the key](docs/guides/deploy.md#where-the-key-lies). It is no secret, and a copy gives another directory on this machine the same identity',
+    copiedBy: ['doctor', 'from'],
+  },
   '.gitignore': {
     about: 'keeps [secrets](#git-and-npm) out of git, npm and Yarn. medoid only appends to it',
   },
   '.npmignore': { about: 'if you have this file, medoid appends the same lines to it' },
   'model.safetensors': {
-    about: 'the model. Its metadata has the swarm, step, seed and accuracy',
+    about: 'the model. Its metadata has the swarm, step and seed',
     copiedBy: result,
   },
   'model.onnx': { about: 'the model in ONNX format; absent with `--trainer`', copiedBy: result },
@@ -200,7 +205,10 @@ export const stateFiles = {
     about: 'a file of yours, or a damaged one, that had a reserved name',
     copiedBy: ['rehearse'],
   },
-  'medoid-replaced-*': { about: 'a checkpoint that another model has replaced (`DAEMON_MODELS_DISAGREE`)' },
+  'medoid-replaced-*': {
+    about:
+      'a checkpoint that another model has replaced (`DAEMON_MODELS_DISAGREE`, `DAEMON_NEWER_MODEL_UNUSED`)',
+  },
   'medoid-damaged-*': { about: 'a [damaged file](#damaged-files) that medoid has set aside' },
   'medoid-*.crc32': { about: 'the checksum of a file whose bytes must be equal at all members' },
   'script-left': { about: 'empty; marks a script that went on after a `break`' },
@@ -275,6 +283,8 @@ export function isStateFile(path: string): boolean {
   const isNamed = Object.hasOwn(stateFiles, name) || ['runs.sqlite', 'medoid.log', 'best.json'].includes(name)
   return (
     isNamed &&
-    ['identity.key', 'medoid.log', 'journal.json', 'best.json'].some((mark) => existsSync(join(folder, mark)))
+    ['identity.key', 'medoid-key.txt', 'medoid.log', 'journal.json', 'best.json'].some((mark) =>
+      existsSync(join(folder, mark)),
+    )
   )
 }

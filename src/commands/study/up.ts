@@ -9,7 +9,7 @@ import { ledgerDirectory } from '../../privacy/bookmarks.ts'
 import { findPackageTools } from '../../project/package-tools.ts'
 import { findExposure } from '../../state/exposed-secret.ts'
 import { ignoreStateSecrets } from '../../state/ignore-files.ts'
-import { keyPath } from '../../state/state-directory.ts'
+import { keyPath } from '../../state/key-place.ts'
 import { acceptStudy, readSiteKey } from '../../study/accept-study.ts'
 import { checkFeasible, expiryWarnings, idleStudyWarnings } from '../../study/feasibility.ts'
 import { StudyFounder } from '../../study/founder.ts'
@@ -138,7 +138,7 @@ async function superviseMember(site: StudySite, network: NetworkSettings, addres
     const trial = await createHost({ ...network, key: site.options.identity.key })
     await trial.close()
   }
-  await using channel = await openFounderChannel(address, site.options.signal)
+  await using channel = await openFounderChannel(address, site.options.identity, site.options.signal)
   await new StudyMember(site, channel, address).supervise()
 }
 

@@ -242,7 +242,7 @@ export function declareUp(program: Command, { signal, setGraceMs, outliveOutput 
     )
     .option(
       '--listen <multiaddr>',
-      'address to listen on; repeatable (default: /ip4/0.0.0.0/tcp/0, a free port)',
+      'address to listen on; repeatable (default: a free port, which other machines reach only if the founder lists the members, or passes --admit-anyone)',
       addressList,
       [],
     )
@@ -256,6 +256,10 @@ export function declareUp(program: Command, { signal, setGraceMs, outliveOutput 
       'public address that other peers connect to, if it differs from --listen; repeatable',
       addressList,
       [],
+    )
+    .option(
+      '--admit-anyone',
+      'as the founder of a swarm without listed members, give its places to the first peers that ask from any machine; only for a network that you control',
     )
     .option('--dial-only', 'make only outgoing connections; other members relay messages to this peer')
     .option('--upnp', 'ask the router, by UPnP, to forward the port of --listen')
@@ -293,13 +297,13 @@ export function declareUp(program: Command, { signal, setGraceMs, outliveOutput 
     )
     .option(
       '--baseline',
-      'afterwards train alone, to show whether the swarm helped, and make a personalised model (default: on with --dataset if training took under a minute, and for a script that passes validate)',
+      'afterwards train alone, to show whether the swarm helped, and make a personalised model (default: on with --dataset if training took under a minute and the swarm is not private, and for a script that passes validate)',
     )
     .option('--no-baseline', 'do not train alone afterwards')
     .addOption(
       new Option(
         '--personalise',
-        'afterwards make a personalised model without training alone, by fine-tuning the global model for a quarter of the rounds; a script must pass validate',
+        'afterwards make a personalised model without training alone, by fine-tuning the global model for a quarter of the rounds; a script must pass validate (default: on with --dataset if training took longer and the swarm is not private)',
       ).implies({ baseline: false, own: true }),
     )
     .option(

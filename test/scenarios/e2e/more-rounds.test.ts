@@ -1,4 +1,5 @@
 /** `medoid up --rounds` and `medoid init --from`, with real daemons. */
+
 import assert from 'node:assert/strict'
 import { readFile, rename, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -10,7 +11,9 @@ import { verifyRecord } from '../../../src/commands/verify/verify.ts'
 import { askEnd, askPatience } from '../../../src/daemon/status/control-socket.ts'
 import { decodeSampleFormat } from '../../../src/data/decode-facts.ts'
 import { readTensorFile } from '../../../src/model/files/model-file.ts'
+import { keyPath } from '../../../src/state/key-place.ts'
 import { RunRecord } from '../../../src/status/run-record.ts'
+import { rosterIn } from '../../harness/recorded-roster.ts'
 import { folderOf, restoreDirectory, storedSince, versionOf } from '../../releases/releases.ts'
 import { normalisedTrainer } from '../../unit/model/trainer/line-trainer.ts'
 import {
@@ -110,7 +113,7 @@ test('scripts go on from their model without the founder, and with a new member'
     await verifyRecord(
       join(...path, 'record.json'),
       join(...path, 'model.safetensors'),
-      { json: true },
+      { json: true, roster: rosterIn(join(...path, 'record.json')) },
       (text) => (line = text),
     )
     return JSON.parse(line)
@@ -195,7 +198,7 @@ test('a table keeps its classes, categories and means in more rounds and in a ne
 
   const [file, next] = [join(directory, 'next.yaml'), join(directory, 'next')]
   await init({ file, data: next, from, set: ['n=2', 'membership.policy=open', 'data.classes=[]'] }, () => {})
-  assert.deepEqual(await readFile(join(next, 'identity.key')), await readFile(join(from, 'identity.key')))
+  assert.deepEqual(await readFile(keyPath(next)), await readFile(keyPath(from)))
   const founder = new MedoidProcess(directory, 'up', '--swarm', file, '--data', next, ...local, ...changed)
   const joiner = new MedoidProcess(
     directory,
@@ -232,7 +235,8 @@ test('private members keep key, name, epsilon and ledger after an early end, and
   const [north = '', south = '', moved = ''] = ['north', 'south', 'moved'].map((name) =>
     join(tables, `${name}.csv`),
   )
-  for (const path of [north, south]) await writeFile(path, `age,y\n${rows}`)
+  await writeFile(north, `age,y\n${rows}`)
+  await writeFile(south, `age,y\n${rows.replaceAll('50,', '49,')}`)
   const quick = ['--no-baseline', '--backend', 'cpu']
   const own = (name: string, path: string) => [
     '--name',

@@ -18,7 +18,7 @@ export const drawn: Record<string, string> = {
   pack: '--data --out --whole-log',
   evaluate: '--own --no-calibration --json',
   predict: '--own --no-calibration --out --json',
-  verify: '--swarm-id --roster --signer --strict --card --json',
+  verify: '--swarm-id --roster --signer --card --json',
   'study up':
     '--code --trainer --dataset --data --join --listen --dial-only --publish-metrics --new-code --disk --threads',
   'study add': '--set --leave-one-out --hold-out --from --evaluate --data',
@@ -56,8 +56,8 @@ export const harmless: Record<string, readonly string[]> = {
   'changes only the format of a log': ['study up --log'],
   'chooses where the same numbers are computed': ['up --gpu --kernels', 'doctor --gpu'],
   'speaks to the local network; test/scenarios/hosts tries it in namespaces': [
-    'up --mdns --upnp',
-    'doctor --upnp',
+    'up --mdns --upnp --admit-anyone',
+    'doctor --upnp --admit-anyone',
   ],
   'changes only the messages to other members': ['up --attack --colluders --min-count'],
   'changes only the settings of a new swarm': ['init --rule --learn --round-limit', 'up --oldest-member'],
