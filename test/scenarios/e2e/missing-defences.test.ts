@@ -19,6 +19,7 @@ while (await swarm.receive()) await swarm.send({ samples: 10 })`
 const rule = 'agreement.rule: normalise>nnm>mda>clamp'
 const round = 'agreement.measuringRound: true'
 const readme = { learn: 'mda', brief: true, set: ['task.split=dirichlet'] } as const
+const unclamped = { ...readme, set: [...readme.set, 'agreement.rule=normalise>nnm>mda'] }
 
 type Model = 'norm' | 'plain'
 
@@ -38,15 +39,16 @@ function remediesIn(lines: readonly string[]): string[][] {
 }
 
 const founders: [string, Partial<InitFlags>, Model, expected: string[], Partial<UpFlags>?][] = [
-  ["the README's file", readme, 'norm', [rule, round]],
-  ["the README's file, without BatchNorm", readme, 'plain', [rule]],
+  ["the README's file", readme, 'norm', [round]],
+  ['a file without the clamp', unclamped, 'norm', [rule, round]],
+  ['a file without the clamp, and no BatchNorm', unclamped, 'plain', [rule]],
   ['the default protocol', {}, 'norm', [round]],
   ['the default protocol, without BatchNorm', {}, 'plain', []],
   ['a file for scripts', { script: true }, 'norm', []],
   ['a file for scripts under LEARN', { script: true, learn: 'mda' }, 'norm', []],
   ['a declined round', { set: ['agreement.measuringRound=false'] }, 'norm', []],
   ['f = 0', { learn: 'mda', set: ['f=0'] }, 'norm', []],
-  ['members of 0.10.0', readme, 'norm', [rule, round], { oldestMember: '0.10.0' }],
+  ['members of 0.10.0', unclamped, 'norm', [rule, round], { oldestMember: '0.10.0' }],
   ['members that lack the round', { script: true }, 'norm', [], { oldestMember: '0.9.0' }],
 ]
 for (const [name, flags, model, expected, upFlags] of founders)
@@ -60,7 +62,7 @@ for (const [name, flags, model, expected, upFlags] of founders)
 
 test('check names what a script would lack, unless the user has chosen it or cannot have it', async () => {
   const cases: [Partial<InitFlags>, hasTrainer: boolean, expected: string[][]][] = [
-    [readme, true, [[rule, round]]],
+    [readme, true, [[round]]],
     [readme, false, []],
     [{ learn: 'mda', set: ['agreement.rule=mda'] }, true, [[rule, round]]],
     [{ learn: 'median' }, true, [[round]]],
@@ -79,7 +81,7 @@ test('check names what a script would lack, unless the user has chosen it or can
 })
 
 test('a simulation warns once of the arms without defences, and names the dropped split', async () => {
-  const { directory, file, trainer } = await prepare(readme, 'norm')
+  const { directory, file, trainer } = await prepare(unclamped, 'norm')
   const defended = { agreement: { rule: 'normalise>nnm>mda>clamp', measuringRound: true } }
   const fields = { trainer, training: { steps: 1 }, arms: [{}, defended] }
 
