@@ -291,9 +291,9 @@ const deepRuns: readonly PlannedRun[] = Object.entries(deepModels).flatMap(([tas
 /** The runs of the table of further models. */
 export const modelRuns: readonly PlannedRun[] = withoutRepeats([...quantisedRuns, ...deepRuns])
 
-/** Every pattern of `selective` against the three choices of `init`. */
+/** Every pattern of `selective` against the three choices of `init`. MDA lacks its clamp here. */
 export const patternRuns: readonly PlannedRun[] = patterns.flatMap((pattern) => [
-  ...runs('five-sites', [lowIds, 'learn-median'], [selective(pattern)], threeSeeds),
+  ...runs('five-sites', [unclamped(lowIds), 'learn-median'], [selective(pattern)], threeSeeds),
   ...runs('five-sites', [predicted('default')], [selectiveMargin(pattern)], threeSeeds),
 ])
 
@@ -314,11 +314,10 @@ export const selectiveRuns: readonly PlannedRun[] = [
   ]),
 ]
 
-/** One hidden layer, three dense layers in a script, and a script with convolutions and BatchNorm. */
+/** A built-in model with one hidden layer, and a script with two. */
 export const switchedOffTasks = {
   'five-sites': { mda: lowIds, attack: switchOff, seeds: tenSeeds },
   tfjs: { mda: 'learn-mda', attack: switchOff, seeds: threeSeeds },
-  'five-scripts': { mda: 'learn-mda', attack: inTrainMode(switchOff), seeds: threeSeeds },
 }
 
 /** The methods that meet `switch-off`, if `mda` is the task's form of LEARN with MDA. */

@@ -14,7 +14,7 @@ import {
   selectiveRuns,
   withMdaOnModels,
 } from './plan.ts'
-import { labelUnderMda } from './unclamped-tasks.ts'
+import { labelUnderMda, unclamped } from './unclamped-tasks.ts'
 
 const isSelective = ({ attack }: PlannedRun) => attack.startsWith('selective')
 
@@ -51,12 +51,12 @@ function selectiveHarm(lines: readonly Line[]): string {
 function selectivePatterns(lines: readonly Line[]): string {
   const runs = new Measurements(lines, patternRuns)
   return table(
-    ['miss the gradient', 'miss the model', 'victims', 'MDA', 'median', 'default protocol'],
+    ['miss the gradient', 'miss the model', 'victims', 'MDA without the clamp', 'median', 'default protocol'],
     patterns.map((pattern) => {
       const [gradient, model, turn] = pattern
       return [
         ...[`${gradient}`, `${model}`, turn === 0 ? 'fixed' : 'changing'],
-        spread(runs.of('five-sites', lowIds, selective(pattern))),
+        spread(runs.of('five-sites', unclamped(lowIds), selective(pattern))),
         spread(runs.of('five-sites', 'learn-median', selective(pattern))),
         spread(runs.of('five-sites', predicted('default'), selectiveMargin(pattern))),
       ]
