@@ -10,9 +10,10 @@ import { refuseOpenNetwork } from '../../daemon/start/interfaces.ts'
 import type { DaemonOptions } from '../../daemon/start/options.ts'
 import { Trainer } from '../../model/trainer/trainer.ts'
 import { peerError } from '../../peer/errors.ts'
+import { createIdentity } from '../../peer/identity.ts'
 import { findDamagedFiles } from '../../state/damage/damaged-files.ts'
 import { stateError } from '../../state/errors.ts'
-import { hasIdentity } from '../../state/key-place.ts'
+import { hasIdentity, keyPath } from '../../state/key-place.ts'
 import { readRunState } from '../../state/run-state.ts'
 import { isInUse, readLockHolder, readMembership, writingDirectory } from '../../state/state-directory.ts'
 import { filesFor, rowOf } from '../../state/state-files.ts'
@@ -130,6 +131,9 @@ export async function tryStart(flags: DoctorFlags, data: string, signal: AbortSi
         ? symlink(from, to).catch(() => {})
         : cp(from, to, { dereference: true }))
     }
+    // A new key would otherwise stay in the folder of keys, long after the copy is gone.
+    const isNew = !hasIdentity(copy) && flags.from === undefined && (await readMembership(copy)) === undefined
+    if (isNew) await createIdentity(keyPath(copy))
     await up(
       { colluders: [], page: false, ...flags, ...own },
       { stdout: log, stderr: log, signal: watch.signal, daemon, phase: 'doctor' },

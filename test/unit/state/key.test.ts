@@ -3,6 +3,7 @@ import { globSync, mkdirSync, mkdtempSync, realpathSync, renameSync, rmSync, sta
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
+import { doctor } from '../../../src/commands/doctor/doctor.ts'
 import { init } from '../../../src/commands/swarm/init.ts'
 import { key } from '../../../src/commands/swarm/key.ts'
 import { createIdentity } from '../../../src/peer/identity.ts'
@@ -10,6 +11,7 @@ import { openKey } from '../../../src/state/key.ts'
 import { keyPath } from '../../../src/state/key-place.ts'
 import { makeStateDirectory } from '../../../src/state/state-directory.ts'
 import { silentLog } from '../../../src/util/log.ts'
+import { noFlags } from '../commands/swarm/dry-up.ts'
 
 /** Enters the folder `project` of a new account. Returns a function that gives paths beside it. */
 function enterProject(t: TestContext) {
@@ -44,6 +46,16 @@ test('init and key put no key under the working directory', async (t) => {
   assert.equal(globSync('*.key', { cwd: at('home/medoid/keys') }).length, 3)
   assert.equal(keyPath('site'), at(`home/medoid/keys/${await peerIn('site')}.key`))
   assert.equal(statSync(keyPath('site')).mode & 0o077, 0)
+})
+
+test('doctor leaves no key behind', async (t) => {
+  const at = enterProject(t)
+  await init({ file: 'swarm.yaml', data: at('elsewhere'), set: ['n=1', 'f=0'] }, () => {})
+  const lines: string[] = []
+  const flags = { ...noFlags, swarm: 'swarm.yaml', backend: 'cpu', listen: ['/ip4/127.0.0.1/tcp/0'] } as const
+  await doctor(flags, { print: (line) => lines.push(line), signal: t.signal })
+  assert.match(lines.join('\n'), /with a new key/)
+  assert.deepEqual(globSync('home/**/*.key', { cwd: at('.') }), [])
 })
 
 test('an existing key stays, and a directory elsewhere holds its own', async (t) => {

@@ -1,7 +1,6 @@
 /** The commands that start a script, with a private one of `medoid/client`. */
 import assert from 'node:assert/strict'
-import { existsSync } from 'node:fs'
-import { readFile, writeFile } from 'node:fs/promises'
+import { readdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import type { RehearsalReport } from '../../../../src/commands/rehearsal/report.ts'
@@ -36,7 +35,7 @@ test('check and doctor try the script, and charge no ledger', async () => {
   await writeFile(join(directory, 'records'), '')
   const doctor = `doctor --swarm s.yaml --dataset records ${onLoopback.join(' ')}`
   assert.match(await withTrainer(doctor), /3 numbers are exchanged/)
-  assert.ok(!existsSync(join(directory, 'ledgers')))
+  assert.deepEqual(await readdir(join(directory, 'ledgers')), ['keys'])
 })
 
 test('a rehearsal spends its epsilon, and then trains a baseline and a personalised model without noise', async () => {

@@ -1,6 +1,6 @@
 /** A private swarm from the command line: the swarm file, a rehearsal, and a real run on the same data. */
 import assert from 'node:assert/strict'
-import { existsSync } from 'node:fs'
+import { readdirSync } from 'node:fs'
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
@@ -32,7 +32,7 @@ test('a rehearsal reports its epsilon and charges no ledger, and a real run char
     ((await report()) as RehearsalReport).peers[0] ?? assert.fail()
   assert.ok(epsilon !== null && epsilon > 2.99 && epsilon <= 3, `${epsilon}`)
   assert.ok(accuracy !== null && accuracy > 0.9 && verdict !== null, `${accuracy}`)
-  assert.ok(!existsSync(ledgers))
+  assert.deepEqual(readdirSync(ledgers), ['keys'])
   assert.match(rehearsal.output, /^A personalised model is NOT private/m)
   const { metadata } = await readTensorFile(join(directory, ownModel?.path ?? ''))
   assert.match(metadata.privacy ?? '', /^not private/)
