@@ -120,7 +120,10 @@ const useModel = (...command: string[]): Action => ({
     const { code, text } = await ask(...command, data, 'table.csv')
     if (!life.run.isFinished) return
     const used = options.includes('--own') ? readModel(site.state('own.safetensors')) : site.model
-    if (used?.swarm === life.run.swarm) life.expect(code === 0, 'a current model can be used', text)
+    // An evaluator has no class frequencies of training data.
+    const lacksFrequencies = site.isEvaluator && text.includes('MODEL_NOT_CALIBRATED')
+    if (used?.swarm === life.run.swarm)
+      life.expect(code === 0 || lacksFrequencies, 'a current model can be used', text)
     else
       life.expect(
         code !== 0 || /warn|earlier/.test(text),

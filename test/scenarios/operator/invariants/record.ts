@@ -14,14 +14,7 @@ interface Findings {
 export async function checkRecord(life: Life, site: Site): Promise<void> {
   const files = [`${site.folder}/record.json`, `${site.folder}/model.safetensors`]
   const signers = life.members.flatMap(({ peer }) => ['--signer', peer])
-  const { code, output, text } = await life.type(site, [
-    'verify',
-    ...files,
-    ...signers,
-    '--json',
-    '--card',
-    'card.md',
-  ])
+  const { code, output, text } = await life.type(site, ['verify', ...files, ...signers, '--json'])
   life.expect(code === 0, "verify accepts an honest swarm's model", `${site.name}: ${text.slice(-400)}`)
   if (code !== 0) return
   const findings: Findings = JSON.parse(output)
@@ -34,6 +27,7 @@ export async function checkRecord(life: Life, site: Site): Promise<void> {
   for (const member of life.members) checkRounds(life, member, findings)
   const absent = findings.members.find(({ peer }) => peer === life.run.absent?.peer)
   life.expect(!absent?.observed?.trained, 'the record invents no rounds', JSON.stringify(absent))
+  await life.type(site, ['verify', `${site.folder}/record.json`, '--card', 'card.md'])
   checkCard(life, readText(site.file('card.md')))
 }
 
