@@ -38,7 +38,7 @@ def frozen_digest(
     if not differs:
         return earlier.hexdigest()
     known = os.environ.get("MEDOID_FROZEN", "").split()
-    if current.hexdigest() in known or not (earlier.hexdigest() in known or os.environ.get("MEDOID_OLDEST_MEMBER")):
+    if current.hexdigest() in known or earlier.hexdigest() not in known:
         return current.hexdigest()
     say("This swarm compares frozen weights as medoid 0.3.0 does: with PEFT's original_module, and without scales.")
     return earlier.hexdigest()

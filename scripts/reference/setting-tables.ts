@@ -53,7 +53,7 @@ export function setByMedoidList(): string {
       .map((row) => {
         const fields = all
           .filter((field) => field.path.startsWith(`${row.path}.`) && field.allowed !== undefined)
-          .map(({ path, since }) => code(path.slice(row.path.length + 1)) + (since ? ` (${since})` : ''))
+          .map(({ path }) => code(path.slice(row.path.length + 1)))
         return [code(row.path), meaningOf(row) + (fields.length > 0 ? ` Fields: ${fields.join(', ')}.` : '')]
       }),
   )
@@ -96,9 +96,8 @@ const allowedText = (allowed: string) =>
   /^[\w-]+(?: or [\w-]+)+$/.test(allowed) ? allowed.replace(/ or(?= .* or )/g, ',') : bareRanges(allowed)
 
 /** The page says once that the suffix of a name gives its unit. */
-function meaningOf({ about, since }: SettingRow): string {
-  const meaning = about
+function meaningOf({ about }: SettingRow): string {
+  return about
     .replace(/, in (?:milliseconds|bytes)\b/, '')
     .replace(/\bdocs\/[\w/-]+\.md/g, (page) => `[${page}](${fromReference(page)})`)
-  return since === undefined ? meaning : `${meaning} Since ${since}.`
 }

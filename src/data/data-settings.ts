@@ -52,7 +52,6 @@ export const dataSettings = z
         'a mapping from classes to lists of values',
         z.record(z.string().regex(/^\P{C}{1,256}$/u), names),
       ).optional(),
-      '0.2.0',
     ),
     inputs: setting(
       'For tables and arrays: columns or arrays to learn from. If empty: all except the target.',
@@ -68,17 +67,14 @@ export const dataSettings = z
         'a mapping from columns to a centre and a spread above 0',
         z.record(column, z.tuple([z.number().min(-1e30).max(1e30), z.number().min(1e-30).max(1e30)])),
       ).optional(),
-      '0.2.0',
     ),
     levels: setting(
       'For tables: each column of categories with its categories, such as {sex: [f, m]}. Other values count as unknown.',
       describeAllowed('a mapping from columns to lists of categories', z.record(column, names)).optional(),
-      '0.2.0',
     ),
     exact: setting(
       'Columns of categories or classes in which every spelling is a value of its own, such as the genotypes AA, Aa and aa.',
       names.optional(),
-      '0.2.0',
     ),
     encoding: setting(
       'For tables: the encoding of categories. index: whole numbers in a second input, for embeddings. one-hot: columns of 0 and 1 beside the numeric columns.',
@@ -110,12 +106,10 @@ export const dataSettings = z
     group: setting(
       'A column, such as a patient id, whose samples are held out together. It is not an input. For images in folders: folder. none: each row is a patient of its own, whatever the columns are called.',
       name.optional(),
-      '0.2.0',
     ),
     decimal: setting(
       'For tables: the decimal mark of a number such as 3.900, if its file does not show it. In a private swarm, also if it does.',
       choiceSetting('point', 'comma').optional(),
-      '0.2.0',
     ),
     charset: setting(
       'For tables: the character encoding of files that are neither UTF-8 nor UTF-16. If absent: windows-1252.',
@@ -123,12 +117,10 @@ export const dataSettings = z
         'an encoding, such as windows-1251 or shift_jis',
         z.string().refine(isCharset),
       ).optional(),
-      '0.2.0',
     ),
     reading: setting(
       'The version of the rules by which files become samples. A swarm and its models keep the version that they began with. If absent: the newest.',
       describeAllowed('1 or 2', z.literal([1, 2])).optional(),
-      '0.2.0',
     ),
   })
   .prefault({})

@@ -28,7 +28,7 @@ import { sha256Bytes, toHex } from '../util/digest.ts'
 import { copyBytes } from '../util/typed-array.ts'
 import { concat, decodeWith, encodeText, encodeU8, encodeU64, MalformedFrameError } from './byte-fields.ts'
 import { maxPayloadBytes } from './chunks.ts'
-import { maxPeerIdLength, prefixes, signatureBytes, wireVersion } from './wire.ts'
+import { maxPeerIdLength, prefixes, signatureBytes, signedVersion } from './wire.ts'
 
 export interface Envelope {
   readonly rosterDigest: Uint8Array
@@ -68,7 +68,7 @@ export function signEnvelope(envelope: Envelope, sign: Sign): Uint8Array {
   const { rosterDigest, from, tag, digest, byteLength } = envelope
   const length = encodeU64(byteLength)
   const fields = concat(
-    encodeU8(wireVersion),
+    encodeU8(signedVersion),
     rosterDigest,
     digest,
     length,
@@ -89,7 +89,7 @@ export function encodeAnnouncement(signed: Uint8Array, inline?: Uint8Array): Uin
  */
 export function decodeAnnouncement(bytes: Uint8Array): Announcement | undefined {
   return decodeWith(bytes, (reader) => {
-    if (reader.u8() !== wireVersion) throw new MalformedFrameError()
+    if (reader.u8() !== signedVersion) throw new MalformedFrameError()
     const rosterDigest = copyBytes(reader.bytes(sha256Bytes))
     const digest = copyBytes(reader.bytes(sha256Bytes))
     const byteLength = reader.u64()

@@ -1,15 +1,11 @@
 /**
  * The lossless code for chunks under the protocol `packed-pull`. The levels of a quantised update crowd around 0, so
  * Zstandard's entropy coder shortens them. A frame is packed exactly if it is shorter than its chunk. Hashes and
- * signatures cover the unpacked bytes, so members that pack and members that do not can relay each other's payloads.
+ * signatures cover the unpacked bytes, so a relay need not pack a payload as its sender did.
  */
 import { constants, zstdCompressSync, zstdDecompressSync } from 'node:zlib'
 import { freeArray } from '../util/typed-array.ts'
 import { chunkBytes } from './chunks.ts'
-import { protocolId } from './wire.ts'
-
-/** The preferred one first. Releases before 0.4.0 have only the second. */
-export const pullProtocols = [protocolId('packed-pull'), protocolId('pull')]
 
 /** Updates have no repeats but runs of zeros, so the search for them gets the least effort. */
 const params = {

@@ -6,11 +6,13 @@
 import { toHex } from '../util/digest.ts'
 
 /**
- * The version of the wire format. Raise it when a frame, an announcement or a digest changes its meaning. It is part of
- * every protocol id and topic, so peers with different versions never misread each other's frames. If two peers have
- * different versions, the error message of the dialling peer names both versions.
+ * The version of the wire format, which all members of a swarm must share. Raise it when a message changes so that the
+ * previous release would misread it. It is part of every protocol id and topic, and of nothing that is signed or stored.
  */
-export const wireVersion = 2
+export const wireVersion = 3
+
+/** The version in signed and hashed data. Stored signatures and saved rounds contain it, so it must never change. */
+export const signedVersion = 2
 
 export type ProtocolName =
   | 'admission'
@@ -28,7 +30,6 @@ export type ProtocolName =
   | 'inventory'
   | 'metrics'
   | 'mirror'
-  | 'named-admission'
   | 'note'
   | 'packed-pull'
   | 'process'
@@ -42,13 +43,10 @@ export type ProtocolName =
   | 'statistics'
   | 'study'
 
-/** The libp2p protocol id, for example `/medoid/2/pull`. */
+/** The libp2p protocol id, for example `/medoid/3/pull`. */
 export function protocolId(name: ProtocolName, version = wireVersion): string {
   return `/medoid/${version}/${name}`
 }
-
-/** The protocols of admission, the preferred one first. Only the first carries names; earlier releases lack it. */
-export const admissionProtocols = [protocolId('named-admission'), protocolId('admission')]
 
 /** The wire version in a protocol id of medoid; undefined for other protocol ids. */
 export function wireVersionOf(id: string): number | undefined {
@@ -56,10 +54,13 @@ export function wireVersionOf(id: string): number | undefined {
   return match === null ? undefined : Number(match[1])
 }
 
-/**
- * The gossip topic for one roster: `medoid/2/unsigned/<64 hex digits>`. Version 0.1 of medoid rejects gossip that lacks
- * gossipsub's own signature. It has another topic, and so gets its announcements over direct streams.
- */
+/** Returns the wire version of a peer with these protocol ids. Undefined if it speaks this one, or none. */
+export function foreignWireVersion(ids: readonly string[]): number | undefined {
+  const versions = ids.flatMap((id) => wireVersionOf(id) ?? [])
+  return versions.includes(wireVersion) ? undefined : versions[0]
+}
+
+/** The gossip topic for one roster: `medoid/3/unsigned/<64 hex digits>`. */
 export function topicOf(rosterDigest: Uint8Array): string {
   return `medoid/${wireVersion}/unsigned/${toHex(rosterDigest)}`
 }
@@ -69,16 +70,16 @@ export function topicOf(rosterDigest: Uint8Array): string {
  * purposes is not valid for another.
  */
 export const prefixes = {
-  announcement: `medoid/announcement/${wireVersion}\n`,
+  announcement: `medoid/announcement/${signedVersion}\n`,
   caller: 'medoid/caller\0',
-  change: `medoid/${wireVersion}/change\0`,
+  change: `medoid/${signedVersion}/change\0`,
   /** The prefix `swarm` of wire version 1. It serves only to recognise stored documents. */
   firstSwarm: 'medoid/1/swarm\0',
-  name: `medoid/${wireVersion}/name\0`,
-  payload: `medoid/chunks/${wireVersion}\n`,
-  roster: `medoid/${wireVersion}/roster\0`,
-  study: `medoid/${wireVersion}/study\0`,
-  swarm: `medoid/${wireVersion}/swarm\0`,
+  name: `medoid/${signedVersion}/name\0`,
+  payload: `medoid/chunks/${signedVersion}\n`,
+  roster: `medoid/${signedVersion}/roster\0`,
+  study: `medoid/${signedVersion}/study\0`,
+  swarm: `medoid/${signedVersion}/swarm\0`,
 } as const
 
 /** The length of an Ed25519 signature in bytes. */

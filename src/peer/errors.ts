@@ -2,8 +2,9 @@
  * Errors about this peer's key, its network, and joining a swarm. For protocol violations by other members, see
  * messaging/fault.ts.
  */
+import { wireVersion } from '../gossip/wire.ts'
 import type { Verdict } from '../messaging/fault.ts'
-import { createErrorFactory, type Sentences } from '../util/coded-error.ts'
+import { type CodedError, createErrorFactory, type Sentences } from '../util/coded-error.ts'
 import { formatDuration } from '../util/format.ts'
 import { medoidCommand, quoteWord } from '../util/shell-command.ts'
 
@@ -40,8 +41,8 @@ export type PeerProblem =
   | {
       readonly code: 'PEER_WIRE_VERSION'
       readonly peer: string
-      readonly ours: string
-      readonly theirs: string
+      readonly ours: number
+      readonly theirs: number
     }
   | { readonly code: 'PEER_BAD_ANSWER'; readonly peer: string; readonly reason: string }
   | { readonly code: 'PEER_ADMISSION_LOST'; readonly peer: string; readonly reason: string }
@@ -133,7 +134,7 @@ export const peerSentences: Sentences<PeerProblem> = {
     `No peer can be reached at ${address}: ${reason}. Check the address, and that the other peer runs. If the run has ended without this peer, leave this peer running, and start the finished members again. medoid up keeps trying.`,
   /** The other peer uses another wire version. */
   PEER_WIRE_VERSION: ({ peer, ours, theirs }) =>
-    `${peer} uses ${theirs}, and this peer uses ${ours}. Run the same version of medoid on both.`,
+    `${peer} has ${theirs < ours ? 'an older' : 'a newer'} medoid: it speaks version ${theirs} of the wire protocol, and this peer version ${ours}. Install the same release at all members, and start them again. A stopped run then goes on.`,
   /** The other peer broke the admission protocol. */
   PEER_BAD_ANSWER: ({ peer, reason }) =>
     `${peer} broke the admission protocol: ${reason}. Join through another member.`,
@@ -289,4 +290,8 @@ function howToWaitLess(votes: number, limitMs: number | undefined): string {
   if (limitMs === undefined)
     return `To stop waiting, run at ${votes} members: ${medoidCommand('members', 'patience', '0s')}`
   return `A round leaves out a member that trains for more than ${formatDuration(limitMs)} (under LEARN, the round limit plus the time for transfers). Members can vote to change that, and ${votes} votes lower it: ${medoidCommand('members', 'round-limit', 'TIME')}`
+}
+
+export function wireVersionError(peer: string, theirs: number): CodedError {
+  return peerError({ code: 'PEER_WIRE_VERSION', peer, ours: wireVersion, theirs })
 }

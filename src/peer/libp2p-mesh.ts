@@ -12,7 +12,6 @@
 
 import { claimOf } from '../gossip/announcement.ts'
 import { chunkBytes } from '../gossip/chunks.ts'
-import { pullProtocols } from '../gossip/packing.ts'
 import type { AskRequest, PullRequest } from '../gossip/pull-frames.ts'
 import { unsignedClaim } from '../gossip/validate.ts'
 import { protocolId } from '../gossip/wire.ts'
@@ -151,7 +150,7 @@ export class Libp2pMesh implements Mesh {
         announcements.handle(announcement, { relay, via: 'direct' }) !== 'reject',
       blame: (fault) => this.blame(fault),
     })
-    await node.handle(pullProtocols, gater.membersOnly(pullServer.serve), {
+    await node.handle([protocolId('pull'), protocolId('packed-pull')], gater.membersOnly(pullServer.serve), {
       maxInboundStreams: maxPullStreams,
       maxOutboundStreams: maxPullStreams,
     })
@@ -332,10 +331,8 @@ export class Libp2pMesh implements Mesh {
     this.#parts.presence.close()
     this.#parts.fetcher.close()
     await this.#parts.datagrams?.close()
-    const protocols = (['direct', 'inventory', 'hello', 'mirror', 'early-pull'] as const).map((name) =>
-      protocolId(name),
-    )
-    await this.#options.host.node.unhandle([...pullProtocols, ...protocols])
+    const names = ['pull', 'packed-pull', 'early-pull', 'mirror', 'direct', 'inventory', 'hello'] as const
+    await this.#options.host.node.unhandle(names.map((name) => protocolId(name)))
   }
 
   /**

@@ -69,42 +69,34 @@ export const agreementSchema = z.strictObject({
   gradientBits: setting(
     `For LEARN: the bits of each value in a step's first exchange of gradients. The last planned step that trains has ${lastStepBits}. Gradients stay float32 with 32, without this setting, in a run of at most ${fewRounds} rounds, for a model of at most ${maxExactParameters} parameters, in a swarm of one, and under the profile proven or the policy reliable.`,
     describeAllowed('4, 8 or 32', z.literal([4, 8, 32])).optional(),
-    '0.11.0',
   ),
   equalModels: setting(
     "For LEARN with scripts: whether all members round their next model alike. Equal models need no download. Otherwise each keeps its script's last bits, as a swarm of one always does.",
     describeAllowed('true or false', z.boolean()).optional(),
-    '0.10.0',
   ),
   boundedTraffic: setting(
     'For LEARN with f > 0 and the policy synchronous: whether members limit the bytes that an attacker can cost them. They refuse a gradient with more bits than honest members send, download no model that cannot change the result, and leave out a proven equivocator for up to limits.window further rounds.',
     describeAllowed('true or false', z.boolean()).optional(),
-    '0.12.0',
   ),
   tableLeeway: setting(
     'For LEARN with one exchange of gradients: whether lookupTables relaxes the clamp.',
     describeAllowed('true or false', z.boolean()).optional(),
-    '0.10.0',
   ),
   measuringRound: setting(
     `For scripts with BatchNorm, under LEARN or local-steps: whether the last of at least ${minMeasuredRounds} rounds only measures the running statistics. Built-in and ONNX models always measure them.`,
     describeAllowed('true or false', z.boolean()).optional(),
-    '0.10.0',
   ),
   sparseColumns: setting(
     'For common statistics: whether the deviation of a column that is constant at most members, such as a rare flag, is estimated like that of the pooled samples. Otherwise it can be far too small. It needs edition 3. auto: true wherever members combine statistics.',
     describeAllowed('auto, true or false', z.union([z.literal('auto'), z.boolean()])).optional(),
-    '0.12.0',
   ),
   commitReveal: setting(
     'For local-steps: whether members commit to their updates before any is revealed. An attacker then cannot fit its update to the honest ones of the same round. A round takes one more round trip. It needs the policy synchronous and edition 2, and has no effect with f = 0. auto: true wherever that is possible.',
     describeAllowed('auto, true or false', z.union([z.literal('auto'), z.boolean()])).optional(),
-    '0.6.0',
   ),
   serverOptimiser: setting(
     "For local-steps: how every member turns the rule's result into the next model. none: it is applied as it is. nesterov:momentum=0.3,decay=0.3: Nesterov momentum, and a step that falls during the last 30% of the rounds. adam:rate=0.01,beta1=0.9,beta2=0.99,epsilon=0.001: FedAdam, under which one attacker can raise a round's traffic to three whole models for each exchange and member. auto: nesterov, but none with f = 0, in edition 1, under other protocols and for a Flower app.",
     textSetting('auto, none, nesterov or adam, such as nesterov:momentum=0.5', /^.{1,256}$/).optional(),
-    '0.6.0',
   ),
 })
 
@@ -145,22 +137,18 @@ export function synchronySchema({ maxMembers, late, deadlineMs }: SynchronyDefau
     waitForSlow: setting(
       'For deadlineMs: auto and f > 0: whether a working member may take up to 128 times as long as the others. Otherwise it gets about four times as long, and more if its script has more samples. roundLimitMs replaces both limits. Without commitments or timetable, a slow member must also keep its usual speed (docs/guides/outages.md).',
       describeAllowed('true or false', z.boolean()).optional(),
-      '0.6.0',
     ),
     timetable: setting(
       'For LEARN with f > 0 and the policy synchronous: whether rounds wait by the rules of the default protocol, also without roundLimitMs (docs/guides/outages.md). The others then wait for a restarted member while it loads, and a member that has missed the end of the run exits with an error.',
       describeAllowed('true or false', z.boolean()).optional(),
-      '0.12.0',
     ),
     roundLimitMs: setting(
       'For f > 0, with commitments or under LEARN with the policy synchronous: how long a member may train in one round, in milliseconds. Choose more than twice the time of the slowest site. Nobody waits for the limit if all members answer, but an attacker can use it up in every round. Without it, the limit follows the training time: see waitForSlow.',
       durationSetting(roundLimitRange.minMs, roundLimitRange.maxMs).optional(),
-      '0.7.0',
     ),
     minMbitPerSecond: setting(
       'For f > 0 and deadlineMs: auto, with commitments or under LEARN with timetable or roundLimitMs: the bandwidth of the slowest link, in Mbit/s. Members wait for vectors at most as long as the downloads take at this speed. Without it, they assume 1 Mbit/s.',
       numberSetting(0.001, 1_000_000).optional(),
-      '0.7.0',
     ),
   })
 }

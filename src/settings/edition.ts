@@ -11,7 +11,6 @@ export const newestEdition: Edition = 3
 export const editionSetting = setting(
   'Which checks and defaults apply. A later edition refuses or prevents mistakes that an earlier one only warns of. Members need medoid 0.5.0 for edition 2, and 0.6.0 for edition 3. docs/upgrading.md lists the differences. If this setting is absent, the edition is 1.',
   describeAllowed('1, 2 or 3', z.literal(editions)).optional(),
-  '0.5.0',
 )
 
 interface HasEdition {

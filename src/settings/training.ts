@@ -88,12 +88,10 @@ export const trainingSettings = stepSettings
     weightPrior: setting(
       'For sgd: more L2 regularisation for members with few samples. A member with N training samples adds this, divided by N, to weightDecay.',
       numberSetting(0, 1000).optional(),
-      '0.2.0',
     ),
     softMask: setting(
       'For balanced batches: the cross-entropy lowers the logits of the classes that a member lacks by this much. The member then resists an attacker that confuses its classes with those. 0 means no mask: the logits stay as they are. If this setting is absent, the cross-entropy leaves those classes out.',
       numberSetting(0, 100).optional(),
-      '0.6.0',
     ),
     optimiser: setting('How the aggregated gradient updates the model.', optimiser),
     train: setting(

@@ -324,8 +324,6 @@ const currentStatus = z.object({
     .object({
       voters: z.array(z.string()),
       needed: z.number(),
-      /** The members that have not shown that their medoid can end a run early. The run goes on while there are any. */
-      unable: z.array(z.string()),
       /** The setting `training.steps`. */
       planned: z.number(),
       /** The last step, once it is decided. `swarm.steps` then has this value too. */

@@ -60,7 +60,6 @@ export const termsSchema = z.strictObject({
   evaluations: setting(
     "Allows runs that only evaluate an earlier run's final model on each site's data.",
     describeAllowed('true or false', z.boolean()).optional(),
-    '0.6.0',
   ),
   vary: setting(
     'The settings that the founder may change, each with a list of values or a range.',

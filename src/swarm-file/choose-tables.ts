@@ -23,7 +23,7 @@ export function storedTables(swarm: TableSwarm, signed: unknown) {
 }
 
 /**
- * Returns the value of `lookupTables` that a founder signs. Without tables it is absent, so older members can join.
+ * Returns the value of `lookupTables` that a founder signs. Without tables it is absent.
  *
  * @param signed the settings of the run to which the founder returns. It keeps its tables
  * @throws SWARM_BAD_VALUE

@@ -32,7 +32,6 @@ export type SwarmProblem =
   | { readonly code: 'DAEMON_HARD_MASK' }
   | { readonly code: 'SWARM_MDA_ON_MODELS' }
   | { readonly code: 'DAEMON_EQUAL_WEIGHTS'; readonly protocol: string }
-  | { readonly code: 'SWARM_OLD_MEMBERS'; readonly release: string; readonly losses: string }
   | { readonly code: 'DAEMON_PLAIN_MDA'; readonly reason: string; readonly remedy: string }
   | {
       readonly code: 'DAEMON_FEW_ROUNDS'
@@ -96,16 +95,13 @@ export const swarmSentences: Sentences<SwarmProblem> = {
   /**
    * Warning: LEARN uses `mda` without `normalise`, which helps attackers.
    *
-   * A profile, a named edition or `--oldest-member` is the cause.
+   * A profile or a named edition is the cause.
    */
   DAEMON_PLAIN_MDA: ({ reason, remedy }) =>
     `The swarm uses mda without normalise, because ${reason}. On non-IID data, one attacker can then ruin the model. ${remedy}.`,
   /** Warning: LEARN aggregates models by MDA. `medoid check` prints it. */
   SWARM_MDA_ON_MODELS: () =>
     "The swarm aggregates models by MDA. An attacker whose gradient misses one member can then get a forged model accepted in that member's place, in every round, which can ruin the model. For a new run, set agreement.modelRule: trmean.",
-  /** Warning: `--oldest-member` turns off settings of the swarm file. */
-  SWARM_OLD_MEMBERS: ({ release, losses }) =>
-    `The swarm leaves out settings that members of medoid ${release} do not know. ${losses} Upgrade them, and start a new swarm without --oldest-member.`,
   /** Warning: In so short a run, the quantisation error matters. */
   DAEMON_FEW_ROUNDS: ({ rounds, bits, maxExactParameters }) =>
     `The run ends after round ${rounds}, and its updates are quantised (bits=${bits}), so a small change beside a large one can be lost. Train for more rounds${bits < 8 ? ', or set bits=8 in agreement.protocol' : ''}. In edition 2, a model of up to ${maxExactParameters} parameters is sent exactly.`,

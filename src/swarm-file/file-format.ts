@@ -1,4 +1,4 @@
-/** The key `format` of a swarm file. It is no setting and is not signed. A file without it is known by its comments. */
+/** The key `format` of a swarm file. It is no setting and is not signed. */
 import { valueAt } from '../util/settings-table.ts'
 import { swarmError } from './errors.ts'
 

@@ -17,7 +17,6 @@ import { resolvePlan } from '../settings/agreement.ts'
 import { findCommitmentProblem } from '../settings/defences.ts'
 import { withoutDefaultEdition } from '../settings/edition.ts'
 import { type ModelName, modelNames } from '../settings/training.ts'
-import type { CodedError } from '../util/coded-error.ts'
 import { firstProblem } from '../util/settings-table.ts'
 import { checkTables } from './choose-tables.ts'
 import { swarmError } from './errors.ts'
@@ -49,7 +48,7 @@ export interface ResolvedSwarm {
   readonly window: number
   /** The directory that the founder's own swarm file names in `task.data`. It is not signed, and no member receives it. */
   readonly dataset?: string
-  /** The key `format` of the swarm file, which `medoid init` writes since 0.4.0. It is not signed. */
+  /** The key `format` of the swarm file, which `medoid init` writes. It is not signed. */
   readonly fileFormat?: FileFormat
   /** Whether the swarm file has no setting at all. It is not signed. */
   readonly isFileEmpty?: boolean
@@ -59,12 +58,6 @@ export interface ResolvedSwarm {
   readonly written?: unknown
   /** Whether this member began the private run with a release that did not isolate records. It is not signed. */
   readonly keepsJointReading?: boolean
-  /** The earliest release whose members must be able to join. The founder then signs the settings as that release did. */
-  readonly oldestMember?: 'f7370257' | 'c2db4067' | undefined
-  /** The warning for a founder whose oldest member has cost the swarm a defence. It is not signed. */
-  readonly weakenedRule?: CodedError
-  /** Whether the founder's model file marks tensors as buffers or constants that the release f7370257 would train. */
-  readonly hasTensorRoles?: boolean
   /** Whether this member's script has been given the swarm's first model. It is not signed. */
   readonly hasFirstModel?: boolean
   /** Whether this member's state directory still holds the run that the swarm continues. It is not signed. */

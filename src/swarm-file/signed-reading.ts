@@ -19,14 +19,13 @@ export function withSignedReading(settings: SwarmSettings): SwarmSettings {
 
 /**
  * Returns `swarm` with the reading of the signed description, if it names none itself. So a founder
- * continues its run with the swarm file that it began with. The signed reading also replaces one that `oldestMember` chose.
+ * continues its run with the swarm file that it began with.
  *
  * @param signed the decoded description
  */
 export function withReadingOf(signed: unknown, swarm: ResolvedSwarm): ResolvedSwarm {
   const { settings } = swarm
-  const isNamed = settings.data.reading !== undefined && swarm.oldestMember !== 'f7370257'
-  if (isNamed || !usesDataSettings(settings)) return swarm
+  if (settings.data.reading !== undefined || !usesDataSettings(settings)) return swarm
   const reading = valueAt(signed, ['data', 'reading']) === undefined ? 1 : 2
   return { ...swarm, settings: { ...settings, data: { ...settings.data, reading } } }
 }

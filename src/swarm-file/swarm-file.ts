@@ -10,35 +10,23 @@ import { withoutTableKeyword } from '../settings/lookup-tables.ts'
 import { canonicalJson, type Json } from '../util/digest.ts'
 import { valueAt } from '../util/settings-table.ts'
 import { withoutDirectory } from './data-directory.ts'
-import {
-  type EarlierRelease,
-  forMembersOf,
-  forMembersOfFile,
-  withoutUpgradeNotice,
-} from './earlier-members.ts'
 import { swarmError } from './errors.ts'
 import { withoutFormat } from './file-format.ts'
 import { type ResolvedSwarm, resolveUncheckedSwarm } from './resolve-swarm.ts'
 import { scriptFileTitle } from './script-swarm-file.ts'
 import { withReadingOf, withSignedReading } from './signed-reading.ts'
+import { withoutUpgradeNotice } from './stored-description.ts'
 import { type SwarmSettings, settingRows } from './swarm-schema.ts'
 
 /** Changes the unchecked settings of a file, as `--set` does. */
 type Override = (written: object) => object
 
-/**
- * @param oldestMember see `ResolvedSwarm`. By default, it is the release that wrote the file
- * @throws SWARM_UNREADABLE, SWARM_NOT_YAML, and the errors of `resolveSwarm`
- */
-export async function readSwarmFile(
-  path: string,
-  oldestMember?: EarlierRelease,
-  override?: Override,
-): Promise<ResolvedSwarm> {
+/** @throws SWARM_UNREADABLE, SWARM_NOT_YAML, and the errors of `resolveSwarm` */
+export async function readSwarmFile(path: string, override?: Override): Promise<ResolvedSwarm> {
   const text = await readFile(path, 'utf8').catch((cause: Error) => {
     throw swarmError({ code: 'SWARM_UNREADABLE', path, reason: cause.message }, { cause })
   })
-  return withModelBeside(path, parseSwarmFile(text, oldestMember, override))
+  return withModelBeside(path, parseSwarmFile(text, override))
 }
 
 /**
@@ -58,11 +46,7 @@ function withModelBeside(path: string, swarm: ResolvedSwarm): ResolvedSwarm {
 }
 
 /** @throws SWARM_NOT_YAML, and the errors of `resolveSwarm` */
-export function parseSwarmFile(
-  text: string,
-  oldestMember?: EarlierRelease,
-  override?: Override,
-): ResolvedSwarm {
+export function parseSwarmFile(text: string, override?: Override): ResolvedSwarm {
   const value = parseSettingsYaml(text)
   if (valueAt(value, ['study']) !== undefined) {
     const allowed =
@@ -75,13 +59,12 @@ export function parseSwarmFile(
   const written = override && isMapping ? override(input) : input
   // The file of a study's run lists every default, which nobody has chosen.
   const isGenerated = valueAt(written, ['studyRun']) !== undefined
-  const swarm = {
+  return {
     ...resolveOwnSwarm(written),
     ...(format && { fileFormat: format }),
     ...(value === null && { isFileEmpty: true }),
     ...(isForScript && { isForScript, written: isGenerated ? undefined : written }),
   }
-  return oldestMember === undefined ? forMembersOfFile(text, swarm) : forMembersOf(oldestMember, swarm)
 }
 
 /** @throws SWARM_NOT_YAML */

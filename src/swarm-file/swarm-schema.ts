@@ -60,7 +60,6 @@ const membership = z
     waitForAbsentMs: setting(
       'For the policy listed: once n - f members are there, how long they wait for the others before they start without them, in milliseconds. The others may join later, and count towards f until then. If this setting is absent, a run starts only with all members.',
       wholeSetting(0, 7 * day).optional(),
-      '0.6.0',
     ),
     names: setting(
       'The name of each member, by its peer id. A member that is not named here may choose its name with up --name.',
@@ -68,7 +67,6 @@ const membership = z
         'a mapping from peer ids to names',
         z.record(peerIdSchema, describeAllowed(nameRule, nameSchema)),
       ).optional(),
-      '0.3.0',
     ),
     roles: setting(
       "Reserves roles of the protocol: each role with a list of peer ids, whose places are kept free for them. The founder and then the others, in the order in which they join, get the remaining servers' roles; the rest train.",
@@ -85,7 +83,6 @@ const membership = z
     evaluators: setting(
       'The members that only measure the model on their data, and never train. They count in n, and their places are kept free.',
       describeAllowed('a list of peer ids', z.array(peerId).max(maxMembers)).optional(),
-      '0.4.0',
     ),
     sizes: setting(
       'For the rule lenient: the number of samples of each member, by its peer id, in place of what members claim. A member that is not named counts as one of median size.',
@@ -93,7 +90,6 @@ const membership = z
         'a mapping from peer ids to whole numbers from 1',
         z.record(peerIdSchema, z.int().min(1)),
       ).optional(),
-      '0.3.0',
     ),
   })
   .prefault({})
@@ -139,7 +135,6 @@ const modelFile = z
     facts: setting(
       'The SHA-256 digest of the means, categories and vocabulary stored with the setting weights. Members use these instead of agreeing on new ones.',
       textSetting('64 hexadecimal digits', /^[0-9a-f]{64}$/).optional(),
-      '0.3.0',
     ),
   })
   .prefault({})
@@ -154,11 +149,10 @@ const scriptModel = z
       'The tensors that the script names in `exact=`. A script that names others is refused.',
       z
         .strictObject({
-          values: setting('How many values they have.', wholeSetting(0, 1_000_000_000), '0.7.0'),
-          names: setting('Their names.', textSetting('1 to 256 characters', /^.{1,256}$/s), '0.7.0'),
+          values: setting('How many values they have.', wholeSetting(0, 1_000_000_000)),
+          names: setting('Their names.', textSetting('1 to 256 characters', /^.{1,256}$/s)),
         })
         .optional(),
-      '0.7.0',
     ),
     frozen: setting(
       'The SHA-256 digest of its frozen weights, which are not sent.',
@@ -167,12 +161,10 @@ const scriptModel = z
     facts: setting(
       'The facts that the script has stated, such as its classes. A script with different facts is refused.',
       describeAllowed('a mapping from names to digests and sketches', sharedFactsSchema.clone()).optional(),
-      '0.4.0',
     ),
     statistics: setting(
       'If the script asks for common statistics: the SHA-256 digest of the names of its columns.',
       textSetting('64 hexadecimal digits', /^[0-9a-f]{64}$/).optional(),
-      '0.5.0',
     ),
   })
   .optional()
@@ -196,7 +188,6 @@ const studyRun = z
     scriptSteps: setting(
       'Only in an evaluation, whose training.steps is 0: the rounds for which a script builds its schedules.',
       wholeSetting(1, 100_000_000).optional(),
-      '0.6.0',
     ),
   })
   .optional()
@@ -214,16 +205,13 @@ const training = trainingSettings
     scriptMomentum: setting(
       'Replaces momentum for members that train with --trainer. Their scripts have optimisers of their own, so 0 is best unless a step is a single batch. If this setting is absent, momentum applies.',
       numberSetting(0, 0.9999).optional(),
-      '0.2.0',
     ),
   })
   .prefault({})
 
 // To add a setting, give it bounds and a description here, or in src/settings if scenarios have it too.
 // - It must be optional. Settings are part of the swarm's id, so a default would change that of every stored swarm.
-// - The third argument of `setting` names the release that adds it.
 // - If it has an effect only together with other settings, say so in settings/effects.ts.
-// - A new value of an existing setting, or a capability that other members must detect, needs a row in features.ts.
 export const swarmSchema = z.strictObject({
   edition: editionSetting,
   name: setting(
@@ -269,22 +257,16 @@ export const swarmSchema = z.strictObject({
   scriptModel: setting(
     "For members that train with --trainer: more about the script's model. The founder's medoid up sets it.",
     scriptModel,
-    '0.2.0',
   ),
-  continues: setting(
-    'The finished run that this one continues. Only medoid up --rounds sets it.',
-    continues,
-    '0.3.0',
-  ),
+  continues: setting('The finished run that this one continues. Only medoid up --rounds sets it.', continues),
   config: configSetting,
-  studyRun: setting('The place of this run in a study. Only medoid study up sets it.', studyRun, '0.5.0'),
+  studyRun: setting('The place of this run in a study. Only medoid study up sets it.', studyRun),
   training: setting('The training.', training),
-  privacy: setting(aboutPrivacy, privacySettings.optional(), '0.2.0'),
+  privacy: setting(aboutPrivacy, privacySettings.optional()),
   agreement: setting('How members agree on gradients and models.', agreementSchema.prefault({})),
   lookupTables: setting(
     "The embedding tables. The clamp is relaxed for them, so that the swarm learns rows that few members use. auto: the embeddings of the founder's model. A list of names adds to them. If there are any, the founder's medoid up signs their positions in the model, and members need medoid 0.4.0. If this setting is absent, there are none.",
     lookupTablesSchema.optional(),
-    '0.4.0',
   ),
   synchrony: setting(
     'How long members wait for each other.',

@@ -7,61 +7,16 @@ import * as z from 'zod'
 /** Maps the schema of a setting to a description of its allowed values, such as `a whole number from 1 to 256`. */
 const allowedTexts = z.registry<{ readonly allowed: string }>()
 
-/** The releases whose members can meet in one swarm. The last one may still be in the making. */
-// A comment above a release says what its members lack in a mixed swarm. Earlier releases lack the same.
-export const releases = [
-  '0.1.0',
-  // Signs no record, so rounds before an upgrade are shown as unknown. Its script must build the founder's initial
-  // model itself, as must all scripts in a swarm that it founded, or that is founded for 0.1.0. It cannot join a swarm
-  // that sets `weights` for scripts, or takes classes, categories and means from `weights`. It neither gets nor grants
-  // extra time for a large data set. It cannot end a run early, so if the settings admit it, an early end waits until
-  // the voting member has seen that every member runs a later release.
-  '0.2.0',
-  // Compares PEFT's `original_module`, but not the quantisation scales of bitsandbytes, as does any swarm whose file
-  // lacks the key `format`. It cannot join a swarm with embedding tables, so `lookupTables: auto` has no effect in one
-  // that admits it. Nor can it join one with signed facts, which a founder signs from `--oldest-member 0.4.0` on. It
-  // receives updates without compression, at most 1 MiB at a time, and reconnects if a ping takes 24 seconds. It
-  // vouches for models up to 10 % from its own, and its statements list no earlier runs.
-  '0.3.0',
-  // Neither sends nor receives the final model when a member has missed the end. Only this release includes an
-  // evaluator's model when it aggregates models.
-  '0.4.0',
-  // Has no state transfer. After a restart, its first update covers all training so far, and has a large quantisation
-  // error. The rule withstands f such updates. With more, the round after a common restart has no guarantee and may
-  // score worse, and members train on from their local models. It may leave out a restarted member of a later release
-  // for up to 8 rounds. Its catching up costs quadratic traffic, and on a return it downloads the positions of all
-  // members. It neither sends nor loads the initial model of a program's own learner.
-  '0.5.0',
-  // Its server momentum does not spare constrained tensors, and it moves its model in rounds without training. Until
-  // the closing agreement, models may then differ, and a return may be inexact. A returning member must download its
-  // position, and cannot resume a broken download from it. Its `toleratedAttackers` in the record counts only
-  // disconnected members.
-  '0.6.0',
-  // Saves no round, and limits the copies of its model that it sends to a site that restarts often. With f > 0, it
-  // guards constrained tensors and counts outages differently, so models may differ until the closing agreement.
-  '0.7.0',
-  // Does not wait for a restarted site whose script still loads. Under LEARN, it ignores the round limit, and skips up
-  // to eight rounds at a restart.
-  '0.8.0',
-  '0.9.0',
-  // Under LEARN, it downloads equal models if they are small, or if it is a little slower than the others.
-  '0.10.0',
-  '0.11.0',
-  '0.12.0',
-  '0.13.0',
-] as const
-export type Release = (typeof releases)[number]
-
 /** The meaning of every setting and section, in one or two sentences. */
-const meanings = z.registry<Pick<SettingRow, 'about' | 'since'>>()
+const meanings = z.registry<Pick<SettingRow, 'about'>>()
 
 export function describeAllowed<S extends z.ZodType>(allowed: string, schema: S): S {
   allowedTexts.add(schema, { allowed })
   return schema
 }
 
-export function setting<S extends z.ZodType>(about: string, schema: S, since?: Release): S {
-  meanings.add(schema, { about, ...(since && { since }) })
+export function setting<S extends z.ZodType>(about: string, schema: S): S {
+  meanings.add(schema, { about })
   return schema
 }
 
@@ -81,8 +36,6 @@ export interface SettingRow {
   /** The names of the sections and of the setting, joined by dots, such as `synchrony.deadlineMs`. */
   readonly path: string
   readonly about: string
-  /** The release that added this optional setting of swarms. Members of earlier ones cannot join if it is set. */
-  readonly since?: Release
   /** The allowed values, in words. Absent for a section. */
   readonly allowed?: string
   /** The default value. Absent for a section. */

@@ -52,12 +52,9 @@ EARLIER = {
 
 
 @pytest.mark.parametrize("make", EARLIER)
-def test_a_swarm_keeps_its_digest_and_a_founder_can_admit_earlier_members(digest, monkeypatch, make):
+def test_a_swarm_keeps_its_digest(digest, monkeypatch, make):
     current = digest(make())
     monkeypatch.setenv("MEDOID_FROZEN", f"{'0' * 64} {EARLIER[make]}")
     assert digest(make()) == EARLIER[make] != current
     monkeypatch.setenv("MEDOID_FROZEN", current)
-    monkeypatch.setenv("MEDOID_OLDEST_MEMBER", "0.3.0")
     assert digest(make()) == current
-    monkeypatch.delenv("MEDOID_FROZEN")
-    assert digest(make()) == EARLIER[make]

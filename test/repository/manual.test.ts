@@ -1,11 +1,12 @@
 /** The manual is short, and describes today's product. */
+
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { editions } from '../../src/util/behaviours.ts'
-import { releases } from '../../src/util/settings-table.ts'
 import { pages, root } from '../harness/markdown.ts'
+import { releases, versionOf } from '../releases/releases.ts'
 
 const guides = [
   'attacks',
@@ -62,7 +63,7 @@ test('no page reports figures of earlier code', () => {
 const historyPages = ['docs/upgrading.md', 'docs/reference/SETTINGS.md']
 
 /** The meaning of these options depends on a release or an edition. */
-const rowOfHistoryOption = /^\| `--(?:oldest-member|await-vote|min-count)\b/
+const rowOfHistoryOption = /^\| `--(?:await-vote|min-count)\b/
 
 const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as { version: string }
 
@@ -72,7 +73,7 @@ function namesHistory(line: string): boolean {
   const versions: string[] = line.match(/(?<![\w./])\d+\.\d+\.\d+(?!\.?\d)/g) ?? []
   const selected = Array.from(line.matchAll(/\bedition(?:: |=)(\d+)/g), ([, edition]) => Number(edition))
   return (
-    releases.some((release) => release !== version && versions.includes(release)) ||
+    releases.map(versionOf).some((release) => release !== version && versions.includes(release)) ||
     selected.some((edition) => edition !== editions.at(-1)) ||
     /\beditions? \d|\bthe preview\]?(?![-\w])/i.test(line.replace(/\]\([^)]*\)/g, ']'))
   )

@@ -5,7 +5,6 @@ import type { SwarmOrigin } from '../../daemon/membership/find-swarm.ts'
 import type { DaemonOptions } from '../../daemon/start/options.ts'
 import { parseInvitation } from '../../peer/network/invitation.ts'
 import { type BestMetric, parseBestMetric } from '../../state/best-round.ts'
-import type { EarlierRelease } from '../../swarm-file/earlier-members.ts'
 import { readSwarmFile } from '../../swarm-file/swarm-file.ts'
 import type { CodedError } from '../../util/coded-error.ts'
 import { commandError } from './errors.ts'
@@ -13,7 +12,6 @@ import { commandError } from './errors.ts'
 export interface OriginFlags {
   /** A swarm file. */
   readonly swarm?: string
-  readonly oldestMember?: EarlierRelease
   /** An invitation, or multiaddrs of members. */
   readonly join?: string
   readonly swarmId?: string
@@ -29,29 +27,14 @@ export type PrivacyFlags = Pick<DaemonOptions, 'epsilon' | 'budget' | 'ledger' |
  *
  * @throws COMMAND_CONFLICT, COMMAND_BAD_OPTION, PEER_BAD_ADDRESS; SWARM_* if the file is invalid
  */
-export async function readOrigin({
-  swarm,
-  oldestMember,
-  join,
-  swarmId,
-  mdns,
-}: OriginFlags): Promise<SwarmOrigin> {
-  if (oldestMember !== undefined && swarm === undefined) {
-    const allowed = 'given only by the founder, with --swarm'
-    throw commandError({
-      code: 'COMMAND_BAD_OPTION',
-      option: '--oldest-member',
-      value: oldestMember,
-      allowed,
-    })
-  }
+export async function readOrigin({ swarm, join, swarmId, mdns }: OriginFlags): Promise<SwarmOrigin> {
   if (swarm !== undefined && join !== undefined)
     throw commandError({ code: 'COMMAND_CONFLICT', options: '--swarm and --join' })
   if (swarmId !== undefined && !/^[0-9a-f]{64}$/.test(swarmId)) {
     const allowed = '64 hexadecimal digits, as medoid init prints them'
     throw commandError({ code: 'COMMAND_BAD_OPTION', option: '--swarm-id', value: swarmId, allowed })
   }
-  if (swarm !== undefined) return { kind: 'found', swarm: await readSwarmFile(swarm, oldestMember) }
+  if (swarm !== undefined) return { kind: 'found', swarm: await readSwarmFile(swarm) }
   if (join === undefined)
     return mdns && swarmId !== undefined ? { kind: 'join', address: '', swarmId } : { kind: 'resume' }
   const invitation = { ...(swarmId !== undefined && { swarmId }), ...parseInvitation(join) }

@@ -17,9 +17,9 @@ import {
   type StoredMembership,
 } from '../../state/state-directory.ts'
 import { storedTables } from '../../swarm-file/choose-tables.ts'
-import { withoutUpgradeNotice } from '../../swarm-file/earlier-members.ts'
 import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
 import { withReadingOf } from '../../swarm-file/signed-reading.ts'
+import { withoutUpgradeNotice } from '../../swarm-file/stored-description.ts'
 import { decodeSwarmDescription, formatSwarmDescription } from '../../swarm-file/swarm-file.ts'
 import type { SwarmSettings } from '../../swarm-file/swarm-schema.ts'
 import type { CodedError } from '../../util/coded-error.ts'

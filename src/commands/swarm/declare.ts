@@ -1,6 +1,6 @@
 /** The arguments, options and help texts of the commands that run a swarm. An action loads its code only when it runs. */
 
-import { Argument, type Command, InvalidArgumentError, Option } from 'commander'
+import { Argument, type Command, Option } from 'commander'
 import { exampleTrainer } from '../../model/trainer/script-language.ts'
 import { logFormats, logLevels } from '../../util/log.ts'
 import { founderDirectory, learnRules, modelChoices, studyDirectory } from '../shared/choices.ts'
@@ -54,35 +54,6 @@ const trainingOptions = () => ({
     'start even if no proof covers the swarm under f attackers',
   ).default(false),
 })
-
-/** Offers the releases by their versions. The first three are also accepted by their commits. */
-function oldestMemberOption(): Option {
-  const versions = [
-    '0.1.0',
-    '0.2.0',
-    '0.3.0',
-    '0.4.0',
-    '0.5.0',
-    '0.6.0',
-    '0.7.0',
-    '0.8.0',
-    '0.9.0',
-    '0.10.0',
-    '0.11.0',
-    '0.12.0',
-    '0.13.0',
-  ]
-  const commits = ['f7370257', 'c2db4067', 'bcc3c1fb']
-  return new Option(
-    '--oldest-member <release>',
-    'with --swarm: let members of this release join (default: the release that wrote the file)',
-  )
-    .choices(versions)
-    .argParser((release) => {
-      if (versions.includes(release) || commits.includes(release)) return release
-      throw new InvalidArgumentError(`Allowed choices are ${versions.join(', ')}.`)
-    })
-}
 
 export const withDevices = async <Flags extends DeviceFlags>(flags: Flags) =>
   (await import('../shared/devices.ts')).applyDeviceFlags(flags)
@@ -388,7 +359,6 @@ export function declareUp(program: Command, { signal, setGraceMs, outliveOutput 
       '--name <name>',
       "this member's name in the swarm (default: the one in the swarm file, or of the last start)",
     )
-    .addOption(oldestMemberOption())
     .helpOption(true)
     .addHelpText(
       'after',

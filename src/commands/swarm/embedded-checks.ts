@@ -19,11 +19,9 @@ const badOption = (option: string, value: unknown, allowed: string): CodedError 
 /** Returns the warnings about `options`. It creates no file. @throws COMMAND_BAD_OPTION, COMMAND_CONFLICT */
 export async function checkEmbeddedOptions(options: EmbeddedPeerOptions): Promise<CodedError[]> {
   checkScriptOptions(options)
-  const { origin } = options
 
   return [
     await missingScriptWarning(options),
-    origin.kind === 'found' ? origin.swarm.weakenedRule : undefined,
     await stateDirectoryWarning(options),
     ...networkWarnings(options),
     ...valueWarnings(options),

@@ -16,7 +16,6 @@ import {
 import { type StatedFacts, sharedFactsSchema } from '../../model/trainer/stated-facts.ts'
 import { readRunState } from '../../state/run-state.ts'
 import { chooseTables } from '../../swarm-file/choose-tables.ts'
-import { oldestAdmitted } from '../../swarm-file/features.ts'
 import { isFold } from '../../swarm-file/fold.ts'
 import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
 import type { SwarmSettings } from '../../swarm-file/swarm-schema.ts'
@@ -57,7 +56,7 @@ export async function foundingModel(
   const { weights, privacy, membership } = swarm.settings
   const { dimension, layout, expectsFedAvg } = learner
   const stated = Object.fromEntries(Object.entries(learner.facts ?? {}).filter(([, one]) => !one.advisory))
-  const maySign = privacy === undefined && oldestAdmitted(swarm) === '0.4.0' && Object.keys(stated).length > 0
+  const maySign = privacy === undefined && Object.keys(stated).length > 0
   const facts = stored ? stored.scriptModel?.facts : maySign && sharedFactsSchema.parse(stated)
   const statistics = learner.ownStatistics && digestOfColumns(learner.ownStatistics)
   const script = learner.script && {
@@ -89,7 +88,7 @@ export async function foundingModel(
   // A model that all members build alike cannot depend on one member's records.
   const mayLeak =
     privacy !== undefined || isFold(swarm.settings) || membership.evaluators?.some((peer) => peer === founder)
-  return mayLeak || swarm.oldestMember === 'f7370257' ? own : { ...own, modelFile: modelFileOf(learner) }
+  return mayLeak ? own : { ...own, modelFile: modelFileOf(learner) }
 }
 
 /**

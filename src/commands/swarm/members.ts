@@ -4,7 +4,6 @@ import { join } from 'node:path'
 import { shortStanding } from '../../agreement/standing-text.ts'
 import { daemonError } from '../../daemon/errors.ts'
 import { withNames } from '../../daemon/membership/member-names.ts'
-import { cannotEndWith } from '../../daemon/run/open-ending.ts'
 import {
   askChange,
   askEnd,
@@ -151,10 +150,9 @@ function formatPatience(status: DaemonStatus, ms: number | null): string[] {
 
 function formatEnding({ ending }: DaemonStatus): string[] {
   if (ending === undefined) return []
-  const { voters, needed, unable, step } = ending
+  const { voters, needed, step } = ending
   if (step !== undefined) return [`decided: the run ends with round ${step}`]
   const count = `${voters.length} of ${needed} members want to end the run`
-  if (unable.length > 0) return [count, cannotEndWith(unable).message]
   const next = `run at ${needed - voters.length} more: ${medoidCommand('members', 'end')}`
   return [`${count}; ${voters.length < needed ? next : 'it ends after the current round'}`]
 }

@@ -91,7 +91,7 @@ async function prepare(flags: RehearseFlags, context: RehearsalContext): Promise
     throw commandError({ code: 'COMMAND_BAD_OPTION', option: '--threads', value: '0', allowed: 'at least 1' })
   const ownRule = ruleFile === undefined ? undefined : await readOwnRule(ruleFile)
   const override = (written: object) => applyAssignments(flags.set ?? [], written)
-  const swarm = withOwnRule(await readSwarmFile(flags.swarm, undefined, override), ownRule)
+  const swarm = withOwnRule(await readSwarmFile(flags.swarm, override), ownRule)
   requireScript(swarm, flags.trainer)
   checkDatasets(swarm, flags)
   const { n, f } = swarm.settings

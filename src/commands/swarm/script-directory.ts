@@ -3,7 +3,6 @@ import { scriptFacts, withTemporaryScript } from '../../daemon/learner/script-fa
 import { EarlyAnnouncement } from '../../daemon/run/announce-early.ts'
 import { turnTf32Off } from '../../model/engines/tf32.ts'
 import { startTrainer, type Trainer } from '../../model/trainer/trainer.ts'
-import { oldestAdmitted } from '../../swarm-file/features.ts'
 import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
 import type { SwarmSettings } from '../../swarm-file/swarm-schema.ts'
 import { Cleanup } from '../../util/cleanup.ts'
@@ -88,11 +87,7 @@ async function findRunOfScript(
       'the trainer starts once to show its model, and which stored run it belongs to; --data skips this',
     )
 
-    const facts = scriptFacts(
-      { settings: given.settings, oldestMember: oldestAdmitted(given), runs },
-      { member: 1, name, dataset },
-      'probe',
-    )
+    const facts = scriptFacts({ settings: given.settings, runs }, { member: 1, name, dataset }, 'probe')
     const probe = await withTemporaryScript(
       facts,
       (run) => startTrainer({ command, timeoutMs, log, signal, isPlain, run }),

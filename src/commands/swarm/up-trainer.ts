@@ -21,7 +21,6 @@ import { storedSwarms } from '../../state/local-tensors.ts'
 import { readRunState } from '../../state/run-state.ts'
 import { readMembership, type StoredMembership, writingDirectory } from '../../state/state-directory.ts'
 import { storedTables } from '../../swarm-file/choose-tables.ts'
-import { oldestAdmitted } from '../../swarm-file/features.ts'
 import { idleSettingWarnings } from '../../swarm-file/idle-settings.ts'
 import { type ResolvedSwarm, resolveSwarm } from '../../swarm-file/resolve-swarm.ts'
 import { formatSwarmDescription, parseSwarmDescription } from '../../swarm-file/swarm-file.ts'
@@ -98,7 +97,6 @@ async function returnAsFounder(given: ResolvedSwarm, options: TrainerFlags): Pro
 
 async function found(given: ResolvedSwarm, options: TrainerFlags) {
   const { settings } = given
-  const oldestMember = oldestAdmitted(given)
   // Without --script, `medoid init` itself writes settings for a built-in model.
   const level = given.isForScript || given.fileFormat === undefined ? 'warn' : 'info'
   for (const warning of idleSettingWarnings(given)) options.log[level](...logLineOf(warning))
@@ -108,16 +106,13 @@ async function found(given: ResolvedSwarm, options: TrainerFlags) {
   const startAs = (isPlain: boolean) =>
     start(options, {
       settings,
-      oldestMember,
       membership: stored && membership,
       isPlain,
       environment,
       member: 1,
       runs: stored && [stored],
     })
-  let learner = await startAs(
-    stored ? isPlainSwarm(stored) : isPlainSwarm(settings) || oldestMember === '0.1.0',
-  )
+  let learner = await startAs(isPlainSwarm(stored ?? settings))
   // A swarm file without `scriptModel` may count tied weights and constant buffers.
   const hasOtherSize = typeof settings.model === 'number' && settings.model !== learner.dimension
   if (hasOtherSize && learner.script !== undefined && settings.scriptModel === undefined) {
@@ -232,19 +227,16 @@ export function ownFilesAmong(paths: string[], name: string, folderUse?: FolderU
  */
 export function withModelOf(
   { dimension, firstModel: found, script, lookupTables, modelFile, expectsFedAvg }: FoundingModel,
-  { settings, oldestMember, fileFormat }: ResolvedSwarm,
+  { settings, fileFormat }: ResolvedSwarm,
 ): ResolvedSwarm {
   const model = typeof settings.model === 'number' ? settings.model : dimension
   const firstModel = settings.firstModel === 'any' ? found : settings.firstModel
   const scriptModel = script && { ...script, buffers: Math.min(script.buffers, model) }
   const chosen = expectsFedAvg ? replaceAutoOptimiser(settings.agreement, 'none') : settings.agreement
   const agreement = { ...chosen, protocol: scriptProtocol(settings) }
-  // A script reads its data itself, and f7370257 knows no reading.
-  const data = oldestMember === 'f7370257' ? { ...settings.data, reading: undefined } : settings.data
   const file = { weights: basename(settings.weights), modelFile: modelFile ?? settings.modelFile }
   return {
-    ...resolveSwarm({ ...settings, ...file, data, model, firstModel, scriptModel, lookupTables, agreement }),
-    oldestMember,
+    ...resolveSwarm({ ...settings, ...file, model, firstModel, scriptModel, lookupTables, agreement }),
     ...(fileFormat && { fileFormat }),
   }
 }

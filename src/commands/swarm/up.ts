@@ -167,8 +167,6 @@ export async function up(words: UpFlags, context: UpContext): Promise<DaemonRepo
     rememberWithdrawal(typed, state, log)
     const flags = await completeFlags(typed, state, origin, log)
     checkSwarmId(typed, state, origin, log)
-    if (origin.kind === 'found' && origin.swarm.weakenedRule)
-      log.warn(...logLineOf(origin.swarm.weakenedRule))
     const options = await readDaemonOptions(flags)
     const { trainer: command, dataset, name } = flags
     if (command !== undefined)

@@ -19,7 +19,6 @@ import type { ModelTask } from '../../model/built-in/define-model.ts'
 import { withRamps } from '../../model/built-in/table-text.ts'
 import { graphError } from '../../model/graph/errors.ts'
 import type { Graph } from '../../model/graph/graph.ts'
-import { parametersOf, separateMerged } from '../../model/graph/parameters.ts'
 import { restoreModule } from '../../model/graph/restore-module.ts'
 import type { ExternalLearner } from '../../model/learner.ts'
 import type { BackendChoice } from '../../model/learner-options.ts'
@@ -111,8 +110,7 @@ export async function makeFirstModel(
     const ownFacts = declared ?? combineSummaries([summary], 0)
     const signedFile = stored && valueAt(decodeSwarmDescription(stored), ['modelFile'])
     const isFree =
-      declared === undefined &&
-      (stored === undefined ? swarm.oldestMember === undefined : valueAt(signedFile, ['facts']) !== undefined)
+      declared === undefined && (stored === undefined || valueAt(signedFile, ['facts']) !== undefined)
     const inherited = await formatOfWeights(settings, {
       samples: completed,
       facts: ownFacts,
@@ -142,9 +140,9 @@ export async function makeFirstModel(
     const withClasses = inherited && predictsClass(samples) ? { ...facts, terms } : facts
     const task = isModelFile(model) ? undefined : taskOf(samples, (await own.open(withClasses)).train)
     const signed = stored && valueAt(signedFile, ['sha256'])
-    const { path, file, hasTensorRoles } = await writeFirstModel(
+    const { path, file } = await writeFirstModel(
       { ...settings, model, data: samples },
-      { task, signed, onWarning, isAsExported: stored === undefined && swarm.oldestMember === 'f7370257' },
+      { task, signed, onWarning },
       // The model of another swarm must not replace that of the stored run. `findSwarm` refuses that swarm.
       (digest) => (stored === undefined || digest === signed ? firstModelPath(directory) : trialPath),
     )
@@ -168,7 +166,7 @@ export async function makeFirstModel(
       (stored === undefined || modelFile.facts === valueAt(signedFile, ['facts']))
     )
       await writeWithChecksumFile(dataFactsPath(directory), factsFile, { mode: 0o600 })
-    const founding = resolveSwarm({
+    return resolveSwarm({
       ...settings,
       model: basename(model),
       weights: basename(settings.weights),
@@ -176,7 +174,6 @@ export async function makeFirstModel(
       modelFile: { ...modelFile, ...file, parameters: learner.dimension },
       lookupTables: chooseTables(swarm, learner.summary, stored && decodeSwarmDescription(stored)),
     })
-    return { ...founding, oldestMember: swarm.oldestMember, hasTensorRoles }
   } finally {
     await removeWithChecksumFile(trialPath)
     await own.close()
@@ -187,7 +184,6 @@ interface WriteOptions {
   readonly task: ModelTask | undefined
   /** See `firstGraphParts`. */
   readonly signed: unknown
-  readonly isAsExported: boolean
   readonly onWarning: MakeFirstModelOptions['onWarning']
 }
 
@@ -197,12 +193,12 @@ interface WriteOptions {
  */
 async function writeFirstModel(
   { model, weights, seed, data, training }: SwarmSettings,
-  { task, signed, isAsExported, onWarning }: WriteOptions,
+  { task, signed, onWarning }: WriteOptions,
   pathFor: (digest: string) => string,
 ) {
   const graph = await openModel(`${model}`, { seed, asExported: true, ...(task && { task }) })
   if (data.kind === 'images') requirePictureSize(graph, data)
-  const parts = await firstGraphParts(graph, weights, signed, isAsExported)
+  const parts = await firstGraphParts(graph, weights, signed)
   if (graph.record) for (const warning of warningsOfFile(restoreModule(graph), training)) onWarning?.(warning)
   const bytes = parts.reduce((sum, { length }) => sum + length, 0)
   if (bytes > maxModelBytes)
@@ -215,15 +211,7 @@ async function writeFirstModel(
   const file = { sha256: toHex(sha256(...parts)), bytes }
   const path = pathFor(file.sha256)
   await writeWithChecksumFile(path, parts)
-  return { path, file, hasTensorRoles: !isAsExported && isTrainedOtherwise(graph) }
-}
-
-/** Whether the release f7370257, which ignores the roles of tensors, would train other tensors of the first model. */
-function isTrainedOtherwise(exported: Graph): boolean {
-  const { roles, ...restored } = restoreModule(exported)
-  if (roles === undefined) return false
-  const namesOf = (graph: Graph) => parametersOf(separateMerged(graph)).map(({ name }) => name)
-  return namesOf({ ...restored, roles }).join() !== namesOf(restored).join()
+  return { path, file }
 }
 
 /**

@@ -16,8 +16,6 @@ import { sharesVariable } from '../membership/member-number.ts'
 export interface ScriptSwarm {
   readonly settings: SwarmSettings
   readonly membership?: StoredMembership | undefined
-  /** Only a founder sets this. */
-  readonly oldestMember?: string | undefined
   /** The stored runs that the script may belong to. @default the run of `settings` */
   readonly runs?: readonly SwarmSettings[] | undefined
 }
@@ -25,7 +23,7 @@ export interface ScriptSwarm {
 type ScriptFacts = Omit<ScriptRunFacts, 'state'>
 
 export function scriptFacts(
-  { settings, membership, oldestMember, runs = [settings] }: ScriptSwarm,
+  { settings, membership, runs = [settings] }: ScriptSwarm,
   { member, name, dataset }: Pick<ScriptFacts, 'member' | 'name' | 'dataset'>,
   phase: ScriptPhase,
 ): ScriptFacts {
@@ -44,7 +42,6 @@ export function scriptFacts(
     continuesAfter: settings.continues?.step,
     local: parseProtocol(scriptProtocol(settings)).localSteps ?? 1,
     frozen: runs.flatMap(({ scriptModel }) => scriptModel?.frozen ?? []),
-    oldestMember: oldestMember === '0.4.0' ? undefined : oldestMember,
     dataset: dataset && resolve(dataset),
   }
 }

@@ -19,14 +19,10 @@ import {
 import { canReturn } from '../../protocols/recovery-method.ts'
 import { stateError } from '../../state/errors.ts'
 import { readMembership, type StoredMembership } from '../../state/state-directory.ts'
-import {
-  needsUpgradeNotice,
-  withoutUpgradeNotice,
-  withUpgradeNotice,
-} from '../../swarm-file/earlier-members.ts'
 import { swarmError } from '../../swarm-file/errors.ts'
 import { requireAdmitted } from '../../swarm-file/resize-swarm.ts'
 import { checkFounder, type ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
+import { withoutUpgradeNotice } from '../../swarm-file/stored-description.ts'
 import { formatSwarmDescription, parseSwarmDescription } from '../../swarm-file/swarm-file.ts'
 import { CodedError, isCodedError } from '../../util/coded-error.ts'
 import { type Log, logLineOf } from '../../util/log.ts'
@@ -230,12 +226,11 @@ function checkOwnId(address: string, { peer }: Identity, log: Log): void {
   log.warn(...logLineOf(error))
 }
 
-/** Returns the text that a founder signs. A stored run keeps its text, with or without the notice to upgrade. */
+/** Returns the text that a founder signs. A stored run keeps its text. */
 function describeForMembers(swarm: ResolvedSwarm, membership: StoredMembership | undefined): string {
   const description = formatSwarmDescription(swarm.settings)
   const stored = membership?.document.description
-  if (stored !== undefined && withoutUpgradeNotice(stored) === description) return stored
-  return needsUpgradeNotice(swarm) ? withUpgradeNotice(description) : description
+  return stored !== undefined && withoutUpgradeNotice(stored) === description ? stored : description
 }
 
 /**

@@ -22,7 +22,6 @@ import {
   writeMembership,
 } from '../../state/state-directory.ts'
 import { allowsAbsence } from '../../swarm-file/absent-members.ts'
-import { MemberFeatures } from '../../swarm-file/features.ts'
 import { canChangeRoster, historyOf, requireAdmitted } from '../../swarm-file/resize-swarm.ts'
 import type { CodedError } from '../../util/coded-error.ts'
 import { logLineOf } from '../../util/log.ts'
@@ -62,7 +61,6 @@ export interface GatheredSwarm {
   /** The same for the other members that are not connected. */
   readonly unreached: () => AddressBook
   readonly names: MemberNames
-  readonly features: MemberFeatures
   /** The admission server. It keeps answering late joiners and returning members. */
   readonly server: AdmissionServer
 }
@@ -123,8 +121,7 @@ export async function gatherMembers(options: GatherMembersOptions): Promise<Gath
   if (isJoining) show('the other members are', members)
   server.settle({ ...membership, names: names.signed })
   await (swarm.membership === undefined ? server.announce() : server.open())
-  const features = new MemberFeatures(identity.peer, swarm.settings)
-  return { membership, server, history, requests, addresses, unreached, names, features }
+  return { membership, server, history, requests, addresses, unreached, names }
 }
 
 /**

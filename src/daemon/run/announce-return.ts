@@ -15,7 +15,6 @@ import { type Sharing, shareWithMembers } from '../../peer/services/share-with-m
 import { hasTimetable } from '../../settings/defences.ts'
 import { readAllChanges, readRunState } from '../../state/run-state.ts'
 import { readEndVote, type StoredMembership } from '../../state/state-directory.ts'
-import { ownFeatures } from '../../swarm-file/features.ts'
 import { canChangeRoster, historyOf } from '../../swarm-file/resize-swarm.ts'
 import { Cleanup } from '../../util/cleanup.ts'
 import { isCodedError } from '../../util/coded-error.ts'
@@ -90,7 +89,6 @@ async function loadingNote(data: string, { settings }: KnownSwarm, run: string):
     missedYou: 0,
     ...(await readVotes(data, settings, run)),
     wantsEnd: await readEndVote(data, run),
-    features: ownFeatures,
   }
 }
 

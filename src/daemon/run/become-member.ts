@@ -20,6 +20,7 @@ import type { KnownSwarm } from '../membership/find-swarm.ts'
 import { type GatheredSwarm, gatherMembers } from '../membership/gather-members.ts'
 import { RosterService } from '../membership/roster-service.ts'
 import { ScriptPartitions } from '../membership/script-partitions.ts'
+import { watchWireVersions } from '../membership/wire-versions.ts'
 import { warnBeforeAdmission } from '../start/check-settings.ts'
 import { admissionFault, type PeerContext } from '../start/open-peer.ts'
 import { openPrivacy } from '../start/open-privacy.ts'
@@ -140,6 +141,7 @@ async function admitMembers(
   const { options, data, identity, log, faults, cleanup, signal } = peer
   const { origin } = options
 
+  const host = await peer.openHost()
   const gathered = await gatherMembers({
     swarm,
     data,
@@ -148,13 +150,14 @@ async function admitMembers(
     signal,
     name: options.name,
     names: peer.names,
-    host: await peer.openHost(),
+    host,
     ...(origin.kind === 'join' ? { address: origin.address } : {}),
     onPresent: (present, absent) => tracker.setGathered(present, absent),
     onProblem: (problem) => faults.add(admissionFault(problem)),
     onLostRoster: ownFirstModel && (() => ownFirstModel.forget()),
   })
   cleanup.add(() => gathered.server.close())
+  watchWireVersions(peer, host, gathered.history)
 
   const { members } = gathered.history.current
   tracker.setMembers(members)

@@ -9,7 +9,6 @@ import { readEndVote, writeEndVote } from '../../state/state-directory.ts'
 import type { DaemonStatus } from '../../status/status.ts'
 import { isLeftOut } from '../../swarm-file/fold.ts'
 import { canChangeRoster } from '../../swarm-file/resize-swarm.ts'
-import { logLineOf } from '../../util/log.ts'
 import { daemonError } from '../errors.ts'
 import type { KnownSwarm } from '../membership/find-swarm.ts'
 import type { GatheredSwarm } from '../membership/gather-members.ts'
@@ -40,10 +39,10 @@ export interface Ending {
 }
 
 export async function openEnding(
-  { data, identity, log }: PeerContext,
+  { data, identity }: PeerContext,
   swarm: KnownSwarm,
   rosters: RosterService,
-  { membership, features }: GatheredSwarm,
+  { membership }: GatheredSwarm,
 ): Promise<Ending> {
   const { run } = membership.signed.roster
   const { steps } = swarm.settings.training
@@ -57,8 +56,6 @@ export async function openEnding(
     (evaluators?.has(peer) && members().every((one) => evaluators.has(one) || wishes.get(one)))
   const isWanted = () => wants(identity.peer) === true
   const voters = () => members().filter(wants)
-  const unable = () => members().filter((peer) => !features.has(peer, 'end'))
-  let isWarned = false
   let signed: Step | undefined
   const sign = (step: Step | undefined) => {
     signed = step
@@ -86,15 +83,9 @@ export async function openEnding(
       const { end, majority } = rosters.current
       if (end !== undefined || step >= steps) return
       const isAgreed = voters().length >= majority
-      const silent = unable()
-      if (silent.length === 0) {
-        if (isWanted()) sign(step)
-        if (isAgreed) await systemClock.sleep(signaturesMs, { signal })
-        signal.throwIfAborted()
-      } else if (isWanted() && !isWarned) {
-        isWarned = true
-        log.warn(...logLineOf(cannotEndWith(silent)))
-      }
+      if (isWanted()) sign(step)
+      if (isAgreed) await systemClock.sleep(signaturesMs, { signal })
+      signal.throwIfAborted()
     },
     duringPause(completed) {
       const { end, majority } = rosters.current
@@ -105,12 +96,7 @@ export async function openEnding(
     status() {
       const { end: step, majority: needed } = rosters.current
       if (step === undefined && voters().length === 0) return undefined
-      return { voters: voters(), needed, unable: step === undefined ? unable() : [], planned: steps, step }
+      return { voters: voters(), needed, planned: steps, step }
     },
   }
-}
-
-export function cannotEndWith(unable: readonly PeerId[]) {
-  const reason = `${unable.join(', ')} may have medoid 0.2.0 or earlier, and would wait for ever. The run goes on until such members have returned with a later medoid, or are removed`
-  return daemonError({ code: 'DAEMON_CANNOT_END', reason })
 }

@@ -1,4 +1,4 @@
-/** Exchanges notes with the other members. A note carries this member's claims on its work, its name, its features and its vote for an early end. */
+/** Exchanges notes with the other members. A note carries this member's claims on its work, its name and its vote for an early end. */
 import type { PeerId } from '../../messaging/mesh.ts'
 import { timeoutSignal } from '../../peer/base/own-time.ts'
 import { stretchFactor } from '../../peer/base/stretch-factor.ts'
@@ -9,7 +9,6 @@ import { shareWithMembers } from '../../peer/services/share-with-members.ts'
 import { canReturn } from '../../protocols/recovery-method.ts'
 import { hasLearnTimetable, hasTimetable } from '../../settings/defences.ts'
 import { isEvaluationRun } from '../../swarm-file/evaluation-run.ts'
-import { ownFeatures } from '../../swarm-file/features.ts'
 import { pausesInOutage } from '../../swarm-file/pausing.ts'
 import { hasBehaviour } from '../../util/behaviours.ts'
 import { reasonOf } from '../../util/coded-error.ts'
@@ -45,7 +44,7 @@ export async function openNotes(
   { ending, partitions, finished = new Set() }: NoteSubjects,
 ): Promise<Notes> {
   const { identity, options, cleanup, log } = peer
-  const { names, features } = gathered
+  const { names } = gathered
   const stalled = new Set<PeerId>()
   const endsIfLeft = hasLearnTimetable(swarm.settings)
   const notes = shareWithMembers(await peer.openHost(), noteProtocol, {
@@ -56,10 +55,8 @@ export async function openNotes(
       ...(tracker.isStalled && { isStalled: true }),
       ...(endsIfLeft && tracker.isDone && { hasFinished: true }),
       partition: partitions?.chosen,
-      features: ownFeatures,
     }),
     onValue(member, note) {
-      features.hear(member, note.features)
       waiting.hear(member, note)
       partitions?.hear(member, note.partition)
       if (note.name !== undefined) names.hear(note.name)

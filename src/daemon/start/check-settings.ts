@@ -14,7 +14,6 @@ import { type BestMetric, parseBestMetric } from '../../state/best-round.ts'
 import { stateError } from '../../state/errors.ts'
 import { idleWaitWarning } from '../../swarm-file/absent-members.ts'
 import { hardMaskWarning } from '../../swarm-file/class-mask.ts'
-import { describeEarlierMembers } from '../../swarm-file/earlier-members.ts'
 import { isEvaluationRun } from '../../swarm-file/evaluation-run.ts'
 import { fewRoundsWarning } from '../../swarm-file/few-rounds.ts'
 import { equalWeightsWarning, idleAttackWarnings, idleModelWarnings } from '../../swarm-file/idle-settings.ts'
@@ -133,13 +132,6 @@ export function checkBeforeStart(swarm: KnownSwarm, peer: PeerId, options: Check
 
 /** Says who can join, and whether the swarm waits for absent members. */
 export function warnBeforeAdmission({ options, log }: PeerContext, swarm: KnownSwarm): void {
-  const { settings, membership, document } = swarm
-
-  const isFounding = options.origin.kind === 'found' && membership === undefined && settings.n > 1
-  const ofReleases = isFounding && describeEarlierMembers(swarm, document.description)
-  // Only a swarm that names no edition may be meant for earlier releases. A joiner that is too old says so itself.
-  if (ofReleases) log[settings.edition === undefined ? 'info' : 'debug'](ofReleases)
-
   if (options.listen === undefined && admitsOnlyLocalPeers(swarm, options)) log.info(onlyLocalPeers)
   logWarnings(log, [idleWaitWarning(swarm)])
 }

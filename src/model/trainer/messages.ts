@@ -189,8 +189,6 @@ export interface ScriptRunFacts {
   readonly seed?: number | undefined
   /** Whether the swarm lists this member under `membership.evaluators`. */
   readonly evaluatesOnly?: boolean | undefined
-  /** The oldest release that a founder wants to admit. */
-  readonly oldestMember: string | undefined
   /** The absolute path of the state directory. */
   readonly state: string
   /** The absolute path of `--dataset`. */

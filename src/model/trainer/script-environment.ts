@@ -47,7 +47,6 @@ export function scriptEnvironment(
     // For members that divide one data set: the number of the member that holds each partition, or 0 for a free one.
     // It is set only once the members may have changed.
     MEDOID_SHARES: run?.shares,
-    MEDOID_OLDEST_MEMBER: run?.oldestMember ?? process.env.MEDOID_OLDEST_MEMBER,
     MEDOID_EDITION: run?.edition?.toString(),
     MEDOID_SEED: run?.seed?.toString(),
     MEDOID_CONFIG: run?.config && asciiJson(run.config),

@@ -17,20 +17,18 @@ import { graphParts } from '../graph/write.ts'
  * @param exported the model as its file has it, without `restoreModule`
  * @param weights the path of a safetensors file, or `none`
  * @param signed the digest of the first model, if the swarm has already begun
- * @param isAsExported whether a new swarm keeps those tensors too, for members of an earlier release
  * @throws the errors of `withWeights`
  */
 export async function firstGraphParts(
   exported: Graph,
   weights: string,
   signed?: unknown,
-  isAsExported = false,
 ): Promise<Uint8Array[]> {
   if (signed !== undefined && exported.notes?.has('accuracy')) {
-    const earlier = await encodeFittingGraph(exported, weights, signed, isAsExported)
+    const earlier = await encodeFittingGraph(exported, weights, signed)
     if (toHex(sha256(...earlier)) === signed) return earlier
   }
-  return encodeFittingGraph(withoutAccuracy(exported), weights, signed, isAsExported)
+  return encodeFittingGraph(withoutAccuracy(exported), weights, signed)
 }
 
 function withoutAccuracy(graph: Graph): Graph {
@@ -42,15 +40,9 @@ function withoutAccuracy(graph: Graph): Graph {
 }
 
 /** Encodes the graph with or without `restoreModule`, as `firstGraphParts` describes. */
-async function encodeFittingGraph(
-  exported: Graph,
-  weights: string,
-  signed: unknown,
-  isAsExported: boolean,
-): Promise<Uint8Array[]> {
+async function encodeFittingGraph(exported: Graph, weights: string, signed: unknown): Promise<Uint8Array[]> {
   const encode = async (model: Graph) =>
     graphParts(weights === 'none' ? model : await withWeights(model, weights))
-  if (isAsExported) return encode(exported)
   const unrestored = () => encode(exported).catch(() => undefined)
   const kept = signed === undefined ? undefined : await unrestored()
   if (kept !== undefined && toHex(sha256(...kept)) === signed) return kept

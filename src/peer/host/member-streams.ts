@@ -9,7 +9,6 @@
 import type { Connection, PeerId as Libp2pPeerId, Stream } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { maxAnnouncementBytes } from '../../gossip/announcement.ts'
-import { pullProtocols } from '../../gossip/packing.ts'
 import { type ProtocolName, protocolId } from '../../gossip/wire.ts'
 import type { Fault, Member, Milliseconds, PeerId } from '../../messaging/mesh.ts'
 import { IdleTimer, timeoutSignal } from '../base/own-time.ts'
@@ -38,11 +37,11 @@ export class MemberStreams {
   /** Opens a stream to `peer`. Undefined if `peer` is not connected or does not answer within `timeoutMs`. */
   async open(peer: PeerId, protocol: ProtocolName, timeoutMs: Milliseconds): Promise<Stream | undefined> {
     const connection = this.connection(peer)
-    const ids = protocol === 'packed-pull' ? pullProtocols : [protocolId(protocol)]
+    const id = protocolId(protocol)
     try {
       if (connection && (protocol.endsWith('pull') || protocol === 'mirror'))
-        return await openForRequest(connection, ids, timeoutMs)
-      return await connection?.newStream(ids, { signal: timeoutSignal(timeoutMs) })
+        return await openForRequest(connection, id, timeoutMs)
+      return await connection?.newStream(id, { signal: timeoutSignal(timeoutMs) })
     } catch {
       // The connection broke, or the peer has not opened its mesh yet. Callers try again later.
       return undefined

@@ -1,6 +1,6 @@
 /**
  * Opens streams without the round trip of multistream-select. Once a peer has agreed to a protocol on a connection,
- * the request can follow the proposal at once. The bytes on the wire stay the same, so earlier releases understand them.
+ * the request can follow the proposal at once. The bytes on the wire stay the same.
  */
 import type { Connection, Stream } from '@libp2p/interface'
 import { encode } from 'it-length-prefixed'
@@ -8,25 +8,20 @@ import type { Milliseconds } from '../../messaging/mesh.ts'
 import { muxerOf, skipFirstBytes } from '../base/internals.ts'
 import { timeoutSignal } from '../base/own-time.ts'
 
-/** For each list of protocols, the one that the other side has chosen. */
-const agreedProtocols = new WeakMap<Connection, Map<string, string>>()
+/** The protocols to which the other side has agreed. */
+const agreedProtocols = new WeakMap<Connection, Set<string>>()
 
-/**
- * Like `connection.newStream`. A refusal may abort the stream only later, so the caller must wait for an answer.
- *
- * @param protocols the preferred one first
- */
+/** Like `connection.newStream`. A refusal may abort the stream only later, so the caller must wait for an answer. */
 export async function openForRequest(
   connection: Connection,
-  protocols: string[],
+  protocol: string,
   timeoutMs: Milliseconds,
 ): Promise<Stream> {
-  const agreed = agreedProtocols.get(connection) ?? new Map<string, string>()
+  const agreed = agreedProtocols.get(connection) ?? new Set<string>()
   agreedProtocols.set(connection, agreed)
-  const protocol = agreed.get(protocols.join())
-  if (protocol === undefined) {
-    const stream = await connection.newStream(protocols, { signal: timeoutSignal(timeoutMs) })
-    agreed.set(protocols.join(), stream.protocol)
+  if (!agreed.has(protocol)) {
+    const stream = await connection.newStream(protocol, { signal: timeoutSignal(timeoutMs) })
+    agreed.add(protocol)
     return stream
   }
   const stream = await muxerOf(connection).createStream()

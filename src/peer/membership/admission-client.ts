@@ -8,12 +8,12 @@ import { randomUUID } from 'node:crypto'
 import type { Connection, IdentifyResult, Libp2p, Stream } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
-import { admissionProtocols, protocolId, wireVersionOf } from '../../gossip/wire.ts'
+import { foreignWireVersion, protocolId, wireVersionOf } from '../../gossip/wire.ts'
 import type { Milliseconds, PeerId } from '../../messaging/mesh.ts'
 import { type CodedError, isCodedError, printable, reasonOf } from '../../util/coded-error.ts'
 import { abortable } from '../../util/signal.ts'
 import { systemClock } from '../base/system.ts'
-import { peerError } from '../errors.ts'
+import { peerError, wireVersionError } from '../errors.ts'
 import type { Identity } from '../identity.ts'
 import {
   candidatePauseMs,
@@ -335,10 +335,7 @@ async function* request(
   const stream = await openStream(host, connection, signal)
   const answers = receiveJson(stream, answerSchema, maxAdmissionAnswerBytes)
   try {
-    sendJson(
-      stream,
-      name && stream.protocol === protocolId('named-admission') ? { ...frame, ...{ name } } : frame,
-    )
+    sendJson(stream, name ? { ...frame, ...{ name } } : frame)
     for (;;) {
       const { value, done } = await abortable(answers.next(), signal)
       if (done) break
@@ -406,21 +403,24 @@ function whyUnreachable(cause: unknown): string {
 }
 
 async function openStream(host: Libp2p, connection: Connection, signal: AbortSignal): Promise<Stream> {
-  const ours = protocolId('admission')
   const peer = connection.remotePeer.toString()
   try {
-    return await connection.newStream(admissionProtocols, { signal })
+    return await connection.newStream(protocolId('admission'), { signal })
   } catch (cause) {
     signal.throwIfAborted()
     if (cause instanceof Error && cause.name === 'UnsupportedProtocolError') {
-      const protocols = await medoidProtocolsOf(host, connection)
-      const theirs = printable(protocols.filter((id) => wireVersionOf(id) !== wireVersionOf(ours)).join(', '))
-      if (theirs !== '') throw peerError({ code: 'PEER_WIRE_VERSION', peer, ours, theirs }, { cause })
+      await requireSameWireVersion(host, connection)
       const reason = 'it does not answer joiners now, because it is starting, stopping, or not medoid'
       throw peerError({ code: 'PEER_ADMISSION_LOST', peer, reason }, { cause })
     }
     throw peerError({ code: 'PEER_ADMISSION_LOST', peer, reason: printable(reasonOf(cause)) }, { cause })
   }
+}
+
+/** Call this if the remote peer has refused a protocol. @throws PEER_WIRE_VERSION */
+export async function requireSameWireVersion(host: Libp2p, connection: Connection): Promise<void> {
+  const theirs = foreignWireVersion(await medoidProtocolsOf(host, connection))
+  if (theirs !== undefined) throw wireVersionError(connection.remotePeer.toString(), theirs)
 }
 
 /**

@@ -14,7 +14,7 @@
  *                   or  {"is":"candidate","needed":5}          the joiner first needs the votes of 5 members
  *                   or  {"is":"refused","code":"PEER_SWARM_FULL"}
  *
- * Under the protocol id `named-admission`, the request may have a "name", and the members' names precede the roster:
+ * The request may have a "name", and the members' names precede the roster:
  *
  *     peer   -> joiner  {"is":"name","signed":{"peer":"12D3...","name":"Geneva","signature":"..."}}
  */

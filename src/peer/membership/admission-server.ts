@@ -27,7 +27,7 @@
  */
 
 import type { Connection, Libp2p, Stream } from '@libp2p/interface'
-import { admissionProtocols, protocolId } from '../../gossip/wire.ts'
+import { protocolId } from '../../gossip/wire.ts'
 import type { Milliseconds, PeerId } from '../../messaging/mesh.ts'
 import { type CodedError, printable } from '../../util/coded-error.ts'
 import { closeWithin, endReading, tryOn } from '../base/stream-io.ts'
@@ -141,7 +141,7 @@ export class AdmissionServer {
   /** Starts to answer requests. */
   async open(): Promise<void> {
     const serve = (stream: Stream, connection: Connection) => this.#serve(stream, connection)
-    await this.#options.host.handle(admissionProtocols, serve, { maxInboundStreams: 4 })
+    await this.#options.host.handle(protocolId('admission'), serve, { maxInboundStreams: 4 })
     this.#heartbeat = setInterval(() => this.#reportPresence(), heartbeatMs).unref()
     if (this.#isFounder() && !this.#isSealed && this.#isFull()) await this.#seal()
     else if (this.#isFounder()) this.#sealSoonIfEnough()
@@ -151,7 +151,7 @@ export class AdmissionServer {
   async close(): Promise<void> {
     clearInterval(this.#heartbeat)
     clearTimeout(this.#sealing)
-    await this.#options.host.unhandle(admissionProtocols)
+    await this.#options.host.unhandle(protocolId('admission'))
   }
 
   /**
@@ -430,8 +430,7 @@ async function sendLast(
   names: readonly SignedName[] = [],
 ): Promise<void> {
   try {
-    if (answer.is === 'roster' && stream.protocol === protocolId('named-admission'))
-      for (const signed of names) sendJson(stream, { is: 'name', signed })
+    if (answer.is === 'roster') for (const signed of names) sendJson(stream, { is: 'name', signed })
     sendJson(stream, answer)
     await closeWithin(stream, admissionRequestTimeoutMs, admissionCloseTimeoutMs)
   } catch (error) {

@@ -12,7 +12,7 @@ import type {
   StreamHandler,
 } from '@libp2p/interface'
 import { CODE_P2P_CIRCUIT, CODE_TCP } from '@multiformats/multiaddr'
-import { admissionProtocols } from '../../gossip/wire.ts'
+import { protocolId } from '../../gossip/wire.ts'
 import type { Milliseconds, PeerId } from '../../messaging/mesh.ts'
 import { GreetingCheck } from '../base/frame-check.ts'
 import { inspectFirstBytes } from '../base/internals.ts'
@@ -147,7 +147,7 @@ export class Gater implements ConnectionGater {
       // This peer closes its side of the stream after the last answer. From then on, the stranger counts as no longer
       // asking, even if the stranger keeps its own side open.
       const isAsking = connection.streams.some(
-        ({ protocol, writeStatus }) => admissionProtocols.includes(protocol) && writeStatus === 'writable',
+        ({ protocol, writeStatus }) => protocol === protocolId('admission') && writeStatus === 'writable',
       )
       if (isAsking && !this.isMember(peer)) return
       forget()

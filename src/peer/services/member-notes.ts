@@ -2,8 +2,7 @@
  * Notes: members tell each other how their work goes, so that they wait for a large site and count its steps truly. A
  * note is sent when it has changed, or when its sender needs a fresh one in return. The answer is the receiver's note.
  *
- * A note needs no signature, because connections are authenticated and nobody forwards it. Members of earlier releases
- * send none.
+ * A note needs no signature, because connections are authenticated and nobody forwards it.
  *
  *     {"size":17834,"isWorking":true,"voteMs":null,"untrained":[[7,"slow"]],"yours":[],"missedYou":0}
  */
@@ -48,8 +47,6 @@ export const noteSchema = z.object({
   name: signedNameSchema.optional(),
   /** `medoid.partition` of the sender's script, if its operator has set `MEDOID_MEMBER`. */
   partition: z.int().min(1).optional(),
-  /** What the sender can do. A later release may list names that this one does not know. */
-  features: z.array(z.string()).optional(),
 })
 
 export type Note = z.infer<typeof noteSchema>

@@ -13,7 +13,7 @@ import { sendFrame } from '../base/stream-io.ts'
 import { createHost, type Host } from '../host/host.ts'
 import { type Identity, newIdentity } from '../identity.ts'
 import { maxAdmissionAnswerBytes } from '../limits/membership.ts'
-import { fetchDocument } from '../membership/admission-client.ts'
+import { fetchDocument, requireSameWireVersion } from '../membership/admission-client.ts'
 import { answerOf, call, requestHandler } from '../membership/json-call.ts'
 import type { SwarmDocument } from '../membership/swarm-document.ts'
 import { dialFirst, withTimeout } from '../network/dial-first.ts'
@@ -81,7 +81,9 @@ export async function openFounderChannel(
       const connection =
         host.node.getConnections().find(isFresh) ??
         (await dialFirst(host.node, targets, { timeoutMs: dialTimeoutMs, signal }))
-      const answer = answerOf(await abortable(call(connection, protocol, text), signal))
+      const result = await abortable(call(connection, protocol, text), signal)
+      if (result.kind === 'unsupported') await requireSameWireVersion(host.node, connection)
+      const answer = answerOf(result)
       const bytes = (carried.get(connection) ?? 0) + text.length + (answer?.length ?? 0)
       carried.set(connection, bytes)
       if (bytes > maxConnectionBytes) connection.abort(new Error('no longer needed'))

@@ -98,7 +98,7 @@ function finalStatus(
       published: summaries.get(peer)?.measurement ?? own?.members.find((one) => one.peer === peer)?.published,
     })),
     roster: { digest: toHex(digest), needed: majority, changes, proposals: [], shares: {}, equivocators: [] },
-    ending: end === undefined ? undefined : { voters: [], unable: [], needed: majority, planned, step: end },
+    ending: end === undefined ? undefined : { voters: [], needed: majority, planned, step: end },
     model: spread === undefined ? undefined : { before: spread, rounds: 1, exchanges: [], unproven: 0 },
     attendance: attendanceOf(statements.values(), f),
     record: {

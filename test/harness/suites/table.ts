@@ -278,7 +278,6 @@ export const table: readonly Row[] = [
   }),
 
   row('manual', 'heart', 'node "$@" FOLDER', { 'test/scenarios/package/heart-study.ts': 240 }),
-  row('manual', 'mixed', 'node "$@" CLONE', { 'test/scenarios/e2e/releases/mixed-members.ts': 240 }),
   row('manual', 'five-sites', 'test/scenarios/tensorflow/run "$@"', {
     'test/scenarios/tensorflow/five-sites.ts': 120,
   }),

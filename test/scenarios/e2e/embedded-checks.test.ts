@@ -5,10 +5,8 @@ import { existsSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { init } from '../../../src/commands/swarm/init.ts'
 import { type DaemonOptions, type DaemonWarning, readSwarmFile, runDaemon } from '../../../src/index.ts'
 import { writeOptions } from '../../../src/state/stored-options.ts'
-import { readSwarmFile as readForRelease } from '../../../src/swarm-file/swarm-file.ts'
 import { initScriptFile, temporaryDirectory } from './daemons.ts'
 
 const listen = ['/ip4/127.0.0.1/tcp/0']
@@ -69,16 +67,6 @@ test('a limit that medoid up remembers, and the program leaves out, gets a warni
 
   assert.match(await warningsOf(options), /^COMMAND_OPTIONS_NOT_RECALLED: .*: minCount\./)
   assert.equal(await warningsOf({ ...options, minCount: 50 }), '')
-})
-
-test('a rule that is weakened for members of an earlier release gets a warning', async () => {
-  const directory = await temporaryDirectory()
-  const [file, data] = [join(directory, 'swarm.yaml'), join(directory, 'state')]
-  await init({ file, data, script: true, learn: 'mda', set: [] }, () => {})
-  const swarm = await readForRelease(file, '0.9.0')
-
-  const warnings = await warningsOf({ data, origin: { kind: 'found', swarm }, trainer: 'true' })
-  assert.equal(warnings, swarm.weakenedRule?.message)
 })
 
 /** It crashes in its first training. After its loop, it saves over the swarm's model. */

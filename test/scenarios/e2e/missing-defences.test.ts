@@ -5,7 +5,6 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { check } from '../../../src/commands/swarm/check.ts'
 import { type InitFlags, init } from '../../../src/commands/swarm/init.ts'
-import type { UpFlags } from '../../../src/commands/swarm/up.ts'
 import { simulateSwarm } from '../../../src/lab.ts'
 import { quoteWord } from '../../../src/util/shell-command.ts'
 import { dryUp } from '../../unit/commands/swarm/dry-up.ts'
@@ -38,7 +37,7 @@ function remediesIn(lines: readonly string[]): string[][] {
   return warnings.map((line) => /init --script .* or set (.*)\./.exec(line)?.[1]?.split(' and ') ?? [])
 }
 
-const founders: [string, Partial<InitFlags>, Model, expected: string[], Partial<UpFlags>?][] = [
+const founders: [string, Partial<InitFlags>, Model, expected: string[]][] = [
   ["the README's file", readme, 'norm', [round]],
   ['a file without the clamp', unclamped, 'norm', [rule, round]],
   ['a file without the clamp, and no BatchNorm', unclamped, 'plain', [rule]],
@@ -48,14 +47,12 @@ const founders: [string, Partial<InitFlags>, Model, expected: string[], Partial<
   ['a file for scripts under LEARN', { script: true, learn: 'mda' }, 'norm', []],
   ['a declined round', { set: ['agreement.measuringRound=false'] }, 'norm', []],
   ['f = 0', { learn: 'mda', set: ['f=0'] }, 'norm', []],
-  ['members of 0.10.0', unclamped, 'norm', [rule, round], { oldestMember: '0.10.0' }],
-  ['members that lack the round', { script: true }, 'norm', [], { oldestMember: '0.9.0' }],
 ]
-for (const [name, flags, model, expected, upFlags] of founders)
+for (const [name, flags, model, expected] of founders)
   test(`a founder is told what is missing, once: ${name}`, async () => {
     const { file, data, trainer } = await prepare(flags, model)
 
-    const { warnings } = await dryUp({ swarm: file, data, trainer, ...upFlags })
+    const { warnings } = await dryUp({ swarm: file, data, trainer })
 
     assert.deepEqual(remediesIn(warnings.split('\n')), expected.length === 0 ? [] : [expected])
   })

@@ -108,38 +108,33 @@ test(
   },
 )
 
-test(
-  'in a swarm that earlier releases can read, another fact is a warning at both members; cards have findings',
-  withPython,
-  async () => {
-    const { file, medoid, init, up } = await sites()
-    await init('--script', ...setFlags(['training.steps=8']))
-    const founder = up('Aachen', '--swarm', 's.yaml', '--oldest-member', '0.3.0', ...trainer('ny 0.1 99'))
-    const words = [...(await founder.invitation()).slice(0, 4), ...trainer('yn 0.9 0')]
-    const unlisted = up('Bonn', ...words, '--evaluate-only')
-    await unlisted.ended()
-    assert.match(unlisted.errors, /DAEMON_CANNOT_EVALUATE/)
-    assert.match(await up('Bonn', ...words).succeeds(), /^warning .*Aachen.* in the fact "classes"/m)
-    assert.match(await founder.succeeds(), /^warning .*Bonn.* in the fact "classes"/m)
-    for (const name of ['Aachen', 'Bonn']) {
-      await medoid('verify', `${name}/record.json`, '--card', `${name}.md`).succeeds()
-      const card = await readFile(file(`${name}.md`), 'utf8')
-      assert.match(card, /- Aachen: .* does worse .*\n- Bonn: labels not checked/)
-      assert.match(card, /\| Aachen \| 8 \| not private \|\n\| Bonn \| 0 \|/, 'Bonn never trained')
-      assert.match(card, /script of Bonn returned the parameters unchanged/)
-    }
-    assert.match(founder.output, /^labels +not checked: .* no class labels/m)
+test('cards have findings, also those of earlier rounds', withPython, async () => {
+  const { file, medoid, init, up } = await sites()
+  await init('--script', ...setFlags(['training.steps=8']))
+  const founder = up('Aachen', '--swarm', 's.yaml', ...trainer('ny 0.1 99'))
+  const words = [...(await founder.invitation()).slice(0, 4), ...trainer('ny 0.9 0')]
+  const unlisted = up('Bonn', ...words, '--evaluate-only')
+  await unlisted.ended()
+  assert.match(unlisted.errors, /DAEMON_CANNOT_EVALUATE/)
+  await Promise.all([up('Bonn', ...words).succeeds(), founder.succeeds()])
+  for (const name of ['Aachen', 'Bonn']) {
+    await medoid('verify', `${name}/record.json`, '--card', `${name}.md`).succeeds()
+    const card = await readFile(file(`${name}.md`), 'utf8')
+    assert.match(card, /- Aachen: .* does worse .*\n- Bonn: labels not checked/)
+    assert.match(card, /\| Aachen \| 8 \| not private \|\n\| Bonn \| 0 \|/, 'Bonn never trained')
+    assert.match(card, /script of Bonn returned the parameters unchanged/)
+  }
+  assert.match(founder.output, /^labels +not checked: .* no class labels/m)
 
-    const fixed = up('Aachen', '--rounds', '11', ...trainer('ny 0.9 99'))
-    const address = (await fixed.invitation()).slice(0, 2)
-    await Promise.all([
-      fixed.succeeds(),
-      up('Bonn', '--rounds', '11', ...address, ...trainer('ny 0.9 30')).succeeds(),
-    ])
-    await medoid('verify', 'Bonn/record.json', '--card', 'later.md').succeeds()
-    assert.match(await readFile(file('later.md'), 'utf8'), /- Aachen: in earlier rounds, .* does worse/)
-  },
-)
+  const fixed = up('Aachen', '--rounds', '11', ...trainer('ny 0.9 99'))
+  const address = (await fixed.invitation()).slice(0, 2)
+  await Promise.all([
+    fixed.succeeds(),
+    up('Bonn', '--rounds', '11', ...address, ...trainer('ny 0.9 30')).succeeds(),
+  ])
+  await medoid('verify', 'Bonn/record.json', '--card', 'later.md').succeeds()
+  assert.match(await readFile(file('later.md'), 'utf8'), /- Aachen: in earlier rounds, .* does worse/)
+})
 
 test('an evaluator measures a built-in model on all its rows, which shape not even the encoding', async () => {
   const { file, evaluator, init, up } = await sites()

@@ -33,18 +33,3 @@ test('a new swarm with the same file does not train the buffer', async (t) => {
   await rm(join(folder, 'swarm.json'))
   assert.equal((await found(folder, t.signal)).modelFile.parameters, 8)
 })
-
-test('a new swarm trains the buffer only for members of 0.1.0, and otherwise knows that they cannot follow', async (t) => {
-  const folder = await copyOfRun(t)
-  const { document } = JSON.parse(await readFile(join(folder, 'swarm.json'), 'utf8'))
-  await rm(join(folder, 'swarm.json'))
-  const options = {
-    data: folder,
-    dataset: join(folder, 'data.npz'),
-    backend: 'cpu',
-    signal: t.signal,
-  } as const
-  const earlier = await makeFirstModel(await readSwarmFile(join(folder, 'swarm.yaml'), 'f7370257'), options)
-  assert.equal(formatSwarmDescription(earlier.settings), document.description)
-  assert.ok((await makeFirstModel(await readSwarmFile(join(folder, 'swarm.yaml')), options)).hasTensorRoles)
-})

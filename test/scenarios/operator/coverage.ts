@@ -60,7 +60,7 @@ export const harmless: Record<string, readonly string[]> = {
     'doctor --upnp --admit-anyone',
   ],
   'changes only the messages to other members': ['up --attack --colluders --min-count'],
-  'changes only the settings of a new swarm': ['init --rule --learn --round-limit', 'up --oldest-member'],
+  'changes only the settings of a new swarm': ['init --rule --learn --round-limit'],
   'changes only the answer of a command that reads': [
     'check --outside-proof --records --trainer --dataset',
     'doctor --announce --dial-only --certificate --rule --outside-proof --no-ledger',

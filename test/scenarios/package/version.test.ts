@@ -2,9 +2,7 @@ import assert from 'node:assert/strict'
 import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { manifest, outdatedFiles, root } from '../../../scripts/packaging/version.ts'
-import { isBefore } from '../../../src/swarm-file/features.ts'
-import { releases } from '../../../src/util/settings-table.ts'
+import { outdatedFiles, root } from '../../../scripts/packaging/version.ts'
 
 test('the Python package and the manual have the version of package.json', () => {
   assert.deepEqual([...outdatedFiles().keys()], [], 'Run: npm run version')
@@ -15,15 +13,6 @@ test('a new version reaches each copy', () => {
   assert.match(`${files.get('python/pyproject.toml')}`, /^version = "99\.1\.2"$/m)
   assert.match(`${files.get('python/medoid/__init__.py')}`, /^__version__ = "99\.1\.2"$/m)
   assert.match(`${files.get('docs/install.md')}`, /medoid==99\.1\.2\n.*medoid-99\.1\.2\.tgz/s)
-})
-
-test('releases are ordered by their numbers, so 0.9.0 comes before 0.10.0', () => {
-  const byNumbers = new Intl.Collator('en', { numeric: true })
-  assert.ok(releases.some((release) => release === manifest.version))
-
-  for (const one of releases)
-    for (const other of releases)
-      assert.equal(isBefore(one, other), byNumbers.compare(one, other) < 0, `${one} and ${other}`)
 })
 
 test('the manual installs no file by a pattern, which a shell expands to 0.10.0 and then 0.9.0', () => {

@@ -20,7 +20,6 @@ import { runSimulatedSwarm } from '../../../src/research/runs/simulated-swarm.ts
 import { simulationOptions } from '../../../src/research/runs/simulation-options.ts'
 import { constant } from '../../../src/research/simulator/links.ts'
 import { type SimOptions, simulate } from '../../../src/research/simulator/world.ts'
-import { forMembersOf } from '../../../src/swarm-file/earlier-members.ts'
 import { idleSettingWarnings } from '../../../src/swarm-file/idle-settings.ts'
 import { seededRandom } from '../../../src/util/prng.ts'
 import { bytesOf } from '../../../src/util/typed-array.ts'
@@ -286,8 +285,4 @@ test('the setting warns where it has no effect, and members of 0.11.0 are admitt
       /boundedTraffic/,
     )
   }
-
-  const earlier = forMembersOf('0.11.0', swarmOf())
-  assert.deepEqual([earlier.plan.boundedTraffic, earlier.plan.gradientBits], [undefined, 4])
-  assert.match(`${earlier.weakenedRule?.message}`, /Without agreement.boundedTraffic/)
 })

@@ -9,7 +9,6 @@ import { withMomentum } from '../../../src/model/training/momentum.ts'
 import { runSimulatedSwarm } from '../../../src/research/runs/simulated-swarm.ts'
 import { simulationOptions } from '../../../src/research/runs/simulation-options.ts'
 import { resolvePlan } from '../../../src/settings/agreement.ts'
-import { forMembersOf } from '../../../src/swarm-file/earlier-members.ts'
 
 const layoutWith = (buffer: string) =>
   layoutOf(['norm.weight', 'norm.bias', buffer].map((name) => ({ name, shape: [1] })))
@@ -84,8 +83,4 @@ test('frozen statistics and members of 0.9.0 get no measuring round', () => {
   const scriptModel = { buffers: 1, facts: { 'medoid.freeze_batch_norm': {} } }
 
   assert.equal(resolvePlan({ ...swarm.settings, scriptModel }, 3).measuringRound, undefined)
-  assert.equal(forMembersOf('0.9.0', swarm).settings.agreement.measuringRound, undefined)
-  assert.match(`${forMembersOf('0.9.0', swarm).weakenedRule}`, /SWARM_OLD_MEMBERS.*agreement\.measuringRound/)
-  assert.equal(forMembersOf('0.10.0', swarm).settings.agreement.measuringRound, true)
-  assert.doesNotMatch(`${forMembersOf('0.10.0', swarm).weakenedRule}`, /measuringRound/)
 })

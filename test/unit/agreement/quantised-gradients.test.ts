@@ -15,7 +15,6 @@ import { quadraticLearner } from '../../../src/model/quadratic-learner.ts'
 import { distance } from '../../../src/protocols/vectors.ts'
 import { runSimulatedSwarm, type SimulatedSwarmOptions } from '../../../src/research/runs/simulated-swarm.ts'
 import { simulationOptions } from '../../../src/research/runs/simulation-options.ts'
-import { forMembersOf } from '../../../src/swarm-file/earlier-members.ts'
 import { describeGradientSize } from '../../../src/swarm-file/gradient-size.ts'
 import { idleSettingWarnings } from '../../../src/swarm-file/idle-settings.ts'
 import { seededRandom } from '../../../src/util/prng.ts'
@@ -192,12 +191,4 @@ test('daemons watch for lost constraints wherever gradients are quantised', () =
     [plain, [...plain, float32]].map((set) => canBreakConstraints(swarmOf(set))),
     [true, false],
   )
-})
-
-test('a swarm for members of 0.10.0 loses this setting and later ones, with a warning', () => {
-  const { gradientBits, sparseColumns, boundedTraffic, ...others } = swarmOf([]).settings.agreement
-  const earlier = forMembersOf('0.10.0', swarmOf([]))
-  assert.deepEqual([gradientBits, earlier.plan.gradientBits], [4, undefined])
-  assert.deepEqual(earlier.settings.agreement, others)
-  assert.match(`${earlier.weakenedRule}`, /Without agreement.gradientBits/)
 })

@@ -29,7 +29,6 @@ const facts: ScriptRunFacts = {
   local: 2,
   frozen: [],
   edition: 3,
-  oldestMember: undefined,
   state: tmpdir(),
   dataset: undefined,
 }

@@ -5,8 +5,6 @@ import { newSwarm, withFlagDefaults } from '../../../src/commands/swarm/init.ts'
 import { type Moments, momentsWithSpread } from '../../../src/data/common/common-moments.ts'
 import { scaleWarnings } from '../../../src/data/common/scale-warnings.ts'
 import { momentsOfSparseColumn } from '../../../src/data/common/sparse-moments.ts'
-import { forMembersOf } from '../../../src/swarm-file/earlier-members.ts'
-import { unknownTo } from '../../../src/swarm-file/features.ts'
 
 function momentsOf(values: readonly number[]): Moments {
   const mean = values.reduce((sum, value) => sum + value) / values.length
@@ -82,14 +80,11 @@ test('the warning of a rare column does not blame units', () => {
   }
 })
 
-test('init writes the setting for scripts and tables, and --oldest-member leaves it out', () => {
+test('init writes the setting for scripts and tables', () => {
   const written = (set: string[], script = false) => newSwarm(withFlagDefaults(set, { script }))
   for (const swarm of [written([], true), written(['task.data=own', 'model=table'])]) {
     assert.equal(swarm.settings.agreement.sparseColumns, 'auto')
-    assert.equal(unknownTo('0.11.0', swarm.settings), 'agreement.sparseColumns')
-    assert.equal(unknownTo('0.11.0', forMembersOf('0.11.0', swarm).settings), undefined)
   }
   for (const swarm of [written([]), written(['edition=3'], true)])
     assert.equal(swarm.settings.agreement.sparseColumns, undefined)
-  assert.throws(() => forMembersOf('0.11.0', written(['agreement.sparseColumns=true'])), /sparseColumns/)
 })

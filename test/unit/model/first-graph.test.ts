@@ -11,10 +11,8 @@ const trained = { ...(await openModel('mlp', { seed: 1 })), notes }
 const digestOf = (parts: readonly Uint8Array[]) => toHex(sha256(...parts))
 
 test("the first model of a new swarm does not have the accuracy of the founder's trained file", async () => {
-  for (const isAsExported of [false, true]) {
-    const parts = await firstGraphParts(trained, 'none', undefined, isAsExported)
-    assert.deepEqual(readGraph(Buffer.concat(parts)).notes, new Map([['loss', 'cross-entropy']]))
-  }
+  const parts = await firstGraphParts(trained, 'none')
+  assert.deepEqual(readGraph(Buffer.concat(parts)).notes, new Map([['loss', 'cross-entropy']]))
 })
 
 test('a swarm that has begun keeps its first model, with or without the accuracy', async () => {

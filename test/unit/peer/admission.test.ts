@@ -312,10 +312,10 @@ test('a joiner is told if it asks for another swarm, or gets another one than it
 
 test('the error for a peer with another wire version names both versions', async () => {
   const [joiner, newer] = [await node(), await node()]
-  await newer.host.handle('/medoid/3/admission', () => {})
+  await newer.host.handle(protocolId('admission', 4), () => {})
   await assert.rejects(fetchDocument(joiner.host, { address: newer.address, signal: never }), {
     code: 'PEER_WIRE_VERSION',
-    message: /\/medoid\/3\/admission.*\/medoid\/2\/admission/,
+    message: /a newer medoid: it speaks version 4 .* this peer version 3/,
   })
 })
 

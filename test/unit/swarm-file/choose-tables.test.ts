@@ -4,8 +4,6 @@ import { newSwarm } from '../../../src/commands/swarm/init.ts'
 import { lookupTablesOf } from '../../../src/model/graph/parameters.ts'
 import { openModel } from '../../../src/model/training/open-model.ts'
 import { chooseTables } from '../../../src/swarm-file/choose-tables.ts'
-import { forMembersOf } from '../../../src/swarm-file/earlier-members.ts'
-import { unknownTo } from '../../../src/swarm-file/features.ts'
 import { resolveSwarm } from '../../../src/swarm-file/resolve-swarm.ts'
 import { formatSwarmDescription, parseSwarmDescription } from '../../../src/swarm-file/swarm-file.ts'
 
@@ -29,7 +27,6 @@ test('other swarms have none', () => {
   for (const set of sets.split(' ')) assert.equal(chosen([set]), undefined, set)
   const { lookupTables: _, ...earlier } = newSwarm([]).settings
   assert.equal(chooseTables(resolveSwarm(earlier), model), undefined)
-  assert.equal(chooseTables(forMembersOf('0.3.0', newSwarm([])), model), undefined)
 })
 
 test('a stored run keeps its tables whatever the script says now, and another wish makes another swarm', () => {
@@ -40,13 +37,11 @@ test('a stored run keeps its tables whatever the script says now, and another wi
     assert.notDeepEqual(chosen([`lookupTables=${wish}`], { lookupTables: [users] }), [users])
 })
 
-test('only tables are signed, and only they keep out members of 0.3.0', () => {
+test('only tables are signed', () => {
   const { settings } = newSwarm(['edition=1'])
   assert.doesNotMatch(formatSwarmDescription(settings), /lookupTables/)
-  assert.equal(unknownTo('0.3.0', settings), undefined)
   const joined = parseSwarmDescription(formatSwarmDescription(signing([users]).settings))
   assert.deepEqual(joined.plan.tables, [users])
-  assert.equal(unknownTo('0.3.0', joined.settings), 'lookupTables')
 })
 
 test('tables that overlap or leave the model are refused', () => {

@@ -77,14 +77,8 @@ test('anything but a small, flat mapping is refused, and nothing is dropped or r
 
 test('--set overrides one key of a file, and keeps the others', () => {
   const override = (written: object) => applyAssignments(['config.lr=0.5'], written)
-  assert.deepEqual(parseSwarmFile('config: {lr: 0.1, net: a}', undefined, override).settings.config, {
+  assert.deepEqual(parseSwarmFile('config: {lr: 0.1, net: a}', override).settings.config, {
     lr: 0.5,
     net: 'a',
   })
-})
-
-test('a swarm for members that would train without the values is refused', () => {
-  assert.throws(() => parseSwarmFile('config: {lr: 0.1}', '0.4.0'), /0\.4\.0 does not know config/)
-  parseSwarmFile('config: {lr: 0.1}', '0.5.0')
-  assert.throws(() => parseSwarmFile('config: {widths: [64]}', '0.5.0'), /0\.5\.0 does not know a list/)
 })

@@ -2,9 +2,7 @@
 
 import { canWaitForSlow, hasDefences, hasMeasuringProtocol } from '../../../settings/defences.ts'
 import { masksClasses } from '../../../swarm-file/class-mask.ts'
-import { unknownTo } from '../../../swarm-file/features.ts'
 import type { SwarmSettings } from '../../../swarm-file/swarm-schema.ts'
-import { hasBehaviour } from '../../../util/behaviours.ts'
 import { givenIn } from './given-value.ts'
 
 /** Lower values lose what masking gains on non-IID data, and higher ones resist attackers less. */
@@ -18,7 +16,7 @@ const softMask = 4
  * `initSettings` leaves it out.
  */
 export function defenceDefaults(settings: SwarmSettings): string[] {
-  if (!hasDefences(settings) || !expectsDefences(settings)) return []
+  if (!hasDefences(settings)) return []
   const { f, privacy, synchrony } = settings
   return [
     ...(masksClasses(settings) ? [`training.softMask=${softMask}`] : []),
@@ -35,9 +33,4 @@ export const namesEdition = (set: readonly string[]): boolean => givenIn(set)('e
 export function scriptDefences(settings: SwarmSettings, set: readonly string[]): string[] {
   const measures = settings.f > 0 && !settings.privacy && hasMeasuringProtocol(settings)
   return measures && !namesEdition(set) ? ['agreement.measuringRound=true'] : []
-}
-
-/** Edition 2 is that of 0.5.0, which had no defences. A command with a later setting was written for an `init` that adds them. */
-function expectsDefences(settings: SwarmSettings): boolean {
-  return hasBehaviour(settings, 'defaultDefences') || unknownTo('0.5.0', settings) !== undefined
 }

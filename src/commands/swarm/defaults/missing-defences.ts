@@ -24,7 +24,7 @@ interface MissingDefence {
  * @param layout the tensors of the script's model, which `swarm` must then include. Undefined if the script has not run
  */
 export function missingDefencesWarning(swarm: ResolvedSwarm, layout?: Layout): CodedError | undefined {
-  if (isEvaluationRun(swarm.settings) || isWeakenedForOldMembers(swarm)) return undefined
+  if (isEvaluationRun(swarm.settings)) return undefined
   const missing = [...missingRule(swarm), ...missingMeasuringRound(swarm, layout)]
   if (missing.length === 0) return undefined
 
@@ -33,12 +33,6 @@ export function missingDefencesWarning(swarm: ResolvedSwarm, layout?: Layout): C
     settings: missing.map(({ setting }) => setting),
     harms: missing.map(({ harm }) => harm),
   })
-}
-
-/** Such members know none of these defences, and the founder has been warned of that. */
-function isWeakenedForOldMembers({ weakenedRule }: ResolvedSwarm): boolean {
-  if (weakenedRule === undefined) return false
-  return weakenedRule.code === 'DAEMON_PLAIN_MDA' || weakenedRule.message.includes('agreement.measuringRound')
 }
 
 /** Finds MDA without some of its stages. Any other rule is the user's choice, as is any rule in a file for a script. */

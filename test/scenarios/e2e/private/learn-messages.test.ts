@@ -15,7 +15,7 @@ import { normalisedTrainer } from '../../../unit/model/trainer/line-trainer.ts'
 
 /** Words of the guide, and the protocols and kinds of signed message that they disclose. */
 const disclosures: Readonly<Record<string, readonly string[]>> = {
-  'your id, name, partition, addresses and votes': ['ipfs', 'named-admission', 'roster', 'process'],
+  'your id, name, partition, addresses and votes': ['ipfs', 'admission', 'roster', 'process'],
   'your activity': ['note', 'hello', 'data/word', 'ready/word', 'done/word'],
   'whom you missed': ['start'],
   'your gradient': ['gradient/value'],

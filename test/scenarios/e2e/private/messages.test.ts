@@ -21,8 +21,7 @@ const carrier = 'carries the kinds of message and file below, and their digests'
 
 /** A new protocol or file does not compile until it has a cover here. Null: a private member must never send it. */
 const protocols: Readonly<Record<ProtocolName, string | null>> = {
-  admission: `keys, addresses and the swarm file: ${noRecord}`,
-  'named-admission': `the same, and the members' names: ${noRecord}`,
+  admission: `keys, names, addresses and the swarm file: ${noRecord}`,
   roster: `votes: ${noRecord}`,
   process: `a random number: ${noRecord}`,
   'dial-back': `addresses: ${noRecord}`,
@@ -181,7 +180,7 @@ test('every kind of message of a private member has a cover, and each update was
   for (const kind of kinds) t.diagnostic(`${kind}: ${covers.get(kind)}`)
   assert.deepEqual({ uncovered, leaked, unpaid }, { uncovered: [], leaked: [], unpaid: [] })
   for (const kind of [
-    'named-admission',
+    'admission',
     'file',
     'file/first-model',
     'gradient/commit',

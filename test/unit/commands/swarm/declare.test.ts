@@ -3,8 +3,6 @@ import { test } from 'node:test'
 import { Command } from 'commander'
 import type { CommandContext } from '../../../../src/commands/shared/declaration.ts'
 import { declareUp } from '../../../../src/commands/swarm/declare.ts'
-import { releaseOfCommit } from '../../../../src/swarm-file/features.ts'
-import { releases } from '../../../../src/util/settings-table.ts'
 
 function upCommand(): Command {
   const program = new Command().exitOverride().configureOutput({ writeErr() {} })
@@ -18,14 +16,4 @@ test('the help of up begins with a few options', () => {
     options.match(/(?<=^ {2})--\S+/gm)?.join(' '),
     '--swarm --join --data --trainer --dataset --listen --attack',
   )
-})
-
-test('--oldest-member offers only versions, and still accepts commits', () => {
-  const up = upCommand()
-  assert.doesNotMatch(up.helpInformation(), /\b[0-9a-f]{8}\b/)
-  for (const release of [...releases, ...Object.keys(releaseOfCommit)]) {
-    up.parseOptions(['--oldest-member', release])
-    assert.equal(up.opts().oldestMember, release)
-  }
-  assert.throws(() => up.parseOptions(['--oldest-member', '0.0.1']), /Allowed choices are 0\.1\.0, /)
 })

@@ -17,8 +17,6 @@ import type { ChangedRoster } from '../../../../src/peer/membership/roster-histo
 import { planOfArm, resolveArm } from '../../../../src/research/scenarios/resolve-arm.ts'
 import { defineScenario } from '../../../../src/research/scenarios/scenario.ts'
 import { describeDefences } from '../../../../src/swarm-file/describe-defences.ts'
-import { describeEarlierMembers } from '../../../../src/swarm-file/earlier-members.ts'
-import { unknownTo } from '../../../../src/swarm-file/features.ts'
 import { withFormat } from '../../../../src/swarm-file/file-format.ts'
 import { swarmUnder } from '../../../../src/swarm-file/resize-swarm.ts'
 import type { ResolvedSwarm } from '../../../../src/swarm-file/resolve-swarm.ts'
@@ -30,14 +28,13 @@ import {
   parseSwarmFile,
 } from '../../../../src/swarm-file/swarm-file.ts'
 import { silentLog } from '../../../../src/util/log.ts'
-import { releases } from '../../../../src/util/settings-table.ts'
 import { folderOf } from '../../../releases/releases.ts'
 
 const fileOf = (...set: string[]) => withFormat(formatSwarmFile(newSwarm(set).settings), 'swarm-1')
 
 /** Reads the default file after the user has changed these settings in it. */
 const edited = (...changes: string[]) =>
-  parseSwarmFile(fileOf(), undefined, (written) => applyAssignments(changes, written))
+  parseSwarmFile(fileOf(), (written) => applyAssignments(changes, written))
 
 function written({ settings: { training, agreement, synchrony } }: ResolvedSwarm): string {
   const { commitReveal, serverOptimiser } = agreement
@@ -153,28 +150,6 @@ test('a Flower app keeps plain FedAvg, unless the file names an optimiser', asyn
   assert.equal(await signedOptimiser({ expectsFedAvg: true }, 'agreement.serverOptimiser=adam'), 'adam')
 })
 
-test('--oldest-member leaves the defences out, and otherwise the founder says who must upgrade', () => {
-  for (const [set] of kinds)
-    for (const release of ['0.3.0', '0.4.0', '0.5.0'] as const) {
-      const swarm = parseSwarmFile(fileOf(...set), release)
-      const signed = parseSwarmDescription(formatSwarmDescription(swarm.settings))
-      assert.equal(unknownTo(release, signed.settings), undefined)
-      const facts = ({ plan }: ResolvedSwarm) => [plan.edition, plan.commitReveal, plan.serverOptimiser]
-      assert.deepEqual(facts(swarm), facts(signed), "the founder's plan is that of its members")
-    }
-  for (const release of releases.slice(releases.indexOf('0.6.0')))
-    assert.equal(written(parseSwarmFile(fileOf(), release)), written(newSwarm([])), release)
-  assert.match(describeEarlierMembers(newSwarm([]), '') ?? '', /0\.5\.0 and earlier must upgrade/)
-})
-
-test('--oldest-member refuses a defence that the user has asked for', () => {
-  for (const name of ['agreement.commitReveal=true', 'agreement.serverOptimiser=adam'])
-    assert.throws(() => parseSwarmFile(fileOf(name), '0.5.0'), {
-      code: 'SWARM_BAD_VALUE',
-      message: new RegExp(`0\\.5\\.0 does not know ${name.split('=')[0]}`),
-    })
-})
-
 test('check and verify name the defences that have an effect', () => {
   const described = (swarm: ResolvedSwarm) => describeDefences(swarm).join('\n')
   assert.match(
@@ -184,11 +159,11 @@ test('check and verify name the defences that have an effect', () => {
   assert.match(described(edited('f=0')), /^defences +a soft mask of 4$/)
   assert.match(described(edited('training.softMask=0')), /^defences +commit-then-reveal;.*\nmask +none/)
   assert.match(described(parseSwarmFile(fileOf().replace('softMask: 4', ''))), /^warning .*softMask/m)
-  const earlier = parseSwarmFile(
-    readFileSync(folderOf('7105fb2c', 'stored/swarm.yaml'), 'utf8'),
-    undefined,
-    (file) => ({ ...file, n: 4, f: 1 }),
-  )
+  const earlier = parseSwarmFile(readFileSync(folderOf('7105fb2c', 'stored/swarm.yaml'), 'utf8'), (file) => ({
+    ...file,
+    n: 4,
+    f: 1,
+  }))
   assert.match(described(earlier), /^defences +only the rule/)
   assert.equal(effectiveSettings(edited().settings).agreement.serverOptimiser, 'nesterov')
   const plain = JSON.stringify(effectiveSettings(edited('f=0', 'training.batches=uniform').settings))

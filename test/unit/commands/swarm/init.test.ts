@@ -185,7 +185,6 @@ test('the file for a script has at most 40 lines, and differs from the long one 
       training: { ...unmasked, learningRate: training.learningRate, momentum: training.momentum },
     })
     assert.equal(training.learningRate.rate === 0.25, i === 1)
-    assert.equal(short.oldestMember, undefined)
   }
 })
 
@@ -203,7 +202,7 @@ test('the short file has exactly the settings of the long one, which earlier edi
     await init({ file: long, set, allSettings: true, data: join(directory, 'founder') }, () => {})
     const [one, other] = [await readSwarmFile(short), await readSwarmFile(long)]
     assert.deepEqual([one.settings, one.dataset], [other.settings, other.dataset])
-    assert.deepEqual([one.oldestMember, one.fileFormat], [other.oldestMember, other.fileFormat])
+    assert.equal(one.fileFormat, other.fileFormat)
     const [shortText, longText] = [await readFile(short, 'utf8'), await readFile(long, 'utf8')]
     assert.ok(shortText.split('\n').length <= 125, shortText)
     assert.deepEqual(parse(shortText), parse(longText))
@@ -218,8 +217,8 @@ async function briefFile(flags: Partial<InitFlags>): Promise<string> {
     const file = join(folder, `${brief}.yaml`)
     await init({ set: [], ...flags, brief, file, data: join(directory, 'founder') }, () => {})
     const text = await readFile(file, 'utf8')
-    const { settings, dataset, oldestMember } = parseSwarmFile(text)
-    return { text, swarm: { settings, dataset, oldestMember } }
+    const { settings, dataset } = parseSwarmFile(text)
+    return { text, swarm: { settings, dataset } }
   }
   const [usual, brief] = [await write(false), await write(true)]
   assert.deepEqual(brief.swarm, usual.swarm)
@@ -253,8 +252,8 @@ test('a new file is read alike without its comments, also by a program that pars
       () => {},
     )
     const text = await readFile(file, 'utf8')
-    const { settings, isForScript, oldestMember } = parseSwarmFile(text.replaceAll(/#.*/g, ''))
-    assert.deepEqual([isForScript, oldestMember], script ? [true, undefined] : [undefined, 'c2db4067'])
+    const { settings, isForScript } = parseSwarmFile(text.replaceAll(/#.*/g, ''))
+    assert.equal(isForScript, script ? true : undefined)
     assert.deepEqual(resolveSwarm(parse(text)).settings, settings)
   }
   assert.throws(() => parseSwarmFile('format: swarm-2'), /SWARM_BAD_VALUE.*upgrade/)

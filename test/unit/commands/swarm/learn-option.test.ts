@@ -13,17 +13,15 @@ import { initStudy } from '../../../../src/commands/swarm/init-study.ts'
 import { requireGuarantee } from '../../../../src/daemon/start/check-settings.ts'
 import { readOrCreateIdentity } from '../../../../src/peer/identity.ts'
 import { chooseTables } from '../../../../src/swarm-file/choose-tables.ts'
-import { unknownTo } from '../../../../src/swarm-file/features.ts'
 import { equalWeightsWarning, idleSettingWarnings } from '../../../../src/swarm-file/idle-settings.ts'
 import { readSwarmFile } from '../../../../src/swarm-file/swarm-file.ts'
-import { type Release, releases } from '../../../../src/util/settings-table.ts'
 import { makeTemporaryDirectory } from '../../../../src/util/temporary-directory.ts'
 
-async function written(flags: Partial<InitFlags>, print = (_: string) => {}, oldestMember?: Release) {
+async function written(flags: Partial<InitFlags>, print = (_: string) => {}) {
   await using directory = await makeTemporaryDirectory('medoid-learn-')
   const file = join(directory.path, 'swarm.yaml')
   await init({ file, data: directory.path, set: [], ...flags }, print)
-  return await readSwarmFile(file, oldestMember)
+  return await readSwarmFile(file)
 }
 
 test('init leads to LEARN with a rule that fits, unless the founder has chosen a protocol', async () => {
@@ -139,50 +137,19 @@ test('a growing batch without momentum gets a smaller learning rate', async () =
   assert.equal(await rateOf(), 1)
 })
 
-test("0.9.0 cannot join a swarm with the papers' forms of Kardam and LiuBei", () => {
-  const unknownIn = (protocol: string) =>
-    unknownTo('0.9.0', newSwarm([`agreement.protocol=${protocol}`]).settings)
-
-  for (const protocol of ['kardam:coefficient=latest', 'liubei:contract=meamed'])
-    assert.equal(unknownIn(protocol), `the protocol ${protocol}`)
-  assert.equal(unknownIn('kardam'), undefined)
-})
-
-test('--oldest-member admits every release, and says what that costs', async () => {
-  for (const script of [false, true]) {
-    assert.match(unknownTo('0.8.0', (await written({ learn: 'mda', script })).settings) ?? '', /normalise/)
-    for (const release of releases.slice(1, releases.indexOf('0.9.0'))) {
-      const swarm = await written({ learn: 'mda', script }, undefined, release)
-      assert.equal(swarm.plan.rule.text, 'mda>clamp')
-      assert.match(swarm.weakenedRule?.message ?? '', /^DAEMON_PLAIN_MDA/)
-    }
-  }
-  const quantised = await written({ learn: 'median' }, undefined, '0.8.0')
-  assert.match(`${quantised.weakenedRule}`, /SWARM_OLD_MEMBERS.*agreement\.gradientBits/)
-  const plain = ['agreement.gradientBits=32', 'agreement.boundedTraffic=false']
-  const median = await written({ learn: 'median', set: plain }, undefined, '0.8.0')
-  assert.deepEqual([median.settings.training.softMask, median.weakenedRule], [4, undefined])
-  await assert.rejects(
-    written({ learn: 'mda', set: ['agreement.rule=normalise>geomed'] }, undefined, '0.8.0'),
-    /SWARM_BAD_VALUE.*does not know the rule normalise>geomed/,
-  )
-})
-
 test('only new swarms round alike and relax the clamp in tables', async () => {
   const tensors = { layout: [{ name: 'words', start: 0, end: 4 }], tables: ['words'] }
-  const featuresOf = async (flags: Partial<InitFlags>, oldest?: Release) => {
-    const swarm = await written({ script: true, ...flags }, undefined, oldest)
+  const featuresOf = async (flags: Partial<InitFlags>) => {
+    const swarm = await written({ script: true, ...flags })
     return [swarm.plan.equalModels, chooseTables(swarm, tensors)?.length]
   }
   assert.deepEqual(await featuresOf({ learn: 'mda' }), [true, 1])
   assert.deepEqual(await featuresOf({ learn: 'median' }), [true, undefined])
-  assert.deepEqual(await featuresOf({ learn: 'mda' }, '0.9.0'), [undefined, undefined])
   const earlierFile = ['agreement.protocol=learn', 'lookupTables=auto']
   assert.deepEqual(await featuresOf({ set: earlierFile }), [undefined, undefined])
 
   const listed = { learn: 'mda', set: ['lookupTables=[words]'] } as const
   assert.deepEqual(await featuresOf(listed), [true, 1])
-  await assert.rejects(featuresOf(listed, '0.9.0'), /does not know agreement.tableLeeway/)
 })
 
 test('init says what is proven, and what LEARN ignores', async () => {
@@ -280,8 +247,4 @@ test('scripts get a timetable, which members of earlier releases and stored swee
   assert.equal((await written(flags)).settings.synchrony.timetable, true)
   assert.equal((await written({ learn: 'mda' })).settings.synchrony.timetable, undefined)
   assert.equal(initScenario([], flags).synchrony.timetable, undefined)
-
-  const { settings, weakenedRule } = await written(flags, undefined, '0.11.0')
-  assert.equal(unknownTo('0.11.0', settings), undefined)
-  assert.match(`${weakenedRule?.message}`, /synchrony\.timetable/)
 })

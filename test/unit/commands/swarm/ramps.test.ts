@@ -7,7 +7,6 @@ import { after, test } from 'node:test'
 import { check } from '../../../../src/commands/swarm/check.ts'
 import { type InitFlags, init } from '../../../../src/commands/swarm/init.ts'
 import { initScenario, initSettings } from '../../../../src/commands/swarm/init-settings.ts'
-import { describeEarlierMembers } from '../../../../src/swarm-file/earlier-members.ts'
 import { parseSwarmFile } from '../../../../src/swarm-file/swarm-file.ts'
 
 const directory = await mkdtemp(join(tmpdir(), 'medoid-ramps-'))
@@ -72,28 +71,6 @@ test('init and check say when to turn the ramps off', async () => {
     await check({ file, outsideProof: false, json: false }, (line) => lines.push(line))
     for (const text of [printed, lines.join('\n')]) assert.equal(/^note .*ramps=0/m.test(text), isNoted, text)
   }
-})
-
-test('the founder says that earlier members must upgrade, and --oldest-member drops the ramps with a warning', async () => {
-  const { swarm, text } = await written(table)
-  assert.match(describeEarlierMembers(swarm, '') ?? '', /0\.12\.0 and earlier must upgrade.*table:ramps=24/)
-  const underLearn = (await written(table, { learn: 'mda' })).text
-  for (const [file, release] of [
-    [text, '0.12.0'],
-    [underLearn, '0.8.0'],
-  ] as const) {
-    const { settings, weakenedRule } = parseSwarmFile(file, release)
-    assert.equal(settings.model, 'table')
-    assert.match(weakenedRule?.message ?? '', /Without ramps/)
-  }
-})
-
-test('--oldest-member refuses ramps that the weights need', async () => {
-  const { text } = await written([...table, 'model=table:ramps=24', 'weights=earlier.safetensors'])
-  assert.throws(() => parseSwarmFile(text, '0.12.0'), {
-    code: 'SWARM_BAD_VALUE',
-    message: /0\.12\.0 does not know the model table:ramps=24/,
-  })
 })
 
 test('a scenario keeps the model of its stored results, and is told that init writes another', (t) => {

@@ -58,14 +58,12 @@ for (const kind of [{}, { script: true }, { study: true }])
     assert.equal(idle.run, null)
   })
 
-test('members of 0.6.0 can join only a swarm without the new settings', async () => {
+test('check names the round limit, and init a bandwidth that has no effect', async () => {
   const plain = await initAndCheck({})
-  assert.deepEqual(parseSwarmFile(plain.text, '0.6.0').settings, parseSwarmFile(plain.text).settings)
   assert.match(plain.checked, /^duration .* times the slowest site's training.*\n.*--round-limit/m)
-  const { text, created } = await initAndCheck({
+  const { created } = await initAndCheck({
     set: ['synchrony.minMbitPerSecond=5', 'synchrony.deadlineMs=9000'],
   })
-  assert.throws(() => parseSwarmFile(text, '0.6.0'), /does not know synchrony\.minMbitPerSecond/)
   assert.match(created, /minMbitPerSecond has no effect/)
 })
 

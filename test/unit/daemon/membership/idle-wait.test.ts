@@ -39,7 +39,7 @@ for (const change of [
   `membership.peers=[${[...admit, newKeys.Basel.peer]}]`,
 ])
   test(`a founder may edit the file of init --admit: ${change.slice(0, 30)}`, () => {
-    const swarm = parseSwarmFile(written, undefined, (file) => applyAssignments([change], file))
+    const swarm = parseSwarmFile(written, (file) => applyAssignments([change], file))
     assert.equal(swarm.settings.membership.waitForAbsentMs, 600_000)
     checkFounder(swarm, keys.Bern.peer)
   })

@@ -517,7 +517,7 @@ test('an aborted script gets the reason if it understands that, and never the en
 
 const run = {
   ...{ member: 2, name: 'north', members: 4, steps: 9, local: 1, state: '/state', dataset: '/scans' },
-  ...{ phase: 'swarm' as const, frozen: [], shares: undefined, oldestMember: undefined },
+  ...{ phase: 'swarm' as const, frozen: [], shares: undefined },
 } as const
 
 test('a script learns its run and round, and starts again only if its number changes', async () => {

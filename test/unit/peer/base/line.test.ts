@@ -46,7 +46,7 @@ async function connected(t: TestContext) {
   })
   await connect(client, server)
   const connection = client.node.getConnections()[0] ?? assert.fail()
-  const open = () => openForRequest(connection, ['/newer', '/echo'], 60_000)
+  const open = () => openForRequest(connection, '/echo', 60_000)
   return { client, server, connection, credits, open, line: lineOf(muxerOf(connection)) }
 }
 

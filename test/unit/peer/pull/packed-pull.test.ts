@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { protocolId } from '../../../../src/gossip/wire.ts'
 import { bytes } from '../../../../src/messaging/codec.ts'
 import type { DescribeTag, Tag } from '../../../../src/messaging/mesh.ts'
 import { seededRandom } from '../../../../src/util/prng.ts'
@@ -19,28 +18,23 @@ const describe: DescribeTag = ({ round }) => ({
   isPackable: round > 0,
 })
 
-for (const [server, expected] of [
-  ['of this release', [1, 0.5, 0.5]],
-  ['of an earlier release', [1, 1, 1]],
-] as const)
-  test(`a server ${server} packs what it can, and the payload arrives whole`, async (t) => {
-    const keys = await newKeys(2)
-    const nodes = await Promise.all(keys.map((key) => startNode(key, rosterOf(keys), { describe })))
-    t.after(() => stop(nodes))
-    const [sender = assert.fail(), receiver = assert.fail()] = nodes
-    if (server === 'of an earlier release') await sender.host.node.unhandle(protocolId('packed-pull'))
-    await connectAll(nodes.map(({ host }) => host))
-    const received = () => receiver.host.meter.bytesByPeer().get(sender.mesh.self)?.bytesIn ?? 0
-    for (const { mesh } of nodes) mesh.advance(1)
-    for (const [round, share] of expected.entries()) {
-      const tag: Tag = { step: 1, phase: 'gradient', kind: 'value', round }
-      const before = received()
-      await sender.mesh.publish(tag, payload)
-      for await (const delivery of receiver.mesh.listen(tag, { signal: t.signal })) {
-        assert.equal(Buffer.compare(delivery.payload, payload), 0)
-        break
-      }
-      assert.equal(((received() - before) / payload.length).toFixed(1), share.toFixed(1))
+test('a server packs what it can, and the payload arrives whole', async (t) => {
+  const keys = await newKeys(2)
+  const nodes = await Promise.all(keys.map((key) => startNode(key, rosterOf(keys), { describe })))
+  t.after(() => stop(nodes))
+  const [sender = assert.fail(), receiver = assert.fail()] = nodes
+  await connectAll(nodes.map(({ host }) => host))
+  const received = () => receiver.host.meter.bytesByPeer().get(sender.mesh.self)?.bytesIn ?? 0
+  for (const { mesh } of nodes) mesh.advance(1)
+  for (const [round, share] of [1, 0.5, 0.5].entries()) {
+    const tag: Tag = { step: 1, phase: 'gradient', kind: 'value', round }
+    const before = received()
+    await sender.mesh.publish(tag, payload)
+    for await (const delivery of receiver.mesh.listen(tag, { signal: t.signal })) {
+      assert.equal(Buffer.compare(delivery.payload, payload), 0)
+      break
     }
-    assert.deepEqual([sender.faults, receiver.faults], [[], []])
-  })
+    assert.equal(((received() - before) / payload.length).toFixed(1), share.toFixed(1))
+  }
+  assert.deepEqual([sender.faults, receiver.faults], [[], []])
+})

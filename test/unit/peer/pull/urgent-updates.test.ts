@@ -99,7 +99,7 @@ async function spread(sender: Site, receivers: Site[], step = 1): Promise<Millis
 async function requestAndStall({ host }: Site, sender: Site, tag = tagOf('update')): Promise<Stream> {
   const origin = sender.mesh.self
   const open = () =>
-    openForRequest(host.links.connection(origin) ?? assert.fail(), [protocolId('early-pull')], 1_000)
+    openForRequest(host.links.connection(origin) ?? assert.fail(), protocolId('early-pull'), 1_000)
   // The first stream negotiates its protocol, which already widens its window.
   const first = await open()
   first.abort(new Error('not needed'))

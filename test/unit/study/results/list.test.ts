@@ -82,7 +82,7 @@ test('each disturbance of a fold has its flag', () => {
     return [flags.map(({ kind }) => kind).join(), hasEqualWeights]
   }
   const history = { recent: '', counted: 0, ignored: 0, returns: 1, returnStep: 3 }
-  const ending = { voters: [], unable: [], needed: 2, planned: 20, step: 10 }
+  const ending = { voters: [], needed: 2, planned: 20, step: 10 }
   assert.deepEqual(
     [
       flagsAfter(() => {}),

@@ -1,0 +1,45 @@
+/** Tells a member that others speak another wire version. Otherwise they would only look absent. */
+import type { IdentifyResult } from '@libp2p/interface'
+import { foreignWireVersion } from '../../gossip/wire.ts'
+import type { PeerId } from '../../messaging/mesh.ts'
+import { wireVersionError } from '../../peer/errors.ts'
+import type { Host } from '../../peer/host/host.ts'
+import type { RosterHistory } from '../../peer/membership/roster-history.ts'
+import { logLineOf } from '../../util/log.ts'
+import type { PeerContext } from '../start/open-peer.ts'
+
+/**
+ * Checks the protocols that a member names on each connection. A member of another version gets one line in the log.
+ * If most of the others have another version, this peer is the one that does not fit, and ends with that error. They
+ * must be more than f, so that attackers cannot end it.
+ */
+export function watchWireVersions(
+  { log, fail, cleanup }: Pick<PeerContext, 'log' | 'fail' | 'cleanup'>,
+  { node }: Pick<Host, 'node'>,
+  history: Pick<RosterHistory, 'current'>,
+): void {
+  const foreign = new Set<PeerId>()
+  const reported = new Set<PeerId>()
+
+  const onIdentify = ({ detail }: CustomEvent<IdentifyResult>): void => {
+    const { members, f } = history.current
+    const peer = detail.peerId.toString()
+    if (!members.some((member) => member.peer === peer)) return
+
+    const theirs = foreignWireVersion(detail.protocols)
+    if (theirs === undefined) {
+      foreign.delete(peer)
+      return
+    }
+
+    foreign.add(peer)
+    const error = wireVersionError(peer, theirs)
+    const count = members.filter((member) => foreign.has(member.peer)).length
+    if (count > f && 2 * count > members.length - 1) fail(error)
+    else if (!reported.has(peer)) log.error(...logLineOf(error))
+    reported.add(peer)
+  }
+
+  node.addEventListener('peer:identify', onIdentify)
+  cleanup.add(() => node.removeEventListener('peer:identify', onIdentify))
+}
