@@ -57,7 +57,6 @@ export const scenario = defineScenario({
   name: 'Bulyan',
   claim,
   seed: [1, 2, 3],
-  edition: 3,
   // Bulyan needs n >= 4f+3.
   n: 11,
   f: 2,

@@ -51,7 +51,6 @@ export const scenario = defineScenario({
   name: 'DRACO',
   claim,
   seed: [1, 2, 3],
-  edition: 3,
   n: 5,
   f: 2,
   // The paper's attacks: a reversed gradient, and -100 in every coordinate.

@@ -36,7 +36,6 @@ export const scenario = defineScenario({
   name: 'Fall of Empires on MNIST',
   claim,
   seed: [1, 2, 3],
-  edition: 3,
   n: 25,
   attack: ['none', 'ipm:tau=10,from=31', 'ipm:tau=0.5,from=31'],
   model: 'mlp:hidden=16',

@@ -51,7 +51,6 @@ export const scenario = defineScenario({
   name: 'Kardam',
   claim,
   seed: [1, 2, 3],
-  edition: 3,
   n: 10,
   f: 3,
   byzantine: 3,

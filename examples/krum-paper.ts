@@ -47,7 +47,6 @@ export const scenario = defineScenario({
   name: 'Krum',
   claim,
   seed: [1, 2, 3],
-  edition: 3,
   n: 20,
   f: 7,
   // Gaussian noise of standard deviation 200.

@@ -39,7 +39,6 @@ export const scenario = defineScenario({
   name: 'LEARN with MDA',
   claim,
   seed: [1, 2, 3],
-  edition: 3,
   // Without deadlines, MDA needs n >= 6f+1.
   n: 7,
   f: 1,

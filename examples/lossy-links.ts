@@ -44,7 +44,6 @@ export const scenario = defineScenario({
   name: 'AggregaThor over lossy links',
   claim,
   seed: [1, 2, 3],
-  edition: 3,
   n: workers,
   f: lossy,
   task: { split: 'iid' },

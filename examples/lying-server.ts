@@ -41,7 +41,6 @@ export const scenario = defineScenario({
   name: 'A server that lies',
   claim,
   seed: [1, 2, 3],
-  edition: 3,
   n: 9,
   f: 2,
   byzantine: 0,

@@ -38,7 +38,6 @@ export const scenario = defineScenario({
   name: 'Median and trimmed mean',
   claim,
   seed: [1, 2, 3],
-  edition: 3,
   n: 10,
   f: 1,
   attack: 'label-flip',

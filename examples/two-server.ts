@@ -39,7 +39,6 @@ export const scenario = defineScenario({
   name: 'Two-server aggregation',
   claim,
   seed: [1, 2, 3],
-  edition: 3,
   n: 5,
   f: 1,
   attack: ['none', 'reverse:scale=10'],

@@ -4,12 +4,9 @@ from __future__ import annotations
 
 import numbers
 import operator
-import os
 import sys
-from typing import TYPE_CHECKING, Any, Iterable, Iterator, Mapping, Sequence, cast
+from typing import TYPE_CHECKING, Any, Iterable, Mapping, Sequence
 
-from ._edition import has_behaviour
-from ._environment import warn
 from ._model import is_instance
 from ._versions import SCHEDULES, require_pytorch
 
@@ -24,18 +21,6 @@ def tensor_names(argument: str, given: object) -> Sequence[str]:
         if not isinstance(name, str):
             raise TypeError(f"{argument} has a {type(name).__name__}. Pass names of tensors, such as ['head.*'].")
     return [str(name) for name in names]
-
-
-def ignores_local(given: object) -> bool:
-    return isinstance(given, Iterator) and "MEDOID_SOCKET" in os.environ and not has_behaviour("localGenerators")
-
-
-def local_names(given: object) -> Sequence[str]:
-    if ignores_local(given):
-        # Earlier releases used the generator up too early. A swarm's tensors cannot change, so that must stay.
-        warn("local is a generator, so its tensors are still sent to the other members. Pass a list, in a new swarm.")
-        return cast(Sequence[str], iter(()))
-    return tensor_names("local", given)
 
 
 def optimizer_list(given: object) -> list[Optimizer]:

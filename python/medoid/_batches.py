@@ -6,14 +6,9 @@ from typing import Any, Callable, Mapping, Sequence
 
 import torch
 
-from ._edition import has_behaviour
-
 
 def size_of(batch: Any) -> int:
     """The number of records in a batch, or 0 if the batch has no tensor or array that shows it."""
-    # All members must count alike, and those of earlier releases know only tensors.
-    if not has_behaviour("arrayBatchSizes"):
-        return _rows_in(batch, torch.is_tensor)
     if _is_detection_batch(batch):
         return len(batch[0])
     return _rows_in(batch, torch.is_tensor) or _rows_in(batch, lambda part: hasattr(part, "ndim"))

@@ -7,7 +7,6 @@ import os
 from fnmatch import fnmatchcase
 from typing import Hashable, Iterator, Mapping, Sequence
 
-from ._edition import refuse_or_warn
 from ._environment import some_of, warn
 from ._frozen import frozen_digest
 from ._model import Model, Use
@@ -106,18 +105,13 @@ class Exchange:
             )
         }
 
-    @property
-    def sends_local(self) -> bool:
-        """Whether a tensor of `local` travels under another name."""
-        return bool(self._tied_local)
-
     def check(self) -> None:
         """Refuses a choice of tensors that would run, but would not do what the script asks for."""
         if self.parameters.isdisjoint(self._places):
-            refuse_or_warn(self._nothing_to_train())
+            raise ValueError(self._nothing_to_train())
         if self._tied_local:
             name = self._tied_local[0]
-            refuse_or_warn(
+            raise ValueError(
                 f"local= cannot keep {name} at this member: it is tied to {self._ties[name]}, which is exchanged. "
                 "Name both in local=, or untie them before medoid.join."
             )

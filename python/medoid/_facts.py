@@ -7,13 +7,10 @@ import itertools
 import json
 import math
 import numbers
-import os
 import random
 import reprlib
 from typing import Any, ItemsView, Iterator, KeysView, Mapping, Sequence, ValuesView
 
-from ._edition import has_behaviour
-from ._environment import warn
 from ._fact_labels import split_labels
 from ._model import is_instance
 from ._preprocessing import keras_preprocessing, pipeline_facts
@@ -49,14 +46,12 @@ def stated_facts(model: object, given: Mapping[str, object] | None, local: Seque
         stated["id2label"]["terms"] = _terms(found["id2label"])
     for name in steps.keys() - given.keys():
         stated[name]["preview"] = steps[name][:_STEP_PREVIEW_LENGTH]
-    for name, values in ({} if local else _of_edition_2(model)).items():
+    for name, values in ({} if local else _of_layers(model)).items():
         # A script that has used up its facts must keep working.
         if values and name not in given and len(stated) < _MAX_FACTS:
             stated[name] = _Fact(name, values).message()
             if name == "label2id":
                 stated[name]["terms"] = _terms([label for labels in values for label in labels])
-            if not has_behaviour("signedModelFacts"):
-                stated[name]["advisory"] = True
     return dict(stated)
 
 
@@ -68,8 +63,8 @@ def _modules_of(model: Any) -> list[Any]:
     return list(model.modules()) if is_instance(model, "torch.nn", "Module") else []
 
 
-def _of_edition_2(model: object) -> dict[str, list[Any]]:
-    """The facts that 0.4.0 does not state. In edition 1 no founder signs them, so a difference only gets a warning."""
+def _of_layers(model: object) -> dict[str, list[Any]]:
+    """The label maps, trainable tokens and preprocessing that a model's layers hold."""
     labels: list[dict[str, str]] = []
     tokens: list[object] = []
     has_id2label = "id2label" in _of_model(model)
@@ -118,7 +113,6 @@ class _Fact:
         self._sums = [0.0] * _SKETCH_LENGTH
         self._floats = 0
         self._signs = random.Random(0)
-        self._has_warned = False
         self._value = self._plain(self._with_labels(value))
         self._add(self._value)
 
@@ -127,16 +121,8 @@ class _Fact:
         return {"digest": self._digest.hexdigest(), "sketch": self._sums[: self._floats], "preview": preview}
 
     def _with_labels(self, value: object) -> object:
-        """Earlier editions have signed digests without the labels, so they only get a warning."""
         labelled = None if type(value) in (float, int, str) else split_labels(value)
-        if labelled is None:
-            return value
-        if has_behaviour("labelledFacts"):
-            return [labelled.labels, labelled.values]
-        if not self._has_warned and "MEDOID_SOCKET" in os.environ:
-            warn(f"The fact {self._name} is compared without the {labelled.kind}. Pass a dict, or use edition 3.")
-        self._has_warned = True
-        return value
+        return value if labelled is None else [labelled.labels, labelled.values]
 
     def _plain(self, value: Any) -> object:
         size = math.prod(getattr(value, "shape", ()))

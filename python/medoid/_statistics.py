@@ -9,7 +9,6 @@ import os
 from pathlib import Path
 from typing import Any, Iterator, NamedTuple, Sequence
 
-from ._edition import has_behaviour
 from ._environment import phase, say, some_of, warn
 from ._machines import from_rank_0
 from ._model import is_instance
@@ -110,7 +109,7 @@ def statistics_for_hello() -> dict[str, object]:
 def may_hold_statistics(size: int) -> bool:
     """Whether a tensor of `size` values could be the common means and deviations."""
     columns = _own.get("columns")
-    return has_behaviour("statisticsInTensors") and isinstance(columns, list) and size <= 2 * len(columns)
+    return isinstance(columns, list) and size <= 2 * len(columns)
 
 
 def _warn_unless_joined() -> None:

@@ -14,8 +14,6 @@ from typing import TYPE_CHECKING, Any, Callable, Mapping, Sequence, SupportsFloa
 from . import _environment
 from ._arguments import (
     freeze_round,
-    ignores_local,
-    local_names,
     optimizer_list,
     positive_count,
     scheduler_list,
@@ -172,8 +170,8 @@ class Swarm:
         stable_names: bool = False,
         freeze_batch_norm: bool | int = False,
     ) -> None:
-        self.__ignores_local: bool = ignores_local(local)
-        exchange, local, tables = tensor_names("exchange", exchange), local_names(local), tensor_names("tables", tables)
+        exchange, local = tensor_names("exchange", exchange), tensor_names("local", local)
+        tables = tensor_names("tables", tables)
         self.__exact: Sequence[str] = tensor_names("exact", exact)
         optimizers = optimizer_list(optimizers)
         schedules = None if schedules is None else scheduler_list(schedules)
@@ -282,8 +280,6 @@ class Swarm:
             hello["trainsLocal"] = True
         if self.__exchange.local:
             hello["lendsLocal"] = True
-        if self.__ignores_local or self.__exchange.sends_local:
-            hello["sendsLocal"] = True
         if self.__model.expects_fedavg:
             hello["expectsFedAvg"] = True
         if self.__stated:

@@ -7,16 +7,11 @@ from typing import Iterator
 import torch
 from torch import nn
 
-from ._edition import has_behaviour
-
 #: LoRA's factor with a column for each token, and PEFT's trainable tokens.
 _PEFT_TABLES = ("lora_embedding_A", "trainable_tokens_delta")
 
 
 def wrapped_tables(root: nn.Module) -> Iterator[torch.Tensor]:
-    """Edition 1 has none, because a swarm with a table admits no member of 0.3.0."""
-    if not has_behaviour("wrappedEmbeddings"):
-        return
     for path, layer in root.named_modules():
         is_scripted = getattr(layer, "original_name", None) in ("Embedding", "EmbeddingBag")
         if is_scripted or isinstance(layer, (nn.Embedding, nn.EmbeddingBag)):

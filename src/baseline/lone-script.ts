@@ -22,7 +22,6 @@ import { findChangedOriginals } from '../project/python-copy.ts'
 import { storedSwarms } from '../state/local-tensors.ts'
 import { modelPath, readMembership } from '../state/state-directory.ts'
 import type { SwarmSettings } from '../swarm-file/swarm-schema.ts'
-import { hasBehaviour } from '../util/behaviours.ts'
 import { isCodedError } from '../util/coded-error.ts'
 import { verdictError } from './errors.ts'
 import type { Warn } from './file-backup.ts'
@@ -100,7 +99,6 @@ export async function openLoneScript(
     ...identity,
     local,
   })
-  const isStrict = hasBehaviour(settings, 'comparableBaseline')
   const repair = async (error: unknown): Promise<never> => {
     const hasLeft = isCodedError(error, 'MODEL_TRAINER_LEFT')
     if (hasLeft) new LeftMark(data).set(true)
@@ -124,7 +122,7 @@ export async function openLoneScript(
       { ...factsOf(phase), steps },
       async (run) => {
         state = run.state
-        if (isStrict) await copyInputs({ data, dataset }, run.state, await firstStartMs(data))
+        await copyInputs({ data, dataset }, run.state, await firstStartMs(data))
         return TrainerScript.start({ ...options, run })
       },
       async (script) => {

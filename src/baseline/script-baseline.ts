@@ -7,7 +7,6 @@ import { modelError } from '../model/errors.ts'
 import { firstModelDigest } from '../model/trainer/script-tensors.ts'
 import { fillStatisticsTensors } from '../model/trainer/statistics-tensors.ts'
 import type { TrainerScript } from '../model/trainer/trainer-script.ts'
-import { hasBehaviour } from '../util/behaviours.ts'
 import { bytesOf } from '../util/typed-array.ts'
 import { CheckpointCollector } from './blends.ts'
 import type { BaselineOptions } from './lone-learner.ts'
@@ -32,13 +31,10 @@ export async function measureScript(
   const lone = await openLoneScript(member, options, signal)
   const { data, settings } = lone
   const { training } = settings
-  const isStrict = hasBehaviour(settings, 'comparableBaseline')
   const compareSamples = (of: 'training' | 'test', inSwarm?: number | null, alone?: number) => {
     // A script need not count its samples.
     if (!inSwarm || !alone || inSwarm === alone) return
-    const problem = modelError({ code: 'MODEL_TRAINER_OTHER_SAMPLES', of, inSwarm, alone })
-    if (isStrict) throw problem
-    options.onWarning(problem)
+    throw modelError({ code: 'MODEL_TRAINER_OTHER_SAMPLES', of, inSwarm, alone })
   }
 
   const trained = await lone.withScript('alone', training.steps, async (run) => {
@@ -50,7 +46,7 @@ export async function measureScript(
         rounds: training.steps,
         isFromStart: true,
         measuresLast: true,
-        evaluates: isStrict,
+        evaluates: true,
         onRound: personalises ? (round) => collector.add(model, round) : undefined,
       })
       .catch(unlessDiverged)

@@ -10,10 +10,8 @@ import { homedir } from 'node:os'
 import { dirname, resolve } from 'node:path'
 import { modelError } from '../model/errors.ts'
 import { isWithin, realPathOf, shownPath } from '../project/paths.ts'
-import type { Edition } from '../settings/edition.ts'
 import { hasIdentity } from '../state/key-place.ts'
 import { modelPath } from '../state/state-directory.ts'
-import { hasBehaviour } from '../util/behaviours.ts'
 import { isCodedError, reasonOf } from '../util/coded-error.ts'
 import { makeBackup, settleAbandonedBackups, type Warn } from './file-backup.ts'
 import { type FolderUse, isFolderUsed } from './folder-users.ts'
@@ -26,7 +24,7 @@ export interface KeptFiles extends AsyncDisposable {
 }
 
 export interface KeepOptions {
-  readonly settings: { readonly edition?: Edition | undefined; readonly privacy?: unknown }
+  readonly settings: { readonly privacy?: unknown }
   /**
    * - `second`: a baseline or an own model, which train without noise.
    * - `trial`: a short start, as by `doctor`.
@@ -41,7 +39,7 @@ export interface KeepOptions {
  * Dispose of the result after the script has ended. If `given.data` has no key, the member with the oldest model in the
  * working directory takes its place. Without one, no swarm's run has written anything.
  *
- * @throws MODEL_TRAINER_UNPROTECTED from edition 2 on. The script must then not start
+ * @throws MODEL_TRAINER_UNPROTECTED. The script must then not start
  */
 export async function keepScriptFiles(
   given: ScriptPlaces,
@@ -51,12 +49,9 @@ export async function keepScriptFiles(
   const data = hasIdentity(given.data) ? given.data : oldestMemberIn(folder)
   if (data === undefined) return undefined
   const places = { ...given, data }
-  const isStrict = hasBehaviour(settings, 'restoredScriptFiles')
   const isPrivate = run === 'second' && settings.privacy !== undefined
-  const refuseOrWarn = (reason: string, remedy: string) => {
-    const problem = modelError({ code: 'MODEL_TRAINER_UNPROTECTED', reason, remedy, isSkipped: isStrict })
-    if (isStrict) throw problem
-    warn(problem)
+  const refuse = (reason: string, remedy: string) => {
+    throw modelError({ code: 'MODEL_TRAINER_UNPROTECTED', reason, remedy })
   }
   const makeRoom = `Make room in ${data}, or move large files out of ${folder}`
   const isShared = () =>
@@ -72,22 +67,22 @@ export async function keepScriptFiles(
     for (const dataset of given.datasets?.flatMap((path) => (path ? realPathOf(path) : [])) ?? [])
       for (const path of written.keys()) if (isWithin(dataset, path)) written.delete(path)
   if (isPrivate && written.size > 0 && isShared())
-    refuseOrWarn(
+    refuse(
       `${folder} is a home directory or is in use by another training, so no private file could be put back`,
       'Let that training end, or give the script a folder of its own',
     )
-  const restores = (isStrict || settings.privacy !== undefined) && !isShared()
+  const restores = !isShared()
   const backup = await makeBackup(
     data,
     written,
     { folder, restores, isPrivate },
     ([path, ...more], reason) => {
       const names = more.length === 0 ? path : `${path} and ${more.length} more`
-      refuseOrWarn(`${names} cannot be backed up (${reason})`, makeRoom)
+      refuse(`${names} cannot be backed up (${reason})`, makeRoom)
     },
   ).catch((error) => {
     if (isCodedError(error)) throw error
-    if (written.size > 0) refuseOrWarn(`no backup can be made (${reasonOf(error)})`, makeRoom)
+    if (written.size > 0) refuse(`no backup can be made (${reasonOf(error)})`, makeRoom)
   })
   const findLost = async () => (await backup?.findLost()) ?? []
 

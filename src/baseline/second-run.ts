@@ -2,7 +2,6 @@
 import { readTakenRun } from '../daemon/membership/next-run.ts'
 import { modelError } from '../model/errors.ts'
 import { readMembership } from '../state/state-directory.ts'
-import { hasBehaviour } from '../util/behaviours.ts'
 import { verdictError } from './errors.ts'
 import type { Warn } from './file-backup.ts'
 import { takeTurn } from './folder-users.ts'
@@ -32,17 +31,12 @@ export async function withResultsProtected<T>(
   const membership = await readMembership(data)
   if (membership === undefined) throw verdictError({ code: 'COMMAND_NO_RUNS', data })
   const { settings } = await readTakenRun(data, membership)
-  if (settings.privacy !== undefined && !mayDropNoise) {
-    const isSkipped = hasBehaviour(settings, 'privateBaselineOptIn')
-    const problem = modelError({
+  if (settings.privacy !== undefined && !mayDropNoise)
+    throw modelError({
       code: 'MODEL_TRAINER_UNPROTECTED',
       reason: `training alone adds no noise, and could replace a private file outside ${folder}`,
       remedy: 'Check that the script saves nothing there, unless medoid.phase is "swarm"',
-      isSkipped,
     })
-    if (isSkipped) throw problem
-    warn(problem)
-  }
   const hasResults = (await findWrittenFiles(places, await firstStartMs(data))).size > 0
   const onWait = () => say(`waiting for the scripts of other members in ${folder}`)
   await using turn = hasResults ? await takeTurn(folder, signal, onWait) : undefined

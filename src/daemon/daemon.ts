@@ -20,6 +20,7 @@ import { hasLostLastCheckpoint, keepStoredModel } from './run/stored-result.ts'
 import { dialMembers, repeatOnRosterChange } from './run/terms.ts'
 import { finishTraining, train } from './run/train.ts'
 import { checkOwnOptions } from './start/check-settings.ts'
+import { withWayToContinue } from './start/earlier-edition.ts'
 import { openPeer } from './start/open-peer.ts'
 import { openPrivacy } from './start/open-privacy.ts'
 import { type CompleteOptions, completeOptions, type DaemonOptions } from './start/options.ts'
@@ -42,6 +43,8 @@ export async function runDaemon(options: DaemonOptions): Promise<DaemonReport> {
   const cleanup = new Cleanup()
   try {
     return await runStages(completeOptions(options), cleanup)
+  } catch (error) {
+    throw await withWayToContinue(error, options.data)
   } finally {
     await cleanup.run()
   }

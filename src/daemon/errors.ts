@@ -40,7 +40,6 @@ export type DaemonProblem =
       readonly code: 'DAEMON_INTERRUPTED'
       readonly step: number
       readonly steps: number
-      readonly endsLoop: boolean
     }
   | { readonly code: 'DAEMON_LOST_FLOOR'; readonly data: string }
   | { readonly code: 'DAEMON_LOST_MESSAGES'; readonly path: string; readonly reason: string }
@@ -187,7 +186,6 @@ export type DaemonProblem =
       readonly away: number
       /** How many members with this role may be disconnected before the proven guarantee is lost. */
       readonly tolerated: number
-      readonly advice?: string | undefined
       readonly standing: string
     }
   | {
@@ -267,8 +265,8 @@ export const daemonSentences: Sentences<DaemonProblem> = {
   /** Warning: `--publish-scores` has nothing to publish. The member still gets the results of the others. */
   DAEMON_NO_SCORES: ({ reason }) => `--publish-scores publishes nothing, because ${reason}.`,
   /** Warning: The member was stopped early. Its script's `AbortedError` is expected. */
-  DAEMON_INTERRUPTED: ({ step, steps, endsLoop }) =>
-    `This member was stopped after round ${step} of ${steps}${step < steps ? '' : ', before the members had agreed on the final model'}, so ${endsLoop ? 'a model that its script saves after the loop is NOT the final one' : 'its script gets no final model'}. Start the member again to finish the run.`,
+  DAEMON_INTERRUPTED: ({ step, steps }) =>
+    `This member was stopped after round ${step} of ${steps}${step < steps ? '' : ', before the members had agreed on the final model'}, so its script gets no final model. Start the member again to finish the run.`,
   /** Warning: `floor.json` is lost, so the peer only listens at first. */
   DAEMON_LOST_FLOOR: ({ data }) =>
     `${data}/floor.json is missing or damaged, so this peer does not know which rounds it took part in. It listens, and takes part again when another member shows it one of its own messages. If none can, the others must replace it, or found a new swarm if too few are left for a vote. To be replaced, join from a new directory and ask them to run: ${medoidCommand('members', 'replace', 'OLD', 'NEW')}`,
@@ -499,8 +497,8 @@ export const daemonSentences: Sentences<DaemonProblem> = {
   DAEMON_STALLED: ({ step, missing, least }) =>
     `Round ${step} is stalled: fewer than ${least} members answer. ${missing.length === 0 ? '' : `Missing: ${missing.join(', ')}. `}Training resumes when they return.`,
   /** Warning: More members are disconnected than the proof allows. */
-  DAEMON_TOO_FEW_PRESENT: ({ role, members, away, tolerated, advice }) =>
-    `${away} of ${members} members with the role ${role} are disconnected, and at most ${tolerated} may be. Ask their operators to check their daemons and their networks.${advice ? ` ${advice}` : ''} The proof does not hold until ${away - tolerated} of them ${away - tolerated === 1 ? 'is' : 'are'} back.`,
+  DAEMON_TOO_FEW_PRESENT: ({ role, members, away, tolerated }) =>
+    `${away} of ${members} members with the role ${role} are disconnected, and at most ${tolerated} may be. Ask their operators to check their daemons and their networks. The proof does not hold until ${away - tolerated} of them ${away - tolerated === 1 ? 'is' : 'are'} back.`,
   /** Warning: An exchange missed too many members for the proof. Raise `synchrony.deadlineMs` or `synchrony.late`. */
   DAEMON_UNPROVEN_ROUND: ({ step, phase, late }) =>
     `Round ${step} went on without the ${phase}s of ${late} late ${late === 1 ? 'member' : 'members'}. That is normal while a member joins or restarts. If it keeps happening, medoid status shows which member misses rounds, and why. The proof covers this exchange only if late members, absent members and attackers together are at most f, which this peer cannot check.`,

@@ -1,13 +1,11 @@
 /** Decides when a swarm has too many members for a line about each. */
 import type { DaemonStatus } from '../status/status.ts'
-import { hasBehaviour } from '../util/behaviours.ts'
 
 /** The largest number of members that a table or a sentence lists before it is summarised. */
 export const maxListedMembers = 16
 
-/** Whether the terminal summarises the members. Programs may parse the lines of earlier editions, so those stay. */
-export const isSummarised = (swarm: Pick<DaemonStatus['swarm'], 'n' | 'edition'>): boolean =>
-  swarm.n > maxListedMembers && hasBehaviour(swarm, 'summarisedMembers')
+/** Whether the terminal summarises the members. */
+export const isSummarised = (swarm: Pick<DaemonStatus['swarm'], 'n'>): boolean => swarm.n > maxListedMembers
 
 const byName = (a: string, b: string): number => a.localeCompare(b, 'en', { numeric: true })
 

@@ -90,14 +90,13 @@ export function differencesOfScales(
   own: DataSummary,
   facts: DataSummary,
   { kind, inputs, target, normalise }: DataSettings,
-  hasSpread: boolean,
 ): string[] {
   if (normalise === 'none') return []
   const used = new Set([...inputs, target])
   const columns = [...facts.numbers]
     .filter(([name]) => kind !== 'table' || used.has(name))
     .map(([name, common]) => ({ name, common, own: own.numbers.get(name) }))
-  return scaleWarnings(columns, hasSpread)
+  return scaleWarnings(columns)
 }
 
 function unknownCharacters(own: DataSummary, facts: DataSummary, { kind, tokens }: DataSettings): string[] {

@@ -20,7 +20,6 @@ import {
 import { describeRendezvous } from '../protocols/rendezvous.ts'
 import { serverless } from '../protocols/serverless.ts'
 import { modelTag } from '../protocols/tags.ts'
-import { hasBehaviour } from '../util/behaviours.ts'
 import { CodedError } from '../util/coded-error.ts'
 import { oneOf, whole } from '../util/parameter.ts'
 import { AttackedDifferences } from './attacked-differences.ts'
@@ -122,11 +121,7 @@ function describeUpdates(plan: ProtocolPlan, bits: Bits): UpdateDescription {
 }
 
 function modelExchangesOf(plan: ProtocolPlan, halvings: number): ModelExchanges {
-  // All members must take equally many exchanges, and medoid 0.4.0 counts the evaluators for that.
-  const faults = hasBehaviour(plan, 'exchangesByTrainers') ? trainersOf(plan) : plan
-  return hasBehaviour(plan, 'shortAgreement')
-    ? shortExchanges(halvings, plan.modelRule, faults)
-    : { exchanges: deriveRounds(halvings, plan.modelRule, faults) }
+  return shortExchanges(halvings, plan.modelRule, trainersOf(plan))
 }
 
 /** Returns what a member sends to each other one in a round. */

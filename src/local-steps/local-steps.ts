@@ -13,7 +13,7 @@
  *   peer keeps track of all positions (positions.ts).
  * How, in each step, for a peer with the model w:
  *   1. Train a copy of w on H batches, with momentum.
- *   2. Publish an update: the trained model minus the peer's own position, quantised to few bits. From edition 2, it
+ *   2. Publish an update: the trained model minus the peer's own position, quantised to few bits. It
  *      also corrects the quantisation error of the previous update (error-feedback.ts). With `commitReveal`, all peers
  *      commit to their updates before any is published (commitments/commit-reveal.ts).
  *   3. Add each update that arrives in time to its sender's position. Each such position, including the peer's own, is

@@ -7,7 +7,6 @@ import { rule as ruleRow } from '../gar/rule-row.ts'
 import { clippedMean } from '../gar/rules/clipped-mean.ts'
 import { trainerCount } from '../messaging/quorums.ts'
 import type { ProtocolPlan } from '../protocols/protocol.ts'
-import { hasBehaviour } from '../util/behaviours.ts'
 
 function outageRule({ weighsSizes = false }: AgreementRule): AgreementRule {
   const row = ruleRow({}, () => ({
@@ -29,12 +28,7 @@ function outageRule({ weighsSizes = false }: AgreementRule): AgreementRule {
  */
 export function isOutage(plan: ProtocolPlan, updates: number): boolean {
   const { f, late, rule } = plan
-  return (
-    hasBehaviour(plan, 'outageRule') &&
-    rule.isReplacedInOutage === true &&
-    trainerCount(plan) - updates >= f + late &&
-    updates <= 3 * f
-  )
+  return rule.isReplacedInOutage === true && trainerCount(plan) - updates >= f + late && updates <= 3 * f
 }
 
 export interface RoundRule {

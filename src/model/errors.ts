@@ -16,7 +16,6 @@ export type ModelProblem =
   | { readonly code: 'MODEL_TRAINER_TOO_SLOW'; readonly seconds: number; readonly awaited: string }
   | { readonly code: 'MODEL_TRAINER_BAD_MESSAGE'; readonly reason: string }
   | { readonly code: 'MODEL_TRAINER_NOT_FINITE'; readonly tensor: string; readonly freezes?: boolean }
-  | { readonly code: 'MODEL_TRAINER_EXCHANGES_STATISTICS'; readonly tensor: string }
   | { readonly code: 'MODEL_TRAINER_OTHER_MODEL' }
   | {
       readonly code: 'MODEL_TRAINER_NO_FINAL_MODEL'
@@ -51,7 +50,6 @@ export type ModelProblem =
       readonly code: 'MODEL_TRAINER_UNPROTECTED'
       readonly reason: string
       readonly remedy: string
-      readonly isSkipped: boolean
     }
   | {
       readonly code: 'MODEL_TRAINER_OTHER_SAMPLES'
@@ -196,9 +194,6 @@ export const modelSentences: Sentences<ModelProblem> = {
   /** The script's model contains NaN or infinity. */
   MODEL_TRAINER_NOT_FINITE: (p) =>
     `The trainer's model has a number that is not finite, in ${printable(p.tensor)}. Check the script's data for NaN, lower its learning rate, or clip its gradients.${p.freezes ? ' Once BatchNorm is frozen, training may need a tenth of the learning rate.' : ''}`,
-  /** The script keeps the common statistics in a tensor that members exchange. */
-  MODEL_TRAINER_EXCHANGES_STATISTICS: ({ tensor }) =>
-    `The tensor ${printable(tensor)} holds the common statistics, but members exchange it, so the swarm's initial model would overwrite them. Found a swarm of edition 3, which allows this. Or name the tensor in the argument local of medoid.join, or scale the data outside the model.`,
   /**
    * The restarted script builds another model than before.
    *
@@ -299,9 +294,7 @@ export const modelSentences: Sentences<ModelProblem> = {
    * medoid then usually gives no comparison and no personalised model.
    */
   MODEL_TRAINER_UNPROTECTED: (p) =>
-    p.isSkipped
-      ? `medoid does not start the trainer again, because ${p.reason}. ${p.remedy}. Then repeat the command, and add --baseline for a verdict and a personalised model, or --personalise for that model alone.`
-      : `medoid starts the trainer again, although ${p.reason}. ${p.remedy}. --no-baseline skips training alone.`,
+    `medoid does not start the trainer again, because ${p.reason}. ${p.remedy}. Then repeat the command, and add --baseline for a verdict and a personalised model, or --personalise for that model alone.`,
   /** The script had other `samples` alone than in the swarm. */
   MODEL_TRAINER_OTHER_SAMPLES: (p) =>
     `The trainer had ${p.inSwarm} ${p.of} samples in the swarm and ${p.alone} alone, so no verdict on the two models is valid. Let it read the same data in every phase, and repeat the command with --baseline.`,

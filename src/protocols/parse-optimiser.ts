@@ -10,7 +10,7 @@ import {
   splitName,
 } from '../util/parameter.ts'
 
-// Founders sign the text as it is written. So these defaults, and the meaning of `auto`, may change only with an edition.
+// Founders sign the text as it is written. So these defaults, and the meaning of `auto`, change stopped runs too.
 const nesterovParameters = { momentum: between(0, 0.99, 0.3), decay: between(0, 1, 0.3) }
 
 /** The defaults of `beta1`, `beta2` and `epsilon` are those of Reddi et al., "Adaptive Federated Optimization". */

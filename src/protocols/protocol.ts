@@ -20,7 +20,6 @@ import type { DescribeTag, Member, Mesh, PeerId, Step, Tag } from '../messaging/
 import type { UpdateControl } from '../messaging/update-control.ts'
 import type { Layout } from '../model/flatten.ts'
 import type { Learner } from '../model/learner.ts'
-import type { Edition } from '../util/behaviours.ts'
 import type { ParameterInputs, ParameterSet, ParameterValues } from '../util/parameter.ts'
 import type { StoredBytes, Vector } from '../util/stored-data.ts'
 import type { WaitSettings, WaitTimes } from '../waiting/wait-times.ts'
@@ -61,8 +60,6 @@ export interface ProtocolPlan extends AgreementPlan {
   readonly serverOptimiser?: ServerOptimiser | undefined
   /** Whether a model with running statistics gets a measuring round (agreement/measuring-round.ts). @default false */
   readonly measuringRound?: boolean | undefined
-  /** The edition of the swarm (util/behaviours.ts). @default 1 */
-  readonly edition?: Edition | undefined
 }
 
 /** Whether members tell each other how many records they have, under a protocol that can weigh them. */

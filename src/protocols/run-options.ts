@@ -9,7 +9,6 @@ import { type Combine, combineOnThisThread } from '../agreement/rule.ts'
 import type { Patience } from '../messaging/deadlines/patience.ts'
 import { type Synchrony, synchronousWait } from '../messaging/exchange.ts'
 import type { Step } from '../messaging/mesh.ts'
-import { hasBehaviour } from '../util/behaviours.ts'
 import type { RoundWaiting } from '../waiting/interfaces.ts'
 import type { Protocol, ProtocolPlan, RunOptions } from './protocol.ts'
 import { canReturn } from './recovery-method.ts'
@@ -28,7 +27,7 @@ export interface RunSettings {
 
 /** The parts of a daemon that a simulated member lacks. They do not change the result of a round. */
 export interface MemberServices {
-  /** Whether a round waits for n - f updates. @default as the edition says */
+  /** Whether a round waits for n - f updates. @default true */
   readonly pauses?: boolean
   /** Computes the rule on other threads, and records each member's influence. @default the calling thread */
   readonly aggregator?: {
@@ -68,7 +67,7 @@ function waitPolicy(settings: RunSettings, { patience, rounds, pauses }: MemberS
     ...wait,
     ...(patience && { patience }),
     ...(rounds && { rounds }),
-    pauses: pauses ?? hasBehaviour(plan, 'pauseInOutage'),
+    pauses: pauses ?? true,
   }
 }
 

@@ -18,7 +18,6 @@ import {
 } from '../util/settings-table.ts'
 import { asksForCommitments, canDefendLearn, canMeasure, chosenOptimiser, hasTimetable } from './defences.ts'
 import { durationSetting } from './duration.ts'
-import type { Edition } from './edition.ts'
 import { signedTables } from './lookup-tables.ts'
 
 const day = 24 * 60 * 60 * 1000
@@ -87,15 +86,15 @@ export const agreementSchema = z.strictObject({
     describeAllowed('true or false', z.boolean()).optional(),
   ),
   sparseColumns: setting(
-    'For common statistics: whether the deviation of a column that is constant at most members, such as a rare flag, is estimated like that of the pooled samples. Otherwise it can be far too small. It needs edition 3. auto: true wherever members combine statistics.',
+    'For common statistics: whether the deviation of a column that is constant at most members, such as a rare flag, is estimated like that of the pooled samples. Otherwise it can be far too small. auto: true wherever members combine statistics.',
     describeAllowed('auto, true or false', z.union([z.literal('auto'), z.boolean()])).optional(),
   ),
   commitReveal: setting(
-    'For local-steps: whether members commit to their updates before any is revealed. An attacker then cannot fit its update to the honest ones of the same round. A round takes one more round trip. It needs the policy synchronous and edition 2, and has no effect with f = 0. auto: true wherever that is possible.',
+    'For local-steps: whether members commit to their updates before any is revealed. An attacker then cannot fit its update to the honest ones of the same round. A round takes one more round trip. It needs the policy synchronous, and has no effect with f = 0. auto: true wherever that is possible.',
     describeAllowed('auto, true or false', z.union([z.literal('auto'), z.boolean()])).optional(),
   ),
   serverOptimiser: setting(
-    "For local-steps: how every member turns the rule's result into the next model. none: it is applied as it is. nesterov:momentum=0.3,decay=0.3: Nesterov momentum, and a step that falls during the last 30% of the rounds. adam:rate=0.01,beta1=0.9,beta2=0.99,epsilon=0.001: FedAdam, under which one attacker can raise a round's traffic to three whole models for each exchange and member. auto: nesterov, but none with f = 0, in edition 1, under other protocols and for a Flower app.",
+    "For local-steps: how every member turns the rule's result into the next model. none: it is applied as it is. nesterov:momentum=0.3,decay=0.3: Nesterov momentum, and a step that falls during the last 30% of the rounds. adam:rate=0.01,beta1=0.9,beta2=0.99,epsilon=0.001: FedAdam, under which one attacker can raise a round's traffic to three whole models for each exchange and member. auto: nesterov, but none with f = 0, under other protocols and for a Flower app.",
     textSetting('auto, none, nesterov or adam, such as nesterov:momentum=0.5', /^.{1,256}$/).optional(),
   ),
 })
@@ -171,7 +170,6 @@ export interface PlanSettings {
     readonly sizes?: Readonly<Record<string, number>> | undefined
     readonly evaluators?: readonly string[] | undefined
   }
-  readonly edition?: Edition | undefined
   readonly lookupTables?: unknown
   readonly scriptModel?:
     | {
@@ -190,7 +188,7 @@ export interface PlanSettings {
  * @throws GAR_* if a rule is invalid, AGREEMENT_BAD_OPTIMISER
  */
 export function resolvePlan(settings: PlanSettings, dimension: number): ProtocolPlan {
-  const { n, f, edition, agreement, synchrony, membership, scriptModel, lookupTables = 'none' } = settings
+  const { n, f, agreement, synchrony, membership, scriptModel, lookupTables = 'none' } = settings
   const { profile, halvings, rounds, modelRounds, rule, modelRule } = agreement
   const serverOptimiser = parseServerOptimiser(chosenOptimiser(settings))
   const gradientBits = chosenGradientBits(settings)
@@ -198,7 +196,6 @@ export function resolvePlan(settings: PlanSettings, dimension: number): Protocol
     n,
     f,
     dimension,
-    ...(edition && { edition }),
     ...(scriptModel && { buffers: scriptModel.buffers }),
     ...(scriptModel?.exact && { exact: scriptModel.exact.values }),
     ...(lookupTables !== 'none' && { tables: signedTables(lookupTables) ?? [] }),

@@ -1,8 +1,4 @@
-/** Derives from a swarm's or an arm's settings how members combine their deviations. */
-import { hasBehaviour } from '../util/behaviours.ts'
-
 interface DeviationSettings {
-  readonly edition?: number | undefined
   readonly agreement: { readonly sparseColumns?: 'auto' | boolean | undefined }
 }
 
@@ -12,7 +8,7 @@ export function deviationOptions(settings: DeviationSettings): {
   hasSparseColumns: boolean
 } {
   return {
-    hasSpread: hasBehaviour(settings, 'spreadBetweenSites'),
+    hasSpread: true,
     hasSparseColumns: Boolean(settings.agreement.sparseColumns),
   }
 }

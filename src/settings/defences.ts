@@ -1,12 +1,9 @@
 /** Decides where the defences beside the rule apply, and what the value `auto` means. */
 import { freezeFact } from '../model/trainer/stated-facts.ts'
-import { hasBehaviour } from '../util/behaviours.ts'
 import { splitName } from '../util/parameter.ts'
-import type { Edition } from './edition.ts'
 
 export interface DefenceSettings {
   readonly f: number
-  readonly edition?: Edition | undefined
   readonly scriptModel?: { readonly facts?: object | undefined } | undefined
   readonly agreement: {
     readonly protocol: string
@@ -21,9 +18,9 @@ export interface DefenceSettings {
   }
 }
 
-/** Whether the protocol and the edition are those for which the defences were made. */
+/** Whether the protocol is the one for which the defences were made. */
 export function hasDefences(settings: DefenceSettings): boolean {
-  return splitName(settings.agreement.protocol).name === 'local-steps' && hasBehaviour(settings, 'defences')
+  return splitName(settings.agreement.protocol).name === 'local-steps'
 }
 
 /**
@@ -49,8 +46,7 @@ export function hasCommitments(settings: DefenceSettings): boolean {
 /** Returns the parts of the error for a `commitReveal: true` that the swarm cannot follow. */
 export function findCommitmentProblem(settings: DefenceSettings) {
   if (settings.agreement.commitReveal !== true || canCommit(settings)) return undefined
-  const allowed =
-    'auto or false, unless the protocol is local-steps, synchrony.policy is synchronous and the edition is at least 2'
+  const allowed = 'auto or false, unless the protocol is local-steps and synchrony.policy is synchronous'
   return { field: 'agreement.commitReveal', value: 'true', allowed }
 }
 

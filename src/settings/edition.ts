@@ -1,33 +1,31 @@
-/** The setting `edition`. util/behaviours.ts lists the behaviours that each edition introduces. */
+/**
+ * The setting `edition`, which is a constant. Stored runs, studies and sweeps have it in their ids and keys, so it stays in
+ * the settings. A stored run may have an earlier value, or none, and then goes on under today's behaviour.
+ */
 import * as z from 'zod'
-import { type Edition, editions } from '../util/behaviours.ts'
-import { describeAllowed, setting } from '../util/settings-table.ts'
+import { describeAllowed, setting, valueAt } from '../util/settings-table.ts'
 
-export type { Edition }
+const editions = [1, 2, 3] as const
 
-/** The edition that `medoid init` writes. */
-export const newestEdition: Edition = 3
+export type Edition = (typeof editions)[number]
+
+/** The edition of every new swarm and scenario. */
+export const currentEdition: Edition = 3
 
 export const editionSetting = setting(
-  'Which checks and defaults apply. A later edition refuses or prevents mistakes that an earlier one only warns of. Members need medoid 0.5.0 for edition 2, and 0.6.0 for edition 3. docs/upgrading.md lists the differences. If this setting is absent, the edition is 1.',
+  'It has no effect, and may be left out. Every new swarm gets 3, and a stored run keeps the value in its id.',
   describeAllowed('1, 2 or 3', z.literal(editions)).optional(),
 )
 
-interface HasEdition {
-  readonly edition?: Edition | undefined
+/** Returns the edition in unchecked settings. Edition 1 was signed by leaving it out. */
+export function editionOf(settings: unknown): Edition {
+  return editions.find((edition) => edition === valueAt(settings, ['edition'])) ?? 1
 }
 
-export const editionOf = ({ edition = 1 }: HasEdition): Edition => edition
-
-/** Returns the settings in edition 1. That edition is signed by leaving it out, as earlier releases expect. */
-export function inFirstEdition<Settings extends HasEdition>({ edition: _, ...others }: Settings) {
-  return others
+/** Whether a user's unchecked settings ask for an edition that they do not get. */
+export function namesEarlierEdition(written: unknown): boolean {
+  return valueAt(written, ['edition']) !== undefined && editionOf(written) !== currentEdition
 }
 
-/** Whether the settings have an edition that came after `edition`. */
-export const isLaterThan = (settings: HasEdition, edition: Edition): boolean => editionOf(settings) > edition
-
-/** Returns the settings as they are signed: `edition: 1` means the same as no edition. */
-export function withoutDefaultEdition<Settings extends HasEdition>(settings: Settings) {
-  return settings.edition === 1 ? inFirstEdition(settings) : settings
-}
+export const earlierEditionNotice =
+  "The setting edition has no effect, because every run has today's checks and defaults. Leave it out."

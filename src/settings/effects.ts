@@ -6,7 +6,6 @@ import { canQuantise } from '../agreement/gradients/format.ts'
 import { roundsPerStep } from '../agreement/profile.ts'
 import type { Protocol, ProtocolPlan } from '../protocols/protocol.ts'
 import { canReturn } from '../protocols/recovery-method.ts'
-import { hasBehaviour } from '../util/behaviours.ts'
 import { splitName } from '../util/parameter.ts'
 import {
   canDefendLearn,
@@ -109,7 +108,7 @@ export const protocolEffects: readonly Effect[] = [
   ),
   needing(
     ['agreement.commitReveal'],
-    'f > 0, the protocol local-steps, the policy synchronous and edition 2 or later',
+    'f > 0, the protocol local-steps and the policy synchronous',
     ({ settings, plan }) => plan.f > 0 && hasDefences(settings) && plan.policy === 'synchronous',
   ),
   needing(['agreement.measuringRound'], 'the protocol learn or local-steps', ({ settings }) =>
@@ -117,8 +116,8 @@ export const protocolEffects: readonly Effect[] = [
   ),
   needing(
     ['agreement.sparseColumns'],
-    'several members that share statistics, in a swarm of edition 3 that is not private',
-    ({ settings, plan }) => plan.n > 1 && !settings.privacy && hasBehaviour(settings, 'spreadBetweenSites'),
+    'several members that share statistics, in a swarm that is not private',
+    ({ settings, plan }) => plan.n > 1 && !settings.privacy,
   ),
   needing(
     ['agreement.serverOptimiser'],

@@ -10,7 +10,7 @@ import { statePath } from './state-files.ts'
 import { parseJson, readIfExists } from './stored-file.ts'
 
 /** Raise this number when an older medoid would misread a stored file, or would do harm by ignoring one. */
-export const stateFormat = 4
+export const stateFormat = 5
 
 const formatSchema = z.object({ format: z.int().positive(), medoid: z.string().max(64) })
 const formatPath = (data: string) => statePath(data, 'format.json')

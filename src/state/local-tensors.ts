@@ -8,7 +8,6 @@ import { verifyTensorFile } from '../model/files/tensor-checksum.ts'
 import { swarmIdOf } from '../peer/membership/swarm-document.ts'
 import type { ResolvedSwarm } from '../swarm-file/resolve-swarm.ts'
 import { decodeSwarmDescription } from '../swarm-file/swarm-file.ts'
-import { hasBehaviour } from '../util/behaviours.ts'
 import { isCodedError } from '../util/coded-error.ts'
 import { valueAt } from '../util/settings-table.ts'
 import { unlessAbsent } from '../util/write-file.ts'
@@ -34,10 +33,7 @@ export async function storedSwarms(data: string): Promise<string[]> {
   if (document === undefined) return []
   const settings = decodeSwarmDescription(document.description)
   const continued = valueAt(settings, ['continues', 'swarm'])
-  // In edition 1, the script decides with which local tensors a new swarm begins.
-  const edition = Number(valueAt(settings, ['edition']) ?? 1)
-  const inherits =
-    hasBehaviour({ edition }, 'inheritedLocalTensors') && valueAt(settings, ['weights']) !== 'none'
+  const inherits = valueAt(settings, ['weights']) !== 'none'
   const stored = inherits || continued !== undefined ? await inheritance(data).read() : undefined
   const inherited = inherits || stored?.isContinued ? stored?.swarm : undefined
   return [swarmIdOf(document), continued, inherited].filter((id) => typeof id === 'string')

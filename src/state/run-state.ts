@@ -8,12 +8,10 @@ import * as z from 'zod'
 import type { Step } from '../messaging/mesh.ts'
 import { swarmIdOf } from '../peer/membership/swarm-document.ts'
 import { openWeightFile } from '../record/weights.ts'
-import { type Edition, editionOf } from '../settings/edition.ts'
 import type { WatchedPeer } from '../status/run-content.ts'
 import { RunRecord } from '../status/run-record.ts'
 import { historyOf, swarmUnder } from '../swarm-file/resize-swarm.ts'
 import { decodeSwarmDescription, parseSwarmDescription } from '../swarm-file/swarm-file.ts'
-import { editions } from '../util/behaviours.ts'
 import { type CodedError, isCodedError } from '../util/coded-error.ts'
 import { isPresent, throwIfUnreadable } from './damage/unreadable-file.ts'
 import { stateError } from './errors.ts'
@@ -35,7 +33,6 @@ import { type RememberedOptions, readOptions } from './stored-options.ts'
 export interface AdmittedRun {
   readonly membership: StoredMembership
   readonly swarmId: string
-  readonly edition: Edition
   /** Whether `--rounds` began this run. */
   readonly isContinuation: boolean
   /** The last step according to the signed settings. */
@@ -130,7 +127,6 @@ async function readProgress(data: string, ended: LastStart['ended'] | undefined)
 }
 
 const planSchema = z.object({
-  edition: z.literal(editions).optional(),
   training: z.object({ steps: z.int() }),
   continues: z.unknown().optional(),
 })
@@ -145,7 +141,6 @@ async function readPlan(data: string, membership: StoredMembership) {
   const hasVotes = (await readAllChanges(data, membership)).length > 0
   const end = hasVotes ? (await readRoster(data, membership)).history.current.end : undefined
   return {
-    edition: editionOf(settings),
     isContinuation: settings.continues !== undefined,
     plannedSteps: settings.training.steps,
     steps: end ?? settings.training.steps,

@@ -39,7 +39,7 @@ const optionsSchema = z.object({
     metric: z.string().exactOptional(),
     outsideProof: z.boolean(),
   }),
-  /** In edition 1, programs rely on these options lasting for one start only. */
+  /** More options of the kind of `other`. Stored files have them under this name. */
   sinceEdition2: z
     .object({
       page: flag,

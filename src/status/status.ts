@@ -123,8 +123,6 @@ const currentStatus = z.object({
   swarm: z.object({
     id: z.string(),
     name: z.string(),
-    /** Absent in editions 1 and 2. */
-    edition: z.number().optional(),
     /** The number of members that train. Servers are not included. */
     n: z.number(),
     /** The declared bound on attackers among the members that train. */

@@ -286,7 +286,6 @@ class AttendedRun {
       state: 'running',
       code,
       ...(newInputs.length > 0 && { newInputs }),
-      ...(options.isUnfrozen && { isUnfrozen: true }),
       // If all sites restart together, none sees another return, and the record has no gap.
       ...(hasRoster && !this.#hasTakenAllSteps && { hasResumed: true }),
     })

@@ -35,7 +35,7 @@ export const studySentences: Sentences<StudyProblem> = {
     `${data} holds no study. Run medoid study up first, or name its directory with --data.`,
   /** The study file does not list this site's key. */
   STUDY_NOT_LISTED: ({ data }) =>
-    `${data} has no key that the study file lists. Pass the directory that medoid key printed as --data, or copy its identity.key or medoid-key.txt into ${data}. A new site passes --join and --await-vote.`,
+    `${data} has no key that the study file lists. Pass the directory that medoid key printed as --data, or copy its identity.key or medoid-key.txt into ${data}. A new site passes --join.`,
   /** The vote does not fit the study, or another vote is open. */
   STUDY_BAD_CHANGE: ({ reason }) =>
     `The vote is not possible: ${printable(reason, 500)}. medoid study members shows the sites and the open votes.`,

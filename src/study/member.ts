@@ -4,8 +4,6 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { swarmIdOf } from '../peer/membership/swarm-document.ts'
 import { describeDialFailure } from '../peer/network/local-network-permission.ts'
 import { type FounderChannel, unlistedReason } from '../peer/services/study-channel.ts'
-import type { SwarmSettings } from '../swarm-file/swarm-schema.ts'
-import { hasBehaviour } from '../util/behaviours.ts'
 import { printable, reasonOf } from '../util/coded-error.ts'
 import { acceptRun } from './acceptance.ts'
 import { attendRun, type RunRole } from './attend-run.ts'
@@ -144,10 +142,10 @@ export class StudyMember implements RunRole {
     this.#silence = undefined
   }
 
-  async prepare(run: StudyRun, settings: SwarmSettings): ReturnType<RunRole['prepare']> {
+  async prepare(run: StudyRun): ReturnType<RunRole['prepare']> {
     const joining = (swarmId: string) => ({ options: ['--join', this.#address, '--swarm-id', swarmId] })
     if (run.swarmId !== undefined) return joining(run.swarmId)
-    const wait = hasBehaviour(settings, 'checkedSourceRun') ? this.#awaitSource(run) : undefined
+    const wait = this.#awaitSource(run)
     if (wait !== undefined) return wait
     if (this.#view.open !== run.number) return this.#describeWait(run)
     const document = await this.#channel.fetchDocument().catch((error) => printable(reasonOf(error)))

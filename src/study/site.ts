@@ -23,8 +23,6 @@ export interface SiteOptions {
   readonly inputs: SiteInputs
   /** The path of `--dataset`. */
   readonly dataset?: string | undefined
-  /** Whether `--trainer` bypasses the frozen code. */
-  readonly isUnfrozen?: boolean
   readonly maxDiskBytes: number
   readonly outsideProof: boolean
   /** Whether the operator has passed `--publish-metrics`. */

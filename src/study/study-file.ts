@@ -3,13 +3,14 @@
 import { readFile } from 'node:fs/promises'
 import * as z from 'zod'
 import type { PeerId } from '../messaging/mesh.ts'
+import { editionOf } from '../settings/edition.ts'
 import { swarmError } from '../swarm-file/errors.ts'
 import { withoutFormat } from '../swarm-file/file-format.ts'
 import { isOwnRuleSetting } from '../swarm-file/own-rule-setting.ts'
 import { checkSettings, type ResolvedSwarm } from '../swarm-file/resolve-swarm.ts'
+import { withEditionOf } from '../swarm-file/stored-description.ts'
 import { parseSettingsYaml, resolveOwnSwarm } from '../swarm-file/swarm-file.ts'
 import { type SwarmSettings, settingRows } from '../swarm-file/swarm-schema.ts'
-import { hasBehaviour } from '../util/behaviours.ts'
 import { isCodedError } from '../util/coded-error.ts'
 import { canonicalJson, type Json, sha256, toHex } from '../util/digest.ts'
 import { describeAllowed, valueAt } from '../util/settings-table.ts'
@@ -61,7 +62,9 @@ export function parseStudyFile(text: string): Study {
 
 function resolveStudySwarm(input: unknown): ResolvedSwarm {
   try {
-    return resolveOwnSwarm(input)
+    const swarm = resolveOwnSwarm(input)
+    // The study's id has this edition, and its sites have consented to its votes (membership/vote-rules.ts).
+    return editionOf(input) === 2 ? withEditionOf(input, swarm) : swarm
   } catch (cause) {
     // That error suggests an open swarm, which a study cannot be.
     if (!isCodedError(cause, 'SWARM_LIST_TOO_SHORT')) throw cause
@@ -88,7 +91,6 @@ export function siteNames(study: Study, peers: readonly PeerId[]): string {
 function checkSwarm({ settings, roles, dataset }: ResolvedSwarm, sites: readonly PeerId[]): void {
   const refuse = (field: string, allowed: string, given = valueAt(settings, field.split('.'))) =>
     swarmError({ code: 'SWARM_BAD_VALUE', field, value: JSON.stringify(given) ?? 'absent', allowed })
-  if (!hasBehaviour(settings, 'studies')) throw refuse('edition', '2 or later in a study')
   if (settings.membership.policy !== 'listed')
     throw refuse('membership.policy', 'listed, because a study names its members')
   if (roles.servers.length > 0) throw refuse('agreement.protocol', 'a protocol without servers in a study')

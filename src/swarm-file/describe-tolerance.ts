@@ -17,7 +17,7 @@ function describeTolerance(swarm: FoundedSwarm): string[] {
   const start = allowsAbsence(swarm)
     ? `a run can start with ${n - f} members`
     : 'a run starts only with all members'
-  const pauses = protocol.recovery?.kind === 'catch-up' && pausesInOutage(settings)
+  const pauses = protocol.recovery?.kind === 'catch-up' && pausesInOutage()
   return [
     `${f} of the ${n} members may attack or be absent, counted together${mix}${condition}`,
     `${start}${pauses ? `, and training pauses while more than ${f} ${f === 1 ? 'is' : 'are'} away` : ''}`,

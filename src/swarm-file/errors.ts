@@ -1,5 +1,6 @@
 /** The errors of swarm files and their settings. */
 
+import { earlierEditionNotice } from '../settings/edition.ts'
 import { createErrorFactory, printable, type Sentences } from '../util/coded-error.ts'
 import { medoidCommand } from '../util/shell-command.ts'
 
@@ -32,6 +33,7 @@ export type SwarmProblem =
   | { readonly code: 'DAEMON_HARD_MASK' }
   | { readonly code: 'SWARM_MDA_ON_MODELS' }
   | { readonly code: 'DAEMON_EQUAL_WEIGHTS'; readonly protocol: string }
+  | { readonly code: 'SWARM_EARLIER_EDITION' }
   | { readonly code: 'DAEMON_PLAIN_MDA'; readonly reason: string; readonly remedy: string }
   | {
       readonly code: 'DAEMON_FEW_ROUNDS'
@@ -102,9 +104,11 @@ export const swarmSentences: Sentences<SwarmProblem> = {
   /** Warning: LEARN aggregates models by MDA. `medoid check` prints it. */
   SWARM_MDA_ON_MODELS: () =>
     "The swarm aggregates models by MDA. An attacker whose gradient misses one member can then get a forged model accepted in that member's place, in every round, which can ruin the model. For a new run, set agreement.modelRule: trmean.",
+  /** Warning: The swarm file has an `edition` that no longer exists. */
+  SWARM_EARLIER_EDITION: () => earlierEditionNotice,
   /** Warning: In so short a run, the quantisation error matters. */
   DAEMON_FEW_ROUNDS: ({ rounds, bits, maxExactParameters }) =>
-    `The run ends after round ${rounds}, and its updates are quantised (bits=${bits}), so a small change beside a large one can be lost. Train for more rounds${bits < 8 ? ', or set bits=8 in agreement.protocol' : ''}. In edition 2, a model of up to ${maxExactParameters} parameters is sent exactly.`,
+    `The run ends after round ${rounds}, and its updates are quantised (bits=${bits}), so a small change beside a large one can be lost. Train for more rounds${bits < 8 ? ', or set bits=8 in agreement.protocol' : ''}. A model of up to ${maxExactParameters} parameters is sent exactly.`,
 }
 
 export const swarmError = createErrorFactory(swarmSentences)

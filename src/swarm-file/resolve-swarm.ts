@@ -15,8 +15,9 @@ import type { Protocol, ProtocolPlan } from '../protocols/protocol.ts'
 import { parseProtocol } from '../protocols/protocol-table.ts'
 import { resolvePlan } from '../settings/agreement.ts'
 import { findCommitmentProblem } from '../settings/defences.ts'
-import { withoutDefaultEdition } from '../settings/edition.ts'
+import { currentEdition, namesEarlierEdition } from '../settings/edition.ts'
 import { type ModelName, modelNames } from '../settings/training.ts'
+import type { CodedError } from '../util/coded-error.ts'
 import { firstProblem } from '../util/settings-table.ts'
 import { checkTables } from './choose-tables.ts'
 import { swarmError } from './errors.ts'
@@ -58,6 +59,8 @@ export interface ResolvedSwarm {
   readonly written?: unknown
   /** Whether this member began the private run with a release that did not isolate records. It is not signed. */
   readonly keepsJointReading?: boolean
+  /** Whether the user has written an `edition` that the settings do not have. It is not signed. */
+  readonly namesEarlierEdition?: boolean
   /** Whether this member's script has been given the swarm's first model. It is not signed. */
   readonly hasFirstModel?: boolean
   /** Whether this member's state directory still holds the run that the swarm continues. It is not signed. */
@@ -73,13 +76,25 @@ export interface ResolvedSwarm {
  * @throws AGREEMENT_UNKNOWN_PROTOCOL, AGREEMENT_BAD_PARAMETER for an invalid protocol
  */
 export function resolveSwarm(input: SwarmInput): ResolvedSwarm {
-  return resolveUncheckedSwarm(withoutFormat(input).input)
+  return resolveWrittenSwarm(withoutFormat(input).input)
 }
 
-/** Like `resolveSwarm`, but for an unchecked value from a file, a command line or another peer. */
+/** Like `resolveSwarm`, for an unchecked value that a user has written. A run of a study keeps the study's edition. */
+export function resolveWrittenSwarm(value: unknown): ResolvedSwarm {
+  const swarm = resolveUncheckedSwarm(value)
+  if (swarm.settings.studyRun !== undefined) return swarm
+  const { edition: _, ...others } = swarm.settings
+  const settings = { edition: currentEdition, ...others }
+  return { ...swarm, settings, ...(namesEarlierEdition(value) && { namesEarlierEdition: true }) }
+}
+
+export function editionWarning(swarm: ResolvedSwarm): CodedError | undefined {
+  return swarm.namesEarlierEdition ? swarmError({ code: 'SWARM_EARLIER_EDITION' }) : undefined
+}
+
+/** Resolves settings as they are signed, and adds nothing to them but the schema's defaults. They may come from another peer. */
 export function resolveUncheckedSwarm(value: unknown): ResolvedSwarm {
-  const complete = checkSettings(swarmSchema, value)
-  const settings = withoutDefaultEdition(complete)
+  const settings = checkSettings(swarmSchema, value)
   checkSteps(settings)
   const modelKind = modelKindOf(settings)
   const { agreement } = settings

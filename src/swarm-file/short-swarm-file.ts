@@ -7,7 +7,7 @@ type Comments = Readonly<Record<string, string>>
 
 /** The main settings of every swarm. */
 export const commonComments: Comments = {
-  edition: 'which checks and defaults apply',
+  edition: 'a constant',
   name: 'shown on the dashboard',
   n: 'members, the founder included',
   f: 'how many of them may fail or attack',

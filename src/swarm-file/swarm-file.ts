@@ -12,7 +12,7 @@ import { valueAt } from '../util/settings-table.ts'
 import { withoutDirectory } from './data-directory.ts'
 import { swarmError } from './errors.ts'
 import { withoutFormat } from './file-format.ts'
-import { type ResolvedSwarm, resolveUncheckedSwarm } from './resolve-swarm.ts'
+import { type ResolvedSwarm, resolveUncheckedSwarm, resolveWrittenSwarm } from './resolve-swarm.ts'
 import { scriptFileTitle } from './script-swarm-file.ts'
 import { withReadingOf, withSignedReading } from './signed-reading.ts'
 import { withoutUpgradeNotice } from './stored-description.ts'
@@ -79,10 +79,10 @@ export function parseSettingsYaml(text: string): unknown {
   }
 }
 
-/** Like `resolveUncheckedSwarm`, for settings that the operator of this peer wrote. They may name a directory of data. */
+/** Like `resolveWrittenSwarm`, for settings that the operator of this peer wrote. They may name a directory of data. */
 export function resolveOwnSwarm(value: unknown): ResolvedSwarm {
   const { input, ...local } = withoutDirectory(value)
-  const swarm = resolveUncheckedSwarm(input)
+  const swarm = resolveWrittenSwarm(input)
   if (swarm.settings.continues === undefined) return { ...swarm, ...local }
   const allowed = 'absent: medoid up --rounds sets it'
   throw swarmError({ code: 'SWARM_BAD_VALUE', field: 'continues', value: 'set', allowed })

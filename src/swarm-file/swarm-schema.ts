@@ -109,7 +109,7 @@ const limits = z
       wholeSetting(1000, day).default(120_000),
     ),
     lingerMs: setting(
-      'How long a finished peer stays to help the others finish, in milliseconds. With commitments or f = 0, it also waits for their last evaluation. From edition 3 on, ten or more members stay up to 20 times as long, while fewer than n - f have finished and enough are connected.',
+      'How long a finished peer stays to help the others finish, in milliseconds. With commitments or f = 0, it also waits for their last evaluation. Ten or more members stay up to 20 times as long, while fewer than n - f have finished and enough are connected.',
       wholeSetting(0, day).default(30_000),
     ),
   })

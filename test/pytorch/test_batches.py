@@ -7,17 +7,14 @@ from medoid._batches import size_of
 
 
 @pytest.mark.parametrize(
-    ("batch", "in_first_edition"),
+    "batch",
     [
-        ((numpy.zeros((5, 2)), numpy.zeros(5)), 0),
-        (([torch.zeros(3, 8, 8 + k) for k in range(5)], [{"boxes": torch.zeros(2, 4)}] * 5), 3),
-        (([torch.zeros(5, 2), torch.zeros(5, 2)], torch.zeros(5)), 5),
-        ({"spacing": numpy.zeros(3), "image": torch.zeros(5, 2)}, 5),
+        (numpy.zeros((5, 2)), numpy.zeros(5)),
+        ([torch.zeros(3, 8, 8 + k) for k in range(5)], [{"boxes": torch.zeros(2, 4)}] * 5),
+        ([torch.zeros(5, 2), torch.zeros(5, 2)], torch.zeros(5)),
+        {"spacing": numpy.zeros(3), "image": torch.zeros(5, 2)},
     ],
     ids=["arrays", "detection", "two views", "metadata"],
 )
-def test_a_batch_counts_its_samples(batch, in_first_edition, monkeypatch):
-    monkeypatch.setenv("MEDOID_EDITION", "2")
+def test_a_batch_counts_its_samples(batch):
     assert size_of(batch) == 5
-    monkeypatch.setenv("MEDOID_EDITION", "1")
-    assert size_of(batch) == in_first_edition

@@ -126,18 +126,11 @@ def test_an_unusable_metric_gets_one_warning_without_its_value(play, capsys, nam
 
 
 @pytest.mark.parametrize("pack", [set, iter, numpy.array, pandas.Series])
-def test_names_of_tensors_come_in_any_container(play, monkeypatch, pack):
-    monkeypatch.setenv("MEDOID_EDITION", "2")
+def test_names_of_tensors_come_in_any_container(play, pack):
     model = nn.Sequential(nn.Linear(2, 2).requires_grad_(False), nn.Linear(2, 2))
     first = ["0.weight", "0.bias"]
     mock = play(model, "end", exchange=pack(first), tables=pack(first), local=pack(["1.weight", "1.bias"]))
     assert mock.names == mock.hello["tables"] == first
-
-
-def test_an_earlier_swarm_keeps_its_tensors_under_a_generator_of_local_names(play, capsys):
-    mock = play(nn.Linear(2, 2), "end", local=iter(["bias"]))
-    assert mock.names == ["weight", "bias"] and mock.hello["sendsLocal"]
-    assert "its tensors are still sent" in capsys.readouterr().err
 
 
 @pytest.mark.parametrize("pack", [lambda one: one, lambda one: iter([one]), lambda one: {"main": one}])

@@ -31,10 +31,7 @@ def normalised():
         (tied, {"local": ["embed.*"]}, "cannot keep embed.weight at this member: it is tied to head.weight"),
     ],
 )
-def test_edition_1_warns_and_edition_2_refuses(play, capsys, monkeypatch, make, options, text):
-    assert ("sendsLocal" in play(make(), **options).hello) == (make is tied)
-    assert text in capsys.readouterr().err
-    monkeypatch.setenv("MEDOID_EDITION", "2")
+def test_a_choice_of_tensors_that_cannot_work_is_refused(make, options, text):
     with pytest.raises(ValueError, match=re.escape(text)):
         medoid.join(make(), **options)
 
@@ -63,9 +60,7 @@ def test_the_advice_covers_all_frozen_tensors_that_changed(play, capsys, changed
         (lambda: peft.get_peft_model(bert(), peft.LoraConfig(trainable_token_indices=[1])), ["delta.default"]),
     ],
 )
-def test_wrapped_embeddings_are_tables_from_edition_2_on(play, monkeypatch, make, ends):
-    assert "tables" not in play(make()).hello
-    monkeypatch.setenv("MEDOID_EDITION", "2")
+def test_wrapped_embeddings_are_tables(play, make, ends):
     tables = play(make()).hello["tables"]
     assert len(tables) == len(ends) and all(map(str.endswith, tables, ends))
 

@@ -26,17 +26,12 @@ def digest(value):
 
 
 @pytest.mark.parametrize("form", FORMS.values(), ids=FORMS)
-def test_opposite_label_maps_differ_in_edition_3_and_get_a_warning_before(form, monkeypatch, capsys):
+def test_opposite_label_maps_differ(form, monkeypatch, capsys):
     names = ["benign", "malignant"]
     monkeypatch.setenv("MEDOID_SOCKET", "unused")
-    monkeypatch.setenv("MEDOID_EDITION", "3")
     assert digest(form(names)) == digest(form(names)) != digest(form(names[::-1]))
     assert capsys.readouterr().err == ""
-    monkeypatch.setenv("MEDOID_EDITION", "2")
-    assert digest(form(names)) == digest(form(names[::-1]))
-    assert capsys.readouterr().err.count("The fact classes is compared without") == 2
 
 
-def test_a_series_with_the_default_index_equals_a_list(monkeypatch):
-    monkeypatch.setenv("MEDOID_EDITION", "3")
+def test_a_series_with_the_default_index_equals_a_list():
     assert digest(pandas.Series(["no", "yes"])) == digest(["no", "yes"])

@@ -59,7 +59,7 @@ def test_a_script_may_have_32_facts():
         stated_facts({}, {f"fact{i}": i for i in range(33)})
 
 
-def test_label2id_and_trainable_tokens_are_facts_that_edition_1_does_not_sign(monkeypatch):
+def test_label2id_and_trainable_tokens_are_facts():
     def stated(no, yes, given=None):
         config = peft.LoraConfig(trainable_token_indices=[no, yes])
         model = peft.get_peft_model(bert(), config)
@@ -68,12 +68,10 @@ def test_label2id_and_trainable_tokens_are_facts_that_edition_1_does_not_sign(mo
 
     one, other = stated(0, 1), stated(1, 0)
     differing = [name for name in one if one[name]["digest"] != other[name]["digest"]]
-    assert differing == [name for name in one if "advisory" in one[name]] == ["label2id", "trainable_token_indices"]
+    assert differing == ["label2id", "trainable_token_indices"]
     assert one["label2id"]["terms"] == other["label2id"]["terms"]
     assert "label2id" not in stated(0, 1, {"label2id": None})
     assert len(stated(0, 1, {str(i): i for i in range(31)})) == 32
-    monkeypatch.setenv("MEDOID_EDITION", "2")
-    assert not any("advisory" in fact for fact in stated(0, 1).values())
 
 
 def test_an_array_of_a_fact_may_have_4_million_values():

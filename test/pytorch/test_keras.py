@@ -137,6 +137,6 @@ assert heads[0] == heads[1] != 0
 """
     first = daemon({"kind": "train", "step": 1, "swarms": ["id"]}, "end")
     restarted = daemon({"kind": "end", "swarms": ["id"]})
-    environment = {**os.environ, "KERAS_BACKEND": "jax", "MEDOID_EDITION": "2", "MEDOID_STATE": str(tmp_path)}
+    environment = {**os.environ, "KERAS_BACKEND": "jax", "MEDOID_STATE": str(tmp_path)}
     command = [preloaded.keras("jax"), "-c", MODEL + script, first.path, restarted.path]
     subprocess.run(command, env=environment, check=True)

@@ -83,7 +83,6 @@ def with_transformers(name):
 )
 def test_a_local_tensor_outlives_the_script(daemon, monkeypatch, tmp_path, script, name):
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setenv("MEDOID_EDITION", "2")
 
     def run(request):
         torch.manual_seed(0)

@@ -187,7 +187,6 @@ def test_the_range_of_a_fresh_quantisation_observer_stays_local_with_a_warning(p
 @pytest.mark.parametrize("values", [[[0.0, 0.0], [1.0, 1.0]], [[50.0, 3.0]], [[50.0, 3.0], [9.0, 1.0]]])
 def test_a_buffer_is_exchanged_with_placeholders_and_with_statistics(play, monkeypatch, values):
     monkeypatch.setattr(_statistics, "_own", {"columns": ["a", "b"]})
-    monkeypatch.setenv("MEDOID_EDITION", "3")
     assert play(scaled(values)).buffers == ["target_mean"]
 
 

@@ -126,22 +126,6 @@ test('members that lose power between the decision and the closing still close',
     assert.ok(a.life.signed.some(({ phase }) => phase === 'model'))
   }))
 
-test('where earlier releases can join, a member that has not shown its release keeps the run going', () =>
-  play(async (swarm) => {
-    const [a, b, c, d] = await gather(swarm, { ...returningSwarms.learn, edition: 1 })
-    d.kill()
-    a.kill()
-    a.start()
-    await swarm.learnTogether([a, b, c])
-    assert.match(await a.members('end'), new RegExp(`DAEMON_CANNOT_END: .*${d.id} may have medoid 0.2.0`))
-    for (const machine of [b, c]) await machine.members('end')
-    for (let i = 0; i < 3; i++) await swarm.learnTogether([a, b, c])
-    assert.match(a.life.log, /warn .*DAEMON_CANNOT_END/)
-    for (const machine of [a, b, c]) await machine.members('remove', d.id)
-    await swarm.finish([a, b, c])
-    await assertOneEnd([a, b, c])
-  }))
-
 test('a protocol without returns refuses the vote', () =>
   play(async (swarm) => {
     const [a] = await gather(swarm, { n: 2, f: 0, agreement: { protocol: 'allreduce' } })

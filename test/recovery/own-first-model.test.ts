@@ -31,7 +31,6 @@ const isWarned = ({ life }: Machine) => life.log.includes('DAEMON_OTHER_START')
 for (const [name, settings] of Object.entries({
   'local steps': {},
   LEARN: underLearn,
-  'edition 1': { edition: 1 as const },
 }))
   test(`under ${name}, all train from the founder's weights, and the swarm's id does not depend on them`, () =>
     simulateDaemons(1, async (swarm) => {

@@ -151,17 +151,3 @@ test('with f = 1, three of five members pause, and go on when a fourth returns',
     swarm.at(3).start()
     await swarm.finish(machines.slice(0, 4))
   }))
-
-test('a swarm of edition 1 trains on, and its warnings name the setting and count all rounds', () =>
-  play(async (swarm) => {
-    await trainUntil(swarm, 4, { n: 2, edition: 1 })
-    swarm.at(1).kill()
-    await swarm.until(() => swarm.at(0).status?.stalled)
-    assert.match(swarm.at(0).life.log, /DAEMON_TOO_FEW_PRESENT .* synchrony.policy: quorum/)
-    swarm.at(1).start()
-    await swarm.finish()
-    for (const { status } of swarm.machines) {
-      const { message = '' } = status?.warnings?.find(({ code }) => code === 'DAEMON_MISSED_STEPS') ?? {}
-      assert.match(message, /missed \d of 12 rounds.* synchrony.policy: quorum or edition: 2 in its file\.$/)
-    }
-  }))

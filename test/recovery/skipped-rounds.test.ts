@@ -34,7 +34,7 @@ async function restartIn(swarm: VirtualSwarm, round: number, settings: SwarmInpu
 for (const [name, settings] of [
   ['f = 0', {}],
   ['f = 1', { n: 4, f: 1 }],
-  ['edition 1', { edition: 1, synchrony: { policy: 'quorum' } }],
+  ['the policy quorum', { synchrony: { policy: 'quorum' } }],
 ] as const)
   test(`after a restart, members evaluate the aggregate, and train on from it (${name})`, () =>
     simulateDaemons(1, async (swarm) => {

@@ -7,14 +7,12 @@ import { deadlineMs, simulateDaemons, type VirtualSwarm } from '../virtual/swarm
 
 const play = (scenario: (swarm: VirtualSwarm) => Promise<void>) => simulateDaemons(1, scenario)
 
-for (const [protocol, edition, needed] of [
-  ['default', 1, 3],
-  ['default', 2, 4],
-  ['learn', 2, 4],
-] as const)
-  test(`under ${protocol} in edition ${edition}, a stall of five members names the ${needed} that it needs`, () =>
+const needed = 4
+
+for (const protocol of ['default', 'learn'] as const)
+  test(`under ${protocol}, a stall of five members names the ${needed} that it needs`, () =>
     play(async (swarm) => {
-      const members = await swarm.gather({ ...returningSwarms[protocol], n: 5, edition })
+      const members = await swarm.gather({ ...returningSwarms[protocol], n: 5 })
       await swarm.learnTogether(members)
       for (const machine of members.splice(needed)) machine.kill()
       await swarm.learnTogether(members)

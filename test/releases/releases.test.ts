@@ -1,4 +1,5 @@
 /** What every release stored still opens. The type check holds the newest release's examples and guide programs. */
+
 import assert from 'node:assert/strict'
 import { globSync, readFileSync } from 'node:fs'
 import { mkdir, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises'
@@ -6,6 +7,7 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { describe, test } from 'node:test'
 import { readScenarioFile } from '../../src/commands/research/scenario-file.ts'
+import { chooseStateDirectory } from '../../src/commands/swarm/choose-state-directory.ts'
 import { readTensorFile } from '../../src/model/files/model-file.ts'
 import { readIdentity } from '../../src/peer/identity.ts'
 import { swarmIdOf, verifyDocument } from '../../src/peer/membership/swarm-document.ts'
@@ -20,6 +22,7 @@ import {
   releases,
   restoreDirectory,
   restoreExamples,
+  storedSince,
   versionOf,
 } from './releases.ts'
 
@@ -67,4 +70,20 @@ for (const release of releases)
         else await verifyDocument(document)
       }
     })
+  })
+
+for (const release of storedSince('c2db4067'))
+  test(`a founder of ${versionOf(release)} finds its stopped run by its swarm file, and does not begin anew`, async () => {
+    await using project = await makeTemporaryDirectory('medoid-release-')
+    const founder = join('.medoid', 'founder')
+    await restoreDirectory(release, 'stopped/1', join(project.path, founder))
+    const swarm = await readSwarmFile(folderOf(release, 'stored/swarm.yaml'))
+
+    const home = process.cwd()
+    process.chdir(project.path)
+    try {
+      assert.equal(await chooseStateDirectory({ kind: 'found', swarm }, { isPeek: true }), founder)
+    } finally {
+      process.chdir(home)
+    }
   })

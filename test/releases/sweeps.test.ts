@@ -6,11 +6,11 @@ import { test } from 'node:test'
 import { simulateFile } from '../../src/commands/research/simulate.ts'
 import { Screen } from '../../src/commands/shared/terminal.ts'
 import { makeTemporaryDirectory } from '../../src/util/temporary-directory.ts'
-import { releases, restoreFiles, versionOf } from './releases.ts'
+import { newestRelease, releases, restoreFiles, versionOf } from './releases.ts'
 
-async function continueSweep(release: string, signal: AbortSignal) {
+async function continueSweep(release: string, folder: string, signal: AbortSignal) {
   await using directory = await makeTemporaryDirectory('medoid-sweep-')
-  await restoreFiles(release, 'stored/sweep', directory.path)
+  await restoreFiles(release, `stored/${folder}`, directory.path)
   const out = join(directory.path, 'out')
   const read = (name: string) => readFile(join(out, name), 'utf8')
   const stored = await read('runs.jsonl')
@@ -22,26 +22,31 @@ async function continueSweep(release: string, signal: AbortSignal) {
   return { stored, printed, journal: await read('runs.jsonl'), summary: await read('summary.csv') }
 }
 
-const preview = '8ddb182'
+test(`a sweep of ${versionOf(newestRelease)} in edition 3 is reused whole, with its added seed`, async ({
+  signal,
+}) => {
+  const { stored, printed, journal, summary } = await continueSweep(
+    newestRelease,
+    'sweep-of-edition-3',
+    signal,
+  )
 
-for (const release of releases.filter((release) => release !== preview))
-  test(`a sweep of ${versionOf(release)} is reused whole, and keeps the result of its added seed`, async ({
+  assert.match(printed, /2 runs, 2 of which already have results/)
+  assert.equal(journal, stored)
+  assert.match(summary, /^1,none,proven,1,1,.*\n2,sign-flip,proven,1,1,/m)
+  assert.match(printed, /^ +sign-flip +7 +done /m)
+})
+
+// These scenarios name no edition, so their stored results have the behaviour of edition 1.
+for (const release of releases)
+  test(`a sweep of ${versionOf(release)} is repeated, and keeps its results in a table of their own`, async ({
     signal,
   }) => {
-    const { stored, printed, journal, summary } = await continueSweep(release, signal)
+    const { stored, printed, journal, summary } = await continueSweep(release, 'sweep', signal)
 
-    assert.match(printed, /2 runs, 2 of which already have results/)
-    assert.equal(journal, stored)
+    assert.doesNotMatch(printed, /already ha/)
+    assert.ok(journal.endsWith(stored))
     assert.match(summary, /^1,none,proven,1,1,.*\n2,sign-flip,proven,1,1,/m)
-    assert.match(printed, /not in the tables: sign-flip, seed 7/)
+    assert.match(printed, /keeps 3 runs .* no results of this scenario\n +earlier run +seed +outcome +loss/)
+    assert.match(printed, /^ +sign-flip +7 +done +1\.31$/m)
   })
-
-// Its settings have other digests than those of all later releases.
-test('a sweep of the preview keeps its lines, and is repeated with equal results', async ({ signal }) => {
-  const { stored, printed, journal } = await continueSweep(preview, signal)
-  const firstResults = (text: string) => text.split('\n', 2).map((line) => JSON.parse(line).final)
-
-  assert.ok(journal.endsWith(stored))
-  assert.deepEqual(firstResults(journal), firstResults(stored))
-  assert.match(printed, /not in the tables: sign-flip, seed 7/)
-})

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { editions } from '../../src/util/behaviours.ts'
+import { currentEdition } from '../../src/settings/edition.ts'
 import { pages, root } from '../harness/markdown.ts'
 import { releases, versionOf } from '../releases/releases.ts'
 
@@ -62,9 +62,6 @@ test('no page reports figures of earlier code', () => {
 
 const historyPages = ['docs/upgrading.md', 'docs/reference/SETTINGS.md']
 
-/** The meaning of these options depends on a release or an edition. */
-const rowOfHistoryOption = /^\| `--(?:await-vote|min-count)\b/
-
 const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as { version: string }
 
 /** Whether the line names another release, or any edition except by the setting that selects the newest. */
@@ -74,7 +71,7 @@ function namesHistory(line: string): boolean {
   const selected = Array.from(line.matchAll(/\bedition(?:: |=)(\d+)/g), ([, edition]) => Number(edition))
   return (
     releases.map(versionOf).some((release) => release !== version && versions.includes(release)) ||
-    selected.some((edition) => edition !== editions.at(-1)) ||
+    selected.some((edition) => edition !== currentEdition) ||
     /\beditions? \d|\bthe preview\]?(?![-\w])/i.test(line.replace(/\]\([^)]*\)/g, ']'))
   )
 }
@@ -91,7 +88,7 @@ test('releases and editions are recognised, and addresses are not', () => {
     '/ip4/192.0.2.1',
     '/relay/0.2.0/hop',
     `medoid-${version}.tgz`,
-    `edition: ${editions.at(-1)}`,
+    `edition: ${currentEdition}`,
   ])
     assert.ok(!namesHistory(line), line)
 })
@@ -100,11 +97,7 @@ test('earlier releases and editions appear only in the pages on upgrading and in
   const mentions = manual
     .filter(({ path }) => !historyPages.includes(path))
     .flatMap(({ path, text }) =>
-      text
-        .split('\n')
-        .flatMap((line, i) =>
-          namesHistory(line) && !rowOfHistoryOption.test(line) ? `${path}:${i + 1}` : [],
-        ),
+      text.split('\n').flatMap((line, i) => (namesHistory(line) ? `${path}:${i + 1}` : [])),
     )
   assert.deepEqual(mentions, [], `move these to upgrading.md: ${mentions.join(', ')}`)
 })

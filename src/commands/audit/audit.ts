@@ -53,10 +53,7 @@ export async function audit(
     )
   const { momentum } = settings.training
   const tests = {
-    canaries: show(
-      'canaries',
-      await testCanaries({ target, privacy, protocol, edition: settings.edition, momentum, signal }),
-    ),
+    canaries: show('canaries', await testCanaries({ target, privacy, protocol, momentum, signal })),
     sensitivity: show('sensitivity', await testSensitivity(learner, signal)),
     randomness: show('randomness', await testRandomness(learner, signal)),
   }

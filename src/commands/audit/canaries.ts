@@ -16,8 +16,6 @@ import { GraphNetwork } from '../../model/training/graph-network.ts'
 import { withMomentumAt } from '../../model/training/momentum.ts'
 import type { PrivacyTarget } from '../../privacy/accountant.ts'
 import type { Protocol } from '../../protocols/protocol.ts'
-import type { Edition } from '../../settings/edition.ts'
-import { hasBehaviour } from '../../util/behaviours.ts'
 import { observePositions } from './observe.ts'
 import { gaussianEpsilon, momentsOf } from './statistics.ts'
 
@@ -28,7 +26,6 @@ export interface CanaryOptions {
   readonly privacy: RealPrivacy
   readonly protocol: Protocol
   /** @default 1 */
-  readonly edition?: Edition | undefined
   readonly momentum: number
   readonly signal: AbortSignal
 }
@@ -75,7 +72,7 @@ export async function judgeCanaries(
 /** Returns for each coordinate how far the member's positions have moved against the canary's gradient. */
 async function scoresOf(
   inside: Int32Array,
-  { target, privacy, protocol, edition, momentum, signal }: CanaryOptions,
+  { target, privacy, protocol, momentum, signal }: CanaryOptions,
 ): Promise<Float64Array> {
   const { localSteps: local = 1, updateBits: bits = 4 } = protocol
   const train = memoryDataset({
@@ -106,7 +103,7 @@ async function scoresOf(
       local,
       bits,
       // With error feedback, quantisation hides almost nothing from the sum of the positions.
-      isExact: hasBehaviour({ edition }, 'errorFeedback'),
+      isExact: true,
       signal,
     }))
       for (let j = 0; j < canaries; j++) scores[j] = (scores[j] as number) - (position[j] as number)

@@ -24,8 +24,8 @@ import { checkOutputFile, writeOutputFile } from '../shared/output-file.ts'
 import { watchRun } from '../shared/page.ts'
 import type { Screen } from '../shared/terminal.ts'
 import { columnNotes } from './column-notes.ts'
-import { editionLines } from './edition-lines.ts'
 import { findFileReaders } from './file-readers.ts'
+import { otherResultLines } from './other-results.ts'
 import { findRepeatableArms } from './repeatable-runs.ts'
 import { type RunEnding, runInProcesses } from './run-pool.ts'
 import { readScenarioFile, type ScenarioFile } from './scenario-file.ts'
@@ -39,7 +39,6 @@ import { sitesByArm } from './sites/sweep-sites.ts'
 import {
   fileReaderLines,
   modelRuleLines,
-  omissionLines,
   readSweepInputs,
   repetitionLines,
   reusableResults,
@@ -252,7 +251,7 @@ async function runMissing(
   for (const line of modelRuleLines(waiting, journal)) screen.print(line)
   for (const line of sparseColumnLines(waiting, file, journal)) screen.print(line)
   for (const line of repetitionLines(waiting, file, file.inputs, journal)) screen.print(line)
-  for (const line of [...editionLines(runs, file.swarmPath), ...(file.notes ?? [])]) screen.print(line)
+  for (const line of file.notes ?? []) screen.print(line)
 
   const source = new SweepSource(file.scenario.name, `${count(runs.length, 'run')} of ${file.path}`, runs)
   for (const [run, result] of done) source.end(run, { result })
@@ -336,7 +335,7 @@ async function show(
   const written = await writeResults(out, await presentation.files(scenario, results))
   for (const line of sparseCurveNotes(scenario)) screen.print(line)
   screen.print(`written to ${out}: ${written.join(', ')}`)
-  for (const line of [...besides(runs, matched), ...omissionLines(matched)]) screen.print(line)
+  for (const line of [...besides(runs, matched), ...otherResultLines(matched)]) screen.print(line)
   return results
 }
 
@@ -364,7 +363,7 @@ function besides(runs: readonly Run[], { results, unmatched: others }: JournalMa
     ...(others.length === 0
       ? []
       : [
-          `runs.jsonl also keeps ${count(others.length, 'run')} of other scenarios, settings or code, which no table or plot shows`,
+          `runs.jsonl also keeps ${count(others.length, 'run')} of other scenarios, settings or code, or of an earlier behaviour of medoid. They are no results of this scenario`,
         ]),
   ]
 }

@@ -3,7 +3,6 @@ import { takesFirstVectors } from '../../attack/attackers-first.ts'
 import { correctionOf } from '../../research/report/corrections.ts'
 import { digestInputFiles, inputPaths } from '../../research/report/input-files.ts'
 import {
-  type JournalMatch,
   makeRun,
   type Run,
   relabelResult,
@@ -147,20 +146,6 @@ export function sparseColumnLines(
   return [
     `agreement.sparseColumns may change the results of ${listed('arm', arms)}, and the stored runs do not show that they had it. They are repeated, and stay in runs.jsonl`,
   ]
-}
-
-/** Names the stored runs that the tables leave out, unless a run with the same label and seed has taken their place. */
-export function omissionLines({ results, unmatched }: JournalMatch): string[] {
-  const nameOf = ({ label, seed }: RunResult) => `${seed} ${label}`
-  const shown = new Set(results.map(nameOf))
-  const omitted = unmatched
-    .flatMap(({ result }) => result ?? [])
-    .filter((result) => !shown.has(nameOf(result)))
-
-  return [...Map.groupBy(omitted, ({ label }) => label)].map(([label, group]) => {
-    const seeds = [...new Set(group.map(({ seed }) => seed))]
-    return `  not in the tables: ${label}, ${listed('seed', seeds)}`
-  })
 }
 
 function listed(noun: string, numbers: readonly number[]): string {

@@ -111,7 +111,7 @@ export function wholeNumber(value: string): number {
 export const minCountOption = (): Option =>
   new Option(
     '--min-count <n>',
-    'send no statistic, category or metric that comes from fewer than this many values (default: 10, which only warns before edition 3)',
+    'send no statistic, category or metric that comes from fewer than this many values (default: 10)',
   ).argParser(wholeNumber)
 
 export function decimalNumber(value: string): number {

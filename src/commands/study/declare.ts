@@ -53,7 +53,6 @@ function declareStudyUp(study: Command, { print, signal, setGraceMs, outliveOutp
     .option('--dataset <path>', "file or directory with this site's training data")
     .addOption(dataOption())
     .option('--join <multiaddr>', "at all sites but the founder: the founder's address; repeatable", joinText)
-    .option('--await-vote', 'at a new site of a study of edition 2: wait until the members vote it in')
     .option(
       '--listen <multiaddr>',
       'address to listen on; repeatable; the founder needs a fixed port',

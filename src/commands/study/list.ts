@@ -82,7 +82,7 @@ export function studyLines(
       meansTable(study, metric, over),
     )
   tables.push(scoresTable(study))
-  const isCompact = areTooMany(study.sites, study) && !allSites
+  const isCompact = areTooMany(study.sites) && !allSites
   const shown = tables
     .flatMap((table) => table ?? [])
     .map((table) => (isCompact ? withJoinedSettings(table) : table))

@@ -1,4 +1,5 @@
 /** `medoid study members`: lists the sites of a study, or casts a vote on them. */
+
 import type { PeerId } from '../../messaging/mesh.ts'
 import { readStudyHistory, type StudyHistory } from '../../study/history.ts'
 import {
@@ -23,9 +24,8 @@ import {
 } from '../../study/membership/site-lists.ts'
 import { openVoteOf } from '../../study/membership/tallies.ts'
 import { readOpenVotes, readOwnVote } from '../../study/membership/vote-files.ts'
-import { majorityOf, missingVotes, requiredVoters } from '../../study/membership/vote-rules.ts'
+import { majorityOf, missingVotes, needsAllVotes, requiredVoters } from '../../study/membership/vote-rules.ts'
 import { type Study, siteNames } from '../../study/study-file.ts'
-import { hasBehaviour } from '../../util/behaviours.ts'
 import { alignColumns } from '../../util/format.ts'
 import { medoidCommand } from '../../util/shell-command.ts'
 import { describeNeededVotes } from '../shared/describe-votes.ts'
@@ -102,7 +102,7 @@ async function listSites(data: string, history: StudyHistory): Promise<string[]>
     listedName(study, peer) ?? '',
     [peer === study.terms.founder && 'founder', peer === self && 'this site'].filter(Boolean).join(', '),
   ])
-  const everyone = hasBehaviour(study.settings, 'studyVotes') ? '' : ', and those of all sites that stay'
+  const everyone = needsAllVotes(study) ? ', and those of all sites that stay' : ''
   return [
     ...alignColumns([['member', 'id', 'name', ''], ...rows]),
     `${describeBound(study)}; a change needs ${majorityOf(study)} votes${everyone}`,
@@ -124,9 +124,7 @@ async function notesOnOwnVote(data: string, { study, self }: StudyHistory): Prom
       `note: your vote to ${describeSiteChange(study, own.change)} has lapsed, because another change passed first`,
     ]
   if (openVoteOf(await readOpenVotes(data, study), self)?.signature === own.signature) return []
-  return [
-    'note: the founder has not confirmed your vote yet. medoid study up 0.6.0 or later must run here and there',
-  ]
+  return ['note: the founder has not confirmed your vote yet. medoid study up must run here and there']
 }
 
 const votersOf = ({ signatures }: Pick<Tally, 'signatures'>): PeerId[] => signatures.map(([peer]) => peer)

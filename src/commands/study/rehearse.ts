@@ -122,7 +122,7 @@ async function prepare(flags: StudyRehearseFlags) {
   const warnings = [...checkVariations(study), ...idleStudyWarnings(study)]
   const batches = planBatches(flags, study)
   for (const i of keys.keys()) checkStudyFlags(flagsOfSite(flags, study, i, scratch.path), study)
-  checkTrainerCommand({ ...flags, data: scratch.path }, study, await listCode(flags.code, flags.dataset))
+  checkTrainerCommand({ ...flags, data: scratch.path }, await listCode(flags.code, flags.dataset))
 
   const out = await makeOutDirectory(flags.out)
   const sites: LocalSite[] = []

@@ -13,7 +13,6 @@ import type { CodeListing } from '../../study/frozen-code.ts'
 import type { SiteInputs } from '../../study/history.ts'
 import { runPaths } from '../../study/study-directory.ts'
 import type { Study } from '../../study/study-file.ts'
-import { hasBehaviour } from '../../util/behaviours.ts'
 import type { CodedError } from '../../util/coded-error.ts'
 import { sha256, toHex } from '../../util/digest.ts'
 import type { LogFormat } from '../../util/log.ts'
@@ -31,7 +30,6 @@ export interface StudyUpFlags extends Omit<NetworkFlags, 'upnp'> {
   readonly dataset?: string
   readonly data: string
   readonly join?: string
-  readonly awaitVote?: boolean
   readonly publishMetrics?: boolean
   readonly publishScores?: boolean
   readonly minCount?: number
@@ -96,16 +94,13 @@ function checkPrivacyFlags(flags: StudyUpFlags, { settings }: Study): void {
     throw badOption('--publish-scores', 'set', 'absent in a private study: scores have no noise')
 }
 
-/** Returns the error as a warning before edition 3. @throws STUDY_UNFROZEN_CODE */
+/** @throws STUDY_UNFROZEN_CODE */
 export function checkTrainerCommand(
   { trainer, data }: Pick<StudyUpFlags, 'trainer' | 'data'>,
-  { settings }: Study,
   listing: CodeListing,
-): CodedError | undefined {
+): void {
   const bypass = findBypass(trainer, listing, runPaths(realpathSync(data), 1).work)
-  const error = bypass && studyError({ code: 'STUDY_UNFROZEN_CODE', ...bypass })
-  if (error !== undefined && hasBehaviour(settings, 'frozenTrainer')) throw error
-  return error
+  if (bypass !== undefined) throw studyError({ code: 'STUDY_UNFROZEN_CODE', ...bypass })
 }
 
 /** Finds now what would make this site refuse every run. @throws PRIVACY_BUDGET_FIXED, PRIVACY_LEDGER_* */

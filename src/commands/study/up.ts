@@ -24,7 +24,6 @@ import { variablesOfRun } from '../../study/shared-files.ts'
 import { type SiteOptions, StudySite } from '../../study/site.ts'
 import { lockStudy } from '../../study/study-directory.ts'
 import { readStudyFile, siteName, siteNames } from '../../study/study-file.ts'
-import { hasBehaviour } from '../../util/behaviours.ts'
 import type { CodedError } from '../../util/coded-error.ts'
 import { formatBytes } from '../../util/format.ts'
 import { logLineOf } from '../../util/log.ts'
@@ -54,7 +53,7 @@ type Print = (line: string) => void
 /** Never resolves. @throws the reason of `signal`; STUDY_*, SWARM_*, COMMAND_*, PEER_* */
 export async function studyUp(flags: StudyUpFlags, print: Print, signal: AbortSignal): Promise<void> {
   const study = await readStudyFile(flags.file)
-  const mayBeNew = flags.join !== undefined && (flags.awaitVote || hasBehaviour(study.settings, 'studyVotes'))
+  const mayBeNew = flags.join !== undefined
   const identity = await readSiteKey(flags.data, study, mayBeNew)
   const warnings = [...checkFeasible(study, flags.outsideProof), ...idleStudyWarnings(study)]
   checkStudyFlags(flags, study)
@@ -73,12 +72,12 @@ export async function studyUp(flags: StudyUpFlags, print: Print, signal: AbortSi
   const common = { data, study, identity, maxDiskBytes, outsideProof: flags.outsideProof, log: output.log }
   const ownDataset = flags.dataset === undefined ? [] : [flags.dataset]
   const listing = await listCode(flags.code, [...ownDataset, ...rehearsedDatasets()])
-  const bypass = checkTrainerCommand(flags, study, listing)
+  checkTrainerCommand(flags, listing)
   const code = await acceptStudy({ ...common, listing, isNewCode: flags.newCode === true })
   ignoreStateSecrets(data)
   output.keepIn(data)
   const exposure = await findExposure(keyPath(data))
-  for (const warning of warnings.concat(bypass ?? [], exposure ?? [])) output.log.warn(...logLineOf(warning))
+  for (const warning of warnings.concat(exposure ?? [])) output.log.warn(...logLineOf(warning))
 
   const environment = {
     ...process.env,
@@ -101,7 +100,6 @@ export async function studyUp(flags: StudyUpFlags, print: Print, signal: AbortSi
       code,
       dataset: flags.dataset,
       inputs,
-      isUnfrozen: bypass !== undefined,
       isPublishing: flags.publishMetrics,
       startProcess,
       tickMs,

@@ -19,7 +19,7 @@ import {
 import { storedTables } from '../../swarm-file/choose-tables.ts'
 import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
 import { withReadingOf } from '../../swarm-file/signed-reading.ts'
-import { withoutUpgradeNotice } from '../../swarm-file/stored-description.ts'
+import { withEditionOf, withoutUpgradeNotice } from '../../swarm-file/stored-description.ts'
 import { decodeSwarmDescription, formatSwarmDescription } from '../../swarm-file/swarm-file.ts'
 import type { SwarmSettings } from '../../swarm-file/swarm-schema.ts'
 import type { CodedError } from '../../util/coded-error.ts'
@@ -141,7 +141,8 @@ function isResumed({ settings, swarmId }: FirstReleaseRun, origin: SwarmOrigin):
   if (origin.kind === 'join') return origin.swarmId === swarmId
   return (
     origin.kind === 'found' &&
-    formatSwarmDescription(origin.swarm.settings) === formatSwarmDescription(settings)
+    formatSwarmDescription(withEditionOf(settings, origin.swarm).settings) ===
+      formatSwarmDescription(settings)
   )
 }
 
@@ -169,7 +170,7 @@ function isOfSwarm(
 /** Whether a swarm's signed `description` matches the settings of the given swarm file. */
 function isDescribedBy(description: string, swarm: ResolvedSwarm): boolean {
   const signed = decodeSwarmDescription(description)
-  const { settings, modelKind } = withReadingOf(signed, swarm)
+  const { settings, modelKind } = withReadingOf(signed, withEditionOf(signed, swarm))
   if (modelKind !== 'file') return description === formatSwarmDescription(settings)
   // If the model is a file, the founder adds facts about the model and its data to the settings before it signs them.
   const data = Object.assign({ reading: settings.data.reading }, valueAt(signed, ['data']))

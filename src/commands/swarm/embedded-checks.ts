@@ -2,9 +2,11 @@
  * The checks of `medoid up` that the daemon itself does not make, for `runDaemon`. Earlier releases accepted these options,
  * so most checks warn where the command refuses.
  */
+
 import { exampleTrainer } from '../../model/trainer/script-language.ts'
 import { readMembership } from '../../state/state-directory.ts'
 import { readOptions } from '../../state/stored-options.ts'
+import { editionWarning } from '../../swarm-file/resolve-swarm.ts'
 import { type CodedError, isCodedError } from '../../util/coded-error.ts'
 import { commandError } from '../shared/errors.ts'
 import { rejectDatasetAsStateDirectory } from './choose-state-directory.ts'
@@ -22,6 +24,7 @@ export async function checkEmbeddedOptions(options: EmbeddedPeerOptions): Promis
 
   return [
     await missingScriptWarning(options),
+    options.origin.kind === 'found' ? editionWarning(options.origin.swarm) : undefined,
     await stateDirectoryWarning(options),
     ...networkWarnings(options),
     ...valueWarnings(options),

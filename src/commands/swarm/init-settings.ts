@@ -6,7 +6,6 @@ import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
 import { formatScriptSwarmFile } from '../../swarm-file/script-swarm-file.ts'
 import { parseSwarmFile } from '../../swarm-file/swarm-file.ts'
 import type { SwarmSettings } from '../../swarm-file/swarm-schema.ts'
-import { hasBehaviour } from '../../util/behaviours.ts'
 import { valueAt } from '../../util/settings-table.ts'
 import { type LearnRule, learnRules } from '../shared/choices.ts'
 import { commandError } from '../shared/errors.ts'
@@ -66,7 +65,7 @@ export function initScenario(set: readonly string[] = [], flags: InitOptions = {
   const { boundedTraffic, ...unbounded } = agreement
 
   // The demo's models have no tables, and a further field would hide their sweeps' stored results.
-  const mayHaveTables = hasBehaviour(settings, 'simulatedTables') && modelKind !== 'reference'
+  const mayHaveTables = modelKind !== 'reference'
   const fields = {
     ...(edition && { edition }),
     n,

@@ -16,8 +16,7 @@ import { completeTerms, parseStudyFile } from '../../study/study-file.ts'
 import { toleranceLines } from '../../swarm-file/describe-tolerance.ts'
 import { checkPrivateSettings } from '../../swarm-file/private-swarm.ts'
 import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
-import { hasBehaviour } from '../../util/behaviours.ts'
-import { type CodedError, isCodedError } from '../../util/coded-error.ts'
+import type { CodedError } from '../../util/coded-error.ts'
 import { medoidCommand } from '../../util/shell-command.ts'
 import { writeFileAtomic } from '../../util/write-file.ts'
 import { studyDirectory } from '../shared/choices.ts'
@@ -77,12 +76,12 @@ export async function initStudy(flags: InitStudyFlags, print: (line: string) => 
   await makeStateDirectory(data)
   const { peer: founder } = (await readKey(data)) ?? (await storeKey(data, await newIdentity()))
   if (admit?.includes(founder)) throw badAdmission(founder)
-  const allowsEvaluations = hasBehaviour(swarm.settings, 'studyEvaluations') && !swarm.settings.privacy
+  const allowsEvaluations = !swarm.settings.privacy
   const study = { founder, vary, ...(allowsEvaluations && { evaluations: true }) }
   const terms = completeTerms(applyAssignments(set.filter(isTerm), { study }).study)
   const stated = assignments.map((text) => parseAssignment(text, 'n=7').name)
   const text = formatStudyFile(swarm.settings, terms, stated, shownSettings(swarm, stated, flags.brief))
-  const warnings = [...(await checkNewStudy(text, swarm, flags)), ...statedIdleWarnings(swarm, assignments)]
+  const warnings = [...(await checkNewStudy(text, flags)), ...statedIdleWarnings(swarm, assignments)]
   await writeFileAtomic(file, text, { create: true })
 
   const { standing, sentence } = swarm.protocol.assess(swarm.plan)
@@ -121,17 +120,7 @@ function withListedSites(swarm: ResolvedSwarm): ResolvedSwarm {
   }
 }
 
-/** Returns the warnings. Before edition 3, only `study up` refuses a draft or a varied value. @throws SWARM_*, GAR_* */
-async function checkNewStudy(
-  text: string,
-  { settings }: ResolvedSwarm,
-  { admit }: InitFlags,
-): Promise<CodedError[]> {
-  const listed = admit && parseStudyFile(text)
-  try {
-    return checkVariations(listed ?? (await withNewSites(parseStudyDraft(text))))
-  } catch (error) {
-    if (!isCodedError(error) || hasBehaviour(settings, 'checkedVariations')) throw error
-    return [error]
-  }
+/** Returns the warnings. @throws SWARM_*, GAR_* */
+async function checkNewStudy(text: string, { admit }: InitFlags): Promise<CodedError[]> {
+  return checkVariations(admit ? parseStudyFile(text) : await withNewSites(parseStudyDraft(text)))
 }

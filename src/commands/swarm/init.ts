@@ -10,7 +10,6 @@ import { isModelFile } from '../../model/training/open-model.ts'
 import { isPeerId, newIdentity } from '../../peer/identity.ts'
 import { defaultWireLimits } from '../../peer/limits/pulls.ts'
 import { swarmIdOf } from '../../peer/membership/swarm-document.ts'
-import { newestEdition } from '../../settings/edition.ts'
 import { modelNames } from '../../settings/training.ts'
 import { findExposure } from '../../state/exposed-secret.ts'
 import { readKey, storeKey } from '../../state/key.ts'
@@ -27,13 +26,13 @@ import { checkPrivateSettings, missingFacts, protectedUnit } from '../../swarm-f
 import {
   assessSwarm,
   checkFounder,
+  editionWarning,
   type ResolvedSwarm,
   resolveUncheckedSwarm,
 } from '../../swarm-file/resolve-swarm.ts'
 import { formatScriptSwarmFile } from '../../swarm-file/script-swarm-file.ts'
 import { formatShortSwarmFile, type ShownSettings } from '../../swarm-file/short-swarm-file.ts'
 import { formatSwarmDescription, formatSwarmFile, resolveOwnSwarm } from '../../swarm-file/swarm-file.ts'
-import { hasBehaviour } from '../../util/behaviours.ts'
 import type { CodedError } from '../../util/coded-error.ts'
 import { splitName } from '../../util/parameter.ts'
 import { valueAt } from '../../util/settings-table.ts'
@@ -193,8 +192,8 @@ export async function init({ file, set, ...flags }: InitFlags, print: (line: str
     if (warning !== undefined) print(`warning      ${warning}`)
   const exposure = await findExposure(keyPath(data))
   if (exposure !== undefined) print(`warning      ${exposure.message}`)
-  const idleWait = idleWaitWarning(founded)
-  if (idleWait !== undefined) print(`warning      ${idleWait.message}`)
+  for (const warning of [editionWarning(swarm), idleWaitWarning(founded)])
+    if (warning !== undefined) print(`warning      ${warning.message}`)
   if (standing !== 'proven' && settings.n <= 3 && settings.f > 0)
     print(
       'note         fewer than 4 members cannot outvote an attacker. If all trust each other, write f: 0 in the file, or pass --set f=0',
@@ -273,7 +272,7 @@ function formatNewFile(
   const stated = assignments.map((text) => text.split('=', 1)[0] ?? '')
   const isShown = shownSettings(swarm, stated, brief)
   if (script) return withFormat(formatScriptSwarmFile(settings, stated, isShown), 'script-1')
-  const isShort = brief || (!allSettings && hasBehaviour(settings, 'shortSwarmFile'))
+  const isShort = brief || !allSettings
   return withFormat(isShort ? formatShortSwarmFile(settings, isShown) : formatSwarmFile(settings), 'swarm-1')
 }
 
@@ -382,7 +381,6 @@ export function newSwarm(set: readonly string[], records?: number): ResolvedSwar
   // The default swarm has 4 members and 1 attacker. It is the smallest swarm that withstands an attack, and does so
   // only with `late` = 0.
   const assignments = [
-    `edition=${newestEdition}`,
     'synchrony.late=0',
     `limits.inlineBytes=${defaultWireLimits.inlineLimit}`,
     ...defaultsFor(stated),
@@ -417,16 +415,14 @@ function defaultsFor(set: readonly string[]): string[] {
   const { protocol } = resolveUncheckedSwarm(applyAssignments([`agreement.protocol=${fallback}`, ...named]))
   const training = isPrivate(set) ? privateDefaults : localStepsDefaults
   const { name } = splitName(protocol.text)
-  const edition = Number(given('edition') ?? newestEdition)
   const isSgd = (given('training.optimiser.kind') ?? 'sgd') === 'sgd'
-  const needsAdamRate = !isSgd && hasBehaviour({ edition }, 'adamRate')
   return [
     // A momentum that the user chooses applies to scripts too.
     ...(given('training.momentum') === undefined ? ['training.scriptMomentum=0'] : []),
     ...(protocol.recommendsClamp ? ['agreement.rule=arc>caf>clamp'] : []),
-    ...(needsAdamRate ? [`training.learningRate.rate=${untunedTraining(isSgd).learningRate.rate}`] : []),
+    ...(isSgd ? [] : [`training.learningRate.rate=${untunedTraining(isSgd).learningRate.rate}`]),
     ...(name === 'local-steps' ? training(given) : []),
-    ...(name === 'kardam' ? kardamDefaults(edition, given) : []),
+    ...(name === 'kardam' ? kardamDefaults(given) : []),
   ]
 }
 

@@ -2,10 +2,8 @@
 import { daemonError } from '../../daemon/errors.ts'
 import type { SwarmOrigin } from '../../daemon/membership/find-swarm.ts'
 import type { Trainer } from '../../model/trainer/trainer.ts'
-import { readRunState } from '../../state/run-state.ts'
 import { StaleLocalTensors } from '../../state/stale-local-tensors.ts'
 import type { DaemonReport, DaemonStatus } from '../../status/status.ts'
-import { hasBehaviour } from '../../util/behaviours.ts'
 import { reasonOf } from '../../util/coded-error.ts'
 import { logLineOf } from '../../util/log.ts'
 import { prepareScript, type TrainerFlags } from './up-trainer.ts'
@@ -41,22 +39,18 @@ export class PeerScript {
   /** Ends the script of a member that has failed or was stopped. The code after its loop takes any model for the final one. */
   async interrupt(error: unknown, status: DaemonStatus | undefined): Promise<void> {
     const { trainer } = this
-    const { data, log, signal } = this.#options
+    const { log, signal } = this.#options
     if (trainer === undefined) return
     if (!signal?.aborted || status === undefined || status.step === 0) return trainer.abort(reasonOf(error))
     if (status.phase === 'done' && !status.comparesModels) return trainer.close()
 
-    const { run } = await readRunState(data)
-    // In edition 1, scripts rely on that code to save the latest model.
-    const endsLoop = run !== undefined && !hasBehaviour(run, 'abortedScriptLoop')
     const notice = daemonError({
       code: 'DAEMON_INTERRUPTED',
       step: status.step,
       steps: status.swarm.steps,
-      endsLoop,
     })
     log.warn(...logLineOf(notice))
-    await (endsLoop ? trainer.close() : trainer.abort(notice.message))
+    await trainer.abort(notice.message)
   }
 
   async close(): Promise<void> {

@@ -9,7 +9,6 @@ import {
   type RememberedOptions,
   writeOptions,
 } from '../../state/stored-options.ts'
-import { hasBehaviour } from '../../util/behaviours.ts'
 import { printable, reasonOf } from '../../util/coded-error.ts'
 import type { Log } from '../../util/log.ts'
 import { commandError } from '../shared/errors.ts'
@@ -63,7 +62,7 @@ export function recallFlags<Flags extends RememberedFlags>(
   const { network, other, sinceEdition2 } = options
   return {
     ...other,
-    ...((state.run === undefined || hasBehaviour(state.run, 'rememberedOptions')) && sinceEdition2),
+    ...sinceEdition2,
     // A path that has changed in the swarm file is newer than the remembered one.
     ...(ofFile.datasetOfFile !== other.datasetOfFile && ofFile),
     ...typed,

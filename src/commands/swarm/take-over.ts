@@ -29,7 +29,6 @@ import { filesFor } from '../../state/state-files.ts'
 import { inheritedMinimum, type RememberedOptions, writeOptions } from '../../state/stored-options.ts'
 import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
 import { type SwarmSettings, swarmSchema } from '../../swarm-file/swarm-schema.ts'
-import { hasBehaviour } from '../../util/behaviours.ts'
 import { withChecksum } from '../../util/checksums/json-checksum.ts'
 import { writeFileAtomic } from '../../util/write-file.ts'
 import { commandError } from '../shared/errors.ts'
@@ -101,11 +100,7 @@ export async function readEarlierRun(data: string): Promise<RunToTakeOver> {
 function inheritsAutoTables(swarm: ResolvedSwarm): boolean {
   const { settings } = swarm
   if (settings.lookupTables !== undefined) return true
-  return (
-    hasBehaviour(settings, 'inheritedAutoTables') &&
-    settings.privacy === undefined &&
-    ignoresAutoTables(swarm)
-  )
+  return settings.privacy === undefined && ignoresAutoTables(swarm)
 }
 
 /** Returns a warning if the run's model has diverged. Negative infinity does not count, because attention masks hold it. */
@@ -158,7 +153,7 @@ export async function copyKeyAndModel(run: RunToTakeOver, data: string, file: st
 }
 
 /**
- * Returns the options of `up` with which the new founder goes on as before. From edition 2 on, the directory also
+ * Returns the options of `up` with which the new founder goes on as before. The directory also
  * remembers the interfaces, so that a command without `--listen` opens no further ones.
  */
 export function takeOverOptions({ options }: RunToTakeOver, settings: SwarmSettings, data: string): string[] {
@@ -166,15 +161,7 @@ export function takeOverOptions({ options }: RunToTakeOver, settings: SwarmSetti
   const { network, other } = options
   // A founder must listen, but nobody dials one that has no other members.
   const listen = network.dialOnly && settings.n === 1 ? loopbackOnly : network.listen
-  const keepsListen = hasBehaviour(settings, 'inheritedListenAddresses')
-  const minimum = inheritedMinimum(options)
-  if (keepsListen || minimum.minCount !== undefined)
-    writeOptions(data, undefined, {
-      ...minimum,
-      listen: keepsListen ? listen : [],
-      announce: [],
-      outsideProof: false,
-    })
+  writeOptions(data, undefined, { ...inheritedMinimum(options), listen, announce: [], outsideProof: false })
   return [
     ...listen.flatMap((address) => ['--listen', address]),
     ...(other.dataset === undefined ? [] : ['--dataset', other.dataset]),

@@ -1,4 +1,5 @@
 /** Starts the training script of `medoid up --trainer`, and completes a founder's settings with the script's model. */
+
 import { basename, relative, resolve } from 'node:path'
 import { settleAbandonedBackups } from '../../baseline/file-backup.ts'
 import { type FolderUse, isFolderUsed } from '../../baseline/folder-users.ts'
@@ -22,7 +23,8 @@ import { readRunState } from '../../state/run-state.ts'
 import { readMembership, type StoredMembership, writingDirectory } from '../../state/state-directory.ts'
 import { storedTables } from '../../swarm-file/choose-tables.ts'
 import { idleSettingWarnings } from '../../swarm-file/idle-settings.ts'
-import { type ResolvedSwarm, resolveSwarm } from '../../swarm-file/resolve-swarm.ts'
+import { type ResolvedSwarm, resolveUncheckedSwarm } from '../../swarm-file/resolve-swarm.ts'
+import { withEditionOf } from '../../swarm-file/stored-description.ts'
 import { formatSwarmDescription, parseSwarmDescription } from '../../swarm-file/swarm-file.ts'
 import type { SwarmSettings } from '../../swarm-file/swarm-schema.ts'
 import type { CodedError } from '../../util/coded-error.ts'
@@ -158,8 +160,8 @@ export function storedSettings({ document }: StoredMembership): SwarmSettings | 
   }
 }
 
-export function isRunOf({ settings }: ResolvedSwarm, stored: SwarmSettings): boolean {
-  return formatSwarmDescription(settings) === formatSwarmDescription(stored)
+export function isRunOf(swarm: ResolvedSwarm, stored: SwarmSettings): boolean {
+  return formatSwarmDescription(withEditionOf(stored, swarm).settings) === formatSwarmDescription(stored)
 }
 
 interface KnownRun extends ScriptSwarm, Pick<TrainerOptions, 'environment'> {
@@ -236,7 +238,15 @@ export function withModelOf(
   const agreement = { ...chosen, protocol: scriptProtocol(settings) }
   const file = { weights: basename(settings.weights), modelFile: modelFile ?? settings.modelFile }
   return {
-    ...resolveSwarm({ ...settings, ...file, model, firstModel, scriptModel, lookupTables, agreement }),
+    ...resolveUncheckedSwarm({
+      ...settings,
+      ...file,
+      model,
+      firstModel,
+      scriptModel,
+      lookupTables,
+      agreement,
+    }),
     ...(fileFormat && { fileFormat }),
   }
 }

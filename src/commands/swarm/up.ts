@@ -24,8 +24,8 @@ import { makeStateDirectory } from '../../state/state-directory.ts'
 import { hasUncalibratedModel } from '../../state/stored-model.ts'
 import type { DaemonReport } from '../../status/status.ts'
 import { relayPollsToSupervisor } from '../../study/poll-relay.ts'
+import { editionWarning } from '../../swarm-file/resolve-swarm.ts'
 import type { SwarmSettings } from '../../swarm-file/swarm-schema.ts'
-import { hasBehaviour } from '../../util/behaviours.ts'
 import { reasonOf } from '../../util/coded-error.ts'
 import { type Log, type LogFormat, type LogLevel, logLineOf } from '../../util/log.ts'
 import { commandError } from '../shared/errors.ts'
@@ -166,7 +166,9 @@ export async function up(words: UpFlags, context: UpContext): Promise<DaemonRepo
     const state = await readRunState(data)
     rememberWithdrawal(typed, state, log)
     const flags = await completeFlags(typed, state, origin, log)
-    checkSwarmId(typed, state, origin, log)
+    checkSwarmId(typed, state, origin)
+    const ofEdition = origin.kind === 'found' ? editionWarning(origin.swarm) : undefined
+    if (ofEdition) log.warn(...logLineOf(ofEdition))
     const options = await readDaemonOptions(flags)
     const { trainer: command, dataset, name } = flags
     if (command !== undefined)
@@ -269,18 +271,11 @@ async function completeFlags(
 }
 
 /** Repeats the check of `--swarm-id` for a return without `--join`, in which no member is asked for its swarm. */
-function checkSwarmId(
-  typed: UpFlags,
-  { directory, run }: StoredRunState,
-  origin: SwarmOrigin,
-  log: Log,
-): void {
+function checkSwarmId(typed: UpFlags, { directory, run }: StoredRunState, origin: SwarmOrigin): void {
   const { swarmId: given, rounds } = typed
   if (origin.kind !== 'resume' || rounds !== undefined) return
   if (run === undefined || given === undefined || given === run.swarmId) return
-  const error = daemonError({ code: 'DAEMON_ANOTHER_SWARM', data: directory, stored: run.swarmId, given })
-  if (hasBehaviour(run, 'strictSwarmId')) throw error
-  log.warn(...logLineOf(error))
+  throw daemonError({ code: 'DAEMON_ANOTHER_SWARM', data: directory, stored: run.swarmId, given })
 }
 
 /** Loads the user's rule and attack. Only the command line can name them. */

@@ -230,7 +230,7 @@ export async function agreeOnStatistics(mesh: Mesh, options: StatisticsOptions):
 /** A model can do without some inputs, but not without its target or all its inputs. Names what is unreported. */
 function unreportedEssentials({ numbers }: DataSummary, samples: DataSettings): string | undefined {
   const { target, normalise, categories } = samples
-  // Before edition 3, a withheld column is absent.
+  // A column that at most half of the members list is absent.
   if (samples.kind === 'table' && samples.predict === 'number' && !numbers.has(target))
     return `the target ${inQuotes(target)}`
   if (normalise === 'none') return undefined

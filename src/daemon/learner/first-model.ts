@@ -38,10 +38,9 @@ import { dataFactsPath, firstModelPath, readMembership } from '../../state/state
 import { chooseTables } from '../../swarm-file/choose-tables.ts'
 import { swarmError } from '../../swarm-file/errors.ts'
 import { checkPrivateSwarm, withoutNoise } from '../../swarm-file/private-swarm.ts'
-import { type ResolvedSwarm, resolveSwarm } from '../../swarm-file/resolve-swarm.ts'
+import { type ResolvedSwarm, resolveUncheckedSwarm } from '../../swarm-file/resolve-swarm.ts'
 import { decodeSwarmDescription, withStoredReading } from '../../swarm-file/swarm-file.ts'
 import { maxModelBytes, type SwarmSettings } from '../../swarm-file/swarm-schema.ts'
-import { hasBehaviour } from '../../util/behaviours.ts'
 import { inSlices } from '../../util/block-pass.ts'
 import { sha256, sha256OfPieces, toHex } from '../../util/digest.ts'
 import { valueAt } from '../../util/settings-table.ts'
@@ -105,7 +104,7 @@ export async function makeFirstModel(
   const trialPath = join(directory, 'trial-model.onnx')
   try {
     const declared = publicFacts(settings, given.samples)
-    const summary = declared ?? withoutRareClasses(own, given, minimum)
+    const summary = declared ?? withoutRareClasses(own, given, minimum, stored)
     const completed = completeDataSettings(given.samples, summary)
     const ownFacts = declared ?? combineSummaries([summary], 0)
     const signedFile = stored && valueAt(decodeSwarmDescription(stored), ['modelFile'])
@@ -166,7 +165,7 @@ export async function makeFirstModel(
       (stored === undefined || modelFile.facts === valueAt(signedFile, ['facts']))
     )
       await writeWithChecksumFile(dataFactsPath(directory), factsFile, { mode: 0o600 })
-    return resolveSwarm({
+    return resolveUncheckedSwarm({
       ...settings,
       model: basename(model),
       weights: basename(settings.weights),
@@ -307,8 +306,7 @@ function compareOwnData(
     ? summaryToSend(own.summary, valueCountsOf(own.train), { ...minimum, warn: () => {} })
     : own.summary
   // Declared scales clip the values.
-  const hasSpread = hasBehaviour(settings, 'spreadBetweenSites')
-  const ofScales = declaredFacts(samples) ? [] : differencesOfScales(own.summary, facts, samples, hasSpread)
+  const ofScales = declaredFacts(samples) ? [] : differencesOfScales(own.summary, facts, samples)
   return [
     ...differencesFromFacts({ ...own, summary: { ...own.summary, numbers } }, facts, samples),
     ...ofScales,

@@ -7,7 +7,6 @@ import { parseServerOptimiser } from '../../protocols/parse-optimiser.ts'
 import { parseProtocol, withTrainerDefaults } from '../../protocols/protocol-table.ts'
 import { traitsOf } from '../../protocols/traits.ts'
 import { replaceAutoOptimiser } from '../../settings/defences.ts'
-import { editionOf } from '../../settings/edition.ts'
 import type { StoredMembership } from '../../state/state-directory.ts'
 import type { SwarmSettings } from '../../swarm-file/swarm-schema.ts'
 import { makeConfidentialDirectory } from '../../util/temporary-directory.ts'
@@ -32,7 +31,6 @@ export function scriptFacts(
     member,
     name,
     ...chosenIdentity(),
-    edition: editionOf(settings),
     config: settings.config,
     aggregation: aggregationOf(settings),
     seed: settings.seed,

@@ -26,7 +26,6 @@ import { writeWithChecksumFile } from '../../state/damage/checksum-file.ts'
 import { statePath } from '../../state/state-files.ts'
 import { jsonFile, readIfExists } from '../../state/stored-file.ts'
 import type { SwarmSettings } from '../../swarm-file/swarm-schema.ts'
-import { hasBehaviour } from '../../util/behaviours.ts'
 import { sha256, toHex } from '../../util/digest.ts'
 import { daemonError } from '../errors.ts'
 import { agreeOrFetch, type FactsOptions, fetchSignedFacts, sentPath } from './data-facts.ts'
@@ -127,11 +126,7 @@ export function statisticsToSend(own: FeatureStatistics, minimum: Minimum): Data
 }
 
 /** Returns a sentence for the columns that are left out, and one for those that stay huge at this member. */
-export function statisticsWarnings(
-  own: FeatureStatistics,
-  common: FeatureStatistics,
-  settings: Pick<SwarmSettings, 'edition'>,
-): string[] {
+export function statisticsWarnings(own: FeatureStatistics, common: FeatureStatistics): string[] {
   const momentsAt = ({ mean, std }: FeatureStatistics, i: number) => ({
     mean: mean[i] ?? 0,
     deviation: std[i] ?? 0,
@@ -141,7 +136,7 @@ export function statisticsWarnings(
     own: momentsAt(own, i),
     common: momentsAt(common, i),
   }))
-  return scaleWarnings(columns, hasBehaviour(settings, 'spreadBetweenSites'))
+  return scaleWarnings(columns)
 }
 
 export function statisticsOfSummary({ numbers }: DataSummary, columns: string[]): FeatureStatistics {
@@ -199,7 +194,7 @@ export async function giveStatistics(
   const own = script.ownStatistics
   if (own === undefined) return
   const text = await settleStatistics(mesh, own, { ...options, isJavaScript: script.isJavaScript })
-  for (const sentence of statisticsWarnings(own, decodeFeatureStatistics(text) ?? own, swarm.settings))
+  for (const sentence of statisticsWarnings(own, decodeFeatureStatistics(text) ?? own))
     script.warnings.add(daemonError({ code: 'DAEMON_UNFIT_STATISTICS', sentence }), sentence)
   const earlier = await readStatisticsTensors(data, swarm.settings)
   await script.useStatistics(statisticsPath(data), earlier)

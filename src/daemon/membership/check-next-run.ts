@@ -9,8 +9,6 @@ import { readRoster } from '../../state/run-state.ts'
 import type { StoredMembership } from '../../state/state-directory.ts'
 import { resizeSwarm } from '../../swarm-file/resize-swarm.ts'
 import type { SwarmSettings } from '../../swarm-file/swarm-schema.ts'
-import { hasBehaviour } from '../../util/behaviours.ts'
-import type { Log } from '../../util/log.ts'
 import { readNames } from './member-names.ts'
 import { type NextRunChoice, peerNamed, serverRoles } from './next-run.ts'
 
@@ -20,7 +18,6 @@ export type RequestedRun = Omit<NextRunChoice, 'outsideProof'>
 interface StoredRun {
   readonly data: string
   readonly membership: StoredMembership
-  readonly log: Log
 }
 
 interface OfferedRun {
@@ -31,11 +28,11 @@ interface OfferedRun {
 }
 
 /**
- * @throws DAEMON_CANNOT_CONTINUE if the founder has changed a setting that no vote changes. From edition 2, and after a
- *   missed run, also if the members or rounds differ from the requested ones
+ * @throws DAEMON_CANNOT_CONTINUE if the founder has changed a setting that no vote changes, or if
+ *   the members or rounds differ from the requested ones
  */
 export async function checkNextRun(
-  { data, membership, log }: StoredRun,
+  { data, membership }: StoredRun,
   { settings, founder, isAfterMissedRun }: OfferedRun,
   { rounds, add = [], drop = [] }: RequestedRun,
 ): Promise<void> {
@@ -82,7 +79,5 @@ export async function checkNextRun(
   ]
   if (unrequested.length === 0) return
   const difference = `the founder's next run, with n = ${settings.n} and f = ${settings.f}, differs from this member's command by ${unrequested.join(' ')}`
-  if (isAfterMissedRun || hasBehaviour(swarm.settings, 'strictNextRun'))
-    throw refuse(`${difference}. Ask another site whether that was agreed. If so, pass these options too`)
-  log.warn(`${difference}. Ask another site whether that was agreed`)
+  throw refuse(`${difference}. Ask another site whether that was agreed. If so, pass these options too`)
 }

@@ -22,8 +22,12 @@ import { readMembership, type StoredMembership } from '../../state/state-directo
 import { swarmError } from '../../swarm-file/errors.ts'
 import { requireAdmitted } from '../../swarm-file/resize-swarm.ts'
 import { checkFounder, type ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
-import { withoutUpgradeNotice } from '../../swarm-file/stored-description.ts'
-import { formatSwarmDescription, parseSwarmDescription } from '../../swarm-file/swarm-file.ts'
+import { withEditionOf, withoutUpgradeNotice } from '../../swarm-file/stored-description.ts'
+import {
+  decodeSwarmDescription,
+  formatSwarmDescription,
+  parseSwarmDescription,
+} from '../../swarm-file/swarm-file.ts'
 import { CodedError, isCodedError } from '../../util/coded-error.ts'
 import { type Log, logLineOf } from '../../util/log.ts'
 import { daemonError } from '../errors.ts'
@@ -124,7 +128,7 @@ async function continuesStoredRun(
   if (requested === undefined || (isNext && isDerived)) return isNext
   if (!isNext && !(await followsMissedRun(data, membership, settings))) return false
   const offered = { settings, founder: document.founder, isAfterMissedRun: !isNext }
-  await checkNextRun({ data, membership, log }, offered, requested)
+  await checkNextRun({ data, membership }, offered, requested)
   if (!isNext)
     log.warn(
       `this member has missed a run, which ended with round ${settings.continues?.step}; it takes the model from the others`,
@@ -159,9 +163,8 @@ async function openOrigin(
   const { origin, data, identity } = options
   switch (origin.kind) {
     case 'found': {
-      const { swarm } = origin
+      const { swarm, description } = describeForMembers(origin.swarm, membership)
       checkFounder(swarm, identity.peer)
-      const description = describeForMembers(swarm, membership)
       if (description.length > maxDescriptionLength) {
         const value = `${description.length} characters long, with the columns and classes of the founder's data,`
         const allowed = `at most ${maxDescriptionLength}. Name fewer columns under data.inputs, or shorter classes`
@@ -226,11 +229,18 @@ function checkOwnId(address: string, { peer }: Identity, log: Log): void {
   log.warn(...logLineOf(error))
 }
 
-/** Returns the text that a founder signs. A stored run keeps its text. */
-function describeForMembers(swarm: ResolvedSwarm, membership: StoredMembership | undefined): string {
-  const description = formatSwarmDescription(swarm.settings)
+/** Returns the swarm with the text that a founder signs. A stored run of the same file keeps its edition and its text. */
+function describeForMembers(
+  swarm: ResolvedSwarm,
+  membership: StoredMembership | undefined,
+): { readonly swarm: ResolvedSwarm; readonly description: string } {
   const stored = membership?.document.description
-  return stored !== undefined && withoutUpgradeNotice(stored) === description ? stored : description
+  if (stored !== undefined) {
+    const begun = withEditionOf(decodeSwarmDescription(stored), swarm)
+    if (formatSwarmDescription(begun.settings) === withoutUpgradeNotice(stored))
+      return { swarm: begun, description: stored }
+  }
+  return { swarm, description: formatSwarmDescription(swarm.settings) }
 }
 
 /**

@@ -10,8 +10,7 @@ import { stateError } from '../../state/errors.ts'
 import { readRoster } from '../../state/run-state.ts'
 import type { StoredMembership } from '../../state/state-directory.ts'
 import { resizeSwarm } from '../../swarm-file/resize-swarm.ts'
-import { type ResolvedSwarm, resolveSwarm } from '../../swarm-file/resolve-swarm.ts'
-import { hasBehaviour } from '../../util/behaviours.ts'
+import { type ResolvedSwarm, resolveUncheckedSwarm } from '../../swarm-file/resolve-swarm.ts'
 import { medoidCommand } from '../../util/shell-command.ts'
 import { daemonError } from '../errors.ts'
 import { readNames, withNames } from './member-names.ts'
@@ -89,9 +88,7 @@ export async function planNextRun(
   const n = peers.length - protocol.servers.length
   const numbered = [...new Set([...numberedMembers(current), ...added])]
   const candidates = numbered.filter((peer) => kept.some((member) => member.peer === peer))
-  // In edition 1, members of earlier releases must derive the same founder.
-  const passedOver = hasBehaviour(settings, 'trainingFounder') ? settings.membership.evaluators : undefined
-  const founder = candidates.find((peer) => !passedOver?.includes(peer)) ?? candidates[0]
+  const founder = candidates.find((peer) => !settings.membership.evaluators?.includes(peer)) ?? candidates[0]
   if (founder === undefined || n < 1) throw refuse(`no member would be left. ${anew}`)
   const { f, membership: remaining } = resizeSwarm(swarm, n, [...removed.keys(), ...drop]).settings
   if (f < sized.settings.f && !outsideProof)
@@ -101,7 +98,7 @@ export async function planNextRun(
   if (added.length > 0 && sources < 2 * f + 1)
     throw refuse(`new members need the model from ${2 * f + 1} earlier ones, and ${sources} stay. ${anew}`)
   const roles = serverRoles(kept, protocol)
-  const next = resolveSwarm({
+  const next = resolveUncheckedSwarm({
     ...{ ...settings, n, f, training: { ...settings.training, steps: rounds } },
     membership: { ...remaining, policy: 'listed', peers, roles },
     continues: {

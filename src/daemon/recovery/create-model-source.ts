@@ -78,7 +78,7 @@ function createProtocolSource(
   const quorums = quorumsOf(mesh.members, plan)
   // Without commitments, evaluators count towards the quorum of an exchange of models.
   const quorum = usesCommitments(plan) ? quorums.forRule(fallbackRule.minimum(plan.f)) : minVectors(settings)
-  const wait = { policy: settings.synchrony.policy, pauses: pausesInOutage(settings) }
+  const wait = { policy: settings.synchrony.policy, pauses: pausesInOutage() }
 
   const delivered = new ExchangedModels({
     ...common,

@@ -25,7 +25,7 @@ export function createRules(
   // DRACO takes steps with n - f workers even if these are fewer than 2f + 1.
   const quorum = servers.members.length > 0 ? settings.n - f : minVectors({ n: trainerCount(plan), f })
   // All members then skip what one gives up, so blocks are as short as possible.
-  const isEveryoneNeeded = f === 0 && pausesInOutage(settings)
+  const isEveryoneNeeded = f === 0 && pausesInOutage()
   // A restart then costs at most one round, however short that is.
   const reservesSingleSteps = hasLearnTimetable(settings)
 

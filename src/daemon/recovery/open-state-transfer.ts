@@ -95,7 +95,7 @@ function graceOf(deadlineMs: Milliseconds | 'auto'): Milliseconds {
 /** Returns how many members a step needs. Under the protocols with a `handover`, some members go on alone. */
 function quorumOf({ protocol, plan, settings }: ResolvedSwarm, members: readonly PeerId[]): number {
   if (traitsOf(protocol).handsOver) return 1
-  const wait = { policy: settings.synchrony.policy, pauses: pausesInOutage(settings) }
+  const wait = { policy: settings.synchrony.policy, pauses: pausesInOutage() }
   return new Quorums(members, plan).forRound(wait, 2 * plan.f + 1).quorum
 }
 

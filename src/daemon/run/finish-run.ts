@@ -4,7 +4,6 @@ import { isLargeSwarm } from '../../messaging/relay-times.ts'
 import { connectingMs, waitForFinish } from '../../protocols/rendezvous.ts'
 import { saveWhenPossible } from '../../state/save-model.ts'
 import { isEvaluationRun } from '../../swarm-file/evaluation-run.ts'
-import { hasBehaviour } from '../../util/behaviours.ts'
 import { savesRounds } from '../cost/predict-cost.ts'
 import { timesWithLimit } from '../waiting/swarm-times.ts'
 import { logMissing, rendezvousOptions } from './rendezvous-options.ts'
@@ -162,7 +161,7 @@ async function stayForOthers(options: TrainOptions, step: Step, signal: AbortSig
   tracker.enterPhase('done', 'staying for those who are not done')
   const { lingerMs } = swarm.settings.limits
   const { steps } = swarm.settings.training
-  const isPatient = hasBehaviour(swarm.settings, 'finishWithQuorum') && isLargeSwarm(mesh.members.length)
+  const isPatient = isLargeSwarm(mesh.members.length)
   // A process that has begun after the last step has had no time to connect to all members.
   const hasJustStarted = (options.recovery?.savedStep ?? 0) >= steps
   const connectBy = hasJustStarted ? mesh.clock.now() + connectingMs : 0

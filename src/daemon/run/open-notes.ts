@@ -10,7 +10,6 @@ import { canReturn } from '../../protocols/recovery-method.ts'
 import { hasLearnTimetable, hasTimetable } from '../../settings/defences.ts'
 import { isEvaluationRun } from '../../swarm-file/evaluation-run.ts'
 import { pausesInOutage } from '../../swarm-file/pausing.ts'
-import { hasBehaviour } from '../../util/behaviours.ts'
 import { reasonOf } from '../../util/coded-error.ts'
 import { daemonError } from '../errors.ts'
 import type { KnownSwarm } from '../membership/find-swarm.ts'
@@ -86,7 +85,7 @@ export async function openNotes(
   const timer = setInterval(() => {
     waiting.rounds.update()
     if (++ticks % stretchFactor(gathered.history.current.members.length - 1) === 0) notes.changed()
-    if (pausesInOutage(swarm.settings) && isPaused()) ending.duringPause(tracker.step)
+    if (pausesInOutage() && isPaused()) ending.duringPause(tracker.step)
     missedEnd.update(systemClock.now())
     if (endsIfLeft && missedEnd.isDue(systemClock.now()))
       peer.fail(daemonError({ code: 'DAEMON_MISSED_END' }))
@@ -114,7 +113,7 @@ export async function openNotes(
     ?.then?.(async () => {
       if (isClosed) return
       // Early stopping in `evaluate` would let an evaluator's samples choose the last round.
-      if (hasBehaviour(swarm.settings, 'trainersVoteToEnd') && swarm.plan.evaluators?.has(identity.peer))
+      if (swarm.plan.evaluators?.has(identity.peer))
         return log.info("this member only evaluates, so its trainer's vote does not count")
       if (swarm.settings.privacy !== undefined)
         log.warn("the time of the trainer's vote is NOT private if it depends on the records")

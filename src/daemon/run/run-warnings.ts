@@ -3,7 +3,6 @@
 import { Trainer } from '../../model/trainer/trainer.ts'
 import { hasTimetable } from '../../settings/defences.ts'
 import type { DaemonStatus } from '../../status/status.ts'
-import { howToPause } from '../../swarm-file/pausing.ts'
 import type { CodedError } from '../../util/coded-error.ts'
 import { withoutCredentials } from '../../util/credentials.ts'
 import { lateAttackWarnings } from '../learner/attacker.ts'
@@ -23,7 +22,6 @@ export function warningsOfRun(
   const steps = Math.min(tracker.step, training.steps) - (continues?.step ?? 0)
   const run = {
     steps,
-    howToPause: howToPause(swarm),
     isAsynchronous: swarm.plan.policy !== 'synchronous',
     hasRoundLimit: hasTimetable(swarm.settings),
     absent: tracker.attendance()?.absentThroughout,

@@ -11,7 +11,6 @@ import { digestOfTensors, openWeightFile } from '../../record/weights.ts'
 import { modelPath } from '../../state/state-directory.ts'
 import { jsonFile } from '../../state/stored-file.ts'
 import type { SwarmSettings } from '../../swarm-file/swarm-schema.ts'
-import { hasBehaviour } from '../../util/behaviours.ts'
 import { isCodedError, reasonOf } from '../../util/coded-error.ts'
 import { sha256, toHex } from '../../util/digest.ts'
 import { bytesOf } from '../../util/typed-array.ts'
@@ -37,7 +36,7 @@ export async function readSourceDirectory(data: string): Promise<string | undefi
 /**
  * Compares the run's first model with the source's final one. Returns the source if they match.
  *
- * @throws DAEMON_OTHER_SOURCE_MODEL. Editions before 3 only warn
+ * @throws DAEMON_OTHER_SOURCE_MODEL
  */
 export async function checkSourceRun(
   data: string,
@@ -49,13 +48,7 @@ export async function checkSourceRun(
   try {
     return await compareWithSource(data, settings, script)
   } catch (cause) {
-    const error = daemonError(
-      { code: 'DAEMON_OTHER_SOURCE_MODEL', number, reason: reasonOf(cause) },
-      { cause },
-    )
-    if (hasBehaviour(settings, 'checkedSourceRun')) throw error
-    script.warnings.add(error, 'source run')
-    return undefined
+    throw daemonError({ code: 'DAEMON_OTHER_SOURCE_MODEL', number, reason: reasonOf(cause) }, { cause })
   }
 }
 

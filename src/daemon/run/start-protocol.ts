@@ -274,7 +274,7 @@ function roundOptions(options: TrainOptions): MemberRunOptions {
   const { patience } = waiting
   const round = runOptions(
     { ...swarm, ...scheduleOf(swarm.settings) },
-    { aggregator, patience, rounds: beginWaiting(options), pauses: pausesInOutage(swarm.settings) },
+    { aggregator, patience, rounds: beginWaiting(options), pauses: pausesInOutage() },
   )
   const { wait } = round
   if (wait.policy === 'synchronous') {

@@ -6,7 +6,6 @@
 import type { Mesh } from '../../messaging/mesh.ts'
 import { canReturn } from '../../protocols/recovery-method.ts'
 import { maxAttackersByRole } from '../../protocols/roles.ts'
-import { howToPause } from '../../swarm-file/pausing.ts'
 import { swarmUnder } from '../../swarm-file/resize-swarm.ts'
 import type { Cleanup } from '../../util/cleanup.ts'
 import { type Log, silentLog } from '../../util/log.ts'
@@ -109,7 +108,6 @@ function watchPresence(
     new QuorumMonitor({
       members: mesh.members,
       maxAbsent: maxAttackersByRole(swarm.protocol, swarm.settings.f),
-      advice: howToPause(swarm),
       standing,
       lapses: quorum?.lapses,
       // Outside the proof there is no guarantee to lose, so do not log a lost quorum.

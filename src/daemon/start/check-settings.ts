@@ -32,7 +32,7 @@ import { admitsOnlyLocalPeers, onlyLocalPeers } from './interfaces.ts'
 import type { PeerContext } from './open-peer.ts'
 import type { CompleteOptions } from './options.ts'
 import { runFactsOf } from './run-facts.ts'
-import { checkLocalTensorsStay, checkScriptFit, checkScriptStatistics } from './script-fit.ts'
+import { checkScriptFit, checkScriptStatistics } from './script-fit.ts'
 
 type CheckedOptions = Pick<
   CompleteOptions,
@@ -62,14 +62,13 @@ export function warnOfIdleSettings(swarm: KnownSwarm, { learner, attack }: Compl
 
 /** Compares what a script states with what the founder has signed. Unless `isDry`, a joiner reports a fact that differs. */
 export async function checkOwnLearner(
-  { options: { learner, origin }, identity, openHost, log }: PeerContext,
+  { options: { learner, origin }, openHost, log }: PeerContext,
   swarm: KnownSwarm,
   { isDry }: { readonly isDry: boolean },
 ): Promise<void> {
   if (learner instanceof Trainer) {
     // Other columns also change the facts and the model's size, whose errors would hide the cause.
     checkScriptStatistics(swarm, learner)
-    checkLocalTensorsStay(swarm, identity.peer, learner)
   }
 
   await requireSignedFacts(swarm.settings, learner, log, async (fact) => {

@@ -27,6 +27,7 @@ import { type Log, logLineOf } from '../../util/log.ts'
 import { keepAddresses, storedAddresses } from '../membership/member-addresses.ts'
 import { logWithNames } from '../membership/member-names.ts'
 import { FaultCounter, type PeerFault } from '../status/throttled-warnings.ts'
+import { removeOutdatedRound } from './earlier-edition.ts'
 import { listenAddresses } from './interfaces.ts'
 import { localLocksWarning } from './local-locks.ts'
 import type { CompleteOptions } from './options.ts'
@@ -83,6 +84,7 @@ export async function openPeer(options: CompleteOptions, cleanup: Cleanup): Prom
   if (exposure) log.warn(...logLineOf(exposure))
   await writingDirectory(data, () => keepFilesBeforeFirstUse(data))
   await writingDirectory(data, () => setAsideDamagedFiles(data, log))
+  await writingDirectory(data, () => removeOutdatedRound(data))
   await writingDirectory(data, () => recordStateFormat(data))
   const proxy = findProxyProblem()
   if (proxy) log.warn(...logLineOf(proxy.error))

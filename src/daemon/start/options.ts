@@ -154,7 +154,7 @@ export interface DaemonOptions {
   readonly publishScores?: boolean | undefined
   /**
    * The least number of values from which a statistic, a category or a metric that this peer sends may come.
-   * @default 10, which only warns before edition 3
+   * @default 10
    */
   readonly minCount?: number | undefined
   /** Whether to refuse a swarm that does not list this peer under `membership.evaluators`. @default false */

@@ -3,7 +3,6 @@
 import type { Guarantee } from '../../agreement/guard.ts'
 import type { Attack } from '../../attack/parse-attack.ts'
 import type { PeerId } from '../../messaging/mesh.ts'
-import { hasBehaviour } from '../../util/behaviours.ts'
 import type { KnownSwarm } from '../membership/find-swarm.ts'
 import type { RunFacts } from '../status/status-tracker.ts'
 
@@ -31,7 +30,6 @@ export function runFactsOf(
       modelRule: settings.agreement.modelRule,
       combines: rulesByPhase(guarantee),
       ...(evaluators && { evaluators }),
-      ...(hasBehaviour(settings, 'summarisedMembers') && { edition: settings.edition }),
     },
     standing: isProven ? guarantee.sentence : `outside the proof: ${guarantee.sentence}`,
     outsideProof: !isProven,

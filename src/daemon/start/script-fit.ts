@@ -9,18 +9,14 @@ import { clientName } from '../../model/trainer/script-language.ts'
 import type { Trainer } from '../../model/trainer/trainer.ts'
 import { traitsOf } from '../../protocols/traits.ts'
 import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
-import { hasBehaviour } from '../../util/behaviours.ts'
 import { printable } from '../../util/coded-error.ts'
 import { daemonError } from '../errors.ts'
 
-/** In edition 1 it only warns. @throws DAEMON_UNFIT_SCRIPT */
+/** @throws DAEMON_UNFIT_SCRIPT */
 export function checkScriptFit(swarm: ResolvedSwarm, peer: PeerId, trainer: Trainer): void {
   if (swarm.plan.f > 0) warnOfExactTables(trainer)
   const reason = misfitOf(swarm, peer, trainer)
-  if (reason === undefined) return
-  const error = daemonError({ code: 'DAEMON_UNFIT_SCRIPT', reason })
-  if (hasBehaviour(swarm.settings, 'strictScriptTensors')) throw error
-  trainer.warnings.add(error)
+  if (reason !== undefined) throw daemonError({ code: 'DAEMON_UNFIT_SCRIPT', reason })
 }
 
 /** The leeway of embedding tables would leave the honest range, so exact tensors get none. */
@@ -42,30 +38,6 @@ export function canBreakConstraints({ protocol, plan, settings }: ResolvedSwarm)
   return !protocol.describeUpdates?.(plan).isExact || plan.serverOptimiser?.kind === 'adam'
 }
 
-interface Admission {
-  readonly document: { readonly founder: PeerId }
-  readonly membership?: object | undefined
-  readonly isContinuing?: boolean | undefined
-}
-
-/**
- * Refuses a swarm whose edition would send tensors of `local=`. The founder has chosen that edition, and an admitted
- * member's stored run must go on, so these two only get the script's warning.
- *
- * @throws DAEMON_UNFIT_SCRIPT
- */
-export function checkLocalTensorsStay(
-  swarm: Admission,
-  peer: PeerId,
-  { sendsLocal }: Pick<Trainer, 'sendsLocal'>,
-): void {
-  const isAdmitted = swarm.membership !== undefined || swarm.isContinuing
-  if (!sendsLocal || isAdmitted || swarm.document.founder === peer) return
-  const reason =
-    'a swarm of edition 1 would send tensors that it names under local=. At all members, pass a list that has every name of each tied weight'
-  throw daemonError({ code: 'DAEMON_UNFIT_SCRIPT', reason })
-}
-
 /** Checks that the script asks for the same common statistics as the founder's, or for none. @throws DAEMON_UNFIT_SCRIPT */
 export function checkScriptStatistics({ settings }: ResolvedSwarm, script: Trainer): void {
   const { ownStatistics: own, isJavaScript } = script
@@ -79,8 +51,6 @@ export function checkScriptStatistics({ settings }: ResolvedSwarm, script: Train
     )
   if (own === undefined)
     throw refuse(`the founder's script calls ${call}, and this one does not. Run the founder's script`)
-  if (!hasBehaviour(settings, 'commonStatistics'))
-    throw refuse(`${call} needs medoid 0.5.0 at all members. Found a swarm with edition: 2`)
   if (signed === undefined)
     throw refuse(`it calls ${call}, and the founder's does not. Run the founder's script`)
   if (signed !== digestOfColumns(own))

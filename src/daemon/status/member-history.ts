@@ -53,8 +53,6 @@ const sum = (values: readonly number[]) => values.reduce((total, value) => total
 interface FinishedRun {
   /** The number of its steps, without those of a run that it continues. */
   readonly steps?: number
-  /** The advice for a member that was mostly away. */
-  readonly howToPause?: string | undefined
   readonly hasRoundLimit?: boolean
   /** Whether members go on with the first n - f vectors, so that some are late in every step. */
   readonly isAsynchronous?: boolean
@@ -75,11 +73,11 @@ function countRejoining(marks: History['marks']): number {
 function adviceOn(
   missedBy: Partial<Record<MissCause, number>>,
   rejoining: number,
-  { howToPause, hasRoundLimit = false, isAsynchronous }: FinishedRun,
+  { hasRoundLimit = false, isAsynchronous }: FinishedRun,
 ) {
   const { slow = 0, late = 0, behind = 0, away = 0, silent = 0, failed = 0, invalid = 0 } = missedBy
   // Patience does not wait for a member that is out.
-  if (away + silent + failed + rejoining > slow + late + behind - rejoining) return howToPause
+  if (away + silent + failed + rejoining > slow + late + behind - rejoining) return undefined
   // No wait helps a refused vector, nor a member that catches up after the others have left it out.
   if (slow + late + behind <= invalid) return undefined
   if (isAsynchronous)

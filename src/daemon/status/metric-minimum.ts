@@ -17,7 +17,7 @@ export class MetricMinimum {
 
   /** Whether the metrics and the label check of `evaluation` may leave this member. */
   allows({ samples, loss, accuracy, fromScript, labelChecks }: Evaluation): boolean {
-    const { count, withholds } = this.#minimum
+    const { count } = this.#minimum
     const reported = fromScript?.source === 'training' ? (fromScript.trainedSamples ?? 0) : samples
     if (reported >= count || count <= 1) return true
     const hasFigures = [loss, accuracy, ...Object.values(fromScript?.metrics ?? {})].some(Number.isFinite)
@@ -25,13 +25,13 @@ export class MetricMinimum {
     else if (hasFigures || Number(labelChecks?.[0]?.records) > 0)
       this.#warnOfUnchecked('unknown', 'its metrics', 'Report samples with them')
     else return true
-    return !withholds
+    return false
   }
 
   /** Returns `measurement` with only those per-class metrics that the script's labels show to have enough samples. */
   withoutRareClasses(measurement: PublishedEvaluation, evaluation: Evaluation): PublishedEvaluation {
     const names = this.#revealingEntries(evaluation)
-    if (names.length === 0 || !this.#minimum.withholds) return measurement
+    if (names.length === 0) return measurement
     const others = Object.entries(measurement.metrics ?? {}).filter(([name]) => !names.includes(name))
     return { ...measurement, metrics: Object.fromEntries(others) }
   }
@@ -65,9 +65,8 @@ export class MetricMinimum {
   }
 
   #warnOfUnchecked(kind: string, what: string, remedy: string): void {
-    const { count, withholds, warn } = this.#minimum
-    const outcome = withholds ? `withholds ${what}, because` : `publishes ${what}, although`
-    const sentence = `This member ${outcome} medoid cannot check that each comes from at least ${count} samples. ${remedy}.`
+    const { count, warn } = this.#minimum
+    const sentence = `This member withholds ${what}, because medoid cannot check that each comes from at least ${count} samples. ${remedy}.`
     this.#once(kind, () => warn(sentence))
   }
 

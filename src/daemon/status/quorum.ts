@@ -16,8 +16,6 @@ export interface QuorumOptions {
   /** A sentence that says what is proven for this swarm. */
   readonly standing: string
   readonly log: Log
-  /** A sentence to add to the warning. */
-  readonly advice?: string | undefined
   /** How often the quorum was lost under earlier rosters. @default 0 */
   readonly lapses?: number | undefined
 }
@@ -34,7 +32,7 @@ export class QuorumMonitor {
 
   /** Updates the set of connected members. Logs when the quorum is lost or restored. */
   update(present: ReadonlySet<PeerId>): void {
-    const { standing, log, advice } = this.#options
+    const { standing, log } = this.#options
     const shortage = this.#shortageAmong(present)
     const isMet = shortage === undefined
     if (isMet === this.#isMet) return
@@ -44,7 +42,7 @@ export class QuorumMonitor {
       return
     }
     this.#lapses += 1
-    log.warn(...logLineOf(daemonError({ code: 'DAEMON_TOO_FEW_PRESENT', ...shortage, standing, advice })))
+    log.warn(...logLineOf(daemonError({ code: 'DAEMON_TOO_FEW_PRESENT', ...shortage, standing })))
   }
 
   status(): DaemonStatus['quorum'] {

@@ -130,7 +130,6 @@ export interface ComparedRun {
 export interface StudyResults {
   readonly id: string
   readonly name: string
-  readonly edition?: number | undefined
   /** The site whose view this is. */
   readonly self: string
   readonly sites: readonly string[]

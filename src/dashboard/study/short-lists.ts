@@ -1,14 +1,11 @@
-/** Keeps lists of sites short in the tables of a large study. CSV and JSON have all names. */
-import { hasBehaviour } from '../../util/behaviours.ts'
 import type { StudyResults } from './results.ts'
 
-type StudySites = Pick<StudyResults, 'sites' | 'edition'>
+type StudySites = Pick<StudyResults, 'sites'>
 
 const maxListedSites = 12
 
-/** Whether a table has neither a column nor a name for each of `names`. Programs may parse those of earlier editions. */
-export const areTooMany = (names: readonly unknown[], study: StudySites): boolean =>
-  names.length > maxListedSites && hasBehaviour(study, 'summarisedMembers')
+/** Whether a table has neither a column nor a name for each of `names`. */
+export const areTooMany = (names: readonly unknown[]): boolean => names.length > maxListedSites
 
 const maxExceptions = 2
 
@@ -17,7 +14,7 @@ export function nameSomeSites(some: readonly string[], study: StudySites): strin
   const all = study.sites
   const missing = all.filter((name) => !some.includes(name))
   if (missing.length === 0 && some.length === all.length) return `all ${all.length}`
-  if (!areTooMany(some, study)) return some.join(', ')
+  if (!areTooMany(some)) return some.join(', ')
   const isSubset = some.length + missing.length === all.length
   if (isSubset && missing.length <= maxExceptions) return `all but ${missing.join(', ')}`
   return isSubset ? `${some.length} of ${all.length}` : `${some.length} sites`
@@ -26,7 +23,7 @@ export function nameSomeSites(some: readonly string[], study: StudySites): strin
 /** Returns a function that cuts each long list of these sites within a sentence. */
 export function siteListShortener(study: StudySites): (text: string) => string {
   const { sites } = study
-  if (!areTooMany(sites, study)) return (text) => text
+  if (!areTooMany(sites)) return (text) => text
   // `site-10` must not be taken for `site-1`.
   const escaped = sites.toSorted((a, b) => b.length - a.length).map((name) => name.replace(/\W/g, '\\$&'))
   const name = `(?:${escaped.join('|')})`

@@ -75,7 +75,7 @@ function describeTrainers(run: ComparedRun, study: StudyResults): string {
   const { round = 0, evaluates } = run
   if (evaluates !== undefined) return ''
   const trainers = sitesWithRole(run, 'trainer').filter(({ trainedRounds }) => trainedRounds !== undefined)
-  if (areTooMany(trainers, study)) return countTrainers(trainers, round, study)
+  if (areTooMany(trainers)) return countTrainers(trainers, round, study)
   const names = trainers.map(({ name, trainedRounds = 0 }) =>
     trainedRounds < round ? `${name} (${trainedRounds} of ${round})` : name,
   )
@@ -129,7 +129,7 @@ function withoutOwnName({ name, cause = '' }: SiteInRun): string {
 export function metricTable(study: StudyResults, metric: string, showsAllSites = false): StudyTable {
   const { runs, sites, self, isPrivate } = study
   const names = [...new Set([...sites, ...runs.flatMap((run) => run.sites.map(({ name }) => name))])]
-  const isSummary = areTooMany(names, study) && !showsAllSites
+  const isSummary = areTooMany(names) && !showsAllSites
   const combinedSites = ({ trainers }: ComparedRun) =>
     trainers && figureIn(trainers, metric) !== undefined ? nameSomeSites(trainers.sites, study) : ''
   const columns: StudyColumn<ComparedRun>[] = [

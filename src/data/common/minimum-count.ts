@@ -1,8 +1,3 @@
-/**
- * The minimum count: a member sends no statistic that comes from fewer values, because it would reveal single records.
- * The mean and the deviation of two values give both. docs/guides/privacy.md#the-minimum-count has the scope.
- */
-import { hasBehaviour } from '../../util/behaviours.ts'
 import { inQuotes, listSome } from '../findings.ts'
 import type { PartSurvey } from '../local-data.ts'
 import type { DataSummary } from '../shared-facts.ts'
@@ -14,36 +9,27 @@ export interface Minimum {
   readonly count: number
   /** Whether the member has passed `--min-count`. */
   readonly isChosen: boolean
-  /** False for the default before edition 3, where a member sends everything, and only gets a warning. */
-  readonly withholds: boolean
-  /** Whether the swarm's agreement knows `unreportedMoments`. An earlier one would take them for measured values. */
-  readonly marksColumns: boolean
   readonly warn: (sentence: string) => void
 }
 
 /** @param chosen the member's own `--min-count`. No setting of the swarm can lower it */
 export function minimumOf(
-  settings: { readonly edition?: number | undefined; readonly n: number },
+  settings: { readonly n: number },
   chosen: number | undefined,
   warn: Minimum['warn'],
 ): Minimum {
-  const isChosen = chosen !== undefined
   return {
     // A swarm of one has no other site.
     count: chosen ?? (settings.n === 1 ? 0 : defaultMinCount),
-    isChosen,
-    withholds: isChosen || hasBehaviour(settings, 'minimumCount'),
-    marksColumns: hasBehaviour(settings, 'spreadBetweenSites'),
+    isChosen: chosen !== undefined,
     warn,
   }
 }
 
 /** Tells the operator that `what` comes from too few values. */
-export function warnOfFewValues({ count, withholds, warn }: Minimum, what: string): void {
+export function warnOfFewValues({ count, warn }: Minimum, what: string): void {
   warn(
-    withholds
-      ? `This member withholds what comes from fewer than ${count} values: ${what}. It could reveal single records.`
-      : `This member sends what comes from fewer than ${count} values, and may reveal single records: ${what}. To withhold it, pass --min-count ${count}.`,
+    `This member withholds what comes from fewer than ${count} values: ${what}. It could reveal single records.`,
   )
 }
 
@@ -69,7 +55,7 @@ export function valueCountsOf({ samples, classes, columns, words }: PartSurvey):
 
 /**
  * Returns the summary that this member may send, and warns of the entries with too few values. A withheld column looks
- * like an empty one, or before edition 3 like one that the member lacks.
+ * like an empty one.
  *
  * @param nameOf returns the name of a numeric column, for the warning
  */
@@ -100,14 +86,8 @@ export function summaryToSend(
   ].filter(Boolean)
   if (rare.length > 0) warnOfFewValues(minimum, rare.join('; '))
 
-  if (!minimum.withholds) return summary
-  if (rareColumns.length > 0 && !minimum.marksColumns)
-    minimum.warn('Before edition 3, a column is scaled only if more than half of the members report it.')
   const numbers = new Map(summary.numbers)
-  for (const column of summary.numbers.keys().filter(isRareColumn)) {
-    if (minimum.marksColumns) numbers.set(column, unreportedMoments)
-    else if (counts.ofColumn(column) > 0) numbers.delete(column)
-  }
+  for (const column of summary.numbers.keys().filter(isRareColumn)) numbers.set(column, unreportedMoments)
   return {
     numbers,
     terms: new Map(

@@ -27,8 +27,7 @@ function isRare({ own, common }: ScaledColumn): boolean {
   return isFlag || isMostlyZero || (common.within ?? common.deviation) === 0
 }
 
-/** @param hasSpread whether the common deviations include the spread between members */
-export function scaleWarnings(columns: readonly ScaledColumn[], hasSpread: boolean): string[] {
+export function scaleWarnings(columns: readonly ScaledColumn[]): string[] {
   const namesOf = (some: readonly ScaledColumn[]) => listSome(some.map(({ name }) => inQuotes(name)))
   const unreported = columns.filter(({ common }) => isUnreported(common))
   const huge = columns.filter((column) => typicalSize(column) > maxTypicalSize)
@@ -37,16 +36,13 @@ export function scaleWarnings(columns: readonly ScaledColumn[], hasSpread: boole
     const largest = some.reduce((most, column) => Math.max(most, typicalSize(column)), 0)
     return `The standardised values of ${namesOf(some)} are about ${Number(largest.toPrecision(2))} times too large here, which can ruin training.`
   }
-  const cause = hasSpread
-    ? 'The common statistics follow the majority, and disregard up to f members that differ from it'
-    : 'Before edition 3, the common deviation ignores differences between members'
   return [
     unreported.length > 0 &&
       `The swarm does not learn from ${namesOf(unreported)}: fewer than 2f+1 members report enough values, so all values are standardised to 0. Leave these columns out, or scale them by public values.`,
     rare.length > 0 &&
       `${tooLarge(rare)} These columns are rare: they hardly vary at most members. Leave them out, or scale them by public values. If they vary at more than f members, a new swarm with agreement.sparseColumns: true scales them well.`,
     others.length > 0 &&
-      `${tooLarge(others)} ${cause}. Compare the units. If they are equal, leave these columns out, or scale them by public values.`,
+      `${tooLarge(others)} The common statistics follow the majority, and disregard up to f members that differ from it. Compare the units. If they are equal, leave these columns out, or scale them by public values.`,
   ].filter((sentence) => sentence !== false)
 }
 

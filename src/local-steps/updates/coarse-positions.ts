@@ -13,7 +13,6 @@ import type { AgreementReport, StepReport } from '../../agreement/step-report.ts
 import { type Bits, dequantise, quantise } from '../../gar/kernels/quantisation.ts'
 import type { Step } from '../../messaging/mesh.ts'
 import { distance, subtract } from '../../protocols/vectors.ts'
-import { hasBehaviour } from '../../util/behaviours.ts'
 import type { BlockPass } from '../../util/block-pass.ts'
 import { type BytesOrFile, readInto, readLength } from '../../util/stored-data.ts'
 import { bytesOf } from '../../util/typed-array.ts'
@@ -75,7 +74,7 @@ async function chooseCheckpoint(
   aggregate: Float32Array,
 ): Promise<Float32Array> {
   const { firstStep, isBehind, bits } = options
-  if (!hasBehaviour(options, 'preciseRestartCheckpoint') || step !== firstStep || isBehind) return aggregate
+  if (step !== firstStep || isBehind) return aggregate
   // The round's training and the error are nearly orthogonal. Within this distance, the error is the larger of the two.
   const choice = { own: before, aggregate, initial: first.bytes, bits, tolerance: Math.SQRT2 }
   return (await store.run(keepsOwnModelPass, choice)) ? before : aggregate

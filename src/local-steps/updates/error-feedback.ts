@@ -10,7 +10,6 @@
 import { fewRounds } from '../../gar/kernels/quantisation.ts'
 import type { Step } from '../../messaging/mesh.ts'
 import type { RunOptions } from '../../protocols/protocol.ts'
-import { hasBehaviour } from '../../util/behaviours.ts'
 import type { RoundStore } from '../round-store.ts'
 import type { Feedback } from './encode-pass.ts'
 import { quantisedLength, type UpdateFormat } from './update-passes.ts'
@@ -18,12 +17,12 @@ import { quantisedLength, type UpdateFormat } from './update-passes.ts'
 /** Only compression turns larger scales into fewer bytes. An update with fewer values is gossiped uncompressed. */
 const minCompressedLength = 2 ** 17
 
-type FeedbackOptions = Pick<RunOptions, 'edition' | 'dimension' | 'steps'>
+type FeedbackOptions = Pick<RunOptions, 'dimension' | 'steps'>
 
 /** Whether the updates of all rounds but the last get larger scales, with which they compress well. */
 export function choosesCompressibleScales(format: UpdateFormat, options: FeedbackOptions): boolean {
   const isLarge = quantisedLength(options.dimension, format) >= minCompressedLength
-  return hasBehaviour(options, 'errorFeedback') && format.bits === 4 && isLarge && options.steps > fewRounds
+  return format.bits === 4 && isLarge && options.steps > fewRounds
 }
 
 /**
@@ -41,7 +40,7 @@ export function errorFeedback(
   const { bits } = store.format
   const length = quantisedLength(dimension, store.format)
   // An update holds twice the last error, less the one before. With 1 bit, errors would thus grow without bound.
-  if (!hasBehaviour(options, 'errorFeedback') || length === 0 || bits === 1) return () => undefined
+  if (length === 0 || bits === 1) return () => undefined
 
   const savesBytes = choosesCompressibleScales(store.format, options)
   const error = store.reserve()

@@ -12,7 +12,7 @@
  * the server optimiser has momentum and f > 0.
  *
  * Buffers are the last coordinates of a model (agreement/combine-buffers.ts). They travel as their float32 values,
- * because rounding could make a small variance negative. From edition 2, so do the parameters of a small model.
+ * because rounding could make a small variance negative. So do the parameters of a small model.
  *
  * encode-pass.ts and update-passes.ts do the arithmetic. The positions of this file are in memory;
  * block-store.ts has those in files.
@@ -22,7 +22,6 @@ import { maxExactParameters, quantisedBytes } from '../../gar/kernels/quantisati
 import type { Decoded, Decoder } from '../../messaging/codec.ts'
 import { guardsMomentum } from '../../protocols/parse-optimiser.ts'
 import { claimsSizes, type ProtocolPlan } from '../../protocols/protocol.ts'
-import { hasBehaviour } from '../../util/behaviours.ts'
 import { finishPass } from '../../util/block-pass.ts'
 import { fromHex, sha256, sha256Bytes, toHex } from '../../util/digest.ts'
 import {
@@ -86,7 +85,7 @@ export function updateBytes(dimension: number, format: UpdateFormat): number {
 }
 
 export const sendsExactParameters = (plan: ProtocolPlan): boolean =>
-  hasBehaviour(plan, 'exactSmallModels') && plan.dimension - (plan.buffers ?? 0) <= maxExactParameters
+  plan.dimension - (plan.buffers ?? 0) <= maxExactParameters
 
 /** Returns the format of the updates of a swarm. */
 export function updateFormatOf(bits: UpdateFormat['bits'], plan: ProtocolPlan | undefined): UpdateFormat {

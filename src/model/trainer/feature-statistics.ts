@@ -7,7 +7,6 @@
  */
 import * as z from 'zod'
 import { sha256, toHex } from '../../util/digest.ts'
-import type { Layout } from '../flatten.ts'
 
 /** Both clients have the same limits. */
 const maxColumns = 10_000
@@ -45,23 +44,4 @@ export function decodeFeatureStatistics(text: string): FeatureStatistics | undef
   } catch {
     return undefined
   }
-}
-
-/**
- * Names an exchanged tensor that holds the statistics. The swarm's first model would overwrite it with the provisional
- * values. Those are equal in all columns, unlike random weights, which may also differ between two starts.
- */
-export function tensorWithStatistics(
-  layout: Layout,
-  columns: number,
-  provisional: Float32Array,
-  final: Float32Array,
-): string | undefined {
-  return layout.find(({ start, end }) => {
-    if (end - start !== columns) return false
-    const first = provisional[start]
-    const isFilled = (model: Float32Array) => model.subarray(start, end).every((value) => value === first)
-    const wasPlaceholder = columns > 1 ? isFilled(provisional) : first === 0 || first === 1
-    return wasPlaceholder && !isFilled(final)
-  })?.name
 }

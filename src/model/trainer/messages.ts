@@ -64,8 +64,6 @@ const scriptMessage = z.discriminatedUnion('kind', [
     trainsLocal: z.boolean().optional(),
     /** Whether the script understands `loadLocal` and `saveLocal`. */
     lendsLocal: z.boolean().optional(),
-    /** Whether `tensors` has one that the script has asked to keep at this member. Only edition 1 allows that. */
-    sendsLocal: z.boolean().optional(),
     /** Whether the script is written for plain FedAvg, as a Flower app is. */
     expectsFedAvg: z.boolean().optional(),
     /** Whether the script understands `abort`. */
@@ -179,8 +177,6 @@ export interface ScriptRunFacts {
   readonly local: number
   /** The digests of the frozen weights of the stored runs that the script may belong to. */
   readonly frozen: readonly string[]
-  /** The edition of the swarm. @default 1 */
-  readonly edition?: number
   /** The swarm's setting `config`. */
   readonly config?: Readonly<Record<string, unknown>> | undefined
   /** The settings that decide how updates are combined, by their paths. A Flower app compares its strategy with them. */

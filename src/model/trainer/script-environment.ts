@@ -47,7 +47,8 @@ export function scriptEnvironment(
     // For members that divide one data set: the number of the member that holds each partition, or 0 for a free one.
     // It is set only once the members may have changed.
     MEDOID_SHARES: run?.shares,
-    MEDOID_EDITION: run?.edition?.toString(),
+    // A site may still have the Python package of 0.13.0, which otherwise falls back to unsafe behaviour.
+    MEDOID_EDITION: '3',
     MEDOID_SEED: run?.seed?.toString(),
     MEDOID_CONFIG: run?.config && asciiJson(run.config),
     MEDOID_AGGREGATION: run?.aggregation && asciiJson(run.aggregation),

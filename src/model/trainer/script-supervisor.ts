@@ -5,12 +5,11 @@
  * that it left its loop asks for the end of the run. It is started again only for evaluations and the final model.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { hasBehaviour } from '../../util/behaviours.ts'
 import { type CodedError, isCodedError } from '../../util/coded-error.ts'
 import { type Log, logLineOf } from '../../util/log.ts'
 import { modelError } from '../errors.ts'
 import type { ScriptHealth } from '../learner.ts'
-import { digestOfColumns, type FeatureStatistics, tensorWithStatistics } from './feature-statistics.ts'
+import { digestOfColumns, type FeatureStatistics } from './feature-statistics.ts'
 import { LeftMark } from './left-mark.ts'
 import { type ProvisionalWatch, partitionOf } from './provisional-start.ts'
 import { RepeatedFailures } from './repeated-failures.ts'
@@ -248,11 +247,7 @@ export class ScriptSupervisor {
     if (script?.ownStatistics === undefined) return undefined
     const { layout } = script.tensors
     const after = await script.readFirstModel()
-    if (hasBehaviour(this.#options.run ?? {}, 'statisticsInTensors'))
-      return findStatisticsTensors(layout, before, after)
-    const tensor = tensorWithStatistics(layout, script.ownStatistics.columns.length, before, after)
-    if (tensor !== undefined) throw modelError({ code: 'MODEL_TRAINER_EXCHANGES_STATISTICS', tensor })
-    return []
+    return findStatisticsTensors(layout, before, after)
   }
 
   /**

@@ -10,7 +10,6 @@ import { once } from 'node:events'
 import { createServer, type Server, type Socket } from 'node:net'
 import { join } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
-import { hasBehaviour } from '../../util/behaviours.ts'
 import type { CodedError } from '../../util/coded-error.ts'
 import { withoutCredentials } from '../../util/credentials.ts'
 import { advanceWarning, expiredWarning, lastRoundMs, warnedMs } from '../../util/signal.ts'
@@ -112,7 +111,6 @@ export class TrainerScript {
   /** Whether it can also do so on held-out training records. */
   validates = false
   trainsLocal = false
-  sendsLocal = false
   lendsLocal = false
   expectsFedAvg = false
   /** The number of training records, if the script declares itself private. */
@@ -333,14 +331,8 @@ export class TrainerScript {
     return [advanceWarning, expiredWarning].includes(this.#options.signal.reason)
   }
 
-  /** In edition 1, Ctrl-C and SIGTERM kill a busy script. Its handler for SIGTERM has never run, and could replace a file. */
   get #isStoppedGently(): boolean {
-    const { signal, run } = this.#options
-    return (
-      signal.aborted &&
-      !this.#isDisposable &&
-      (this.#isWarned || hasBehaviour(run ?? {}, 'gracefulScriptStop'))
-    )
+    return this.#options.signal.aborted && !this.#isDisposable
   }
 
   get #savingMs(): number {
@@ -403,7 +395,6 @@ export class TrainerScript {
     this.facts = hello.facts ?? {}
     this.ownStatistics = hello.statistics
     this.validates = hello.validates
-    this.sendsLocal = hello.sendsLocal ?? false
     this.lendsLocal = hello.lendsLocal ?? false
     this.trainsLocal = hello.trainsLocal ?? false
     this.expectsFedAvg = hello.expectsFedAvg ?? false

@@ -95,8 +95,6 @@ export class Trainer implements ExternalLearner {
   readonly evaluates: boolean
   /** Whether the script trains tensors that it keeps at this member. */
   readonly trainsLocal?: boolean
-  /** Whether the script exchanges a tensor that it has asked to keep at this member. */
-  readonly sendsLocal?: boolean
   /** Whether the script is written for plain FedAvg, as a Flower app is. */
   readonly expectsFedAvg?: boolean
   /** Whether the script has reported weights that may differ between members. */
@@ -151,7 +149,6 @@ export class Trainer implements ExternalLearner {
     this.isPrivate = script.privateRecords !== undefined
     this.privateRecords = script.privateRecords
     this.evaluates = script.evaluates
-    this.sendsLocal = script.sendsLocal
     this.trainsLocal = script.trainsLocal
     this.expectsFedAvg = script.expectsFedAvg
     this.#validates = script.validates

@@ -1,7 +1,6 @@
 /** Summarises the results of each arm over its seeds, as data and as CSV. */
 
 import type { AttackCounts } from '../../attack/attack-log.ts'
-import { type Edition, editionOf } from '../../settings/edition.ts'
 import { metricNames, metricOf } from '../metrics.ts'
 import type { CurvePoint, RunOutcome, RunResult } from '../results.ts'
 import type { MeasuredContraction, WorkCounts } from '../run-measurements.ts'
@@ -17,7 +16,6 @@ const phases = ['gradient', 'model'] as const
 export interface ArmSummary extends SitesSummary {
   readonly arm: number
   readonly label: string
-  readonly edition: Edition
   /** The value of each setting in which the scenario's arms differ, by its path. Absent if there is none. */
   readonly swept?: Readonly<Record<string, string>>
   /** The rules and attacks of the arm that did not act, such as `agreement.rule`. Absent if all did. */
@@ -96,7 +94,6 @@ function summaryOf(arm: Arm, results: readonly RunResult[]): ArmSummary {
   return {
     arm: number,
     label,
-    edition: editionOf(settings),
     ...(unused.length > 0 && { unused }),
     runs: results.length,
     outcomes,
@@ -233,7 +230,6 @@ export function summaryCsv(summaries: readonly ArmSummary[]): string {
   const hasPoison = summaries.some(({ attackCounts }) => attackCounts?.poisoned !== undefined)
   const isPrivate = summaries.some(({ epsilon }) => epsilon !== undefined)
   const swept = Object.keys(summaries[0]?.swept ?? {})
-  const isEditionSwept = swept.includes('edition')
   const metrics = metricNames(summaries)
   const bySite = summaries.some(hasUnequalSites) ? (['accuracy', 'loss'] as const) : []
   // Programs may read columns by position, so new ones come last.
@@ -267,7 +263,6 @@ export function summaryCsv(summaries: readonly ArmSummary[]): string {
     'forged',
     'honest_seen',
     ...swept,
-    ...(isEditionSwept ? [] : ['edition']),
     ...(hasPoison ? ['poisoned'] : []),
     ...(hasReached ? ['reached_rule'] : []),
     ...metrics.map(metricColumn).flatMap((column) => [column, `${column}_least`, `${column}_most`]),
@@ -303,7 +298,6 @@ export function summaryCsv(summaries: readonly ArmSummary[]): string {
     row.attackCounts?.forged ?? null,
     row.attackCounts?.honestSeen ?? null,
     ...swept.map((path) => row.swept?.[path] ?? null),
-    ...(isEditionSwept ? [] : [row.edition]),
     ...(hasPoison ? [row.attackCounts?.poisoned ?? null] : []),
     ...(hasReached ? [row.attackCounts?.reachedRule ?? null] : []),
     ...metrics.flatMap((name) => rangeCells(metricOf(row, name))),

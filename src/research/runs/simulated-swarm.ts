@@ -378,7 +378,6 @@ function planOf(options: SimulatedSwarmOptions, dimension: number): ProtocolPlan
     halvings: options.halvings,
     rounds: options.rounds,
     modelRounds: options.modelRounds,
-    edition: options.edition,
     buffers: options.buffers,
     exact: options.exact,
     tables: options.tables,

@@ -6,6 +6,7 @@
 
 import type { AgreementRule } from '../../agreement/rule.ts'
 import type { Attack } from '../../attack/parse-attack.ts'
+import { currentEdition, earlierEditionNotice, namesEarlierEdition } from '../../settings/edition.ts'
 import type { IdleValue } from '../../settings/effects.ts'
 import { firstProblem } from '../../util/settings-table.ts'
 import { scenarioError } from '../errors.ts'
@@ -106,6 +107,8 @@ export function checkScenario(value: unknown, defaults: Section = {}): Scenario 
     const repeated = seeds.map((seed) => parse(seed === undefined ? rest : { ...rest, seed }, position, arm))
     return { settings: repeated[0] as ArmSettings, seeds: repeated.map(({ seed }) => seed) }
   })
+  if (combinations.some(({ combination }) => namesEarlierEdition(combination)))
+    process.emitWarning(earlierEditionNotice)
   checkBackends(parsed.map(({ settings }) => settings))
   const runs = parsed.reduce((sum, { seeds }) => sum + seeds.length, 0)
   if (runs > maxRuns) throw scenarioError({ code: 'SCENARIO_TOO_MANY_RUNS', runs, most: maxRuns })
@@ -155,7 +158,8 @@ function textOf(field: string, value: unknown, maxLength: number): string {
  */
 function parse(combination: Section, position: number, arm: Section): ArmSettings {
   const { data, error } = armSchema.safeParse(combination)
-  if (error === undefined) return checkArm(data)
+  // The keys of stored results have the edition, so those of an earlier behaviour are never reused.
+  if (error === undefined) return checkArm({ ...data, edition: currentEdition })
   const problem = firstProblem(error, combination, armSchema)
   const isOfArm = problem.field !== '' && hasPath(arm, problem.field.split('.'))
   const field = isOfArm ? `arms.${position + 1}.${problem.field}` : problem.field

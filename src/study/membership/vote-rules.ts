@@ -7,7 +7,6 @@
 import type { PeerId } from '../../messaging/mesh.ts'
 import { maxMembers } from '../../peer/limits/membership.ts'
 import { findLookAlike } from '../../peer/membership/names.ts'
-import { hasBehaviour } from '../../util/behaviours.ts'
 import { isCodedError, reasonOf } from '../../util/coded-error.ts'
 import { type Study, siteName } from '../study-file.ts'
 import { changedStudy } from './changed-study.ts'
@@ -17,12 +16,11 @@ import { decidedChanges, listedName, listIdOf, sitesEver } from './site-lists.ts
 /** As in a single run: even without f attackers, the voters are a majority of the honest sites. */
 export const majorityOf = ({ settings: { n, f } }: Study): number => Math.floor((n + f) / 2) + 1
 
-/**
- * The operators of an older study accepted a fixed list of sites, and may run a release without votes. So every site
- * that stays must agree.
- */
-export function requiredVoters({ settings, sites }: Study, { out }: SiteChange): PeerId[] {
-  return hasBehaviour(settings, 'studyVotes') ? [] : sites.filter((peer) => !out.includes(peer))
+/** The sites of a study of edition 2 have consented only to changes of the sites on which all that stay agree. */
+export const needsAllVotes = ({ settings }: Study): boolean => settings.edition === 2
+
+export function requiredVoters(study: Study, { out }: SiteChange): PeerId[] {
+  return needsAllVotes(study) ? study.sites.filter((peer) => !out.includes(peer)) : []
 }
 
 /** Returns how many more votes the change needs. The signatures must be valid. */

@@ -6,7 +6,6 @@ import { isPresent } from '../../state/damage/unreadable-file.ts'
 import { findLocalTensors, inheritLocalTensors } from '../../state/local-tensors.ts'
 import { modelPath } from '../../state/state-directory.ts'
 import { statePath } from '../../state/state-files.ts'
-import { hasBehaviour } from '../../util/behaviours.ts'
 import { writeFileAtomic } from '../../util/write-file.ts'
 import { studyError } from '../errors.ts'
 import { hasResult, type SiteState, type StudyRun } from '../history.ts'
@@ -45,12 +44,10 @@ export async function prepareContinuation(
   const directory = hasFinalModel(site, from) ? relative(state, stateOf(from)) : undefined
   await sourceFile(state).write({ number: from, directory })
 
-  // An app may fail on a state from other settings, whereas local tensors that do not fit are only set aside.
-  const keepsFlowerState = hasBehaviour(options.study.settings, 'continuedFlowerState')
   let source: number | undefined = from
   while (source !== undefined && book.has(source)) {
     const earlier: StudyRun = book.get(source)
-    if (await copyLocalState(stateOf(source), state, keepsFlowerState))
+    if (await copyLocalState(stateOf(source), state))
       return source === from && earlier.state === 'finished' ? 'kept' : 'older'
     // A founder may have announced anything, also a circle.
     const next: number | undefined = earlier.request.from
@@ -68,7 +65,7 @@ export async function inheritWaitVotes({ book, options }: StudySite, run: StudyR
 }
 
 /** Returns whether it has copied local tensors, or the state of a Flower app. */
-async function copyLocalState(from: string, to: string, keepsFlowerState: boolean): Promise<boolean> {
+async function copyLocalState(from: string, to: string): Promise<boolean> {
   const copy = (source: string, target: string) =>
     writeFileAtomic(target, createReadStream(source), { mode: 0o600 })
   const tensors = await findLocalTensors(from)
@@ -76,7 +73,7 @@ async function copyLocalState(from: string, to: string, keepsFlowerState: boolea
     await copy(tensors.path, statePath(to, 'local.safetensors'))
     await inheritLocalTensors(from, to)
   }
-  const isFlowerKept = keepsFlowerState && isPresent(statePath(from, 'flower-state.pb'))
+  const isFlowerKept = isPresent(statePath(from, 'flower-state.pb'))
   for (const name of isFlowerKept ? flowerFiles : [])
     if (isPresent(join(from, name))) await copy(join(from, name), join(to, name))
   return tensors !== undefined || (isFlowerKept && hasFlowerState(from))

@@ -42,7 +42,6 @@ export async function readStudyResults(
   return {
     id: study.id,
     name: study.settings.name,
-    edition: study.settings.edition,
     self: siteLabel(study, history.self),
     sites: sitesEver(study).map((peer) => siteLabel(study, peer)),
     isPrivate: study.settings.privacy !== undefined,

@@ -34,12 +34,7 @@ test('the best round has its local tensors, and --from goes on with the last', w
   await up('a', '--best', 'loss', '--baseline')
   assert.deepEqual([await headIn('a/best-loss'), await headIn('a')], [2, 4])
 
-  for (const [name, edition, head] of [
-    ['b', 2, 8],
-    ['c', 1, 4],
-  ] as const) {
-    await medoid('init', `${name}.yaml`, '--data', name, '--from', 'a', '--set', `edition=${edition}`)
-    await up(name)
-    assert.equal(await headIn(name), head)
-  }
+  await medoid('init', 'b.yaml', '--data', 'b', '--from', 'a')
+  await up('b')
+  assert.equal(await headIn('b'), 8)
 })

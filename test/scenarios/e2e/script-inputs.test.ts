@@ -168,25 +168,18 @@ test(
   },
 )
 
-test(
-  'a script with placeholders saves nothing, and before edition 3 cannot hide them in the model',
-  withPython,
-  async (t) => {
-    const { file, trainer } = await consortium()
-    const start = (words: string) =>
-      startTrainer({ command: `cd '${file()}' && ${trainer(words)}`, log: silentLog })
-    await (await start('1')).close()
-    assert.equal(existsSync(file('saved')), false)
+test('a script with placeholders saves nothing, and may hold them in its model', withPython, async (t) => {
+  const { file, trainer } = await consortium()
+  const start = (words: string) =>
+    startTrainer({ command: `cd '${file()}' && ${trainer(words)}`, log: silentLog })
+  await (await start('1')).close()
+  assert.equal(existsSync(file('saved')), false)
 
-    const inside = await start('1')
-    t.after(() => inside.abort())
-    await writeFile(file('common.json'), JSON.stringify(inside.ownStatistics))
-    await assert.rejects(inside.useStatistics(file('common.json')), {
-      code: 'MODEL_TRAINER_EXCHANGES_STATISTICS',
-      message: /shift/,
-    })
-  },
-)
+  const inside = await start('1')
+  t.after(() => inside.abort())
+  await writeFile(file('common.json'), JSON.stringify(inside.ownStatistics))
+  await inside.useStatistics(file('common.json'))
+})
 
 test(
   'members with too few samples are refused, and train once they lower their own minimum',

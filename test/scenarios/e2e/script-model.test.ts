@@ -106,18 +106,17 @@ test('a member with other frozen weights is refused before training, and its scr
   assert.doesNotMatch(peers[1]?.errors ?? '', /"kind":"(?:end|train)"/)
 })
 
-for (const edition of [1, 2])
-  test(`in edition ${edition}, Ctrl-C within a round saves the swarm's last model, and says that it is not final`, async () => {
-    const settings = [longDeadline, `edition=${edition}`, 'f=0', 'training.steps=5', 'saveEverySteps=0']
-    const { peers, data } = await startSwarm(2, settings, [trainer(), trainer({ hangsAt: 2 })])
-    const [founder] = peers
-    await founder?.says(/trained step=2/)
-    await peers[1]?.says(/"step":2/)
-    founder?.kill('SIGINT')
-    await founder?.ended()
-    // The scripts add 0.1 and 0.2 in round 1. The founder's own model has another 0.1.
-    const saved: Record<string, unknown> = await savedModel(data[0])
-    assert.deepEqual([saved.step, Number(saved.a).toFixed(3)], ['1', '0.150'])
-    assert.equal(/"kind":"end"/.test(`${founder?.errors}`), edition === 1, founder?.errors)
-    assert.match(`${founder?.errors}`, /DAEMON_INTERRUPTED.* after round 1 of 5/)
-  })
+test(`Ctrl-C within a round saves the swarm's last model, and says that it is not final`, async () => {
+  const settings = [longDeadline, 'f=0', 'training.steps=5', 'saveEverySteps=0']
+  const { peers, data } = await startSwarm(2, settings, [trainer(), trainer({ hangsAt: 2 })])
+  const [founder] = peers
+  await founder?.says(/trained step=2/)
+  await peers[1]?.says(/"step":2/)
+  founder?.kill('SIGINT')
+  await founder?.ended()
+  // The scripts add 0.1 and 0.2 in round 1. The founder's own model has another 0.1.
+  const saved: Record<string, unknown> = await savedModel(data[0])
+  assert.deepEqual([saved.step, Number(saved.a).toFixed(3)], ['1', '0.150'])
+  assert.doesNotMatch(`${founder?.errors}`, /"kind":"end"/)
+  assert.match(`${founder?.errors}`, /DAEMON_INTERRUPTED.* after round 1 of 5/)
+})

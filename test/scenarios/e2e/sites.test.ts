@@ -116,7 +116,7 @@ test('cards have findings, also those of earlier rounds', withPython, async () =
   const unlisted = up('Bonn', ...words, '--evaluate-only')
   await unlisted.ended()
   assert.match(unlisted.errors, /DAEMON_CANNOT_EVALUATE/)
-  await Promise.all([up('Bonn', ...words).succeeds(), founder.succeeds()])
+  await Promise.all([up('Bonn', ...words, '--min-count', '1').succeeds(), founder.succeeds()])
   for (const name of ['Aachen', 'Bonn']) {
     await medoid('verify', `${name}/record.json`, '--card', `${name}.md`).succeeds()
     const card = await readFile(file(`${name}.md`), 'utf8')

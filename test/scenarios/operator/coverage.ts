@@ -42,7 +42,7 @@ export const harmless: Record<string, readonly string[]> = {
   ],
   'makes state directories of its own, and opens none of a member': ['rehearse', 'demo', 'study rehearse'],
   'only reads a state directory, and needs Python packages; test/pytorch tries it': ['track'],
-  'needs a further site; test/unit/study/membership tries it': ['study members', 'study up --await-vote'],
+  'needs a further site; test/unit/study/membership tries it': ['study members'],
   'only reads the stored scores; test/scenarios/e2e/pooled-scores.test.ts tries it': [
     'status --threshold --export --class',
   ],

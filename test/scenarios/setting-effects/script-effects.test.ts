@@ -58,7 +58,6 @@ const otherModel = [`firstModel=${digest}`]
 
 /** A change, the observer that sees it, and the settings that it needs. */
 const trials: readonly (readonly [change: string, observe: Observer, base?: readonly string[]])[] = [
-  ['edition=1', environment],
   ['name=other', training],
   ['n=5', training],
   ['f=0', training],

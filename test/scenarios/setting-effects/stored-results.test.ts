@@ -99,7 +99,6 @@ async function sharesResults(base: Section): Promise<boolean> {
 test('sparseColumns: auto keeps the stored results of data whose statistics it does not change', async () => {
   assert.equal(await sharesResults(withRareColumn), false)
   assert.equal(await sharesResults(onSites(await writeSites('common', 5))), true)
-  assert.equal(await sharesResults({ ...withRareColumn, edition: 2 }), true)
   assert.equal(await sharesResults({ ...common, task: { data: 'quadratic' } }), true)
 })
 

@@ -80,7 +80,7 @@ test('attackers pull the result no further than under the trimmed mean, as they 
   assert.ok(Math.min(...agree(honest, f, midpoint, { exchanges: 4 }, upwards)) > 4 * forced)
 })
 
-test('members of edition 3 close in four exchanges where edition 2 takes eight, and end at least as near as proven', async () => {
+test('members close in four exchanges, and end at least as near as proven', async () => {
   const [n, f] = [13, 4]
   /** Sends a low value to some members and a high one to the others, in the rounds and in the agreement. */
   const splitting: Attacker = {
@@ -100,14 +100,14 @@ test('members of edition 3 close in four exchanges where edition 2 takes eight, 
       }),
   }
   const attackers = new Map(Array.from({ length: f }, (_, i) => [n - 1 - i, splitting]))
-  const closingIn = async (edition: 2 | 3) => {
+  const close = async () => {
     const swarm = { protocol: 'local-steps:local=2', n, f, steps: 1, rule: 'trmean', attackers }
-    const { reports } = await runProtocol({ ...swarm, options: { edition } })
+    const { reports } = await runProtocol(swarm)
     const closings = reports.flatMap((member) => member.at(-1)?.model ?? [])
     const rangeOf = (key: 'before' | 'after') => range(closings.map((closing) => closing[key][5] as number))
     return { exchanges: closings[0]?.rounds, before: rangeOf('before'), after: rangeOf('after') }
   }
-  const [earlier, { exchanges, before, after }] = [await closingIn(2), await closingIn(3)]
-  assert.deepEqual([earlier.exchanges, exchanges], [8, 4])
+  const { exchanges, before, after } = await close()
+  assert.equal(exchanges, 4)
   assert.ok(before > 0 && after <= before / 8, `${before} to ${after}`)
 })

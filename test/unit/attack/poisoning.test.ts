@@ -23,7 +23,7 @@ async function run(attack: string, protocol: string, settings: object = {}) {
   let model: Float32Array = new Float32Array()
   const result = await runArm(
     armSchema.parse({
-      ...{ edition: 3, n: 4, f: 1, outsideProof: true, attack, model: 'table:hidden=4' },
+      ...{ n: 4, f: 1, outsideProof: true, attack, model: 'table:hidden=4' },
       task: { data: table },
       data: { kind: 'table', target: 'label' },
       agreement: { protocol, rule: 'trmean' },

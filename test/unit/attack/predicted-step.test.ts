@@ -68,7 +68,7 @@ async function runRandomSwarm(protocol: string, rule: string, seed: number) {
   const learners = Array.from({ length: n }, (_, i) => randomLearner(i, dimension, random))
   const models: Float32Array[] = [new Float32Array(dimension)]
   await runSimulatedSwarm({
-    ...{ seed, edition: 3, n, f: 1, steps, buffers, exact: random.below(buffers + 1) },
+    ...{ seed, n, f: 1, steps, buffers, exact: random.below(buffers + 1) },
     tables: seed % 3 === 0 ? [] : [table],
     tableLeeway: seed !== 1,
     protocol: parseProtocol(protocol),

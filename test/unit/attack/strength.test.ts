@@ -6,7 +6,7 @@ import { defineScenario } from '../../../src/research/scenarios/scenario.ts'
 
 async function simulateAccuracy(attack: string, commitReveal: boolean): Promise<number> {
   const [arm] = defineScenario({
-    ...{ name: 'strength', edition: 2, seed: 1, n: 7, f: 2, attack },
+    ...{ name: 'strength', seed: 1, n: 7, f: 2, attack },
     ...{ model: 'mlp:hidden=12', backend: 'cpu', task: { split: 'dirichlet', alpha: 0.1 } },
     training: {
       ...{ steps: 16, batch: 32, batches: 'balanced', momentum: 0.9 },

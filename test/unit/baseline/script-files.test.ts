@@ -28,7 +28,7 @@ async function site(t: TestContext, results: readonly string[]) {
   const warn = ({ message }: Error) => void warnings.push(message)
   const places = { folder: at('.'), data: at('state'), datasets: [at('../scans')] }
   const during = async (change: () => void, options: Partial<KeepOptions> = {}, other = {}) => {
-    const all = { settings: { edition: 2 }, run: 'second', warn, ...options } as const
+    const all = { settings: {}, run: 'second', warn, ...options } as const
     await using _kept = await keepScriptFiles({ ...places, ...other }, all)
     change()
   }
@@ -89,20 +89,15 @@ test("in a state directory that is the working directory, only the script's file
   assert.match(`${warnings}`, /back: final\.pt\. /)
 })
 
-test('edition 1 keeps a copy, but puts a private file back and names the new ones', async (t) => {
-  const { write, read, warnings, during } = await site(t, ['plain', 'private'])
-  await during(() => write(['plain'], 'alone'), { settings: {} })
-  assert.deepEqual([read('plain'), read('state/overwritten-*/plain')], [['alone'], ['swarm']])
+test('a private file is put back, and the new ones are named', async (t) => {
+  const { write, read, warnings, during } = await site(t, ['private'])
   await during(() => write(['private', 'new'], 'alone'), { settings: { privacy: {} } })
   assert.deepEqual(read('private'), ['swarm'])
-  assert.match(
-    warnings.join('\n'),
-    /OVERWROTE.*plain.*\n.*noise: new\..*NOT private.*\n.*back: private\..*NOT private/,
-  )
+  assert.match(warnings.join('\n'), /noise: new\..*NOT private.*\n.*back: private\..*NOT private/)
 })
 
-test('without room for the backup, edition 2 does not run the script and edition 1 warns', async (t) => {
-  const { at, warnings, during } = await site(t, ['large.pt'])
+test('without room for the backup, the script does not run', async (t) => {
+  const { at, during } = await site(t, ['large.pt'])
   const full = t.mock.method(fs, 'statfsSync', () => ({ bavail: 1, bsize: 1 }))
   syncBuiltinESMExports()
   t.after(() => {
@@ -111,8 +106,6 @@ test('without room for the backup, edition 2 does not run the script and edition
   })
   await assert.rejects(during(assert.fail), /UNPROTECTED.*does not start.*large\.pt.*no room.*--baseline/)
   assert.deepEqual(fs.readdirSync(at('state')), ['identity.key'])
-  await during(() => {}, { settings: {} })
-  assert.match(`${warnings}`, /UNPROTECTED.*although.*large\.pt/)
 })
 
 test('after a kill the next start puts files back, unless they have changed since', async (t) => {
@@ -120,7 +113,7 @@ test('after a kill the next start puts files back, unless they have changed sinc
     const { at, read, warn, places } = await site(t, ['last.pt'])
     const module = new URL('../../../src/baseline/script-files.ts', import.meta.url)
     const program = `const { keepScriptFiles } = await import('${module}')
-await keepScriptFiles(${JSON.stringify(places)}, { settings: { edition: 2 }, run: 'second' })
+await keepScriptFiles(${JSON.stringify(places)}, { settings: {}, run: 'second' })
 process.getBuiltinModule('fs').writeFileSync('last.pt', 'other')
 process.kill(process.pid, 'SIGKILL')`
     spawnSync(process.execPath, ['--input-type=module', '-e', program], { cwd: places.folder })
@@ -140,7 +133,7 @@ test("a second run waits for another member's script, and never undoes its saves
     await using other = await useFolder(places.folder, use)
     await during(() => write(['theirs'], `saved in ${use}`))
     assert.deepEqual(read('theirs'), [`saved in ${use}`])
-    await assert.rejects(during(assert.fail, { settings: { edition: 2, privacy: {} } }), /another training/)
+    await assert.rejects(during(assert.fail, { settings: { privacy: {} } }), /another training/)
     const onWait = t.mock.fn(other.end)
     await using _turn = await takeTurn(places.folder, t.signal, onWait)
     assert.equal(onWait.mock.callCount(), 1)

@@ -8,14 +8,13 @@ import { join } from 'node:path'
 import { describe, type TestContext, test } from 'node:test'
 import { promisify } from 'node:util'
 import { checkScriptModel } from '../../../src/daemon/learner/script-model.ts'
-import { checkLocalTensorsStay, checkScriptFit } from '../../../src/daemon/start/script-fit.ts'
+import { checkScriptFit } from '../../../src/daemon/start/script-fit.ts'
 import { decodeSafetensors } from '../../../src/model/files/safetensors.ts'
 import { verifyTensorFile } from '../../../src/model/files/tensor-checksum.ts'
 import { pythonFolder } from '../../../src/model/trainer/script-environment.ts'
 import { startTrainer } from '../../../src/model/trainer/trainer.ts'
 import { resolveSwarm } from '../../../src/swarm-file/resolve-swarm.ts'
 import { parseSwarmFile } from '../../../src/swarm-file/swarm-file.ts'
-import { editions, hasBehaviour } from '../../../src/util/behaviours.ts'
 import { sha256, toHex } from '../../../src/util/digest.ts'
 import { silentLog } from '../../../src/util/log.ts'
 import { makeTemporaryDirectory } from '../../../src/util/temporary-directory.ts'
@@ -145,29 +144,27 @@ function contract(client: Client): void {
     assert.match(warnings(), /^medoid: warning: The metric note is left out[^\n]*$/)
   })
 
-  for (const edition of editions)
-    test(`in edition ${edition}, --min-count and local keep values at the site`, async (t) => {
-      const wishes = { ...keepsHead, metrics: metricCases.map(({ metrics }) => metrics) }
-      const { script } = await start(t, wishes, { run: { edition, state: await folderFor(t) } })
-      assert.deepEqual([script.tensors.dimension, script.sendsLocal], [withoutHead.length, false])
-      for (const {
+  test('--min-count and local keep values at the site', async (t) => {
+    const wishes = { ...keepsHead, metrics: metricCases.map(({ metrics }) => metrics) }
+    const { script } = await start(t, wishes, { run: { state: await folderFor(t) } })
+    assert.equal(script.tensors.dimension, withoutHead.length)
+    for (const {
+      name,
+      published: [ofTen, ofTwenty],
+    } of metricCases) {
+      const report = await script.evaluate(Float32Array.from(withoutHead))
+      const results = [undefined, 1, 10, 20].map((minCount) => publish(report, minCount))
+      assert.deepEqual(
+        results.map(({ published }) => published),
+        [ofTen, 'all', ofTen, ofTwenty],
         name,
-        published: [ofTen, ofTwenty],
-      } of metricCases) {
-        const report = await script.evaluate(Float32Array.from(withoutHead))
-        const ofDefault = hasBehaviour({ edition }, 'minimumCount') ? ofTen : 'all'
-        const results = [undefined, 1, 10, 20].map((minCount) => publish(report, edition, minCount))
-        assert.deepEqual(
-          results.map(({ published }) => published),
-          [ofDefault, 'all', ofTen, ofTwenty],
-          name,
-        )
-        for (const { published, warnings } of results) {
-          assert.equal(warnings.includes('withholds'), published !== 'all', name)
-          assert.doesNotMatch(warnings, /lower/)
-        }
+      )
+      for (const { published, warnings } of results) {
+        assert.equal(warnings.includes('withholds'), published !== 'all', name)
+        assert.doesNotMatch(warnings, /lower/)
       }
-    })
+    }
+  })
 
   test('facts have the digests and sketches of the test vectors', async (t) => {
     const facts = { ...factCases.map(({ value }) => value), absent: null }
@@ -422,15 +419,8 @@ test('each client continues with the local tensors of the other', withPython, as
   assert.deepEqual(heads, [0.1, 0.1 + 1, 0.1 + 1 + 1])
 })
 
-test('a newcomer refuses an edition that would send its local tensors', withPython, async (t) => {
+test('a generator under local keeps its tensors at the site', withPython, async (t) => {
   const command = commandOf(python, { ...keepsHead, generator: true })
-  const swarm = { document: { founder: 'founder' } }
-  for (const edition of editions) {
-    const { script } = await startScript(t, command, { run: { edition, state: await folderFor(t) } })
-    const joinAnew = () => checkLocalTensorsStay(swarm, 'site', script)
-    if (script.tensors.dimension === withoutHead.length) joinAnew()
-    else assert.throws(joinAnew, { code: 'DAEMON_UNFIT_SCRIPT' })
-    checkLocalTensorsStay(swarm, 'founder', script)
-    checkLocalTensorsStay({ ...swarm, membership: {} }, 'site', script)
-  }
+  const { script } = await startScript(t, command, { run: { state: await folderFor(t) } })
+  assert.equal(script.tensors.dimension, withoutHead.length)
 })

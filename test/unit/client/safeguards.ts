@@ -37,11 +37,10 @@ export const metricCases: readonly MetricCase[] = [
 
 export function publish(
   report: TrainerReport,
-  edition: number,
   minCount?: number,
 ): { published: Published; warnings: string } {
   const warnings: string[] = []
-  const minimum = new MetricMinimum(minimumOf({ edition, n: 4 }, minCount, (one) => warnings.push(one)))
+  const minimum = new MetricMinimum(minimumOf({ n: 4 }, minCount, (one) => warnings.push(one)))
   const evaluation = evaluationOf(report, 'evaluation')
   if (!minimum.allows(evaluation)) return { published: 'nothing', warnings: warnings.join() }
   const { loss, accuracy, samples, fromScript } = evaluation

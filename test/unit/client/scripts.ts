@@ -28,7 +28,6 @@ const facts: ScriptRunFacts = {
   steps: 6,
   local: 2,
   frozen: [],
-  edition: 3,
   state: tmpdir(),
   dataset: undefined,
 }

@@ -8,7 +8,6 @@ import { checkScriptFit } from '../../../src/daemon/start/script-fit.ts'
 import { ScriptWarnings } from '../../../src/model/trainer/script-warnings.ts'
 import type { Trainer } from '../../../src/model/trainer/trainer.ts'
 import { parseProtocol } from '../../../src/protocols/protocol-table.ts'
-import { editions } from '../../../src/util/behaviours.ts'
 import { silentLog } from '../../../src/util/log.ts'
 
 const swarm = newSwarm([])
@@ -27,29 +26,26 @@ for (const [protocol, peer, fields, reason] of [
   ['draco', 'trains', { trainsLocal: true }, /the servers of draco/],
   ['btard', 'trains', { trainsLocal: true }, /equal gradients/],
 ] as const)
-  test(`edition 2 refuses a script, and edition 1 warns: ${reason.source}`, () => {
-    const warningsIn = (edition: 1 | 2, trainer: Trainer) => {
+  test(`a script is refused: ${reason.source}`, () => {
+    const warningsOf = (trainer: Trainer) => {
       const membership = { ...swarm.settings.membership, evaluators: ['evaluates'] }
-      const settings = { ...swarm.settings, edition, membership }
+      const settings = { ...swarm.settings, membership }
       checkScriptFit({ ...swarm, settings, protocol: parseProtocol(protocol) }, peer, trainer)
       return trainer.warnings.all.join()
     }
-    assert.throws(() => warningsIn(2, trainerWith(fields)), { code: 'DAEMON_UNFIT_SCRIPT', message: reason })
-    assert.match(warningsIn(1, trainerWith(fields)), reason)
-    assert.equal(warningsIn(2, trainerWith({})), '')
+    assert.throws(() => warningsOf(trainerWith(fields)), { code: 'DAEMON_UNFIT_SCRIPT', message: reason })
+    assert.equal(warningsOf(trainerWith({})), '')
   })
 
 test('a founder signs no advisory fact', async () => {
   const classes = { digest: '0'.repeat(64), sketch: [] }
   const trainer = trainerWith({ facts: { classes, label2id: { ...classes, advisory: true } } })
-  const { script } = await foundingModel(trainer, newSwarm(['edition=2']), {})
+  const { script } = await foundingModel(trainer, newSwarm([]), {})
   assert.deepEqual(script, { ...trainer.script, facts: { classes } })
 })
 
-test('no edition makes a site train that has passed --evaluate-only', () => {
+test('no founder makes a site train that has passed --evaluate-only', () => {
   const options = { backend: 'auto', outsideProof: false, evaluateOnly: true, log: silentLog } as const
-  for (const edition of editions) {
-    const offered = newSwarm([`edition=${edition}`]) as KnownSwarm
-    assert.throws(() => checkBeforeStart(offered, 'site', options), { code: 'DAEMON_CANNOT_EVALUATE' })
-  }
+  const offered = newSwarm([]) as KnownSwarm
+  assert.throws(() => checkBeforeStart(offered, 'site', options), { code: 'DAEMON_CANNOT_EVALUATE' })
 })

@@ -140,7 +140,7 @@ export function consortiumAt(step: number, swarm: Partial<DaemonStatus['swarm']>
   return {
     ...sample,
     ...{ peer: idOf(0), names: Object.fromEntries(names), phase: isDone ? 'done' : 'learning' },
-    swarm: { ...sample.swarm, name: 'glioma', edition: 3, n: 71, f: 14, steps: lastRound, ...swarm },
+    swarm: { ...sample.swarm, name: 'glioma', n: 71, f: 14, steps: lastRound, ...swarm },
     standing: 'proven for n = 71 and f = 14',
     addresses: [`/ip4/192.0.2.0/tcp/4001/p2p/${idOf(0)}`],
     waitingFor: isDone ? [] : [...troubled.late, 11, 12].map(idOf),

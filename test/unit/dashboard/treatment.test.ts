@@ -24,7 +24,7 @@ function swarmWith(last: Partial<MemberStatus>, n = 5) {
   return {
     ...status,
     peer: 'p1',
-    swarm: { ...status.swarm, n, edition: 3 as const },
+    swarm: { ...status.swarm, n },
     members,
     names,
     faults: [],

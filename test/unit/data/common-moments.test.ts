@@ -89,24 +89,20 @@ test('a column is left out, with a warning, if attackers could be half of those 
   assert.deepEqual(common(lonely, 1), unreportedMoments)
   assert.deepEqual(common([site(300, 80), unreportedMoments], 0), site(300, 80))
   assert.deepEqual(common([site(9, 4), site(9, 4), unreportedMoments], 1, { absent: 1 }), site(9, 4))
-  const [warning] = scaleWarnings([{ name: 'troponin', own: lonely[0], common: common(lonely, 1) }], true)
+  const [warning] = scaleWarnings([{ name: 'troponin', own: lonely[0], common: common(lonely, 1) }])
   assert.match(`${warning}`, /does not learn from "troponin"/)
 })
 
 test('a member whose values stay huge is told the column, for every kind of data', () => {
   const sites = [site(0.5), site(0.5), site(0.5), site(1)]
-  for (const kind of ['table', 'arrays', 'images'] as const)
-    for (const hasSpread of [true, false]) {
-      const settings = dataSettings.parse({ kind, inputs: ['x'], normalise: 'all' })
-      const warnings = sites.map((own) =>
-        differencesOfScales(summaryOf(own), combined(sites, 1, { hasSpread }), settings, hasSpread).join(),
-      )
-      assert.deepEqual(warnings.slice(0, 3), ['', '', ''])
-      assert.match(
-        `${warnings[3]}`,
-        hasSpread ? /"x" are about 250 times.*majority/ : /"x".*Before edition 3/,
-      )
-    }
+  for (const kind of ['table', 'arrays', 'images'] as const) {
+    const settings = dataSettings.parse({ kind, inputs: ['x'], normalise: 'all' })
+    const warnings = sites.map((own) =>
+      differencesOfScales(summaryOf(own), combined(sites, 1), settings).join(),
+    )
+    assert.deepEqual(warnings.slice(0, 3), ['', '', ''])
+    assert.match(`${warnings[3]}`, /"x" are about 250 times.*majority/)
+  }
 })
 
 test('the spread does not hide another unit, also after a restart', () => {

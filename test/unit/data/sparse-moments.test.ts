@@ -74,7 +74,7 @@ test('the warning of a rare column does not blame units', () => {
     const reports = sitesWith(n, having, rare).map(momentsOf)
     // A script's statistics have no `within`.
     const { mean, deviation } = momentsWithSpread(reports, 1)
-    const warning = scaleWarnings([{ name: 'x', own: reports[0], common: { mean, deviation } }], true).join()
+    const warning = scaleWarnings([{ name: 'x', own: reports[0], common: { mean, deviation } }]).join()
     assert.match(warning, /"x" are about .* These columns are rare.*sparseColumns/)
     assert.doesNotMatch(warning, /unit/)
   }

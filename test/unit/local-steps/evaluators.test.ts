@@ -63,14 +63,9 @@ test('an evaluator that claims to be rounds ahead makes nobody skip its training
       }),
   }))
 
-test('edition 2 takes the exchanges that the trainers need, and edition 1 claims no more than its own achieve', () => {
+test('the closing agreement takes the exchanges that the trainers need', () => {
   const protocol = parseProtocol('local-steps')
   const plan = planOf({ ...base, n: 7, f: 2 })
   const evaluated = { ...plan, n: 12, evaluators: new Set([7, 8, 9, 10, 11].map((i) => memberName(i))) }
-  assert.equal(
-    protocol.assess({ ...evaluated, edition: 2 }).sentence,
-    protocol.assess({ ...plan, edition: 2 }).sentence,
-  )
-  assert.deepEqual(protocol.maxTraffic(evaluated, 1), protocol.maxTraffic({ ...plan, n: 12 }, 1))
-  assert.doesNotMatch(protocol.assess(evaluated).sentence, /to at most 1\/2/)
+  assert.equal(protocol.assess(evaluated).sentence, protocol.assess(plan).sentence)
 })

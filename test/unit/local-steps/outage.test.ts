@@ -2,19 +2,14 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import fc from 'fast-check'
-import { initSettings } from '../../../src/commands/swarm/init-settings.ts'
-import { maxExactParameters } from '../../../src/gar/kernels/quantisation.ts'
 import { ownRule } from '../../../src/gar/own-rule.ts'
 import { asInRounds, isOutage } from '../../../src/local-steps/round-rule.ts'
 import type { ProtocolPlan } from '../../../src/protocols/protocol.ts'
-import { runArm } from '../../../src/research/runs/run-arm.ts'
-import { defineScenario } from '../../../src/research/scenarios/scenario.ts'
-import { dimension, planOf, runProtocol } from '../protocols/protocol-swarm.ts'
+import { dimension, planOf } from '../protocols/protocol-swarm.ts'
 
 const base = { protocol: 'local-steps:local=2', n: 4, f: 1, steps: 4, rule: 'lenient>clamp' }
 const planWith = (changed: Partial<ProtocolPlan>): ProtocolPlan => ({
   ...planOf(base),
-  edition: 2,
   ...changed,
 })
 
@@ -55,9 +50,7 @@ test('each of three sites that oppose each other keeps its part of the step', ()
   // The median is -1 in each coordinate. The vectors span several blocks of a pass.
   const length = 90_000
   const updates = [0, 1, 2].map((site) => Float32Array.from({ length }, (_, k) => (k % 3 === site ? 5 : -1)))
-  const valuesIn = (edition: 1 | 2) =>
-    new Set(asInRounds(planWith({ edition, dimension: length })).aggregate(updates, 1))
-  assert.deepEqual([valuesIn(1), valuesIn(2)], [new Set([-1]), new Set([1])])
+  assert.deepEqual(new Set(asInRounds(planWith({ dimension: length })).aggregate(updates, 1)), new Set([1]))
 })
 
 test('a site that overstates its size gets a third of the step', () => {
@@ -96,7 +89,6 @@ test('the rule changes only when the declared faults are used up, and few update
     [{}, 3, true],
     [{ rule: unweighted }, 3, true],
     [{ rule: strict }, 3, false],
-    [{ edition: undefined }, 3, false],
     [{ n: 3 }, 3, false],
     [{ n: 5 }, 4, false],
     [{ n: 4, evaluators }, 3, false],
@@ -108,25 +100,4 @@ test('the rule changes only when the declared faults are used up, and few update
   ]
   for (const [i, [changed, updates, expected]] of cases.entries())
     assert.equal(isOutage(planWith(changed), updates), expected, `case ${i}`)
-})
-
-test('with all members present, both editions give the same bits', async () => {
-  // Only such updates are encoded alike in both editions.
-  const swarm = { ...base, protocol: 'local-steps:local=1,bits=1', dimension: maxExactParameters + 1 }
-  const second = await runProtocol({ ...swarm, options: { edition: 2 } })
-  assert.deepEqual(second.models, (await runProtocol(swarm)).models)
-})
-
-test('in a scenario from initSettings, a silent member costs less than in edition 1', async () => {
-  const lossWith = async (...set: string[]) => {
-    const { arms } = defineScenario({
-      ...initSettings(['training.steps=8', 'training.learningRate.rate=0.2', ...set]),
-      name: 'outage',
-      task: { data: 'quadratic', apart: 1 },
-      attack: 'silent',
-    })
-    const { final } = await runArm({ ...(arms[0] ?? assert.fail()).settings, seed: 1 })
-    return final?.loss ?? assert.fail()
-  }
-  assert.ok((await lossWith()) < 0.9 * (await lossWith('edition=1')))
 })

@@ -57,7 +57,6 @@ test('a steady round allocates nothing of the size of an update or a model', asy
     latency: constant(5),
     honestLearner: inPlace,
     options: {
-      edition: 2,
       buffers,
       combine: combineBuffersApart(combineOnThisThread, { dimension, buffers }),
       tables: [{ name: 'rows', start: 0, end: 1000 }],

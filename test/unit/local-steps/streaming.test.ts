@@ -82,7 +82,6 @@ const otherValues: Record<string, number> = { local: 2, bits: 1, halvings: 2, ev
 
 const cases: Record<string, () => Partial<ProtocolSwarm>> = {
   'the default rule': () => ({}),
-  'error feedback': () => ({ options: { edition: 2 } }),
   'pre-aggregators': () => ({ rule: 'arc>fill>caf>clamp' }),
   "a user's rule": () => {
     const rule = ownRule({ name: 'first', clamp: true, aggregate: ([first]) => first ?? assert.fail() })
@@ -110,7 +109,7 @@ const cases: Record<string, () => Partial<ProtocolSwarm>> = {
   'an outage, an embedding table, and buffers': () => ({
     rule: 'lenient>clamp',
     attackers: new Map([[3, silent]]),
-    options: { edition: 2, buffers: 7, combine, tables: [{ name: 'rows', start: 5, end: 100 }] },
+    options: { buffers: 7, combine, tables: [{ name: 'rows', start: 5, end: 100 }] },
   }),
   ...Object.fromEntries(
     Object.keys(localStepsRow.parameters).map((name) => {
@@ -151,7 +150,6 @@ const cases: Record<string, () => Partial<ProtocolSwarm>> = {
     steps: 5,
     options: {
       hasOlderMembers: true,
-      edition: 2,
       firstStep: 3,
       isBehind: false,
       firstModel: new Float32Array(dimension).map((_, k) => 4000 * Math.sin(k)),

@@ -59,7 +59,7 @@ function* splits(hasFaults: boolean, attack?: Attack): Generator<Split> {
 function assertConverges(split: Split, factor: number): void {
   const { rule, n, f, honest, first, gap, attack } = split
   const random = seededRandom(1, n, first, gap)
-  const { aggregate } = asInRounds({ ...planOf({ protocol, n, f, steps: 1, rule, dimension }), edition: 2 })
+  const { aggregate } = asInRounds(planOf({ protocol, n, f, steps: 1, rule, dimension }))
   const sizes = Array.from({ length: attack ? n : honest }, () => 100 + random.below(400))
   let models: Float32Array[] = Array.from({ length: honest }, (_, i) =>
     new Float32Array(dimension).fill(i < first ? 0 : gap / Math.sqrt(dimension)),
@@ -112,7 +112,7 @@ test('in the protocol, two halves that are 50 rounds apart meet, and do not swap
     let members = 0
     const { reports } = await runProtocol({
       ...{ protocol, n, f: 1, steps: 3, rule: 'lenient>clamp', dimension },
-      options: { edition: 2, firstModel: new Float32Array(dimension) },
+      options: { firstModel: new Float32Array(dimension) },
       honestLearner(learner) {
         let model: Float32Array = new Float32Array(dimension).fill(members++ < n / 2 ? 0 : 50)
         return wrapLearner(learner, {

@@ -29,7 +29,6 @@ import type { PrivacyStatus } from '../../../src/status/status.ts'
 import { resolveSwarm } from '../../../src/swarm-file/resolve-swarm.ts'
 import { formatSwarmDescription } from '../../../src/swarm-file/swarm-file.ts'
 import type { SwarmInput } from '../../../src/swarm-file/swarm-schema.ts'
-import { editions } from '../../../src/util/behaviours.ts'
 import { Cleanup } from '../../../src/util/cleanup.ts'
 import { isCodedError } from '../../../src/util/coded-error.ts'
 import { sha256, toHex } from '../../../src/util/digest.ts'
@@ -408,14 +407,13 @@ test('an attack that trains without noise is refused on data with a ledger', asy
   await assert.rejects(start(swarm, { attack, isMember: true }), { code: 'PRIVACY_NOT_OFFERED' })
 })
 
-for (const edition of editions)
-  test(`edition ${edition} weakens no privacy option of a member`, async (t) => {
-    const { at, start } = await site(t)
-    for (const given of [{ epsilon: 1 }, { budget: 1 }, { unit: 'patient' }, { ledger: at('own.ledger') }])
-      await assert.rejects(start({ ...plain, edition }, given), { code: 'PRIVACY_NOT_OFFERED' })
-    await assert.rejects(start({ ...swarm, edition }, { unit: 'patient' }), { code: 'PRIVACY_OTHER_UNIT' })
-    await assert.rejects(start({ ...swarm, edition }, { budget: 1, epsilon: 2 }), /budget/)
-  })
+test('a founder weakens no privacy option of a member', async (t) => {
+  const { at, start } = await site(t)
+  for (const given of [{ epsilon: 1 }, { budget: 1 }, { unit: 'patient' }, { ledger: at('own.ledger') }])
+    await assert.rejects(start(plain, given), { code: 'PRIVACY_NOT_OFFERED' })
+  await assert.rejects(start(swarm, { unit: 'patient' }), { code: 'PRIVACY_OTHER_UNIT' })
+  await assert.rejects(start(swarm, { budget: 1, epsilon: 2 }), /budget/)
+})
 
 test('records that are renamed or copied get no second budget, and do not train without noise', async (t) => {
   const { at, start } = await site(t)

@@ -16,7 +16,6 @@ function run(centers: readonly number[][], options: Partial<SimulatedSwarmOption
     n: centers.length,
     f: 1,
     steps: 12,
-    edition: 2,
     protocol: parseProtocol('local-steps:local=1'),
     rule: parseRule('lenient>clamp'),
     modelRule: parseRule('trmean'),
@@ -27,17 +26,12 @@ function run(centers: readonly number[][], options: Partial<SimulatedSwarmOption
 
 const five = [[1], [2], [3], [4], [5]]
 
-test('without n - f members, edition 2 pauses and edition 1 trains on', async () => {
-  const completedRounds = async (edition: 1 | 2) => {
-    let rounds = 0
-    const crashes = [{ members: [3, 4], atMs: 300 }]
-    const running = run(five, { edition, crashes, onEnd: ({ steps }) => (rounds = steps) })
-    await assert.rejects(running, { code: 'SIM_STALLED' })
-    return rounds
-  }
-  // The last round ends with an agreement on models, which needs n - f members in every edition.
-  assert.equal(await completedRounds(1), 11)
-  assert.ok((await completedRounds(2)) < 6)
+test('without n - f members, the swarm pauses', async () => {
+  let rounds = 0
+  const crashes = [{ members: [3, 4], atMs: 300 }]
+  const running = run(five, { crashes, onEnd: ({ steps }) => (rounds = steps) })
+  await assert.rejects(running, { code: 'SIM_STALLED' })
+  assert.ok(rounds < 6, `${rounds} of 12 rounds were taken`)
 })
 
 test('a paused swarm continues when its members return, whenever they have crashed', async () => {

@@ -36,7 +36,7 @@ test('summary.csv has a column for each swept setting, and the deviation over th
     .map((line) => line.split(',').slice(-10))
   assert.equal(
     head.join(),
-    'accuracy_sd,loss_sd,attacker_updates,forged,honest_seen,agreement.rule,attack,training.batch,edition,poisoned',
+    'accuracy_sd,loss_sd,attacker_updates,forged,honest_seen,agreement.rule,attack,training.batch,poisoned',
   )
   assert.equal(first.slice(2).join(), '4,0,12,median,backdoor,8,1,4')
   const [a = 0, b = 0] = results.map(({ final }) => Number(final?.accuracy))

@@ -5,7 +5,6 @@ import { parse } from 'yaml'
 import { sparseCurveNotes } from '../../../src/research/report/pictures.ts'
 import { runArm } from '../../../src/research/runs/run-arm.ts'
 import { defineScenario, type ScenarioInput } from '../../../src/research/scenarios/scenario.ts'
-import { editions } from '../../../src/util/behaviours.ts'
 
 const scenarioWith = (fields: Partial<ScenarioInput>) =>
   defineScenario({
@@ -37,17 +36,4 @@ test('a short scenario is told how to get more points, unless it chose its inter
   assert.match(notesOf({ training: { steps: 40 } }), /evaluation: \{ everySteps: 2 \}/)
   assert.equal(notesOf({ training: { steps: 200 } }), '')
   assert.equal(notesOf({ evaluation: { everySteps: 0 } }), '')
-})
-
-test('LEARN without crashes has the same results in all editions, so it needs no warning about them', async () => {
-  const troubles: Partial<ScenarioInput>[] = [
-    {},
-    { attack: 'silent', byzantine: 2 },
-    { slow: [{ members: [0, 1], workMs: 900 }] },
-    { network: { loss: 0.7 } },
-  ]
-  for (const trouble of troubles) {
-    const [first, ...later] = await run({ ...trouble, edition: editions })
-    for (const result of later) assert.deepEqual(result, first)
-  }
 })

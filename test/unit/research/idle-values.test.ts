@@ -12,7 +12,6 @@ import { checkScenario } from '../../../src/research/scenarios/scenario.ts'
 
 const tiny = {
   name: 'tiny',
-  edition: 3,
   n: 7,
   f: 2,
   outsideProof: true,

@@ -54,8 +54,7 @@ test('sparseColumns reaches the statistics', async () => {
     }),
   )
   const data = { kind: 'table', target: 'y', holdout: 0 } as const
-  const arm = (agreement: object) =>
-    armWith({ edition: 3, n: 5, task: { datasets: tables }, data, agreement })
+  const arm = (agreement: object) => armWith({ n: 5, task: { datasets: tables }, data, agreement })
   const [first] = await memberData(arm({ sparseColumns: 'auto' }))
   // Pooled: sqrt(0.002 * 0.998).
   assert.equal(first?.facts?.numbers.get('flag')?.deviation.toPrecision(3), '0.0447')

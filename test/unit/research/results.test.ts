@@ -198,7 +198,7 @@ test('the same results give the same charts, which contain every arm', async () 
 
 test('the journal reads back what an attacker did in a swarm with commitments', async () => {
   const { arms } = defineScenario({
-    ...{ name: 'committed', edition: 2, n: 4, f: 1, attack: 'alie', synchrony: { late: 0 } },
+    ...{ name: 'committed', n: 4, f: 1, attack: 'alie', synchrony: { late: 0 } },
     task: { data: 'quadratic', dimension: 4 },
     training: { steps: 3 },
     agreement: { protocol: 'local-steps', commitReveal: true },

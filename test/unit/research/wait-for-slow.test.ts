@@ -11,7 +11,7 @@ async function incomplete(waitForSlow: boolean, commitReveal: boolean): Promise<
     return aggregate(updates, { rule: 'median', f })
   }
   const { arms } = defineScenario({
-    ...{ name: 'early', edition: 2, n: 4, f: 1, attack: 'delay:ms=0' },
+    ...{ name: 'early', n: 4, f: 1, attack: 'delay:ms=0' },
     task: { data: 'quadratic', dimension: 16 },
     training: { steps: 10, learningRate: { rate: 0.02 } },
     agreement: {

@@ -19,7 +19,7 @@ import { everybody, mockSites } from './mock-sites.ts'
 const roomy = { maxDiskBytes: 1e7 }
 const timeout = 120_000
 
-test('a site trains only from the final model of the earlier run; edition 2 warns', {
+test('a site trains only from the final model of the earlier run', {
   timeout,
 }, async (t) => {
   const sites = await mockSites(t)
@@ -33,12 +33,10 @@ test('a site trains only from the final model of the earlier run; edition 2 warn
 
   const state = stateOf(sites, 'Geneva', 2)
   const { settings } = (await readStoredRecord(state))?.swarm ?? assert.fail()
-  const warnings: Error[] = []
   const check = async (first: number, changes: Partial<SwarmSettings> = {}) => {
     const [{ name, shape, values } = assert.fail()] = tensorsOf(first)
     const layout = [{ name, shape, start: 0, end: values.length }]
-    const add = (warning: Error) => warnings.push(warning)
-    const script = { layout, dimension: values.length, warnings: { add } } as unknown as Trainer
+    const script = { layout, dimension: values.length } as unknown as Trainer
     await writeFile(scriptModelPath(state), bytesOf(values))
     const firstModel = await digestOfScriptModel(script, bytesOf(values))
     return checkSourceRun(state, { ...settings, firstModel, ...changes }, script)
@@ -50,8 +48,6 @@ test('a site trains only from the final model of the earlier run; edition 2 warn
   await assert.rejects(check(1, { firstModel: 'any' }), /signed no first model/)
   const modelFile = { ...settings.modelFile, facts: 'a'.repeat(64) }
   await assert.rejects(check(1, { modelFile }), /other common statistics/)
-  assert.equal(await check(3, { edition: 2 }), undefined)
-  assert.match(warnings.join(), /DAEMON_OTHER_SOURCE_MODEL/)
 })
 
 test('the record adds up the epsilons of all runs behind a model, if its signers have checked them', {

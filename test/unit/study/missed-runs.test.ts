@@ -234,25 +234,24 @@ test('--from carries local tensors over, and flags the sites that have older one
   await sites.until(async () => /^Lugano did not finish run 2, .* older/.test((await flagsOf(3))[0] ?? ''))
 })
 
-for (const edition of [2, 3])
-  test(`--from keeps the state of a Flower app only from edition 3 on (${edition})`, async (t) => {
-    const sites = await mockSites(t, `edition=${edition}`)
-    await sites.start(everybody, roomy)
-    await addRuns(sites.data('Bern'), { grid: {} })
-    await sites.admit(1)
-    await finishWithResults(sites, 1, everybody)
-    const statePath = (number: number) => join(stateOf(sites, 'Geneva', number), 'flower-state.pb')
-    await writeFile(statePath(1), 'head')
-    await writeFile(join(stateOf(sites, 'Lugano'), 'flower-state.pb'), '')
-    await addRuns(sites.data('Bern'), { grid: {}, from: 1 })
-    await sites.admit(2)
-    const reported = async (name: Name) =>
-      (await readStudyRuns(sites.data(name)))[1]?.sites[idOf(name)]?.localTensors
-    assert.deepEqual(
-      [existsSync(statePath(2)), await reported('Geneva'), await reported('Lugano')],
-      edition === 3 ? [true, 'kept', 'none'] : [false, 'none', 'none'],
-    )
-  })
+test('--from keeps the state of a Flower app', async (t) => {
+  const sites = await mockSites(t)
+  await sites.start(everybody, roomy)
+  await addRuns(sites.data('Bern'), { grid: {} })
+  await sites.admit(1)
+  await finishWithResults(sites, 1, everybody)
+  const statePath = (number: number) => join(stateOf(sites, 'Geneva', number), 'flower-state.pb')
+  await writeFile(statePath(1), 'head')
+  await writeFile(join(stateOf(sites, 'Lugano'), 'flower-state.pb'), '')
+  await addRuns(sites.data('Bern'), { grid: {}, from: 1 })
+  await sites.admit(2)
+  const reported = async (name: Name) =>
+    (await readStudyRuns(sites.data(name)))[1]?.sites[idOf(name)]?.localTensors
+  assert.deepEqual(
+    [existsSync(statePath(2)), await reported('Geneva'), await reported('Lugano')],
+    [true, 'kept', 'none'],
+  )
+})
 
 test('a run of --from that 0.5.0 has finished is flagged if the script has local tensors', async () => {
   const run: StudyRun = {

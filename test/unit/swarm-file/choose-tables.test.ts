@@ -12,7 +12,7 @@ const users = { name: 'users', start: 6, end: 10 }
 const model = { layout: [words, users], tables: ['words'] }
 const chosen = (set: string[], signed?: object) => chooseTables(newSwarm(set), model, signed)
 const signing = (lookupTables: (typeof words)[]) =>
-  resolveSwarm({ ...newSwarm(['model=10', 'edition=1']).settings, lookupTables })
+  resolveSwarm({ ...newSwarm(['model=10']).settings, lookupTables })
 const refused = { code: 'SWARM_BAD_VALUE', message: /lookupTables/ }
 
 test("a new swarm has the model's tables and the named ones", () => {
@@ -38,7 +38,7 @@ test('a stored run keeps its tables whatever the script says now, and another wi
 })
 
 test('only tables are signed', () => {
-  const { settings } = newSwarm(['edition=1'])
+  const { settings } = newSwarm([])
   assert.doesNotMatch(formatSwarmDescription(settings), /lookupTables/)
   const joined = parseSwarmDescription(formatSwarmDescription(signing([users]).settings))
   assert.deepEqual(joined.plan.tables, [users])

@@ -9,7 +9,6 @@ const warningWith = (changes: SwarmInput) =>
 
 test('a run of very few rounds gets a warning exactly if quantisation changes its result', () => {
   assert.match(`${warningWith({})}`, /^DAEMON_FEW_ROUNDS: .*round 3.*bits=4/)
-  assert.match(`${warningWith({ model: 4, edition: 1 })}`, /edition 2/)
   assert.equal(warningWith({ model: 10_000 }), undefined)
   assert.equal(warningWith({ training: { steps: 4 } }), undefined)
   assert.equal(warningWith({ n: 1, f: 0 }), undefined)

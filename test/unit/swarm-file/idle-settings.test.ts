@@ -26,8 +26,6 @@ test('the settings that init chooses cause no warning', () => {
     ['training.learningRate.kind=cosine'],
     ['training.steps=1'],
     ['f=0'],
-    ['edition=1'],
-    ['edition=2'],
   ]
   assert.deepEqual(
     cases.flatMap((set) => warningsOf(...set).map((warning) => `${set}: ${warning}`)),

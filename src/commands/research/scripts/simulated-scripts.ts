@@ -198,7 +198,7 @@ export class SimulatedScripts implements AsyncDisposable {
     const common = combineStatistics(ofMembers, settings, (sentence) => this.#warnings.push(sentence))
     if (common === undefined) return
 
-    this.#warnings.push(...ofMembers.flatMap((own) => statisticsWarnings(own, common, settings)))
+    this.#warnings.push(...ofMembers.flatMap((own) => statisticsWarnings(own, common)))
     this.statistics = encodeFeatureStatistics(common)
     await writeFile(this.#statisticsPath, this.statistics)
   }
@@ -248,14 +248,14 @@ async function trainInPlace(trainer: Trainer, { batches, signal }: StepsOptions)
 
 /** Returns the swarm whose file would have the arm's settings. The simulator adds rules and embedding tables itself. */
 function swarmOfArm({ settings }: ResolvedArm): ResolvedSwarm {
-  const { edition, n, f, seed, config, training, privacy, synchrony } = settings
+  const { n, f, seed, config, training, privacy, synchrony } = settings
   const { rule, modelRule } = settings.agreement
   const agreement = {
     ...settings.agreement,
     rule: typeof rule === 'string' ? rule : 'own:simulated',
     modelRule: typeof modelRule === 'string' ? modelRule : undefined,
   }
-  const swarm = resolveSwarm({ edition, n, f, seed, config, training, privacy, synchrony, agreement })
+  const swarm = resolveSwarm({ n, f, seed, config, training, privacy, synchrony, agreement })
   return { ...swarm, fileFormat: 'script-1' }
 }
 

@@ -1,7 +1,6 @@
 /** Chooses how many faulty and absent members a new swarm tolerates. */
 import type { ResolvedSwarm } from '../../../swarm-file/resolve-swarm.ts'
 import type { SwarmSettings } from '../../../swarm-file/swarm-schema.ts'
-import { hasBehaviour } from '../../../util/behaviours.ts'
 import { splitName } from '../../../util/parameter.ts'
 
 /** A larger share of faulty members costs accuracy on small non-IID sites. */
@@ -12,7 +11,6 @@ const membersPerFault = 5
  * its policy are proven for.
  */
 export function derivedF({ settings, protocol, plan }: ResolvedSwarm): number {
-  if (!hasBehaviour(settings, 'derivedF')) return settings.f
   const trainers = settings.n - (settings.membership.evaluators?.length ?? 0)
   const { late } = settings.synchrony
   for (let f = Math.floor(trainers / membersPerFault); f > settings.f; f--)
@@ -30,7 +28,6 @@ export function absenceDefaults(settings: SwarmSettings): string[] {
   // Under LEARN, a latecomer gets its model from that exchange.
   const exchangesModels = agreement.profile !== 'single' && agreement.modelRounds !== 0
   const canDoWithout =
-    hasBehaviour(settings, 'absentMembers') &&
     f > 0 &&
     membership.policy === 'listed' &&
     // With a longer list, the founder chooses among the listed peers.

@@ -1,12 +1,12 @@
 /** Stopped runs of four members with f = 1 finish: with their training, without blame, and within their budget. */
 import assert from 'node:assert/strict'
-import { existsSync, globSync, readFileSync } from 'node:fs'
+import { existsSync, globSync, readFileSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { readTensorFile } from '../../../../src/model/files/model-file.ts'
 import { modelPath, readMembership } from '../../../../src/state/state-directory.ts'
 import type { DaemonReport } from '../../../../src/status/status.ts'
-import { killAll, Medoid } from '../../../harness/medoid-process.ts'
+import { killAll, Medoid, setFlags } from '../../../harness/medoid-process.ts'
 import { rosterIn } from '../../../harness/recorded-roster.ts'
 import { restoreFiles, storedSince, versionOf } from '../../../releases/releases.ts'
 import {
@@ -95,3 +95,30 @@ for (const release of storedSince('dd64eda5b')) {
       assert.ok(readFileSync(ledger, 'utf8').startsWith(paid[i] ?? assert.fail()))
   })
 }
+
+test('a script that no longer fits a run of an earlier edition is offered its model, and trains on from it', async () => {
+  const cwd = await restore('dd64eda5b')
+  const script = join(cwd, 'trainer.ts')
+  const added = readFileSync(script, 'utf8')
+    .replace('[0.25, 3, -1]', '[0.25, 3, -1, 0]')
+    .replace('of(1, 0, 0)', 'of(1, 0, 0, 0)')
+    .replace('shape: [2] },', "shape: [2] }, { name: 'added.running_mean', shape: [1] },")
+  writeFileSync(script, added)
+
+  const member = startMember('handwritten', '1', [], { cwd })
+  assert.notEqual(await member.ended(), 0)
+  const [, offered = ''] = /continues from its model with: .*medoid (init .*)/.exec(member.errors) ?? []
+  assert.equal(offered, 'init next.yaml --from handwritten/1', member.errors)
+
+  const alone = setFlags(['n=1', 'f=0', 'training.steps=1'])
+  await new Medoid([...offered.split(' '), '--data', 'handwritten/next', ...alone], { cwd }).succeeds()
+  await startMember('handwritten', 'next', ['--swarm', 'next.yaml'], { cwd }).succeeds()
+
+  const weightIn = async (member: string) => {
+    const { tensors } = await readTensorFile(modelPath(join(cwd, 'handwritten', member)))
+    return tensors.find(({ name }) => name === 'weight')?.values[0] ?? Number.NaN
+  }
+  // One round goes halfway to 3.
+  const [before, after] = [await weightIn('1'), await weightIn('next')]
+  assert.ok(before > 2 && Math.abs(after - (before + 3) / 2) < 1e-3, `${before} to ${after}`)
+})

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { globSync } from 'node:fs'
+import { existsSync, globSync } from 'node:fs'
 import { appendFile, readFile, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
@@ -28,7 +28,7 @@ const up = (directory: string, data: string, ...words: string[]) =>
   new MedoidProcess(directory, 'up', '--data', data, ...common, '--report', `${data}/report.json`, ...words)
 
 for (const release of storedSince('c2db4067')) {
-  test(`a run that ${versionOf(release)} finished predicts as it did, also after a start in its directory`, async () => {
+  test(`a run that ${versionOf(release)} finished verifies, and predicts as it did, also after a start in its directory`, async () => {
     const directory = await restore(release)
     const expected = await readFile(join(directory, 'predictions.csv'), 'utf8')
     const rowsOf = (text: string) =>
@@ -42,6 +42,8 @@ for (const release of storedSince('c2db4067')) {
       await process.succeeds()
       return process.output
     }
+    if (existsSync(join(directory, 'finished/record.json')))
+      await new MedoidProcess(directory, 'verify', 'finished/record.json').succeeds()
     const before = await predict()
     const rows = rowsOf(before)
     assert.equal(rows.length, 600)

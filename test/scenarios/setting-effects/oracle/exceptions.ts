@@ -71,7 +71,7 @@ export const exceptions: readonly Exception[] = [
   },
   {
     trials: /^edition=/,
-    reason: 'an edition is a set of behaviours, of which a run may meet none',
+    reason: 'the edition is a constant, and another value gets a warning',
   },
   {
     trials: /^backend=/,

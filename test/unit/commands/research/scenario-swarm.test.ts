@@ -3,12 +3,9 @@ import assert from 'node:assert/strict'
 import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { editionLines } from '../../../../src/commands/research/edition-lines.ts'
 import { readScenarioFile } from '../../../../src/commands/research/scenario-file.ts'
 import { newSwarm } from '../../../../src/commands/swarm/init.ts'
 import { initScenario, initSettings } from '../../../../src/commands/swarm/init-settings.ts'
-import { relabelResult, selectRuns } from '../../../../src/research/report/runs.ts'
-import { summarise, summaryCsv } from '../../../../src/research/report/summary.ts'
 import { runArm } from '../../../../src/research/runs/run-arm.ts'
 import { checkScenario } from '../../../../src/research/scenarios/scenario.ts'
 import type { ArmSettings } from '../../../../src/research/scenarios/scenario-schema.ts'
@@ -72,15 +69,13 @@ test('fields of the scenario win, and its last list still varies fastest', async
   )
 })
 
-test('the swarm of a script runs with a stand-in, and has the outage rule of its edition', async () => {
+test('the swarm of a script runs with a stand-in, and has the outage rule', async () => {
   const fields =
     'attack: silent\ntask: { data: quadratic, apart: 1 }\ntraining: { steps: 8, learningRate: { rate: 0.2 } }'
-  // Edition 1 would have no server optimiser, and only the rule may differ.
   const { first, notes } = await read(scriptFile('agreement.serverOptimiser=none'), fields)
   assert.match(notes?.[0] ?? '', /the script does not run/)
   const lossOf = async (settings: ArmSettings) => (await runArm(settings)).final?.loss ?? Number.NaN
   assert.ok((await lossOf(first)) < 0.1)
-  assert.ok((await lossOf({ ...first, edition: 1 })) > 1)
 })
 
 test('what cannot be simulated is refused, unless the scenario replaces it', async () => {
@@ -134,7 +129,6 @@ test("lookupTables: auto finds the model's embedding tables, as a founder does",
   assert.notEqual(await lossOf({}), await lossOf({ lookupTables: 'none' }))
   await assert.rejects(lossOf({ lookupTables: ['missing'] }), { code: 'SCENARIO_BAD_VALUE' })
   await assert.rejects(lossOf({ lookupTables: ['a'], agreement: {} }), /lookupTables is a list/)
-  assert.equal(initSettings([...set, 'edition=1']).lookupTables, undefined)
 })
 
 test('initScenario has the waiting of init, and initSettings leaves a scenario its own', () => {
@@ -147,23 +141,6 @@ test('initScenario has the waiting of init, and initSettings leaves a scenario i
   const [arm] = checkScenario({ name: 'waiting', ...initScenario(set) }).arms
   assert.deepEqual(arm?.settings.synchrony, synchrony)
   assert.deepEqual(initSettings(set), others)
-})
-
-test('a simulation names its editions, and warns if that of init could give other results', () => {
-  const linesOf = (fields: object) => editionLines(selectRuns(checkScenario({ name: 'x', ...fields }), ''))
-  assert.deepEqual(linesOf({ edition: 3 }), ['edition: 3'])
-  assert.deepEqual(linesOf({ edition: [3, 1] }), ['edition: 1 and 3'])
-  assert.deepEqual(linesOf({}), ['edition: 1'])
-  assert.match(
-    linesOf({ agreement: { protocol: ['learn', 'local-steps'] } }).join('\n'),
-    /^edition: 1\nwarning: medoid init writes edition 3.*"swarm: FILE"/,
-  )
-})
-
-test('with a swarm file, the warning about the edition does not ask for one', async () => {
-  const { scenario, swarmPath } = await read(swarmFile('edition=1'))
-  const [, warning = ''] = editionLines(selectRuns(scenario, ''), swarmPath)
-  assert.match(warning, /set "edition: 3" in the scenario, which overrides swarm\.yaml\.$/)
 })
 
 test('a swarm file in the place of a scenario is recognised, and keeps its error code', async () => {
@@ -221,18 +198,4 @@ test('an error inside the swarm file names that file', async () => {
     const message = new RegExp(`^${code}: In swarm\\.yaml, the swarm file of \\S*scenario\\.yaml: (?!SWARM)`)
     await assert.rejects(read(text), { code, message })
   }
-})
-
-test('summary.csv has the edition once, after the columns of earlier releases', async () => {
-  const endsOf = async (fields: object) => {
-    const small = { name: 'x', task: { data: 'quadratic', dimension: 2 }, training: { steps: 1 } }
-    const scenario = checkScenario({ ...small, ...fields })
-    const runs = selectRuns(scenario, '')
-    const results = await Promise.all(runs.map(async (run) => relabelResult(run, await runArm(run.settings))))
-    const lines = summaryCsv(summarise(scenario, results)).trimEnd().split('\n')
-    return lines.map((line) => line.split(',').slice(-2).join())
-  }
-  assert.deepEqual(await endsOf({ n: [7, 8] }), ['n,edition', '7,1', '8,1'])
-  assert.deepEqual(await endsOf({ edition: 2 }), ['honest_seen,edition', ',2'])
-  assert.deepEqual(await endsOf({ edition: [1, 2] }), ['honest_seen,edition', ',1', ',2'])
 })

@@ -118,8 +118,8 @@ test('adding an arm or a seed keeps all earlier runs, and tables and charts show
   // Another version of the scenario has other runs. Those of the earlier version stay in the directory.
   await writeFile(file, scenario.replace('steps: 10', 'steps: 9'))
   const changed = await simulate(file, ...out)
-  assert.match(changed, /^runs\.jsonl also keeps 9 runs of other .* no table or plot shows$/m)
-  assert.deepEqual(changed.match(/(?<=not in the tables: ).*/g), ['nnm>trmean, none, seed 9'])
+  assert.match(changed, /^runs\.jsonl also keeps 9 runs of other .* no results of this scenario$/m)
+  assert.match(changed, /^ {2}nnm>trmean, none +9 +done /m)
   const both = await journal()
   assert.deepEqual([both.length, more.filter((line) => !both.includes(line))], [17, []])
   assert.match(await readFile(at('out/summary.csv'), 'utf8'), /^2,"nnm>trmean, none",proven,2,2,/m)

@@ -280,7 +280,7 @@ test("the digest of a script's run covers the files that it may open, but no out
 
 test('a stopped and resumed sweep over strengths, rules and protocols equals each arm run alone', async () => {
   const common = {
-    ...{ edition: 3, n: 4, f: 1, outsideProof: true },
+    ...{ n: 4, f: 1, outsideProof: true },
     task: { data: 'quadratic', dimension: 3 },
     training: { steps: 3 },
   }

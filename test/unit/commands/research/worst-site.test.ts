@@ -162,8 +162,11 @@ test('sites with one test set and one model add no line, file or column', async 
   const equal = [1, 2].map((seed) => resultOf(1, seed, accuracies(...Array(4).fill(seed / 4))))
   assert.equal(printed(twoSeeds, ...equal), '')
   assert.deepEqual(await siteFiles(twoSeeds, equal), [])
-  assert.match(summaryCsv(summarise(twoSeeds, equal)), /,edition\n/)
-  assert.match(summaryCsv(summarise(twoSeeds, unevenSeeds)), /,edition,worst_accuracy,.*\n.*,0\.3,2,2,,,\n/)
+  assert.match(summaryCsv(summarise(twoSeeds, equal)), /,honest_seen\n/)
+  assert.match(
+    summaryCsv(summarise(twoSeeds, unevenSeeds)),
+    /,honest_seen,worst_accuracy,.*\n.*,0\.3,2,2,,,\n/,
+  )
 })
 
 test('stored results of earlier releases get their sites from the settings, or say that they have none', () => {

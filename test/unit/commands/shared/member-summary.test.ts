@@ -44,23 +44,17 @@ for (const [screen, { most, linesOf }] of Object.entries(screens)) {
     assert.deepEqual(unnamedIn(lines, attackers), [])
   })
 
-  test(`${screen} has a line for each member in edition 2, and among 16 members`, () => {
-    for (const swarm of [{ edition: undefined }, { n: 16 }]) {
-      const lines = linesOf(consortiumAt(lastRound, swarm))
-      assert.ok(lines.length > 71)
-      assert.doesNotMatch(lines.join('\n'), /--all|in all,/)
-    }
+  test(`${screen} has a line for each member among 16 members`, () => {
+    const lines = linesOf(consortiumAt(lastRound, { n: 16 }))
+    assert.ok(lines.length > 71)
+    assert.doesNotMatch(lines.join('\n'), /--all|in all,/)
   })
 }
 
-test('--all has every line that edition 2 prints', () => {
-  const [now, old] = [consortiumAt(lastRound), consortiumAt(lastRound, { edition: undefined })]
-  const all = formatStatus('state', now, true)
-  assert.deepEqual(
-    formatStatus('state', old).filter((line) => !all.includes(line)),
-    [],
-  )
-  assert.deepEqual(formatMembers(now, true), formatMembers(old))
+test('--all has a line for every member', () => {
+  const report = consortiumAt(lastRound)
+  for (const lines of [formatStatus('state', report, true), formatMembers(report, true)])
+    assert.deepEqual(unnamedIn(lines, siteNames), [])
 })
 
 test("the summary keeps the worst site, the pooled result, the done line and this peer's own warnings", () => {
@@ -71,7 +65,7 @@ test("the summary keeps the worst site, the pooled result, the done line and thi
     about: report.peer,
   }))
   const lines = conclusionLines({ ...report, warnings: [...(report.warnings ?? []), ...own] })
-  assert.equal(lines[0], conclusionLines(consortiumAt(lastRound, { edition: undefined }))[0])
+  assert.equal(lines[0], conclusionLines(consortiumAt(lastRound, { n: 16 }))[0])
   assert.deepEqual(unnamedIn(lines, [`${siteNames[40]}`, 'pooled over 63 of 71 sites']), [])
   assert.deepEqual(unnamedIn(lines, ['warning first', 'warning second']), [])
   assert.ok(lines.includes('warning FINDING_ATTACKER also concerns Quebec Clinic.'))
@@ -97,7 +91,7 @@ test('members that come and go make few progress lines, but the loss of more tha
   const countLines = (statuses: readonly DaemonStatus[]) => statuses.filter(progressFilter()).length
   const arrivals = (swarm = {}) => Array.from({ length: 70 }, (_, i) => gathering(i + 1, swarm))
   assert.equal(countLines(arrivals()), 4)
-  assert.equal(countLines(arrivals({ edition: undefined })), 70)
+  assert.equal(countLines(arrivals({ n: 16 })), 70)
   const status = consortiumAt(30)
   const without = (away: number) => ({
     ...status,

@@ -113,12 +113,6 @@ test('FedAvg in a private swarm keeps the noise, and reveals no sizes', () => {
   assert.deepEqual([n, f, privacy, training], [3, 0, swarm.settings.privacy, swarm.settings.training])
 })
 
-test('FedAvg keeps the edition, and so the quantisation and all that a script may use', () => {
-  const editionIn = (behaviour: string) =>
-    swarmOfCase(initSwarm(), { method: 'FedAvg', behaviour }).plan.edition ?? 1
-  assert.deepEqual(['honest', 'left-out', 'nan'].map(editionIn), [3, 3, 3])
-})
-
 test('the output and the plot say what the attacker lacked', async () => {
   const printed = (more: Partial<Summary>) => summaryLines(summaryOf(-1, more), runs).join('\n')
   assert.doesNotMatch(printed({}), /not tried|Only one|earlier rounds/)

@@ -53,9 +53,6 @@ const kinds: readonly (readonly [set: string[], defences: string])[] = [
   [['training.loss=mse'], 'commitReveal serverOptimiser waitForSlow'],
   [numbers, 'commitReveal serverOptimiser waitForSlow'],
   [['privacy.epsilon=3'], 'commitReveal waitForSlow'],
-  [['edition=1'], ''],
-  [['edition=2'], ''],
-  [['edition=2', 'agreement.serverOptimiser=auto'], 'softMask commitReveal serverOptimiser waitForSlow'],
   [['agreement.protocol=learn'], ''],
 ]
 
@@ -84,14 +81,12 @@ test("a script's file has no mask, and a comment on each other defence", () => {
   assert.match(text, /^ {2}waitForSlow: true +# \w/m)
 })
 
-test('auto follows a later change of f, the policy, the protocol or the edition', () => {
+test('auto follows a later change of f, the policy or the protocol', () => {
   const active = ({ plan }: ResolvedSwarm) => [plan.commitReveal, plan.serverOptimiser?.kind]
   assert.equal(edited('f=0').plan.serverOptimiser, undefined)
   assert.equal(edited('f=0', 'agreement.serverOptimiser=nesterov').plan.serverOptimiser?.kind, 'nesterov')
   assert.deepEqual(active(edited('synchrony.policy=quorum')), [undefined, 'nesterov'])
   assert.deepEqual(active(edited('agreement.protocol=learn', 'lookupTables=none')), [undefined, undefined])
-  assert.deepEqual(active(edited('edition=2')), [true, 'nesterov'])
-  assert.deepEqual(active(edited('edition=1')), [undefined, undefined])
 })
 
 test('the arms of a scenario get the defences of init where they apply', () => {
@@ -111,7 +106,7 @@ test('the arms of a scenario get the defences of init where they apply', () => {
 test('commitReveal: true is refused where members cannot commit, but not with f = 0', () => {
   const asked = 'agreement.commitReveal=true'
   const message = /agreement\.commitReveal.*auto or false, unless the protocol is local-steps/
-  for (const change of ['agreement.protocol=learn', 'synchrony.policy=quorum', 'edition=1']) {
+  for (const change of ['agreement.protocol=learn', 'synchrony.policy=quorum']) {
     assert.throws(() => newSwarm([asked, change]), { code: 'SWARM_BAD_VALUE', message })
     const scenario = { name: 'refused', ...applyAssignments([asked, change], initSettings()) }
     assert.throws(() => defineScenario(scenario), { code: 'SCENARIO_BAD_VALUE', message })

@@ -14,7 +14,6 @@ test('from ten members on, f is a fifth of them unless it is given', () => {
   )
   assert.equal(fOf('f=1', 'n=71'), 1)
   assert.equal(fOf('n=71', 'f=0'), 0)
-  assert.equal(fOf('n=71', 'edition=2'), 1)
 })
 
 test('the derived f never takes a swarm out of the proof', () => {

@@ -188,7 +188,7 @@ test('the file for a script has at most 40 lines, and differs from the long one 
   }
 })
 
-test('the short file has exactly the settings of the long one, which earlier editions keep', async () => {
+test('the short file has exactly the settings of the long one', async () => {
   const sets = [
     [],
     ['agreement.protocol=learn', 'synchrony.policy=reliable', 'config={a: [1, 2], b: "x # y"}'],
@@ -207,7 +207,6 @@ test('the short file has exactly the settings of the long one, which earlier edi
     assert.ok(shortText.split('\n').length <= 125, shortText)
     assert.deepEqual(parse(shortText), parse(longText))
   }
-  assert.match(await readFile((await run('second.yaml', ['edition=2'])).file, 'utf8'), /^ {2}missLimit: 2$/m)
 })
 
 /** Returns the file of `--brief`, after checking that it describes the same swarm as the usual file. */
@@ -235,8 +234,7 @@ test('--brief shows only the settings that apply, and describes the same swarm',
   assert.match(await briefFile({ set: ['data.vocabulary=1024'] }), /vocabulary: 1024/)
   assert.doesNotMatch(await briefFile({ script: true, learn: 'median' }), /commitReveal|serverOptimiser/)
   await briefFile({ private: true })
-  for (const set of [['edition=1'], ['edition=2'], ['task.data=./digits'], ['task.data=own', 'model=table']])
-    await briefFile({ set })
+  for (const set of [['task.data=./digits'], ['task.data=own', 'model=table']]) await briefFile({ set })
 })
 
 test('a new file is read alike without its comments, also by a program that parses it itself', async () => {
@@ -246,7 +244,7 @@ test('a new file is read alike without its comments, also by a program that pars
       {
         file,
         script,
-        set: ['edition=1', 'agreement.protocol=learn', 'agreement.rule=median', 'training.momentum=0'],
+        set: ['agreement.protocol=learn', 'agreement.rule=median', 'training.momentum=0'],
         data: join(directory, 'bare'),
       },
       () => {},
@@ -308,7 +306,7 @@ test("in a project that depends on medoid's npm package, the file and the hints 
   }
 })
 
-test('Kardam gets small steps without momentum, unless the user chooses others or an earlier edition', () => {
+test('Kardam gets small steps without momentum, unless the user chooses others', () => {
   const stepsOf = (...set: string[]) => {
     const { training } = newSwarm(['agreement.protocol=kardam', ...set]).settings
     return [training.momentum, training.learningRate.rate]
@@ -316,10 +314,9 @@ test('Kardam gets small steps without momentum, unless the user chooses others o
   assert.deepEqual(stepsOf(), [0, 0.1])
   assert.deepEqual(stepsOf('training.optimiser.kind=adam'), [0, 0.001])
   assert.deepEqual(stepsOf('training.momentum=0.5', 'training.learningRate.rate=1'), [0.5, 1])
-  assert.deepEqual(stepsOf('edition=2'), [0.9, 0.5])
 })
 
-test('Adam gets its own learning rate under every protocol, unless the user chooses another or an earlier edition', () => {
+test('Adam gets its own learning rate under every protocol, unless the user chooses another', () => {
   const rateOf = (...set: string[]) => newSwarm(set).settings.training.learningRate.rate
   for (const name of ['learn', 'local-sgd', 'local-steps']) {
     const protocol = `agreement.protocol=${name}`
@@ -328,7 +325,6 @@ test('Adam gets its own learning rate under every protocol, unless the user choo
     assert.equal(rateOf(protocol, 'training.optimiser.kind=adam', 'training.learningRate.rate=0.02'), 0.02)
   }
   assert.equal(rateOf('agreement.protocol=learn'), 0.5)
-  assert.equal(rateOf('agreement.protocol=learn', 'training.optimiser.kind=adam', 'edition=2'), 0.5)
 })
 
 test('medoid key says if the key already existed', async () => {

@@ -14,7 +14,6 @@ import { readRunState } from '../../../../src/state/run-state.ts'
 import { makeStateDirectory, writeMembership } from '../../../../src/state/state-directory.ts'
 import { readOptions } from '../../../../src/state/stored-options.ts'
 import { formatSwarmDescription, readSwarmFile } from '../../../../src/swarm-file/swarm-file.ts'
-import { editions } from '../../../../src/util/behaviours.ts'
 import { silentLog } from '../../../../src/util/log.ts'
 import { restoreDirectory } from '../../../releases/releases.ts'
 import { dryUp, noFlags, temporaryFolder } from './dry-up.ts'
@@ -24,11 +23,11 @@ const loopback = ['/ip4/127.0.0.1/tcp/4001']
 const otherId = 'ab'.repeat(32)
 
 /** Enters a new folder, in which a swarm has admitted the peer in `data`, which was started with `first`. */
-async function admitted(t: TestContext, first: object, { data = 'state', edition = 2 } = {}) {
+async function admitted(t: TestContext, first: object, { data = 'state' } = {}) {
   t.after(() => process.chdir(home))
   process.chdir(await temporaryFolder(t))
   await makeStateDirectory(data)
-  await writeFile('s.yaml', JSON.stringify({ n: 1, f: 0, ...(edition > 1 && { edition }) }))
+  await writeFile('s.yaml', JSON.stringify({ n: 1, f: 0 }))
   const founder = await createIdentity(keyPath(data))
   const document = await signDocument(
     founder,
@@ -165,16 +164,9 @@ test("where no peer has run, a user's options.json is no damage", async (t) => {
   assert.equal(await readOptions(data), undefined)
 })
 
-test('edition 2 refuses a return with the id of another swarm', async (t) => {
+test('a return with the id of another swarm is refused', async (t) => {
   const { data } = await admitted(t, {})
   await assert.rejects(dryUp({ data, swarmId: otherId }), { code: 'DAEMON_ANOTHER_SWARM' })
-})
-
-test('edition 1 warns of that id, and forgets the options that 0.4.0 forgot', async (t) => {
-  const { data } = await admitted(t, choices, { edition: 1 })
-  const { warnings, calibration, best } = await dryUp({ data, swarmId: otherId })
-  assert.match(warnings, /DAEMON_ANOTHER_SWARM/)
-  assert.deepEqual([calibration, best], [undefined, 'loss'])
 })
 
 test('a member without a port cannot found the next run, as it could not found the first', async (t) => {
@@ -186,15 +178,14 @@ test('a member without a port cannot found the next run, as it could not found t
   assert.equal((await dryUp({ ...more, listen: loopback })).origin.kind, 'found')
 })
 
-for (const edition of editions)
-  test(`in edition ${edition}, a restart keeps the site's safeguards, and another swarm its minimum count`, async (t) => {
-    const safeguards = { minCount: 20, evaluateOnly: true, publishMetrics: false }
-    const { data, join: address } = await admitted(t, { ...safeguards, dialOnly: true }, { edition })
-    const restarted = await dryUp({ data })
-    assert.partialDeepStrictEqual(restarted, safeguards)
-    const next = await dryUp({ data: 'next', from: data, join: address, swarmId: otherId })
-    assert.deepEqual([restarted.listen, next.listen, next.minCount], [[], [], 20])
-  })
+test(`a restart keeps the site's safeguards, and another swarm its minimum count`, async (t) => {
+  const safeguards = { minCount: 20, evaluateOnly: true, publishMetrics: false }
+  const { data, join: address } = await admitted(t, { ...safeguards, dialOnly: true })
+  const restarted = await dryUp({ data })
+  assert.partialDeepStrictEqual(restarted, safeguards)
+  const next = await dryUp({ data: 'next', from: data, join: address, swarmId: otherId })
+  assert.deepEqual([restarted.listen, next.listen, next.minCount], [[], [], 20])
+})
 
 test('another swarm does not inherit a lowered minimum count', async (t) => {
   const { data, join: address } = await admitted(t, { minCount: 2 })

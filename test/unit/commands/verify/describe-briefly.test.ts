@@ -15,7 +15,7 @@ const directory = await mkdtemp(join(tmpdir(), 'medoid-verify-'))
 after(() => rm(directory, { recursive: true }))
 const [file, card] = [join(directory, 'record.json'), join(directory, 'card.md')]
 
-const run = await signedRun(71, { edition: 3, f: 14, training: { steps: 10 } })
+const run = await signedRun(71, { f: 14, training: { steps: 10 } })
 const idsOf = (positions: readonly number[]) => run.peers.filter((_, i) => positions.includes(i))
 const observations = run.peers.map((peer, i): Observation => {
   const trained = troubled.absentThroughout.includes(i) ? 0 : troubled.late.includes(i) ? 7 : 10

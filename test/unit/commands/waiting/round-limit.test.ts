@@ -173,7 +173,7 @@ test('a scenario warns of a limit that no arm uses', () => {
   const notes = (commitReveal: boolean) => {
     const agreement = { protocol: 'local-steps', commitReveal }
     const synchrony = { roundLimitMs: hour, minMbitPerSecond: 5, deadlineMs: 'auto' }
-    return tableNotes(checkScenario({ name: 'a', edition: 3, n: 4, f: 1, agreement, synchrony }), []).join()
+    return tableNotes(checkScenario({ name: 'a', n: 4, f: 1, agreement, synchrony }), []).join()
   }
   assert.match(notes(false), /roundLimitMs has no effect.*minMbitPerSecond has no effect/)
   assert.equal(notes(true), '')

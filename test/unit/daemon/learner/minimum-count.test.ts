@@ -11,13 +11,12 @@ import { openLocalData } from '../../../../src/data/open-data.ts'
 import { combineSummaries, encodeSummary } from '../../../../src/data/shared-facts.ts'
 import type { Evaluation } from '../../../../src/model/learner.ts'
 import { labelledSchema } from '../../../../src/model/trainer/script-labels.ts'
-import { editions, hasBehaviour } from '../../../../src/util/behaviours.ts'
 import { floatArray } from '../../data/private-files.ts'
 import { type Files, type Settings, save } from '../../data/saved-files.ts'
 
-function member(edition: number, chosen?: number) {
+function member(chosen?: number) {
   const warnings: string[] = []
-  return { warnings, minimum: minimumOf({ edition, n: 2 }, chosen, (one) => void warnings.push(one)) }
+  return { warnings, minimum: minimumOf({ n: 2 }, chosen, (one) => void warnings.push(one)) }
 }
 
 async function open(files: Files, given: Settings) {
@@ -40,22 +39,21 @@ const rows = Array.from({ length: 40 }, (_, i) =>
 const openTable = (given: Settings = {}) =>
   open({ 'a.csv': ['dose,troponin,ward,y', ...rows].join('\n') }, { kind: 'table', target: 'y', ...given })
 
-test('a table sends nothing from fewer than ten values, unless the member chooses so or the edition is old', async () => {
+test('a table sends nothing from fewer than ten values, unless the member chooses so', async () => {
   const { summary, train } = await openTable()
   const sentBy = ({ minimum }: ReturnType<typeof member>) =>
     Buffer.from(encodeSummary(summaryToSend(summary, valueCountsOf(train), minimum))).toString()
-  const [usual, lowered, earlier] = [member(3), member(3, 1), member(2)]
+  const [usual, lowered] = [member(), member(1)]
   const sent = sentBy(usual)
   assert.doesNotMatch(sent, /87\.25|attic|kuru/)
   assert.match(sent, /"dose",4\.5,.*"north"/)
   assert.match(usual.warnings.join(), /withholds .* of "troponin"; .* "attic" in "ward", "kuru" in "y"/)
-  for (const one of [lowered, earlier]) assert.match(sentBy(one), /87\.25.*attic.*kuru/)
+  assert.match(sentBy(lowered), /87\.25.*attic.*kuru/)
   assert.deepEqual(lowered.warnings, [])
-  assert.match(earlier.warnings.join(), /sends .* may reveal single records: .*"troponin"/)
 })
 
 test('a text sends no rare word, and nine long arrays count as nine values', async () => {
-  const { minimum, warnings } = member(3)
+  const { minimum, warnings } = member()
   const text = await open({ 'a.txt': ` Smith${' patient'.repeat(10)}` }, { kind: 'text', tokens: 'words' })
   assert.deepEqual(
     [...summaryToSend(text.summary, valueCountsOf(text.train), minimum).words.keys()],
@@ -81,23 +79,36 @@ test('a text sends no rare word, and nine long arrays count as nine values', asy
 
 test('a founder signs no rare class that its swarm file does not list', async () => {
   const own = await openTable()
-  const { minimum, warnings } = member(3)
+  const { minimum, warnings } = member()
   assert.deepEqual(withoutRareClasses(own, own, minimum).terms.get('y')?.toSorted(), ['flu', 'well'])
   assert.match(warnings.join(), /"kuru" have fewer than 10 samples.*data\.classes/)
-  assert.equal(withoutRareClasses(own, own, member(2).minimum), own.summary)
+  assert.equal(withoutRareClasses(own, own, member(1).minimum), own.summary)
   const listed = await openTable({ classes: ['flu', 'kuru', 'well'] })
   assert.equal(withoutRareClasses(listed, listed, minimum), listed.summary)
-  assert.throws(() => withoutRareClasses(own, own, member(3, 20).minimum), { code: 'DAEMON_UNFIT_DATA' })
+  assert.throws(() => withoutRareClasses(own, own, member(20).minimum), { code: 'DAEMON_UNFIT_DATA' })
 })
 
 test("a script's withheld column looks like an empty one, and one without counts gets a warning", () => {
   const own = { columns: ['age', 'troponin', 'empty'], mean: [60, 660.9, 0], std: [12, 573.6, 0] }
-  const { minimum, warnings } = member(3)
+  const { minimum, warnings } = member()
   const { numbers } = statisticsToSend({ ...own, count: [200, 2, 0] }, minimum)
   assert.deepEqual([numbers.get('0')?.mean, numbers.get('1')], [60, numbers.get('2')])
   assert.match(warnings.join(), /deviation of "troponin"\./)
   statisticsToSend(own, minimum)
   assert.match(`${warnings[1]}`, /cannot check/)
+})
+
+test('the founder of a stored run keeps a rare class that it has signed', async () => {
+  const own = await openTable()
+  const classesUnder = (classes: string[]) => {
+    const stored = JSON.stringify({ data: { classes } })
+    return withoutRareClasses(own, own, member().minimum, stored).terms.get('y')?.toSorted()
+  }
+  for (const signed of [
+    ['flu', 'kuru', 'well'],
+    ['flu', 'well'],
+  ])
+    assert.deepEqual(classesUnder(signed), signed)
 })
 
 test('metrics on fewer than ten samples are withheld, with one warning', () => {
@@ -110,11 +121,10 @@ test('metrics on fewer than ten samples are withheld, with one warning', () => {
     const metrics = new MetricMinimum(minimum)
     return [measured(10), measured(9), trained, measured(0)].map((one) => metrics.allows(one))
   }
-  const [usual, earlier] = [member(3), member(2)]
+  const usual = member()
   assert.deepEqual(answers(usual), [true, false, false, false])
   assert.match(usual.warnings.join('\n'), /^.*withholds .* metrics on 9 samples.*\n.*cannot check.*$/)
-  for (const one of [earlier, member(3, 1)]) assert.deepEqual(answers(one), [true, true, true, true])
-  assert.match(earlier.warnings.join(), /may reveal single records/)
+  assert.deepEqual(answers(member(1)), [true, true, true, true])
 })
 
 test("a script's per-class metrics are withheld if its labels show a rare class", () => {
@@ -129,7 +139,7 @@ test("a script's per-class metrics are withheld if its labels show a rare class"
     })
     const result = { step: 1, loss: 1, accuracy: 0.5, samples: 40, metrics }
     const fromScript = { source: 'evaluation', metrics, perClass: ['f1_0', 'f1_1'] } as const
-    return new MetricMinimum(member(3).minimum).withoutRareClasses(result, {
+    return new MetricMinimum(member().minimum).withoutRareClasses(result, {
       ...result,
       fromScript,
       labelChecks: [check],
@@ -145,42 +155,39 @@ test("a script's per-class metrics are withheld if its labels show a rare class"
 test('unreadable cells do not count towards the ten values', async () => {
   const { summary, train } = await openTable()
   const columns = train.columns.map((note) => (note.column === 'dose' ? { ...note, odd: 1 } : note))
-  const sent = summaryToSend(summary, valueCountsOf({ ...train, columns }), member(3).minimum)
+  const sent = summaryToSend(summary, valueCountsOf({ ...train, columns }), member().minimum)
   assert.ok(isUnreported(sent.numbers.get('dose') ?? assert.fail()))
 })
 
-for (const edition of editions) {
-  test(`in edition ${edition}, a chosen minimum withholds statistics, categories and the founder's classes`, async () => {
-    const own = await openTable()
-    for (const n of [1, 4]) {
-      const minimum = minimumOf({ edition, n }, 10, () => {})
-      const sent = encodeSummary(summaryToSend(own.summary, valueCountsOf(own.train), minimum))
-      assert.doesNotMatch(Buffer.from(sent).toString(), /87\.25|attic|kuru/)
-      assert.deepEqual(withoutRareClasses(own, own, minimum).terms.get('y')?.toSorted(), ['flu', 'well'])
-    }
-  })
+test(`a chosen minimum withholds statistics, categories and the founder's classes`, async () => {
+  const own = await openTable()
+  for (const n of [1, 4]) {
+    const minimum = minimumOf({ n }, 10, () => {})
+    const sent = encodeSummary(summaryToSend(own.summary, valueCountsOf(own.train), minimum))
+    assert.doesNotMatch(Buffer.from(sent).toString(), /87\.25|attic|kuru/)
+    assert.deepEqual(withoutRareClasses(own, own, minimum).terms.get('y')?.toSorted(), ['flu', 'well'])
+  }
+})
 
-  test(`in edition ${edition}, a rare or uncounted column has no effect on the common statistics`, () => {
-    const sent = (mean: number, count?: number[]) =>
-      statisticsToSend(
-        { columns: ['age'], mean: [mean], std: [mean / 10], ...(count && { count }) },
-        member(edition, 20).minimum,
-      )
-    const hasSpread = hasBehaviour({ edition }, 'spreadBetweenSites')
-    const large = [sent(50, [20]), sent(60, [20])]
-    for (const small of [sent(81, [19]), sent(81)])
-      assert.deepEqual(
-        combineSummaries([...large, small], 0, { hasSpread }),
-        combineSummaries(large, 0, { hasSpread }),
-      )
-  })
-}
+test(`a rare or uncounted column has no effect on the common statistics`, () => {
+  const sent = (mean: number, count?: number[]) =>
+    statisticsToSend(
+      { columns: ['age'], mean: [mean], std: [mean / 10], ...(count && { count }) },
+      member(20).minimum,
+    )
+  const large = [sent(50, [20]), sent(60, [20])]
+  for (const small of [sent(81, [19]), sent(81)])
+    assert.deepEqual(
+      combineSummaries([...large, small], 0, { hasSpread: true }),
+      combineSummaries(large, 0, { hasSpread: true }),
+    )
+})
 
 test('a quantity that counts as classes gets the advice to predict a number, and never to publish its values', async () => {
   const doses = Array.from({ length: 30 }, (_, i) => `${i % 7},${i + 0.25}`)
   const own = await open({ 'a.csv': ['x,y', ...doses].join('\n') }, { kind: 'table', target: 'y' })
   const message = /^(?!.*(?:data\.classes|min-count)).*set data\.predict to number/s
-  assert.throws(() => withoutRareClasses(own, own, member(3).minimum), { message })
+  assert.throws(() => withoutRareClasses(own, own, member().minimum), { message })
   const { findings } = await checkData(own.samples, own.source)
   assert.match(findings.map(({ text }) => text).join(), message)
 })

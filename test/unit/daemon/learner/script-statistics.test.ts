@@ -10,11 +10,7 @@ import {
   maxSummaryBytes,
   summaryBytes,
 } from '../../../../src/data/shared-facts.ts'
-import {
-  digestOfColumns,
-  type FeatureStatistics,
-  tensorWithStatistics,
-} from '../../../../src/model/trainer/feature-statistics.ts'
+import { digestOfColumns, type FeatureStatistics } from '../../../../src/model/trainer/feature-statistics.ts'
 import type { Trainer } from '../../../../src/model/trainer/trainer.ts'
 
 const own = { columns: ['age'], mean: [50], std: [9] }
@@ -44,19 +40,6 @@ test('a script is refused unless it asks for the statistics that the founder has
   check(own, signed)
   check(undefined, 'privacy.epsilon=3')
   assert.throws(() => check(own, signed, 'privacy.epsilon=3'), /the swarm is private/)
-  assert.throws(() => check(own, signed, 'edition=1'), /edition: 2/)
   assert.throws(() => check(own), /the founder's does not/)
   assert.throws(() => check(undefined, signed), /this one does not/)
-})
-
-test('random weights and a bias of zeros are not taken for statistics', () => {
-  const found = (before: number[], after: number[]) => {
-    const layout = [{ name: 'w', shape: [before.length], start: 0, end: before.length }]
-    return tensorWithStatistics(layout, before.length, Float32Array.from(before), Float32Array.from(after))
-  }
-  assert.deepEqual([found([1, 1], [1, 9]), found([0], [50])], ['w', 'w'])
-  assert.deepEqual(
-    [found([3, 4], [5, 6]), found([3], [5]), found([0, 0], [0, 0])],
-    [undefined, undefined, undefined],
-  )
 })

@@ -125,7 +125,6 @@ test('init --from derives f for other members, unless the founder had chosen it'
   assert.deepEqual(await outcome([], ['n=5']), [1, undefined])
   assert.deepEqual(await outcome([], ['n=20', 'f=2']), [2, undefined])
   assert.deepEqual(await outcome(['f=0'], ['n=20']), [0, 'stays'])
-  assert.deepEqual(await outcome(['edition=2'], ['n=20']), [1, undefined])
 })
 
 test('init --from --admit lets the run start without f members', async () => {
@@ -156,7 +155,6 @@ test('init --from keeps lookupTables: auto of a swarm in which it had no effect'
   assert.equal(await tablesAfter(initSwarm({ n: 1, f: 0 })), 'auto')
   assert.equal(await tablesAfter(initSwarm({ agreement: { rule: 'median' } })), 'auto')
   assert.equal(await tablesAfter(initSwarm({ lookupTables: 'none' })), undefined)
-  assert.equal(await tablesAfter(initSwarm({ n: 1, f: 0, edition: 1 })), undefined)
   const isPrivate = initSwarm({ n: 1, f: 0, privacy: { epsilon: 3 } })
   assert.equal((await initFrom(isPrivate)).settings.lookupTables, undefined)
 })

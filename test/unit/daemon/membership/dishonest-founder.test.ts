@@ -21,13 +21,12 @@ import { LocalSwarm } from '../local-swarm.ts'
 const [founder, site, puppet] = await Promise.all([newIdentity(), newIdentity(), newIdentity()])
 
 /** Starts a founder that lists a joiner and `site`, and hands out a roster of that joiner and `third`. */
-async function foundWith(t: TestContext, third: string, edition: 1 | 2 = 1) {
+async function foundWith(t: TestContext, third: string) {
   const local = await LocalSwarm.create(t)
   const data = join(local.directory, 'joiner')
   await mkdir(data, { mode: 0o700 })
   const { peer } = await openKey(data, silentLog)
   const { settings, roles } = resolveSwarm({
-    edition,
     n: 3,
     f: 0,
     model: 8,
@@ -85,11 +84,10 @@ const swap = { add: [puppet.peer], drop: ['Basel'] }
 /** The founder offers more rounds with `swap` and changed settings. A member joins by the id that the founder prints. */
 async function continueById(
   t: TestContext,
-  edition: 1 | 2,
   flags: object,
   change: (settings: SwarmSettings) => Partial<SwarmSettings> = () => ({}),
 ) {
-  const { local, data, membership } = await foundWith(t, site.peer, edition)
+  const { local, data, membership } = await foundWith(t, site.peer)
   await writeMembership(data, { ...membership, hasBegun: true })
   const choice = { rounds: 8, outsideProof: false }
   const { swarm } = await planNextRun(data, membership, { ...choice, ...swap })
@@ -105,20 +103,17 @@ async function continueById(
   return local.start(await readNextOrigin({ data, ...choice, ...invitation, ...flags }), { data })
 }
 
-test('more rounds with other members need the same --add and --drop in edition 2, and warn in edition 1', async (t) => {
+test('more rounds with other members need the same --add and --drop', async (t) => {
   const namesSwap = new RegExp(`--add ${puppet.peer} --drop .*${site.peer}`)
-  const refusing = await continueById(t, 2, {})
+  const refusing = await continueById(t, {})
   assert.equal(refusing.outcome, 'DAEMON_CANNOT_CONTINUE')
   assert.match(refusing.log, namesSwap)
-  const agreeing = await continueById(t, 2, swap)
+  const agreeing = await continueById(t, swap)
   assert.equal(agreeing.outcome, undefined, agreeing.log)
-  const warning = await continueById(t, 1, {})
-  assert.equal(warning.outcome, undefined, warning.log)
-  assert.match(warning.log, namesSwap)
 })
 
 test("a member with another total of rounds learns the founder's", async (t) => {
-  const { outcome, log } = await continueById(t, 2, { ...swap, ...withoutId, rounds: 9 })
+  const { outcome, log } = await continueById(t, { ...swap, ...withoutId, rounds: 9 })
   assert.equal(outcome, 'PEER_WRONG_SWARM')
   assert.match(log, /with the founder's --rounds 8,/)
 })
@@ -129,7 +124,7 @@ test('more rounds cannot open the swarm, or leave its edition', async (t) => {
     peers: [site.peer, puppet.peer],
     roles: {},
   } satisfies SwarmSettings['membership']
-  const { outcome, log } = await continueById(t, 2, swap, () => ({ edition: 1, membership }))
+  const { outcome, log } = await continueById(t, swap, () => ({ edition: 2, membership }))
   assert.equal(outcome, 'DAEMON_CANNOT_CONTINUE')
   assert.match(log, /must keep: edition, membership/)
 })
@@ -142,15 +137,15 @@ const withoutId = { swarmId: undefined }
 
 test("a member that has missed a run joins the next, with or without the founder's id", async (t) => {
   for (const flags of [swap, { ...swap, ...withoutId }]) {
-    const { outcome, log } = await continueById(t, 2, flags, afterMissedRun)
+    const { outcome, log } = await continueById(t, flags, afterMissedRun)
     assert.equal(outcome, undefined, log)
     assert.match(log, /missed a run, which ended with round 6/)
   }
 })
 
-test('a founder that claims a missed run can change nothing else, in any edition', async (t) => {
-  const refuses = async (flags: object, change: Parameters<typeof continueById>[3], reason: RegExp) => {
-    const { outcome, log } = await continueById(t, 1, { ...swap, ...withoutId, ...flags }, change)
+test('a founder that claims a missed run can change nothing else', async (t) => {
+  const refuses = async (flags: object, change: Parameters<typeof continueById>[2], reason: RegExp) => {
+    const { outcome, log } = await continueById(t, { ...swap, ...withoutId, ...flags }, change)
     assert.notEqual(outcome, undefined)
     assert.match(log, reason)
   }

@@ -4,7 +4,6 @@ import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { logMissing } from '../../../../src/daemon/run/rendezvous-options.ts'
-import { askStatus } from '../../../../src/daemon/status/control-socket.ts'
 import { stallLogger } from '../../../../src/daemon/status/stall-log.ts'
 import { createHost } from '../../../../src/peer/host/host.ts'
 import { newIdentity } from '../../../../src/peer/identity.ts'
@@ -19,29 +18,24 @@ import { LocalSwarm } from '../local-swarm.ts'
 const founder = await newIdentity()
 const others = await Promise.all(Array.from({ length: 69 }, async () => (await newIdentity()).peer))
 
-for (const [edition, lines] of [
-  [2, 9],
-  [3, 1],
-] as const)
-  test(`in edition ${edition}, a joiner tells of 70 other peers in ${lines} of its log's lines`, async (t) => {
-    const local = await LocalSwarm.create(t)
-    const data = join(local.directory, 'joiner')
-    await mkdir(data, { mode: 0o700 })
-    const { peer } = await openKey(data, silentLog)
-    const membership = { policy: 'listed' as const, peers: [peer, ...others] }
-    const { settings, roles } = resolveSwarm({ edition, n: 71, f: 1, model: 8, membership })
-    const document = await signDocument(founder, formatSwarmDescription(settings))
-    const host = await createHost({ key: founder.key, listen: ['/ip4/127.0.0.1/tcp/0'] })
-    const server = new AdmissionServer({ host: host.node, identity: founder, document, roles })
-    t.after(() => server.close().then(() => host.close()))
-    await server.open()
-    const joiner = await local.start({ kind: 'join', address: host.addresses()[0] ?? '' }, { data })
-    await local.until(() => joiner.outcome ?? joiner.log.includes('the swarm lists'))
-    const listing = joiner.log.split('\n').filter((line) => /info +the swarm lists/.test(line))
-    assert.equal(listing.length, lines, joiner.log)
-    assert.ok(listing[0]?.includes(`${founder.peer} (founder)`))
-    assert.equal((await askStatus(data)).swarm.edition, edition === 3 ? 3 : undefined)
-  })
+test('a joiner tells of 70 other peers in one line of its log', async (t) => {
+  const local = await LocalSwarm.create(t)
+  const data = join(local.directory, 'joiner')
+  await mkdir(data, { mode: 0o700 })
+  const { peer } = await openKey(data, silentLog)
+  const membership = { policy: 'listed' as const, peers: [peer, ...others] }
+  const { settings, roles } = resolveSwarm({ n: 71, f: 1, model: 8, membership })
+  const document = await signDocument(founder, formatSwarmDescription(settings))
+  const host = await createHost({ key: founder.key, listen: ['/ip4/127.0.0.1/tcp/0'] })
+  const server = new AdmissionServer({ host: host.node, identity: founder, document, roles })
+  t.after(() => server.close().then(() => host.close()))
+  await server.open()
+  const joiner = await local.start({ kind: 'join', address: host.addresses()[0] ?? '' }, { data })
+  await local.until(() => joiner.outcome ?? joiner.log.includes('the swarm lists'))
+  const listing = joiner.log.split('\n').filter((line) => /info +the swarm lists/.test(line))
+  assert.equal(listing.length, 1, joiner.log)
+  assert.ok(listing[0]?.includes(`${founder.peer} (founder)`))
+})
 
 test('the warning of a stall keeps its advice if many members are missing', () => {
   const lines: string[] = []

@@ -40,7 +40,3 @@ test('the same updates give the same model, whatever the missing member has said
   assert.deepEqual(await modelsWith('working', true), await modelsWith('skips', true))
   assert.notDeepEqual(await modelsWith('skips', true), await modelsWith('skips', false))
 })
-
-test('absent members change no rule in edition 1', () => {
-  assert.equal(isOutage({ ...plan, edition: 1 }, 5), false)
-})

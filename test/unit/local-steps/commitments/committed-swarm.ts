@@ -11,7 +11,7 @@ import type { Mesh, PeerId, Tag } from '../../../../src/messaging/mesh.ts'
 import { wrapMesh } from '../../../../src/messaging/wrap-mesh.ts'
 import { type Attacker, type ProtocolSwarm, runProtocol } from '../../protocols/protocol-swarm.ts'
 
-export const committing = { commitReveal: true, edition: 2 } as const
+export const committing = { commitReveal: true } as const
 
 export function runCommitted(
   swarm: Omit<ProtocolSwarm, 'protocol'>,

@@ -17,7 +17,7 @@ const attackers = [5, 6].map((position) => memberName(position, 7))
 async function run(attack: Attack, commitReveal = true) {
   const reports: StepReport[] = []
   const result = await runSimulatedSwarm({
-    ...{ n: 7, f: 2, steps, seed: 1, edition: 2, commitReveal, deadlineMs: 'auto' },
+    ...{ n: 7, f: 2, steps, seed: 1, commitReveal, deadlineMs: 'auto' },
     protocol: parseProtocol('local-steps:local=2'),
     rule: parseAgreementRule('lenient>clamp'),
     modelRule: parseAgreementRule('trmean'),

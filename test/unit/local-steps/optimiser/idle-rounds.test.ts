@@ -23,7 +23,7 @@ async function modelsOf(optimiser: string, swarm: Partial<ProtocolSwarm>): Promi
     ...{ protocol: 'local-steps:local=1', n: 4, f: 1, steps: 6, rule: 'lenient>clamp' },
     honestLearner: idleIn(3, 4, 6),
     ...swarm,
-    options: { edition: 3, serverOptimiser: parseServerOptimiser(optimiser), ...swarm.options },
+    options: { serverOptimiser: parseServerOptimiser(optimiser), ...swarm.options },
   })
   const [first = [], ...others] = reports
     .filter((own) => own.length > 0)
@@ -46,7 +46,7 @@ const swarms: Record<string, Partial<ProtocolSwarm>> = {
   'quantised updates and buffers': { dimension, options: { buffers: 7, combine } },
   'quantised updates and f = 0': { dimension, ...pair },
   'a member that is alone': { dimension, n: 1, f: 0 },
-  'one bit in edition 1': { protocol: 'local-steps:local=1,bits=1', options: { edition: 1 } },
+  'one bit': { protocol: 'local-steps:local=1,bits=1', dimension },
   'an attacker that trains on': { dimension, attackers: oneMember(idleIn()) },
 }
 

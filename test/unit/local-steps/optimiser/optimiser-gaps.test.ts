@@ -28,7 +28,7 @@ const dimension = 500
 const swarmOf = (optimiser: string): ProtocolSwarm => ({
   ...{ protocol: 'local-steps:local=1', n: 4, f: 1, steps: 30, dimension, rule: 'lenient>clamp' },
   ...{ rate: 0.01, noise: 2, latency: constant(5) },
-  options: { edition: 2, serverOptimiser: parseServerOptimiser(optimiser) },
+  options: { serverOptimiser: parseServerOptimiser(optimiser) },
 })
 
 const modelIn = (report: StepReport | undefined) => report?.parameters ?? assert.fail()

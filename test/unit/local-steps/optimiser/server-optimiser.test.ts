@@ -25,7 +25,7 @@ async function modelsOf(
 ) {
   const { reports } = await runProtocol({
     ...{ protocol, n, f, steps, dimension, rule: 'lenient>clamp' },
-    options: { edition: 2, serverOptimiser: parseServerOptimiser(optimiser), ...options },
+    options: { serverOptimiser: parseServerOptimiser(optimiser), ...options },
     honestLearner: () => quadraticLearner({ center, schedule: { kind: 'constant', rate: 0.5 } }),
   })
   return (reports.at(-1) ?? []).map(({ parameters }) => [...(parameters ?? assert.fail())])

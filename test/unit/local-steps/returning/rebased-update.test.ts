@@ -67,7 +67,7 @@ test('with f = 0, members that resume from different models get their exact mean
   } as const
   const { reports } = await runProtocol({
     ...{ protocol: 'local-steps:local=1', n: 3, f: 0, steps: 12, rule: 'lenient>clamp', dimension },
-    options: { edition: 2, firstStep: 11, isBehind: false, firstModel: filled(0), wait },
+    options: { firstStep: 11, isBehind: false, firstModel: filled(0), wait },
     honestLearner() {
       const start = filled(starts.pop() ?? assert.fail())
       return quadraticLearner({ start, center: start, schedule: { kind: 'constant', rate: 1 } })

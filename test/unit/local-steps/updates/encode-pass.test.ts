@@ -1,4 +1,4 @@
-/** The scales that a sender chooses in edition 2, and the bytes that they cost. */
+/** The scales that a sender chooses, and the bytes that they cost. */
 import assert from 'node:assert/strict'
 import { tmpdir } from 'node:os'
 import { test } from 'node:test'
@@ -32,7 +32,7 @@ const noise = (deviation = 1) => zero.map(() => deviation * random.normal())
 
 /** Returns a function that encodes a member's next update. `error` is the RMS of its position minus `trained`. */
 async function sender(steps = 100, store = memoryStore(dimension, { bits: 4 })) {
-  const feedbackFor = errorFeedback(store, { edition: 2, dimension, steps })
+  const feedbackFor = errorFeedback(store, { dimension, steps })
   let position = await store.adopt(zero)
   return async (step: number, trained: Float32Array, start: Float32Array = zero) => {
     const { payload, moved } =

@@ -26,13 +26,12 @@ const base = {
   dimension: quantised,
 }
 
-/** Runs a swarm of edition 2 from the model 0, in which training adds `change`. */
+/** Runs a swarm from the model 0, in which training adds `change`. */
 async function train(change: Change, swarm: Partial<ProtocolSwarm> = {}) {
   let members = 0
   const run = await runProtocol({
     ...base,
     ...swarm,
-    options: { edition: 2, ...swarm.options },
     honestLearner(learner) {
       const member = members++
       return wrapLearner(learner, {
@@ -73,15 +72,9 @@ test('it keeps up under the clamp, although the members round up in different ro
   assert.ok(Math.abs(mean - 1) < 0.1, `${mean}`)
 })
 
-test('edition 1 keeps its results, also for a small model', async () => {
-  const { model } = await train(uneven, { dimension: 256, options: { edition: 1 } })
-  assert.deepEqual([...model.subarray(0, 2)], [20, 0])
-})
-
-test('1 bit gets no feedback, under which it would diverge', async () => {
-  const protocol = 'local-steps:local=1,bits=1'
-  const { model } = await train(Math.sin, { protocol, options: { edition: 1 } })
-  assert.deepEqual((await train(Math.sin, { protocol })).model, model)
+test('1 bit gets no feedback, under which it would diverge', () => {
+  const feedbackFor = errorFeedback(memoryStore(quantised, { bits: 1 }), { dimension: quantised, steps: 20 })
+  assert.equal(feedbackFor(1, new Float32Array(quantised)), undefined)
 })
 
 test('one round of a small model with f = 0 is the mean, whatever the bits', async () => {
@@ -160,7 +153,7 @@ test('a member that is late and skips rounds does not disturb the feedback of th
 
 test('an update carries an error only if the round just before it has stored one', () => {
   const store = memoryStore(quantised, { bits: 4 })
-  const feedbackFor = errorFeedback(store, { edition: 2, dimension: quantised, steps: 20 })
+  const feedbackFor = errorFeedback(store, { dimension: quantised, steps: 20 })
   const model = new Float32Array(quantised)
   // Round 5 follows a gap, and stores no error. So round 6 would find the stale error of round 2.
   const carrying = [1, 2, 5, 6, 7].filter((step) => feedbackFor(step, model)?.isCarried)
@@ -169,7 +162,7 @@ test('an update carries an error only if the round just before it has stored one
 
 test('attackers encode valid updates, exact or quantised', async () => {
   for (const dimension of [300, quantised]) {
-    const plan = { ...planOf({ ...base, dimension }), edition: 2 } as const
+    const plan = planOf({ ...base, dimension })
     const attackers = createAttackers('sign-flip', [3], { ...base, plan })
     const { model, reports } = await train(uneven, { dimension, attackers })
     for (const { gradient } of reports.flat()) assert.deepEqual(gradient?.missing, [])

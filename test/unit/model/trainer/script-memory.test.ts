@@ -12,3 +12,7 @@ test("every script's JAX and TensorFlow allocate GPU memory on demand, unless th
   environment.mock.mockImplementation({ TF_FORCE_GPU_ALLOW_GROWTH: 'false' })
   assert.equal(scriptEnvironment('socket', {}).TF_FORCE_GPU_ALLOW_GROWTH, 'false')
 })
+
+test('a script is always told edition 3, without which an installed Python package of 0.13.0 drops its checks', () => {
+  assert.equal(scriptEnvironment('socket', {}).MEDOID_EDITION, '3')
+})

@@ -7,7 +7,6 @@ import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { scriptFacts } from '../../../../src/daemon/learner/script-facts.ts'
 import { startTrainer } from '../../../../src/model/trainer/trainer.ts'
-import type { Edition } from '../../../../src/settings/edition.ts'
 import { silentLog } from '../../../../src/util/log.ts'
 import { advanceWarning } from '../../../../src/util/signal.ts'
 import { initSwarm } from '../../../harness/init-swarm.ts'
@@ -38,7 +37,7 @@ if "thread" in sys.argv:
 `
 
 /** Starts the script, and resolves while it trains. */
-async function train(t: TestContext, edition: Edition, words = '') {
+async function train(t: TestContext, words = '') {
   const folder = await mkdtemp(join(tmpdir(), 'medoid-test-'))
   t.after(() => rm(folder, { recursive: true }))
   await writeFile(join(folder, 'train.py'), script)
@@ -54,7 +53,7 @@ async function train(t: TestContext, edition: Edition, words = '') {
     log: { ...silentLog, info: (line) => onLine(line) },
     signal: member.signal,
     run: {
-      ...scriptFacts(initSwarm({ edition }), { member: 1, name: 'a', dataset: undefined }, 'swarm'),
+      ...scriptFacts(initSwarm(), { member: 1, name: 'a', dataset: undefined }, 'swarm'),
       state: folder,
     },
   })
@@ -66,15 +65,15 @@ async function train(t: TestContext, edition: Edition, words = '') {
   return { trainer, member, round, logs, saved, release }
 }
 
-for (const [edition, how, expected] of [
-  [1, 'close', '[7.0]'],
-  [2, 'abort', 'AbortedError'],
+for (const [how, expected] of [
+  ['close', '[7.0]'],
+  ['abort', 'AbortedError'],
 ] as const)
   test(
-    `after a scheduler's warning, ${how} lets a script of edition ${edition} finish its round and save`,
+    `after a scheduler's warning, ${how} lets a script finish its round and save`,
     withPython,
     async (t) => {
-      const { trainer, member, logs, saved, release } = await train(t, edition)
+      const { trainer, member, logs, saved, release } = await train(t)
       member.abort(advanceWarning)
       const ended = trainer[how]('stopped')
       await Promise.race([ended, logs('to finish its round')])
@@ -85,7 +84,7 @@ for (const [edition, how, expected] of [
   )
 
 test('a round that outlasts half of the warning ends with SIGTERM', withPython, async (t) => {
-  const { trainer, member, round, logs, saved } = await train(t, 1)
+  const { trainer, member, round, logs, saved } = await train(t)
   member.abort(advanceWarning)
   await round
   t.mock.timers.enable({ apis: ['setTimeout'] })
@@ -96,21 +95,15 @@ test('a round that outlasts half of the warning ends with SIGTERM', withPython, 
   assert.equal(await saved(), 'SystemExit')
 })
 
-test(
-  'Ctrl-C sends SIGTERM to a busy script in edition 2, and kills it in edition 1',
-  withPython,
-  async (t) => {
-    for (const edition of [1, 2] as const) {
-      const { trainer, member, saved } = await train(t, edition)
-      member.abort()
-      await trainer.close()
-      assert.equal(await saved(), edition === 2 ? 'SystemExit' : undefined)
-    }
-  },
-)
+test('Ctrl-C sends SIGTERM to a busy script', withPython, async (t) => {
+  const { trainer, member, saved } = await train(t)
+  member.abort()
+  await trainer.close()
+  assert.equal(await saved(), 'SystemExit')
+})
 
 test('the log says that it waits for a script with a leftover thread', withPython, async (t) => {
-  const { trainer, round, logs, release } = await train(t, 2, 'thread')
+  const { trainer, round, logs, release } = await train(t, 'thread')
   await release('round')
   await round
   t.mock.timers.enable({ apis: ['setTimeout'] })

@@ -20,7 +20,6 @@ import { sha256, toHex } from '../../../../src/util/digest.ts'
 import { silentLog } from '../../../../src/util/log.ts'
 import { temporaryFolder } from '../../commands/swarm/dry-up.ts'
 import { withPython } from '../../model/trainer/line-trainer.ts'
-import { acceptedStudy } from '../accepted-study.ts'
 
 const script = `
 import importlib, os, medoid
@@ -77,11 +76,7 @@ test('a command that names the original or a script elsewhere is found, and no o
     assert.equal(find(command), undefined, command)
 
   const flags = { data, trainer: `python ${root}/code/train.py` }
-  assert.throws(
-    () => checkTrainerCommand(flags, acceptedStudy(), listing),
-    /STUDY_UNFROZEN_CODE.*write train\.py/,
-  )
-  assert.equal(checkTrainerCommand(flags, acceptedStudy('edition=2'), listing)?.code, 'STUDY_UNFROZEN_CODE')
+  assert.throws(() => checkTrainerCommand(flags, listing), /STUDY_UNFROZEN_CODE.*write train\.py/)
 })
 
 test('a Python script reports the ways that its command does not show', withPython, async (t) => {

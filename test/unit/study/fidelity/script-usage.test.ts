@@ -53,7 +53,7 @@ test('a script gets the seed and lists, and reports what it never reads', withPy
 test('every site sees unread settings, other code and unfrozen code, but no text of a script', async (t) => {
   const sites = await mockSites(t, 'study.vary.seed=[1, 2]')
   await sites.start(['Bern', 'Geneva'])
-  await sites.start(['Lugano'], { isUnfrozen: true })
+  await sites.start(['Lugano'])
   await writeFile(join(sites.root, 'code', 'train.py'), 'older')
   await sites.start(['Zurich'])
   await addRuns(sites.data('Bern'), { grid: { seed: [2] } })
@@ -75,7 +75,7 @@ test('every site sees unread settings, other code and unfrozen code, but no text
     const texts = results.runs[0]?.flags.map(({ kind, text }) => `${kind}: ${text}`).join('\n')
     assert.match(`${texts}`, /^unread setting: the script at Zurich never read config\.lr, seed\.$/m)
     assert.match(`${texts}`, /^other code: the code at Zurich differs from that at Bern\.$/m)
-    assert.match(`${texts}`, /^unfrozen code: the script at Lugano, Zurich /m)
+    assert.match(`${texts}`, /^unfrozen code: the script at Zurich /m)
     assert.match(formatStudyCsv(results), /,Zurich,.*,config\.lr seed,true\r?$/m)
   }
   assert.doesNotMatch(await readFile(runPaths(sites.data('Bern'), 1).record, 'utf8'), /Meier|epochs/)

@@ -40,14 +40,3 @@ test('the plot of the folds cuts no label', async () => {
   assert.ok(plot.includes('>Run 11: hospital-71 (2)<') && plot.includes('config.architecture=resnet-50'))
   assert.doesNotMatch(plot, /…/)
 })
-
-test('a study of edition 2 keeps the tables that programs may parse, with every site and setting', () => {
-  const lines = studyLines({ ...largeStudy, edition: 2 })
-  const text = lines.join('\n')
-  assert.match(
-    text,
-    /^run +config\.learning_rate .* seed .* hospital-70 +hospital-71 +trainers, pooled +over$/m,
-  )
-  assert.match(text, /hospital-65, hospital-70 did not take part in every round\./)
-  assert.doesNotMatch(text, /all but|\d+ of 71|and \d+ more|not in every round\)/)
-})

@@ -51,7 +51,6 @@ function runOf(number: number, lr: number, seed: number, change: Partial<Compare
 export const largeStudy: StudyResults = {
   id: '',
   name: 'fets',
-  edition: 3,
   self: 'hospital-1',
   sites: names,
   isPrivate: false,

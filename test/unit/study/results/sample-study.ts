@@ -17,7 +17,6 @@ export const peers = Object.keys(names)
 
 export const study = parseStudyFile(
   JSON.stringify({
-    edition: 2,
     name: 'heart',
     n: 3,
     f: 0,

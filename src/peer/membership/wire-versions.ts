@@ -2,11 +2,18 @@
 import type { IdentifyResult } from '@libp2p/interface'
 import { foreignWireVersion } from '../../gossip/wire.ts'
 import type { PeerId } from '../../messaging/mesh.ts'
-import { wireVersionError } from '../../peer/errors.ts'
-import type { Host } from '../../peer/host/host.ts'
-import type { RosterHistory } from '../../peer/membership/roster-history.ts'
-import { logLineOf } from '../../util/log.ts'
-import type { PeerContext } from '../start/open-peer.ts'
+import type { Cleanup } from '../../util/cleanup.ts'
+import { type Log, logLineOf } from '../../util/log.ts'
+import { wireVersionError } from '../errors.ts'
+import type { Host } from '../host/host.ts'
+import type { RosterHistory } from './roster-history.ts'
+
+interface WatchingPeer {
+  readonly log: Log
+  /** Ends the run with the error. */
+  readonly fail: (error: Error) => void
+  readonly cleanup: Cleanup
+}
 
 /**
  * Checks the protocols that a member names on each connection. A member of another version gets one line in the log.
@@ -14,7 +21,7 @@ import type { PeerContext } from '../start/open-peer.ts'
  * must be more than f, so that attackers cannot end it.
  */
 export function watchWireVersions(
-  { log, fail, cleanup }: Pick<PeerContext, 'log' | 'fail' | 'cleanup'>,
+  { log, fail, cleanup }: WatchingPeer,
   { node }: Pick<Host, 'node'>,
   history: Pick<RosterHistory, 'current'>,
 ): void {
