@@ -288,7 +288,7 @@ export interface Protocol {
    * Returns the adapter through which attacks read and forge encoded vectors. Protocols that send plain vectors need
    * none.
    */
-  readonly attackedVectors?: (mesh: Mesh, plan?: ProtocolPlan) => AttackedVectors
+  readonly attackedVectors?: (mesh: Mesh, plan: ProtocolPlan) => AttackedVectors
   /** Returns the rule as rounds apply it, for attackers that try their updates on it. @default `plan.rule` */
   readonly attackedRule?: (plan: ProtocolPlan) => AgreementRule
   /**

@@ -88,8 +88,7 @@ export const sendsExactParameters = (plan: ProtocolPlan): boolean =>
   plan.dimension - (plan.buffers ?? 0) <= maxExactParameters
 
 /** Returns the format of the updates of a swarm. */
-export function updateFormatOf(bits: UpdateFormat['bits'], plan: ProtocolPlan | undefined): UpdateFormat {
-  if (plan === undefined) return { bits }
+export function updateFormatOf(bits: UpdateFormat['bits'], plan: ProtocolPlan): UpdateFormat {
   return {
     bits,
     buffers: plan.buffers ?? 0,

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { interceptMessages } from '../../../src/attack/intercept.ts'
-import { dequantise } from '../../../src/gar/kernels/quantisation.ts'
+import { dequantise, maxExactParameters } from '../../../src/gar/kernels/quantisation.ts'
 import { updateTags, updateWindow } from '../../../src/local-steps/updates/positions.ts'
 import { updateDecoder } from '../../../src/local-steps/updates/updates.ts'
 import type { Mesh, Tag } from '../../../src/messaging/mesh.ts'
@@ -11,16 +11,12 @@ import { wrapMesh } from '../../../src/messaging/wrap-mesh.ts'
 import { parseProtocol } from '../../../src/protocols/protocol-table.ts'
 import { constant } from '../../../src/research/simulator/links.ts'
 import { createAttackers } from '../protocols/attackers.ts'
-import {
-  type Attacker,
-  dimension,
-  farthestFrom,
-  planOf,
-  runProtocol,
-  silent,
-} from '../protocols/protocol-swarm.ts'
+import { type Attacker, farthestFrom, planOf, runProtocol, silent } from '../protocols/protocol-swarm.ts'
 import { distanceOf, pulling } from '../research/protocols/averaging/descent.ts'
 import { seeded, seedsUpTo } from '../research/simulator/seeded.ts'
+
+/** A smaller model travels exactly. */
+const quantised = maxExactParameters + 1
 
 const base = {
   protocol: 'local-steps:local=5',
@@ -46,8 +42,10 @@ seeded(
   'without attackers the models come close to the least mean loss, with any number of bits',
   async ({ seed }) => {
     for (const bits of [1, 4, 8]) {
-      const run = await runProtocol({ ...base, protocol: `local-steps:local=5,bits=${bits}`, seed })
-      assert.ok(farthestFrom(run.best, run.models.values()) < 0.15, `${bits} bits`)
+      const protocol = `local-steps:local=5,bits=${bits}`
+      const run = await runProtocol({ ...base, protocol, seed, dimension: quantised })
+      const perParameter = farthestFrom(run.best, run.models.values()) / Math.sqrt(quantised)
+      assert.ok(perParameter < 0.06, `${bits} bits: ${perParameter}`)
       assert.deepEqual(run.world.blames, [])
     }
   },
@@ -132,10 +130,11 @@ test('equivocation does not drive the honest models apart', async () => {
 
 test('attacks see how far honest positions are from their own model, and move their position', async () => {
   // An attacker that copies an honest member publishes the position of this member, up to rounding.
+  const dimension = quantised
   const positions = new Map<string, number[]>()
   const recording = (attacker: Attacker): Attacker => ({
     ...attacker,
-    mesh: (mesh, world) => {
+    mesh: (mesh, world, plan) => {
       const decoder = updateDecoder(dimension, { bits: 8 })
       void (async () => {
         for await (const { from, payload } of mesh.listen(updateTags, {
@@ -151,7 +150,7 @@ test('attacks see how far honest positions are from their own model, and move th
             )
         }
       })()
-      return attacker.mesh?.(mesh, world) ?? mesh
+      return attacker.mesh?.(mesh, world, plan) ?? mesh
     },
   })
   const protocol = 'local-steps:local=5,bits=8'
@@ -161,14 +160,14 @@ test('attacks see how far honest positions are from their own model, and move th
   await runProtocol({
     ...base,
     protocol,
+    dimension,
     attackers: new Map([
       [position, attacker],
       [0, watcher],
     ]),
   })
-  const [copy, original] = ['p006', 'p002'].map((peer) => positions.get(peer) ?? [])
-  assert.ok(distanceOf(copy ?? [], original ?? []) < 0.01, `${copy} ${original}`)
-  assert.ok(distanceOf(copy ?? [], positions.get('p003') ?? []) > 0.01)
+  const distanceTo = (peer: string) => distanceOf(positions.get('p006') ?? [], positions.get(peer) ?? [])
+  assert.ok(distanceTo('p002') < distanceTo('p003') / 10, `${distanceTo('p002')} ${distanceTo('p003')}`)
 })
 
 test('a member that missed more rounds than the mesh remembers asks for whole positions', async () => {

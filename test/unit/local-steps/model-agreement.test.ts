@@ -13,10 +13,11 @@ import { swarm } from '../research/simulator/small-swarm.ts'
 const base = { n: 7, f: 2, steps: 5, rate: 0.2, apart: 1, rule: 'arc>caf', latency: constant(5) }
 
 test('every agreement halves the distance of honest models as often as asked, under equivocation', async () => {
-  // src/agreement/PROOFS.md 4: the least k with 2 (2/3)^k <= 2^-halvings.
+  // src/agreement/PROOFS.md 4: the least k with 2 (2/3)^k <= 2^-halvings. With the trimmed midpoint after the first
+  // exchange, six halvings take 8 exchanges instead of 12 (src/agreement/model-exchanges.ts).
   for (const { halvings, exchanges } of [
     { halvings: 1, exchanges: 4 },
-    { halvings: 6, exchanges: 12 },
+    { halvings: 6, exchanges: 8 },
   ]) {
     const protocol = `local-steps:halvings=${halvings},every=2`
     const attackers = createAttackers('equivocate', [5, 6], { protocol })

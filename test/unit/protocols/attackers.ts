@@ -7,7 +7,7 @@ import { forgingLearner } from '../../../src/attack/forging.ts'
 import { parseAttack } from '../../../src/attack/parse-attack.ts'
 import type { Mesh } from '../../../src/messaging/mesh.ts'
 import { wrapLearner } from '../../../src/model/learner.ts'
-import type { AttackedVectors, ProtocolPlan } from '../../../src/protocols/protocol.ts'
+import type { AttackedVectors } from '../../../src/protocols/protocol.ts'
 import { parseProtocol } from '../../../src/protocols/protocol-table.ts'
 import { wiretap } from '../../../src/research/simulator/wiretap.ts'
 import { memberName } from '../../../src/research/simulator/world.ts'
@@ -20,15 +20,13 @@ export interface AttackersOptions {
   readonly rushMs?: number
   /** The protocol. If it encodes or shares vectors, attackers forge them at the learner. @default learn */
   readonly protocol?: string
-  /** Needed if the format of updates depends on it. */
-  readonly plan?: ProtocolPlan
 }
 
 /** Members at `positions` that attack with `attack`. */
 export function createAttackers(
   attack: string,
   positions: readonly number[],
-  { rushMs = 60, protocol = 'learn', plan }: AttackersOptions = {},
+  { rushMs = 60, protocol = 'learn' }: AttackersOptions = {},
 ): Map<number, Attacker> {
   const colluders = new Set(positions.map((position) => memberName(position)))
   const { forgesAtLearner = false, attackedVectors } = parseProtocol(protocol)
@@ -36,7 +34,7 @@ export function createAttackers(
   const attackerAt = (position: number, rank: number): Attacker => {
     let vectors: AttackedVectors | undefined
     return {
-      mesh: (mesh, { network }) => {
+      mesh: (mesh, { network }, plan) => {
         const wrap = (mesh: Mesh) =>
           parseAttack(attack).wrapMesh(mesh, {
             colluders,

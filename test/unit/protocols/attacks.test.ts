@@ -116,7 +116,7 @@ async function recordMessages(
     positions.map((position): [number, Attacker] => {
       const { mesh: lie = (mesh: Mesh) => mesh, learner = (own: Learner) => own } =
         attackers.get(position) ?? {}
-      return [position, { mesh: (mesh, world) => lie(recording(mesh, log), world), learner }]
+      return [position, { mesh: (mesh, world, plan) => lie(recording(mesh, log), world, plan), learner }]
     }),
   )
   try {

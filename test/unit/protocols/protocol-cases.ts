@@ -8,6 +8,7 @@
  * 2. If its members can return after a restart, set `recovery` in its row, and add a small swarm to `returningSwarms`
  *    in test/virtual/schedule.ts. Otherwise name it in the description of `deadlineMs` in src/settings/agreement.ts.
  */
+import { maxExactParameters } from '../../../src/gar/kernels/quantisation.ts'
 import { constant } from '../../../src/research/simulator/links.ts'
 import type { ProtocolSwarm } from './protocol-swarm.ts'
 
@@ -23,6 +24,10 @@ export interface ProtocolCase {
   readonly settings?: Partial<ProtocolSwarm>
   readonly steps?: number
 }
+
+/** Only a large model is quantised, so a protocol that names its `bits` gets one. */
+export const modelFor = (text: string): Partial<ProtocolSwarm> =>
+  text.includes('bits=') ? { dimension: maxExactParameters + 1 } : {}
 
 /** In the first size each peer has four neighbours among the five others. */
 const gossipSizes = [

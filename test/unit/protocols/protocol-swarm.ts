@@ -20,7 +20,7 @@ export const dimension = 6
 
 /** Replaces the mesh or the learner of a member that runs the protocol. With neither, the member runs nothing. */
 export interface Attacker {
-  readonly mesh?: (mesh: Mesh, world: SimWorld) => Mesh
+  readonly mesh?: (mesh: Mesh, world: SimWorld, plan: ProtocolPlan) => Mesh
   readonly learner?: (honest: Learner) => Learner
 }
 
@@ -85,7 +85,8 @@ export async function runProtocol(swarm: ProtocolSwarm): Promise<ProtocolRun> {
   const plan = planOf(swarm)
   const trace: string[] = []
   const window = Math.max(defaultWindow, protocol.window?.(plan) ?? 0)
-  const describe = protocol.describe({ ...plan, ...swarm.options }, membersOf(roles))
+  const fullPlan = { ...plan, ...swarm.options }
+  const describe = protocol.describe(fullPlan, membersOf(roles))
   const world: SimWorld = simulate({
     n: roles.length,
     roles,
@@ -110,7 +111,7 @@ export async function runProtocol(swarm: ProtocolSwarm): Promise<ProtocolRun> {
   const take = async (position: number): Promise<readonly StepReport[]> => {
     const mesh = world.meshes[position] as Mesh
     const attacker = attackers.get(position)
-    const seen = attacker?.mesh?.(wrapMesh(mesh, {}), world) ?? swarm.honestMesh?.(mesh) ?? mesh
+    const seen = attacker?.mesh?.(wrapMesh(mesh, {}), world, fullPlan) ?? swarm.honestMesh?.(mesh) ?? mesh
     const options: RunOptions = {
       ...plan,
       steps,

@@ -10,7 +10,7 @@ import { constant } from '../../../src/research/simulator/links.ts'
 import { resolveSwarm } from '../../../src/swarm-file/resolve-swarm.ts'
 import { settingRows } from '../../../src/swarm-file/swarm-schema.ts'
 import { isCodedError } from '../../../src/util/coded-error.ts'
-import { protocolCases } from './protocol-cases.ts'
+import { modelFor, protocolCases } from './protocol-cases.ts'
 import {
   membersOf,
   type ProtocolSwarm,
@@ -38,7 +38,14 @@ for (const [name, { texts, sizes, settings = {}, steps = 3 }] of Object.entries(
     test(`${text}: the traffic of every step is what cost() returns, at three sizes`, async () => {
       assert.ok(new Set(sizes.map(({ n }) => n)).size >= 3)
       for (const size of sizes) {
-        const swarm: ProtocolSwarm = { ...settings, protocol: text, ...size, steps, latency }
+        const swarm: ProtocolSwarm = {
+          ...settings,
+          ...modelFor(text),
+          protocol: text,
+          ...size,
+          steps,
+          latency,
+        }
         const { protocol, trace } = await runProtocol(swarm)
         for (let step = 1; step <= steps; step++)
           assert.deepEqual(
@@ -52,7 +59,7 @@ for (const [name, { texts, sizes, settings = {}, steps = 3 }] of Object.entries(
   for (const text of texts)
     test(`${text}: no member sends another more than maxTraffic() in a step`, async () => {
       const [size] = sizes
-      const swarm: ProtocolSwarm = { ...settings, protocol: text, ...size, steps, latency }
+      const swarm: ProtocolSwarm = { ...settings, ...modelFor(text), protocol: text, ...size, steps, latency }
       const { protocol, trace } = await runProtocol(swarm)
       const { messages, bytes } = protocol.maxTraffic(planOf(swarm), steps)
       for (const [link, sent] of trafficByLink(trace)) {

@@ -178,7 +178,6 @@ test('a study file that leaves too much open is refused', () => {
     'membership.policy=open': /membership\.policy .* listed/,
     'n=3': /n is 3.* 4/,
     'n=5': /n is 5 .* add the missing ids to membership\.peers\.$/,
-    'edition=1': /edition/,
   }))
     assert.throws(() => acceptedStudy(change), message)
 })

@@ -8,12 +8,12 @@ import { wrapMesh } from '../../../../src/messaging/wrap-mesh.ts'
 import { parseProtocol } from '../../../../src/protocols/protocol-table.ts'
 import { isCodedError } from '../../../../src/util/coded-error.ts'
 import { loadBytes } from '../../../../src/util/stored-data.ts'
-import { protocolCases } from '../../../unit/protocols/protocol-cases.ts'
+import { modelFor, protocolCases } from '../../../unit/protocols/protocol-cases.ts'
 import { planOf, runProtocol } from '../../../unit/protocols/protocol-swarm.ts'
 import type { Target } from '../target.ts'
 
 const swarms = Object.values(protocolCases).flatMap(({ texts, sizes: [size], settings }) =>
-  texts.map((protocol) => ({ ...settings, ...size, protocol, steps: 2 })),
+  texts.map((protocol) => ({ ...settings, ...size, ...modelFor(protocol), protocol, steps: 2 })),
 )
 
 export const fuzz: Target = async (bytes) => {

@@ -38,7 +38,7 @@ const kept = (value: unknown, only?: SwarmKind): Fate => ({ value, ...(only && {
 const readAgain = (value: unknown, only?: SwarmKind): Fate => ({ ...kept(value, only), afterFrom: reset })
 
 export const fates: Readonly<Record<string, Fate | readonly Fate[]>> = {
-  edition: kept(2),
+  edition: { ...kept(2), afterFrom: 3 },
   name: kept('wards'),
   n: kept(5),
   f: kept(2),

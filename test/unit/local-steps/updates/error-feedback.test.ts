@@ -11,7 +11,7 @@ import { constant } from '../../../../src/research/simulator/links.ts'
 import { seededRandom } from '../../../../src/util/prng.ts'
 import { largestSize } from '../../../../src/util/typed-array.ts'
 import { createAttackers } from '../../protocols/attackers.ts'
-import { type ProtocolSwarm, planOf, runProtocol } from '../../protocols/protocol-swarm.ts'
+import { type ProtocolSwarm, runProtocol } from '../../protocols/protocol-swarm.ts'
 
 type Change = (k: number, round: number, member: number) => number
 
@@ -162,8 +162,7 @@ test('an update carries an error only if the round just before it has stored one
 
 test('attackers encode valid updates, exact or quantised', async () => {
   for (const dimension of [300, quantised]) {
-    const plan = planOf({ ...base, dimension })
-    const attackers = createAttackers('sign-flip', [3], { ...base, plan })
+    const attackers = createAttackers('sign-flip', [3], base)
     const { model, reports } = await train(uneven, { dimension, attackers })
     for (const { gradient } of reports.flat()) assert.deepEqual(gradient?.missing, [])
     assertNear(model, (k) => 20 * uneven(k), 0.08)

@@ -146,7 +146,8 @@ const signedModel = { harmless: 'medoid verify compares it with the signed diges
 export const stateKinds: Record<keyof typeof stateFiles, Kind | Kind[] | Exemption> = {
   'format.json': {
     write: ({ data }) => recordStateFormat(data),
-    read: ({ data }) => checkStateFormat(data),
+    // A damage that gives an earlier format only repeats the migration.
+    read: async ({ data }) => (await checkStateFormat(data)) !== undefined,
   },
   'identity.key': {
     write: ({ data }) => copyKey(data),

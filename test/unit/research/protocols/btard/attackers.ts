@@ -191,7 +191,8 @@ export function late(ms: number): Attacker {
 /** Combines several attacks. */
 export function both(...attackers: readonly Attacker[]): Attacker {
   return {
-    mesh: (mesh, world) => attackers.reduce((inner, { mesh: wrap }) => wrap?.(inner, world) ?? inner, mesh),
+    mesh: (mesh, world, plan) =>
+      attackers.reduce((inner, { mesh: wrap }) => wrap?.(inner, world, plan) ?? inner, mesh),
     learner: (learner) => attackers.reduce((inner, { learner: wrap }) => wrap?.(inner) ?? inner, learner),
   }
 }
