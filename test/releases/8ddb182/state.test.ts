@@ -67,7 +67,7 @@ test('init --from takes over settings, key and model, and replaces nothing', asy
   await from('next.yaml', 'next')
   const { settings } = await readSwarmFile('next.yaml')
   const training = { ...run.settings.training, steps: 9 }
-  assert.deepEqual({ ...settings, weights: 'none' }, { ...run.settings, training })
+  assert.deepEqual({ ...settings, weights: 'none' }, { ...run.settings, edition: 3, training })
   assert.deepEqual(await readFile(settings.weights), await readFile(join(founder, 'model.safetensors')))
   assert.equal((await openKey('next', silentLog)).peer, run.peer)
 

@@ -61,9 +61,7 @@ test('a returning member names each member of another wire version, and ends onc
     return identity.peer
   }
   const complaintOf = (peer: string) =>
-    new RegExp(
-      `PEER_WIRE_VERSION: .*${peer.slice(-6)}.* has an older medoid: it speaks version 2 .* version 3`,
-    )
+    new RegExp(`PEER_WIRE_VERSION:? ${peer} has an older medoid: it speaks version 2 .* version 3`)
 
   // One member could be an attacker, so it must not end the run.
   await founder.says(complaintOf(await connectAs(second)))
