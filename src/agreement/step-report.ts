@@ -11,7 +11,7 @@ export interface StepReport {
    * This member's model after the step, if the protocol has it at hand. A daemon with a large model reuses the memory of a
    * report's vectors: this one, or else `model.after`, after the next report, unless it is frozen (`declareFrozen`), and
    * the others at once.
-   * A run resumes from this model. After a restart among older members, it may be the more precise model before the step.
+   * A run resumes from this model.
    */
   readonly parameters?: Float32Array
   /** Under local steps: the state of the server optimiser that belongs to `parameters`. Absent stands for zeros. */

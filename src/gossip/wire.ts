@@ -28,7 +28,6 @@ export type ProtocolName =
   | 'first-model'
   | 'hello'
   | 'inventory'
-  | 'metrics'
   | 'mirror'
   | 'note'
   | 'packed-pull'

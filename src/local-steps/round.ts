@@ -12,7 +12,6 @@ import {
   type RoundMemory,
   takeLocalSteps,
 } from './stages.ts'
-import { finishCoarseRound, isCoarse } from './updates/coarse-positions.ts'
 
 interface MemberState {
   readonly memory: RoundMemory
@@ -64,9 +63,6 @@ export async function* takeRound(
     trained && trained !== round.after ? trained : learner.parameters(store.models.take(round.after))
   // A member that is alone has nothing to combine, so it need not accept the rounding of its update.
   const isAlone = mesh.members.length === 1 && !stored
-  const w =
-    isCoarse(run, step) && !stored && !isAlone
-      ? yield* finishCoarseRound(run, step, round, ownModel)
-      : yield* finishRound(run, step, round, isAlone ? await ownModel() : round.after)
+  const w = yield* finishRound(run, step, round, isAlone ? await ownModel() : round.after)
   return { next: step + 1, w }
 }

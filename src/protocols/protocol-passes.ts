@@ -3,7 +3,6 @@ import { constrainedTensorsPass } from '../local-steps/optimiser/constraint-guar
 import { distancePass } from '../local-steps/optimiser/gap-guard.ts'
 import { idleUpdatePass } from '../local-steps/optimiser/idle-rounds.ts'
 import { dropLeadPass, nesterovPass, serverAdamPass } from '../local-steps/optimiser/optimiser-passes.ts'
-import { keepsOwnModelPass } from '../local-steps/updates/coarse-positions.ts'
 import { encodeUpdatePass } from '../local-steps/updates/encode-pass.ts'
 import {
   applyUpdatePass,
@@ -23,7 +22,6 @@ export const protocolPasses: readonly BlockPass<unknown, unknown>[] = [
   encodeUpdatePass,
   heldSharesPass,
   idleUpdatePass,
-  keepsOwnModelPass,
   nesterovPass,
   sameBytesPass,
   serverAdamPass,

@@ -124,12 +124,6 @@ export interface ReturnOptions {
   readonly optimiserState?: ServerOptimiserState | undefined
   /** True if the learner's model lacks training of the others. The server optimiser then skips a round. @default false */
   readonly isModelOutdated?: boolean | undefined
-  /**
-   * True if more than f members have medoid 0.5.0 or earlier. They expect the first update after a restart to be relative
-   * to `firstModel`.
-   * @default false
-   */
-  readonly hasOlderMembers?: boolean | undefined
   /** @default a member that has missed rounds estimates the others' model from their positions */
   readonly returns?: ReturnService | undefined
   /** @default rounds are not saved */

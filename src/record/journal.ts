@@ -20,7 +20,6 @@ export const journalSchema = z.object({
   lacking: roundsSchema.optional(),
   hasDiscarded: z.boolean().optional(),
   hasUnchangedRounds: z.boolean().optional(),
-  allowsNewForm: z.boolean().optional(),
   scripts: z.array(digestSchema).max(maxSignedScripts),
   /** `weighed` counts the rounds of `meanWeight`, the last of which is `weighedStep`. */
   members: z.array(observationSchema.extend({ weighed: z.int(), weighedStep: z.int() })),

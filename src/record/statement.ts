@@ -52,7 +52,7 @@ const statementSchema = z.object({
     [
       subjectOf({
         weightsSha256: digestSchema,
-        /** 0.3.0 needs `meaning` here, where in-toto would take it to identify the model. */
+        /** Only in stored statements. Those of 0.3.0 have it in place of `meaning`. */
         meaningSha256: digestSchema.optional(),
         statisticsSha256: digestSchema.optional(),
       }),
@@ -67,8 +67,6 @@ const statementSchema = z.object({
     changes: provenChangesSchema,
     step: count,
     meaning: digestSchema.optional(),
-    /** Set by a founder whose swarm file has `format`: statements may leave out `meaningSha256`. */
-    allowsNewForm: z.boolean().optional(),
     /** The rounds that the signer has observed. */
     watched: roundsSchema.optional(),
     /** The rounds that the signer's model lacks, because a restart has lost or skipped them. */

@@ -1,12 +1,7 @@
 /** The founder's side of the polls: it records what sites report, and tells each what has changed. */
 import { randomUUID } from 'node:crypto'
 import type { PeerId } from '../messaging/mesh.ts'
-import {
-  answerVotePoll,
-  descriptionForOldRelease,
-  mayKnowRun,
-  takeSiteVote,
-} from './membership/founder-votes.ts'
+import { answerVotePoll, mayKnowRun, takeSiteVote } from './membership/founder-votes.ts'
 import { sitesEver, sitesOfRun } from './membership/site-lists.ts'
 import {
   type AnnouncedRun,
@@ -61,8 +56,6 @@ export class FounderBoard {
     }
     for (const run of poll.lost ?? []) this.lostRuns.noteClaim(site, run)
     takeSiteVote(this.#site, site, poll.votes?.vote)
-    const outdated = poll.votes === undefined ? descriptionForOldRelease(this.#site, site) : undefined
-    if (outdated !== undefined) return otherStudy(outdated)
     const transfer = await this.transfers.answer(site, poll.transfer)
     return JSON.stringify({
       is: 'runs',

@@ -54,8 +54,6 @@ export interface ResumeOptions extends AttestationOptions, Omit<AttestedDownload
 export interface Resumption {
   /** The member's own model, unless it has downloaded one. */
   readonly model: StepModel
-  /** Whether more than f members have a release without state transfer. Attackers alone cannot fake that. */
-  readonly hasOlderMembers: boolean
   /** What the training members have attested, the newest first. */
   readonly claims: readonly Claim[]
   /** Whether `model` may lack training that f + 1 members have attested. @default false */
@@ -73,7 +71,7 @@ export type TransferRequest = Pick<
 export type StateTransfer = (own: StepModel, request: TransferRequest) => Promise<Resumption>
 
 /** The result for a member that need not ask anybody. */
-export const keeping = (model: StepModel): Resumption => ({ model, hasOlderMembers: false, claims: [] })
+export const keeping = (model: StepModel): Resumption => ({ model, claims: [] })
 
 export async function resumeModel(own: StepModel, options: ResumeOptions): Promise<Resumption> {
   const { f, trainers, clock } = options
@@ -93,8 +91,7 @@ export async function resumeModel(own: StepModel, options: ResumeOptions): Promi
       })
     const attestation = await attestationOf(own)
     const attestations = await collectAttestations(attestation, waitMs, { ...options, onMissing })
-    const older = [...attestations.values()].filter(({ model }) => model?.digest === undefined)
-    return { claims: newestFirst(attestations, trainers), hasOlderMembers: older.length > f }
+    return { claims: newestFirst(attestations, trainers) }
   }
 
   const first = await collect(true)
@@ -106,18 +103,17 @@ export async function resumeModel(own: StepModel, options: ResumeOptions): Promi
   for (let attempt = 0; ; attempt++) {
     // If the attested model has not arrived, the first answers may be too few for a median.
     const isComplete = attempt === 0 && attestersOf(first.claims, f).length === 0
-    const { claims, hasOlderMembers } = isComplete ? first : await collect(false)
+    const { claims } = isComplete ? first : await collect(false)
     const isNewer = attestedStep(claims, f) > attestedStep(first.claims, f)
     if (options.mayAskAgain && isNewer && attestersOf(claims, f).length > 0)
-      return { model: own, claims, hasOlderMembers, isSuperseded: true }
+      return { model: own, claims, isSuperseded: true }
     // A member that has withheld its answer must not have used up the time for an honest one's download.
     const patienceMs = attempt === 0 && options.isPatient() ? options.patienceMs : patienceLeft()
     const median = await takeMedian(own, claims, { ...options, patienceMs })
     if (median.step > model.step) model = median
     // A holder may disconnect during its download, so the others are asked again. An attacker could do so for ever.
     const isOld = model.step < attestedStep(claims, f)
-    if (!isOld || attempt > f)
-      return { model, hasOlderMembers, claims, isOutdated: isOld || model.isBlend === true }
+    if (!isOld || attempt > f) return { model, claims, isOutdated: isOld || model.isBlend === true }
   }
 }
 

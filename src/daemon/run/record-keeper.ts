@@ -3,7 +3,7 @@
 import { existsSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import type { PeerId, Step } from '../../messaging/mesh.ts'
+import type { Step } from '../../messaging/mesh.ts'
 import { onnxName } from '../../model/files/trained-model.ts'
 import type { Host } from '../../peer/host/host.ts'
 import { serveCalls } from '../../peer/membership/json-call.ts'
@@ -30,7 +30,6 @@ import type { RunLink } from '../../record/lineage.ts'
 import { confirmedRounds, countRounds, type Rounds, setRound } from '../../record/rounds.ts'
 import {
   findVouchers,
-  isFirstForm,
   maxSignedScripts,
   type RunId,
   recordName,
@@ -125,9 +124,7 @@ export class RecordKeeper {
       journal.everReported = everReportedIn(stored)
       journal.lacking = stored.lacking
     }
-    const { scriptDigest = [], origin } = peer.options
-    if (swarm.settings.continues ? stored?.allowsNewForm : origin.kind === 'found' && origin.swarm.fileFormat)
-      journal.allowsNewForm = true
+    const { scriptDigest = [] } = peer.options
     journal.scripts = [...new Set(journal.scripts.concat(scriptDigest))].slice(-maxSignedScripts)
     const { envelopes = [] } =
       (await jsonFile(peer.data, recordName, recordSchema)
@@ -224,7 +221,6 @@ export class RecordKeeper {
     const fellows = this.#fellows()
     const signers = fellows.members.map(({ peer }) => peer)
     await this.#exchange.collect(signal, signers, fellows.f)
-    await this.#adoptNewForm(signal)
     const { members, f, recordF } = this.#fellows()
     const [host, exchange, { data }] = [this.#host, this.#exchange, this.#member.peer]
     const { evaluators } = this.#member.swarm.plan
@@ -263,23 +259,6 @@ export class RecordKeeper {
     return this.#exchange.statements.get(this.#host.self)
   }
 
-  /** Signs again without `meaningSha256`, if the founder allows that and no member can be one of 0.3.0, which needs it. */
-  async #adoptNewForm(signal: AbortSignal): Promise<void> {
-    const { membership, history, attendance } = this.#member
-    const { statements } = this.#exchange
-    const hasField = (peer: PeerId) => statements.get(peer)?.subject[0].digest.meaningSha256 !== undefined
-    // No member of 0.3.0 can read the settings of a swarm that allows absent members.
-    const isRecent = (one: Statement | undefined) => (one ? !isFirstForm(one) : attendance !== undefined)
-    const isAllowed =
-      statements.get(membership.document.founder)?.predicate.allowsNewForm &&
-      history.current.members.every(({ peer }) => isRecent(statements.get(peer)))
-    const own = structuredClone(this.#own)
-    if (own === undefined || !isAllowed || !hasField(this.#host.self)) return
-    own.subject[0].digest.meaningSha256 = undefined
-    this.#seal(own)
-    await this.#exchange.settle(signal, hasField)
-  }
-
   #warnOfOtherModels(): void {
     const { swarm, peer, warnings } = this.#member
     if (!endsWithOneModel(swarm)) return
@@ -316,7 +295,6 @@ export class RecordKeeper {
     const digest = {
       sha256: await sha256Of(modelPath(peer.data)),
       weightsSha256: await file.digest(),
-      meaningSha256: file.meaning,
       statisticsSha256: await file.digestOfStatistics(),
     }
     const onnx = !peer.options.learner && (await digestsOfOnnx(join(peer.data, onnxName)).catch(this.#warn))
@@ -344,7 +322,6 @@ export class RecordKeeper {
         attendance: this.#member.attendance?.observed,
         hasDiscarded: this.#journal.hasDiscarded,
         hasUnchangedRounds: this.#journal.hasUnchangedRounds,
-        allowsNewForm: this.#journal.allowsNewForm,
         scripts: this.#journal.scripts,
         // What a script has spent depends on how often it failed, and so on its records. The limit does not.
         privacy: privacy && {

@@ -137,15 +137,14 @@ function protocolRunner(
 
 /** @param start undefined if the protocol does not let members return */
 function startOptions(start: Start | undefined): ReturnOptions & { readonly firstStep: Step } {
-  if (start === undefined) return { firstStep: 1, modelStep: 0, isBehind: false, hasOlderMembers: false }
-  const { step, model, isBehind, isOutdated, hasOlderMembers, resumed } = start
+  if (start === undefined) return { firstStep: 1, modelStep: 0, isBehind: false }
+  const { step, model, isBehind, isOutdated, resumed } = start
   return {
     firstStep: step,
     modelStep: model.step,
     optimiserState: model.optimiserState,
     isModelOutdated: isOutdated,
     isBehind,
-    hasOlderMembers,
     resumed,
   }
 }

@@ -4,7 +4,6 @@ import type { Step } from '../../messaging/mesh.ts'
 import { withChildSignal } from '../../util/signal.ts'
 import type { ResumedRound } from '../saved/interfaces.ts'
 import { agreeIfDue, approachOthers, type LocalStepsRun, loadModel } from '../stages.ts'
-import { chooseCoarseModel, isCoarse } from '../updates/coarse-positions.ts'
 import type { MissedRounds } from './missed-rounds.ts'
 
 export interface RoundStart {
@@ -100,9 +99,7 @@ async function estimateModel(run: LocalStepsRun, from: Place): Promise<Place> {
     return { step, w: from.w, joined }
   }
   const round = await approachOthers(run, step - 1, from.w)
-  const w = isCoarse(run, step - 1)
-    ? optimiser.skip(step - 1, await chooseCoarseModel(run, from.w, round.after))
-    : await optimiser.catchUp(step - 1, round)
+  const w = await optimiser.catchUp(step - 1, round)
   await loadModel(run, w)
   return { step, w, joined }
 }

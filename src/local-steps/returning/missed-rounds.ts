@@ -9,7 +9,6 @@ import { waitingCallback } from '../../agreement/step-report.ts'
 import type { PeerId, Step } from '../../messaging/mesh.ts'
 import { withChildSignal } from '../../util/signal.ts'
 import { agreeIfDue, approachOthers, type LocalStepsRun, loadModel } from '../stages.ts'
-import { isCoarse } from '../updates/coarse-positions.ts'
 import { updateTags } from '../updates/positions.ts'
 import type { ReturnService, RoundInputs } from './return-service.ts'
 
@@ -93,7 +92,7 @@ export class MissedRounds {
     let [step, w] = [first, own]
     let inputs = isBehind || this.#mayBeBehind ? await inputsOf(step) : undefined
     if (inputs !== undefined) await this.#leaveIfDiverged(step - 1)
-    while (inputs !== undefined && (await this.#gather(step, w, inputs)) && !isCoarse(run, step)) {
+    while (inputs !== undefined && (await this.#gather(step, w, inputs))) {
       const round = await approachOthers(run, step, w, { inputs })
       w = await optimiser.apply(step, round, round.after)
       inputs = await inputsOf(step + 1)

@@ -9,10 +9,10 @@ export class OwnBase {
   #usedStep: Step
 
   constructor(run: LocalStepsRun) {
-    const { firstStep = 1, hasOlderMembers, resumed } = run.options
+    const { firstStep = 1, resumed } = run.options
     const hasPosition = resumed?.senders.includes(run.mesh.self)
     this.#run = run
-    this.#lacksPosition = firstStep > 1 && !hasOlderMembers && !hasPosition
+    this.#lacksPosition = firstStep > 1 && !hasPosition
     this.#usedStep = hasPosition ? Math.max(1, firstStep - 1) : firstStep
   }
 

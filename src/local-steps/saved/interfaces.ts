@@ -9,7 +9,6 @@ export interface PositionFacts {
   readonly step: Step
   readonly size: number
   readonly trainedNorm: number
-  readonly isCoarse: boolean
   readonly isBelieved: boolean
   readonly isIdle: boolean
 }

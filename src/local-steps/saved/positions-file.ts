@@ -28,7 +28,6 @@ const contentsSchema = z.object({
       size: z.number(),
       // An attacker may claim infinity, which JSON writes as null.
       trainedNorm: z.number().catch(Number.POSITIVE_INFINITY),
-      isCoarse: z.boolean(),
       isBelieved: z.boolean(),
       isIdle: z.boolean(),
     }),

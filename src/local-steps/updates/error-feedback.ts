@@ -51,8 +51,8 @@ export function errorFeedback(
     const isCarried = hasError
     lastStep = step
     hasError = spansOneRound
-    // After skipped rounds, an update spans many rounds and has a large error. The rule, or
-    // coarse-positions.ts, keeps that error out of the model. Carrying it would bring its opposite in.
+    // After skipped rounds, an update spans many rounds and has a large error. The rule keeps that error out of the
+    // model. Carrying it would bring its opposite in.
     if (!spansOneRound) return undefined
     // No round corrects the last one, so it gets the smallest scales.
     return { error, isCarried, start: savesBytes && step < steps ? start : undefined }

@@ -7,8 +7,7 @@
  * - The missing update arrives within `updateWindow` steps. The receiver applies all updates in order.
  * - The receiver fetches the whole position from other members, and checks it against the sender's digests.
  *
- * A process that has lost its position starts again from the model that it trains from (returning/rebased-update.ts). One of 0.5.0
- * or earlier starts from the initial model (coarse-positions.ts).
+ * A process that has lost its position starts again from the model that it trains from (returning/rebased-update.ts).
  */
 
 import { type Decoder, decodeDelivery } from '../../messaging/codec.ts'
@@ -39,8 +38,6 @@ interface DatedPosition extends Position {
   readonly size: number
   /** The norm of the training that this update claimed. */
   readonly trainedNorm?: number | undefined
-  /** True if the last update covered all training since the initial model, and so has a large quantisation error. */
-  readonly isCoarse?: boolean
   /** True if the digest is the sender's claim, and has not been checked. */
   readonly isBelieved?: boolean
 }
@@ -131,8 +128,8 @@ export class PublishedPositions {
   /** Lets `use` read the positions that have moved in the steps up to `last`. */
   withSaved(last: Step, use: (positions: readonly SavedPosition[]) => Promise<void>): Promise<void> {
     const saved = Array.from(this.#positions, ([peer, position]) => {
-      const { vector, trainedNorm = 0, isCoarse = false, isBelieved = false, ...rest } = position
-      return { ...rest, peer, trainedNorm, isCoarse, isBelieved, isIdle: this.idle.positions.has(vector) }
+      const { vector, trainedNorm = 0, isBelieved = false, ...rest } = position
+      return { ...rest, peer, trainedNorm, isBelieved, isIdle: this.idle.positions.has(vector) }
     })
     return this.keepUnchanged(() => use(saved.filter(({ step }) => step > 0 && step <= last)))
   }
@@ -345,13 +342,6 @@ export class PublishedPositions {
     return this.#positionOf(peer).trainedNorm ?? 0
   }
 
-  /** Counts the members whose update of `step` covered all training so far (coarse-positions.ts). */
-  countCoarse(step: Step): number {
-    return this.trainers
-      .map((peer) => this.#positionOf(peer))
-      .filter((one) => one.step === step && one.isCoarse).length
-  }
-
   /** Returns the position of `peer` after `step`; undefined if an update is missing. */
   async positionAfter(peer: PeerId, step: Step): Promise<Vector | undefined> {
     await this.#apply([peer], step)
@@ -433,10 +423,9 @@ export class PublishedPositions {
     }
     // A fetched position may have overtaken the update.
     if (step <= this.#positionOf(peer).step) return false
-    const isCoarse = base === this.#first && step > 1 && !this.#store.format.isExact
     const isBelieved = this.#believed({ peer, step, base, update }) !== undefined
     const { size, trainedNorm } = update
-    this.#move(peer, { ...next, step, size, trainedNorm, isCoarse, isBelieved }, step)
+    this.#move(peer, { ...next, step, size, trainedNorm, isBelieved }, step)
     return true
   }
 

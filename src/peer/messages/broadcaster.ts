@@ -100,13 +100,11 @@ export class Broadcaster {
     return isSent
   }
 
-  /** Sends `peer` the messages of third members that it lacks. A member of 0.5.0 or earlier gets them all. */
+  /** Sends `peer` the messages of third members that it lacks. */
   async #offer(peer: PeerId): Promise<boolean> {
     const { streams, inventories } = this.#options
     const connection = streams.connection(peer)
-    const outcome =
-      connection && (await inventories.offer(connection, (wanted) => this.#resend(peer, wanted)))
-    return outcome === 'unsupported' ? this.#resend(peer, this.#ofThirdMembers(peer)) : outcome === 'done'
+    return connection !== undefined && inventories.offer(connection, (wanted) => this.#resend(peer, wanted))
   }
 
   /**

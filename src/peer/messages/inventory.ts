@@ -51,9 +51,6 @@ type Wanted = z.infer<typeof inventoryProtocol.answer>['wanted']
 /** The publications under one tag, by origin. */
 type Holdings = ReadonlyMap<PeerId, Publication>
 
-/** `unsupported` means that the member's release knows no inventories, or that its mesh is not open. */
-export type OfferOutcome = 'done' | 'failed' | 'unsupported'
-
 export interface InventoryOptions {
   readonly self: PeerId
   readonly members: readonly PeerId[]
@@ -88,7 +85,7 @@ export class Inventories {
   async offer(
     connection: Connection,
     send: (wanted: readonly Publication[]) => Promise<boolean>,
-  ): Promise<OfferOutcome> {
+  ): Promise<boolean> {
     const all = this.#entriesFor(connection.remotePeer.toString())
     try {
       for (let start = 0; start < all.length; start += maxInventoryTags) {
@@ -96,9 +93,9 @@ export class Inventories {
         // The receiver can compare a tag's digest only once it has all the listed origins.
         if (await this.#offerOnce(connection, part, send)) await this.#offerOnce(connection, part, send)
       }
-      return 'done'
-    } catch (error) {
-      return error instanceof Error && error.name === 'UnsupportedProtocolError' ? 'unsupported' : 'failed'
+      return true
+    } catch {
+      return false
     }
   }
 

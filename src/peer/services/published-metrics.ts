@@ -9,11 +9,9 @@
 import * as z from 'zod'
 import type { PeerId } from '../../messaging/mesh.ts'
 import { printable } from '../../util/coded-error.ts'
-import { abortable } from '../../util/signal.ts'
 import { timeoutSignal } from '../base/own-time.ts'
 import type { Host } from '../host/host.ts'
 import { maxMetricNames, maxMetricsBytes, metricsTimeoutMs } from '../limits/notes.ts'
-import { call, serveRequests } from '../membership/json-call.ts'
 import { shareWithMembers } from './share-with-members.ts'
 
 const step = z.int().min(0).max(1_000_000_000)
@@ -35,7 +33,7 @@ export type PublishedEvaluation = z.infer<typeof measurementSchema>
 const checkSchema = z.object({
   fit: z.number().min(0).max(1).optional(),
   spread: z.number().min(0).optional(),
-  /** Whether the label check has reached a result. The reason stays at the site. 0.4.0 does not send this. */
+  /** Whether the label check has reached a result. The reason stays at the site. */
   isChecked: z.boolean().optional(),
   codes: z.array(z.string().max(40)).max(16),
 })
@@ -52,24 +50,6 @@ const protocol = {
   request: resultsSchema,
   answer: resultsSchema,
   maxBytes: maxMetricsBytes,
-} as const
-
-const size = z.number().min(0).optional().catch(undefined)
-const share = z.number().min(0).max(1).optional().catch(undefined)
-
-/** 0.3.0 and earlier know only these metrics, and drop a whole measurement for one value out of range. */
-const earlierSchema = measurementSchema.extend({
-  accuracy: z.number().min(0).max(1).nullable().catch(null),
-  metrics: z
-    .object({ balancedAccuracy: share, f1: share, auc: share, dice: share })
-    .extend({ perplexity: size, meanAbsoluteError: size, rootMeanSquaredError: size })
-    .optional(),
-})
-const earlierProtocol = {
-  ...protocol,
-  name: 'metrics',
-  request: measurementSchema,
-  answer: z.never(),
 } as const
 
 type Missing = readonly PeerId[]
@@ -106,11 +86,9 @@ export async function openPublishedMetrics(
   const received = new Map<PeerId, PublishedEvaluation>()
   const checks = new Map<PeerId, PublishedCheck>()
   const namesByPeer = new Map<PeerId, Set<string>>()
-  /** The members that have shown that they need no earlier form. */
   const heard = new Set<PeerId>()
   const finishedAt = new Map<PeerId, number>()
   const own: z.infer<typeof resultsSchema> = {}
-  let sending: Promise<unknown> = Promise.resolve()
   let isWarned = false
 
   /** Each name becomes a column and a curve, so a member's names are counted over all its measurements. */
@@ -145,13 +123,9 @@ export async function openPublishedMetrics(
     for (const peer of sharing.connected().keys()) if (!heard.has(peer)) sharing.ask(peer)
   }
   const settle = async () => {
-    const limit = timeoutSignal(metricsTimeoutMs)
-    await Promise.allSettled([sharing.settled(limit), abortable(sending, limit)])
+    await Promise.allSettled([sharing.settled(timeoutSignal(metricsTimeoutMs))])
   }
   await sharing.serve()
-  await serveRequests(host, earlierProtocol, async (one, peer) => {
-    if (!heard.has(peer)) receive(peer, one)
-  })
   return {
     received,
     checks,
@@ -165,9 +139,6 @@ export async function openPublishedMetrics(
       isWarned ||= left.length > 0
       received.set(host.self, measurement)
       tell({ measurement })
-      const unheard = [...sharing.connected()].filter(([peer]) => !heard.has(peer))
-      const earlier = earlierSchema.parse(measurement) as PublishedEvaluation
-      sending = Promise.all(unheard.map(([, connection]) => call(connection, earlierProtocol, earlier)))
     },
     publishCheck: (check) => void (isPublishing && tell({ check })),
     settle,

@@ -7,7 +7,7 @@ import { type Study, siteName } from '../study-file.ts'
 import { changedStudy } from './changed-study.ts'
 import { describeSiteChange } from './describe-change.ts'
 import type { SiteVote } from './site-change.ts'
-import { decidedChanges, listIdOf, sitesOfRun, studyVersions } from './site-lists.ts'
+import { decidedChanges, listIdOf, studyVersions } from './site-lists.ts'
 import { openVoteOf, withVote } from './tallies.ts'
 import { digestOfTallies, maxChangesInAnswer, type VoteAnswer, type VotePoll } from './vote-messages.ts'
 import { isValidTally, missingVotes } from './vote-rules.ts'
@@ -70,19 +70,4 @@ export function answerVotePoll({ votes, options }: StudySite, peer: PeerId, poll
     changes: decidedChanges(study).slice(poll.changes, poll.changes + maxChangesInAnswer),
     ...(digestOfTallies(open) !== poll.seen && { open }),
   }
-}
-
-/**
- * A site of the release 0.5.0 knows only the sites of the file, so its table of later runs would be wrong. It may finish
- * its current run. Then it gets this description of "another study", whose first difference it shows to its operator.
- */
-export function descriptionForOldRelease({ book, options }: StudySite, peer: PeerId): string | undefined {
-  const { study } = options
-  if (study.changed === undefined) return undefined
-  const isInRun = (run: StudyRun) =>
-    run.sites[peer]?.state === 'running' && sitesOfRun(study, run).includes(peer)
-  if (book.runs.some(isInRun)) return undefined
-  const file = JSON.parse(study.description)
-  const peers = 'changed by a vote, which needs medoid 0.6.0 at this site'
-  return JSON.stringify({ ...file, membership: { ...file.membership, peers } })
 }

@@ -35,7 +35,7 @@ export function takeVoteAnswer(site: StudySite, answer: VoteAnswer | undefined):
     return changes.length > 0
       ? 'behind'
       : {
-          refusal: `the founder has an older or another list of sites than ${name}. It needs medoid 0.6.0, and the site-changes.json of ${name}`,
+          refusal: `the founder has an older or another list of sites than ${name}. It needs the site-changes.json of ${name}`,
         }
   if (open !== undefined) site.votes.open = open.filter((tally) => isValidTally(study, tally))
   return 'same'

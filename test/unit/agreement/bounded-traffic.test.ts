@@ -277,7 +277,7 @@ test("the simulator counts a relayed gradient at the size to which its attacker'
   assert.ok(extra > 0 && extra <= steps * mostOfOneStep, `${extra}`)
 })
 
-test('the setting warns where it has no effect, and members of 0.11.0 are admitted without it', () => {
+test('the setting warns where it has no effect', () => {
   for (const set of ['f=0', 'synchrony.policy=reliable']) {
     assert.equal(swarmOf([set]).settings.agreement.boundedTraffic, undefined)
     assert.match(

@@ -78,7 +78,7 @@ test('a short run and a single added round keep all their training', () => {
   assert.deepEqual([stepOf(4), stepOf(5), stepOf(9, 8), stepOf(10, 8)], [undefined, 5, undefined, 10])
 })
 
-test('frozen statistics and members of 0.9.0 get no measuring round', () => {
+test('frozen statistics get no measuring round', () => {
   const swarm = newSwarm(learnSettings)
   const scriptModel = { buffers: 1, facts: { 'medoid.freeze_batch_norm': {} } }
 

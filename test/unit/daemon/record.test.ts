@@ -52,11 +52,9 @@ test('all members save the same record, which a later start keeps', async (t) =>
   assert.deepEqual([await textOf(again), again.status.record], [countersigned, summary])
 })
 
-test('statements leave out the digest that 0.3.0 needs only if the swarm file has a format', async (t) => {
+test('the subject of a statement has only digests that identify the model', async (t) => {
   const swarm = await LocalSwarm.create(t)
-  const origin = founding({ ...settings, n: 2, f: 0 })
-  assert.ok(origin.kind === 'found')
-  const founder = await swarm.start({ ...origin, swarm: { ...origin.swarm, fileFormat: 'swarm-1' } })
+  const founder = await swarm.start(founding({ ...settings, n: 2, f: 0 }))
   await swarm.start(founder.invitation)
   await finish(swarm, swarm.peers)
   for (const peer of swarm.peers) {
@@ -143,7 +141,6 @@ test("any member's ONNX file is accepted, unless its graph or its classes have c
   assert.ok((await findingsOf(first)).firstWeights)
   // The file has no result of its site, so members write the same bytes.
   assert.equal(await digestOfFile(path), await digestOfFile(join(first.data, 'model.onnx')))
-  assert.equal((await subjectsOf(first)).match(/meaningSha256/g)?.length, 4)
   const bytes = await readFile(path)
   await writeFile(path, Buffer.from(bytes.toString('latin1').replace('Relu', 'Tanh'), 'latin1'))
   await assert.rejects(verify(first, path), { code: 'RECORD_OTHER_MODEL' })

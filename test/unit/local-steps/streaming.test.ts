@@ -137,24 +137,6 @@ const cases: Record<string, () => Partial<ProtocolSwarm>> = {
       firstModel: new Float32Array(dimension).map((_, k) => 40 * Math.sin(k)),
     },
   }),
-  'a restart among older members': () => ({
-    steps: 5,
-    options: {
-      firstStep: 3,
-      isBehind: false,
-      hasOlderMembers: true,
-      firstModel: new Float32Array(dimension).map((_, k) => 40 * Math.sin(k)),
-    },
-  }),
-  'such a restart after which the previous model is saved again': () => ({
-    steps: 5,
-    options: {
-      hasOlderMembers: true,
-      firstStep: 3,
-      isBehind: false,
-      firstModel: new Float32Array(dimension).map((_, k) => 4000 * Math.sin(k)),
-    },
-  }),
   'Nesterov momentum, and buffers': () => ({ steps: 6, options: { ...nesterov, buffers: 7, combine } }),
   'Nesterov momentum at a member that is alone': () => ({ n: 1, f: 0, steps: 6, options: nesterov }),
   'Nesterov momentum, and a member that skips rounds': () => ({

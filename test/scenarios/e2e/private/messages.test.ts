@@ -44,7 +44,6 @@ const protocols: Readonly<Record<ProtocolName, string | null>> = {
   'first-model': null,
   'feature-statistics': null,
   datagram: null,
-  metrics: null,
   results: null,
   scores: null,
   statistics: null,

@@ -242,7 +242,7 @@ test('--quick shortens only a plain demo whose rounds the user has not chosen', 
     assert.equal(roundsOf({ quick: true, ...other }), 28)
 })
 
-test('scripts get a timetable, which members of earlier releases and stored sweeps do without', async () => {
+test('scripts get a timetable, which stored sweeps do without', async () => {
   const flags = { learn: 'mda', script: true } as const
   assert.equal((await written(flags)).settings.synchrony.timetable, true)
   assert.equal((await written({ learn: 'mda' })).settings.synchrony.timetable, undefined)

@@ -234,14 +234,6 @@ test('an evaluator does not shape the model', async () => {
   assert.deepEqual(model, modelOf(18))
 })
 
-test('members of earlier releases supply the model too, and count as older only if they are more than f', async () => {
-  const older = holding(modelOf(18), { attests: { step: 18, digest: undefined } })
-  const two = await resume(modelOf(0), [older, older, holding(modelOf(10))])
-  assert.deepEqual([two.model, two.hasOlderMembers], [modelOf(18), true])
-  const one = await resume(modelOf(0), [older, holding(modelOf(18)), holding(modelOf(10))])
-  assert.deepEqual([one.model, one.hasOlderMembers], [modelOf(18), false])
-})
-
 /** Attackers agree on one forged model, or support an honest one. They answer and send what and when they like. */
 function drawAttackers(random: Random, f: number, honest: readonly StepModel[]): Member[] {
   const pick = <T>(list: readonly T[]) => list[random.below(list.length)] as T
@@ -268,7 +260,7 @@ test('f attackers can neither plant a model, nor make it older than f + 1 honest
       holding(one, { answerMs: random.below(10_000), sendMs: random.below(60_000) }),
     )
     members.splice(random.below(members.length), 0, ...drawAttackers(random, f, honest))
-    const { model, hasOlderMembers, tookMs } = await resume(own, members, { f })
+    const { model, tookMs } = await resume(own, members, { f })
 
     const steps = honest.map(({ step }) => step).sort((a, b) => b - a)
     const [held, newest] = [Number(steps[f]), Number(steps[0])]
@@ -276,6 +268,6 @@ test('f attackers can neither plant a model, nor make it older than f + 1 honest
     const context = `seed ${seed}: ${JSON.stringify(model)} from ${steps}`
     assert.ok(model.step >= held && model.step <= newest, context)
     assert.ok(rounds >= held && rounds <= newest + 0.25 && -state >= held && -state <= newest, context)
-    assert.ok(!hasOlderMembers && tookMs < (f + 2) * 4 * patienceMs, context)
+    assert.ok(tookMs < (f + 2) * 4 * patienceMs, context)
   }
 })

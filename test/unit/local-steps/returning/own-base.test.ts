@@ -26,7 +26,6 @@ test('a member with a saved round rebases only if its own position is outdated',
   assert.equal(await baseOf({ resumed: { senders: ['other'] } }).rebasesIn(5), true)
 })
 
-test('a member does not rebase exact updates, nor among members that cannot read the result', async () => {
+test('a member does not rebase exact updates', async () => {
   assert.equal(await baseOf({}, true).rebasesIn(5), false)
-  assert.equal(await baseOf({ hasOlderMembers: true }).rebasesIn(5), false)
 })

@@ -37,7 +37,7 @@ test('positions are not saved if the next checkpoint would then not fit', async 
 test('large positions replace each other, stay private, and leave no spare file behind', async () => {
   await using data = await makeTemporaryDirectory('medoid-saved-')
   const reserve = () => new Uint8Array(4 * largeModelParameters)
-  const flags = { isCoarse: false, isBelieved: false, isIdle: false }
+  const flags = { isBelieved: false, isIdle: false }
   for (const step of [1, 2, 3]) {
     const position = {
       peer: 'a',

@@ -40,7 +40,7 @@ export const updateOf = (step: number) => ({
 
 /** The member `gone` has sent nothing since round 1. */
 export function begun(step: number): BegunRound {
-  const facts = { digest: '', size: 0, trainedNorm: 0, isCoarse: false, isBelieved: false, isIdle: false }
+  const facts = { digest: '', size: 0, trainedNorm: 0, isBelieved: false, isIdle: false }
   const positions = [
     { ...facts, peer: 'present', step: step - 1, bytes: new Uint8Array(4) },
     { ...facts, peer: 'gone', step: 1, bytes: new Uint8Array(4) },

@@ -109,35 +109,23 @@ test('a row that is trained once arrives whole, frozen values stay, and buffers 
   }
 })
 
-for (const [dimension, hasOlderMembers] of [
-  [300, false],
-  [compressed, false],
-  [compressed, true],
-] as const)
-  test(`a restart of all leaves no error in a model of ${dimension}${hasOlderMembers ? ', among older members' : ''}`, async () => {
+for (const dimension of [300, compressed])
+  test(`a restart of all leaves no error in a model of ${dimension}`, async () => {
     const firstModel = Float32Array.from({ length: dimension }, (_, k) => 100 * Math.sin(k))
-    const options = { firstStep: 11, isBehind: false, firstModel, hasOlderMembers }
+    const options = { firstStep: 11, isBehind: false, firstModel }
     assertNear((await train(uneven, { dimension, options })).model, (k) => 10 * uneven(k), 0.08)
   })
 
 /** Returns the model that each member would save in its first round after a restart of all, far from the initial model. */
-async function savedAfterRestart(change: Change, hasOlderMembers = true) {
+async function savedAfterRestart(change: Change) {
   const firstModel = Float32Array.from({ length: quantised }, (_, k) => -20 * uneven(k))
-  const options = { firstStep: 11, isBehind: false, firstModel, hasOlderMembers }
+  const options = { firstStep: 11, isBehind: false, firstModel }
   const { reports } = await train(change, { options })
   return reports.map(([report]) => report?.parameters ?? assert.fail())
 }
 
 test('the first round after a restart of all has the quantisation error of one round', async () => {
-  for (const saved of await savedAfterRestart(uneven, false)) assertNear(saved, uneven, 0.08)
-})
-
-test('among older members, a checkpoint right after a restart keeps small values that earlier rounds have learned', async () => {
-  for (const saved of await savedAfterRestart(uneven)) assertNear(saved, () => 0, 0)
-})
-
-test('that checkpoint has the new round if it outweighs the quantisation error', async () => {
-  for (const saved of await savedAfterRestart(() => 10)) assertNear(saved, () => 10, 2.2)
+  for (const saved of await savedAfterRestart(uneven)) assertNear(saved, uneven, 0.08)
 })
 
 test('a member that is late and skips rounds does not disturb the feedback of the others', async () => {

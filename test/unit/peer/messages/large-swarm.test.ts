@@ -271,13 +271,6 @@ test(
   },
 )
 
-test('a member that knows no inventories gets all messages', options, async (t) => {
-  const { holder, victim } = await holderOfOrphan(t, 1)
-  await victim.host.node.unhandle(protocolId('inventory'))
-  await connect(victim.host, holder.host)
-  await receive(victim, value(1))
-})
-
 test('an inventory with invalid tags, or of another roster, gets no request', options, async (t) => {
   const { nodes, roster } = await start(t, 10, 2)
   const [holder, receiver] = nodes

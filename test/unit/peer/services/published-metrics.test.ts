@@ -1,12 +1,10 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { type TestContext, test } from 'node:test'
-import * as z from 'zod'
 import { protocolId } from '../../../../src/gossip/wire.ts'
 import { sendFrame } from '../../../../src/peer/base/stream-io.ts'
 import { createHost } from '../../../../src/peer/host/host.ts'
 import { maxMetricNames, maxMetricsBytes } from '../../../../src/peer/limits/notes.ts'
-import { serveRequests } from '../../../../src/peer/membership/json-call.ts'
 import { openPublishedMetrics } from '../../../../src/peer/services/published-metrics.ts'
 import { connect, newKey } from '../loopback.ts'
 
@@ -44,9 +42,9 @@ test('metrics of any name and range arrive, and a member that does not publish a
 test('measurements that are malformed, impossible or too long are dropped', async (t) => {
   const [mallory, bob] = [await member(t), await member(t)]
   await connect(mallory.host, bob.host)
-  const impossible = JSON.stringify({ ...measurement, samples: -7 })
-  for (const text of ['{', impossible, JSON.stringify(measurement).padEnd(maxMetricsBytes + 1)]) {
-    const stream = await mallory.host.node.dialProtocol(bob.host.node.peerId, protocolId('metrics'))
+  const impossible = JSON.stringify({ measurement: { ...measurement, samples: -7 } })
+  for (const text of ['{', impossible, JSON.stringify({ measurement }).padEnd(maxMetricsBytes + 1)]) {
+    const stream = await mallory.host.node.dialProtocol(bob.host.node.peerId, protocolId('results'))
     const closed = once(stream, 'close')
     sendFrame(stream, Buffer.from(text))
     await closed
@@ -65,15 +63,4 @@ test('names are bounded over the whole run, and the sender is told once which ar
   await alice.settle()
   assert.deepEqual(bob.received.get(alice.host.self)?.metrics, metrics)
   assert.deepEqual(alice.warnings, ['only the first 32 metrics are published, and not late'])
-})
-
-test('a member of an earlier release gets the values that it accepts', async (t) => {
-  const [alice, earlier] = [await member(t), await openHost(t)]
-  const { promise, resolve } = Promise.withResolvers<unknown>()
-  await serveRequests(earlier, { name: 'metrics', request: z.unknown(), maxBytes: 1024 }, async (one) =>
-    resolve(one),
-  )
-  await connect(alice.host, earlier)
-  alice.publish({ ...measurement, accuracy: 93, metrics: { auc: 0.75, dice: 71, auroc: 0.8 } })
-  assert.deepEqual(await promise, { ...measurement, accuracy: null })
 })

@@ -256,7 +256,7 @@ export const stateKinds: Record<keyof typeof stateFiles, Kind | Kind[] | Exempti
   'medoid-round.json': json,
   'medoid-round-positions.safetensors': atStart({
     write({ data }) {
-      const flags = { isCoarse: false, isBelieved: false, isIdle: false }
+      const flags = { isBelieved: false, isIdle: false }
       const facts = { peer: 'a', digest: 'b', step: 6, size: 100, trainedNorm: 2, ...flags }
       return writePositions(data, 6, [{ ...facts, bytes: bytesOf(values) }])
     },

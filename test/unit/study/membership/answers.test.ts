@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { newIdentity } from '../../../../src/peer/identity.ts'
-import { firstDifference } from '../../../../src/study/difference.ts'
 import { FounderBoard } from '../../../../src/study/founder-board.ts'
 import { FounderView } from '../../../../src/study/founder-view.ts'
 import type { StudyRun } from '../../../../src/study/history.ts'
@@ -16,7 +15,7 @@ import type { Study } from '../../../../src/study/study-file.ts'
 import { silentLog } from '../../../../src/util/log.ts'
 import { acceptedStudy } from '../accepted-study.ts'
 import { allKeys, everybody, type Name } from '../mock-sites.ts'
-import { changeOf, decidedBy, idOf, studyAfter } from './voting.ts'
+import { changeOf, decidedBy, studyAfter } from './voting.ts'
 
 const file = acceptedStudy()
 const queued = (number: number): StudyRun => ({ number, request: { set: {} }, state: 'queued', sites: {} })
@@ -49,18 +48,6 @@ test('a former site learns no later run or change, and neither its reports nor i
   )
   assert.deepEqual(answer.votes, { list: listIdOf(removed), changes: decidedChanges(removed), open: [] })
   assert.deepEqual([founder.book.get(2).sites, founder.votes.open], [{}, []])
-})
-
-test('a site of 0.5.0 finishes its run, and is then told to upgrade', async () => {
-  const run: StudyRun = { ...queued(1), sites: { [idOf('Zurich')]: { state: 'running' } } }
-  const board = new FounderBoard(siteOf('Bern', studyAfter(file, ['Zurich'], [], 2), [run, queued(2)]))
-  assert.equal(decodeStudyAnswer(await ask(board, 'Zurich', {}))?.is, 'runs')
-  const answer = decodeStudyAnswer(
-    await ask(board, 'Zurich', { reports: [{ number: 1, state: 'finished' }] }),
-  )
-  assert.ok(answer?.is === 'other study')
-  const shown = firstDifference(JSON.parse(file.description), JSON.parse(answer.description))
-  assert.match(`${shown?.theirs}`, /changed by a vote, which needs medoid 0\.6\.0/)
 })
 
 test('a site that has missed many changes takes no run before it has verified them all', async () => {
