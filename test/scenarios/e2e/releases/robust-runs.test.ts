@@ -99,11 +99,12 @@ for (const release of storedSince('dd64eda5b')) {
 test('a script that no longer fits a run of an earlier edition is offered its model, and trains on from it', async () => {
   const cwd = await restore('dd64eda5b')
   const script = join(cwd, 'trainer.ts')
-  const added = readFileSync(script, 'utf8')
-    .replace('[0.25, 3, -1]', '[0.25, 3, -1, 0]')
-    .replace('of(1, 0, 0)', 'of(1, 0, 0, 0)')
-    .replace('shape: [2] },', "shape: [2] }, { name: 'added.running_mean', shape: [1] },")
-  writeFileSync(script, added)
+  // As a script with a generator under `local` does, it now keeps a tensor to itself.
+  const smaller = readFileSync(script, 'utf8')
+    .replace('[0.25, 3, -1]', '[3, -1]')
+    .replace('of(1, 0, 0)', 'of(0, 0)')
+    .replace("{ name: 'norm.running_var', shape: [1] },", '')
+  writeFileSync(script, smaller)
 
   const member = startMember('handwritten', '1', [], { cwd })
   assert.notEqual(await member.ended(), 0)
