@@ -117,9 +117,11 @@ async function found(given: ResolvedSwarm, options: TrainerFlags) {
   let learner = await startAs(isPlainSwarm(stored ?? settings))
   // A swarm file without `scriptModel` may count tied weights and constant buffers.
   const hasOtherSize = typeof settings.model === 'number' && settings.model !== learner.dimension
-  if (hasOtherSize && learner.script !== undefined && settings.scriptModel === undefined) {
-    await learner.abort()
-    learner = await startAs(true)
+  const restartAs = (isPlain: boolean) => learner.abort().then(() => startAs(isPlain))
+  if (hasOtherSize && !stored && learner.script !== undefined && settings.scriptModel === undefined) {
+    learner = await restartAs(true)
+    // The size in a file of `init --from` is that of the earlier run, whose script may have exchanged more.
+    if (settings.weights !== 'none' && settings.model !== learner.dimension) learner = await restartAs(false)
   }
   const { peer: founder } = await openKey(options.data, options.log)
   const model = await foundingModel(learner, given, { stored, founder, log: options.log })
@@ -231,7 +233,8 @@ export function withModelOf(
   { dimension, firstModel: found, script, lookupTables, modelFile, expectsFedAvg }: FoundingModel,
   { settings, fileFormat }: ResolvedSwarm,
 ): ResolvedSwarm {
-  const model = typeof settings.model === 'number' ? settings.model : dimension
+  // With `weights`, the tensors' names and shapes have identified the model.
+  const model = typeof settings.model === 'number' && settings.weights === 'none' ? settings.model : dimension
   const firstModel = settings.firstModel === 'any' ? found : settings.firstModel
   const scriptModel = script && { ...script, buffers: Math.min(script.buffers, model) }
   const chosen = expectsFedAvg ? replaceAutoOptimiser(settings.agreement, 'none') : settings.agreement
