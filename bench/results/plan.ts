@@ -58,7 +58,7 @@ export const predicted = (method: string): string => `${method} agreement.commit
 
 export const lowIds = 'learn-mda-low-ids'
 
-/** A named edition keeps `init --learn` from adding its defences. */
+/** The method without the defences that `init --learn` adds (`withoutDefences` in ../robustness/methods.ts). */
 export const undefended = (method: string): string => `${method} edition=3`
 
 /** The rule for models that `init --learn mda` wrote up to 0.12.0. */

@@ -1,6 +1,8 @@
 /** The methods that are compared. Each is a change to the settings that `medoid init` writes for a task. */
+
 import type { LearnRule } from '../../src/commands/shared/choices.ts'
 import { applyAssignments } from '../../src/commands/shared/options.ts'
+import { contractingRules, learnDefaults } from '../../src/commands/swarm/defaults/learn-defaults.ts'
 import { withFlagDefaults, withModelDefaults } from '../../src/commands/swarm/init.ts'
 import { parseServerOptimiser } from '../../src/protocols/parse-optimiser.ts'
 import { chosenOptimiser, type DefenceSettings } from '../../src/settings/defences.ts'
@@ -78,6 +80,9 @@ export function parseMethod(text: string, common: readonly string[] = []): Metho
   return { ...(methods[name] as Method), label: [name, ...own].join(' '), set: [...common, ...own] }
 }
 
+/** After a method of LEARN, this stands for the settings of `init --learn` without its defences, as edition 3 began. */
+export const withoutDefences = 'edition=3'
+
 /**
  * Returns the values of `--set` for a method on a task. LEARN also runs on a task with fewer sites than its rule is
  * proven for, which `init` refuses.
@@ -85,6 +90,15 @@ export function parseMethod(text: string, common: readonly string[] = []): Metho
 export function assignmentsOf({ learn, set }: Method, ofTask: readonly string[], script = false): string[] {
   const given = [...ofTask, ...set]
   const isSize = (text: string) => text.startsWith('n=')
+  if (learn !== undefined && set.includes(withoutDefences)) {
+    const plain = learnDefaults(
+      learn,
+      given.filter((text) => !isSize(text)),
+      { isForScript: script },
+    )
+    return [...plain, `agreement.modelRule=${contractingRules[learn]}`, ...given]
+  }
+
   const unsized = withModelDefaults(
     given.filter((text) => !isSize(text)),
     { learn, script },

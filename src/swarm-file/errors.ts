@@ -34,7 +34,7 @@ export type SwarmProblem =
   | { readonly code: 'SWARM_MDA_ON_MODELS' }
   | { readonly code: 'DAEMON_EQUAL_WEIGHTS'; readonly protocol: string }
   | { readonly code: 'SWARM_EARLIER_EDITION' }
-  | { readonly code: 'DAEMON_PLAIN_MDA'; readonly reason: string; readonly remedy: string }
+  | { readonly code: 'DAEMON_PLAIN_MDA' }
   | {
       readonly code: 'DAEMON_FEW_ROUNDS'
       readonly rounds: number
@@ -94,13 +94,9 @@ export const swarmSentences: Sentences<SwarmProblem> = {
   /** Warning: This protocol ignores `samples`, so all members count equally. Its log level is `info`. */
   DAEMON_EQUAL_WEIGHTS: ({ protocol }) =>
     `Under the protocol ${protocol}, a member with more samples gets no more weight: all count equally. If sites of different sizes must count by size, use the default protocol.`,
-  /**
-   * Warning: LEARN uses `mda` without `normalise`, which helps attackers.
-   *
-   * A profile or a named edition is the cause.
-   */
-  DAEMON_PLAIN_MDA: ({ reason, remedy }) =>
-    `The swarm uses mda without normalise, because ${reason}. On non-IID data, one attacker can then ruin the model. ${remedy}.`,
+  /** Warning: The profile makes LEARN use `mda` without `normalise`, which helps attackers. */
+  DAEMON_PLAIN_MDA: () =>
+    'The swarm uses mda without normalise, because it exchanges gradients several times in a step. On non-IID data, one attacker can then ruin the model. Prefer the profile practical.',
   /** Warning: LEARN aggregates models by MDA. `medoid check` prints it. */
   SWARM_MDA_ON_MODELS: () =>
     "The swarm aggregates models by MDA. An attacker whose gradient misses one member can then get a forged model accepted in that member's place, in every round, which can ruin the model. For a new run, set agreement.modelRule: trmean.",

@@ -24,9 +24,9 @@ HERE = Path(__file__).resolve().parent
 MEDOID = [str(HERE.parents[2] / path) for path in ("node_modules/.bin/node", "bin/medoid.js")]
 
 
-def rehearsal_of(script: list[str], method: str, attack: str, edition: str) -> list[list[str]]:
+def rehearsal_of(script: list[str], method: str, attack: str) -> list[list[str]]:
     settings = [f"n={SITES}", f"training.steps={ROUNDS}", "evaluation.everySteps=0", *RULES[method]]
-    init = ["init", "swarm.yaml", "--script", f"--set=edition={edition}", *(f"--set={each}" for each in settings)]
+    init = ["init", "swarm.yaml", "--script", *(f"--set={each}" for each in settings)]
     rehearsal = ["rehearse", "--swarm=swarm.yaml", f"--trainer={shlex.join(script)}", "--report=report.json"]
     rehearsal += ["--no-page", "--no-baseline", *([] if attack == "none" else [f"--attack={attack}"])]
     return [MEDOID + init, MEDOID + rehearsal]
@@ -35,7 +35,7 @@ def rehearsal_of(script: list[str], method: str, attack: str, edition: str) -> l
 def measure(options: argparse.Namespace, method: str, attack: str, seed: int) -> dict:
     """Returns the run's line of the file of results. Runs it only if the file has none."""
     has_daemons = method in RULES and not options.no_daemons
-    run = [options.task, method, attack, seed, has_daemons, options.edition]
+    run = [options.task, method, attack, seed, has_daemons]
     for line in options.results.read_text().splitlines() if options.results.exists() else []:
         if json.loads(line)["run"] == run:
             return json.loads(line)
@@ -44,8 +44,7 @@ def measure(options: argparse.Namespace, method: str, attack: str, seed: int) ->
         script = [sys.executable, "-B", HERE / "run.py", method, options.task, options.data.resolve(), seed, out]
         environment = {**os.environ, "OMP_NUM_THREADS": "1"}
         words = list(map(str, script))
-        case = attack, options.edition
-        for command in rehearsal_of(words, method, *case) if has_daemons else [[*words, *case]]:
+        for command in rehearsal_of(words, method, attack) if has_daemons else [[*words, attack]]:
             subprocess.run(command, cwd=folder, env=environment, check=True, stdout=subprocess.DEVNULL)
         peers = json.loads(report.read_text())["peers"] if has_daemons else []
         warnings = sorted({warning["code"] for peer in peers for warning in peer.get("warnings", [])})
@@ -78,5 +77,4 @@ if __name__ == "__main__":
     parser.add_argument("--seeds", nargs="+", type=int, default=[1, 2, 3])
     parser.add_argument("--attacks", nargs="+", default=["none"], help="medoid's attacks, or none")
     parser.add_argument("--no-daemons", action="store_true", help="run medoid's protocol in the simulator")
-    parser.add_argument("--edition", choices=["1", "2", "3"], default="3")
     main(parser.parse_args())

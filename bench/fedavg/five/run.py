@@ -1,4 +1,4 @@
-"""One run of compare.py, or under medoid one member of it: run.py METHOD TASK DATA SEED OUT [ATTACK EDITION]"""
+"""One run of compare.py, or under medoid one member of it: run.py METHOD TASK DATA SEED OUT [ATTACK]"""
 
 from __future__ import annotations
 
@@ -40,7 +40,7 @@ def without_daemons() -> None:
     """medoid's protocol and attacks in the simulator."""
     from simulated_swarm import simulate
 
-    name, edition = attack
+    (name,) = attack
     sites = [site_of(index) for index in range(SITES - (name == "left-out"))]
     ends = numpy.cumsum([one.size for one in sites[0].model.values()]).tolist()
     layout = [{"name": name, "start": a, "end": b} for name, a, b in zip(sites[0].model, [0, *ends], ends)]
@@ -61,7 +61,7 @@ def without_daemons() -> None:
         vector_of(sites[0]),
         train,
         sizes=[site.size for site in sites],
-        settings=[f"edition={edition}", f"training.steps={ROUNDS}", f"seed={seed}", *RULES[method]],
+        settings=[f"training.steps={ROUNDS}", f"seed={seed}", *RULES[method]],
         attack="none" if name == "left-out" else name,
         tables=[one for one in layout if one["name"] in sites[0].tables],
         buffers=sites[0].buffers,

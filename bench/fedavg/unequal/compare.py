@@ -27,8 +27,8 @@ HERE = Path(__file__).resolve().parent
 MEDOID = [str(HERE.parents[2] / path) for path in ("node_modules/.bin/node", "bin/medoid.js")]
 #: The settings by which each of medoid's methods differs from `medoid init`.
 RULES = {"strict": ["agreement.rule=arc>caf>clamp"], "default": []}
-#: The default rule without daemons, with the quantisation of an edition.
-EDITIONS = {"edition-1": 1, "edition-2": 2}
+#: The default rule without daemons.
+SIMULATED = "simulated"
 METHODS = ["flower", "alone", "left-out", *RULES]
 #: These attacks replace the attacker's update without reading it, so its script need not train.
 IGNORE_OWN_UPDATE = ["sign-flip", "ipm", "alie", "opt-ipm", "opt-alie", "oppose", "drift"]
@@ -93,7 +93,7 @@ def without_daemons(task: Task, decoded: Path, run: Run) -> float:
         random_states[index] = torch.get_rng_state()
         return sites[index].vector()
 
-    settings = [f"edition={EDITIONS[run.method]}", f"training.steps={task.rounds}"]
+    settings = [f"training.steps={task.rounds}"]
     sizes = [len(site.y) for site in sites]
     sites[0].load(simulate(sites[0].vector(), train, sizes, settings, run.attack, **sites[0].layout()))
     return sites[0].evaluate()["accuracy"]
@@ -137,7 +137,7 @@ def measure(task: Task, decoded: Path, run: Run, results: Path) -> dict:
             return json.loads(line)
     if run.method in RULES:
         result = rehearse(task, decoded, run)
-    elif run.method in EDITIONS:
+    elif run.method == SIMULATED:
         result = {"accuracy": without_daemons(task, decoded, run)}
     else:
         train = {"flower": flower, "alone": alone, "left-out": left_out}[run.method]
@@ -160,7 +160,7 @@ def parse_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("task", choices=TASKS)
     parser.add_argument("data", type=Path, help="the data folder, as TASK.py describes it")
-    parser.add_argument("--methods", nargs="+", choices=[*METHODS, *EDITIONS], default=METHODS)
+    parser.add_argument("--methods", nargs="+", choices=[*METHODS, SIMULATED], default=METHODS)
     parser.add_argument("--seeds", nargs="+", type=int, default=[1, 2, 3])
     parser.add_argument("--attacks", nargs="+", default=["none"], help="medoid's attacks, flip-labels, or none")
     parser.add_argument("--attacker", type=int, default=1, help="the attacker's site (default: 1, the largest)")
@@ -179,7 +179,7 @@ def main(options: argparse.Namespace, cache: Path) -> None:
         torch.save(task.decode(options.data), decoded)
     for attack in options.attacks:
         attackable = [*RULES, "flower"] if re.fullmatch(r"oppose:target=all(,rush=\d+)?", attack) else RULES
-        for method in (method for method in options.methods if method in [*attackable, *EDITIONS] or attack == "none"):
+        for method in (method for method in options.methods if method in [*attackable, SIMULATED] or attack == "none"):
             attacker = 1 if attack == "none" and method != "left-out" else options.attacker
             settings = " ".join(options.set) if method in RULES else ""
             runs = [Run(options.task, method, seed, attack, attacker, settings) for seed in options.seeds]

@@ -102,7 +102,7 @@ function writtenSwarm(
   const assignments = withFlagDefaults(set, { learn, script })
   const swarm = newSwarm(assignments, records)
   if (!script) {
-    if (wantsRamps(swarm.settings, set)) warnOfMissingRamps(`${swarm.settings.model}`)
+    if (wantsRamps(swarm.settings)) warnOfMissingRamps(`${swarm.settings.model}`)
     return newSwarm([...assignments, ...declinedRamps(swarm.settings)], records)
   }
 

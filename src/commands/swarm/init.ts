@@ -301,7 +301,7 @@ export function withModelDefaults(
 ): string[] {
   if (flags.script) return [...assignments]
   const { settings } = newSwarm(withFlagDefaults(assignments, flags))
-  return [...assignments, ...rampsDefaults(settings, assignments)]
+  return [...assignments, ...rampsDefaults(settings)]
 }
 
 function withProtocolDefaults(
@@ -309,13 +309,13 @@ function withProtocolDefaults(
   { learn, script }: Pick<InitFlags, 'learn' | 'script'>,
 ): string[] {
   if (learn === undefined)
-    return [...(script ? scriptDefences(newSwarm(assignments).settings, assignments) : []), ...assignments]
+    return [...(script ? scriptDefences(newSwarm(assignments).settings) : []), ...assignments]
 
   const defaults = learnDefaults(learn, assignments, { isForScript: script })
   // A list of tables is valid only once the defences are chosen.
   const draft = (defences: readonly string[]) =>
     newSwarm([...defaults, ...defences, ...assignments, 'lookupTables=none'])
-  const defences = learnDefences(learn, draft([]), assignments, { isForScript: script })
+  const defences = learnDefences(learn, draft([]), { isForScript: script })
   return [...defaults, ...defences, ...learnTables(draft(defences), assignments), ...assignments]
 }
 

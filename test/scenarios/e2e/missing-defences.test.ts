@@ -64,7 +64,6 @@ test('check names what a script would lack, unless the user has chosen it or can
     [{ learn: 'mda', set: ['agreement.rule=mda'] }, true, [[rule, round]]],
     [{ learn: 'median' }, true, [[round]]],
     [{ learn: 'mda', script: true, set: ['agreement.rule=mda'] }, true, []],
-    [{ script: true, set: ['edition=3'] }, false, [[round]]],
     [{ script: true, private: true }, false, []],
   ]
   for (const [flags, hasTrainer, expected] of cases) {

@@ -85,6 +85,5 @@ test('init writes the setting for scripts and tables', () => {
   for (const swarm of [written([], true), written(['task.data=own', 'model=table'])]) {
     assert.equal(swarm.settings.agreement.sparseColumns, 'auto')
   }
-  for (const swarm of [written([]), written(['edition=3'], true)])
-    assert.equal(swarm.settings.agreement.sparseColumns, undefined)
+  assert.equal(written([]).settings.agreement.sparseColumns, undefined)
 })

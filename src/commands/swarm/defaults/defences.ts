@@ -3,7 +3,6 @@
 import { canWaitForSlow, hasDefences, hasMeasuringProtocol } from '../../../settings/defences.ts'
 import { masksClasses } from '../../../swarm-file/class-mask.ts'
 import type { SwarmSettings } from '../../../swarm-file/swarm-schema.ts'
-import { givenIn } from './given-value.ts'
 
 /** Lower values lose what masking gains on non-IID data, and higher ones resist attackers less. */
 const softMask = 4
@@ -26,11 +25,8 @@ export function defenceDefaults(settings: SwarmSettings): string[] {
   ]
 }
 
-/** A user who names an edition asks for the settings that its release wrote. */
-export const namesEdition = (set: readonly string[]): boolean => givenIn(set)('edition') !== undefined
-
-/** Returns the assignments that only a script needs, under either protocol. @param set the user's own */
-export function scriptDefences(settings: SwarmSettings, set: readonly string[]): string[] {
+/** Returns the assignments that only a script needs, under either protocol. */
+export function scriptDefences(settings: SwarmSettings): string[] {
   const measures = settings.f > 0 && !settings.privacy && hasMeasuringProtocol(settings)
-  return measures && !namesEdition(set) ? ['agreement.measuringRound=true'] : []
+  return measures ? ['agreement.measuringRound=true'] : []
 }

@@ -11,7 +11,7 @@ import { defaultRounds, untunedTraining } from './local-steps-training.ts'
 import { ownDataDefaults } from './own-data.ts'
 
 /** The median provably contracts nothing, so the trimmed mean stands in. Of four vectors, that is their median. */
-const contractingRules: Readonly<Record<LearnRule, string>> = { mda: 'mda', median: 'trmean' }
+export const contractingRules: Readonly<Record<LearnRule, string>> = { mda: 'mda', median: 'trmean' }
 
 /** The smallest swarm that withstands an attacker under any rule. */
 const leastMembers = 4
@@ -24,24 +24,21 @@ const mnistRates: Readonly<Record<ModelName, number>> = { mlp: 1, cnn: 0.5 }
 
 /** A growing batch starts with one sample. Without momentum, `mnistRates` are too large for such noisy gradients. */
 const hasNoisyStart = (given: GivenValue) =>
-  given('agreement.growingBatch') === 'true' &&
-  Number(given('training.momentum')) === 0 &&
-  given('edition') === undefined
+  given('agreement.growingBatch') === 'true' && Number(given('training.momentum')) === 0
 
-/** The profile `proven` needs a rule that contracts for gradients too. A named edition keeps the rule of its release. */
+/** The profile `proven` needs a rule that contracts for gradients too. */
 function gradientRule(rule: LearnRule, given: GivenValue): string {
   const mustContract =
     given('agreement.profile') === 'proven' && given('f') !== '0' && given('agreement.halvings') !== '0'
-  return mustContract && given('edition') === undefined ? contractingRules[rule] : rule
+  return mustContract ? contractingRules[rule] : rule
 }
 
 /**
  * The trimmed mean keeps each coordinate between honest models, where MDA can prefer a forged model to an honest one.
- * The profile `proven` is the paper's algorithm, and a named edition keeps the rule of its release.
+ * The profile `proven` is the paper's algorithm.
  */
 function modelRule(rule: LearnRule, given: GivenValue): string {
-  const isFixed = given('agreement.profile') === 'proven' || given('edition') !== undefined
-  return isFixed ? contractingRules[rule] : 'trmean'
+  return given('agreement.profile') === 'proven' ? contractingRules[rule] : 'trmean'
 }
 
 const ruleAssignments = (rule: LearnRule, given: GivenValue) => [
@@ -84,7 +81,7 @@ export function learnMembers(rule: LearnRule, set: readonly string[]): number {
 
 /** `needed` leaves out a rule of the user's `set` that no n suffices for. The guard refuses that rule. */
 function sizesUnder(rule: LearnRule, set: readonly string[]) {
-  const counted = set.filter((text) => /^(?:n=|f=|edition=|agreement[.=]|synchrony[.=])/.test(text))
+  const counted = set.filter((text) => /^(?:n=|f=|agreement[.=]|synchrony[.=])/.test(text))
   const { protocol, plan } = resolveOwnSwarm(
     applyAssignments(['synchrony.late=0', ...ruleAssignments(rule, givenIn(set)), ...counted]),
   )

@@ -9,7 +9,7 @@ import type { ResolvedSwarm } from '../../../swarm-file/resolve-swarm.ts'
 import type { CodedError } from '../../../util/coded-error.ts'
 import { splitName } from '../../../util/parameter.ts'
 import type { LearnRule } from '../../shared/choices.ts'
-import { namesEdition, scriptDefences } from './defences.ts'
+import { scriptDefences } from './defences.ts'
 import { givenIn } from './given-value.ts'
 
 /** MDA resists attackers best if honest members correct each other's classes more. The median then learns less. */
@@ -22,13 +22,7 @@ const softMasks: Readonly<Record<LearnRule, number>> = { mda: 2, median: 4 }
  * Without the clamp, it can spend its whole norm on the coordinates that it chooses. Over many rounds, that switches
  * off a network's hidden units (the attack `switch-off`).
  */
-export function learnDefences(
-  rule: LearnRule,
-  draft: ResolvedSwarm,
-  set: readonly string[],
-  { isForScript = false } = {},
-): string[] {
-  if (namesEdition(set)) return []
+export function learnDefences(rule: LearnRule, draft: ResolvedSwarm, { isForScript = false } = {}): string[] {
   const { settings } = draft
   // `normalise` contracts nothing, so it cannot serve an agreement on gradients of several exchanges.
   const isNormalised = rule === 'mda' && settings.f > 0 && !repeatsExchanges(draft.plan)
@@ -38,7 +32,7 @@ export function learnDefences(
     ...(isForScript && settings.n > 1 ? ['agreement.equalModels=true'] : []),
     ...(canDefendLearn(settings) ? ['agreement.boundedTraffic=true'] : []),
     ...(masksClasses(settings) && !isForScript ? [`training.softMask=${softMasks[rule]}`] : []),
-    ...(isForScript ? scriptDefences(settings, set) : []),
+    ...(isForScript ? scriptDefences(settings) : []),
     ...(canWaitForSlow(settings) ? ['synchrony.waitForSlow=true'] : []),
     ...(isForScript && canDefendLearn(settings) ? ['synchrony.timetable=true'] : []),
   ]
@@ -47,7 +41,7 @@ export function learnDefences(
 /** Returns the assignments that relax the clamp of `draft` in embedding tables. */
 export function learnTables(draft: ResolvedSwarm, set: readonly string[]): string[] {
   const isDeclined = givenIn(set)('lookupTables') === 'none'
-  if (namesEdition(set) || isDeclined || draft.plan.f === 0 || !canRelaxLearn(draft)) return []
+  if (isDeclined || draft.plan.f === 0 || !canRelaxLearn(draft)) return []
   return ['agreement.tableLeeway=true', 'lookupTables=auto']
 }
 
@@ -56,10 +50,7 @@ export function plainMdaWarning(swarm: ResolvedSwarm, set: readonly string[]): C
   const { plan } = swarm
   if (plan.f === 0 || plan.rule.text !== 'mda' || givenIn(set)('agreement.rule') !== undefined)
     return undefined
-  const problem = repeatsExchanges(plan)
-    ? { reason: 'it exchanges gradients several times in a step', remedy: 'Prefer the profile practical' }
-    : { reason: 'a named edition keeps the settings of its release', remedy: 'Name no edition' }
-  return swarmError({ code: 'DAEMON_PLAIN_MDA', ...problem })
+  return swarmError({ code: 'DAEMON_PLAIN_MDA' })
 }
 
 /** Returns a warning if the swarm aggregates the models of every round by MDA. */

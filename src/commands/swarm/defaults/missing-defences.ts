@@ -39,7 +39,7 @@ export function missingDefencesWarning(swarm: ResolvedSwarm, layout?: Layout): C
 function missingRule(swarm: ResolvedSwarm): MissingDefence[] {
   const { protocol, plan, isForScript } = swarm
   if (isForScript || splitName(protocol.text).name !== 'learn') return []
-  const wanted = givenIn(learnDefences('mda', swarm, [], { isForScript: true }))('agreement.rule')
+  const wanted = givenIn(learnDefences('mda', swarm, { isForScript: true }))('agreement.rule')
   if (wanted === undefined || wanted === plan.rule.text) return []
 
   const stages = plan.rule.text.split('>')
@@ -51,7 +51,7 @@ function missingMeasuringRound(
   { settings, plan }: ResolvedSwarm,
   layout: Layout | undefined,
 ): MissingDefence[] {
-  const isWanted = givenIn(scriptDefences(settings, []))('agreement.measuringRound') === 'true'
+  const isWanted = givenIn(scriptDefences(settings))('agreement.measuringRound') === 'true'
   if (!isWanted || settings.agreement.measuringRound !== undefined || !canMeasure(settings)) return []
   if (layout !== undefined && !needsMeasuring({ ...plan, measuringRound: true }, layout)) return []
 

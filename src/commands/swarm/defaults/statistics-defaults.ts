@@ -1,6 +1,5 @@
 /** The defaults of `medoid init` for common statistics. */
 import type { SwarmSettings } from '../../../swarm-file/swarm-schema.ts'
-import { namesEdition } from './defences.ts'
 import { givenIn } from './given-value.ts'
 
 /**
@@ -13,7 +12,7 @@ export function statisticsDefaults(
   set: readonly string[],
   { isForScript = false } = {},
 ): string[] {
-  if (n === 1 || privacy !== undefined || namesEdition(set)) return []
+  if (n === 1 || privacy !== undefined) return []
   // Unless the user names a kind of data, the founder's files show it.
   const isImages = givenIn(set)('data.kind') === 'images'
   const mayHaveColumns = isForScript || (task.data === 'own' && data.kind !== 'text' && !isImages)

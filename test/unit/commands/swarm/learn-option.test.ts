@@ -50,7 +50,6 @@ test('each rule gets the fewest members for which it is proven', async () => {
     ['mda', ['n=20'], [20, 4, 'trmean']],
     ['mda', ['synchrony.policy=quorum'], [7, 1, 'trmean']],
     ['mda', ['agreement.profile=proven'], [5, 1, 'mda']],
-    ['mda', ['edition=3'], [5, 1, 'mda']],
     ['median', [], [4, 1, 'trmean']],
     ['median', ['synchrony.late=f'], [6, 1, 'trmean']],
   ] as const
@@ -93,16 +92,20 @@ test('each choice gets the defences that suit its model', async () => {
   }
 })
 
-test('several exchanges of gradients, or a named edition, keep plain MDA with a warning', async () => {
-  const causes = ['agreement.profile=garfield', 'edition=1', 'edition=2', 'edition=3']
-  for (const cause of causes) {
-    const flags = { learn: 'mda', set: [cause] } as const
-    const swarm = await written(flags)
-    assert.equal(swarm.plan.rule.text, 'mda')
-    assert.equal(swarm.settings.training.softMask, cause.startsWith('edition') ? undefined : 2)
-    assert.equal(requireGuarantee(swarm, false).standing, 'proven')
-    assert.match(await printedBy(flags), /^warning +DAEMON_PLAIN_MDA/m)
-  }
+test('several exchanges of gradients keep plain MDA with a warning', async () => {
+  const flags = { learn: 'mda', set: ['agreement.profile=garfield'] } as const
+  const swarm = await written(flags)
+  assert.deepEqual([swarm.plan.rule.text, swarm.settings.training.softMask], ['mda', 2])
+  assert.equal(requireGuarantee(swarm, false).standing, 'proven')
+  assert.match(await printedBy(flags), /^warning +DAEMON_PLAIN_MDA/m)
+})
+
+test('a named edition takes no defence from the file of init', async () => {
+  for (const flags of [{ learn: 'mda' }, { script: true }, { learn: 'median', script: true }] as const)
+    for (const edition of [1, 3]) {
+      const named = await written({ ...flags, set: [`edition=${edition}`] })
+      assert.deepEqual(named.settings, (await written(flags)).settings)
+    }
 })
 
 test("init writes the paper's MDA and RB-TM with a proof, and without a warning", async () => {

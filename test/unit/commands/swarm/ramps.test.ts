@@ -40,7 +40,6 @@ test('init adds no ramps where they do not fit, or where the user has fixed the 
   for (const other of [
     'privacy.epsilon=3',
     'data.predict=number',
-    'edition=3',
     'weights=earlier.safetensors',
     'data.normalise=none',
     'data.encoding=one-hot',
