@@ -17,7 +17,6 @@ import { resolveArm } from '../../research/scenarios/resolve-arm.ts'
 import type { Arm } from '../../research/scenarios/scenario.ts'
 import { readCodeInputs } from '../../util/code-inputs.ts'
 import { isModulePath } from '../../util/module-file.ts'
-import { readFormerRemark } from './former-remark.ts'
 import type { ScenarioFile } from './scenario-file.ts'
 import { readDataCaches } from './scripts/data-caches.ts'
 import { digestTrainerFiles, namesCommonStatistics } from './trainer-files.ts'
@@ -40,7 +39,6 @@ export async function readSweepInputs(
   return {
     code,
     programArguments: program === path ? programArguments : [],
-    formerRemark: await readFormerRemark(Object.keys(code.files)),
     // Only a program can call `initScenario`.
     mayHaveHadMda: isModulePath(path) && arms.every(({ agreement }) => agreement.modelRule !== 'mda'),
     withoutSparseColumns:

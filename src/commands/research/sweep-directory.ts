@@ -198,7 +198,7 @@ export async function sortJournal(
  * no table mixes old and new results. Returns the runs that had a result. The caller must hold the directory's lock.
  */
 export async function setResultsAside(directory: string, runs: readonly Run[]): Promise<Run[]> {
-  const digests = new Set(runs.flatMap((run) => [run.digest, run.formerDigest, run.mdaDigest]))
+  const digests = new Set(runs.flatMap((run) => [run.digest, run.mdaDigest]))
   const journal = await readJournal(journalPath(directory))
   const { replaced, kept = [] } = Object.groupBy(journal.values(), ({ digest }) =>
     digests.has(digest) ? 'replaced' : 'kept',

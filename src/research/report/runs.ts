@@ -18,8 +18,6 @@ import { withoutIdleSparseColumns } from './sparse-columns.ts'
 
 export interface Run {
   readonly digest: string
-  /** The digest that 0.9.0 gave the same settings and files, if it may differ. */
-  readonly formerDigest?: string
   /** The digest that the run had with MDA on models (mda-results.ts). */
   readonly mdaDigest?: string
   readonly arm: Arm
@@ -32,8 +30,6 @@ export interface SweepInputs {
   readonly code?: CodeInputs
   /** The arguments of a scenario that runs as a program, after the directory for results. */
   readonly programArguments?: readonly string[]
-  /** The text that 0.9.0 added to the digests of runs with this code. */
-  readonly formerRemark?: string | undefined
   /** Whether the scenario may have had MDA on models, and has it no more (mda-results.ts). @default false */
   readonly mayHaveHadMda?: boolean
   /** The arms in which `agreement.sparseColumns: auto` changes nothing (sparse-columns.ts). @default none */
@@ -76,30 +72,21 @@ export function selectRuns(
 export function makeRun(arm: Arm, seed: number, source: string, inputs: SweepInputs = {}): Run {
   const settings = { ...arm.settings, seed }
   const withMda = inputs.mayHaveHadMda ? withMdaOnModels(settings) : undefined
-  const run = {
+  return {
     digest: digestSettings(settings, source, inputs),
     ...(withMda && { mdaDigest: digestSettings(withMda, source, inputs) }),
     arm,
     seed,
     settings,
   }
-  if (inputs.formerRemark === undefined) return run
-  return {
-    ...run,
-    formerDigest: digestWith(
-      withoutIdleSparseColumns(settings, inputs.withoutSparseColumns),
-      source,
-      inputsOf(settings, inputs, inputs.formerRemark),
-    ),
-  }
 }
 
 /** Returns the line of the journal that holds the result of `run`, if there is one. */
 export function storedLine(
-  { digest, formerDigest = digest, mdaDigest = digest, settings }: Run,
+  { digest, mdaDigest = digest, settings }: Run,
   journal: ReadonlyMap<string, JournalLine>,
 ): JournalLine | undefined {
-  const own = journal.get(digest) ?? journal.get(formerDigest)
+  const own = journal.get(digest)
   if (own !== undefined) return own
 
   const withMda = journal.get(mdaDigest)
@@ -117,7 +104,7 @@ export function storedSeeds(journal: ReadonlyMap<string, JournalLine>): number[]
  *
  * A custom rule or attack is code, which the settings do not show. So if the settings have one, the digest also covers
  * the text of the scenario file, `source`, and the inputs of that code. It covers data, model files and training
- * scripts, and corrections of medoid, too. A run that has none of these keeps its digest of earlier releases.
+ * scripts, and corrections of medoid, too.
  */
 export function digestSettings(settings: ArmSettings, source = '', inputs: SweepInputs = {}): string {
   const effective = withoutIdleSparseColumns(settings, inputs.withoutSparseColumns)
@@ -133,10 +120,9 @@ function codeTextOf(settings: ArmSettings, source: string): string {
 function inputsOf(
   settings: ArmSettings,
   { code, programArguments = [], files, trainers }: SweepInputs,
-  remark?: string,
 ): string[] {
   return [
-    ...(codeOf(settings).length > 0 ? [code?.digest, remark, ...programArguments] : []),
+    ...(codeOf(settings).length > 0 ? [code?.digest, ...programArguments] : []),
     ...inputPaths(settings).map((path) => files?.get(path)),
     settings.trainer && trainers?.get(settings.trainer),
     correctionOf(settings),

@@ -127,7 +127,8 @@ const trials: readonly (readonly [change: string, observe: Observer, base?: read
 ]
 
 /** medoid writes these itself, to name a stored file, an earlier run or a study. Their own tests follow them. */
-const bookkeeping = /^(?:continues\.|studyRun\.|modelFile\.(?:sha256|facts)$|scriptModel\.(?:facts$|exact\.))/
+const bookkeeping =
+  /^(?:edition$|continues\.|studyRun\.|modelFile\.(?:sha256|facts)$|scriptModel\.(?:facts$|exact\.))/
 
 const pathOf = (change: string) => change.slice(0, change.indexOf('='))
 

@@ -36,6 +36,9 @@ const references = { images: lazy(() => run(obedient, true)), quadratic: lazy(()
 /** These attacks aim at time and traffic, and leave the model as it is. */
 const onTheNetwork = new Set(['withhold', 'withhold-gossip', 'delay', 'stale', 'flood'])
 
+/** With f = 0, a round pauses for a missing or refused update. */
+const pausing = new Set(['silent', 'nan', 'inf', 'dissensus'])
+
 for (const name of Object.keys(attackTable))
   test(`${name} changes the training rounds of the default protocol with f = 0`, async () => {
     const { poison, keepsUpdates } = parseAttack(name)
@@ -45,6 +48,7 @@ for (const name of Object.keys(attackTable))
     const result = await run(name === 'stale' ? 'stale:age=10' : name, needsImages)
     const [attacker] = result.attackers ?? []
     assert.ok(attacker, `${result.sentence}`)
+    if (pausing.has(name)) return assert.deepEqual([reference.outcome, result.outcome], ['done', 'stalled'])
     // With f = 0, every member waits for every vector.
     const codes = attacker.warnings.map((text) => text.split(':')[0])
     assert.deepEqual(codes, name === 'selective' ? ['ATTACK_NO_SPLIT'] : [])

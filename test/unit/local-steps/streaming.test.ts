@@ -176,16 +176,16 @@ for (const [seed, [name, settings]] of Object.entries(cases).entries())
     assert.deepEqual(await run({ honestMesh: streaming, honestLearner: borrowing }), inMemory)
   })
 
-test('a member takes n + 1 files for positions, and memory for two models and an update, however long the run', async () => {
+test('a member takes n + 1 files for positions and one for its error, and memory for two models and an update, however long the run', async () => {
   const taken = { files: 0, buffers: 0 }
   await runProtocol({ ...base, steps: 6, honestMesh: (mesh) => streaming(mesh, taken) })
-  assert.deepEqual(taken, { files: 4 * 5, buffers: 4 * 3 })
+  assert.deepEqual(taken, { files: 4 * 6, buffers: 4 * 3 })
 })
 
 test('momentum takes one more file, and no memory', async () => {
   const taken = { files: 0, buffers: 0 }
   await runProtocol({ ...base, steps: 8, options: nesterov, honestMesh: (mesh) => streaming(mesh, taken) })
-  assert.deepEqual(taken, { files: 4 * 6, buffers: 4 * 3 })
+  assert.deepEqual(taken, { files: 4 * 7, buffers: 4 * 3 })
 })
 
 test('the reported model and a frozen one are never handed out again', () => {

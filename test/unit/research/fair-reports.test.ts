@@ -33,12 +33,12 @@ for (const run of selectRuns(scenario, '')) results.push(relabelResult(run, awai
 test('summary.csv has a column for each swept setting, and the deviation over the seeds', () => {
   const [head = [], first = []] = summaryCsv(summarise(scenario, results))
     .split('\n')
-    .map((line) => line.split(',').slice(-10))
+    .map((line) => line.split(',').slice(-9))
   assert.equal(
     head.join(),
     'accuracy_sd,loss_sd,attacker_updates,forged,honest_seen,agreement.rule,attack,training.batch,poisoned',
   )
-  assert.equal(first.slice(2).join(), '4,0,12,median,backdoor,8,1,4')
+  assert.equal(first.slice(2).join(), '4,0,12,median,backdoor,8,4')
   const [a = 0, b = 0] = results.map(({ final }) => Number(final?.accuracy))
   assert.equal(Number(first[0]).toFixed(9), (Math.abs(a - b) / Math.SQRT2).toFixed(9))
 })

@@ -117,12 +117,11 @@ test("the digest of a script's run covers its code and data, but no results, oth
   assert.equal(await digestOf('s.yaml'), digests.at(-1))
 })
 
-test('runs keep the digests of 0.8.0, unless their behaviour was corrected', async () => {
+test('runs keep the digests that 0.13.0 gave them in edition 3', async () => {
   await write('plain.mjs', attack)
-  const path = await write('old.yaml', 'name: x\nattack: [backdoor, ./plain.mjs, "backdoor:from=5"]')
-  const [backdoor, own, scheduled] = await runsOf(path)
-  assert.deepEqual([backdoor?.digest, own?.digest], ['64e5ded5cbf4d0af', '3448139f99666e78'])
-  assert.notEqual(scheduled?.digest, '133f231a97532186')
+  const path = await write('old.yaml', 'name: x\nedition: 3\nattack: [backdoor, ./plain.mjs]')
+  const [backdoor, own] = await runsOf(path)
+  assert.deepEqual([backdoor?.digest, own?.digest], ['c2f5595763ebacdb', '02219c798f9d166f'])
 })
 
 /** Runs the scenario NAME.yaml, with NAME as the directory for results. */
@@ -132,12 +131,6 @@ async function simulate(name: string, ...flags: string[]): Promise<string> {
 }
 
 const read = (name: string) => readFile(join(directory, name), 'utf8')
-
-/** Gives the only stored run the digest that an earlier release gave it. */
-async function storeAs(name: string, digest: string): Promise<void> {
-  const line = JSON.parse(await read(`${name}/runs.jsonl`))
-  await write(`${name}/runs.jsonl`, `${JSON.stringify({ ...line, digest })}\n`)
-}
 
 /** Writes NAME.yaml, with an attack that reads strength.txt. */
 async function writeReader(name: string, fields = ''): Promise<void> {
@@ -166,7 +159,6 @@ test('code that imports the file system runs again, and keeps its rows', async (
 test("such code keeps an earlier release's results, until --rerun has replaced them", async () => {
   await writeReader('former')
   await simulate('former', '--seed', '7')
-  await storeAs('former', '67901b5030eefe07')
   await rm(join(directory, 'former', repeatableRunsName))
 
   assert.match(await simulate('former', '--seed', '7'), /1 of which already have results\n.*pass --rerun/)
@@ -258,7 +250,7 @@ test('a seed that was removed from the scenario leaves the tables, and keeps its
   const [alone, both, reduced] = [await withSeeds('[1]'), await withSeeds('[1, 2]'), await withSeeds('[1]')]
   assert.notEqual(both.table, alone.table)
   assert.equal(reduced.table, alone.table)
-  assert.match(reduced.printed, /not in the tables: .*, seed 2$/m)
+  assert.match(reduced.printed, /earlier run +seed .*\n +\S+ +2 +done /)
   assert.match((await withSeeds('[1, 2]')).printed, /2 of which already have results/)
 })
 
