@@ -363,7 +363,7 @@ function besides(runs: readonly Run[], { results, unmatched: others }: JournalMa
     ...(others.length === 0
       ? []
       : [
-          `runs.jsonl also keeps ${count(others.length, 'run')} of other scenarios, settings or code, or of an earlier behaviour of medoid. They are no results of this scenario`,
+          `runs.jsonl also keeps ${count(others.length, 'run')} of other scenarios, seeds, settings or code, or of an earlier behaviour of medoid. They are no results of this scenario`,
         ]),
   ]
 }

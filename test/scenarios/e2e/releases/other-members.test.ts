@@ -11,7 +11,6 @@ import { type Identity, newIdentity, readIdentity } from '../../../../src/peer/i
 import { AdmissionServer } from '../../../../src/peer/membership/admission-server.ts'
 import { signDocument } from '../../../../src/peer/membership/swarm-document.ts'
 import { openFounderChannel } from '../../../../src/peer/services/study-channel.ts'
-import { keyPath } from '../../../../src/state/state-directory.ts'
 import { killAll } from '../../../harness/medoid-process.ts'
 import { restoreFiles } from '../../../releases/releases.ts'
 import { robustMembers, startMember } from '../../../releases/robust-runs.ts'
@@ -54,7 +53,7 @@ test('a returning member names each member of another wire version, and ends onc
   t.after(() => killAll([founder]))
   const [, address = ''] = await founder.invitation()
   const connectAs = async (member: string) => {
-    const identity = (await readIdentity(keyPath(join(cwd, 'local-steps', member)))) ?? assert.fail()
+    const identity = (await readIdentity(join(cwd, 'local-steps', member, 'identity.key'))) ?? assert.fail()
     const host = await startOlderPeer(t, identity)
     host.setMembers(() => true)
     await host.node.dial(multiaddr(address))
@@ -78,7 +77,7 @@ test("a study's site is told that the founder has another wire version", async (
   await host.node.unhandle(protocolId('dial-back'))
   await host.node.handle(protocolId('study', 2), () => {})
 
-  await using channel = await openFounderChannel(host.addresses()[0] ?? '', t.signal)
+  await using channel = await openFounderChannel(host.addresses()[0] ?? '', await newIdentity(), t.signal)
 
   await assert.rejects(channel.poll('{}'), { code: 'PEER_WIRE_VERSION' })
 })
