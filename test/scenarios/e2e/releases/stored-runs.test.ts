@@ -4,6 +4,7 @@ import { appendFile, readFile, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { placesOf } from '../../../../src/privacy/bookmarks.ts'
+import { readMembership } from '../../../../src/state/state-directory.ts'
 import { recordedIn, restoreFiles, storedSince, versionOf } from '../../../releases/releases.ts'
 import { assertNoFaults, MedoidProcess, readReport, temporaryDirectory } from '../daemons.ts'
 
@@ -42,8 +43,12 @@ for (const release of storedSince('c2db4067')) {
       await process.succeeds()
       return process.output
     }
-    if (existsSync(join(directory, 'finished/record.json')))
-      await new MedoidProcess(directory, 'verify', 'finished/record.json').succeeds()
+    const record = join(directory, 'finished/record.json')
+    if (existsSync(record)) {
+      const { signed } = (await readMembership(join(directory, 'finished'))) ?? assert.fail()
+      const signers = signed.roster.members.map(({ peer }) => peer).join()
+      await new MedoidProcess(directory, 'verify', record, '--signer', signers).succeeds()
+    }
     const before = await predict()
     const rows = rowsOf(before)
     assert.equal(rows.length, 600)

@@ -151,10 +151,10 @@ test("a round's time on a line follows from model, members and protocol", () => 
     const swarm = resolveSwarm({ n: 4, f: 1, model: 1e7, agreement: { protocol }, ...more })
     return said((say) => checkLine(swarm, line ? parseLine(line) : undefined, say)).join('\n')
   }
-  // Three updates of 5.16 MB take 2.47 s, and 2.59 s with headers. Three models of 40 MB take 20 s.
+  // Three packed updates of about 3 MB take 1.6 s with headers. Three models of 40 MB take 20 s.
   assert.match(
     predict('local-steps'),
-    /^ok: .* 2.6 s at .*\nok: .*initial model .* 20 s .*\nok: .*closing.* 20 s .*$/,
+    /^ok: .* 1.6 s at .*\nok: .*initial model .* 20 s .*\nok: .*closing.* 20 s .*$/,
   )
   assert.match(predict('local-steps:bits=8', { n: 8 }), /about 12 s/)
   assert.match(predict('local-steps', { model: 10 }), /^ok: .* about 0.06 s .*$/)
