@@ -159,8 +159,8 @@ test("a round's time on a line follows from model, members and protocol", () => 
   assert.match(predict('local-steps:bits=8', { n: 8 }), /about 12 s/)
   assert.match(predict('local-steps', { model: 10 }), /^ok: .* about 0.06 s .*$/)
   assert.match(predict('ps-average'), /about 54 s .* 320 MB through a server/)
-  const hurried = { synchrony: { deadlineMs: 2000 } }
-  assert.match(predict('local-steps', hurried), /warning: .* 2.6 s .* deadline is 2 s.*synchrony.deadlineMs/)
+  const hurried = { synchrony: { deadlineMs: 1000 } }
+  assert.match(predict('local-steps', hurried), /warning: .* 1.6 s .* deadline is 1 s.*synchrony.deadlineMs/)
   assert.doesNotMatch(predict('local-steps', hurried, ''), /warning/)
   assert.doesNotMatch(predict('local-steps', {}, '2Mbit,30ms'), /warning/)
   assert.match(predict('allreduce', {}, '2Mbit,30ms'), /warning: .* deadline is 10 s/)
