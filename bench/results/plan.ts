@@ -314,10 +314,11 @@ export const selectiveRuns: readonly PlannedRun[] = [
   ]),
 ]
 
-/** A built-in model with one hidden layer, and a script with two. */
+/** A built-in model with one hidden layer, a script with two, and a script with convolutions and BatchNorm. */
 export const switchedOffTasks = {
   'five-sites': { mda: lowIds, attack: switchOff, seeds: tenSeeds },
   tfjs: { mda: 'learn-mda', attack: switchOff, seeds: threeSeeds },
+  'five-scripts': { mda: 'learn-mda', attack: inTrainMode(switchOff), seeds: threeSeeds },
 }
 
 /** The methods that meet `switch-off`, if `mda` is the task's form of LEARN with MDA. */
