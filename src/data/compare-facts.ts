@@ -34,7 +34,7 @@ export function differencesFromFacts(
   const { unusedColumns = [] } = train
   const unused = `The swarm does not learn from ${naming('columns', unusedColumns, isRedacted)}, because its data.inputs does not list them. Without that setting it has the founder's columns, except row indexes, ids, dates and free text.`
   return [
-    ...unlistedClasses(facts, settings),
+    ...differencesOfClasses(facts, settings),
     ...(isRedacted ? [] : unknownCharacters(summary, facts, settings)),
     ...(unusedColumns.length > 0 ? [unused] : []),
     ...(settings.kind === 'table' ? settings.inputs : []).flatMap(
@@ -46,11 +46,18 @@ export function differencesFromFacts(
 const naming = (noun: string, texts: readonly string[], isRedacted: boolean) =>
   isRedacted ? `${texts.length} of the ${noun}` : `the ${noun} ${listSome(texts.map(inQuotes))}`
 
-function unlistedClasses(facts: DataSummary, settings: DataSettings): string[] {
+/** Returns the classes that more than f members have, and the swarm lacks. */
+export function unlistedClasses(facts: DataSummary, settings: DataSettings): string[] {
   const { target, classes } = settings
   const findClass = nameMatcher(classes, spellingOf(settings, target))
-  const unlisted = (facts.terms.get(target) ?? []).filter((name) => findClass(name) === undefined)
-  if (classes.length === 0 || unlisted.length === 0) return []
+  return classes.length === 0
+    ? []
+    : (facts.terms.get(target) ?? []).filter((name) => findClass(name) === undefined)
+}
+
+function differencesOfClasses(facts: DataSummary, settings: DataSettings): string[] {
+  const unlisted = unlistedClasses(facts, settings)
+  if (unlisted.length === 0) return []
   return [
     `More than f members have the classes ${listSome(unlisted.map(inQuotes))}, which the swarm does not have, so their samples are left out. To learn them, the founder must add them to data.classes and found the swarm again.`,
   ]

@@ -104,6 +104,7 @@ export const scriptEffects: Readonly<Record<string, ScriptEffect>> = {
   'modelFile.bytes': always,
   'modelFile.parameters': ownModel,
   'modelFile.categories': ownData,
+  'modelFile.hasFoundersClasses': ownData,
   'modelFile.facts': always,
   firstModel: always,
   'scriptModel.buffers': always,

@@ -132,6 +132,10 @@ const modelFile = z
         [],
       ),
     ),
+    hasFoundersClasses: setting(
+      "Whether data.classes was taken from the founder's data. Members then refuse to train if more than f of them have another class.",
+      describeAllowed('true', z.literal(true)).optional(),
+    ),
     facts: setting(
       'The SHA-256 digest of the means, categories and vocabulary stored with the setting weights. Members use these instead of agreeing on new ones.',
       textSetting('64 hexadecimal digits', /^[0-9a-f]{64}$/).optional(),

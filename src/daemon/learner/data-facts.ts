@@ -8,10 +8,11 @@
 import { readFile, rm } from 'node:fs/promises'
 import { isUnreported } from '../../data/common/common-moments.ts'
 import { unreportedReason } from '../../data/common/scale-warnings.ts'
+import { unlistedClasses } from '../../data/compare-facts.ts'
 import { type DataSettings, predictsClass } from '../../data/data-settings.ts'
 import { declaredFacts } from '../../data/declared-facts.ts'
 import { decodeSampleFormat } from '../../data/decode-facts.ts'
-import { inQuotes } from '../../data/findings.ts'
+import { inQuotes, listSome } from '../../data/findings.ts'
 import { isFirstReading } from '../../data/reading.ts'
 import {
   combineSummaries,
@@ -193,7 +194,7 @@ export function agreeOrFetch(
  * them from disk if they are stored. Otherwise agrees on them with the other members, and stores them.
  *
  * @throws DAEMON_UNFIT_DATA if, in most members' data, one of the founder's input columns is absent or of another type,
- *   or if too few members report the target or any input
+ *   if too few members report the target or any input, or if more than f have a class that the founder lacks
  */
 export async function agreeOnStatistics(mesh: Mesh, options: StatisticsOptions): Promise<DataSummary> {
   const { swarm, samples, source, path, signal } = options
@@ -211,6 +212,12 @@ export async function agreeOnStatistics(mesh: Mesh, options: StatisticsOptions):
   if (missing !== undefined) {
     const what = samples.categories.includes(missing) ? 'categories' : 'numbers'
     const reason = `Most members have no ${what} in the column "${missing}", unlike the founder, or too few for their --min-count. Found the swarm again without it, by data.inputs.`
+    throw daemonError({ code: 'DAEMON_UNFIT_DATA', path: source, reason })
+  }
+  const unlisted =
+    settings.modelFile.hasFoundersClasses && known === undefined ? unlistedClasses(facts, samples) : []
+  if (unlisted.length > 0) {
+    const reason = `More than f members have the classes ${listSome(unlisted.map(inQuotes))}, which the founder lacks, so the model could never predict them. The founder must list the classes to learn under data.classes, and found the swarm again.`
     throw daemonError({ code: 'DAEMON_UNFIT_DATA', path: source, reason })
   }
   signal.throwIfAborted()

@@ -124,9 +124,15 @@ export async function makeFirstModel(
     const hasRoom = !isModelFile(model) && declared === undefined && inherited === undefined
     const categories = categoryCounts(samples, inherited?.facts ?? summary, hasRoom)
     const factsFile = inherited && encodeSampleFormat(inherited)
+    const isUnlisted = predictsClass(samples) && given.samples.classes.length === 0 && inherited === undefined
+    const hasFoundersClasses =
+      stored === undefined
+        ? isUnlisted && settings.n > 1
+        : valueAt(signedFile, ['hasFoundersClasses']) === true
     const modelFile = {
       ...settings.modelFile,
       categories,
+      ...(hasFoundersClasses && { hasFoundersClasses }),
       ...(factsFile && { facts: toHex(sha256(factsFile)) }),
     }
     requireRoomForColumns(

@@ -117,7 +117,7 @@ export const table: readonly Row[] = [
     'test/unit/state/{ignore-files,key}.test.ts': 8,
     'test/unit/daemon/{damaged-state,names,record,return}.test.ts': 15,
     'test/unit/daemon/{announce-early,roster-changes}.test.ts': 15,
-    'test/unit/daemon/learner/batch-norm.test.ts': 4,
+    'test/unit/daemon/learner/{batch-norm,lacking-class}.test.ts': 4,
     'test/unit/daemon/membership/{absent-members,dishonest-founder,large-swarm-log,moved-members}.test.ts': 4,
     'test/unit/daemon/start/{interfaces,open-peer,preflight}.test.ts': 4,
     'test/unit/state/{format,member-ips,state-directory}.test.ts': 4,

@@ -49,7 +49,7 @@ test('three members learn from tables with spellings of their own, although a fo
   )
   const settings = [
     ...own,
-    ...['model=table:hidden=16', 'data.kind=table', 'data.target=outcome'],
+    ...['model=table:hidden=16', 'data.kind=table', 'data.target=outcome', 'data.classes=[ill, well]'],
     ...['training.steps=8', 'training.batch=32'],
   ]
   const { peers, data } = await startSwarm(4, settings, flags)
@@ -63,7 +63,7 @@ test('three members learn from tables with spellings of their own, although a fo
       ['ill', 'well'],
     )
   }
-  // The founder learns of the class that it lacks.
+  // The founder learns of the class that it has not listed.
   assert.match(`${peers[0]?.errors}`, /members have the classes "DEAD".*data\.classes/)
   assert.deepEqual(
     peers.map(({ errors }) => /does not know the categories (.*?) of/.exec(errors)?.[1]),

@@ -75,6 +75,7 @@ export const fates: Readonly<Record<string, Fate | readonly Fate[]>> = {
   'modelFile.bytes': readAgain(400),
   'modelFile.parameters': readAgain(100),
   'modelFile.categories': readAgain([3]),
+  'modelFile.hasFoundersClasses': readAgain(true),
   'modelFile.facts': readAgain(digest('2')),
   firstModel: readAgain(digest('3'), 'private script'),
   'scriptModel.buffers': readAgain(4, 'private script'),
