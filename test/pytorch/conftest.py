@@ -32,6 +32,13 @@ def pytest_runtest_setup():
     gc.freeze()
 
 
+@pytest.fixture(autouse=True)
+def own_statistics(monkeypatch):
+    """Each test is a program of its own, whose models must fit only the statistics that it has asked for."""
+    monkeypatch.setattr("medoid._statistics_watch._returned", [])
+    monkeypatch.setattr("medoid._statistics_watch._loaded", {})
+
+
 @pytest.fixture(scope="session")
 def preloaded():
     with contextlib.ExitStack() as stack:
