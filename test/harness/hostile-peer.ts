@@ -185,7 +185,9 @@ export class HostilePeer {
 
   /** Answers all pulls with `payload`, changed by `tamper`. */
   async serve(payload: Uint8Array, tamper: Tamper = (chunk) => chunk): Promise<void> {
-    await this.#host.node.handle(protocolId('pull'), lyingServer(payload, tamper), { force: true })
+    // A chunk of full length is valid under both protocols.
+    const protocols = [protocolId('pull'), protocolId('packed-pull')]
+    await this.#host.node.handle(protocols, lyingServer(payload, tamper), { force: true })
   }
 
   async open(protocol: ProtocolName): Promise<Stream> {
