@@ -5,7 +5,12 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { makeFirstModel } from '../../../src/daemon/learner/first-model.ts'
-import { formatSwarmDescription, readSwarmFile } from '../../../src/swarm-file/swarm-file.ts'
+import { withEditionOf } from '../../../src/swarm-file/stored-description.ts'
+import {
+  decodeSwarmDescription,
+  formatSwarmDescription,
+  readSwarmFile,
+} from '../../../src/swarm-file/swarm-file.ts'
 
 async function copyOfRun(t: TestContext): Promise<string> {
   const folder = await mkdtemp(join(tmpdir(), 'medoid-exports-'))
@@ -17,13 +22,16 @@ async function copyOfRun(t: TestContext): Promise<string> {
 async function found(folder: string, signal: AbortSignal) {
   const swarm = await readSwarmFile(join(folder, 'swarm.yaml'))
   const options = { data: folder, dataset: join(folder, 'data.npz'), backend: 'cpu', signal } as const
-  return (await makeFirstModel(swarm, options)).settings
+  return makeFirstModel(swarm, options)
 }
 
 test('a founder continues a run of 0.1.0 with the same parameters and the same id', async (t) => {
   const folder = await copyOfRun(t)
   const { document } = JSON.parse(await readFile(join(folder, 'swarm.json'), 'utf8'))
-  const settings = await found(folder, t.signal)
+  const { settings } = withEditionOf(
+    decodeSwarmDescription(document.description),
+    await found(folder, t.signal),
+  )
   assert.equal(settings.modelFile.parameters, 11)
   assert.equal(formatSwarmDescription(settings), document.description)
 })
@@ -31,5 +39,5 @@ test('a founder continues a run of 0.1.0 with the same parameters and the same i
 test('a new swarm with the same file does not train the buffer', async (t) => {
   const folder = await copyOfRun(t)
   await rm(join(folder, 'swarm.json'))
-  assert.equal((await found(folder, t.signal)).modelFile.parameters, 8)
+  assert.equal((await found(folder, t.signal)).settings.modelFile.parameters, 8)
 })
