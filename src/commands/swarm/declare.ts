@@ -213,7 +213,7 @@ export function declareUp(program: Command, { signal, setGraceMs, outliveOutput 
     )
     .option(
       '--listen <multiaddr>',
-      'address to listen on; repeatable (default: a free port, which other machines reach only if the founder lists the members, or passes --admit-anyone)',
+      'address to listen on; repeatable (default: a free port; on loopback if anyone may join, without --admit-anyone)',
       addressList,
       [],
     )
