@@ -10,7 +10,7 @@ import { homedir } from 'node:os'
 import { dirname, resolve } from 'node:path'
 import { modelError } from '../model/errors.ts'
 import { isWithin, realPathOf, shownPath } from '../project/paths.ts'
-import { hasIdentity } from '../state/key-place.ts'
+import { showsIdentity } from '../state/key-place.ts'
 import { modelPath } from '../state/state-directory.ts'
 import { isCodedError, reasonOf } from '../util/coded-error.ts'
 import { makeBackup, settleAbandonedBackups, type Warn } from './file-backup.ts'
@@ -46,7 +46,7 @@ export async function keepScriptFiles(
   { settings, run, turn, warn }: KeepOptions,
 ): Promise<KeptFiles | undefined> {
   const folder = realPathOf(given.folder)
-  const data = hasIdentity(given.data) ? given.data : oldestMemberIn(folder)
+  const data = showsIdentity(given.data) ? given.data : oldestMemberIn(folder)
   if (data === undefined) return undefined
   const places = { ...given, data }
   const isPrivate = run === 'second' && settings.privacy !== undefined
@@ -109,5 +109,5 @@ function oldestMemberIn(folder: string): string | undefined {
     .map((name) => resolve(folder, name))
     .sort((a, b) => modifiedAt(a) - modifiedAt(b))
     .map(dirname)
-    .find(hasIdentity)
+    .find(showsIdentity)
 }

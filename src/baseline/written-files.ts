@@ -4,7 +4,7 @@ import { cp, lstat, mkdir, readdir, realpath, symlink } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
 import { ledgerDirectory } from '../privacy/bookmarks.ts'
 import { isMachineFolder, isPythonEnvironment, isWithin, realPathOf } from '../project/paths.ts'
-import { hasIdentity } from '../state/key-place.ts'
+import { showsIdentity } from '../state/key-place.ts'
 import { rowOf } from '../state/state-files.ts'
 import type { TrainedMember } from './stored-learner.ts'
 
@@ -86,7 +86,8 @@ export async function copyInputs(
 }
 
 const isStateDirectory = (folder: string) =>
-  hasIdentity(folder) || (basename(dirname(folder)) === '.medoid' && existsSync(join(folder, 'runs.sqlite')))
+  showsIdentity(folder) ||
+  (basename(dirname(folder)) === '.medoid' && existsSync(join(folder, 'runs.sqlite')))
 
 const isMedoids = (path: string) => isStateDirectory(dirname(path)) && rowOf(dirname(path), basename(path))
 

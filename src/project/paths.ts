@@ -2,7 +2,7 @@
 import { existsSync, realpathSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { basename, dirname, join, relative, resolve, sep } from 'node:path'
-import { hasIdentity } from '../state/key-place.ts'
+import { showsIdentity } from '../state/key-place.ts'
 
 export const realPathOf = (path: string): string => (existsSync(path) ? realpathSync(path) : path)
 
@@ -30,7 +30,7 @@ export const hasPackages = (folder: string): boolean =>
   basename(folder) === 'node_modules' || isPythonEnvironment(folder)
 
 /** Whether `folder` is a state directory, or the folder in which medoid creates them. */
-export const holdsState = (folder: string): boolean => basename(folder) === '.medoid' || hasIdentity(folder)
+export const holdsState = (folder: string): boolean => basename(folder) === '.medoid' || showsIdentity(folder)
 
 export const homeFolder = (): string => realPathOf(homedir())
 

@@ -24,6 +24,9 @@ export function identityPath(data: string): string {
 /** Whether a peer has been given a key in this directory, even if the key itself is lost. */
 export const hasIdentity = (data: string): boolean => isPresent(identityPath(data))
 
+/** Like `hasIdentity`, for any entry of a user's folder. One that cannot be read counts as no state directory. */
+export const showsIdentity = (path: string): boolean => existsSync(identityPath(path))
+
 /** Returns the path of the state directory's key. The file may be missing. */
 export function keyPath(data: string): string {
   const path = identityPath(data)

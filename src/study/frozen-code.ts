@@ -12,7 +12,7 @@ import { listEntries } from '../project/list-folder.ts'
 import { hasPackages, isWithin } from '../project/paths.ts'
 import { entriesOfShared } from '../project/tool-folders.ts'
 import { digestOfFile } from '../record/weights.ts'
-import { hasIdentity } from '../state/key-place.ts'
+import { showsIdentity } from '../state/key-place.ts'
 import { sha256, toHex } from '../util/digest.ts'
 import { formatBytes } from '../util/format.ts'
 import { unlessAbsent, writeFileAtomic } from '../util/write-file.ts'
@@ -43,7 +43,7 @@ export async function listCode(folder: string, datasets: readonly string[] = [])
   const root = await realpath(folder)
   const realDatasets = await Promise.all(datasets.map((path) => realpath(path)))
   const listing: CodeListing = { root, folders: [], files: [], links: [], bytes: 0 }
-  const isSkipped = (path: string) => skippedNames.includes(basename(path)) || hasIdentity(path)
+  const isSkipped = (path: string) => skippedNames.includes(basename(path)) || showsIdentity(path)
   const isLinked = (path: string) => hasPackages(path) || realDatasets.includes(path)
 
   for await (const { path: whole, kind, stats } of listEntries(
