@@ -183,7 +183,7 @@ strategy = Halving()
 def test_a_restarted_client_gets_its_local_arrays(daemon, run):
     for round in (1, 2):
         daemon({**request(round), "swarms": ["id"]}, "end")
-        app = run("first['w'] = numpy.zeros(2)", "--local", "w")
+        app = run("first.update(w=numpy.zeros(2), shared=numpy.ones(1))", "--local", "w")
     assert app.result.arrays["w"].numpy().tolist() == [7.5, 7.5]
 
 
