@@ -20,6 +20,7 @@ const expectedLines = [
   /^All 4 peers were honest; their models are equal\.$/,
 ]
 const linesOfScripts = [
+  /^Scripts run in temporary copies/,
   /^To compare with training alone, add --baseline\./,
   /^peers? [\d, ]+: the script trains on cpu/,
 ]

@@ -1,4 +1,4 @@
-/** What sites do with a founder that lies about the votes, has lost them, or runs the release 0.5.0. */
+/** What sites do with a founder that lies about the votes, has lost them, or ignores them. */
 import assert from 'node:assert/strict'
 import { copyFile, rm } from 'node:fs/promises'
 import { test as nodeTest, type TestContext } from 'node:test'
@@ -99,12 +99,12 @@ test('sites take no run from a founder with an older list, until it has their fi
   await sites.finish(1, [...three, 'Basel'])
 })
 
-test('runs go on with a founder of 0.5.0, and a voter sees that its vote has not arrived', async (t) => {
+test('runs go on with a founder that ignores votes, and a voter sees that its vote has not arrived', async (t) => {
   const sites = await mockSites(t, 'edition=2')
   sites.tamper = (answer) => JSON.stringify({ ...JSON.parse(answer), votes: undefined })
   await sites.start(everybody)
   await voteAt(sites, ['Geneva'], replaceZurich)
   await addRuns(sites.data('Bern'), { grid: {} })
   await sites.finish(1)
-  assert.match(await membersAt(sites.data('Geneva')), /has not confirmed your vote.*0\.6\.0/)
+  assert.match(await membersAt(sites.data('Geneva')), /has not confirmed your vote/)
 })
