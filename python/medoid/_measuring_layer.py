@@ -35,7 +35,7 @@ class Sums(NamedTuple):
 
     def statistics(self, is_pooled: bool) -> tuple[Tensor, Tensor]:
         """The mean and the variance. A pooled variance includes that between the batches."""
-        mean, squared_mean, variance = torch.as_tensor(self.rows) / self.samples
+        mean, squared_mean, variance = torch.as_tensor(self.rows, device="cpu") / self.samples
         return mean, variance + squared_mean - mean**2 if is_pooled else variance
 
 
