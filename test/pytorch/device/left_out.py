@@ -22,7 +22,10 @@ ON_ANY_DEVICE = {
     ],
 }
 
-WITHOUT_FLOAT64 = {"the model has float64": ["bit_for_bit[float64", "bit_for_bit[complex"]}
+WITHOUT_FLOAT64 = {
+    "the model has float64": ["bit_for_bit[float64", "bit_for_bit[complex"],
+    "PyTorch's GradScaler divides in float64": ["may_keep_a_disabled_scaler"],
+}
 
 ON_THE_IMITATION = {
     "it has no kernels for recurrent layers or sparse tensors": [
@@ -30,6 +33,7 @@ ON_THE_IMITATION = {
         "a_layer_that_vmap_cannot_run",
         "sparse_gradients",
     ],
+    "it has no autocast": ["within_one_autocast_block"],
     "hundreds of single records take too long": ["keeps_its_probability"],
     "PyTorch aborts if a backward pass raises on a backend in Python": ["noise_raise[<lambda>-without noise"],
 }

@@ -146,16 +146,17 @@ const environmentOf = (project: string, { env }: Placement): NodeJS.ProcessEnv =
   ...env,
 })
 
+const ledgerOptions = (init: readonly string[], member: string): string[] =>
+  init.includes('--private') ? ['--ledger', `${member}.ledger`] : []
+
 async function train(training: Training, side: 'gpu' | 'cpu', { folder, signal }: Context) {
   const project = await makeProject(folder, `${training.name}-${side}`)
   const placement = training[side]
-  const isPrivate = training.init.includes('--private')
-  const ledger = (data: string) => (isPrivate ? ['--ledger', `${data}.ledger`] : [])
   return trainFiveMembers({
     folder: project,
     env: environmentOf(project, placement),
     init: training.init,
-    up: (data) => [...placement.options, '--threads', '1', ...ledger(data)],
+    up: (data) => [...placement.options, '--threads', '1', ...ledgerOptions(training.init, data)],
     signal,
   })
 }
@@ -198,7 +199,8 @@ const doctorPart = ({ name, lacks, init, gpu }: Training): Part => ({
       return process.succeeds()
     }
     await medoid('init', 'swarm.yaml', ...init)
-    const printed = await medoid('doctor', '--json', '--swarm', 'swarm.yaml', ...onLoopback, ...gpu.options)
+    const options = [...onLoopback, ...gpu.options, ...ledgerOptions(init, 'founder')]
+    const printed = await medoid('doctor', '--json', '--swarm', 'swarm.yaml', ...options)
     const { checks }: { checks: { verdict: string; text: string }[] } = JSON.parse(printed)
     const [, script, engine] = checks.map(({ text }) => doctorsDevice.exec(text)).find(Boolean) ?? []
     assert.ok(script ?? engine, `doctor names no device: ${printed}`)
