@@ -1,5 +1,5 @@
 /** The options and the help of `medoid verify`. */
-import { type Command, Option } from 'commander'
+import type { Command } from 'commander'
 import { type CommandContext, examples, list } from '../shared/declaration.ts'
 import type { VerifyFlags } from './verify.ts'
 
@@ -18,7 +18,6 @@ export function declareVerify(program: Command, { print }: CommandContext): void
       'refuse the model unless each of these keys vouches for it; peer ids, separated by commas; repeatable',
       list,
     )
-    .addOption(new Option('--strict').hideHelp())
     .option(
       '--card <file>',
       'write a model card in Markdown, with the metrics of the member that saved the record',

@@ -27,8 +27,6 @@ export interface VerifyFlags {
   readonly roster?: string
   /** The peer ids that must vouch for the model. */
   readonly signer?: readonly string[]
-  /** Whether a reservation is an error even if only a card is written. */
-  readonly strict?: boolean
   readonly card?: string
   /** The probability for the card's pooled sensitivity and specificity, as typed. */
   readonly threshold?: string
@@ -135,7 +133,7 @@ export async function verifyRecord(
     await writeOutputFile(flags.card, card)
   }
   // Without a model file, the caller only wants the card, which states the verdict.
-  const isOnlyCard = flags.card !== undefined && modelFile === undefined && !flags.strict
+  const isOnlyCard = flags.card !== undefined && modelFile === undefined
   if (!isAccepted && !isOnlyCard) throw recordError({ code: 'RECORD_NOT_ACCEPTED', reservations })
 }
 
