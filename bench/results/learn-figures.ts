@@ -1,5 +1,5 @@
 /** The tables and quoted figures of the section on LEARN in docs/results.md. */
-import { table } from '../../scripts/reference/table.ts'
+import { code, table } from '../../scripts/reference/table.ts'
 import { mean, spread } from './format.ts'
 import type { Measurements } from './measurements.ts'
 import {
@@ -13,7 +13,6 @@ import {
   switchOff,
   undefended,
 } from './plan.ts'
-import { labelUnderMda } from './unclamped-tasks.ts'
 
 const tasks = ['five-sites', 'five-scripts', 'hospitals', 'nine-sites', 'landmine', 'fashion']
 
@@ -24,7 +23,7 @@ function learnPrice(runs: Measurements): string {
   return table(
     ['no attack', 'FedAvg', ...header],
     tasks.map((task) => [
-      labelUnderMda(task),
+      code(task),
       ...['fedavg', ...methods].map((method) => spread(runs.of(task, method))),
     ]),
   )
@@ -36,7 +35,7 @@ function learnHarm(runs: Measurements): string {
   return table(
     ['the worst attack', 'reference', ...header],
     tasks.map((task) => [
-      labelUnderMda(task),
+      code(task),
       spread(runs.of(task, task === 'landmine' ? 'left-out' : 'reference')),
       ...columns.map((methods) => spread(runs.worst(task, ...methods))),
     ]),

@@ -2,7 +2,6 @@
 import { meanOf } from '../robustness/summary.ts'
 import { type Line, nameOf } from './lines.ts'
 import { freshRuns, type PlannedRun } from './plan.ts'
-import { asMeasured } from './unclamped-tasks.ts'
 
 export type Figure =
   'score' | 'auc' | 'calibrationError' | 'siteCalibrationError' | 'backdoorSuccess' | 'virtualMinutes'
@@ -20,10 +19,6 @@ export class Measurements {
   }
 
   of(task: string, method: string, attack = 'none'): Seeds {
-    return this.#seedsOf(task, asMeasured(task, method), attack)
-  }
-
-  #seedsOf(task: string, method: string, attack: string): Seeds {
     const planned = this.#plan.filter(
       (run) => run.task === task && run.method === method && run.attack === attack,
     )
@@ -34,10 +29,9 @@ export class Measurements {
 
   /** Returns the attack with the lowest mean score, among all that these methods have met. */
   worst(task: string, ...methods: string[]): Seeds {
-    const measured = methods.map((method) => asMeasured(task, method))
     const attacked = this.#plan
-      .filter((run) => run.task === task && measured.includes(run.method) && run.attack !== 'none')
-      .map(({ method, attack }) => this.#seedsOf(task, method, attack))
+      .filter((run) => run.task === task && methods.includes(run.method) && run.attack !== 'none')
+      .map(({ method, attack }) => this.of(task, method, attack))
       .filter((seeds) => seeds.length > 0)
     return attacked.sort((a, b) => meanOf(valuesOf(a)) - meanOf(valuesOf(b)))[0] ?? []
   }

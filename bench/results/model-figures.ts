@@ -1,9 +1,8 @@
 /** The table of further models under LEARN in docs/results.md, and LEARN's price that the README quotes. */
-import { table } from '../../scripts/reference/table.ts'
+import { code, table } from '../../scripts/reference/table.ts'
 import { largestLead, spread } from './format.ts'
 import type { Measurements } from './measurements.ts'
 import { bestResponse, modelRuns, trueSizes } from './plan.ts'
-import { asMeasured, labelUnderMda } from './unclamped-tasks.ts'
 
 /** The method and the attack of each column. */
 const columns = {
@@ -16,7 +15,7 @@ const columns = {
 
 function cellOf(runs: Measurements, task: string, method: string, attack: string): string {
   const isPlanned = modelRuns.some(
-    (run) => run.task === task && run.method === asMeasured(task, method) && run.attack === attack,
+    (run) => run.task === task && run.method === method && run.attack === attack,
   )
   return isPlanned ? spread(runs.of(task, method, attack)) : 'not run'
 }
@@ -25,7 +24,7 @@ export const modelTablesOf = (runs: Measurements): Record<string, string> => ({
   furtherModels: table(
     ['task', ...Object.keys(columns)],
     Array.from(new Set(modelRuns.map(({ task }) => task)), (task) => [
-      labelUnderMda(task),
+      code(task),
       ...Object.values(columns).map(([method, attack]) => cellOf(runs, task, method, attack)),
     ]),
   ),

@@ -1,5 +1,4 @@
 /** The runs behind the README and docs/results.md, in order of importance. */
-import { asMeasured, unclamped } from './unclamped-tasks.ts'
 
 /** A task of ../robustness/tasks.ts, a method of ../robustness/methods.ts, and an attack or `none`. */
 export interface Case {
@@ -89,9 +88,7 @@ export const isPlotted = ({ task, attack }: Case): boolean => task === 'five-sit
 
 function runs(task: string, methods: string[], attacks: string[], seeds = fiveSeeds): PlannedRun[] {
   return methods.flatMap((method) =>
-    attacks.flatMap((attack) =>
-      seeds.map((seed) => ({ task, method: asMeasured(task, method), attack, seed })),
-    ),
+    attacks.flatMap((attack) => seeds.map((seed) => ({ task, method, attack, seed }))),
   )
 }
 
@@ -291,9 +288,9 @@ const deepRuns: readonly PlannedRun[] = Object.entries(deepModels).flatMap(([tas
 /** The runs of the table of further models. */
 export const modelRuns: readonly PlannedRun[] = withoutRepeats([...quantisedRuns, ...deepRuns])
 
-/** Every pattern of `selective` against the three choices of `init`. MDA lacks its clamp here. */
+/** Every pattern of `selective` against the three choices of `init`. */
 export const patternRuns: readonly PlannedRun[] = patterns.flatMap((pattern) => [
-  ...runs('five-sites', [unclamped(lowIds), 'learn-median'], [selective(pattern)], threeSeeds),
+  ...runs('five-sites', [lowIds, 'learn-median'], [selective(pattern)], threeSeeds),
   ...runs('five-sites', [predicted('default')], [selectiveMargin(pattern)], threeSeeds),
 ])
 
@@ -320,6 +317,9 @@ export const switchedOffTasks = {
   tfjs: { mda: 'learn-mda', attack: switchOff, seeds: threeSeeds },
   'five-scripts': { mda: 'learn-mda', attack: inTrainMode(switchOff), seeds: threeSeeds },
 }
+
+/** LEARN with MDA and all its stages but the clamp. */
+export const unclamped = (method: string): string => `${method} agreement.rule=normalise>nnm>mda`
 
 /** The methods that meet `switch-off`, if `mda` is the task's form of LEARN with MDA. */
 export const switchedOffMethods = (mda: string): string[] => [

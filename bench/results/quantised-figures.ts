@@ -1,10 +1,9 @@
 /** The tables of quantised gradients in this folder's README, and the figure that docs/results.md quotes. */
-import { table } from '../../scripts/reference/table.ts'
+import { code, table } from '../../scripts/reference/table.ts'
 import { meanOf } from '../robustness/summary.ts'
 import { meanChange, spread } from './format.ts'
 import { leads, type Measurements } from './measurements.ts'
 import { bestResponse, smallModels, unquantised } from './plan.ts'
-import { labelUnderMda } from './unclamped-tasks.ts'
 
 const header = ['float32', 'mean change by 4 bits']
 
@@ -20,13 +19,13 @@ export const quantisedTablesOf = (runs: Measurements): Record<string, string> =>
   quantisedPrice: table(
     ['no attack', ...header],
     [...smallModels, 'mnist-adam', 'whole-resnet'].map((task) => [
-      labelUnderMda(task),
+      code(task),
       ...cellsOf(runs, task, 'none'),
     ]),
   ),
   quantisedHarm: table(
     ['`best-response`', ...header],
-    smallModels.map((task) => [labelUnderMda(task), ...cellsOf(runs, task, bestResponse)]),
+    smallModels.map((task) => [code(task), ...cellsOf(runs, task, bestResponse)]),
   ),
 })
 

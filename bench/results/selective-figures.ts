@@ -1,5 +1,5 @@
 /** The tables on the attack `selective`, in docs/results.md and this folder's README. */
-import { table } from '../../scripts/reference/table.ts'
+import { code, table } from '../../scripts/reference/table.ts'
 import { spread } from './format.ts'
 import type { Line } from './lines.ts'
 import { Measurements } from './measurements.ts'
@@ -14,7 +14,6 @@ import {
   selectiveRuns,
   withMdaOnModels,
 } from './plan.ts'
-import { labelUnderMda, unclamped } from './unclamped-tasks.ts'
 
 const isSelective = ({ attack }: PlannedRun) => attack.startsWith('selective')
 
@@ -27,7 +26,7 @@ function selectiveHarm(lines: readonly Line[]): string {
   const row = (label: string, task: string, method: string) => {
     const withMda = split.worst(task, withMdaOnModels(method))
     return [
-      `${label}, ${labelUnderMda(task)}`,
+      `${label}, ${code(task)}`,
       spread(heardByAll.worst(task, method)),
       spread(split.worst(task, method)),
       method === lowIds || method === 'learn-mda' ? spread(withMda) : '',
@@ -51,12 +50,12 @@ function selectiveHarm(lines: readonly Line[]): string {
 function selectivePatterns(lines: readonly Line[]): string {
   const runs = new Measurements(lines, patternRuns)
   return table(
-    ['miss the gradient', 'miss the model', 'victims', 'MDA without the clamp', 'median', 'default protocol'],
+    ['miss the gradient', 'miss the model', 'victims', 'MDA', 'median', 'default protocol'],
     patterns.map((pattern) => {
       const [gradient, model, turn] = pattern
       return [
         ...[`${gradient}`, `${model}`, turn === 0 ? 'fixed' : 'changing'],
-        spread(runs.of('five-sites', unclamped(lowIds), selective(pattern))),
+        spread(runs.of('five-sites', lowIds, selective(pattern))),
         spread(runs.of('five-sites', 'learn-median', selective(pattern))),
         spread(runs.of('five-sites', predicted('default'), selectiveMargin(pattern))),
       ]

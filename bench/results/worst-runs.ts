@@ -1,8 +1,7 @@
 /** The README's worst cases. They come from the whole journal, so that a worse run on any task replaces them. */
 import { lowest } from './format.ts'
 import type { Line } from './lines.ts'
-import { lowIds, predicted, undefended, unmeasured, unmeasuredDefault } from './plan.ts'
-import { unclamped } from './unclamped-tasks.ts'
+import { lowIds, predicted, unclamped, undefended, unmeasured, unmeasuredDefault } from './plan.ts'
 
 const learn = ['learn-mda', lowIds, 'learn-median']
 
