@@ -20,13 +20,14 @@
 
 // Run a peer.
 
+export type { PeerReport as DaemonReport } from './commands/swarm/conclude-peer.ts'
 export type { EmbeddedPeerOptions as DaemonOptions } from './commands/swarm/embedded-options.ts'
 export { runEmbeddedPeer as runDaemon } from './commands/swarm/embedded-peer.ts'
 export type { DaemonWarning } from './commands/swarm/embedded-warnings.ts'
 export type { AttackChoice } from './daemon/learner/attacker.ts'
 export type { SwarmOrigin } from './daemon/membership/find-swarm.ts'
 export { askStatus } from './daemon/status/control-socket.ts'
-export type { DaemonReport, DaemonStatus } from './status/status.ts'
+export type { DaemonStatus } from './status/status.ts'
 export type { OwnRuleCopy } from './swarm-file/own-rule-setting.ts'
 export { type ResolvedSwarm, resolveSwarm } from './swarm-file/resolve-swarm.ts'
 export { formatSwarmFile, parseSwarmFile, readSwarmFile } from './swarm-file/swarm-file.ts'

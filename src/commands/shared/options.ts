@@ -106,7 +106,7 @@ export function checkPersonalise({
   personalise,
   own,
   baseline,
-}: Readonly<Partial<Record<'personalise' | 'own' | 'baseline', boolean>>>): void {
+}: Readonly<Partial<Record<'personalise' | 'own' | 'baseline', boolean | undefined>>>): void {
   const other = own === false ? '--no-own' : baseline && '--baseline'
   if (personalise && other)
     throw commandError({ code: 'COMMAND_CONFLICT', options: `--personalise and ${other}` })

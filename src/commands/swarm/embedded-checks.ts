@@ -9,6 +9,7 @@ import { readOptions } from '../../state/stored-options.ts'
 import { editionWarning } from '../../swarm-file/resolve-swarm.ts'
 import { type CodedError, isCodedError } from '../../util/coded-error.ts'
 import { commandError } from '../shared/errors.ts'
+import { checkPersonalise } from '../shared/options.ts'
 import { rejectDatasetAsStateDirectory } from './choose-state-directory.ts'
 import type { EmbeddedPeerOptions } from './embedded-options.ts'
 
@@ -21,6 +22,7 @@ const badOption = (option: string, value: unknown, allowed: string): CodedError 
 /** Returns the warnings about `options`. It creates no file. @throws COMMAND_BAD_OPTION, COMMAND_CONFLICT */
 export async function checkEmbeddedOptions(options: EmbeddedPeerOptions): Promise<CodedError[]> {
   checkScriptOptions(options)
+  checkOutcomeOptions(options)
 
   return [
     await missingScriptWarning(options),
@@ -50,8 +52,19 @@ function checkScriptOptions({ trainer, trainerTimeoutMs: ms, ...options }: Embed
     if (isGiven) throw commandError({ code: 'COMMAND_CONFLICT', options: `trainer and ${name}` })
 }
 
-const bringsModel = ({ trainer, learner, learnerFor }: EmbeddedPeerOptions): boolean =>
-  [trainer, learner, learnerFor].some((option) => option !== undefined)
+/** medoid cannot start a program's own learner a second time. */
+function checkOutcomeOptions({ baseline, personalise, metric, own, ...options }: EmbeddedPeerOptions): void {
+  checkPersonalise({ baseline, personalise, own })
+  if (!bringsLearner(options)) return
+  for (const [name, isGiven] of Object.entries({ baseline, personalise, metric }))
+    if (isGiven) throw commandError({ code: 'COMMAND_CONFLICT', options: `learner and ${name}` })
+}
+
+export const bringsLearner = ({ learner, learnerFor }: EmbeddedPeerOptions): boolean =>
+  learner !== undefined || learnerFor !== undefined
+
+const bringsModel = (options: EmbeddedPeerOptions): boolean =>
+  options.trainer !== undefined || bringsLearner(options)
 
 /** Refuses a new run on MNIST. A stored run must go on, and a program that names data or a model may mean them. */
 async function missingScriptWarning(options: EmbeddedPeerOptions): Promise<CodedError | undefined> {
@@ -138,6 +151,7 @@ const knownOptions: Readonly<Record<keyof EmbeddedPeerOptions, true>> = {
   answerPoll: true,
   attack: true,
   backend: true,
+  baseline: true,
   best: true,
   budget: true,
   calibration: true,
@@ -153,6 +167,7 @@ const knownOptions: Readonly<Record<keyof EmbeddedPeerOptions, true>> = {
   listen: true,
   log: true,
   mdns: true,
+  metric: true,
   minCount: true,
   name: true,
   onEvaluation: true,
@@ -163,7 +178,9 @@ const knownOptions: Readonly<Record<keyof EmbeddedPeerOptions, true>> = {
   onWarning: true,
   origin: true,
   outsideProof: true,
+  own: true,
   ownRule: true,
+  personalise: true,
   publishMetrics: true,
   publishScores: true,
   roundStop: true,

@@ -65,7 +65,8 @@ export class EmbeddedWarnings {
   #withCallback(log: Log): Log {
     const write = (line: string) => {
       const { level: _level, time: _time, code, msg: message, ...fields } = JSON.parse(line)
-      this.#deliver({ code, message, fields })
+      const [, prefix, rest = message] = /^([A-Z]+_[A-Z_]+): (.*)$/s.exec(message) ?? []
+      this.#deliver({ code: code ?? prefix, message: rest, fields })
     }
     const callback = createLog({ level: 'warn', format: 'json', write })
     const both = (level: 'warn' | 'error') => (message: string, fields?: LogFields) => {

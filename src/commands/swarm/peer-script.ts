@@ -3,7 +3,7 @@ import { daemonError } from '../../daemon/errors.ts'
 import type { SwarmOrigin } from '../../daemon/membership/find-swarm.ts'
 import type { Trainer } from '../../model/trainer/trainer.ts'
 import { StaleLocalTensors } from '../../state/stale-local-tensors.ts'
-import type { DaemonReport, DaemonStatus } from '../../status/status.ts'
+import type { DaemonStatus } from '../../status/status.ts'
 import { reasonOf } from '../../util/coded-error.ts'
 import { logLineOf } from '../../util/log.ts'
 import { prepareScript, type TrainerFlags } from './up-trainer.ts'
@@ -56,15 +56,5 @@ export class PeerScript {
   async close(): Promise<void> {
     await this.trainer?.close()
     this.#localTensors.afterLoop()
-  }
-}
-
-/** Returns the fields of a report that only a finished script can give. */
-export function scriptReport(trainer: Trainer): Partial<DaemonReport> {
-  return {
-    ...(trainer.validates && { validates: true }),
-    ...(trainer.keepsWeights && { keepsWeights: true }),
-    ...(trainer.movesStatistics && { movesStatistics: true }),
-    scriptUsage: trainer.usage,
   }
 }

@@ -1,19 +1,16 @@
 /** `medoid up`: runs one peer until its model is trained, and shows its progress. */
 
+import { lstatSync } from 'node:fs'
 import { flushCompileCache } from 'node:module'
 import { parseAttack } from '../../attack/parse-attack.ts'
-import { findOwnVerdict } from '../../baseline/after-up.ts'
 import { type FolderUse, useFolder } from '../../baseline/folder-users.ts'
-import { idleOptions } from '../../baseline/idle-options.ts'
 import { notPrivate, outcomeLines } from '../../baseline/outcome.ts'
-import { noteSamples } from '../../baseline/script-notes.ts'
 import { runDaemon } from '../../daemon/daemon.ts'
 import { daemonError } from '../../daemon/errors.ts'
 import type { AttackChoice } from '../../daemon/learner/attacker.ts'
 import type { SwarmOrigin } from '../../daemon/membership/find-swarm.ts'
 import { RoundStop } from '../../daemon/recovery/round-stop.ts'
 import type { DaemonOptions } from '../../daemon/start/options.ts'
-import { pool, sitesIn } from '../../dashboard/site-results.ts'
 import type { Kernels } from '../../gar/kernels/kernels.ts'
 import type { BackendChoice } from '../../model/learner-options.ts'
 import type { Trainer } from '../../model/trainer/trainer.ts'
@@ -21,12 +18,9 @@ import { digestOfFile } from '../../record/weights.ts'
 import { isScriptPath, readScriptFile } from '../../settings/script-file.ts'
 import { readRunState, type StoredRunState } from '../../state/run-state.ts'
 import { makeStateDirectory } from '../../state/state-directory.ts'
-import { hasUncalibratedModel } from '../../state/stored-model.ts'
 import type { DaemonReport } from '../../status/status.ts'
 import { relayPollsToSupervisor } from '../../study/poll-relay.ts'
 import { editionWarning } from '../../swarm-file/resolve-swarm.ts'
-import type { SwarmSettings } from '../../swarm-file/swarm-schema.ts'
-import { reasonOf } from '../../util/coded-error.ts'
 import { type Log, type LogFormat, type LogLevel, logLineOf } from '../../util/log.ts'
 import { commandError } from '../shared/errors.ts'
 import { checkPersonalise, joinWarnings, type PrivacyFlags, readMetricOption } from '../shared/options.ts'
@@ -36,6 +30,7 @@ import { conclusionLines } from '../shared/peer-lines.ts'
 import { openPeerOutput, type PeerOutput } from '../shared/peer-output.ts'
 import { LossyOutput, type LossyStream, Screen } from '../shared/terminal.ts'
 import { chooseStateDirectory, rejectDatasetAsStateDirectory } from './choose-state-directory.ts'
+import { addOwnResults, finishScript } from './conclude-peer.ts'
 import {
   type ContinueFlags,
   keepCurvesAfterMissedRun,
@@ -43,7 +38,8 @@ import {
   withRunToContinue,
 } from './continue-run.ts'
 import { choosesInterfaces, type NetworkFlags, readNetwork } from './network-options.ts'
-import { PeerScript, scriptReport } from './peer-script.ts'
+import { PeerRecord } from './peer-record.ts'
+import { PeerScript } from './peer-script.ts'
 import {
   lostOptionsWarning,
   recallFlags,
@@ -52,7 +48,7 @@ import {
   rememberWithdrawal,
 } from './remembered-flags.ts'
 import { repeatedRunLines } from './repeated-run.ts'
-import { overwrittenModelWarning, warnOfKeptFiles } from './replaced-files.ts'
+import { warnOfKeptFiles } from './replaced-files.ts'
 import { chooseDirectory } from './script-directory.ts'
 import { takeOverMember } from './take-over.ts'
 import { requireScript } from './up-trainer.ts'
@@ -147,7 +143,6 @@ export async function up(words: UpFlags, context: UpContext): Promise<DaemonRepo
   const { log } = output
   for (const warning of joinWarnings(typed)) log.warn(...logLineOf(warning))
   let script: PeerScript | undefined
-  let settings: SwarmSettings | undefined
   const roundStop: RoundStop = new RoundStop(context.signal, (ms) => {
     if (script?.trainer?.health() === 'restarting') return roundStop.release()
     log.info(`this peer has ${ms / 1000} s to finish its round`)
@@ -156,7 +151,8 @@ export async function up(words: UpFlags, context: UpContext): Promise<DaemonRepo
   roundStop.onUnfinished = (step) =>
     log.warn(...logLineOf(daemonError({ code: 'DAEMON_ROUND_UNFINISHED', step })))
   const { signal } = roundStop
-  await using watch = new PeerWatch(output, screen)
+  await using record = new PeerRecord(log)
+  using watch = new PeerWatch(output, screen)
   const runsScript = typed.trainer !== undefined && phase === undefined
   await using folderUse = runsScript ? await useFolder(process.cwd(), 'swarm') : undefined
   try {
@@ -175,8 +171,8 @@ export async function up(words: UpFlags, context: UpContext): Promise<DaemonRepo
       script = new PeerScript({
         ...{ command, timeoutMs: timeoutOf(flags), gpu: flags.gpu, log, signal, data, dataset, name, phase },
         folderUse,
-        onWarning: watch.warn,
-        onTrained: (round, metrics) => watch.addTraining(round, metrics),
+        onWarning: record.warn,
+        onTrained: record.addTraining,
       })
     const run = (await script?.prepare(origin)) ?? { origin }
     // The report's folder may be the state directory, or one that a founder's script creates.
@@ -184,33 +180,23 @@ export async function up(words: UpFlags, context: UpContext): Promise<DaemonRepo
     const checkReport = () => checkOutputFile(flags.report)
     const isFounderLoading = learnerFor !== undefined && run.origin !== origin
     if (!isFounderLoading) await checkReport()
-    const outcomeFlags = { ...flags, metric: readMetricOption(flags) }
-    const warnOfIdleOptions = () => {
-      const status = watch.status()
-      if (status) idleOptions(outcomeFlags, status).forEach(watch.warn)
-    }
+    const asked = { ...flags, metric: readMetricOption(flags) }
     return await daemon({
       ...{ ...run, ...options, ...programs, data, log, signal, roundStop },
       ...(isFounderLoading && {
         learnerFor: (swarm) => learnerFor(swarm).then((learner) => checkReport().then(() => learner)),
       }),
       answerPoll: foundsStudyRun(origin) ? relayPollsToSupervisor() : undefined,
-      onEvaluation(evaluation) {
-        watch.addMeasurement(evaluation)
-        if (flags.metric !== undefined) warnOfIdleOptions()
-      },
-      onPublished: watch.addPublished,
-      onSettings(signed) {
-        settings = signed
-        const { seed, config, continues } = signed
-        watch.continuesAfter = continues?.step
-        watch.addNotes({ settings: { seed, config }, isPublishing: options.publishMetrics === true })
-      },
+      onEvaluation: record.addMeasurement,
+      onPublished: record.addPublished,
+      onSettings: (settings) => record.noteSettings(settings, options.publishMetrics === true),
       onRunning(status) {
         rememberFlags(data, status().swarm.id, flags, log)
         keepCurvesAfterMissedRun(data, origin, status().swarm)
-        watch.start(state, flags, status)
-        warnOfIdleOptions()
+        watch.start(data, flags, status)
+        void record.start(state, status, { page: flags.page ?? true, asked }).then((url) => {
+          if (url !== undefined && !flags.json) screen.print(`page    ${url}`)
+        })
       },
       onFinished: (ofDaemon) =>
         conclude(ofDaemon, {
@@ -218,8 +204,8 @@ export async function up(words: UpFlags, context: UpContext): Promise<DaemonRepo
           output,
           signal,
           data,
-          settings,
           trainer: script?.trainer,
+          record,
           watch,
           screen,
           folderUse,
@@ -227,12 +213,19 @@ export async function up(words: UpFlags, context: UpContext): Promise<DaemonRepo
     })
   } catch (error) {
     output.end(error)
-    watch.noteFailure(error)
-    await script?.interrupt(error, watch.status())
+    watch.settle()
+    if (record.isRunning) warnOfEarlierReport(typed.report, log)
+    record.noteFailure(error)
+    await script?.interrupt(error, record.status())
     throw error
   } finally {
     await script?.close()
   }
+}
+
+function warnOfEarlierReport(path: string | undefined, log: Log): void {
+  if (path !== undefined && lstatSync(path, { throwIfNoEntry: false })?.isFile())
+    log.warn('this start writes no report, so the file is that of an earlier one', { path })
 }
 
 const foundsStudyRun = (origin: SwarmOrigin) =>
@@ -339,8 +332,8 @@ async function findDirectory(origin: SwarmOrigin, { flags, output: { log }, sign
 
 interface FinishedPeer extends Start {
   readonly data: string
-  readonly settings: SwarmSettings | undefined
   readonly trainer: Trainer | undefined
+  readonly record: PeerRecord
   readonly watch: PeerWatch
   readonly folderUse: FolderUse | undefined
   readonly screen: Screen
@@ -349,61 +342,34 @@ interface FinishedPeer extends Start {
 /** Continues the stages of `finishRun` with those that concern only this member. @throws the run's failure */
 async function conclude(
   ofDaemon: DaemonReport,
-  { flags, output, signal, data, settings, trainer, watch, screen, folderUse }: FinishedPeer,
+  { flags, output, signal, data, trainer, record, watch, screen, folderUse }: FinishedPeer,
 ): Promise<void> {
   const { log, say } = output
-  const { trainer: command, dataset, backend, baseline, own = true, personalise } = flags
+  const { trainer: command, dataset, backend, calibration, baseline, own = true, personalise } = flags
 
-  // 8. The script runs its code after the loop, and can fail at that. A restart repeats this, and records the new end.
-  await watch.finish(ofDaemon.failure ?? (await trainer?.finish()))
-  const { failure, warnings, evaluation } = watch.status() ?? ofDaemon
-  const report: DaemonReport = {
-    ...ofDaemon,
-    evaluation,
-    ...(failure && { failure }),
-    ...(warnings && { warnings }),
-    ...(trainer && scriptReport(trainer)),
-  }
+  // 8. The script ends.
+  const report = await finishScript(ofDaemon, record, trainer)
+  watch.settle()
   for (const line of conclusionLines(report, data)) say(line)
-  if (report.isRepeated && settings)
-    for (const line of repeatedRunLines(data, report.peer, settings)) say(line)
+  if (report.isRepeated && record.settings)
+    for (const line of repeatedRunLines(data, report.peer, record.settings)) say(line)
 
-  // 9. Train alone, for the verdict and the own model. A restart makes only what is missing.
+  // 9. Train alone.
   await folderUse?.end()
-  if (trainer?.steadySamples !== undefined)
-    await noteSamples(data, trainer.steadySamples).catch((error) => log.warn(reasonOf(error)))
-  const shownWarnings = watch.warnings.length
-  const overwritten = await overwrittenModelWarning(report, data)
-  if (overwritten !== undefined) watch.warn(overwritten)
-  const onOutput = (line: string) => log.info(`trainer: ${line}`)
-  const outcome = await findOwnVerdict(report, {
-    ...{ data, dataset, backend, baseline, own, personalise, log, signal },
-    earlier: watch.outcome,
-    metric: readMetricOption(flags),
-    calibration: hasUncalibratedModel(data) ? false : flags.calibration,
-    script:
-      command === undefined
-        ? undefined
-        : { command, timeoutMs: timeoutOf(flags), onOutput, onWarning: watch.warn },
+  const whole = await addOwnResults(report, {
+    ...{ data, dataset, backend, calibration, baseline, own, personalise, log, signal },
+    ...{ record, trainer, command, timeoutMs: timeoutOf(flags), metric: readMetricOption(flags) },
   })
-  watch.outcome = outcome
 
   // 10. Report. A restart repeats this, with the times and counts of its own process.
   const isPrivate = report.privacy !== undefined
-  const late = watch.warnings.slice(shownWarnings)
-  const whole = {
-    ...report,
-    ...outcome,
-    ...(late.length > 0 && { warnings: [...(warnings ?? []), ...late] }),
-    pooled: pool(sitesIn(report), report.step),
-  }
-  if (flags.json && outcome.ownModel && isPrivate) log.warn(notPrivate, { path: outcome.ownModel.path })
+  if (flags.json && whole.ownModel && isPrivate) log.warn(notPrivate, { path: whole.ownModel.path })
   if (flags.json) screen.print(JSON.stringify(whole))
-  else for (const line of outcomeLines(new Map([[watch.name, outcome]]), isPrivate)) say(line)
+  else for (const line of outcomeLines(new Map([[record.name, whole]]), isPrivate)) say(line)
   warnOfKeptFiles(data, log)
-  for (const { message } of late) say(`warning ${message}`)
+  for (const { message } of whole.warnings?.slice(report.warnings?.length) ?? []) say(`warning ${message}`)
   if (flags.report !== undefined) await writeOutputFile(flags.report, JSON.stringify(whole, undefined, 2))
-  if (failure !== undefined) throw new Error(failure.message)
+  if (report.failure !== undefined) throw new Error(report.failure.message)
 }
 
 function digestOfScript(value: string): Promise<string> {
