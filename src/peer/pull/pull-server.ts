@@ -20,6 +20,7 @@ import {
 import { protocolId } from '../../gossip/wire.ts'
 import type { DescribeTag, Fault, Milliseconds, PeerId } from '../../messaging/mesh.ts'
 import { sha256Bytes } from '../../util/digest.ts'
+import { joinInto } from '../../util/typed-array.ts'
 import { BackgroundUpload } from '../base/background-upload.ts'
 import { exemptFromStreamLimit, unsentBytes } from '../base/internals.ts'
 import { IdleTimer } from '../base/own-time.ts'
@@ -249,8 +250,7 @@ export class PullServer {
     peer: PeerId,
     stream: Stream,
   ) {
-    // Every client of packed chunks fits its window to the link. A client of 0.3.0 needs all of its fixed window.
-    const packedUpload = isPacked ? new UploadWindow(stream) : undefined
+    const window = new UploadWindow(stream)
     const { hashes } = start
     const loadChunk = chunkLoader()
     this.#account(start, peer, hashes.length)
@@ -262,12 +262,11 @@ export class PullServer {
       const chunk = await loadChunk(bytes, i)
       if (isForgotten()) return
       this.#account(payload, peer, chunk.length)
-      const pieces = packedUpload
-        ? packedUpload.split(encode.single(this.#options.packed.pack(chunk, hashAt(hashes, i))))
-        : framePieces(chunk, pieceBytes)
-      for await (const piece of pieces) {
+      const frame = isPacked ? this.#options.packed.pack(chunk, hashAt(hashes, i)) : chunk
+      for await (const piece of window.split(encode.single(frame))) {
         if (isForgotten()) return
-        yield piece
+        // A plain chunk lies in memory that is reused, and that may be shared.
+        yield isPacked ? piece : joinInto(Buffer.allocUnsafe(piece.byteLength), piece)
       }
     }
   }
