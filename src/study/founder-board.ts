@@ -51,18 +51,17 @@ export class FounderBoard {
 
     for (const { number, digest, ...state } of poll.reports) {
       if (!book.has(number) || !sitesOfRun(study, { number }).includes(site)) continue
-      if (digest === undefined || digest === digestOfRequest(book.get(number).request))
-        book.report(number, site, state)
+      if (digest === digestOfRequest(book.get(number).request)) book.report(number, site, state)
     }
-    for (const run of poll.lost ?? []) this.lostRuns.noteClaim(site, run)
-    takeSiteVote(this.#site, site, poll.votes?.vote)
+    for (const run of poll.lost) this.lostRuns.noteClaim(site, run)
+    takeSiteVote(this.#site, site, poll.votes.vote)
     const transfer = await this.transfers.answer(site, poll.transfer)
     return JSON.stringify({
       is: 'runs',
       ...this.#changesAfter(poll.cursor, site),
       open,
       isPaused,
-      votes: poll.votes && answerVotePoll(this.#site, site, poll.votes),
+      votes: answerVotePoll(this.#site, site, poll.votes),
       transfer,
     } satisfies StudyAnswer)
   }

@@ -46,7 +46,7 @@ export class FounderView {
     this.#site = site
   }
 
-  nextPoll(): StudyPoll {
+  nextPoll(): Omit<StudyPoll, 'transfer'> {
     const { book, isSaved, awaitsRoom, options } = this.#site
     const reports = [...this.#acknowledged].flatMap(([number, known]) => {
       if (!isSiteOfRun(options, { number })) return []

@@ -21,8 +21,8 @@ export type StudyCursor = z.infer<typeof cursorSchema>
 
 const reportSchema = siteStateSchema.extend({
   number: runNumberSchema,
-  /** The digest of the run's request. Sites of 0.6.0 and earlier send none. */
-  digest: digestSchema.optional(),
+  /** The digest of the run's request. */
+  digest: digestSchema,
 })
 
 /** A run in a site's history that the founder lacks, or whose number the founder has given to another request. */
@@ -37,11 +37,11 @@ const pollSchema = z.object({
   study: digestSchema,
   cursor: cursorSchema.optional(),
   reports: z.array(reportSchema).max(maxReportsInPoll),
-  lost: z.array(lostRunSchema).max(maxLostRunsInPoll).optional(),
+  lost: z.array(lostRunSchema).max(maxLostRunsInPoll),
   /** What keeps this site from all runs, such as another study file. */
   obstacle: causeSchema.optional(),
-  votes: votePollSchema.optional(),
-  transfer: siteTransferSchema.optional(),
+  votes: votePollSchema,
+  transfer: siteTransferSchema,
 })
 export type StudyPoll = z.infer<typeof pollSchema>
 
@@ -62,8 +62,8 @@ const answerSchema = z.discriminatedUnion('is', [
     /** The run whose `medoid up` listens at the founder's address now. */
     open: runNumberSchema.optional(),
     isPaused: z.boolean(),
-    votes: voteAnswerSchema.optional(),
-    transfer: founderTransferSchema.optional(),
+    votes: voteAnswerSchema,
+    transfer: founderTransferSchema,
   }),
   z.object({ is: z.literal('other study'), description: z.string() }),
 ])

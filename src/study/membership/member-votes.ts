@@ -17,10 +17,8 @@ export function nextVotePoll({ votes, options }: StudySite): VotePoll {
 /** `behind`: the founder has more changes than fit into one answer. A `refusal` names the site, for the founder's log. */
 export type ListComparison = 'same' | 'behind' | { readonly refusal: string }
 
-/** @param answer undefined if the founder runs the release 0.5.0, and so has the sites of the file */
-export function takeVoteAnswer(site: StudySite, answer: VoteAnswer | undefined): ListComparison {
+export function takeVoteAnswer(site: StudySite, { list, changes, open }: VoteAnswer): ListComparison {
   const { identity, study: before } = site.options
-  const { list = before.id, changes = [], open } = answer ?? {}
   const name = siteName(before, identity.peer)
   for (const decided of changes) {
     const next = withDecidedChange(site.options.study, decided)

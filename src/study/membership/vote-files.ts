@@ -56,7 +56,7 @@ export function readOwnVote(data: string): Promise<SiteVote | undefined> {
   })
 }
 
-/** The vote is signed, and earlier releases would refuse the field of a checksum. */
+/** The vote is signed, so it needs no checksum. */
 export function writeOwnVote(data: string, vote: SiteVote): Promise<void> {
   return writeFileAtomic(studyPaths(data).vote, `${JSON.stringify(vote, undefined, 2)}\n`)
 }

@@ -1,4 +1,4 @@
-/** The part of a poll and of its answer that is about the list of sites. The release 0.5.0 neither sends nor reads it. */
+/** The part of a poll and of its answer that is about the list of sites. */
 import * as z from 'zod'
 import { maxOpenVotes } from '../../peer/limits/membership.ts'
 import { digestSchema } from '../../peer/membership/swarm-document.ts'

@@ -15,7 +15,7 @@ export function localTensorFlags(
   hasOwn = false,
 ): RunFlag[] {
   if (request.from === undefined) return []
-  // A site of 0.5.0 says nothing, and keeps none.
+  // A history of 0.5.0 lacks the field, and its sites have kept none.
   const started = Object.entries(sites).filter(
     ([, { state, localTensors }]) =>
       localTensors !== undefined || state === 'running' || state === 'finished',

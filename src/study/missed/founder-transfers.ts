@@ -13,8 +13,8 @@ import type { FounderTransfer, SignedSummary, SiteTransfer } from './transfer-me
 export class FounderTransfers {
   readonly fetcher: RunFetcher
   readonly #site: StudySite
-  /** Each site's last poll. A site of 0.5.0 takes part in no transfer. */
-  readonly #polls = new Map<PeerId, { time: number; canServe: boolean; isPublishing: boolean }>()
+  /** Each site's last poll. */
+  readonly #polls = new Map<PeerId, { time: number; isPublishing: boolean }>()
   /** For each run, the sites whose summaries are stored, and whether they published when they signed. */
   readonly #collected = new Map<number, Promise<Map<PeerId, boolean>>>()
   readonly #writes = new Set<Promise<unknown>>()
@@ -25,18 +25,15 @@ export class FounderTransfers {
     this.fetcher = new RunFetcher(site, (run) => finishersOf(run).filter((peer) => this.#isThere(peer)))
   }
 
-  /** Whether enough sites have finished the run, and may be able to send it. */
+  /** Whether enough sites have finished the run. */
   mayFetch(run: StudyRun): boolean {
-    const able = finishersOf(run).filter((peer) => this.#polls.get(peer)?.canServe !== false)
-    return !hasResult(run) && able.length > 0 && able.length > settingsOfRun(this.#site.options.study, run).f
+    return !hasResult(run) && finishersOf(run).length > settingsOfRun(this.#site.options.study, run).f
   }
 
   /** @param peer the present or former site that has signed the poll */
-  async answer(peer: PeerId, transfer: SiteTransfer | undefined): Promise<FounderTransfer | undefined> {
-    const isPublishing = transfer?.isPublishing ?? false
-    this.#polls.set(peer, { time: Date.now(), canServe: transfer !== undefined, isPublishing })
-    if (transfer === undefined) return undefined
-    const { request, piece, pieceBytes, summary } = transfer
+  async answer(peer: PeerId, transfer: SiteTransfer): Promise<FounderTransfer> {
+    const { isPublishing, request, piece, pieceBytes, summary } = transfer
+    this.#polls.set(peer, { time: Date.now(), isPublishing })
     const { requests } = this.fetcher
     requests.receive(peer, piece)
     // The download then asks for its next piece.
@@ -66,8 +63,8 @@ export class FounderTransfers {
   }
 
   #isThere(peer: PeerId): boolean {
-    const { time = 0, canServe = false } = this.#polls.get(peer) ?? {}
-    return canServe && Date.now() - time < pieceTimeoutMs
+    const { time = 0 } = this.#polls.get(peer) ?? {}
+    return Date.now() - time < pieceTimeoutMs
   }
 
   /** A site that stops publishing replaces all its summaries, so that its figures go no further. */

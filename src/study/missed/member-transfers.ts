@@ -16,7 +16,7 @@ import {
 export class MemberTransfers {
   readonly fetcher: RunFetcher
   readonly #site: StudySite
-  /** The founder's last answer. Undefined while it is away, or runs 0.5.0. */
+  /** The founder's last answer. Undefined while it is away, or has another study. */
   #asked: FounderTransfer | undefined
   #pieceBytes = maxFilePieceBytes
   #unsignedRun: number | undefined

@@ -21,7 +21,6 @@ import { listCode } from '../../../src/study/frozen-code.ts'
 import { readStudyHistory, readStudyRuns, type StudyRunState } from '../../../src/study/history.ts'
 import { StudyMember } from '../../../src/study/member.ts'
 import { withStoredChanges } from '../../../src/study/membership/vote-files.ts'
-import { decodePoll, encodePoll, type StudyPoll } from '../../../src/study/messages.ts'
 import type { RunExit, RunLaunch, RunProcess } from '../../../src/study/run-process.ts'
 import { type SiteOptions, StudySite } from '../../../src/study/site.ts'
 import type { Study } from '../../../src/study/study-file.ts'
@@ -65,8 +64,6 @@ export class MockSites {
   forged: string[] = []
   /** What the founder changes in its answers to polls. */
   tamper: ((answer: string, poll: string) => string) | undefined
-  /** What a site changes in its polls before it signs them. */
-  readonly pollChanges = new Map<Name, (poll: StudyPoll) => StudyPoll>()
   /** How many of the next polls do not reach the founder. */
   lostPolls = 0
   /** The errors with which the supervisors of removed sites have ended. */
@@ -189,14 +186,6 @@ export class MockSites {
     }
   }
 
-  async #changePoll(text: string): Promise<string> {
-    for (const [name, change] of this.pollChanges) {
-      const poll = await decodePoll(text, 'caller', [allKeys[name].peer])
-      if (poll !== undefined) return encodePoll(allKeys[name], 'caller', change(poll))
-    }
-    return text
-  }
-
   readonly #listen = async (answer: AnswerPoll) => {
     this.#idleFounder = answer
     return {
@@ -215,7 +204,7 @@ export class MockSites {
       }
       const answer = this.#idleFounder ?? this.running('Bern')?.answerPoll
       if (answer === undefined) throw new Error('connection refused')
-      const given = await answer(await this.#changePoll(text), 'caller')
+      const given = await answer(text, 'caller')
       if (given === undefined) throw new Error(unlistedReason)
       return this.tamper?.(given, text) ?? given
     },

@@ -90,31 +90,6 @@ test('a site that has only seen the second use of a number gets the run that too
   assert.deepEqual((await fetches(sites, 'Zurich', 1)).request, { set: {} })
 })
 
-test('the figures of a site of 0.6.0 arrive, although it has reported them for the wrong run', async (t) => {
-  const sites = await mockSites(t)
-  await sites.start(everybody, roomy)
-  await train(sites, everybody)
-  await sites.stop('Geneva', 'Lugano')
-  await loseRuns(sites, 1)
-  const finished = (await runsAt(sites, 'Zurich'))[0]?.sites[keys.Zurich.peer]
-  // Such a site knows a run only by its number.
-  sites.pollChanges.set('Zurich', (poll) => ({
-    ...poll,
-    lost: undefined,
-    reports: poll.reports.map((report) => ({
-      ...report,
-      ...(report.number === 1 && finished),
-      digest: undefined,
-    })),
-  }))
-  await addRuns(sites.data('Bern'), { grid: large })
-  await sites.start(['Bern'], roomy)
-  await sites.until(async () => (await readSummaries(sites.data('Bern'), 1)).size === 1)
-  await sites.start(['Geneva', 'Lugano'], roomy)
-  assert.deepEqual((await fetches(sites, 'Bern', 1)).request, { set: {} })
-  await sites.until(async () => (await runsAt(sites, 'Bern'))[0]?.fetched?.sites.length === 3)
-})
-
 test('a site fetches no result that started from another model than the announced one', async (t) => {
   const sites = await mockSites(t, tolerant)
   await sites.start(present, roomy)

@@ -14,6 +14,7 @@ import { addRuns, cancelRuns, resumeQueue } from '../../../src/study/queue.ts'
 import { readStudyResults } from '../../../src/study/results/read-results.ts'
 import { runPaths, studyPaths } from '../../../src/study/study-directory.ts'
 import { acceptedStudy, keys } from './accepted-study.ts'
+import { idlePoll } from './idle-poll.ts'
 import { everybody, firstInputs, joiners, mockSites } from './mock-sites.ts'
 
 /** A wrong state shows as a wait without end. */
@@ -339,7 +340,8 @@ test('folds of four sites are refused unless the study file allows the lower f',
 
 test('a poll counts only from a listed site, unchanged, and on the connection for which it was signed', async () => {
   const listed = [keys.Geneva.peer, keys.Lugano.peer]
-  const content = { study: 'a'.repeat(64), reports: [{ number: 1, state: 'waiting' as const }] }
+  const digest = 'a'.repeat(64)
+  const content = { ...idlePoll(digest), reports: [{ number: 1, digest, state: 'waiting' as const }] }
   const poll = await encodePoll(keys.Geneva, 'caller', content)
   assert.deepEqual(await decodePoll(poll, 'caller', listed), { ...content, site: keys.Geneva.peer })
   assert.equal(await decodePoll(poll, 'another', listed), undefined)

@@ -11,6 +11,7 @@ import { parseStudyFile } from '../../../../src/study/study-file.ts'
 import { parseSwarmDescription } from '../../../../src/swarm-file/swarm-file.ts'
 import { silentLog } from '../../../../src/util/log.ts'
 import { acceptedStudy, keys } from '../../../unit/study/accepted-study.ts'
+import { idlePoll } from '../../../unit/study/idle-poll.ts'
 import { oneOf, refusing } from '../target.ts'
 
 /** The id is fixed, so that the polls of the corpus stay valid when a default of `init` changes. */
@@ -59,7 +60,8 @@ async function takeAnswer(bytes: Buffer): Promise<boolean> {
       assert.deepEqual(agreement, study.settings.agreement)
     })(bytes)
   }
-  assert.ok(await decodePoll(await encodePoll(keys.Geneva, 'caller', view.nextPoll()), 'caller', study.sites))
+  const poll = { ...idlePoll(study.id), ...view.nextPoll() }
+  assert.ok(await decodePoll(await encodePoll(keys.Geneva, 'caller', poll), 'caller', study.sites))
   return true
 }
 

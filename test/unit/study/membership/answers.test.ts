@@ -1,4 +1,4 @@
-/** What the founder tells new and former sites, and those that run the release 0.5.0. */
+/** What the founder tells new and former sites. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { newIdentity } from '../../../../src/peer/identity.ts'
@@ -10,10 +10,12 @@ import { signSiteVote } from '../../../../src/study/membership/site-change.ts'
 import { decidedChanges, listIdOf } from '../../../../src/study/membership/site-lists.ts'
 import { maxChangesInAnswer } from '../../../../src/study/membership/vote-messages.ts'
 import { decodeStudyAnswer, encodePoll, type StudyPoll } from '../../../../src/study/messages.ts'
+import { digestOfRequest } from '../../../../src/study/missed/request-digest.ts'
 import { type SiteOptions, StudySite } from '../../../../src/study/site.ts'
 import type { Study } from '../../../../src/study/study-file.ts'
 import { silentLog } from '../../../../src/util/log.ts'
 import { acceptedStudy } from '../accepted-study.ts'
+import { idlePoll } from '../idle-poll.ts'
 import { allKeys, everybody, type Name } from '../mock-sites.ts'
 import { changeOf, decidedBy, studyAfter } from './voting.ts'
 
@@ -26,7 +28,7 @@ function siteOf(name: Name, study: Study, runs: readonly StudyRun[] = []): Study
 }
 
 async function ask(board: FounderBoard, name: Name, poll: Partial<StudyPoll>): Promise<string> {
-  const text = await encodePoll(allKeys[name], 'caller', { study: file.id, reports: [], ...poll })
+  const text = await encodePoll(allKeys[name], 'caller', { ...idlePoll(file.id), ...poll })
   return (await board.answer(text, 'caller')) ?? ''
 }
 
@@ -37,7 +39,7 @@ test('a former site learns no later run or change, and neither its reports nor i
   const vote = signSiteVote(allKeys.Zurich, changeOf(study, [], ['Chur']))
   const answer = decodeStudyAnswer(
     await ask(new FounderBoard(founder), 'Zurich', {
-      reports: [{ number: 2, state: 'refused' }],
+      reports: [{ number: 2, digest: digestOfRequest(queued(2).request), state: 'refused' }],
       votes: { changes: 0, seen: file.id, vote },
     }),
   )

@@ -101,7 +101,8 @@ test('sites take no run from a founder with an older list, until it has their fi
 
 test('runs go on with a founder that ignores votes, and a voter sees that its vote has not arrived', async (t) => {
   const sites = await mockSites(t, 'edition=2')
-  sites.tamper = (answer) => JSON.stringify({ ...JSON.parse(answer), votes: undefined })
+  const votes = { list: sites.study.id, changes: [], open: [] }
+  sites.tamper = (answer) => JSON.stringify({ ...JSON.parse(answer), votes })
   await sites.start(everybody)
   await voteAt(sites, ['Geneva'], replaceZurich)
   await addRuns(sites.data('Bern'), { grid: {} })
