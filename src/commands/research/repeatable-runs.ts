@@ -4,7 +4,7 @@
  */
 import { appendFile, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { makeRun, type Run, type SweepInputs, storedLine, storedSeeds } from '../../research/report/runs.ts'
+import { makeRun, type Run, type SweepInputs, storedSeeds } from '../../research/report/runs.ts'
 import type { JournalLine } from '../../research/results.ts'
 import type { Arm } from '../../research/scenarios/scenario.ts'
 import { unlessAbsent } from '../../util/write-file.ts'
@@ -29,7 +29,7 @@ export async function findRepeatableArms(
 
   const isRepeatable = (arm: Arm) =>
     seeds
-      .flatMap((seed) => storedLine(makeRun(arm, seed, source, inputs), journal) ?? [])
+      .flatMap((seed) => journal.get(makeRun(arm, seed, source, inputs).digest) ?? [])
       .every(({ digest }) => marked.has(digest))
   return new Set([...arms].filter(isRepeatable))
 }

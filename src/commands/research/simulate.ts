@@ -38,13 +38,10 @@ import { scoreTableLines } from './sites/sweep-scores.ts'
 import { sitesByArm } from './sites/sweep-sites.ts'
 import {
   fileReaderLines,
-  modelRuleLines,
   readSweepInputs,
   repetitionLines,
   reusableResults,
   reuseLines,
-  sparseColumnLines,
-  weakAttackLines,
 } from './stored-results.ts'
 import {
   journalPath,
@@ -247,9 +244,6 @@ async function runMissing(
   for (const line of await dataCacheLines(out)) screen.print(line)
   if (out !== undefined && flags.saveModels)
     for (const line of missingModelLines(out, done)) screen.print(line)
-  for (const line of weakAttackLines(done)) screen.print(line)
-  for (const line of modelRuleLines(waiting, journal)) screen.print(line)
-  for (const line of sparseColumnLines(waiting, file, journal)) screen.print(line)
   for (const line of repetitionLines(waiting, file, file.inputs, journal)) screen.print(line)
   for (const line of file.notes ?? []) screen.print(line)
 

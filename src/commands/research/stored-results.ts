@@ -1,25 +1,15 @@
 /** Decides which stored results a sweep reuses, and explains why it repeats the others. */
-import { takesFirstVectors } from '../../attack/attackers-first.ts'
 import { correctionOf } from '../../research/report/corrections.ts'
 import { digestInputFiles, inputPaths } from '../../research/report/input-files.ts'
-import {
-  makeRun,
-  type Run,
-  relabelResult,
-  type SweepInputs,
-  selectRuns,
-  storedLine,
-} from '../../research/report/runs.ts'
-import { findUnaffectedArms, withoutAutoSparseColumns } from '../../research/report/sparse-columns.ts'
+import { type Run, relabelResult, type SweepInputs, selectRuns } from '../../research/report/runs.ts'
 import type { JournalLine, RunResult } from '../../research/results.ts'
 import { codeOf } from '../../research/scenarios/namesakes.ts'
-import { resolveArm } from '../../research/scenarios/resolve-arm.ts'
 import type { Arm } from '../../research/scenarios/scenario.ts'
 import { readCodeInputs } from '../../util/code-inputs.ts'
 import { isModulePath } from '../../util/module-file.ts'
 import type { ScenarioFile } from './scenario-file.ts'
 import { readDataCaches } from './scripts/data-caches.ts'
-import { digestTrainerFiles, namesCommonStatistics } from './trainer-files.ts'
+import { digestTrainerFiles } from './trainer-files.ts'
 
 type Journal = ReadonlyMap<string, JournalLine>
 
@@ -39,12 +29,6 @@ export async function readSweepInputs(
   return {
     code,
     programArguments: program === path ? programArguments : [],
-    // Only a program can call `initScenario`.
-    mayHaveHadMda: isModulePath(path) && arms.every(({ agreement }) => agreement.modelRule !== 'mda'),
-    withoutSparseColumns:
-      out === undefined
-        ? new Set()
-        : await findUnaffectedArms(arms, (command) => namesCommonStatistics(command, file, out)),
     files: out === undefined ? new Map() : await digestInputFiles(arms, out, await readDataCaches(out)),
     trainers:
       out === undefined
@@ -61,7 +45,7 @@ export async function readSweepInputs(
 export function reusableResults(runs: readonly Run[], journal: Journal): Map<Run, RunResult> {
   const reusable = new Map<Run, RunResult>()
   for (const run of runs) {
-    const result = storedLine(run, journal)?.result
+    const result = journal.get(run.digest)?.result
     if (result !== undefined) reusable.set(run, relabelResult(run, result))
   }
   return reusable
@@ -92,60 +76,6 @@ export function reuseLines(reused: readonly Run[]): string[] {
   ]
 }
 
-/** Returns one line on the `reused` results whose attack an earlier release staged too weakly. They lack `reachedRule`. */
-export function weakAttackLines(reused: ReadonlyMap<Run, RunResult>): string[] {
-  const arms = new Set<number>()
-  for (const [{ arm, settings }, { outcome, attackers }] of reused) {
-    if (outcome !== 'done' || attackers?.some(({ reachedRule }) => reachedRule !== undefined)) continue
-    const { protocol, attacks } = resolveArm(settings)
-    const plan = { policy: settings.synchrony.policy, f: settings.f }
-    if (takesFirstVectors({ protocol, plan }) && attacks.values().some(({ isRushing }) => isRushing))
-      arms.add(arm.number)
-  }
-  if (arms.size === 0) return []
-
-  return [
-    `the stored results of ${listed('arm', [...arms])} understate the attack, because medoid up to 0.9.0 delivered forged vectors too late. Pass --rerun to medoid simulate`,
-  ]
-}
-
-/** Returns one line on the `waiting` runs whose stored result depends on MDA as the rule for models. */
-export function modelRuleLines(waiting: readonly Run[], journal: Journal): string[] {
-  const repeated = waiting.filter(({ mdaDigest }) => mdaDigest !== undefined && journal.has(mdaDigest))
-  if (repeated.length === 0) return []
-
-  const arms = [...new Set(repeated.map(({ arm }) => arm.number))]
-  return [
-    `the stored runs of ${listed('arm', arms)} had MDA on models, where initScenario now has the trimmed mean, and are repeated. They stay in runs.jsonl. To use them, pass agreement.modelRule=mda to initScenario`,
-  ]
-}
-
-/** Returns one line on the `waiting` runs that have a stored result only without `agreement.sparseColumns: auto`. */
-export function sparseColumnLines(
-  waiting: readonly Run[],
-  { source, inputs }: { readonly source: string; readonly inputs: SweepInputs },
-  journal: Journal,
-): string[] {
-  const repeated = waiting.filter((run) => {
-    const { arm, seed } = run
-    if (arm.settings.agreement.sparseColumns !== 'auto' || storedLine(run, journal) !== undefined)
-      return false
-    const without = makeRun(
-      { ...arm, settings: withoutAutoSparseColumns(arm.settings) },
-      seed,
-      source,
-      inputs,
-    )
-    return storedLine(without, journal) !== undefined
-  })
-  if (repeated.length === 0) return []
-
-  const arms = [...new Set(repeated.map(({ arm }) => arm.number))]
-  return [
-    `agreement.sparseColumns may change the results of ${listed('arm', arms)}, and the stored runs do not show that they had it. They are repeated, and stay in runs.jsonl`,
-  ]
-}
-
 function listed(noun: string, numbers: readonly number[]): string {
   return `${noun}${numbers.length === 1 ? '' : 's'} ${numbers.join(', ')}`
 }
@@ -158,7 +88,7 @@ export function repetitionLines(
   journal: Journal,
 ): string[] {
   const all = selectRuns(scenario, source, {}, inputs)
-  const taken = new Set(all.map((run) => storedLine(run, journal)?.digest))
+  const taken = new Set(all.map((run) => run.digest))
   const others = [...journal.values()].flatMap(({ digest, result }) =>
     taken.has(digest) ? [] : (result ?? []),
   )

@@ -8,13 +8,7 @@ import { appendFile, mkdir, rename, rm } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { drawSweep, pictureNames } from '../../research/report/pictures.ts'
-import {
-  type JournalMatch,
-  matchJournal,
-  type Run,
-  type SweepInputs,
-  storedLine,
-} from '../../research/report/runs.ts'
+import { type JournalMatch, matchJournal, type Run, type SweepInputs } from '../../research/report/runs.ts'
 import { curvesCsv, summarise, summaryCsv } from '../../research/report/summary.ts'
 import {
   appendToJournal,
@@ -198,7 +192,7 @@ export async function sortJournal(
  * no table mixes old and new results. Returns the runs that had a result. The caller must hold the directory's lock.
  */
 export async function setResultsAside(directory: string, runs: readonly Run[]): Promise<Run[]> {
-  const digests = new Set(runs.flatMap((run) => [run.digest, run.mdaDigest]))
+  const digests = new Set(runs.map(({ digest }) => digest))
   const journal = await readJournal(journalPath(directory))
   const { replaced, kept = [] } = Object.groupBy(journal.values(), ({ digest }) =>
     digests.has(digest) ? 'replaced' : 'kept',
@@ -211,7 +205,7 @@ export async function setResultsAside(directory: string, runs: readonly Run[]): 
     journalPath(directory),
     kept.map(({ text }) => text),
   )
-  return runs.filter((run) => storedLine(run, journal) !== undefined)
+  return runs.filter(({ digest }) => journal.has(digest))
 }
 
 /**

@@ -1,6 +1,6 @@
 /** Digests the code and other files of training scripts, so that a stored result is reused only for the same ones. */
 import { existsSync, fstatSync, statSync } from 'node:fs'
-import { readFile, realpath } from 'node:fs/promises'
+import { realpath } from 'node:fs/promises'
 import { dirname, join, relative, resolve, sep } from 'node:path'
 import { digestOfFile } from '../../record/weights.ts'
 import { inputPaths } from '../../research/report/input-files.ts'
@@ -28,25 +28,6 @@ export async function digestTrainerFiles(
     digests.set(command, toHex(sha256(JSON.stringify([project, Object.values(files)]))))
   }
   return digests
-}
-
-/** The function of either client, and the variable of the trainer protocol. */
-const statisticsPattern = /commonStatistics|common_statistics|MEDOID_STATISTICS/
-
-/** Whether `command`, or any file that its digest covers, names the common statistics. An installed package may hide them. */
-export async function namesCommonStatistics(
-  command: string,
-  file: ScenarioFile,
-  out: string,
-): Promise<boolean> {
-  if (statisticsPattern.test(command)) return true
-  const { files } = await readCodeInputs(filesNamedBy(command))
-  for (const path of [
-    ...Object.keys(files),
-    ...(await listProject(file, [out])).filter((path) => codeOrConfiguration.test(path)),
-  ])
-    if (statisticsPattern.test(await readFile(path, 'utf8').catch(() => ''))) return true
-  return false
 }
 
 const filesNamedBy = (command: string): string[] =>

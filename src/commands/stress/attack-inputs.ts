@@ -1,6 +1,6 @@
 /** Finds the stored runs of a stress test whose attack may no longer be the same. */
 
-import { correctionOfAttack } from '../../attack/corrected-attacks.ts'
+import { correctionOfAttack, lateForgeries } from '../../attack/corrected-attacks.ts'
 import { type Attack, parseAttack } from '../../attack/parse-attack.ts'
 import { isScriptPath, readScriptFile, splitParameters } from '../../settings/script-file.ts'
 import { readCodeInputs } from '../../util/code-inputs.ts'
@@ -41,7 +41,7 @@ function correctionOfStaging(
   { samples, isOwn, isRushing }: Attack,
   swarm: AttackedSwarm,
 ): string | undefined {
-  if (swarm.takesFirstVectors && isRushing) return 'medoid up to 0.9.0 delivered forged vectors too late'
+  if (swarm.takesFirstVectors && isRushing) return lateForgeries
 
   const mayProbe = samples !== undefined || isOwn
   if (swarm.hasTrainer && mayProbe)

@@ -2,7 +2,8 @@
  * The settings for which medoid's behaviour has been corrected, so that results of earlier releases must not be reused.
  * A correction's text is part of the digest of its runs: rewording it repeats them.
  */
-import { correctionOfAttack } from '../../attack/corrected-attacks.ts'
+import { takesFirstVectors } from '../../attack/attackers-first.ts'
+import { correctionOfAttack, lateForgeries } from '../../attack/corrected-attacks.ts'
 import { resolveArm } from '../scenarios/resolve-arm.ts'
 import type { ArmSettings } from '../scenarios/scenario-schema.ts'
 
@@ -15,5 +16,8 @@ export function correctionOf(settings: ArmSettings): string | undefined {
     return 'medoid up to 0.8.0 did not report that quadratic has no data to poison'
   if (protocol.hasProfiles && settings.synchrony.roundLimitMs !== undefined)
     return 'medoid up to 0.8.0 ignored the round limit under LEARN'
+  const plan = { policy: settings.synchrony.policy, f: settings.f }
+  if (takesFirstVectors({ protocol, plan }) && attacks.values().some(({ isRushing }) => isRushing))
+    return lateForgeries
   return attacks.values().map(correctionOfAttack).find(Boolean)
 }

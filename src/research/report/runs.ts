@@ -13,13 +13,9 @@ import { fileOfCode } from '../scenarios/with-scripts.ts'
 import { correctionOf } from './corrections.ts'
 import { unusedOf } from './idle-notes.ts'
 import { inputPaths } from './input-files.ts'
-import { hadEqualModels, withMdaOnModels } from './mda-results.ts'
-import { withoutIdleSparseColumns } from './sparse-columns.ts'
 
 export interface Run {
   readonly digest: string
-  /** The digest that the run had with MDA on models (mda-results.ts). */
-  readonly mdaDigest?: string
   readonly arm: Arm
   readonly seed: number
   readonly settings: ArmSettings
@@ -30,10 +26,6 @@ export interface SweepInputs {
   readonly code?: CodeInputs
   /** The arguments of a scenario that runs as a program, after the directory for results. */
   readonly programArguments?: readonly string[]
-  /** Whether the scenario may have had MDA on models, and has it no more (mda-results.ts). @default false */
-  readonly mayHaveHadMda?: boolean
-  /** The arms in which `agreement.sparseColumns: auto` changes nothing (sparse-columns.ts). @default none */
-  readonly withoutSparseColumns?: ReadonlySet<string>
   /** The digests of data and model files, by their paths in the settings. */
   readonly files?: ReadonlyMap<string, string>
   /** The digests of the training scripts' code, by their commands. */
@@ -71,26 +63,7 @@ export function selectRuns(
 /** Returns the run of an arm with `seed`, which can be any seed, even one that the scenario does not list. */
 export function makeRun(arm: Arm, seed: number, source: string, inputs: SweepInputs = {}): Run {
   const settings = { ...arm.settings, seed }
-  const withMda = inputs.mayHaveHadMda ? withMdaOnModels(settings) : undefined
-  return {
-    digest: digestSettings(settings, source, inputs),
-    ...(withMda && { mdaDigest: digestSettings(withMda, source, inputs) }),
-    arm,
-    seed,
-    settings,
-  }
-}
-
-/** Returns the line of the journal that holds the result of `run`, if there is one. */
-export function storedLine(
-  { digest, mdaDigest = digest, settings }: Run,
-  journal: ReadonlyMap<string, JournalLine>,
-): JournalLine | undefined {
-  const own = journal.get(digest)
-  if (own !== undefined) return own
-
-  const withMda = journal.get(mdaDigest)
-  return withMda?.result && hadEqualModels(settings, withMda.result) ? withMda : undefined
+  return { digest: digestSettings(settings, source, inputs), arm, seed, settings }
 }
 
 /** Returns the seeds of all results in a journal, in ascending order. */
@@ -107,8 +80,7 @@ export function storedSeeds(journal: ReadonlyMap<string, JournalLine>): number[]
  * scripts, and corrections of medoid, too.
  */
 export function digestSettings(settings: ArmSettings, source = '', inputs: SweepInputs = {}): string {
-  const effective = withoutIdleSparseColumns(settings, inputs.withoutSparseColumns)
-  return digestWith(effective, codeTextOf(settings, source), inputsOf(settings, inputs))
+  return digestWith(settings, codeTextOf(settings, source), inputsOf(settings, inputs))
 }
 
 /** With a script, an edit of the scenario spares code that has files of its own. Other arms must keep their digests. */
@@ -178,7 +150,7 @@ export function matchJournal(
   const results = arms.flatMap((arm) =>
     [...new Set(askedSeed === undefined ? arm.seeds : [...arm.seeds, askedSeed])].flatMap((seed) => {
       const run = makeRun(arm, seed, source, inputs)
-      const line = storedLine(run, journal)
+      const line = journal.get(run.digest)
       if (line?.result === undefined) return []
       others.delete(line.digest)
       return [relabelResult(run, line.result)]

@@ -107,7 +107,7 @@ export const table: readonly Row[] = [
     'test/unit/commands/audit/audit.test.ts': 40,
     'test/unit/commands/doctor/doctor.test.ts': 4,
     'test/unit/commands/models/model.test.ts': 4,
-    'test/unit/commands/research/{compare,mda-results}.test.ts': 4,
+    'test/unit/commands/research/compare.test.ts': 4,
     'test/unit/commands/research/{simulate,stored-results}.test.ts': 40,
     'test/unit/commands/shared/{short-help,stop-requests}.test.ts': 4,
     'test/unit/commands/shared/terminal.test.ts': 15,

@@ -1,11 +1,9 @@
 /** A sweep reuses a stored result only if no setting has changed it. */
 import assert from 'node:assert/strict'
-import { mkdir, writeFile } from 'node:fs/promises'
+import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
-import { readSweepInputs } from '../../../src/commands/research/stored-results.ts'
-import { digestSettings, selectRuns } from '../../../src/research/report/runs.ts'
-import { checkScenario } from '../../../src/research/scenarios/scenario.ts'
+import { digestSettings } from '../../../src/research/report/runs.ts'
 import { type ArmSettings, armSchema } from '../../../src/research/scenarios/scenario-schema.ts'
 import { mergeSections, type Section } from '../../../src/research/scenarios/sweep.ts'
 import { valueAt } from '../../../src/util/settings-table.ts'
@@ -83,33 +81,4 @@ test("a script's values count also if two of them have the names of a rule's fie
   const digestWith = (lr: number) =>
     digestSettings(armSchema.parse({ ...withScript, config: { aggregate: 'mean', text: true, lr } }))
   assert.notEqual(digestWith(0.1), digestWith(0.2))
-})
-
-/** Whether a sweep with `sparseColumns: auto` takes the results of one without it. */
-async function sharesResults(base: Section): Promise<boolean> {
-  const digestOf = async (settings: Section) => {
-    const file = { path: 'sweep.yaml', source: '', scenario: checkScenario({ name: 'sweep', ...settings }) }
-    const inputs = await readSweepInputs(file, join(folder, 'out'))
-    return selectRuns(file.scenario, file.source, {}, inputs)[0]?.digest
-  }
-  const withAuto = mergeSections(base, { agreement: { sparseColumns: 'auto' } })
-  return (await digestOf(base)) === (await digestOf(withAuto))
-}
-
-test('sparseColumns: auto keeps the stored results of data whose statistics it does not change', async () => {
-  assert.equal(await sharesResults(withRareColumn), false)
-  assert.equal(await sharesResults(onSites(await writeSites('common', 5))), true)
-  assert.equal(await sharesResults({ ...common, task: { data: 'quadratic' } }), true)
-})
-
-test('sparseColumns: auto keeps the stored results of a script that asks for no statistics', async (t) => {
-  const [project, before] = [join(folder, 'project'), process.cwd()]
-  await mkdir(project)
-  process.chdir(project)
-  t.after(() => process.chdir(before))
-
-  await writeFile('train.mjs', 'await medoid.join(model)')
-  assert.equal(await sharesResults(withScript), true)
-  await writeFile('scaling.py', 'mean, std = medoid.common_statistics(table)')
-  assert.equal(await sharesResults(withScript), false)
 })

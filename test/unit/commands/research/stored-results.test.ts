@@ -7,12 +7,14 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { test } from 'node:test'
 import { promisify } from 'node:util'
+import { lateForgeries } from '../../../../src/attack/corrected-attacks.ts'
 import { ownAttack } from '../../../../src/attack/own-attack.ts'
 import { repeatableRunsName } from '../../../../src/commands/research/repeatable-runs.ts'
 import { readScenarioFile } from '../../../../src/commands/research/scenario-file.ts'
 import { readSweepInputs } from '../../../../src/commands/research/stored-results.ts'
 import { readAttackInputs, reusableRuns } from '../../../../src/commands/stress/attack-inputs.ts'
 import type { StressRun } from '../../../../src/commands/stress/report.ts'
+import { correctionOf } from '../../../../src/research/report/corrections.ts'
 import { selectRuns } from '../../../../src/research/report/runs.ts'
 import { readJournal } from '../../../../src/research/results.ts'
 import { runArm } from '../../../../src/research/runs/run-arm.ts'
@@ -217,16 +219,18 @@ test('only a real import of the file system repeats the runs of a stress test', 
   }
 })
 
-test('a sweep names the stored results whose forged vectors came too late, and no others', async () => {
+test('a sweep repeats the stored results whose forged vectors may have come too late, and no others', async () => {
   const swarm = 'n: 7\nf: 1\noutsideProof: true\ntask: { data: quadratic }\ntraining: { steps: 2 }'
   const agreement =
     'agreement: { protocol: learn, rule: median }\nsynchrony: { policy: [synchronous, quorum] }'
-  await write('late.yaml', `name: x\nattack: ipm\n${swarm}\n${agreement}`)
-  await simulate('late')
-  assert.doesNotMatch(await simulate('late'), /understate/)
+  const { scenario } = await readScenarioFile(
+    await write('late.yaml', `name: x\nattack: ipm\n${swarm}\n${agreement}`),
+  )
 
-  await write('late/runs.jsonl', (await read('late/runs.jsonl')).replace(/"reachedRule":\d+,/g, ''))
-  assert.match(await simulate('late'), /the stored results of arm 2 understate the attack/)
+  assert.deepEqual(
+    scenario.arms.map(({ settings }) => correctionOf(settings)),
+    [undefined, lateForgeries],
+  )
 })
 
 test('a stress test repeats only the attacks that 0.9.0 staged too weakly', async () => {
