@@ -138,10 +138,6 @@ export interface Evaluation {
   readonly common?: Omit<Evaluation, 'common'>
 }
 
-/** Learners are older than their optional fields, and may use the names otherwise. medoid ignores a value of another kind. */
-// biome-ignore lint/suspicious/noExplicitAny: programs of 0.2.0 write any value, and those of 0.3.0 read a `T`
-type LooselyTyped<T> = T | any
-
 export interface Learner {
   /** The number of parameters, d. All vectors of this interface have this length. */
   readonly dimension: number
@@ -151,7 +147,7 @@ export interface Learner {
    */
   gradient(options: GradientOptions): Promise<Float32Array>
   /** Takes back a result of `gradient` that nobody reads any more. Only medoid's own learners get this call. */
-  readonly releaseGradient?: LooselyTyped<(gradient: Float32Array) => void>
+  readonly releaseGradient?: ((gradient: Float32Array) => void) | undefined
   /**
    * Changes the parameters: theta = theta - eta * (direction + weightDecay * theta). Here theta are the
    * parameters, and eta is the learning rate of `step`. Learners with their own optimiser may use another
@@ -164,7 +160,7 @@ export interface Learner {
    */
   readonly takeSteps?: ((options: StepsOptions) => Promise<void>) | undefined
   /** Returns the number of training records, or 0 if it is unknown. A rule that weighs sizes tells it to all members. */
-  readonly size?: LooselyTyped<() => number>
+  readonly size?: (() => number) | undefined
   /** Returns a copy of the parameters, as one flat vector. A learner may fill and return `into` instead of a new vector. */
   parameters(into?: Float32Array): Promise<Float32Array>
   /** Calls `use` with the parameters where they are, such as in a script's shared memory. `use` must not change them, or call the learner. */
@@ -179,11 +175,11 @@ export interface Learner {
    */
   evaluate(options?: EvaluateOptions): Promise<Evaluation>
   /** True if the learner trains on poisoned samples, except for batches with `GradientOptions.isClean`. */
-  readonly poisonsData?: LooselyTyped<boolean>
+  readonly poisonsData?: boolean | undefined
   /** For attacks: differentiates an objective. Resolves with undefined if the learner cannot. */
-  readonly probe?: LooselyTyped<ProbeFunction>
+  readonly probe?: ProbeFunction | undefined
   /** Resolves when the learner asks for an early end of the run, as a script does that leaves its loop. Never rejects. */
-  readonly wantsToEnd?: LooselyTyped<Promise<void>>
+  readonly wantsToEnd?: Promise<void> | undefined
   close(): Promise<void>
 }
 
@@ -269,18 +265,18 @@ export function wrapLearner(learner: Learner, changes: Partial<Omit<Learner, 'di
   return {
     dimension: learner.dimension,
     gradient: (options) => learner.gradient(options),
-    releaseGradient: learner.releaseGradient?.bind?.(learner),
+    releaseGradient: learner.releaseGradient?.bind(learner),
     apply: (direction, step) => learner.apply(direction, step),
-    size: learner.size?.bind?.(learner),
+    size: learner.size?.bind(learner),
     parameters: (into) => learner.parameters(into),
-    readInPlace: changes.parameters ? undefined : learner.readInPlace?.bind?.(learner),
+    readInPlace: changes.parameters ? undefined : learner.readInPlace?.bind(learner),
     load: (parameters, options) => learner.load(parameters, options),
     evaluate: (options) => learner.evaluate(options),
-    probe: learner.probe?.bind?.(learner),
+    probe: learner.probe?.bind(learner),
     poisonsData: learner.poisonsData,
     wantsToEnd: learner.wantsToEnd,
     close: () => learner.close(),
-    takeSteps: changes.gradient || changes.apply ? undefined : learner.takeSteps?.bind?.(learner),
+    takeSteps: changes.gradient || changes.apply ? undefined : learner.takeSteps?.bind(learner),
     ...changes,
   }
 }

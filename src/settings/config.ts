@@ -11,7 +11,7 @@ export type ConfigValue = ConfigScalar | ConfigScalar[]
 export type Config = Readonly<Record<string, ConfigValue>>
 
 /** `Config` in the exported settings. */
-// biome-ignore lint/suspicious/noExplicitAny: programs of 0.5.0 read only scalars, and those of 0.6.0 also write lists
+// biome-ignore lint/suspicious/noExplicitAny: only the program knows the type of each value
 type ExportedConfig = Readonly<Record<string, any>>
 
 /** With these limits, the JSON fits into one environment variable, which holds 128 KiB on Linux. */

@@ -8,9 +8,9 @@ import { combine32 } from './float32-vectors.ts'
 /** The samples that several learners probe together. */
 const pooledSamples = 200
 
-/** Returns a learner's probe. A learner of an earlier release may use the name for something else. */
+/** Returns a learner's probe. It resolves with undefined if the learner has none. */
 export function probeOf(learner: Learner): ProbeFunction {
-  return async (options) => (typeof learner.probe === 'function' ? learner.probe(options) : undefined)
+  return async (options) => learner.probe?.(options)
 }
 
 /** Returns the mean of the learners' probes. Each contributes an equal part of the samples, if it has any. */

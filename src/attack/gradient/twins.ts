@@ -46,7 +46,7 @@ export function twinTraining({ create, localSteps, buffers, hasOneBatch }: TwinO
     const updates: Float32Array[] = []
     for (const twin of twins) {
       await twin.load(model.slice())
-      if (typeof twin.takeSteps === 'function') await twin.takeSteps({ batches, step: round })
+      if (twin.takeSteps) await twin.takeSteps({ batches, step: round })
       else for (const batch of batches) await twin.apply(await twin.gradient(batch), round)
       updates.push(combine32([model, await twin.parameters()], [1, -1]).fill(0, model.length - buffers))
     }

@@ -206,7 +206,7 @@ export function withOwnCopies(learner: Learner): Learner {
   return wrapLearner(learner, {
     load: async (model) => learner.load(await unshared(model)),
     apply: async (direction, step) => learner.apply(await unshared(direction), step),
-    takeSteps: learner.takeSteps?.bind?.(learner),
+    takeSteps: learner.takeSteps?.bind(learner),
     releaseGradient: undefined,
   })
 }

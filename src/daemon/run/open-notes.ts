@@ -110,7 +110,7 @@ export async function openNotes(
     await storing
   }
   options.learner?.wantsToEnd
-    ?.then?.(async () => {
+    ?.then(async () => {
       if (isClosed) return
       // Early stopping in `evaluate` would let an evaluator's samples choose the last round.
       if (swarm.plan.evaluators?.has(identity.peer))

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { scriptLearner } from '../../../bench/fedavg/script-swarm.ts'
 import { describeCounts } from '../../../src/attack/attack-log.ts'
+import { probeOf } from '../../../src/attack/gradient/probing.ts'
 import { UpdateForecast } from '../../../src/attack/gradient/update-forecast.ts'
 import { ownAttack } from '../../../src/attack/own-attack.ts'
 import { type Attack, parseAttack, requireOwnSamples } from '../../../src/attack/parse-attack.ts'
@@ -41,7 +42,7 @@ for (const [samples, members] of Object.entries({ own: [5, 6], all: [0, 1, 2, 3,
       wrapLearner(learnerAt(position), {
         probe: (options: ProbeOptions) => {
           if (options.draw === 3) asked.push(position)
-          return learnerAt(position).probe(options)
+          return probeOf(learnerAt(position))(options)
         },
       })
     const { attackers = [] } = await run(parseAttack(`margin:samples=${samples}`), { learner })
@@ -111,7 +112,6 @@ test('the simulator refuses twins that it cannot create', async () => {
 
 const faultyProbes: [RegExp, Learner['probe']][] = [
   [/offers none/, undefined],
-  [/offers none/, 'a field of an earlier program'],
   [/the learner failed: no GPU/, () => Promise.reject(new Error('no GPU'))],
   [/not finite/, async () => ({ loss: 0, gradient: new Float32Array(dimension).fill(Number.NaN) })],
   [/wrong length/, async () => ({ loss: 0, gradient: new Float32Array(3) })],

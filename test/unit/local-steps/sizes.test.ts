@@ -41,15 +41,6 @@ test('a member that names no size counts as a typical one, and a size beyond 32 
   assert.deepEqual((await movesOf([1e30, -5, Number.NaN, 2.6])).sizes[1], [2 ** 32 - 1, 0, 0, 3])
 })
 
-test('fields of a learner that only share their names with later ones are ignored', async () => {
-  const sizes = [500, () => 9n, () => assert.fail(), async () => assert.fail()]
-  for (const wrap of [(learner: Learner) => learner, (learner: Learner) => wrapLearner(learner, {})]) {
-    const fields = sizes.map((size) => ({ size, wantsToEnd: false, takeSteps: 3, readInPlace: true }))
-    const honestLearner = (learner: Learner) => wrap(Object.assign(wrapLearner(learner, {}), fields.pop()))
-    assert.deepEqual((await movesOf([], { honestLearner })).sizes[0], [0, 0, 0, 0])
-  }
-})
-
 test('the settings can fix the sizes, or make them equal, and then nobody tells its own', async () => {
   const claims = [600, 200, 100, 100]
   const options = { sizes: new Map([1, 1, 7].map((size, k) => [memberName(k), size])) }

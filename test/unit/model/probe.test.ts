@@ -43,7 +43,7 @@ function learnerOn(network: GraphNetwork, train: Dataset, batches?: 'balanced'):
 }
 
 async function probed(learner: Learner, options: ProbeOptions): Promise<Probe> {
-  const found: Probe | undefined = await learner.probe(options)
+  const found: Probe | undefined = await learner.probe?.(options)
   assert.ok(found)
   return found
 }
@@ -129,7 +129,10 @@ test('a probe passes momentum and the worker thread, repeats its draws, and leav
   const first = await probed(here, { model, objective: 'margin' })
   assert.deepEqual(await probed(there, { model, objective: 'margin' }), first)
   assert.notEqual((await probed(here, { model, objective: 'margin', draw: 1 })).loss, first.loss)
-  await assert.rejects(there.probe({ model: model.subarray(1), objective: 'loss' }), /MODEL_WRONG_LENGTH/)
+  await assert.rejects(
+    async () => there.probe?.({ model: model.subarray(1), objective: 'loss' }),
+    /MODEL_WRONG_LENGTH/,
+  )
 })
 
 test('a private member gives a gradient without noise only in a simulation', async (t) => {
