@@ -83,11 +83,6 @@ export type DaemonProblem =
       readonly holders: readonly string[]
       readonly needed: number
     }
-  | {
-      readonly code: 'DAEMON_OUTDATED_MEMBERS'
-      readonly members: readonly string[]
-      readonly modelStep: number
-    }
   | { readonly code: 'DAEMON_SKIPPED'; readonly step: number; readonly from: number }
   | { readonly code: 'DAEMON_WRONG_BACKEND'; readonly protocol: string; readonly backend: string }
   | { readonly code: 'DAEMON_NO_LEARNER'; readonly dimension: number }
@@ -204,7 +199,7 @@ const sameBits =
 const firstModelRemedies = {
   shapes:
     "Its tensors have other names or shapes, or another order. Run the founder's script, with the same versions of its libraries. If sites build or load a model of Keras or TensorFlow.js in different ways, all must pass stable_names=True or stableNames: true to join.",
-  values: `This swarm was founded by or for an earlier release, so nobody sends that model. ${seedIt} ${sameBits}`,
+  values: `This swarm's settings come from an earlier release, so nobody sends that model. ${seedIt} ${sameBits}`,
   private: `A private swarm does not send a script's model, which may have seen records. ${seedIt} ${sameBits} Outside a study, the founder can instead name public weights in the setting weights.`,
   evaluators: `This swarm does not send a script's model, which may have seen the samples of a member that only evaluates. ${seedIt} The model must not depend on data or on a checkpoint. ${sameBits}`,
   lost: 'No other member has that model. Restore first-model.bin in the state directory, or found a new swarm with firstModel: any.',
@@ -222,12 +217,7 @@ export const daemonSentences: Sentences<DaemonProblem> = {
   /** The state directory has no swarm to continue. */
   DAEMON_NOTHING_TO_RUN: ({ data }) =>
     `${data} has no swarm to continue, because swarm.json is missing. Found one with --swarm FILE, or join one: ${medoidCommand('up', '--data', data, '--join', 'ADDRESS')}`,
-  /**
-   * The run cannot end early, or its end is decided already.
-   *
-   * The protocol or a member's release may lack that feature. Upgrade or remove the named members, or let the run
-   * finish.
-   */
+  /** The run cannot end early, or its end is decided already. */
   DAEMON_CANNOT_END: ({ reason }) =>
     `The vote on the end of the run has no effect: ${printable(reason, 4096)}.`,
   /** This swarm has no round limit to vote on. */
@@ -248,7 +238,7 @@ export const daemonSentences: Sentences<DaemonProblem> = {
   /**
    * Warning: Under LEARN, members have signed different final models. Use the most common one.
    *
-   * A member was cut off or stalled until the others had finished, has medoid 0.11.0 or earlier, or attacks.
+   * A member was cut off or stalled until the others had finished, or attacks.
    */
   DAEMON_FINAL_MODELS_DIFFER: ({ others, takeFrom }) =>
     `This peer has ended with another model than ${others.join(', ')}. ${takeFrom.length > 0 ? `All members should use the model of ${takeFrom.join(', ')}.` : 'No model has more than f signers.'} medoid verify shows who has signed which, and accepts a model that enough members vouch for.`,
@@ -333,13 +323,6 @@ export const daemonSentences: Sentences<DaemonProblem> = {
   /** Warning: A continued run waits until f + 1 members offer the same earlier model. */
   DAEMON_FEW_HOLDERS: ({ step, holders, needed }) =>
     `This peer needs the model of round ${step} from ${needed} members whose copies agree. So far ${holders.length > 0 ? `these hold one: ${holders.join(', ')}` : 'none holds one'}. If the others have lost theirs, start a new swarm with medoid init --from and a directory that has the model.`,
-  /**
-   * Warning: Members with an older medoid resume from an older model, which can undo training.
-   *
-   * They are more than f, and lack state transfer. The record does not count the training that they undo.
-   */
-  DAEMON_OUTDATED_MEMBERS: ({ members, modelStep }) =>
-    `The model at ${members.join(', ')} is older than that of round ${modelStep}. medoid 0.5.0 and earlier train on from such a model, which can undo training at all members. Upgrade medoid there before the next restart.`,
   /** Warning: Too many members were away, so all skip to a later round. */
   DAEMON_SKIPPED: ({ step, from }) =>
     `Round ${step} cannot end, because too many members rejoin only in a later round. The swarm ${from > step ? `goes on at round ${from}` : 'repeats it'}.`,
@@ -378,7 +361,7 @@ export const daemonSentences: Sentences<DaemonProblem> = {
     `This peer's trainer starts from another model (${found.slice(0, 16)}) than the swarm (${firstModel.slice(0, 16)}). ${firstModelRemedies[cause]}`,
   /** Warning: Another member's own learner has another [initial model](docs/guides/library.md). */
   DAEMON_OTHER_START: ({ member }) =>
-    `${member} has another initial model than this peer, so honest updates may be left out. Build all learners from one seed, or let a founder with medoid 0.6.0 start the swarm again.`,
+    `${member} has another initial model than this peer, so honest updates may be left out. Build all learners from one seed.`,
   /** Warning: A member reports other common statistics. */
   DAEMON_OTHER_STATISTICS: ({ member, tensors = [] }) =>
     `${member} reports other common statistics than this peer has, so the same weights may mean different things. The member that differs from most others must stop, move medoid-statistics.json out of its state directory, and start again.${tensors.length > 0 ? ` If these files are equal, the scripts compute other values from them, in ${printable(tensors.join(', '))}.` : ''}`,

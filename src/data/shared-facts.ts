@@ -186,8 +186,7 @@ export interface SampleFormat {
 }
 
 /**
- * Reading 1 is not stated, so that members and programs of a release that has no other can read the format. For the same
- * reason, `within` stands beside `facts`, which must have no further field.
+ * Stored models and signed settings contain this text. So reading 1 is not stated, and `within` stands beside `facts`.
  */
 export function encodeSampleFormat({ settings, facts }: SampleFormat): string {
   const reading = isFirstReading(settings) ? undefined : (settings.reading ?? newestReading)

@@ -85,7 +85,7 @@ export async function takeLocalSteps(
   }))
   const trained = await timer.compute(async () => {
     if (isMeasuringStep(step, options)) await measureStatistics(learner, batches, options)
-    else if (typeof learner.takeSteps === 'function') {
+    else if (learner.takeSteps) {
       await learner.takeSteps({ batches, step, signal })
       signal.throwIfAborted()
     } else
@@ -93,7 +93,7 @@ export async function takeLocalSteps(
         signal.throwIfAborted()
         await learner.apply(await learner.gradient(next), step)
       }
-    return typeof learner.readInPlace === 'function' ? undefined : learner.parameters(store.models.take(w))
+    return learner.readInPlace ? undefined : learner.parameters(store.models.take(w))
   })
   exchange.endTraining()
   return trained
@@ -174,15 +174,11 @@ async function applyRule(
   }
   reportWork(onProgress, { step, phase: updateTags.phase, doing: 'rule' })
   const sizes = rule.weighsSizes ? moved.map(({ peer, size }) => options.sizes?.get(peer) ?? size) : undefined
-  // Members of 0.7.0 may have chosen the usual rule for the same updates.
-  const isInOutage = isOutage(options, moved.length) && inputs?.isOutage !== false
   if (memory)
-    options.returns?.noteInputs(step, {
-      senders: [...present],
-      digest: positions.digestOf([...present]),
-      isOutage: isInOutage,
-    })
-  const { rule: chosen, leeway }: RoundRule = memory ? roundRule(options, isInOutage) : { rule }
+    options.returns?.noteInputs(step, { senders: [...present], digest: positions.digestOf([...present]) })
+  const { rule: chosen, leeway }: RoundRule = memory
+    ? roundRule(options, isOutage(options, moved.length))
+    : { rule }
   // A user's rule with state has no result outside its rounds.
   const stateless = rule.startWithState ? fallbackRule : chosen
   const current = past

@@ -1,6 +1,6 @@
 /**
  * Members exchange their statements. A call carries the caller's statement, and the answer the receiver's, if it has
- * one. A call to a member of an earlier release fails at once.
+ * one.
  */
 import { isDeepStrictEqual } from 'node:util'
 import * as z from 'zod'

@@ -109,7 +109,7 @@ const keepsFailing = ({ warnings = [] }: DaemonStatus) =>
 export function describeActivity(status: DaemonStatus): string {
   const { stalled, members } = status
   const doing = keepsFailing(status) ? 'the trainer keeps failing' : status.doing
-  // A daemon of an early release lists itself too.
+  // A stored status may list the peer itself.
   const waitingFor = status.waitingFor.filter((peer) => peer !== status.peer)
   if (waitingFor.length === 0) return doing
   const who = listNames(waitingFor.map(namesIn(status)))

@@ -1,6 +1,6 @@
 /**
  * Compares the facts that scripts state. The founder of a new swarm signs its own, and a script that contradicts them is
- * refused. If the settings lack a fact, as those that earlier releases must read, members tell each other, and only warn.
+ * refused. If the settings lack a fact, as those of a stored run may, members tell each other, and only warn.
  * Facts may depend on records, so a private member does neither.
  */
 import type { Learner } from '../../model/learner.ts'

@@ -93,7 +93,7 @@ export async function restoreScriptModel<Swarm extends KnownSwarm>(
   if (!isMember && !swarm.isContinuing) await removeWithChecksumFile(scriptModelPath(data))
   const keep = async (model: Float32Array) => {
     if ((await digestOfScriptModel(script, bytesOf(model))) !== firstModel) return false
-    // A member of an earlier release goes on although its disk is full.
+    // A stored run may lack the file, and goes on although the disk is full.
     await writeWithChecksumFile(scriptModelPath(data), bytesOf(model)).catch(
       (error) => isMember || Promise.reject(error),
     )

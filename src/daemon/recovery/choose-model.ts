@@ -115,7 +115,6 @@ async function resumeRound(
   }
 }
 
-/** A member of an earlier release that cannot attest does not count. */
 function collectClaims(own: Attestation, witnesses: Witnesses, signal: AbortSignal): Promise<Claim[]> {
   const { self, trainers, quorum, isConnected, graceMs } = witnesses
   return pollWitnesses<Claim[]>(witnesses, {

@@ -44,11 +44,7 @@ export function collectAttestations(
     let quorumSince: Milliseconds | undefined
     for (;;) {
       const pause = clock.sleep(graceMs, { signal })
-      for (const peer of holders.connected()) {
-        // A member of an earlier release begins to send its whole model for each answer, so it is asked once.
-        const isOlder = answers.has(peer) && answers.get(peer)?.model.digest === undefined
-        if (!asking.has(peer) && !isOlder) asking.set(peer, ask(peer, signal))
-      }
+      for (const peer of holders.connected()) if (!asking.has(peer)) asking.set(peer, ask(peer, signal))
       await Promise.race([Promise.all(asking.values()), pause])
       signal.throwIfAborted()
 

@@ -122,19 +122,13 @@ async function chooseFinalModel(
 function finalClaims(answers: Answers, { trainers, steps }: FinalModelOptions): Claim[] {
   return trainers.flatMap((peer) => {
     const { model } = answers.get(peer) ?? {}
-    return model?.digest !== undefined && model.step >= steps ? { ...model, peer } : []
+    return model !== undefined && model.step >= steps ? { ...model, peer } : []
   })
 }
 
 /** Returns how long to wait for n - f members to finish. */
 function patienceFor(answers: Answers, own: StepModel, options: FinalModelOptions): Milliseconds {
   const { f, quorum, steps, isConnected, firstStepOf, graceMs, lingerMs, lastExchangeMs } = options
-
-  // Members of 0.5.0 and earlier send hellos, but attest nothing.
-  const older = [...answers].filter(
-    ([peer, { model, unawareStep }]) => !model && unawareStep === undefined && firstStepOf(peer) > 0,
-  )
-  if (older.length > f) return graceMs
 
   // After a restart of all, these take the last round again without this member.
   const unfinished = otherTrainers(options).filter(

@@ -1,14 +1,12 @@
 /** The other members as the sources of a state transfer: what they attest, and the models that they send. */
 
 import type { PeerId } from '../../messaging/mesh.ts'
-import type { Greeter } from '../../peer/messages/greeter.ts'
 import type { AttestationAnswer } from '../../peer/services/attestations.ts'
 import type { Attestation } from '../../peer/services/claims.ts'
 import type { FetchFile } from '../../peer/services/member-files.ts'
 import { pollMembers } from '../../peer/services/poll-members.ts'
 import type { Witnesses } from '../../peer/services/witnesses.ts'
-import { withChildSignal } from '../../util/signal.ts'
-import { modelBytes, stepBytes } from './handover.ts'
+import { modelBytes } from './handover.ts'
 import { ModelDownload, type ModelRoomOptions } from './model-download.ts'
 import type { StepModel } from './model-source.ts'
 
@@ -34,51 +32,24 @@ export interface ModelHoldersOptions
   extends Pick<Witnesses, 'ask' | 'isConnected' | 'clock'>,
     ModelRoomOptions {
   readonly peers: readonly PeerId[]
-  readonly greeter: Pick<Greeter, 'states'>
   readonly fetchFile: FetchFile
 }
 
-type Reply = AttestationAnswer & { readonly isRefused?: true }
-
 export function modelHolders(options: ModelHoldersOptions): ModelHolders {
-  const { peers, greeter, ask, isConnected, fetchFile, dimension, stateVectors, clock } = options
+  const { peers, ask, isConnected, fetchFile, dimension, stateVectors, clock } = options
   const file = { name: 'latest-model', maxBytes: modelBytes(dimension, stateVectors) } as const
-  /** The members that can continue a download. */
-  const resuming = new Set<PeerId>()
-  /** Repeats failed calls while the member is connected. */
-  const askUntilAnswered = async (peer: PeerId, signal: AbortSignal, ifUnsupported?: Reply) => {
-    const reply = await pollMembers<Reply, Reply>({
-      peers: [peer],
-      ask,
-      ifUnsupported,
-      isFinal: () => true,
-      decide: (replies) => replies.get(peer) ?? (isConnected(peer) ? undefined : {}),
-      clock,
-      signal,
-    })
-    if (reply.unawareStep !== undefined) resuming.add(peer)
-    return reply
-  }
-  const askOrBeRefused = (peer: PeerId, signal: AbortSignal) =>
-    askUntilAnswered(peer, signal, { isRefused: true })
-  const attestByFile = async (peer: PeerId, signal: AbortSignal): Promise<Attestation | undefined> => {
-    const part = { bytes: new Uint8Array(stepBytes), length: 0, end: stepBytes }
-    const bytes = await fetchFile(peer, { ...file, part, signal })
-    const { model, isRefused } = await askOrBeRefused(peer, signal)
-    return isRefused ? { step: Buffer.from(bytes).readUInt32LE(), digest: undefined } : model
-  }
   return {
     connected: () => peers.filter(isConnected),
     async attest(peer, signal) {
-      // Only a hello shows that a member without attestations takes part in this run.
-      const isGreeted = greeter.states.get(peer)?.isGreeted
-      const { model, isRefused } = await askOrBeRefused(peer, signal)
-      if (!isRefused || !isGreeted) return model
-      // A member that is restarting refuses the call too. Its file may never come, because a member serves neither the
-      // initial model nor a blend.
-      return withChildSignal(signal, (signal) =>
-        Promise.race([attestByFile(peer, signal), askUntilAnswered(peer, signal).then(({ model }) => model)]),
-      )
+      const { model } = await pollMembers<AttestationAnswer, AttestationAnswer>({
+        peers: [peer],
+        ask,
+        isFinal: () => true,
+        decide: (answers) => answers.get(peer) ?? (isConnected(peer) ? undefined : {}),
+        clock,
+        signal,
+      })
+      return model
     },
     async fetch(peer, signal, begun) {
       const { digest, download: sink = new ModelDownload({ dimension, stateVectors }) } = begun ?? {}
@@ -86,7 +57,7 @@ export function modelHolders(options: ModelHoldersOptions): ModelHolders {
       await fetchFile(peer, {
         ...file,
         sink,
-        digest: resuming.has(peer) ? digest : undefined,
+        digest,
         isFinal,
         // Nobody trains on from a final model, so the optimiser's state behind it is not needed.
         end: isFinal ? modelBytes(dimension) : undefined,

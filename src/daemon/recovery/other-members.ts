@@ -38,7 +38,6 @@ export function otherMembersOf(
     dimension: plan.dimension,
     stateVectors: stateVectorCount(plan.serverOptimiser),
     peers: peersWithRole(mesh.members, protocol.resultRole).filter((peer) => peer !== mesh.self),
-    greeter,
     fetchFile,
   })
   const download = openStateTransfer(options, witnesses, holders, log)

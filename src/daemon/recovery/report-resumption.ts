@@ -58,12 +58,6 @@ export function reportResumption(
   record.noteResumption(swarmStep, first <= last ? [first, last] : undefined)
   if (first <= last) log.warn(...logLineOf(daemonError({ code: 'DAEMON_ROUNDS_LOST', first, last })))
 
-  const outdated = claims.filter((claim) => claim.digest === undefined && claim.step < swarmStep)
-  if (outdated.length > f) {
-    const members = outdated.map(({ peer }) => peer)
-    log.warn(...logLineOf(daemonError({ code: 'DAEMON_OUTDATED_MEMBERS', members, modelStep: swarmStep })))
-  }
-
   const [newest] = claims
   if (newest === undefined || newest.step <= swarmStep + usualLead) return
   const unused = { member: newest.peer, theirStep: Math.min(newest.step, steps), modelStep: swarmStep }

@@ -41,7 +41,7 @@ export class ServedModels {
    */
   *read(peer: PeerId, offset: number, digest?: string): Generator<Uint8Array, void> {
     const model = this.#options.latest()
-    // A new member of 0.5.0 takes the first models that arrive, however old they are.
+    // Neither the initial model nor a blend is the result of a round, so no member must train on from it.
     if (model === undefined || model.step === 0 || model.isBlend)
       throw new Error('this peer has no trained model yet')
     const { parts = [] } = this.#snapshotFor(peer, model, digest) ?? {}

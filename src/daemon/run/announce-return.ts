@@ -9,7 +9,6 @@ import { timeoutSignal } from '../../peer/base/own-time.ts'
 import { keepConnected } from '../../peer/host/connections.ts'
 import type { Host } from '../../peer/host/host.ts'
 import { notePauseMs } from '../../peer/limits/notes.ts'
-import { attestationProtocol, exchangeAttestations } from '../../peer/services/attestations.ts'
 import { type Note, noteProtocol } from '../../peer/services/member-notes.ts'
 import { type Sharing, shareWithMembers } from '../../peer/services/share-with-members.ts'
 import { hasTimetable } from '../../settings/defences.ts'
@@ -56,7 +55,7 @@ export async function announceReturn(
   host.setMembers((member) => Object.hasOwn(addresses, member))
 
   const announcement = new ReturnAnnouncement(host, swarm, note, peer.log)
-  await announcement.begin(run, addresses)
+  await announcement.begin(addresses)
   peer.cleanup.add(() => announcement.withdraw())
   return announcement
 }
@@ -120,10 +119,8 @@ export class ReturnAnnouncement {
     })
   }
 
-  async begin(run: string, addresses: StoredMembership['addresses']): Promise<void> {
+  async begin(addresses: StoredMembership['addresses']): Promise<void> {
     await this.#notes.serve()
-    // Without an answer, a member that has just restarted too would take this one for an earlier release.
-    await exchangeAttestations(this.#host, run, async () => ({ unawareStep: 0 }))
     this.#notes.changed()
 
     const connections = keepConnected(this.#host, addresses)
@@ -138,7 +135,7 @@ export class ReturnAnnouncement {
   /** Makes room for the member's own notes. The others go on waiting. */
   async handOver(): Promise<void> {
     await this.#resources.run()
-    await this.#host.node.unhandle([protocolId(noteProtocol.name), protocolId(attestationProtocol.name)])
+    await this.#host.node.unhandle(protocolId(noteProtocol.name))
   }
 
   /** Lets the others go on at once if the start has failed. They would take a closed connection for a broken link, and wait. */

@@ -118,9 +118,7 @@ async function attest(
   asker: PeerId,
 ): Promise<AttestationAnswer> {
   const { latest, returns } = kept
-  // Members of 0.7.0 take an empty answer for a broken call, so even a member that is still loading sends a field.
-  if (round !== undefined)
-    return { ...returns?.rounds.attest(round), unawareStep: returns?.base.unawareStep ?? 0 }
+  if (round !== undefined) return returns?.rounds.attest(round) ?? {}
 
   if (entering !== undefined) returns?.base.noteReturn(asker, entering)
   const attestation = latest && (await attestationOf(latest))
@@ -128,7 +126,7 @@ async function attest(
   if (latest !== kept.latest) return attest(kept, record, {}, asker)
 
   const model = attestation && { ...attestation, lacking: record.lacking?.slice(-maxAttestedRanges) }
-  return { model, unawareStep: returns?.base.unawareStep ?? 0 }
+  return { model, unawareStep: returns?.base.unawareStep }
 }
 
 async function serveRunFiles(run: MemberRun, host: Host): Promise<void> {

@@ -56,7 +56,7 @@ export class ScriptSteps {
 
     const cause = health === 'sound' ? 'slow' : health === 'left' ? 'left' : 'failed'
     if (this.#trainedStep === step) histories.addTrained(step)
-    // Earlier releases drop a note with an unknown cause, so a skipped round has none of its own.
+    // A script that skips a round has left that round.
     else histories.addUntrained(step, hasSkipped ? 'left' : cause)
 
     // The next regular note may come too late. By then, the others may have signed statements that count a skipped

@@ -80,8 +80,8 @@ export function nesterovBlock(
   const [lead] = state as [Float32Array]
   const [nextLead] = nextState as [Float32Array]
   const [kept, beta] = [fround(1 - coefficients.rate), fround(coefficients.beta)]
-  const done = simd?.nesterovStep ? start.length - (start.length % 4) : 0
-  simd?.nesterovStep?.(
+  const done = simd ? start.length - (start.length % 4) : 0
+  simd?.nesterovStep(
     start.byteOffset,
     model.byteOffset,
     lead.byteOffset,

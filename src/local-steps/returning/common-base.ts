@@ -66,8 +66,6 @@ export class CommonBase {
     const digest = await ownModel.digest()
     return pollWitnesses<boolean>(this.#options, {
       peers,
-      // A member of 0.5.0 or earlier cannot read such updates, so it objects as one with another model does.
-      ifUnsupported: { model: { step, digest: '' } },
       isFinal: ({ model }) => model?.digest === digest,
       decide(answers, waitedMs) {
         const modelOf = (peer: PeerId) => answers.get(peer)?.model

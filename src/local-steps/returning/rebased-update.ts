@@ -11,7 +11,7 @@ import type { RoundStore } from '../round-store.ts'
 import { digestPass } from '../updates/update-passes.ts'
 import type { Position, Update } from '../updates/updates.ts'
 
-/** Replaces the first 8 bytes of the digest. To members of 0.5.0 and earlier, such an update looks like one after a gap. */
+/** Replaces the first 8 bytes of the digest. */
 const mark = '0'.repeat(16)
 
 export const isRebased = ({ before }: Update): boolean => before.startsWith(mark)

@@ -121,6 +121,6 @@ export class RecentRounds {
 }
 
 function agreedInputs(attested: readonly AttestedInputs[], f: number): AttestedInputs | undefined {
-  const groups = Map.groupBy(attested, ({ senders, isOutage, digest }) => `${senders} ${isOutage} ${digest}`)
+  const groups = Map.groupBy(attested, ({ senders, digest }) => `${senders} ${digest}`)
   return groups.values().find((group) => group.length > f)?.[0]
 }

@@ -6,8 +6,6 @@ import type { Milliseconds, PeerId, Step } from '../../messaging/mesh.ts'
 export interface RoundInputs {
   /** The trainers whose positions the rule has got. */
   readonly senders: readonly PeerId[]
-  /** Whether the rule for outages has applied. */
-  readonly isOutage: boolean
   /** Covers the senders' positions and claims. An attacker may have given a late member another update. */
   readonly digest: string
 }

@@ -137,7 +137,7 @@ function measureInOneLoop(
 ): Measured | undefined {
   const { memory } = block
   const groups = block.length / scaleGroupLength
-  if (!memory.simd?.measureGroups || !Number.isInteger(groups)) return undefined
+  if (!memory.simd || !Number.isInteger(groups)) return undefined
   if (!feedback?.start || !feedback.isCarried) return undefined
   const difference = readRow(bytesOf(feedback.start), block, rows.difference)
   const [update, trained] = [memory.row(rows.minScales, groups), memory.row(rows.trainedSquares, groups)]

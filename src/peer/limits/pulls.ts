@@ -79,7 +79,7 @@ export function checkLimits(limits: WireLimits): void {
 
 /**
  * The largest window for the downloads on one connection (line.ts). It allows 670 Mbit/s at a round trip of 200 ms.
- * A whole window can wait at the sender, so it must stay well below `maxUnsentBytes`, also that of earlier releases.
+ * A whole window can wait at the sender, so it must stay well below `maxUnsentBytes`.
  */
 export const maxDownloadWindowBytes = 16 << 20
 

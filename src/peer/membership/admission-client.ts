@@ -65,7 +65,7 @@ export interface FetchDocumentOptions {
    * @default the host's own key
    */
   readonly actsFor?: Identity | 'nobody'
-  /** Tells the member which signed fact stops this peer. Only releases that sign facts know this field. */
+  /** Tells the member which signed fact stops this peer. */
   readonly otherFact?: string
   /** Called when the first attempt fails and will be retried, and again whenever the error code changes. */
   readonly onRetry?: (problem: CodedError) => void

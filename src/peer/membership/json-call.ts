@@ -21,7 +21,7 @@ export interface CallProtocol<Request, Answer> {
 
 export type CallResult<Answer> =
   | { readonly kind: 'answered'; readonly answer: Answer }
-  /** The member has refused the protocol. Its release lacks it, or it is still starting. */
+  /** The member has refused the protocol. It is still starting, or has no use for it. */
   | { readonly kind: 'unsupported' }
   /** No valid answer has arrived in time. That says nothing about the member's state. */
   | { readonly kind: 'failed' }

@@ -1,6 +1,6 @@
 /**
  * The names of members. Each has a signature over the founder's roster, the peer id and the name. The signatures stand
- * beside the roster, because members of earlier releases refuse a roster with further fields.
+ * beside the roster, because a name can come after the roster is signed.
  *
  * The founder signs the names of its roster's members, and admits no two that look alike. A member that gets no name
  * from the founder, such as one that was added by a vote, signs its own. Of two such names that look alike,

@@ -2,18 +2,17 @@
  * Attestations: a member tells another one which model it holds, so that the other can choose the model to resume from.
  * It also lists the rounds that restarts have cost, because that knowledge must outlive the member's files.
  *
- * An attestation needs no signature, because connections are authenticated and nobody forwards it. Members of 0.5.0 and
- * earlier give none.
+ * An attestation needs no signature, because connections are authenticated and nobody forwards it.
  *
  *     -> {"run":"<32 hex digits>"}
  *     <- {"model":{"step":18,"digest":"<64 hex digits>","lacking":[[5,6]]},"unawareStep":18}
  *
  * A returning member adds `"entering":19`, because its hello may arrive later than this request.
  *
- * A member that has missed a round asks for its inputs instead. Members of 0.6.0 answer as above.
+ * A member that has missed a round asks for its inputs instead.
  *
  *     -> {"run":"<32 hex digits>","round":{"step":17,"changes":0}}
- *     <- {"inputs":{"senders":"1101","isOutage":true,"digest":"<64 hex digits>"},"unawareStep":18}
+ *     <- {"inputs":{"senders":"1101","digest":"<64 hex digits>"}}
  */
 import { peerIdFromString } from '@libp2p/peer-id'
 import * as z from 'zod'
@@ -37,7 +36,7 @@ const ranges = z
 const round = z.object({ step, changes: z.int().min(0) })
 
 /** `senders` has a 1 for each trainer whose update the round has used, in the order of the peer ids. */
-const inputs = z.object({ senders: z.string().max(maxMembers), isOutage: z.boolean(), digest: digestSchema })
+const inputs = z.object({ senders: z.string().max(maxMembers), digest: digestSchema })
 
 export const attestationProtocol = {
   name: 'attestation',
@@ -45,10 +44,7 @@ export const attestationProtocol = {
   answer: z.object({
     /** Absent while the member is still loading, or if it takes part in another run. */
     model: z.object({ step, digest: digestSchema, lacking: ranges.optional() }).optional(),
-    /**
-     * The last round for which the member has fixed its update without knowing of a return. Members that send this
-     * field can also continue a download of their model (member-files.ts).
-     */
+    /** The last round for which the member has fixed its update without knowing of a return. */
     unawareStep: step.optional(),
     inputs: inputs.optional(),
     /** Present while the member is asking for these inputs too. It waits only for members with an earlier turn. */
@@ -76,16 +72,13 @@ export async function exchangeAttestations(
   run: string,
   attest: (question: AttestationQuestion, asker: PeerId) => Promise<AttestationAnswer>,
 ): Promise<AskForAttestation> {
-  /** The members whose release has attestations. */
-  const attesting = new Set<PeerId>()
   await serveCalls(host, attestationProtocol, (request, asker) =>
     request.run === run ? attest(request, asker) : {},
   )
   return async (peer, question) => {
     const connection = openConnection(host.node, peerIdFromString(peer))
     const result = await call(connection, attestationProtocol, { run, ...question })
-    if (result.kind === 'answered') attesting.add(peer)
-    // Such a member has restarted, and has nothing to attest yet.
-    return result.kind === 'unsupported' && attesting.has(peer) ? answered({}) : result
+    // Such a member is starting, and has nothing to attest yet.
+    return result.kind === 'unsupported' ? answered({}) : result
   }
 }

@@ -4,8 +4,7 @@ import type { PeerId, Step } from '../../messaging/mesh.ts'
 /** What a member says about the model that it holds. */
 export interface Attestation {
   readonly step: Step
-  /** Undefined for a member of 0.5.0 or earlier, which only sends its model. */
-  readonly digest: string | undefined
+  readonly digest: string
   /** The latest rounds that the swarm's model lacks, as far as the member knows. */
   readonly lacking?: [from: Step, to: Step][] | undefined
 }
@@ -50,7 +49,7 @@ export function attestersOf(claims: readonly Claim[], f: number): readonly Claim
  */
 export function attestingGroups(claims: readonly Claim[], f: number): (readonly Claim[])[] {
   const step = attestedStep(claims, f)
-  const candidates = claims.filter((claim) => claim.step === step && claim.digest !== undefined)
+  const candidates = claims.filter((claim) => claim.step === step)
   const groups = [...Map.groupBy(candidates, ({ digest }) => digest).values()]
   return groups.filter((group) => group.length > f).sort((a, b) => b.length - a.length)
 }

@@ -45,8 +45,8 @@ export async function serveBlocks(host: Host, path: string, fileBytes: number) {
 }
 
 /**
- * Returns a copy of `file` with the blocks of the first of `peers` to answer. Returns undefined if that member's release
- * lacks the protocol, or if most blocks differ: a download from all members is then the better way.
+ * Returns a copy of `file` with the blocks of the first of `peers` to answer. Returns undefined if that member sends no
+ * digests, or if most blocks differ: a download from all members is then the better way.
  */
 export async function patchFile(host: Host, peers: readonly PeerId[], file: Uint8Array, signal: AbortSignal) {
   const [fetchFile, size] = [fileFetcher(host), blockBytes(file.length)]

@@ -4,7 +4,7 @@
  *
  *     {}                                    the sender has not chosen yet
  *     {"source":"founder","digest":"..."}   it has the founder's initial model
- *     {"source":"own","digest":"..."}       it keeps its own weights. A run that began in 0.5.0 has no digest
+ *     {"source":"own","digest":"..."}       it keeps its own weights. The digest is absent once its run has begun
  */
 import * as z from 'zod'
 import type { Milliseconds, PeerId } from '../../messaging/mesh.ts'
@@ -103,7 +103,7 @@ export class FirstModelNotes {
   async #ask(peer: PeerId, founder: PeerId): Promise<void> {
     const result = await call(this.#host.links.connection(peer), protocol, this.#own)
     if (result.kind === 'answered') return this.#hear(peer, result.answer)
-    // Members of an earlier release must not outvote a founder that is yet to answer.
+    // A member without a learner of its own has no notes. Such members must not outvote a founder that is yet to answer.
     const counts = peer === founder || this.#host.self === founder
     if (counts && result.kind === 'unsupported') this.#hear(peer, { source: 'own' })
   }

@@ -72,16 +72,13 @@ export interface FileRequest {
   readonly maxBytes: number
   /** The only range to download, of a file that has exactly `maxBytes` bytes. @default the whole file */
   readonly part?: FilePart
-  /** A 1 for each block to download. Only a member that serves their digests knows this field. */
+  /** A 1 for each block to download. */
   readonly blocks?: string
   /** The offset at which the download into `sink` stops. @default the end of the file */
   readonly end?: number | undefined
   /** Gets the file instead of the result, and may hold its beginning already. */
   readonly sink?: FileSink | undefined
-  /**
-   * Names one version of `latest-model`, whose transfer can then continue. A member that no longer has it sends no bytes.
-   * Members of 0.6.0 and earlier do not know this field.
-   */
+  /** Names one version of `latest-model`, whose transfer can then continue. A member that no longer has it sends no bytes. */
   readonly digest?: string | undefined
   /** Whether `latest-model` no longer changes, so that its transfer can continue without a digest. @default false */
   readonly isFinal?: boolean

@@ -6,10 +6,8 @@ import { answerOf, type CallResult } from '../membership/json-call.ts'
 
 export interface Poll<Answer, Result> {
   readonly peers: readonly PeerId[]
-  /** A failed call is repeated, and leaves the member's last answer as it is. */
+  /** A failed or refused call is repeated, and leaves the member's last answer as it is. */
   readonly ask: (peer: PeerId) => Promise<CallResult<Answer>>
-  /** Stands for the answer of a member that lacks the protocol. Without it, such a member is asked again. */
-  readonly ifUnsupported?: Answer | undefined
   /** Whether a member with this answer need not be asked again. */
   readonly isFinal: (answer: Answer) => boolean
   /**
@@ -36,8 +34,7 @@ export function pollMembers<Answer, Result>(poll: Poll<Answer, Result>): Promise
     let result = decide(answers, 0)
     const askOnce = async (peer: PeerId) => {
       due.delete(peer)
-      const call = await ask(peer)
-      const answer = call.kind === 'unsupported' ? poll.ifUnsupported : answerOf(call)
+      const answer = answerOf(await ask(peer))
       if (answer === undefined || !isFinal(answer)) due.add(peer)
       if (answer === undefined || signal.aborted) return
       answers.set(peer, answer)

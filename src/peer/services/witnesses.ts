@@ -30,14 +30,8 @@ interface WitnessPoll<Result> extends Omit<Poll<AttestationAnswer, Result>, 'pee
   readonly question?: AttestationQuestion
 }
 
-/** Like `pollMembers`. By default, a member of a release without attestations gives an empty answer. */
+/** Like `pollMembers`, for attestations. */
 export function pollWitnesses<Result>(witnesses: Witnesses, poll: WitnessPoll<Result>): Promise<Result> {
   const ask = (peer: PeerId) => witnesses.ask(peer, poll.question)
-  return pollMembers({
-    peers: otherTrainers(witnesses),
-    ask,
-    ifUnsupported: {},
-    clock: witnesses.clock,
-    ...poll,
-  })
+  return pollMembers({ peers: otherTrainers(witnesses), ask, clock: witnesses.clock, ...poll })
 }

@@ -10,7 +10,7 @@ import { answered, call, serveCalls, serveRequests } from '../../../src/peer/mem
 import { StatementExchange, statementProtocol } from '../../../src/record/exchange.ts'
 import { connectedHosts, sealedBy, signedRun } from './signed-run.ts'
 
-test('honest members get the largest statements, beside a silent member, a liar and an earlier release', async (t) => {
+test('honest members get the largest statements, beside a silent member, a liar and one that is starting', async (t) => {
   const run = await signedRun(5)
   const hosts = await connectedHosts(run.members)
   t.after(() => Promise.all(hosts.map((host) => host.close())))

@@ -90,8 +90,8 @@ export interface Kernel {
     packed: number,
   ): number
   areOrdinaryLevels(groups: number, bits: number, scales: number, packed: number): number
-  /** assembly/levels.ts describes it. The binary of an earlier build lacks it. */
-  measureGroups?(
+  /** assembly/levels.ts describes it. */
+  measureGroups(
     goal: number,
     start: number,
     error: number,
@@ -100,8 +100,8 @@ export interface Kernel {
     sums: number,
     trainedSums: number,
   ): void
-  /** assembly/momentum.ts describes it. The binary of an earlier build lacks it. */
-  nesterovStep?(
+  /** assembly/momentum.ts describes it. */
+  nesterovStep(
     start: number,
     model: number,
     lead: number,
@@ -151,8 +151,6 @@ export function loadBinary(memory: WasmMemory): Binary | undefined {
   const module = compiledModule(memory.buffer instanceof SharedArrayBuffer ? 'shared' : 'private')
   if (module === undefined) return undefined
   const exports = instantiateModule(module, memory) as Kernel & { readonly [name: string]: unknown }
-  // Sources can be run with the binary of an earlier build.
-  if (exports.addLevelsInto === undefined) return undefined
   return {
     kernel: exports,
     rankMean: (n, from, to) => exports[`rankMean_${n}_${from}_${to}`] as RankMean | undefined,

@@ -69,7 +69,7 @@ test("a model arrives with all of the optimiser's state or with none, and other 
     assert.equal(decodeModel(invalid, 2, 2), undefined)
 })
 
-test('a member does not offer the initial model, which a new member of 0.5.0 would take', () =>
+test('a member does not offer the initial model', () =>
   assert.rejects(modelFile(0, 1, 5), /no trained model/))
 
 test('a new member takes no facts from an evaluator that answers first', async () => {

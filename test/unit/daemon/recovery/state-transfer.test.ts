@@ -240,7 +240,7 @@ function drawAttackers(random: Random, f: number, honest: readonly StepModel[]):
   const forged = { step: pick([1, 10, 18, 1e9]), parameters: Float32Array.of(pick([-1e9, 1e9]), 1e9) }
   const attests = attestationOf(pick([forged, pick(honest)]))
   return Array.from({ length: f }, () => ({
-    attests: pick([attests, attests, attests.then(({ step }) => ({ step, digest: undefined }))]),
+    attests: pick([attests, attests, attests.then(({ step }) => ({ step, digest: 'another' }))]),
     sends: pick([forged, forged, pick(honest), undefined]),
     answerMs: pick([0, 0, 0, 5_000, never]),
     sendMs: pick([0, 0, never]),

@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { attestationOf, digestOfModel } from '../../../../src/daemon/recovery/model-digest.ts'
 import type { StepModel } from '../../../../src/daemon/recovery/model-source.ts'
 import { CommonBase } from '../../../../src/local-steps/returning/common-base.ts'
-import { answered, type CallResult, failed, unsupported } from '../../../../src/peer/membership/json-call.ts'
+import { answered, type CallResult, failed } from '../../../../src/peer/membership/json-call.ts'
 import { VirtualClock } from '../../../../src/research/simulator/virtual-clock.ts'
 
 const modelOf = (step: number, value = step): StepModel => ({ step, parameters: Float32Array.of(value) })
@@ -16,7 +16,7 @@ async function decide(thirdAt: (ms: number) => StepModel | CallResult<never>, re
   const clock = virtual.forMember(0)
   const base = new CommonBase({
     ...{ self: 'self', members, trainers: members, f: 1, quorum: 3, graceMs: 2_500, clock },
-    rounds: { own: () => ({ senders: members.slice(0, 3), isOutage: true, digest: '' }) },
+    rounds: { own: () => ({ senders: members.slice(0, 3), digest: '' }) },
     ownModel: { step: () => 6, digest: () => digestOfModel(modelOf(6)) },
     isConnected: () => true,
     firstStepOf: (peer) => (peer === 'returning' ? returnsIn : 1),
@@ -48,8 +48,4 @@ test('a member that is still combining gets the spare time of the round, and no 
 test('a failed call is no objection, unless it fails until the update is due', async () => {
   assert.equal((await decide((ms) => (ms < 5_000 ? failed : modelOf(6)))).rebases, true)
   assert.equal((await decide(() => failed)).rebases, false)
-})
-
-test('a member without attestations objects at once', async () => {
-  assert.equal((await decide((ms) => (ms === 0 ? unsupported : modelOf(6)))).rebases, false)
 })

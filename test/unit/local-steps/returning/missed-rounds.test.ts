@@ -35,7 +35,7 @@ async function usesInputsOfOthers(received: readonly number[]): Promise<boolean>
   const [mesh = assert.fail(), witness = assert.fail()] = meshes
   const senders = meshes.slice(1).map(({ self }) => self)
   const digest = (await positionsAfter(witness, [1, 2, 3])).digestOf(senders)
-  const inputs = { senders, digest, isOutage: false }
+  const inputs = { senders, digest }
   const { signal } = new AbortController()
   const run = {
     mesh,
@@ -64,7 +64,7 @@ async function questionsOfReplay(changes: object, broken = 0): Promise<string[]>
   const returns = {
     async inputsOf(step: number) {
       events.push(`inputs ${step}`)
-      return { senders: [], digest: '', isOutage: false }
+      return { senders: [], digest: '' }
     },
     hasDivergedIn: async (step: number) => events.push(`diverged in ${step}?`) > 0,
     onDiverged: () => leaving.abort('left'),

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { RecentRounds } from '../../../../src/local-steps/returning/recent-rounds.ts'
-import { answered, failed, unsupported } from '../../../../src/peer/membership/json-call.ts'
+import { answered, failed } from '../../../../src/peer/membership/json-call.ts'
 import type { Witnesses } from '../../../../src/peer/services/witnesses.ts'
 import { VirtualClock } from '../../../../src/research/simulator/virtual-clock.ts'
 
 const trainers = ['self', 'a', 'b', 'c']
-const inputs = { senders: '0111', isOutage: false, digest: 'ab' }
+const inputs = { senders: '0111', digest: 'ab' }
 const agreed = { ...inputs, senders: ['a', 'b', 'c'] }
 const graceMs = 2_500
 const { signal } = new AbortController()
@@ -37,8 +37,8 @@ test('failed calls do not count as members that know no inputs, however long the
   assert.deepEqual(await virtual.until(rounds.ofOthers(2, signal)), agreed)
 })
 
-test('a member that refuses, fails, lacks the round or claims the first turn delays only briefly', async () => {
-  for (const result of [unsupported, failed, answered({}), answered({ turn: 0 })]) {
+test('a member that fails, lacks the round or claims the first turn delays only briefly', async () => {
+  for (const result of [failed, answered({}), answered({ turn: 0 })]) {
     const { virtual, clock, member } = scene()
     const rounds = member(async (peer) =>
       peer === 'a' ? result : answered({ inputs: { ...inputs, digest: peer } }),
@@ -62,17 +62,19 @@ test('members that ask each other take turns, so the late one gets the inputs of
   const endRound = async ([peer, rounds]: [string, RecentRounds]) => {
     const isLate = peer === 'self'
     const theirs = peer === 'a' ? undefined : await rounds.ofOthers(2, signal, isLate)
-    rounds.add(2, theirs ?? { ...agreed, isOutage: isLate })
+    rounds.add(2, theirs ?? (isLate ? { ...agreed, digest: 'late' } : agreed))
   }
   await virtual.until(Promise.all([...all].map(endRound)))
   for (const rounds of all.values()) assert.deepEqual(rounds.own(2), agreed)
   assert.ok(clock.now() < graceMs)
 })
 
-test('a liar that names the true updates cannot choose the rule for outages', async () => {
+test('a liar that names the true updates cannot choose their digest', async () => {
   for (const liar of ['a', 'b', 'c']) {
     const { virtual, member } = scene()
-    const rounds = member(async (peer) => answered({ inputs: { ...inputs, isOutage: peer === liar } }))
+    const rounds = member(async (peer) =>
+      answered({ inputs: peer === liar ? { ...inputs, digest: 'forged' } : inputs }),
+    )
     assert.deepEqual(await virtual.until(rounds.ofOthers(2, signal)), agreed, liar)
   }
 })

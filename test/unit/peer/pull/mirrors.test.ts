@@ -105,7 +105,7 @@ test('a private payload does not go through a mirror', async (t) => {
   assert.equal(requests, 0)
 })
 
-test('if the relays run an earlier release, all members pull from the origin at once', async (t) => {
+test('if the relays refuse to mirror, all members pull from the origin at once', async (t) => {
   const { nodes, relays, spread } = await startSwarm(t, 2, endlessMs)
   for (const { host } of relays) await host.node.unhandle(protocolId('mirror'))
   assert.equal(Math.round(await spread(tagOf(1), randomBytes(chunkBytes))), 4)
