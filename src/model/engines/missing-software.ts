@@ -9,17 +9,23 @@ const isLinux = process.platform === 'linux'
 /** What the prebuilt library of @tensorflow/tfjs-node-gpu needs. Without them it computes on the CPU. */
 export const tensorflowNeeds = 'CUDA 11.2 and cuDNN 8.1'
 
-export const noCuda = 'onnxruntime supports CUDA only on Linux with an x64 processor'
+/** Why an engine cannot be added unless `canHaveCuda`. */
+export const otherPlatform = {
+  cuda: 'onnxruntime supports CUDA only on Linux with an x64 processor',
+  tensorflow: 'medoid installs TensorFlow only on Linux with an x64 processor',
+} as const
+
 export const canHaveCuda = isLinux && process.arch === 'x64'
 
 /** Returns the remedy if the engine's own files are not installed. */
 export function describeMissingEngine(engine: EngineName): string | undefined {
-  if (engine === 'tensorflow')
-    return findPackage(engine)
-      ? undefined
-      : `it is not installed; run: medoid install tensorflow. It needs ${tensorflowNeeds}`
+  if (engine === 'tensorflow') {
+    if (findPackage(engine)) return undefined
+    if (!canHaveCuda) return otherPlatform.tensorflow
+    return `it is not installed; run: medoid install tensorflow. It needs ${tensorflowNeeds}`
+  }
   if (engine !== 'cuda') return undefined
-  if (!canHaveCuda) return noCuda
+  if (!canHaveCuda) return otherPlatform.cuda
   return existsSync(cudaProviderOf(`${findPackage(engine)}`))
     ? undefined
     : 'it is not installed; run: medoid install cuda'

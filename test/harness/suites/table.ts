@@ -92,7 +92,7 @@ export const table: readonly Row[] = [
     'test/unit/daemon/heap-growth.test.ts': 1,
     'test/unit/data/kinds/picture-source.test.ts': 4,
     'test/unit/gar/kernels/simd-missing.test.ts': 4,
-    'test/unit/model/engines/{choose-engine,install,threads}.test.ts': 4,
+    'test/unit/model/engines/{choose-engine,install,install-tensorflow,threads}.test.ts': 4,
     'test/unit/model/engines/cuda.test.ts': 15,
     'test/unit/peer/hostile.test.ts': 40,
   }),

@@ -97,7 +97,7 @@ test('a failed or changed download leaves nothing, and a whole one gives the run
   assert.deepEqual(readdirSync(engines), [])
   // The installer inherits this environment, and must not get a real proxy or an exception from the mock.
   process.env = env
-  assert.ok(await installEngine('cuda', t.signal, { [version]: hash('sha512', bytes, 'base64') }))
+  assert.ok(await installEngine('cuda', t.signal, { cuda: { [version]: hash('sha512', bytes, 'base64') } }))
   assert.match((await medoid('install', 'cuda')).text, /^It is already installed\.$/m)
   const directory = join(engines, `cuda-${version}`)
   assert.deepEqual(readdirSync(directory), ['node_modules'])
