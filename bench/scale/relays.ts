@@ -4,7 +4,7 @@
  *
  *     npx node bench/scale/relays.ts [--members 16] [--reachable 3] [--parameters 2e6] [--rounds 6] [--clone DIR]
  *
- * `--clone` measures another built clone, and `--old-members 1,5` runs these members from `--old-clone`.
+ * `--clone` measures another built clone.
  * Exits with 1 if a member is blamed, the models differ, or a dial-only site uploads over three updates a round.
  */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
@@ -27,8 +27,6 @@ const { values } = parseArgs({
     parameters: { type: 'string', default: '2e6' },
     rounds: { type: 'string', default: '6' },
     clone: { type: 'string', default: pathOf('../..') },
-    'old-clone': { type: 'string', default: '' },
-    'old-members': { type: 'string', default: '' },
   },
 })
 const [n, reachable] = [Number(values.members), Number(values.reachable)]
@@ -36,17 +34,13 @@ const [d, rounds] = [Number(values.parameters), Number(values.rounds)]
 const maxUpdates = 3
 const directory = mkdtempSync(join(tmpdir(), 'medoid-bench-'))
 const inside = (name: string) => join(directory, name)
-
-function cliOf(member: number): string {
-  const isOld = values['old-members'].split(',').includes(`${member}`)
-  return resolve(isOld ? values['old-clone'] : values.clone, 'bin/medoid.js')
-}
+const cli = resolve(values.clone, 'bin/medoid.js')
 
 function startDaemon(member: number, origin: readonly string[]): Medoid {
   const trainer = `"${process.execPath}" "${inside('trainer.mjs')}" ${d} ${member}`
   const up = ['up', ...origin, '--data', `${member}`, '--report', `${member}.json`, '--trainer', trainer]
   return new Medoid([...up, ...(member < reachable ? onLoopback : ['--dial-only']), '--no-page'], {
-    cli: cliOf(member),
+    cli,
     cwd: directory,
     nodeOptions: ['--import', inside('probe.mjs')],
     env: { ...process.env, PROBE_FILE: inside(`${member}.samples`), PROBE_ROUNDS: `${rounds}` },
@@ -64,7 +58,7 @@ async function runSwarm(): Promise<void> {
   }
   const settings = setFlags([`n=${n}`, `training.steps=${rounds}`])
   await new Medoid(['init', 'swarm.yaml', '--data', '0', ...settings], {
-    cli: cliOf(0),
+    cli,
     cwd: directory,
   }).succeeds()
   const founder = startDaemon(0, ['--swarm', 'swarm.yaml'])
