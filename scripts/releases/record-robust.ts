@@ -6,13 +6,15 @@ import { Medoid, setFlags } from '../../test/harness/medoid-process.ts'
 import { halvingTrainer, recordedIn } from '../../test/releases/releases.ts'
 import {
   hasScript,
+  ledgersOf,
   type RobustRun,
   robustMembers,
   robustRuns,
   roundsOf,
   startMember,
 } from '../../test/releases/robust-runs.ts'
-import { facts, isWorthStoring, tableSettings, tableText } from './record-state.ts'
+import { facts, tableSettings, tableText } from './record-state.ts'
+import { recordingEnvironment, storeRecording } from './store-recording.ts'
 
 const cwd = recordedIn
 
@@ -46,7 +48,8 @@ async function writeSwarmFile(cli: string, run: RobustRun): Promise<string> {
   else {
     const settings = setFlags(['n=4', 'f=1', `training.steps=${roundsOf(run)}`, 'saveEverySteps=2'])
     const words = ['init', file, '--data', join(run, robustMembers[0]), ...initFlags[run], ...settings]
-    await new Medoid(words, { cli, cwd }).succeeds()
+    const env = recordingEnvironment(ledgersOf(cwd, run, robustMembers[0]))
+    await new Medoid(words, { cli, cwd, env }).succeeds()
   }
   return file
 }
@@ -93,7 +96,7 @@ export async function recordRobustRuns(cli: string, stored: string): Promise<voi
     writeFileSync(join(cwd, 'facts.yaml'), facts)
     cpSync(halvingTrainer, join(cwd, 'trainer.ts'))
     for (const run of robustRuns) await runAndStop(cli, run)
-    cpSync(cwd, join(stored, 'robust'), { recursive: true, filter: isWorthStoring })
+    storeRecording(join(stored, 'robust'))
   } finally {
     rmSync(cwd, { recursive: true })
   }

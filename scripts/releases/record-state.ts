@@ -3,11 +3,12 @@
  * a stopped run of two members; and one of a stopped private run, with its ledger.
  */
 import { execFileSync } from 'node:child_process'
-import { cpSync, existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { Medoid, onLoopback, setFlags } from '../../test/harness/medoid-process.ts'
 import { recordedIn } from '../../test/releases/releases.ts'
+import { recordingEnvironment, storeRecording } from './store-recording.ts'
 
 const local = [...onLoopback, '--threads', '1', '--dataset', 'table.csv']
 export const tableSettings = ['task.data=own', 'data.kind=table', 'data.target=outcome']
@@ -22,15 +23,11 @@ export function tableText(): string {
   return `${['patient,age,dose,ward,outcome', ...rows].join('\n')}\n`
 }
 
-/** An ignore file would keep the stored keys out of this repository. */
-export const isWorthStoring = (path: string): boolean =>
-  !/(?:\.gitignore|\.in-use|\.lock|\.log|page\.json|facts\.yaml|finished\.yaml)$/.test(path)
-
 /** @param cli the release's bin/medoid.js */
 export async function recordState(cli: string, stored: string): Promise<void> {
   const cwd = recordedIn
   mkdirSync(cwd)
-  const env = { ...process.env, MEDOID_LEDGERS: join(cwd, 'ledgers'), ORT_DISABLE_TELEMETRY: '1' }
+  const env = recordingEnvironment()
   const medoid = (...words: string[]) => execFileSync(process.execPath, [cli, ...words], { cwd, env })
   const set = (...settings: string[]) => setFlags(['f=0', ...settings])
 
@@ -68,7 +65,7 @@ export async function recordState(cli: string, stored: string): Promise<void> {
     medoid('init', 'private.yaml', '--data', 'private', ...privately, ...set(...long, 'n=1'))
     await runAndStop('private.yaml', ['private'])
 
-    cpSync(cwd, stored, { recursive: true, filter: isWorthStoring })
+    storeRecording(stored)
   } finally {
     rmSync(cwd, { recursive: true })
   }

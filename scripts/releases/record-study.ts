@@ -5,12 +5,13 @@ import { setTimeout } from 'node:timers/promises'
 import { Medoid, setFlags } from '../../test/harness/medoid-process.ts'
 import { recordedIn } from '../../test/releases/releases.ts'
 import { startStudySites, studySites } from '../../test/releases/study-sites.ts'
+import { recordingEnvironment, storeRecording } from './store-recording.ts'
 
 /** @param cli the release's bin/medoid.js */
 export async function recordStudy(cli: string, stored: string): Promise<void> {
-  const cwd = recordedIn
+  const [cwd, env] = [recordedIn, recordingEnvironment()]
   const [founder, member] = studySites
-  const medoid = (...words: string[]) => new Medoid(words, { cli, cwd }).succeeds()
+  const medoid = (...words: string[]) => new Medoid(words, { cli, cwd, env }).succeeds()
 
   function hasFinished(site: string): boolean {
     const path = join(cwd, site, 'runs/001/run.json')
@@ -18,7 +19,7 @@ export async function recordStudy(cli: string, stored: string): Promise<void> {
   }
 
   async function finishFirstRun(): Promise<void> {
-    await using sites = await startStudySites({ cli, cwd })
+    await using sites = await startStudySites({ cli, cwd, env })
     await medoid('study', 'add', '--data', founder)
     while (!studySites.every(hasFinished)) {
       sites.assertRunning()
@@ -36,9 +37,7 @@ export async function recordStudy(cli: string, stored: string): Promise<void> {
     await finishFirstRun()
     await medoid('study', 'add', '--data', founder, '--from', '1', '--set', 'config.step=2')
 
-    // An ignore file would keep the stored keys out of this repository.
-    const filter = (path: string) => !/(?:\.gitignore|\.in-use|\.lock|\.log|page\.json)$/.test(path)
-    cpSync(cwd, join(stored, 'study'), { recursive: true, filter })
+    storeRecording(join(stored, 'study'))
   } finally {
     rmSync(cwd, { recursive: true })
   }

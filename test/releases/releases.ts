@@ -1,7 +1,7 @@
 /** The releases that scripts/releases/add.ts has recorded. Their keys protect nothing. */
-import { globSync } from 'node:fs'
-import { chmod, cp, readFile, writeFile } from 'node:fs/promises'
-import { join } from 'node:path'
+import { existsSync, globSync } from 'node:fs'
+import { chmod, cp, readFile, rm, writeFile } from 'node:fs/promises'
+import { basename, join, resolve } from 'node:path'
 
 /** A release's folder is named after its commit. The oldest comes first. */
 const versions = new Map([
@@ -65,16 +65,31 @@ export const releaseFolders: readonly string[] = [...versions.keys()].map((relea
   folderOf(release, 'stored'),
 )
 
-/** Copies a state directory. Git does not keep the key's permissions. */
+/** Copies a state directory with its key, as for a site that moves. Git does not keep the key's permissions. */
 export async function restoreDirectory(release: string, name: string, to: string): Promise<void> {
   await cp(folderOf(release, 'stored', name), to, { recursive: true, dereference: true })
-  await chmod(join(to, 'identity.key'), 0o600)
+
+  const [link, key] = [join(to, 'medoid-key.txt'), join(to, 'identity.key')]
+  if (existsSync(link)) {
+    const keyName = basename((await readFile(link, 'utf8')).trim())
+    const [stored = keyName] = globSync(folderOf(release, 'stored/**/keys', keyName))
+    await cp(stored, key, { dereference: true })
+    await rm(link)
+  }
+  await chmod(key, 0o600)
 }
 
 /** Copies a folder of a release's files, as if the release had run in `directory`. */
 export async function restoreFiles(release: string, folder: string, directory: string): Promise<void> {
   await cp(folderOf(release, folder), directory, { recursive: true, dereference: true })
-  for (const key of globSync(join(directory, '**/identity.key'))) await chmod(key, 0o600)
+
+  const keys = globSync(join(directory, '**/*.key'))
+  for (const key of keys) await chmod(key, 0o600)
+  for (const link of globSync(join(directory, '**/medoid-key.txt'))) {
+    const keyName = basename((await readFile(link, 'utf8')).trim())
+    await writeFile(link, `${resolve(keys.find((key) => basename(key) === keyName) ?? keyName)}\n`)
+  }
+
   for (const file of globSync(join(directory, '**/*.json'))) {
     const text = await readFile(file, 'utf8')
     if (!text.includes(recordedIn)) continue
