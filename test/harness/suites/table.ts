@@ -156,6 +156,7 @@ export const table: readonly Row[] = [
     'test/unit/project/{copies,common-files,home-folder}.test.ts': 15,
     'test/unit/record/exchange.test.ts': 4,
     'test/releases/8ddb182/state.test.ts': 4,
+    'test/releases/commands.test.ts': 10,
     'test/unit/research/simulator/seeded.test.ts': 4,
     'test/unit/study/{channel,continuation,missed-runs,restored-founder,supervisors}.test.ts': 15,
     'test/unit/study/membership/{dishonest-founder,votes}.test.ts': 15,
