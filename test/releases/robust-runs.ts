@@ -17,7 +17,7 @@ export const roundsOf = (run: RobustRun): number => (hasScript(run) ? 16 : 40)
 export const ledgersOf = (directory: string, run: RobustRun, member: string): string =>
   join(directory, run, `ledgers-${member}`)
 
-interface MemberOptions extends Pick<ProcessOptions, 'cli'> {
+interface MemberOptions extends Pick<ProcessOptions, 'cli' | 'nodeOptions'> {
   /** Holds the folders of the runs, table.csv and trainer.ts. */
   readonly cwd: string
   readonly trainerArguments?: string

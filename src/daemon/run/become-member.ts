@@ -157,7 +157,7 @@ async function admitMembers(
     onLostRoster: ownFirstModel && (() => ownFirstModel.forget()),
   })
   cleanup.add(() => gathered.server.close())
-  watchWireVersions(peer, host, gathered.history)
+  await watchWireVersions(peer, host, gathered.history)
 
   const { members } = gathered.history.current
   tracker.setMembers(members)

@@ -1,7 +1,8 @@
 /** Tells a member that others speak another wire version. Otherwise they would only look absent. */
 import type { IdentifyResult } from '@libp2p/interface'
+import { peerIdFromString } from '@libp2p/peer-id'
 import { foreignWireVersion } from '../../gossip/wire.ts'
-import type { PeerId } from '../../messaging/mesh.ts'
+import type { Milliseconds, PeerId } from '../../messaging/mesh.ts'
 import type { Cleanup } from '../../util/cleanup.ts'
 import { type Log, logLineOf } from '../../util/log.ts'
 import { wireVersionError } from '../errors.ts'
@@ -15,25 +16,28 @@ interface WatchingPeer {
   readonly cleanup: Cleanup
 }
 
+/** A peer stays so long before it ends, so that the others learn its version too. */
+const lingerMs: Milliseconds = 2_000
+
 /**
  * Checks the protocols that a member names on each connection. A member of another version gets one line in the log.
  * If most of the others have another version, this peer is the one that does not fit, and ends with that error. They
  * must be more than f, so that attackers cannot end it.
  */
-export function watchWireVersions(
+export async function watchWireVersions(
   { log, fail, cleanup }: WatchingPeer,
   { node }: Pick<Host, 'node'>,
   history: Pick<RosterHistory, 'current'>,
-): void {
+): Promise<void> {
   const foreign = new Set<PeerId>()
   const reported = new Set<PeerId>()
+  let ending: NodeJS.Timeout | undefined
 
-  const onIdentify = ({ detail }: CustomEvent<IdentifyResult>): void => {
+  const check = (peer: PeerId, protocols: readonly string[]): void => {
     const { members, f } = history.current
-    const peer = detail.peerId.toString()
-    if (!members.some((member) => member.peer === peer)) return
+    if (ending !== undefined || !members.some((member) => member.peer === peer)) return
 
-    const theirs = foreignWireVersion(detail.protocols)
+    const theirs = foreignWireVersion(protocols)
     if (theirs === undefined) {
       foreign.delete(peer)
       return
@@ -42,11 +46,21 @@ export function watchWireVersions(
     foreign.add(peer)
     const error = wireVersionError(peer, theirs)
     const count = members.filter((member) => foreign.has(member.peer)).length
-    if (count > f && 2 * count > members.length - 1) fail(error)
+    if (count > f && 2 * count > members.length - 1) ending = setTimeout(() => fail(error), lingerMs)
     else if (!reported.has(peer)) log.error(...logLineOf(error))
     reported.add(peer)
   }
 
+  const onIdentify = ({ detail }: CustomEvent<IdentifyResult>) => check(`${detail.peerId}`, detail.protocols)
   node.addEventListener('peer:identify', onIdentify)
-  cleanup.add(() => node.removeEventListener('peer:identify', onIdentify))
+  cleanup.add(() => {
+    node.removeEventListener('peer:identify', onIdentify)
+    clearTimeout(ending)
+  })
+
+  // A returning member has dialled the others while it was loading.
+  for (const { peer } of history.current.members) {
+    const known = await node.peerStore.get(peerIdFromString(peer)).catch(() => undefined)
+    if (known !== undefined) check(peer, known.protocols)
+  }
 }
