@@ -46,15 +46,23 @@ export async function checkData(
   path: string,
   options: LocalDataOptions = { isThorough: true },
 ): Promise<DataReport> {
-  let data: LocalData
   try {
-    data = await openLocalData(settings, path, options)
+    return await inspectData(settings, path, options)
   } catch (error) {
     if (!isCodedError(error)) throw error
     return { path, kind: settings.kind, findings: [{ level: 'error', text: error.message }] }
   }
+}
+
+/** Opens the data at `path`, and returns the report on them. @throws DATA_* */
+export async function inspectData(
+  settings: DataSettings,
+  path: string,
+  { isRedacted = false, isAdmitted = false, ...options }: LocalDataOptions & ReportOptions,
+): Promise<DataReport> {
+  const data = await openLocalData(settings, path, options)
   await data.close()
-  return reportData(data, settings, path)
+  return reportData(data, settings, path, { isRedacted, isAdmitted })
 }
 
 export interface ReportOptions {

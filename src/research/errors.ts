@@ -31,6 +31,7 @@ export type ScenarioProblem =
       readonly reason: string
       readonly lastLines: readonly string[]
     }
+  | { readonly code: 'SCENARIO_UNFIT_DATA'; readonly path: string; readonly reason: string }
   | { readonly code: 'SCENARIO_TOO_MANY_RUNS'; readonly runs: number; readonly most: number }
   | { readonly code: 'SCENARIO_NO_SUCH_ARM'; readonly arm: number; readonly arms: number }
   | { readonly code: 'SCENARIO_BAD_JOURNAL'; readonly path: string; readonly line: number }
@@ -60,6 +61,9 @@ export const scenarioSentences: Sentences<ScenarioProblem> = {
   /** A simulated member's script has crashed, has not answered in time, or does not fit the swarm. */
   SCENARIO_TRAINER_FAILED: ({ name, reason, lastLines }) =>
     [`The script of ${name} has failed. ${reason}`, ...lastLines.map((line) => `  | ${line}`)].join('\n'),
+  /** `medoid up` would refuse these data too. Run `medoid data`. */
+  SCENARIO_UNFIT_DATA: ({ path, reason }) =>
+    `The data in ${printable(path)} cannot be used for a simulation. ${printable(reason, 400)}`,
   /** The scenario's lists expand to too many runs. */
   SCENARIO_TOO_MANY_RUNS: ({ runs, most }) =>
     `The lists expand to ${runs} runs, but a scenario may have at most ${most}. Shorten a list, or list the combinations that you need under arms.`,

@@ -2,10 +2,11 @@
 import { relabelResult, selectRuns } from '../../research/report/runs.ts'
 import { type ArmSummary, summarise, tableNotes } from '../../research/report/summary.ts'
 import type { RunResult } from '../../research/results.ts'
+import { requireFitData } from '../../research/runs/fit-data.ts'
 import type { SimulatedScriptOptions } from '../../research/runs/run-arm.ts'
 import type { ScenarioInput } from '../../research/scenarios/scenario.ts'
 import { resolveScenario } from './scenario-file.ts'
-import { runAnyArm } from './scripts/run-any-arm.ts'
+import { runArmOfSweep } from './scripts/run-any-arm.ts'
 import { siteNoteLines } from './sites/site-notes.ts'
 import { sitesByArm } from './sites/sweep-sites.ts'
 
@@ -41,8 +42,9 @@ export async function simulateSwarm(
   const { scenario, source, notes = [] } = await resolveScenario(described, 'simulateSwarm', '')
 
   const runs: RunResult[] = []
+  await requireFitData(scenario.arms.map(({ settings }) => settings))
   for (const run of selectRuns(scenario, source)) {
-    const result = relabelResult(run, await runAnyArm(run.settings, options))
+    const result = relabelResult(run, await runArmOfSweep(run.settings, options))
     runs.push(result)
     onResult?.(result)
   }

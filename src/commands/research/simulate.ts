@@ -16,6 +16,7 @@ import { metricTables } from '../../research/report/script-metrics.ts'
 import { summarise, tableNotes } from '../../research/report/summary.ts'
 import type { CurvePoint, RunResult } from '../../research/results.ts'
 import { type JournalLine, readJournal } from '../../research/results.ts'
+import { requireFitData } from '../../research/runs/fit-data.ts'
 import type { Arm, Scenario } from '../../research/scenarios/scenario.ts'
 import { medoidCommand } from '../../util/shell-command.ts'
 import { stateRoot } from '../shared/choices.ts'
@@ -168,6 +169,7 @@ export async function simulateScenario(
   if (trainerTimeout !== undefined && runs.every(({ settings }) => settings.trainer === undefined))
     surroundings.screen.print('--trainer-timeout has no effect, because no arm has a trainer')
   for (const path of [flags.json, trace]) await checkOutputFile(path)
+  await requireFitData(runs.map(({ settings }) => settings))
   const sweep = async () => {
     const arms = runs.map(({ arm }) => arm)
     // A shard must resume, and its results are merged elsewhere.

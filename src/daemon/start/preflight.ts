@@ -1,8 +1,7 @@
 /** Checks a peer's machine and data before it joins a swarm. */
 
-import { type DataReport, reportData } from '../../data/check-data.ts'
+import { type DataReport, inspectData } from '../../data/check-data.ts'
 import type { DataSettings } from '../../data/data-settings.ts'
-import { openLocalData } from '../../data/open-data.ts'
 import { trainsOnTestData } from '../../data/parts/find-files.ts'
 import { redacting } from '../../data/redact.ts'
 import { isolatesRecords } from '../../swarm-file/private-swarm.ts'
@@ -31,9 +30,7 @@ export async function checkOwnData(
   const report = await redacting(isRedacted, source, async () => {
     const isolated = !isTest && isolatesRecords(swarm)
     const settings = isTest ? { ...samples, holdout: 1 } : samples
-    const data = await openLocalData(settings, source, { isThorough, isolated })
-    await data.close()
-    return reportData(data, settings, source, { isRedacted, isAdmitted })
+    return inspectData(settings, source, { isThorough, isolated, isRedacted, isAdmitted })
   })
   const failure = report.findings.find(({ level }) => level === 'error')
   if (failure === undefined) return report

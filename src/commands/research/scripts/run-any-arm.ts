@@ -1,4 +1,5 @@
 /** Runs an arm with a built-in model, an ONNX file or a training script. */
+import { requireFitData } from '../../../research/runs/fit-data.ts'
 import {
   type ArmResult,
   type RunArmOptions,
@@ -14,13 +15,14 @@ export type SweepScriptOptions = SimulatedScriptOptions & Omit<SweepParts, 'onNo
 /**
  * Simulates one arm. A run that diverges or stalls is returned as a result, and does not throw.
  *
- * @throws MODEL_*, DATA_*, SIM_TOO_LONG; SCENARIO_TRAINER_FAILED if a script fails or hangs
+ * @throws MODEL_*, DATA_*, SCENARIO_UNFIT_DATA, SIM_TOO_LONG; SCENARIO_TRAINER_FAILED if a script fails or hangs
  */
 export async function runAnyArm(settings: ArmSettings, options: RunArmOptions = {}): Promise<ArmResult> {
+  await requireFitData([settings])
   return runArmOfSweep(settings, options)
 }
 
-/** Like `runAnyArm`, but scripts get copies of the sweep's snapshot, and their logs may be kept. */
+/** Like `runAnyArm`, for a sweep that has checked its data. Scripts get copies of its snapshot, and their logs may be kept. */
 export async function runArmOfSweep(
   settings: ArmSettings,
   options: RunArmOptions,
