@@ -128,7 +128,7 @@ export type ModelProblem =
       readonly reason: string
     }
   | { readonly code: 'MODEL_FILE_FAILED'; readonly file: string; readonly reason: string }
-  | { readonly code: 'MODEL_NOT_CALIBRATED'; readonly model: string }
+  | { readonly code: 'MODEL_NOT_CALIBRATED'; readonly model: string; readonly isCertain: boolean }
   | { readonly code: 'MODEL_UNKNOWN'; readonly name: string; readonly known: readonly string[] }
   | {
       readonly code: 'MODEL_BAD_PARAMETER'
@@ -367,7 +367,7 @@ export const modelSentences: Sentences<ModelProblem> = {
     `Cannot read or write ${p.file}: ${p.reason}. Check the path and its permissions.`,
   /** The model overstates rare classes, and the class frequencies that correct this are missing. */
   MODEL_NOT_CALIBRATED: (p) =>
-    `${p.model} was trained on balanced batches, so it overstates rare classes without a site's class frequencies. Name the state directory of a member that has trained, or put its calibration.json beside model.onnx. For uncorrected outputs, pass --no-calibration.`,
+    `${p.model} ${p.isCertain ? 'was trained on balanced batches, so' : 'does not say whether it was trained on balanced batches. If so, as by default,'} it overstates rare classes without a site's class frequencies. Name the state directory of a member that has trained, or put its calibration.json beside model.onnx. For uncorrected outputs, pass --no-calibration.`,
   /** The model is neither an ONNX file nor built in. */
   MODEL_UNKNOWN: (p) =>
     `"${printable(p.name, 80)}" is neither an ONNX file nor a built-in model. Choose one of ${p.known.join(', ')}, or a path that ends in .onnx.`,

@@ -29,8 +29,7 @@ export async function evaluate(
   try {
     const { test, warnings = [] } = await local.open(facts)
     const { samples, findings = [] } = local.test ?? local.train
-    for (const text of [...model.warnings, ...findings.map((finding) => finding.text), ...warnings])
-      warn(text)
+    for (const text of [...findings.map((finding) => finding.text), ...warnings]) warn(text)
     const leftOut = settings.kind === 'text' ? 0 : samples - test.size
     if (test.size === 0) {
       const remedy =

@@ -15,12 +15,7 @@ import {
   emptySummary,
   type SampleFormat,
 } from '../../data/shared-facts.ts'
-import {
-  type Calibration,
-  calibrationName,
-  calibrationNote,
-  readCalibration,
-} from '../../model/calibration.ts'
+import { type Calibration, readCalibration } from '../../model/calibration.ts'
 import { onnxruntimeEngine } from '../../model/engines/onnxruntime.ts'
 import { modelError } from '../../model/errors.ts'
 import { readTensorFile } from '../../model/files/model-file.ts'
@@ -34,6 +29,7 @@ import { Predictor } from '../../model/use/predictions.ts'
 import { checkStateFormat } from '../../state/format.ts'
 import { commandError } from '../shared/errors.ts'
 import { changeSettings } from './data.ts'
+import { needsCalibration } from './needs-calibration.ts'
 
 export interface TrainedFlags {
   /** An ONNX file, or the state directory of a peer. */
@@ -63,7 +59,6 @@ export interface TrainedModel {
   readonly isQuantity: boolean
   /** Whether the predictor adds the member's log class frequencies to the logits. */
   readonly isCalibrated: boolean
-  readonly warnings: readonly string[]
 }
 
 /**
@@ -140,10 +135,10 @@ export async function openTrained(flags: TrainedFlags, hasTargets: boolean): Pro
         settings.classes.length === 0 &&
         (hasTargets || (!isFirstReading(settings) && activation !== 'Softmax'))
   const engine = onnxruntimeEngine({ threads: availableParallelism() })
-  const { own, warnings } =
+  const own =
     calibration && known && !isQuantity
-      ? await findCalibration(flags.model, graph, directory, known.settings.classes)
-      : {}
+      ? await findCalibration(flags.model, graph, directory, known)
+      : undefined
   const predictor = new Predictor(isQuantity ? graph : withLogits(graph), engine, own)
   const facts = known?.facts ?? (await factsOf(settings, data, hasTargets))
   return {
@@ -153,24 +148,21 @@ export async function openTrained(flags: TrainedFlags, hasTargets: boolean): Pro
     activation,
     isQuantity,
     isCalibrated: own !== undefined,
-    warnings: warnings ?? [],
   }
 }
 
 /** @throws MODEL_NOT_CALIBRATED, MODEL_FILE_FAILED */
 async function findCalibration(
   model: string,
-  { notes }: Graph,
+  graph: Graph,
   directory: string | undefined,
-  classes: readonly string[],
-): Promise<{ readonly own?: Calibration; readonly warnings?: readonly string[] }> {
-  const own = directory === undefined ? undefined : await readCalibration(directory, classes)
-  if (own !== undefined) return { own }
-  const needsCalibration = notes?.get(calibrationNote)
-  if (needsCalibration === 'true') throw modelError({ code: 'MODEL_NOT_CALIBRATED', model })
-  if (needsCalibration !== undefined || classes.length === 0 || !model.endsWith('.onnx')) return {}
-  const warning = `${model} does not say whether it was trained on balanced batches. If so, as by default, it overstates rare classes. Name the state directory with its ${calibrationName} instead.`
-  return { warnings: [warning] }
+  format: SampleFormat,
+): Promise<Calibration | undefined> {
+  const own = directory === undefined ? undefined : await readCalibration(directory, format.settings.classes)
+  if (own !== undefined) return own
+  const need = await needsCalibration(graph, format, directory)
+  if (need === 'no') return undefined
+  throw modelError({ code: 'MODEL_NOT_CALIBRATED', model, isCertain: need === 'yes' })
 }
 
 /** Returns the facts of the given data, for a model file that has none. */

@@ -36,7 +36,6 @@ export interface PredictContext {
  */
 export async function predict(flags: PredictFlags, { print, warn, signal }: PredictContext): Promise<void> {
   const model = await openTrained(flags, false)
-  for (const warning of model.warnings) warn(warning)
   const options = { ...flags, warn, signal }
   try {
     await checkOutputFile(flags.out)

@@ -61,8 +61,9 @@ async function learnerOn(samples: OpenedSamples, options: LearnerOptions): Promi
   if (classes) for (const label of await readClasses(train)) histogram[label] = (histogram[label] ?? 0) + 1
   const isEven = gradients?.hasOffsets ?? isBalanced(batches, train)
   const frequencies = gradients?.mechanism.histogram ?? histogram
-  const needsCalibration = isEven && !options.isUncalibrated && classifiesOwnData(network.loss, options)
-  const canCalibrate = classes !== undefined && train.size > 0 && !data.evaluatesOnly
+  const needsCalibration = isEven && classifiesOwnData(network.loss, options)
+  const canCalibrate =
+    classes !== undefined && train.size > 0 && !data.evaluatesOnly && !options.isUncalibrated
   const calibration = needsCalibration && canCalibrate ? calibrationOf(classes, frequencies) : undefined
   const { learner, model: held } = learnerWith(gradients, {
     ...{ network, train, test, common, seed, member, batch, batches, optimiser, schedule },

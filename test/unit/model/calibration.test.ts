@@ -75,6 +75,11 @@ test('a model file without its frequencies is refused, unless it needs none', as
   assert.equal(await riskOf(await copyOf('uniform')), 0.5)
 })
 
+test('a restart that finds no frequencies does not declare them needless', async () => {
+  const { directory } = await trained(await layerFile([1], 2), data, { ...untrained, isUncalibrated: true })
+  await assert.rejects(riskOf(directory), { code: 'MODEL_NOT_CALIBRATED' })
+})
+
 test('a damaged calibration is refused, with the flag that does without it', async () => {
   const { directory } = await trained(await layerFile([1], 2), data, untrained)
   for (const text of [
