@@ -53,7 +53,7 @@ const addresses = z.array(z.string().max(256)).max(maxAddresses)
 export const joinerRequestSchema = z.discriminatedUnion('ask', [
   z.strictObject({
     ask: z.literal('document'),
-    /** Shows that a new peer was invited. */
+    /** The swarm that a new peer expects. */
     swarmId: z.string().max(64).optional(),
     proof: keyProofSchema.optional(),
     otherFact: z.string().max(64).optional(),

@@ -270,8 +270,9 @@ export class AdmissionServer {
     const answer = answerFor(this.#swarm, peer, this.#changing)
     if (answer.is === 'roster') return settings
     if (answer.is !== 'candidate' || swarmId === undefined) return answer
-    // A member has given this peer the swarm id, so that it can check its data before the members vote.
-    return swarmId === this.#swarmId ? settings : { is: 'refused', code: 'PEER_OTHER_SWARM' }
+    if (swarmId !== this.#swarmId) return { is: 'refused', code: 'PEER_OTHER_SWARM' }
+    // The swarm id is no secret: invitations, logs and published models have it.
+    return listed === undefined ? settings : answer
   }
 
   /**

@@ -1,6 +1,6 @@
 /**
- * An invitation is a single string with the id of a swarm and the addresses of several members. It gives no place in the
- * swarm, but lets a peer that waits for the members' votes read the settings.
+ * An invitation is a single string with the id of a swarm and the addresses of several members. It is no secret, because
+ * it gives neither a place in a swarm with listed members nor its settings.
  *
  *     medoid:<swarm id>,/ip4/192.0.2.1/tcp/4001/p2p/12D3KooW...,/dns4/example.org/tcp/443/tls/ws/p2p/12D3KooW...
  */

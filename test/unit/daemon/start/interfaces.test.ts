@@ -80,7 +80,7 @@ test('a founder that would announce such a swarm is refused', async (t) => {
   assert.equal(refused.outcome, 'PEER_OPEN_SWARM')
 })
 
-test('a running swarm with listed members sends its settings to a new peer only with the swarm id', async (t) => {
+test('a running swarm with listed members sends no settings to an unlisted peer, even if it knows the swarm id', async (t) => {
   const swarm = await LocalSwarm.create(t)
   const data = `${swarm.directory}/listed`
   await makeStateDirectory(data)
@@ -98,6 +98,6 @@ test('a running swarm with listed members sends its settings to a new peer only 
   }
   await assert.rejects(ask({}), { code: 'PEER_NOT_A_MEMBER_YET' })
   await assert.rejects(ask({ swarmId: '0'.repeat(64) }), { code: 'PEER_OTHER_SWARM' })
-  assert.match((await ask({ swarmId: first.status.swarm.id })).description, /"listed"/)
+  await assert.rejects(ask({ swarmId: first.status.swarm.id }), { code: 'PEER_NOT_A_MEMBER_YET' })
   assert.match((await ask({ actsFor: member })).description, /"listed"/)
 })
