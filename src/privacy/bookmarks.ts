@@ -17,6 +17,21 @@ import { sha256, toHex } from '../util/digest.ts'
 import { unlessAbsent, writeFileAtomic } from '../util/write-file.ts'
 import { digestsOfContents, haveSameRecords, keyedDigests } from './content-digests.ts'
 import { accessing, privacyError } from './errors.ts'
+import { areSimilar } from './sketch.ts'
+
+const sketchSchema = z.hex().length(64).optional()
+
+/** A sketch is absent if the data have too few of its items. */
+const sketchesSchema = z.object({
+  /** The rows of tables and arrays, without dates and row indices. */
+  rows: sketchSchema,
+  /** The fractions in each row of a table. They outlast changes of ids and labels, and of the columns' order. */
+  measurements: sketchSchema,
+  /** For data with a file for each record. */
+  fileSizes: sketchSchema,
+})
+
+export type RecordSketches = z.infer<typeof sketchesSchema>
 
 const bookmarkSchema = z.object({
   /** The real path of the data. Absent for public data, and for data that only a program knows. */
@@ -25,6 +40,8 @@ const bookmarkSchema = z.object({
   id: z.string(),
   /** In the bookmark of a data set: the `keyedDigests` of its files at the last start. Absent in those up to 0.13.0. */
   contents: z.array(z.string()).optional(),
+  /** Beside `contents`, and absent like them. */
+  sketches: sketchesSchema.optional(),
   /** The ledger has at least this many charges. */
   length: z.int().min(0),
   /** In a state directory: the member's own choices, which a restart must keep. */
@@ -77,7 +94,7 @@ export async function writeBookmark(path: string, bookmark: Bookmark): Promise<v
 }
 
 /**
- * Returns the bookmark of `dataset`, or else one of data that contain `dataset`, lie in it, or have the same files.
+ * Returns the bookmark of `dataset`, or else one of data that contain `dataset`, lie in it, or share most records with it.
  *
  * @throws PRIVACY_LEDGER_DAMAGED, PRIVACY_LEDGER_FAILED for any bookmark that could be the one
  */
@@ -105,7 +122,40 @@ async function findByContents(
         : haveSameRecords(keyedDigests(own, bookmark.id), bookmark.contents)
     if (isSame) return bookmark
   }
+  return findEditedCopy(dataset, bookmarks)
+}
+
+async function findEditedCopy(
+  dataset: string,
+  bookmarks: readonly FoundBookmark[],
+): Promise<FoundBookmark | undefined> {
+  let own: RecordSketches | undefined
+  for (const bookmark of bookmarks) {
+    const theirs = bookmark.sketches ?? (bookmark.dataset ? await sketchesOf(bookmark.dataset) : {})
+    for (const kind of sketchesSchema.keyof().options) {
+      const other = theirs[kind]
+      if (other === undefined) continue
+      own ??= await sketchesOf(dataset)
+      const some = own[kind]
+      if (some !== undefined && areSimilar(some, other)) return bookmark
+    }
+  }
   return undefined
+}
+
+/** Loads the readers of data only for a user who has ledgers. */
+const sketchesOf = async (dataset: string): Promise<RecordSketches> =>
+  (await import('./record-sketches.ts')).sketchRecords(dataset)
+
+/** Returns the fields by which a bookmark recognises `dataset` elsewhere. Unchanged data are not read in full again. */
+export async function describeContents(
+  dataset: string,
+  ledgerId: string,
+  earlier: Bookmark | undefined,
+): Promise<Pick<Bookmark, 'contents' | 'sketches'>> {
+  const contents = keyedDigests(await digestsOfContents(dataset), ledgerId)
+  const isUnchanged = earlier?.contents?.join() === contents.join()
+  return { contents, sketches: (isUnchanged && earlier?.sketches) || (await sketchesOf(dataset)) }
 }
 
 /**

@@ -11,7 +11,7 @@ const [maxFiles, maxBytesOfFile] = [32, 4 * 2 ** 20]
 export async function digestsOfContents(dataset: string): Promise<string[]> {
   const digests = new Set<string>()
   let files = 0
-  for await (const { path, size } of filesAt(dataset, 0)) {
+  for await (const { path, size } of filesAt(dataset)) {
     await digestOf(path, size).then(
       (digest) => digests.add(digest),
       () => {},
@@ -25,7 +25,7 @@ export async function digestsOfContents(dataset: string): Promise<string[]> {
 const maxDepth = 8
 
 /** Yields the files that are neither empty nor hidden, sorted by name. */
-async function* filesAt(path: string, depth: number): AsyncGenerator<{ path: string; size: number }> {
+export async function* filesAt(path: string, depth = 0): AsyncGenerator<{ path: string; size: number }> {
   const status = await stat(path).catch(() => undefined)
   if (status?.isFile() && status.size > 0) yield { path, size: status.size }
   if (!status?.isDirectory() || depth === maxDepth) return

@@ -2,8 +2,7 @@
 
 import { dirname } from 'node:path'
 import { isExternal } from '../../model/learner.ts'
-import { type Bookmark, placesOf, writeBookmark } from '../../privacy/bookmarks.ts'
-import { digestsOfContents, keyedDigests } from '../../privacy/content-digests.ts'
+import { type Bookmark, describeContents, placesOf, writeBookmark } from '../../privacy/bookmarks.ts'
 import { accessing, privacyError } from '../../privacy/errors.ts'
 import { Ledger } from '../../privacy/ledger.ts'
 import { type LocatedLedger, lockLedger, peekAtLedger } from '../../privacy/open-ledger.ts'
@@ -132,8 +131,8 @@ async function openBookmarks(
     if (known.dataset === dataset) return markState
   }
   const places = placesOf(dataset)
-  const contents = keyedDigests(await digestsOfContents(dataset), ledger.id)
-  const markData = () => writeBookmark(places.bookmark, { ...bookmark(), contents })
+  const contents = await describeContents(dataset, ledger.id, known)
+  const markData = () => writeBookmark(places.bookmark, { ...bookmark(), ...contents })
   try {
     await accessing(places.bookmark, () => makeDirectory(dirname(places.bookmark), { mode: 0o700 }))
     await markData()

@@ -438,7 +438,7 @@ test('a bookmark without digests, as 0.13.0 wrote it, protects a copy and moved 
   const { at, start } = await site(t)
   await writeFile(at('records/a.csv'), 'age,label\n61,1\n')
   await start(swarm)
-  const { path, contents, ...earlier } =
+  const { path, contents, sketches, ...earlier } =
     (await readBookmark(placesOf(at('records')).bookmark)) ?? assert.fail()
   await writeBookmark(path, earlier)
   const copied = { data: at('fresh'), dataset: at('copy') }
@@ -446,4 +446,25 @@ test('a bookmark without digests, as 0.13.0 wrote it, protects a copy and moved 
   await assert.rejects(start(swarm, copied), { code: 'PRIVACY_LEDGER_UNCLEAR', message: /same records/ })
   await rm(at('records'), { recursive: true })
   await assert.rejects(start(swarm, copied), { code: 'PRIVACY_LEDGER_UNCLEAR', message: /moved or deleted/ })
+})
+
+test('an edited copy gets no second budget, also under a bookmark of 0.13.0', async (t) => {
+  const { at, start } = await site(t)
+  const rows = Array.from({ length: 200 }, (_, row) => `${row / 8},${row % 2}`)
+  await writeFile(at('records/a.csv'), ['age,label', ...rows].join('\n'))
+  await start(swarm)
+  await writeFile(at('edited.csv'), ['age,label', '99,1', ...rows.toReversed()].join('\r\n'))
+  const edited = { data: at('fresh'), dataset: at('edited.csv') }
+  const requireRefusals = async () => {
+    await assert.rejects(start({ ...swarm, name: 'next' }, edited), { code: 'PRIVACY_LEDGER_UNCLEAR' })
+    await assert.rejects(start(plain, edited), { code: 'PRIVACY_NOT_OFFERED' })
+  }
+  await rename(at('records'), at('archive'))
+  await requireRefusals()
+
+  await rename(at('archive'), at('records'))
+  const { path, contents, sketches, ...earlier } =
+    (await readBookmark(placesOf(at('records')).bookmark)) ?? assert.fail()
+  await writeBookmark(path, earlier)
+  await requireRefusals()
 })
