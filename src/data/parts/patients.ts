@@ -1,7 +1,8 @@
 /** Refuses tables in which the rows of one patient would count as different people. */
 import type { ReaderSettings } from '../data-settings.ts'
 import { type Finding, inQuotes, loggable, refusalFinding } from '../findings.ts'
-import { namesPersons } from '../tables/id-columns.ts'
+import { manyValues } from '../tables/column-kind.ts'
+import { mayNamePersons, namesPersons } from '../tables/id-columns.ts'
 import { spellingKey } from '../values/spelling.ts'
 import { type TableReader, textOf } from '../values/table-reader.ts'
 import { namesGroup } from './groups.ts'
@@ -17,6 +18,7 @@ export async function findingsOfPatients(
 ): Promise<Finding[]> {
   if (group !== undefined || isUngrouped || holdout === 1) return []
   const columns = new Set(train.flatMap(({ columns }) => columns.filter(namesPersons)))
+  if (!isolated) for (const table of train) for (const column of await repeatedIds(table)) columns.add(column)
   columns.delete(target)
 
   for (const column of columns) {
@@ -24,6 +26,16 @@ export async function findingsOfPatients(
     if (text !== undefined) return [loggable(refusalFinding(text))]
   }
   return []
+}
+
+/** Looks at one file, because each may number its rows from 1. A few repetitions are slips, and change no result. */
+async function repeatedIds(table: TableReader): Promise<string[]> {
+  const repeated: string[] = []
+  for (const column of table.columns.filter(mayNamePersons)) {
+    const { patients, rows } = await readPatients([table], column)
+    if (patients.size >= manyValues && rows > 1.1 * patients.size) repeated.push(column)
+  }
+  return repeated
 }
 
 const ifNoPatients = 'If the column does not name patients, set data.group to none.'

@@ -5,7 +5,7 @@ const counterName = /^(?:index|level_0|row|row[_ ]?(?:no|num|number)|#|nr\.?)$/i
 
 const person = '(?:patient(?:en|in)?|subject|participant|person|proband(?:en)?)'
 /** These words name a person only before a word such as `id`. */
-const abbreviation = '(?:pat|pt|p|u?subj|case|medical ?record|nhs)'
+const abbreviation = '(?:pat|pt|p|u?subj|case|donor|medical ?record|nhs)'
 const idWord = '(?:id|identifier|uu?id|no|nr|nbr|num|number|nummer|code|key|pseudonym|hash)'
 const nameWord = '(?:(?:first|last|full|given|family|middle|sur|fore|vor|nach|familien) ?name)'
 const personId = new RegExp(
@@ -16,11 +16,22 @@ const personId = new RegExp(
     `^(?:id|name|code|nr|no) (?:of )?${person}$`,
     `^${abbreviation} ?${idWord}$`,
     '^(?:pat|pt) ?name$',
+    // As eICU and NHANES name them.
+    '^(?:patient\\p{L}*stayid|uniquepid|seqn)$',
     '(?:^| )(?:mrn|ssn)(?: |$)',
   ].join('|'),
   'u',
 )
-const personalName = new RegExp(`^name$|(?:^| )${nameWord}(?: |$)`, 'u')
+const personalDetail = new RegExp(
+  [
+    '^(?:[fl]? ?name|initials|nom|pr[eé]nom|apellidos?|cognome)$',
+    `(?:^| )${nameWord}(?: |$)`,
+    `^(?:${person} )?(?:e ?mail(?: address)?|(?:tele)?phone (?:no|number)|(?:home|street|postal) address)$`,
+  ].join('|'),
+  'u',
+)
+/** REDCap names its patients `record_id`. Elsewhere, such a column numbers the rows. */
+const anyId = /^(?:(?:record|study|member|hadm|stay|admission|encounter) ?id|[er]?id|donor)$/
 
 /** Returns the words of a name such as `PatientID` or `patient_no.`, in lower case and separated by spaces. */
 const wordsOf = (column: string): string =>
@@ -33,9 +44,12 @@ const wordsOf = (column: string): string =>
 /** Whether a column with this name usually tells patients apart. `inpatient_visits` and `patient_age` do not. */
 export const namesPersons = (column: string): boolean => personId.test(wordsOf(column))
 
+/** Whether a column with this name tells patients or their stays apart, if its values repeat. */
+export const mayNamePersons = (column: string): boolean => anyId.test(wordsOf(column))
+
 /** Whether the values of a column with this name must stay at their site. Several patients can share a surname. */
 export const identifiesPersons = (column: string): boolean =>
-  namesPersons(column) || personalName.test(wordsOf(column))
+  namesPersons(column) || personalDetail.test(wordsOf(column))
 
 /**
  * Whether a column of whole numbers only tells the rows apart.

@@ -175,7 +175,9 @@ function splitBy(column: string, values: readonly string[]): SplitColumn | undef
   const isSplit =
     test.length > 0
       ? train.length > 0 || isSplitName(column)
-      : train.length > 0 && (onlyDividesRows(column) || others.every((value) => value === ''))
+      : train.length > 0
+        ? onlyDividesRows(column) || others.every((value) => value === '')
+        : onlyDividesRows(column) && others.some((value) => /^external/i.test(value))
   return isSplit ? { column, others, isTest: (cell) => test.includes(`${cell}`) } : undefined
 }
 

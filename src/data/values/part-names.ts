@@ -48,6 +48,8 @@ const subjectOf = (name: string): string =>
  */
 export function marksTestDataClearly(name: string, trained: readonly string[]): boolean {
   const subject = subjectOf(name)
+  // At a hospital, `tests.csv` has laboratory results.
+  if (/^tests\./i.test(name)) return trained.some((other) => partInName(other) === 'train')
   if (subject === '' || name.includes('=') || /t10k|h[eo]ld[-_ ]?out|validat|validier/i.test(name))
     return true
   if (/tests/i.test(name)) return false

@@ -38,6 +38,15 @@ test('several rows of one patient are refused until data.group is set', async ()
   assert.equal(await errorsOf({ 'a.csv': table('patient', (row) => (row % 3 ? 'yes' : 'no')) }), '')
 })
 
+test('a column such as id or record_id is refused only if it repeats within a file', async () => {
+  for (const column of ['id', 'record_id', 'Study ID', 'hadm_id', 'patientunitstayid', 'SEQN'])
+    assert.match(await errorsOf(visits(column)), /repeats its values.* set data\.group to/, column)
+
+  const numbered = table('id', (row) => row)
+  assert.equal(await errorsOf({ 'a.csv': numbered, 'b.csv': numbered, 'test.csv': numbered }), '')
+  assert.equal(await errorsOf({ 'a.csv': table('study_id', (row) => row % 4) }), '')
+})
+
 test('with test data, only a patient on both sides is refused', async () => {
   const withTest = (first: number) => ({
     'train.csv': table('patient_id', (row) => row % 30),
@@ -56,7 +65,16 @@ test('a private swarm decides by the header alone', async () => {
 })
 
 test("patients' names are in no summary, and cannot be made an input", async () => {
-  for (const column of ['patient', 'Patient Name', 'last_name', 'name']) {
+  for (const column of [
+    'patient',
+    'Patient Name',
+    'last_name',
+    'name',
+    'lname',
+    'Prénom',
+    'E-Mail',
+    'home_address',
+  ]) {
     const files = { 'a.csv': table(column, (row) => `Meier ${'ABCDEFGH'[row % 8]}`) }
     const { data, said } = await readSaved(files, { group: 'none' })
     assert.deepEqual([...data.summary.terms.keys()], ['outcome'])
@@ -75,6 +93,7 @@ test('a value of a split column that names no part is refused', async () => {
   for (const values of [
     ['train', 'test', 'external'],
     ['train', 'external'],
+    ['development', 'external'],
     ['train', 'test', ''],
   ]) {
     const files = { 'a.csv': table('split', (row) => `${values[row % values.length]}`) }
@@ -87,6 +106,7 @@ test('a file whose name only contains a word such as test is refused', async () 
   const errors = (names: string) => errorsOf(Object.fromEntries(names.split(' ').map((name) => [name, rows])))
   for (const names of [
     'visits.csv blood_tests.csv',
+    'visits.csv tests.csv',
     'train.csv blood_tests.csv',
     'visits.csv stress_test.csv',
     'visits/a.csv test_results/a.csv',
@@ -113,7 +133,10 @@ test('a code for a missing value is refused, wherever it stands', async () => {
     await errorsOf({ 'train.csv': withCode('1', 120), 'test.csv': withCode('9999', 120) }),
     /has 9999/,
   )
-  assert.equal(await errorsOf({ 'a.csv': withCode('999.01', 120) }), '')
+  for (const code of ['-888', '7777', '998', '999.9', '-32768'])
+    assert.match(await errorsOf({ 'a.csv': withCode(code, 120) }), new RegExp(`"crp" has ${code},`))
+  for (const measured of ['999.01', '999.901'])
+    assert.equal(await errorsOf({ 'a.csv': withCode(measured, 120) }), '')
 })
 
 test('a second header that renames every column is refused, but not a row of remarks', async () => {
