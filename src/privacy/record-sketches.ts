@@ -4,6 +4,7 @@ import { fingerprintOf } from '../data/formats/fingerprint.ts'
 import { arrayPattern } from '../data/parts/find-files.ts'
 import { openTable } from '../data/tables/open-table.ts'
 import { plainTablePattern, tablePattern } from '../data/tables/table-formats.ts'
+import { parseWrittenNumber } from '../data/values/numbers.ts'
 import { type Cell, numberOf } from '../data/values/table-reader.ts'
 import { isCodedError } from '../util/coded-error.ts'
 import type { RecordSketches } from './bookmarks.ts'
@@ -84,7 +85,7 @@ class Sketcher {
 }
 
 /** A spreadsheet writes dates in its own way. */
-const datePattern = /^\d{1,4}([-./])\d{1,2}\1\d{1,4}/
+const datePattern = /^(?:\d{1,4}([-./ ])(?:\d{1,2}|\p{L}{3,9})\1\d{1,4}|\p{L}{3,9} \d{1,2}, \d{4})/u
 
 /** Fewer digits than a spreadsheet or a float32 keeps. */
 const lastingDigits = 5
@@ -92,8 +93,12 @@ const lastingDigits = 5
 /** Returns what remains of a cell when another program saves the table. */
 function lastingValue(cell: Cell): string | number | undefined {
   if (cell instanceof Uint8Array) return fingerprintOf(cell)
-  const number = numberOf(typeof cell === 'string' ? cell.replace(',', '.') : cell)
+  const number = numberOf(cell) ?? writtenNumber(`${cell}`)
   if (number !== undefined)
     return Number.isInteger(number) ? number : Number(number.toPrecision(lastingDigits))
   return cell === undefined || datePattern.test(`${cell}`) ? undefined : `${cell}`.toLowerCase()
 }
+
+/** The mark in 3,900 counts as a decimal one, as in most measurements. */
+const writtenNumber = (text: string): number | undefined =>
+  numberOf(parseWrittenNumber(text)?.rewrite(text.includes(',') ? 'comma' : 'point'))
