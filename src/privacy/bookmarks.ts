@@ -17,21 +17,7 @@ import { sha256, toHex } from '../util/digest.ts'
 import { unlessAbsent, writeFileAtomic } from '../util/write-file.ts'
 import { digestsOfContents, haveSameRecords, keyedDigests } from './content-digests.ts'
 import { accessing, privacyError } from './errors.ts'
-import { areSimilar } from './sketch.ts'
-
-const sketchSchema = z.hex().length(64).optional()
-
-/** A sketch is absent if the data have too few of its items. */
-const sketchesSchema = z.object({
-  /** The rows of tables and arrays, without dates and row indices. */
-  rows: sketchSchema,
-  /** The fractions in each row of a table. They outlast changes of ids and labels, and of the columns' order. */
-  measurements: sketchSchema,
-  /** For data with a file for each record. */
-  fileSizes: sketchSchema,
-})
-
-export type RecordSketches = z.infer<typeof sketchesSchema>
+import { areSimilar, type RecordSketches, sketchesSchema } from './sketch.ts'
 
 const bookmarkSchema = z.object({
   /** The real path of the data. Absent for public data, and for data that only a program knows. */

@@ -7,12 +7,11 @@ import { plainTablePattern, tablePattern } from '../data/tables/table-formats.ts
 import { parseWrittenNumber } from '../data/values/numbers.ts'
 import { type Cell, numberOf } from '../data/values/table-reader.ts'
 import { isCodedError } from '../util/coded-error.ts'
-import type { RecordSketches } from './bookmarks.ts'
 import { filesAt } from './content-digests.ts'
-import { Sketch } from './sketch.ts'
+import { type RecordSketches, Sketch } from './sketch.ts'
 
-/** A start reads this much at most, however large the data set is. */
-const [maxFiles, maxBytes, maxCells] = [2 ** 16, 2 ** 30, 2 ** 24]
+/** A start reads this much at most, however large the data set is. A million cells take about three seconds. */
+const [maxFiles, maxBytes, maxCells] = [2 ** 16, 2 ** 30, 2 ** 23]
 
 /** Leaves out the files that cannot be read. */
 export async function sketchRecords(dataset: string): Promise<RecordSketches> {

@@ -5,6 +5,21 @@
  * majorities are kept. The more items two sets share, the more bits agree, whatever the order. One of n items decides a
  * bit with a chance of 0.8 / sqrt(n), so no item can be read from a sketch. To confirm a guessed one, it takes the others.
  */
+import * as z from 'zod'
+
+const sketchSchema = z.hex().length(64).optional()
+
+/** A sketch is absent if the data have too few of its items. */
+export const sketchesSchema = z.object({
+  /** The rows of tables and arrays, without dates and row indices. */
+  rows: sketchSchema,
+  /** The fractions in each row of a table. They outlast changes of ids and labels, and of the columns' order. */
+  measurements: sketchSchema,
+  /** For data with a file for each record. */
+  fileSizes: sketchSchema,
+})
+
+export type RecordSketches = z.infer<typeof sketchesSchema>
 
 const words = 8
 const bits = 32 * words

@@ -22,7 +22,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
   gar: ['util'],
   data: ['gar', 'util'],
   scores: ['util'],
-  privacy: ['util'],
+  privacy: ['data', 'util'],
   model: ['data', 'gar', 'privacy', 'util'],
   settings: ['agreement', 'attack', 'gar', 'model', 'protocols', 'util'],
   attack: ['gar', 'messaging', 'util'],
