@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { members } from '../../../../src/commands/swarm/members.ts'
 import {
   type InterfaceOptions,
   listenAddresses,
@@ -13,7 +14,7 @@ import { makeStateDirectory } from '../../../../src/state/state-directory.ts'
 import { resolveSwarm } from '../../../../src/swarm-file/resolve-swarm.ts'
 import type { SwarmInput } from '../../../../src/swarm-file/swarm-schema.ts'
 import { silentLog } from '../../../../src/util/log.ts'
-import { founding, LocalSwarm } from '../local-swarm.ts'
+import { founding, LocalPeer, LocalSwarm } from '../local-swarm.ts'
 
 const peer = '12D3KooWNqVSPaWxJAJkJdNy4mHzPVe5hDiLHCuaNPamFKMP1Me5'
 const listed: SwarmInput = { membership: { policy: 'listed', peers: [peer] } }
@@ -100,4 +101,35 @@ test('a running swarm with listed members sends no settings to an unlisted peer,
   await assert.rejects(ask({ swarmId: '0'.repeat(64) }), { code: 'PEER_OTHER_SWARM' })
   await assert.rejects(ask({ swarmId: first.status.swarm.id }), { code: 'PEER_NOT_A_MEMBER_YET' })
   assert.match((await ask({ actsFor: member })).description, /"listed"/)
+})
+
+test('an invited peer joins a swarm with listed members once they have voted for it', async (t) => {
+  const swarm = await LocalSwarm.create(t)
+  const [listedData, data] = [`${swarm.directory}/listed`, `${swarm.directory}/invited`]
+  for (const directory of [listedData, data]) await makeStateDirectory(directory)
+  const [member, invited] = [await openKey(listedData, silentLog), await openKey(data, silentLog)]
+  const first = await swarm.start(
+    founding({ n: 2, f: 0, membership: { policy: 'listed', peers: [member.peer] } }),
+  )
+  const voters = [first, await swarm.start(first.invitation, { data: listedData })]
+  await swarm.learnTogether(voters)
+
+  const {
+    addresses,
+    swarm: { id: swarmId },
+  } = first.status
+  const added = new LocalPeer({
+    data,
+    name: 'Oslo',
+    origin: { kind: 'join', address: addresses.join(), swarmId },
+  })
+  swarm.peers.push(added)
+  await swarm.until(() => added.log.includes(`members add ${invited.peer}`))
+  assert.equal(added.isStarting, true, 'it does not know the settings')
+
+  for (const voter of voters)
+    await members(['add', invited.peer], { data: voter.data, json: false, outsideProof: false }, () => {})
+  await swarm.until(() => !added.isStarting)
+  await swarm.learnTogether([...voters, added])
+  await swarm.until(() => first.status.names?.[invited.peer] === 'Oslo')
 })
