@@ -7,7 +7,6 @@
  */
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
-import { withFlagDefaults, withModelDefaults } from '../src/commands/swarm/init.ts'
 import { mean } from '../src/dashboard/figures.ts'
 import { type ArmResult, defineScenario, initScenario, runArm } from '../src/lab.ts'
 import { writeLetters } from './real-data/rows.ts'
@@ -32,8 +31,8 @@ interface Task {
 
 /** Returns one result for each seed. */
 async function simulate(task: Task, method: Method, attack: string, seeds: readonly number[]) {
-  const set = withModelDefaults(['n=5', ...task.set, ...method.set], method)
-  const settings = initScenario(withFlagDefaults(set, method))
+  const set = ['n=5', ...task.set, ...method.set]
+  const settings = initScenario(set, { learn: method.learn })
   const [arm] = defineScenario({
     ...settings,
     name: 'learn',

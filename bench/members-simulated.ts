@@ -7,7 +7,7 @@
  * the updates of a recorded swarm of eight. The figures leave out training, sockets, ciphers and signatures.
  */
 
-import { newSwarm } from '../src/commands/swarm/init.ts'
+import { newSwarm } from '../src/commands/swarm/new-swarm.ts'
 import { synchronousWait } from '../src/messaging/exchange.ts'
 import type { Tag } from '../src/messaging/mesh.ts'
 import { wrapMesh } from '../src/messaging/wrap-mesh.ts'

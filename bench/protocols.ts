@@ -9,7 +9,7 @@
  * authors' times, which include training on a cluster.
  */
 import { join } from 'node:path'
-import { newSwarm } from '../src/commands/swarm/init.ts'
+import { newSwarm } from '../src/commands/swarm/new-swarm.ts'
 import { type DaemonStatus, type Learner, runDaemon, type SwarmOrigin } from '../src/index.ts'
 import { protocolTable } from '../src/protocols/protocol-table.ts'
 import { type Log, silentLog } from '../src/util/log.ts'
@@ -36,7 +36,9 @@ const cases: Readonly<Record<string, Case>> = {
   allreduce: trusting,
   'gossip-average': trusting,
   'local-sgd': trusting,
-  learn: { set: [mda, 'agreement.modelRule=mda'] },
+  learn: {
+    set: [mda, 'agreement.modelRule=mda', 'defaults=plain', 'synchrony.late=0', 'limits.inlineBytes=65536'],
+  },
   aggregathor: { set: [multiKrum] },
   // Tables 5 and 6 of the paper, as quoted in lecture slides: the sum of a row, divided by that of SGD.
   draco: { reported: '1.9 to 2.8' },

@@ -56,6 +56,7 @@ const claim: ScenarioClaim = {
 export const scenario = defineScenario({
   name: 'Bulyan',
   claim,
+  defaults: 'plain',
   seed: [1, 2, 3],
   // Bulyan needs n >= 4f+3.
   n: 11,

@@ -52,6 +52,7 @@ const systems = [
 
 export const scenario = defineScenario({
   name: 'Every protocol',
+  defaults: 'plain',
   n: 20,
   attack: ['none', 'ipm', 'alie', 'equivocate'],
   task: { split: 'iid' },

@@ -50,6 +50,7 @@ const claim: ScenarioClaim = {
 export const scenario = defineScenario({
   name: 'DRACO',
   claim,
+  defaults: 'plain',
   seed: [1, 2, 3],
   n: 5,
   f: 2,

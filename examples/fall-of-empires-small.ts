@@ -35,6 +35,7 @@ const claim: ScenarioClaim = {
 export const scenario = defineScenario({
   name: 'Fall of Empires on MNIST',
   claim,
+  defaults: 'plain',
   seed: [1, 2, 3],
   n: 25,
   attack: ['none', 'ipm:tau=10,from=31', 'ipm:tau=0.5,from=31'],

@@ -42,6 +42,7 @@ export const scenario = defineScenario({
   name: 'Fall of Empires',
   claim,
   about: 'After the warm-up, f members send -tau times the honest mean.',
+  defaults: 'plain',
   n: 25,
   task: { data: cifar },
   data: { kind: 'images', height: 32, width: 32, channels: 3 },

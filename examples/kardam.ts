@@ -50,6 +50,7 @@ const claim: ScenarioClaim = {
 export const scenario = defineScenario({
   name: 'Kardam',
   claim,
+  defaults: 'plain',
   seed: [1, 2, 3],
   n: 10,
   f: 3,

@@ -46,6 +46,7 @@ const claim: ScenarioClaim = {
 export const scenario = defineScenario({
   name: 'Krum',
   claim,
+  defaults: 'plain',
   seed: [1, 2, 3],
   n: 20,
   f: 7,

@@ -38,6 +38,7 @@ const claim: ScenarioClaim = {
 export const scenario = defineScenario({
   name: 'LEARN with MDA',
   claim,
+  defaults: 'plain',
   seed: [1, 2, 3],
   // Without deadlines, MDA needs n >= 6f+1.
   n: 7,

@@ -43,6 +43,7 @@ const claim: ScenarioClaim = {
 export const scenario = defineScenario({
   name: 'AggregaThor over lossy links',
   claim,
+  defaults: 'plain',
   seed: [1, 2, 3],
   n: workers,
   f: lossy,

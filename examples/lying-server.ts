@@ -40,6 +40,7 @@ const claim: ScenarioClaim = {
 export const scenario = defineScenario({
   name: 'A server that lies',
   claim,
+  defaults: 'plain',
   seed: [1, 2, 3],
   n: 9,
   f: 2,

@@ -41,6 +41,7 @@ const claim: ScenarioClaim = {
 export const scenario = defineScenario({
   name: 'LEARN on data that differ',
   claim,
+  defaults: 'plain',
   n: 10,
   f: 2,
   // Each honest member receives a different vector, so only agreement keeps the models together.

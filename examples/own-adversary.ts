@@ -36,6 +36,7 @@ export const script: Script = async ({ honest, intents }) => {
 export const scenario = defineScenario({
   name: 'Own adversary',
   about: 'Attackers follow the protocol for three steps, then equivocate or send nothing.',
+  defaults: 'plain',
   seed: [1, 2, 3],
   attack: ['none', ownAdversary('two-faced', script, { decoded })],
   task: { data: 'quadratic', dimension: 50, apart: 0.5 },

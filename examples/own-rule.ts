@@ -44,6 +44,7 @@ const contrarian = ownAttack('contrarian', ({ honest, own }) => {
 
 export const scenario = defineScenario({
   name: 'Own rule',
+  defaults: 'plain',
   attack: ['none', contrarian, 'alie'],
   task: { split: 'dirichlet' },
   training: { steps: 100, batch: 32, batches: 'uniform', learningRate: { rate: 1 } },

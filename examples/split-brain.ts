@@ -9,6 +9,7 @@ import { defineScenario, runScenario } from 'medoid/lab'
 export const scenario = defineScenario({
   name: 'Split brain',
   about: 'Two of seven tell half of the others one thing and the other half its opposite.',
+  defaults: 'plain',
   n: 7,
   f: 2,
   attack: 'equivocate:scale=2',

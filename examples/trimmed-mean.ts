@@ -37,6 +37,7 @@ const claim: ScenarioClaim = {
 export const scenario = defineScenario({
   name: 'Median and trimmed mean',
   claim,
+  defaults: 'plain',
   seed: [1, 2, 3],
   n: 10,
   f: 1,

@@ -38,6 +38,7 @@ const claim: ScenarioClaim = {
 export const scenario = defineScenario({
   name: 'Two-server aggregation',
   claim,
+  defaults: 'plain',
   seed: [1, 2, 3],
   n: 5,
   f: 1,

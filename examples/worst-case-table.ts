@@ -9,6 +9,7 @@ const attacks = ['alie', 'ipm:tau=0.1', 'ipm:tau=10', 'sign-flip', 'mimic', 'lab
 
 export const scenario = defineScenario({
   name: 'Worst case over seven attacks',
+  defaults: 'plain',
   n: 20,
   f: 6,
   task: { split: 'dirichlet', alpha: 0.5 },

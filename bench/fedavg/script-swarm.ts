@@ -1,5 +1,5 @@
 /** The parts of a simulated swarm whose sites train in Python. */
-import { newSwarm } from '../../src/commands/swarm/init.ts'
+import { newSwarm } from '../../src/commands/swarm/new-swarm.ts'
 import type { TensorRange } from '../../src/gar/leeway.ts'
 import type { Learner } from '../../src/model/learner.ts'
 import { chooseTables } from '../../src/swarm-file/choose-tables.ts'
@@ -25,7 +25,7 @@ export function newScriptSwarm(set: readonly string[], { dimension, buffers }: S
 /** Returns the swarm as a founder would sign it, whose script has these embedding tables. */
 export function withScriptTables(written: ResolvedSwarm, tables: readonly TensorRange[]): ResolvedSwarm {
   const lookupTables = chooseTables(written, { layout: tables, tables: tables.map(({ name }) => name) })
-  return resolveSwarm({ ...written.settings, lookupTables })
+  return resolveSwarm({ ...written.settings, lookupTables, defaults: 'plain' })
 }
 
 /** `apply` trains, because a round trip through a gradient would round the trained model. */

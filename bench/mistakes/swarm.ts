@@ -2,7 +2,7 @@
 
 import type { StepReport } from '../../src/agreement/step-report.ts'
 import { parseAttack } from '../../src/attack/parse-attack.ts'
-import { newSwarm } from '../../src/commands/swarm/init.ts'
+import { newSwarm } from '../../src/commands/swarm/new-swarm.ts'
 import { openAggregator } from '../../src/daemon/learner/open-aggregator.ts'
 import type { Influence } from '../../src/daemon/status/influence.ts'
 import type { Moments } from '../../src/data/shared-facts.ts'

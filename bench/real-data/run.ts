@@ -2,7 +2,6 @@
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { withModelDefaults } from '../../src/commands/swarm/init.ts'
 import { parseRule, type ReadyRule } from '../../src/gar/pipeline.ts'
 import { defineScenario, initScenario, runArm, type ScenarioInput } from '../../src/lab.ts'
 import type { Evaluation } from '../../src/model/learner.ts'
@@ -50,12 +49,13 @@ export function meanBySizeWithout(position: number): ReadyRule {
 
 /** Returns the simulator's settings for a run. */
 function armOf({ task, set, seed, attack, isFedAvg }: RealRun): ArmSettings {
-  const written = initScenario(withModelDefaults(['task.data=own', ...set]))
+  const written = initScenario(['task.data=own', ...set])
   const { arms } = defineScenario({
     ...(isFedAvg ? changeSettings(written, { overrides: fedAvg, without: laterDefences }) : written),
     byzantine: written.f,
     outsideProof: isFedAvg,
     name: 'real data',
+    defaults: 'plain',
     attack,
     task,
     evaluation: { everySteps: 0 },

@@ -45,7 +45,7 @@ export function settingsOf({ task, method, attack }: Case): unknown {
   // Of equal honest models, MDA and the trimmed mean return the same bits. Such runs were measured with MDA.
   const isEitherRule = parsed.learn === 'mda' && !splitsMembers(attack)
   const measured = isEitherRule ? parseMethod(method, ['agreement.modelRule=mda']) : parsed
-  const settings = taskNamed(task).settings(measured) as object
+  const settings = taskNamed(task).settings(measured) as { readonly model: string | number }
   const without = [
     // Only `hospitals` combines the statistics of columns, and none of them is sparse.
     'agreement.sparseColumns',
@@ -54,7 +54,14 @@ export function settingsOf({ task, method, attack }: Case): unknown {
     ...(tinyTasks.test(task) ? ['agreement.gradientBits'] : []),
     ...(parsed.learn || canMeasure(task) ? [] : ['agreement.measuringRound']),
   ]
-  return changeSettings(settings, { overrides: [], without })
+  // The journal has these spellings of the same model, and of a schedule that scripts ignore.
+  const overrides = [
+    ...(settings.model === 'table:ramps=0' ? ['model=table'] : []),
+    ...(typeof settings.model === 'number' && !parsed.learn
+      ? ['training.learningRate.kind=cosine', 'training.learningRate.rate=0.2']
+      : []),
+  ]
+  return changeSettings(settings, { overrides, without })
 }
 
 /** Returns the lines whose settings differ from those that follow from today's `medoid init`. */

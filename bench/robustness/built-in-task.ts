@@ -102,6 +102,7 @@ export class BuiltInTask implements Task {
         agreement: { ...settings.agreement, rule: meanBySizeWithout(ignoredSite) },
       }),
       name: 'robustness',
+      defaults: 'plain',
       task: { ...settings.task, ...(await this.#prepare(data, method.sites === 'pooled')) },
       attack:
         attack === undefined ? 'none' : extendAttack(method.hasLowAttackerIds ? withLowIds(attack) : attack),

@@ -2,10 +2,11 @@
 
 import type { LearnRule } from '../../src/commands/shared/choices.ts'
 import { applyAssignments } from '../../src/commands/shared/options.ts'
-import { contractingRules, learnDefaults } from '../../src/commands/swarm/defaults/learn-defaults.ts'
-import { withFlagDefaults, withModelDefaults } from '../../src/commands/swarm/init.ts'
+import { contractingRules } from '../../src/commands/swarm/learn-flag.ts'
+import { withFlagDefaults } from '../../src/commands/swarm/new-swarm.ts'
 import { parseServerOptimiser } from '../../src/protocols/parse-optimiser.ts'
 import { chosenOptimiser, type DefenceSettings } from '../../src/settings/defences.ts'
+import { withSettings } from '../../src/util/settings-table.ts'
 
 export interface Method {
   /** The name in tables: the method's own, and then its settings. */
@@ -77,11 +78,37 @@ export function parseMethod(text: string, common: readonly string[] = []): Metho
   const [name = '', ...own] = text.trim().split(/\s+/)
   if (!Object.hasOwn(methods, name))
     throw new Error(`There is no method "${name}". Choose from ${Object.keys(methods).join(', ')}.`)
-  return { ...(methods[name] as Method), label: [name, ...own].join(' '), set: [...common, ...own] }
+  const method = { ...(methods[name] as Method), label: [name, ...own].join(' '), set: [...common, ...own] }
+  return method.learn === undefined ? method : { ...method, ...changesUnderLearn(method.learn, method.set) }
 }
 
 /** After a method of LEARN, this stands for the settings of `init --learn` without its defences, as edition 3 began. */
 export const withoutDefences = 'edition=3'
+
+const tables = ['agreement.tableLeeway', 'lookupTables']
+const ofLearn = [
+  'training.softMask',
+  'agreement.gradientBits',
+  'agreement.equalModels',
+  'agreement.boundedTraffic',
+]
+
+/** The defaults would complete a rule that a method names, and add the defences that it must lack. */
+function changesUnderLearn(learn: LearnRule, set: readonly string[]): Pick<Method, 'overrides' | 'without'> {
+  // The timetable is for restarts of daemons, and the runs were measured without it.
+  const timetable = 'synchrony.timetable'
+  if (set.includes(withoutDefences))
+    return {
+      overrides: [`agreement.rule=${learn}`, `agreement.modelRule=${contractingRules[learn]}`],
+      without: [timetable, ...waiting, ...measuring, ...ofLearn, ...tables],
+    }
+
+  const rule = set.findLast((text) => text.startsWith('agreement.rule='))
+  const isUnclamped = rule !== undefined && !rule.endsWith('>clamp')
+  return isUnclamped
+    ? { overrides: [rule], without: [timetable, ...tables] }
+    : { overrides: [], without: [timetable] }
+}
 
 /**
  * Returns the values of `--set` for a method on a task. LEARN also runs on a task with fewer sites than its rule is
@@ -90,24 +117,13 @@ export const withoutDefences = 'edition=3'
 export function assignmentsOf({ learn, set }: Method, ofTask: readonly string[], script = false): string[] {
   const given = [...ofTask, ...set]
   const isSize = (text: string) => text.startsWith('n=')
-  if (learn !== undefined && set.includes(withoutDefences)) {
-    const plain = learnDefaults(
-      learn,
-      given.filter((text) => !isSize(text)),
-      { isForScript: script },
-    )
-    return [...plain, `agreement.modelRule=${contractingRules[learn]}`, ...given]
-  }
-
-  const unsized = withModelDefaults(
-    given.filter((text) => !isSize(text)),
-    { learn, script },
-  )
-  // As in `initScenario`, simulated runs go without the default that is for restarts of daemons.
-  const ofInit = withFlagDefaults(unsized, { learn, script }).filter(
-    (text) => text !== 'synchrony.timetable=true',
-  )
-  return [...ofInit, ...given.filter(isSize)]
+  const unsized = given.filter((text) => !isSize(text))
+  const lacksRamps = learn !== undefined && set.includes(withoutDefences) && given.includes('model=table')
+  return [
+    ...withFlagDefaults(unsized, { learn, script }),
+    ...given.filter(isSize),
+    ...(lacksRamps ? ['model=table:ramps=0'] : []),
+  ]
 }
 
 /**
@@ -120,15 +136,11 @@ export function withExplicitOptimiser<T extends DefenceSettings>(written: T): T 
   return { ...written, agreement: { ...written.agreement, serverOptimiser } }
 }
 
-/** Returns a copy of the settings of `init` with a method's changes. */
+/** Returns a copy of the settings of `init` with a method's changes. Only `defaults: plain` keeps the removed ones out. */
 export function changeSettings<T extends object>(
   written: T,
   { overrides, without }: Pick<Method, 'overrides' | 'without'>,
 ): T {
-  const settings = JSON.parse(JSON.stringify(applyAssignments(overrides, written)))
-  for (const [section = '', name = ''] of without.map((path) => path.split('.'))) {
-    delete settings[section]?.[name]
-    if (Object.keys(settings[section] ?? {}).length === 0) delete settings[section]
-  }
-  return settings
+  const removed = Object.fromEntries(without.map((path) => [path, undefined]))
+  return JSON.parse(JSON.stringify(withSettings(applyAssignments(overrides, written), removed)))
 }

@@ -58,7 +58,10 @@ export class ScriptTask implements Task {
     }
     const { fields, vector: first } = await python.call<Started>(start)
     const { sizes, layout, tables } = fields
-    const written = resolveSwarm(scriptSettings(this.#options, method, first.length))
+    const written = resolveSwarm({
+      ...scriptSettings(this.#options, method, first.length),
+      defaults: 'plain',
+    })
     const swarm = withScriptTables(written, tables)
     const createLearner = method.learn ? differenceLearner : scriptLearner
     const learners = sizes

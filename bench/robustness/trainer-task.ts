@@ -60,8 +60,7 @@ export class TrainerTask implements Task {
       ...(final?.model && { model: final.model.slice(0, 16) }),
       curve: points.map(({ step, accuracy }) => [step, accuracy ?? 0]),
       attackers,
-      // A method leaves out defences on purpose, which casts no doubt on its figures.
-      warnings: warnings.filter((text) => !text.startsWith('SWARM_MISSING_DEFENCES')),
+      warnings,
       rounds: observer?.rounds ?? [],
       scriptSeconds,
     }
@@ -107,6 +106,7 @@ export class TrainerTask implements Task {
 
     const [arm] = defineScenario({
       name: 'robustness',
+      defaults: 'plain',
       ...{ edition, n, f, training, agreement, synchrony, lookupTables },
       trainer,
       task: { data: resolve(data, folder) },

@@ -1,6 +1,6 @@
 /** The settings of swarm files and scenarios in SETTINGS.md. Each meaning stands once in the manual. */
 import { isDeepStrictEqual } from 'node:util'
-import { newSwarm } from '../../src/commands/swarm/init.ts'
+import { newSwarm } from '../../src/commands/swarm/new-swarm.ts'
 import { scenarioRows } from '../../src/research/scenarios/scenario-schema.ts'
 import { settingRows } from '../../src/swarm-file/swarm-schema.ts'
 import { type SettingRow, valueAt } from '../../src/util/settings-table.ts'
@@ -78,16 +78,13 @@ function withLink(row: SettingRow): SettingRow {
   return page === undefined ? row : { ...row, about: `${row.about} [Details](${fromReference(page)}).` }
 }
 
-/** @param written the value that `medoid init` writes */
+/** @param written the default of an otherwise empty file */
 function entryOf(row: SettingRow, written?: unknown): [term: string, meaning: string] {
   const { path, allowed, fallback } = row
   if (allowed === undefined) return [`**${code(path)}**`, meaningOf(row)]
   const setting = code(fallback === undefined ? path : `${path}=${valueText(fallback)}`)
   const isDefault = written === undefined || isDeepStrictEqual(written, fallback)
-  const init =
-    isDefault || row.about.includes(`init writes ${written}`)
-      ? ''
-      : ` \`init\` writes ${code(valueText(written))}.`
+  const init = isDefault || path === 'edition' ? '' : ` Default: ${code(valueText(written))}.`
   return [`${setting} (${allowedText(allowed)})`, meaningOf(row) + init]
 }
 

@@ -155,7 +155,6 @@ export type DaemonProblem =
       readonly free: number
       readonly number: number
     }
-  | { readonly code: 'DAEMON_SCRIPT_MOMENTUM'; readonly momentum: number }
   | { readonly code: 'DAEMON_OVERTAKEN'; readonly step: number; readonly hasRoundLimit?: boolean }
   | { readonly code: 'DAEMON_MODELS_SPLIT'; readonly rounds: number; readonly others: readonly string[] }
   | { readonly code: 'DAEMON_ROUND_UNFINISHED'; readonly step: number }
@@ -435,9 +434,6 @@ export const daemonSentences: Sentences<DaemonProblem> = {
   /** Warning: Another member has chosen this member's partition, by `MEDOID_MEMBER`. */
   DAEMON_SAME_PARTITION: ({ member, partition, free, number }) =>
     `This peer's script has the partition ${partition}, which the member ${member} has chosen by MEDOID_MEMBER, and no member has the partition ${free}. If the scripts divide a data set by medoid.partition, start this peer again with MEDOID_MEMBER=${number}.`,
-  /** Warning: `training.momentum` acts on top of the script's own optimiser. */
-  DAEMON_SCRIPT_MOMENTUM: ({ momentum }) =>
-    `The swarm adds a momentum of ${momentum} to the optimiser of a training script, which can ruin the model. Set training.scriptMomentum to 0 in the swarm file and start a new run, or set it to ${momentum} if that is intended.`,
   /** Warning: After [SIGUSR2](src/daemon/recovery/README.md), the round did not end in time. */
   DAEMON_ROUND_UNFINISHED: ({ step }) =>
     `This peer stops before round ${step} has ended, so the others may go on without its update. Start it again soon.`,

@@ -169,6 +169,10 @@ export const stateFiles = {
     about: '[some options](docs/guides/outages.md) of the last `medoid up`',
     copiedBy: ['doctor'],
   },
+  'medoid-defaults.json': {
+    about: 'at the founder: the values that the run has for the settings that its swarm file omits',
+    copiedBy: ['doctor'],
+  },
   'privacy.json': {
     about:
       "in a [private swarm](docs/guides/privacy.md): the path of the privacy ledger, and the member's own limits",

@@ -6,7 +6,12 @@ import { writeWithChecksumFile } from '../state/damage/checksum-file.ts'
 import { isPresent } from '../state/damage/unreadable-file.ts'
 import { readKey } from '../state/key.ts'
 import { readMembership, writingDirectory } from '../state/state-directory.ts'
+import { checkNewSwarm } from '../swarm-file/mda-on-models.ts'
+import { resolveUncheckedSwarm } from '../swarm-file/resolve-swarm.ts'
+import { parseSettingsYaml } from '../swarm-file/swarm-file.ts'
+import { isCodedError } from '../util/coded-error.ts'
 import { formatBytes } from '../util/format.ts'
+import { valueAt } from '../util/settings-table.ts'
 import { firstDifference } from './difference.ts'
 import { requireStudyRoom } from './disk.ts'
 import { studyError } from './errors.ts'
@@ -20,7 +25,37 @@ import {
   studyPaths,
   writeStudyJson,
 } from './study-directory.ts'
-import type { Study } from './study-file.ts'
+import { parseStudyFile, type Study, textWithDefaults } from './study-file.ts'
+
+/** Before the first run and the first change of the sites, an operator may still correct the file. */
+function hasBegun(data: string): boolean {
+  const { runs, siteChanges } = studyPaths(data)
+  return [runs, siteChanges].some((path) => isPresent(path))
+}
+
+/**
+ * Returns `study` with the defaults that this site has accepted, if it is then the study that has begun in `data`.
+ * Another release may have chosen them, and the study's id depends on them.
+ *
+ * @throws STUDY_DAMAGED
+ */
+export async function withAcceptedDefaults(data: string, study: Study): Promise<Study> {
+  if (!isPresent(studyPaths(data).accepted) || !hasBegun(data)) return study
+  const accepted = await readAcceptedStudy(data)
+  const written = parseSettingsYaml(study.text)
+  const defaults = Object.entries(study.defaults).flatMap(([path, today]) => {
+    const [stated, stored] = [written, accepted.settings].map((all) => valueAt(all, path.split('.')))
+    // A default may complete a stated value, but no other stored value may replace it.
+    return stored === undefined || (stated !== undefined && stored !== today) ? [] : [[path, stored]]
+  })
+  try {
+    const begun = parseStudyFile(study.text, Object.fromEntries(defaults))
+    return begun.id === accepted.id ? begun : study
+  } catch (error) {
+    if (isCodedError(error)) return study
+    throw error
+  }
+}
 
 /** @param mayBeNew whether a site that the file does not list may wait for a vote @throws STUDY_NOT_LISTED, PEER_KEY_* */
 export async function readSiteKey(data: string, study: Study, mayBeNew = false): Promise<Identity> {
@@ -45,13 +80,17 @@ export async function acceptStudy(options: AcceptOptions): Promise<string> {
   const stored = await readStudyJson(paths.site, siteFileSchema)
   const accepted = isPresent(paths.accepted) ? await readAcceptedStudy(data) : undefined
   await refuseOtherUse(options, accepted, stored?.peer)
+  if (accepted?.id !== study.id) {
+    const filled = { written: parseSettingsYaml(study.text), chosen: study.defaults }
+    checkNewSwarm({ ...resolveUncheckedSwarm(study.settings), filled })
+  }
   return writingDirectory(data, async () => {
     const code = await chooseCode(options, stored?.code)
     await verifyFrozenCode(data, code)
     // A plain restart writes nothing, so it also works on a full disk.
     if (code !== stored?.code || outsideProof !== stored.outsideProof)
       await writeStudyJson(paths.site, { peer: identity.peer, code, outsideProof })
-    if (accepted?.id !== study.id) await writeWithChecksumFile(paths.accepted, study.text)
+    if (accepted?.id !== study.id) await writeWithChecksumFile(paths.accepted, textWithDefaults(study))
     return code
   })
 }
@@ -64,9 +103,7 @@ async function refuseOtherUse(
   const refuse = (holds: string) => studyError({ code: 'STUDY_OTHER_DIRECTORY', data, holds })
   if ((await readMembership(data)) !== undefined) throw refuse('a run of medoid up')
   if (peer !== identity.peer) throw refuse(`the history of another site, ${peer}`)
-  // Before the first run and the first change of the sites, an operator may still correct the file.
-  const { runs, siteChanges } = studyPaths(data)
-  if (accepted === undefined || ![runs, siteChanges].some((path) => isPresent(path))) return
+  if (accepted === undefined || !hasBegun(data)) return
   const difference = firstDifference(JSON.parse(accepted.description), JSON.parse(study.description))
   if (difference === undefined) return
   const { path, ours, theirs } = difference

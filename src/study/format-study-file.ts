@@ -1,26 +1,18 @@
 /** Writes the commented study file of `medoid init --study`. */
 import { stringify } from 'yaml'
-import { withFormat } from '../swarm-file/file-format.ts'
-import { formatScriptSwarmFile } from '../swarm-file/script-swarm-file.ts'
-import type { ShownSettings } from '../swarm-file/short-swarm-file.ts'
+import { formatShortSwarmFile } from '../swarm-file/short-swarm-file.ts'
 import type { SwarmSettings } from '../swarm-file/swarm-schema.ts'
 import { rowsOf } from '../util/settings-table.ts'
 import { type StudyTerms, termsSchema } from './terms.ts'
 
 const heading = `# A study: many runs of one training script. Every site gets this file, and accepts it by running
 #   medoid study up <this file> --code <folder> --trainer <command>
-# A run may differ from the settings below only as the section study allows. Any change makes another study.
-`
+# A run may differ from the settings below only as the section study allows. Any change makes another study.`
 
 const inline = (value: unknown) => stringify(value, { collectionStyle: 'flow', lineWidth: 0 }).trimEnd()
 
-/** @param stated the paths of the settings that the user has chosen */
-export function formatStudyFile(
-  settings: SwarmSettings,
-  terms: StudyTerms,
-  stated: readonly string[],
-  isShown?: ShownSettings,
-): string {
+/** @param written the settings that the file states @param settings those with their defaults */
+export function formatStudyFile(written: unknown, settings: SwarmSettings, terms: StudyTerms): string {
   // The largest f that leaves a proof when one site does not train.
   const foldF = Math.max(0, Math.min(settings.f, Math.floor((settings.n - 2) / 3)))
   const examples = {
@@ -36,8 +28,7 @@ export function formatStudyFile(
     const entry = formatTerm(path, value ?? Reflect.get(examples, path))
     lines.push(`  # ${about}`, ...entry.map((line) => (value === undefined ? `  # ${line}` : `  ${line}`)))
   }
-  const swarm = formatScriptSwarmFile(settings, stated, isShown).replace(/^(?:#.*\n){2}/, heading)
-  return `${withFormat(swarm, 'script-1')}${lines.join('\n')}\n`
+  return `${formatShortSwarmFile(written, true, heading)}${lines.join('\n')}\n`
 }
 
 function formatTerm(name: string, value: object): string[] {

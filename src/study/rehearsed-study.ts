@@ -8,7 +8,7 @@ import { swarmError } from '../swarm-file/errors.ts'
 import { checkSettings } from '../swarm-file/resolve-swarm.ts'
 import { parseSettingsYaml } from '../swarm-file/swarm-file.ts'
 import { swarmSchema } from '../swarm-file/swarm-schema.ts'
-import { describeAllowed } from '../util/settings-table.ts'
+import { describeAllowed, withSettings } from '../util/settings-table.ts'
 import { parseStudyFile, type Study } from './study-file.ts'
 
 /** The fields that name sites. Until the sites have sent their keys, they may be missing or hold any placeholder. */
@@ -65,14 +65,10 @@ export function withStandIns(draft: StudyDraft, standIns: readonly PeerId[]): St
     Object.fromEntries(
       Object.entries(realSizes).map(([peer, size]) => [standIns[real.indexOf(peer)] ?? peer, size]),
     )
+  const membership = { ...draft.membership, policy: 'listed', peers: standIns, names, sizes }
+  const written = { ...draft, membership, study: { ...draft.study, founder: standIns[0] } }
+  const { defaults } = parseStudyFile(stringify(written))
   // All sites of a rehearsal are there, so one that fails must end the run, and not make the others wait.
-  const membership = {
-    ...draft.membership,
-    policy: 'listed',
-    peers: standIns,
-    names,
-    sizes,
-    waitForAbsentMs: undefined,
-  }
-  return parseStudyFile(stringify({ ...draft, membership, study: { ...draft.study, founder: standIns[0] } }))
+  const values = { ...defaults, defaults: 'plain', 'membership.waitForAbsentMs': undefined }
+  return parseStudyFile(stringify(withSettings(written, values)))
 }

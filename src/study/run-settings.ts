@@ -4,7 +4,7 @@ import type { ConfigValue } from '../settings/config.ts'
 import { type ResolvedSwarm, resolveUncheckedSwarm } from '../swarm-file/resolve-swarm.ts'
 import type { SwarmSettings } from '../swarm-file/swarm-schema.ts'
 import type { CodedError } from '../util/coded-error.ts'
-import { valueAt } from '../util/settings-table.ts'
+import { valueAt, withSettings } from '../util/settings-table.ts'
 import { studyError } from './errors.ts'
 import type { StudyRequest, StudyRun } from './history.ts'
 import { studyOfRun } from './membership/site-lists.ts'
@@ -31,9 +31,7 @@ export function swarmOfRun(latest: Study, { number, request }: ProposedRun): Res
     studyRun: { study: study.id, number },
     ...evaluationSettings(study, request),
   }
-  let settings: unknown = study.settings
-  for (const [path, value] of Object.entries(changes)) settings = withValue(settings, path.split('.'), value)
-  return resolveUncheckedSwarm(settings)
+  return resolveUncheckedSwarm(withSettings(study.settings, changes))
 }
 
 export const settingsOfRun = (study: Study, run: ProposedRun): SwarmSettings =>
@@ -95,9 +93,4 @@ function evaluationSettings({ terms, settings }: Study, { set, from, evaluates }
     throw outsideStudy('--evaluate', from, 'no such runs, because it is private, and metrics have no noise')
   if (from === undefined) throw outsideStudy('--evaluate', from, 'only the model of an earlier run')
   return { 'training.steps': 0, 'studyRun.scriptSteps': set['training.steps'] ?? settings.training.steps }
-}
-
-function withValue(section: unknown, [name, ...rest]: readonly string[], value: unknown): unknown {
-  if (name === undefined) return value
-  return { ...(section as object), [name]: withValue(valueAt(section, [name]), rest, value) }
 }

@@ -82,10 +82,10 @@ export function runPaths(data: string, number: number) {
 
 export const isStudyDirectory = (data: string): boolean => existsSync(studyPaths(data).accepted)
 
-/** @throws STUDY_DAMAGED, and the errors of `readStudyFile` */
+/** The stored file states all defaults that the site has accepted. @throws STUDY_DAMAGED, and the errors of `readStudyFile` */
 export async function readAcceptedStudy(data: string): Promise<Study> {
   const path = studyPaths(data).accepted
-  if (!(await failsChecksumFile(path))) return readStudyFile(path)
+  if (!(await failsChecksumFile(path))) return readStudyFile(path, {})
   const remedy = 'Move it away, and run medoid study up with the file that this site has accepted'
   throw studyError({ code: 'STUDY_DAMAGED', path, reason: wrongChecksum, remedy })
 }

@@ -1,8 +1,10 @@
 /** Reads a study file: the swarm file of a script, with listed members and the section `study`. */
 
 import { readFile } from 'node:fs/promises'
+import { parseDocument } from 'yaml'
 import * as z from 'zod'
 import type { PeerId } from '../messaging/mesh.ts'
+import type { ChosenValues } from '../settings/defaults/draft.ts'
 import { editionOf } from '../settings/edition.ts'
 import { swarmError } from '../swarm-file/errors.ts'
 import { withoutFormat } from '../swarm-file/file-format.ts'
@@ -24,6 +26,8 @@ export interface Study {
   readonly description: string
   /** The text of the file. */
   readonly text: string
+  /** The values of the settings that the file omits. */
+  readonly defaults: ChosenValues
   readonly terms: StudyTerms
   /** The settings of a run that varies nothing. */
   readonly settings: SwarmSettings
@@ -38,17 +42,17 @@ const fileSchema = z.looseObject({
 })
 
 /** @throws SWARM_* */
-export async function readStudyFile(path: string): Promise<Study> {
+export async function readStudyFile(path: string, defaults?: ChosenValues): Promise<Study> {
   const text = await readFile(path, 'utf8').catch((cause: Error) => {
     throw swarmError({ code: 'SWARM_UNREADABLE', path, reason: cause.message }, { cause })
   })
-  return parseStudyFile(text)
+  return parseStudyFile(text, defaults)
 }
 
-/** @throws SWARM_* */
-export function parseStudyFile(text: string): Study {
+/** @param defaults those that were chosen earlier, in place of today's @throws SWARM_* */
+export function parseStudyFile(text: string, defaults?: ChosenValues): Study {
   const { study: terms, ...rest } = checkSettings(fileSchema, parseSettingsYaml(text) ?? {})
-  const swarm = resolveStudySwarm(withoutFormat(rest).input)
+  const swarm = resolveStudySwarm(withoutFormat(rest).input, defaults)
   const { settings } = swarm
   const sites = [...new Set([terms.founder, ...settings.membership.peers])]
   checkSwarm(swarm, sites)
@@ -57,12 +61,20 @@ export function parseStudyFile(text: string): Study {
     checkLists(path, choices, settings)
   }
   const description = canonicalJson({ ...settings, study: terms } as Json)
-  return { id: toHex(sha256(description)), description, text, terms, settings, sites }
+  return {
+    id: toHex(sha256(description)),
+    description,
+    text,
+    defaults: swarm.filled?.chosen ?? {},
+    terms,
+    settings,
+    sites,
+  }
 }
 
-function resolveStudySwarm(input: unknown): ResolvedSwarm {
+function resolveStudySwarm(input: unknown, chosen: ChosenValues | undefined): ResolvedSwarm {
   try {
-    const swarm = resolveOwnSwarm(input)
+    const swarm = resolveOwnSwarm(input, { isForScript: true, chosen })
     // The study's id has this edition, and its sites have consented to its votes (membership/vote-rules.ts).
     return editionOf(input) === 2 ? withEditionOf(input, swarm) : swarm
   } catch (cause) {
@@ -72,6 +84,14 @@ function resolveStudySwarm(input: unknown): ResolvedSwarm {
     const allowed = 'the number of sites. Lower it, or add the missing ids to membership.peers'
     throw swarmError({ code: 'SWARM_BAD_VALUE', field: 'n', value, allowed }, { cause })
   }
+}
+
+/** Returns the text of the file with the values of its defaults, so that no other release can choose others. */
+export function textWithDefaults({ text, defaults }: Study): string {
+  if (Object.keys(defaults).length === 0) return text
+  const document = parseDocument(text.replaceAll(/\r\n?/g, '\n'))
+  for (const [path, value] of Object.entries(defaults)) document.setIn(path.split('.'), value)
+  return document.toString({ lineWidth: 0 })
 }
 
 /** Checks the section `study` by itself, and fills in its defaults. @throws SWARM_* */

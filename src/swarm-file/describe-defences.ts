@@ -1,6 +1,8 @@
 /** The lines of `medoid check` on the defences that a swarm has beside its rule. */
+
+import { masksClasses } from '../settings/class-mask.ts'
 import { canWaitForSlow, hasDefences } from '../settings/defences.ts'
-import { hardMaskWarning, masksClasses } from './class-mask.ts'
+import { hardMaskWarning } from './class-mask.ts'
 import type { ResolvedSwarm } from './resolve-swarm.ts'
 
 export function describeDefences(swarm: ResolvedSwarm): string[] {
@@ -23,5 +25,5 @@ export function describeDefences(swarm: ResolvedSwarm): string[] {
       ...(warning ? [`warning    ${warning.message}`] : []),
     ]
   if (plan.f === 0 || !hasDefences(settings)) return noMask
-  return ['defences   only the rule; docs/upgrading.md shows how to add more', ...noMask]
+  return ['defences   only the rule', ...noMask]
 }

@@ -23,18 +23,12 @@ export type SwarmProblem =
       readonly isVaried?: boolean
     }
   | { readonly code: 'SWARM_UNFIT_RATE'; readonly sentence: string }
-  | {
-      readonly code: 'SWARM_MISSING_DEFENCES'
-      readonly settings: readonly string[]
-      readonly harms: readonly string[]
-    }
   | { readonly code: 'SWARM_BAD_ROLES'; readonly reason: string }
   | { readonly code: 'DAEMON_WRONG_RULE'; readonly setting: string; readonly given?: string | undefined }
   | { readonly code: 'DAEMON_HARD_MASK' }
   | { readonly code: 'SWARM_MDA_ON_MODELS' }
   | { readonly code: 'DAEMON_EQUAL_WEIGHTS'; readonly protocol: string }
   | { readonly code: 'SWARM_EARLIER_EDITION' }
-  | { readonly code: 'DAEMON_PLAIN_MDA' }
   | {
       readonly code: 'DAEMON_FEW_ROUNDS'
       readonly rounds: number
@@ -58,13 +52,6 @@ export const swarmSentences: Sentences<SwarmProblem> = {
   SWARM_BAD_VALUE: ({ field, value, allowed }) => `${field} is ${printable(value)} and must be ${allowed}.`,
   /** Warning: The learning rate seems meant for another optimiser. */
   SWARM_UNFIT_RATE: ({ sentence }) => sentence,
-  /**
-   * Warning: A script's swarm lacks a defence that `medoid init --script` writes.
-   *
-   * `agreement.measuringRound: false` declines that round.
-   */
-  SWARM_MISSING_DEFENCES: ({ settings, harms }) =>
-    `The swarm lacks defences that a training script needs, so an attacker can ${harms.join(', and ')}. For a new run, create the swarm file with medoid init --script and your other options, or set ${settings.join(' and ')}.`,
   /** `membership.peers` is too short to fill the swarm. */
   SWARM_LIST_TOO_SHORT: ({ members, listed }) =>
     `The list membership.peers has ${listed} peers, and the swarm has ${members} members with its founder. List at least ${members - 1} others, or set membership.policy to open.`,
@@ -94,12 +81,9 @@ export const swarmSentences: Sentences<SwarmProblem> = {
   /** Warning: This protocol ignores `samples`, so all members count equally. Its log level is `info`. */
   DAEMON_EQUAL_WEIGHTS: ({ protocol }) =>
     `Under the protocol ${protocol}, a member with more samples gets no more weight: all count equally. If sites of different sizes must count by size, use the default protocol.`,
-  /** Warning: The profile makes LEARN use `mda` without `normalise`, which helps attackers. */
-  DAEMON_PLAIN_MDA: () =>
-    'The swarm uses mda without normalise, because it exchanges gradients several times in a step. On non-IID data, one attacker can then ruin the model. Prefer the profile practical.',
-  /** Warning: LEARN aggregates models by MDA. `medoid check` prints it. */
+  /** A new swarm would aggregate LEARN's models by MDA. The profile `proven` and `defaults: plain` allow that. */
   SWARM_MDA_ON_MODELS: () =>
-    "The swarm aggregates models by MDA. An attacker whose gradient misses one member can then get a forged model accepted in that member's place, in every round, which can ruin the model. For a new run, set agreement.modelRule: trmean.",
+    "The swarm aggregates models by MDA. An attacker whose gradient misses one member can then get a forged model accepted in that member's place, in every round, which can ruin the model. Leave out agreement.modelRule.",
   /** Warning: The swarm file has an `edition` that no longer exists. */
   SWARM_EARLIER_EDITION: () => earlierEditionNotice,
   /** Warning: In so short a run, the quantisation error matters. */

@@ -5,6 +5,9 @@ import { swarmError } from './errors.ts'
 const formats = ['swarm-1', 'script-1'] as const
 export type FileFormat = (typeof formats)[number]
 
+/** Marks a file for a script that has no key `format`. */
+export const scriptFileTitle = '# A swarm for a training script.'
+
 /** Adds the key below the comments with which the file `text` begins. */
 export function withFormat(text: string, format: FileFormat): string {
   return text.replace(/^(?:#.*\n)*/, `$&${`format: ${format}`.padEnd(27)} # how medoid reads this file\n`)

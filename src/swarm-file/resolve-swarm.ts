@@ -1,5 +1,6 @@
 /** Checks a swarm's settings, and derives what a peer needs to run: the protocol, its parameters and the roles. */
 
+import { isDeepStrictEqual } from 'node:util'
 import type * as z from 'zod'
 import type { Guarantee } from '../agreement/guard.ts'
 import { withOwnRuleCaveat } from '../agreement/standing-text.ts'
@@ -14,15 +15,18 @@ import { listRosterRoles, memberCount, type SwarmRoles } from '../peer/membershi
 import type { Protocol, ProtocolPlan } from '../protocols/protocol.ts'
 import { parseProtocol } from '../protocols/protocol-table.ts'
 import { resolvePlan } from '../settings/agreement.ts'
+import type { ChosenValues } from '../settings/defaults/draft.ts'
+import { withChoices, withDefaults } from '../settings/defaults/with-defaults.ts'
 import { findCommitmentProblem } from '../settings/defences.ts'
 import { currentEdition, namesEarlierEdition } from '../settings/edition.ts'
 import { type ModelName, modelNames } from '../settings/training.ts'
 import type { CodedError } from '../util/coded-error.ts'
-import { firstProblem } from '../util/settings-table.ts'
+import { firstProblem, valueAt, withSettings } from '../util/settings-table.ts'
 import { checkTables } from './choose-tables.ts'
 import { swarmError } from './errors.ts'
 import { type FileFormat, withoutFormat } from './file-format.ts'
 import { isOwnRuleSetting, matchOwnRule, type OwnRuleCopy, standInFor } from './own-rule-setting.ts'
+import { swarmChoosers } from './swarm-defaults.ts'
 import { allowedSteps, type SwarmInput, type SwarmSettings, swarmSchema } from './swarm-schema.ts'
 
 /**
@@ -57,6 +61,8 @@ export interface ResolvedSwarm {
   readonly isForScript?: boolean
   /** The unchecked settings that such a file states. They are not signed. */
   readonly written?: unknown
+  /** The settings that the user has written, and the defaults that medoid has chosen for them. Absent for signed settings. */
+  readonly filled?: { readonly written: unknown; readonly chosen: ChosenValues }
   /** Whether this member began the private run with a release that did not isolate records. It is not signed. */
   readonly keepsJointReading?: boolean
   /** Whether the user has written an `edition` that the settings do not have. It is not signed. */
@@ -76,16 +82,55 @@ export interface ResolvedSwarm {
  * @throws AGREEMENT_UNKNOWN_PROTOCOL, AGREEMENT_BAD_PARAMETER for an invalid protocol
  */
 export function resolveSwarm(input: SwarmInput): ResolvedSwarm {
-  return resolveWrittenSwarm(withoutFormat(input).input)
+  const { input: written, format } = withoutFormat(input)
+  return resolveWrittenSwarm(written, { isForScript: format === 'script-1' })
 }
 
-/** Like `resolveSwarm`, for an unchecked value that a user has written. A run of a study keeps the study's edition. */
-export function resolveWrittenSwarm(value: unknown): ResolvedSwarm {
-  const swarm = resolveUncheckedSwarm(value)
-  if (swarm.settings.studyRun !== undefined) return swarm
+export interface WrittenOptions {
+  /** Whether the members train with a script. */
+  readonly isForScript?: boolean
+  /** The defaults that were chosen earlier. No others are added. */
+  readonly chosen?: ChosenValues | undefined
+}
+
+/** Like `resolveSwarm`, for an unchecked value that a user has written. A run of a study has the study's settings. */
+export function resolveWrittenSwarm(written: unknown, options: WrittenOptions = {}): ResolvedSwarm {
+  if (valueAt(written, ['studyRun']) !== undefined) return resolveUncheckedSwarm(withChoices(written, {}))
+  const { isForScript = false, chosen = chooseDefaults(written, isForScript) } = options
+  const swarm = resolveUncheckedSwarm(withChoices(written, chosen))
   const { edition: _, ...others } = swarm.settings
-  const settings = { edition: currentEdition, ...others }
-  return { ...swarm, settings, ...(namesEarlierEdition(value) && { namesEarlierEdition: true }) }
+  return {
+    ...swarm,
+    settings: { edition: currentEdition, ...others },
+    filled: { written, chosen },
+    ...(namesEarlierEdition(written) && { namesEarlierEdition: true }),
+  }
+}
+
+/** Returns the defaults of a new swarm with the unchecked settings `written`. @throws SWARM_*, GAR_*, AGREEMENT_* */
+export function chooseDefaults(written: unknown, isForScript: boolean): ChosenValues {
+  return withDefaults<SwarmSettings>(written, {
+    ...swarmChoosers,
+    isForScript,
+    resolve: (input) => planSwarm(checkSettings(swarmSchema, input), 1),
+    refuse: (problem) => swarmError({ code: 'SWARM_BAD_VALUE', ...problem }),
+  }).chosen
+}
+
+/** Returns the swarm with the defaults for a script, which its file need not mention. */
+export function withScriptDefaults(swarm: ResolvedSwarm): ResolvedSwarm {
+  const { filled, isForScript } = swarm
+  return filled && !isForScript ? withChosenDefaults(swarm, chooseDefaults(filled.written, true)) : swarm
+}
+
+/** Returns the swarm with `chosen` in place of its defaults. @throws as `resolveSwarm` */
+export function withChosenDefaults(swarm: ResolvedSwarm, chosen: ChosenValues): ResolvedSwarm {
+  const { filled, settings } = swarm
+  if (filled === undefined || isDeepStrictEqual(filled.chosen, chosen)) return swarm
+  const { written } = filled
+  const undone = Object.keys(filled.chosen).map((path) => [path, valueAt(written, path.split('.'))])
+  const input = withSettings(settings, { ...Object.fromEntries(undone), ...chosen })
+  return { ...swarm, ...resolveUncheckedSwarm(input), filled: { written, chosen } }
 }
 
 export function editionWarning(swarm: ResolvedSwarm): CodedError | undefined {
@@ -97,13 +142,7 @@ export function resolveUncheckedSwarm(value: unknown): ResolvedSwarm {
   const settings = checkSettings(swarmSchema, value)
   checkSteps(settings)
   const modelKind = modelKindOf(settings)
-  const { agreement } = settings
-  const rule = isOwnRuleSetting(agreement.rule) ? standInFor(agreement.rule) : agreement.rule
-  const plan = resolvePlan(
-    { ...settings, agreement: { ...agreement, rule } },
-    dimensionOf(settings, modelKind),
-  )
-  const protocol = parseProtocol(settings.agreement.protocol)
+  const { protocol, plan } = planSwarm(settings, dimensionOf(settings, modelKind))
   const roles: SwarmRoles = {
     servers: protocol.servers,
     trainer: protocol.trainer,
@@ -123,6 +162,13 @@ export function resolveUncheckedSwarm(value: unknown): ResolvedSwarm {
   checkRoles(settings.membership.roles, roles)
   const window = Math.max(settings.limits.window, protocol.window?.(plan) ?? 0)
   return { settings, modelKind, protocol, plan, roles, window }
+}
+
+function planSwarm(settings: SwarmSettings, dimension: number) {
+  const { agreement } = settings
+  const rule = isOwnRuleSetting(agreement.rule) ? standInFor(agreement.rule) : agreement.rule
+  const plan = resolvePlan({ ...settings, agreement: { ...agreement, rule } }, dimension)
+  return { settings, plan, protocol: parseProtocol(agreement.protocol) }
 }
 
 /**

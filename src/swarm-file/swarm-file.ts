@@ -11,9 +11,15 @@ import { canonicalJson, type Json } from '../util/digest.ts'
 import { valueAt } from '../util/settings-table.ts'
 import { withoutDirectory } from './data-directory.ts'
 import { swarmError } from './errors.ts'
-import { withoutFormat } from './file-format.ts'
-import { type ResolvedSwarm, resolveUncheckedSwarm, resolveWrittenSwarm } from './resolve-swarm.ts'
-import { scriptFileTitle } from './script-swarm-file.ts'
+import { scriptFileTitle, withoutFormat } from './file-format.ts'
+import { hasMdaOnModels } from './mda-on-models.ts'
+import {
+  chooseDefaults,
+  type ResolvedSwarm,
+  resolveUncheckedSwarm,
+  resolveWrittenSwarm,
+  type WrittenOptions,
+} from './resolve-swarm.ts'
 import { withReadingOf, withSignedReading } from './signed-reading.ts'
 import { withoutUpgradeNotice } from './stored-description.ts'
 import { type SwarmSettings, settingRows } from './swarm-schema.ts'
@@ -60,7 +66,7 @@ export function parseSwarmFile(text: string, override?: Override): ResolvedSwarm
   // The file of a study's run lists every default, which nobody has chosen.
   const isGenerated = valueAt(written, ['studyRun']) !== undefined
   return {
-    ...resolveOwnSwarm(written),
+    ...resolveOwnSwarm(written, { isForScript }),
     ...(format && { fileFormat: format }),
     ...(value === null && { isFileEmpty: true }),
     ...(isForScript && { isForScript, written: isGenerated ? undefined : written }),
@@ -80,9 +86,9 @@ export function parseSettingsYaml(text: string): unknown {
 }
 
 /** Like `resolveWrittenSwarm`, for settings that the operator of this peer wrote. They may name a directory of data. */
-export function resolveOwnSwarm(value: unknown): ResolvedSwarm {
+export function resolveOwnSwarm(value: unknown, options?: WrittenOptions): ResolvedSwarm {
   const { input, ...local } = withoutDirectory(value)
-  const swarm = resolveWrittenSwarm(input)
+  const swarm = resolveWrittenSwarm(input, options)
   if (swarm.settings.continues === undefined) return { ...swarm, ...local }
   const allowed = 'absent: medoid up --rounds sets it'
   throw swarmError({ code: 'SWARM_BAD_VALUE', field: 'continues', value: 'set', allowed })
@@ -120,11 +126,16 @@ export function decodeSwarmDescription(description: string): unknown {
 const lineWidth = 100
 const inline = { collectionStyle: 'flow', lineWidth: 0 } as const
 
-/** Returns the YAML file for `settings`. Comments in the file explain each setting and list its allowed values. */
-export function formatSwarmFile(settings: SwarmSettings): string {
+/**
+ * Returns the YAML file for `settings`. Comments in the file explain each setting and list its allowed values.
+ *
+ * @param isPlain whether the file forbids further defaults. By default it does so if they would change the swarm
+ */
+export function formatSwarmFile(settings: SwarmSettings, isPlain = lacksDefaults(settings)): string {
   const lines = [
     '# A swarm of medoid. Start the founder with: medoid up --swarm <this file>',
     '# Another value of any setting makes another swarm, with another id.',
+    ...(isPlain ? ['', '# medoid adds nothing to the settings below.', 'defaults: plain'] : []),
   ]
   for (const { path, about, allowed } of settingRows()) {
     const names = path.split('.')
@@ -137,6 +148,11 @@ export function formatSwarmFile(settings: SwarmSettings): string {
     lines.push(`${indent}${given === undefined ? '# ' : ''}${names.at(-1)}:${value}`)
   }
   return `${lines.join('\n')}\n`
+}
+
+function lacksDefaults(settings: SwarmSettings): boolean {
+  const { input } = withoutDirectory(settings)
+  return Object.keys(chooseDefaults(input, false)).length > 0 || hasMdaOnModels(resolveUncheckedSwarm(input))
 }
 
 function wrap(text: string, width: number): string[] {

@@ -3,6 +3,7 @@
  * files are checked against this table. docs/reference/SETTINGS.md and the comments in new swarm files are generated from
  * the table.
  */
+
 import * as z from 'zod'
 import { dataSettings } from '../data/data-settings.ts'
 import { sharedFactsSchema } from '../model/trainer/stated-facts.ts'
@@ -12,6 +13,7 @@ import { rolePattern } from '../peer/membership/roster.ts'
 import { peerIdSchema } from '../peer/membership/swarm-document.ts'
 import { agreementSchema, synchronySchema } from '../settings/agreement.ts'
 import { configSetting } from '../settings/config.ts'
+import type { DefaultsKey } from '../settings/defaults/with-defaults.ts'
 import { editionSetting } from '../settings/edition.ts'
 import { lookupTablesSchema } from '../settings/lookup-tables.ts'
 import { aboutPrivacy, privacySettings } from '../settings/privacy.ts'
@@ -101,7 +103,7 @@ const limits = z
       wholeSetting(1, 64).default(4),
     ),
     inlineBytes: setting(
-      'The largest payload that travels inside its announcement, in bytes. Members fetch larger ones separately. medoid init writes 65536.',
+      'The largest payload that travels inside its announcement, in bytes. Members fetch larger ones separately.',
       wholeSetting(0, 524_288).default(16_384),
     ),
     readyTimeoutMs: setting(
@@ -214,7 +216,8 @@ const training = trainingSettings
   .prefault({})
 
 // To add a setting, give it bounds and a description here, or in src/settings if scenarios have it too.
-// - It must be optional. Settings are part of the swarm's id, so a default would change that of every stored swarm.
+// - It must be optional. Settings are part of the swarm's id, so a default here would change that of every stored swarm.
+//   Choose its value for new swarms in settings/defaults or swarm-defaults.ts.
 // - If it has an effect only together with other settings, say so in settings/effects.ts.
 export const swarmSchema = z.strictObject({
   edition: editionSetting,
@@ -230,7 +233,7 @@ export const swarmSchema = z.strictObject({
     wholeSetting(1, maxMembers).default(4),
   ),
   f: setting(
-    'How many of the n members may attack or be absent at most. From ten members on, medoid init writes a fifth of n. The protocol says how many of its servers may.',
+    'How many of the n members may attack or be absent at most. From ten members on, the default is a fifth of n. The protocol says how many of its servers may.',
     wholeSetting(0, maxMembers - 1).default(1),
   ),
   seed: setting(
@@ -289,7 +292,7 @@ export const swarmSchema = z.strictObject({
 export type SwarmSettings = z.infer<typeof swarmSchema>
 
 /** Settings from a file or a program. Missing settings get their defaults. */
-export type SwarmInput = z.input<typeof swarmSchema>
+export type SwarmInput = z.input<typeof swarmSchema> & DefaultsKey
 
 /** Lists all settings, each with its meaning, allowed values and default. */
 export const settingRows: () => readonly SettingRow[] = lazy(() => rowsOf(swarmSchema))

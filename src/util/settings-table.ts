@@ -136,3 +136,22 @@ function noteOf<M extends object>(registry: z.core.$ZodRegistry<M>, schema: z.Zo
   if (note === undefined) throw new Error(`the table has no entry for ${path}`)
   return note
 }
+
+/**
+ * Returns a copy of the unchecked `settings` with values at these paths, such as `training.steps`. The value undefined
+ * removes a setting.
+ */
+export function withSettings(settings: unknown, values: Readonly<Record<string, unknown>>): unknown {
+  return Object.entries(values).reduce(
+    (all, [path, value]) => withValue(all, path.split('.'), value),
+    settings,
+  )
+}
+
+function withValue(section: unknown, [name, ...rest]: readonly string[], value: unknown): unknown {
+  if (name === undefined) return value
+  if (section === undefined && value === undefined) return undefined
+  const inner = withValue(valueAt(section, [name]), rest, value)
+  const { [name]: _, ...others } = Object(section)
+  return inner === undefined ? others : { ...Object(section), [name]: inner }
+}

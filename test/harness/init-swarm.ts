@@ -1,5 +1,5 @@
 /** The swarm that users get, for tests that call `runDaemon`. It follows every change of the defaults. */
-import { newSwarm } from '../../src/commands/swarm/init.ts'
+import { newSwarm } from '../../src/commands/swarm/new-swarm.ts'
 import { withTrainerDefaults } from '../../src/protocols/protocol-table.ts'
 import type { ResolvedSwarm } from '../../src/swarm-file/resolve-swarm.ts'
 import type { SwarmInput } from '../../src/swarm-file/swarm-schema.ts'

@@ -40,7 +40,13 @@ const deadlineMs = 2_000
 
 /** Returns the records of all steps, the steps in which members returned, and the lowest final accuracy. */
 export async function runWithAbsences({ n, steps, momentum, attack, period }: AbsenceRun) {
-  const swarm = resolveSwarm({ n, f: 1, model: dimension, agreement: { protocol: 'learn' } })
+  const swarm = resolveSwarm({
+    defaults: 'plain',
+    n,
+    f: 1,
+    model: dimension,
+    agreement: { protocol: 'learn' },
+  })
   const { protocol, plan, window } = swarm
   const world = simulate({
     n,

@@ -34,6 +34,7 @@ for (const protocol of ['local-steps', 'learn'])
       const founder = await killFounderInTraining(swarm, { ...timed, agreement: { protocol } })
       founder.optionsFor = () => ({})
       const needsData = resolveSwarm({
+        defaults: 'plain',
         model: 'table',
         task: { data: 'own' },
         data: { kind: 'table', target: 'y' },

@@ -1,14 +1,16 @@
 /** Whole daemons under LEARN name a member that forges its models, and no member whose model merely differs. */
+
 import assert from 'node:assert/strict'
 import { afterEach, test } from 'node:test'
 import { setTimeout } from 'node:timers/promises'
 import { attack as reverse } from '../../examples/tutorial/reverse.ts'
 import { ownAttack } from '../../src/attack/own-attack.ts'
 import { type Attack, parseAttack } from '../../src/attack/parse-attack.ts'
-import { newSwarm, withFlagDefaults } from '../../src/commands/swarm/init.ts'
+import { newSwarm, withFlagDefaults } from '../../src/commands/swarm/new-swarm.ts'
 import { chunkBytes } from '../../src/gossip/chunks.ts'
 import { quadraticLearner } from '../../src/model/quadratic-learner.ts'
 import { pieceBytes } from '../../src/peer/limits/pulls.ts'
+import { resolveSwarm } from '../../src/swarm-file/resolve-swarm.ts'
 import { seededRandom } from '../../src/util/prng.ts'
 import { simulateDaemons, type VirtualSwarm } from '../virtual/swarm.ts'
 
@@ -30,7 +32,9 @@ afterEach(() => {
 async function startSites(swarm: VirtualSwarm, run: Run): Promise<void> {
   const { dimension, steps, attack, learn = 'mda', set = [] } = run
   const settings = ['n=5', 'f=1', `model=${dimension}`, `training.steps=${steps}`, ...set]
-  const resolved = newSwarm(withFlagDefaults(settings, { learn, script: true }))
+  const written = newSwarm(withFlagDefaults(settings, { learn, script: true }))
+  // Only a plain swarm may have MDA on models.
+  const resolved = resolveSwarm({ ...written.settings, defaults: 'plain' })
   for (let i = 0; i < 5; i++) await swarm.add()
   swarm.at(-1).attack = attack
   // As in a rehearsal, the honest members let an attack choose who hears it.

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setTimeout } from 'node:timers/promises'
-import { newSwarm, withFlagDefaults } from '../../src/commands/swarm/init.ts'
+import { newSwarm, withFlagDefaults } from '../../src/commands/swarm/new-swarm.ts'
 import { ServedModels } from '../../src/daemon/recovery/served-models.ts'
 import { quantisedBytes } from '../../src/gar/kernels/quantisation.ts'
 import { quadraticLearner } from '../../src/model/quadratic-learner.ts'

@@ -197,7 +197,11 @@ const lastRoundCases: Record<string, Case & Required<Pick<Case, 'accident'>>> = 
     ...lateSite,
     victims: [0],
     learn: undefined,
-    set: [...shortDeadline, 'agreement.protocol=learn', 'agreement.rule=mda', 'agreement.modelRule=mda'],
+    set: [
+      ...shortDeadline,
+      ...['defaults=plain', 'synchrony.late=0', 'training.scriptMomentum=0', 'limits.inlineBytes=65536'],
+      ...['agreement.protocol=learn', 'agreement.rule=mda', 'agreement.modelRule=mda'],
+    ],
     sample: [12],
   },
   'one of five is late, and then stalls': {

@@ -10,7 +10,7 @@ import { shortOrFull } from './length.ts'
 
 test('every protocol under which members can return has a swarm for the tests of recovery', () => {
   for (const protocol of Object.keys(protocolTable))
-    if (canReturn(resolveSwarm({ agreement: { protocol } })))
+    if (canReturn(resolveSwarm({ defaults: 'plain', agreement: { protocol } })))
       assert.ok(protocol in returningSwarms, `add ${protocol} to returningSwarms in test/virtual/schedule.ts`)
 })
 

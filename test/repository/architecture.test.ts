@@ -24,7 +24,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
   scores: ['util'],
   privacy: ['data', 'util'],
   model: ['data', 'gar', 'privacy', 'util'],
-  settings: ['agreement', 'attack', 'gar', 'model', 'protocols', 'util'],
+  settings: ['agreement', 'attack', 'data', 'gar', 'model', 'privacy', 'protocols', 'util'],
   attack: ['gar', 'messaging', 'util'],
   agreement: ['gar', 'messaging', 'util'],
   protocols: ['agreement', 'gar', 'messaging', 'util', 'waiting'],

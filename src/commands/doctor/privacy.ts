@@ -1,4 +1,5 @@
 /** The check of `medoid doctor` on privacy. It reads the ledger, and writes nothing. */
+
 import { publicFacts } from '../../daemon/learner/data-facts.ts'
 import {
   checkPrivateMember,
@@ -12,6 +13,7 @@ import { swarmIdOf } from '../../peer/membership/swarm-document.ts'
 import { Ledger } from '../../privacy/ledger.ts'
 import { locateLedger } from '../../privacy/open-ledger.ts'
 import { planRun } from '../../privacy/spending.ts'
+import { shareOfMnist } from '../../settings/defaults/private-training.ts'
 import { readMembership } from '../../state/state-directory.ts'
 import { privacyTarget, protectedUnit } from '../../swarm-file/private-swarm.ts'
 import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
@@ -22,7 +24,6 @@ import {
   forecastLines,
   forecastPrivacy,
   ledgerBalance,
-  shareOfMnist,
 } from '../swarm/privacy-forecast.ts'
 import type { ReportFinding } from './checks.ts'
 

@@ -145,7 +145,7 @@ export async function runRehearsal(
     if (project !== undefined) screen.print(copiesNotice)
     for (const line of listedSizeLines(swarm.settings)) screen.print(line)
     const swarmFile = join(root, 'swarm.yaml')
-    await writeFile(swarmFile, formatSwarmFile(withMembers(swarm, members)))
+    await writeFile(swarmFile, formatSwarmFile(withMembers(swarm, members), true))
     const kept: (string | null)[] = []
     const ended = await runMembers(rehearsal, {
       ...context,

@@ -142,6 +142,8 @@ function settingsOf(flags: BreakFlags, rules: Rules, attack: string): ArmSetting
   const { members: n, f, byzantine = f, steps, seed } = flags
   const { arms } = defineScenario({
     name: 'break',
+    // The search is about the rules as they are named.
+    defaults: 'plain',
     n,
     f,
     byzantine,

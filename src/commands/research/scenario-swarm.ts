@@ -1,4 +1,5 @@
 /** Turns the swarm file that a scenario names into the scenario's defaults. */
+
 import { basename, dirname, resolve } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { daemonError } from '../../daemon/errors.ts'
@@ -7,9 +8,10 @@ import { defaultWireLimits } from '../../peer/limits/pulls.ts'
 import { scenarioError } from '../../research/errors.ts'
 import { scenarioRows } from '../../research/scenarios/scenario-schema.ts'
 import { mergeSections, type Section } from '../../research/scenarios/sweep.ts'
+import { isPlain } from '../../settings/defaults/with-defaults.ts'
 import { idleScriptSettings } from '../../swarm-file/idle-settings.ts'
 import { isOwnRuleSetting } from '../../swarm-file/own-rule-setting.ts'
-import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
+import { type ResolvedSwarm, withScriptDefaults } from '../../swarm-file/resolve-swarm.ts'
 import { parseSettingsYaml, parseSwarmFile, readSwarmFile } from '../../swarm-file/swarm-file.ts'
 import { settingRows } from '../../swarm-file/swarm-schema.ts'
 import { isCodedError, printable, reworded } from '../../util/coded-error.ts'
@@ -27,8 +29,8 @@ export interface ScenarioSwarm {
 /** Whether each arm of the scenario sets at least one of these fields. */
 type IsSet = (...paths: readonly string[]) => boolean
 
-/** `medoid init` writes these values unasked, so the user needs no note on them. */
-const writtenByInit: Readonly<Record<string, number>> = {
+/** These are the usual values, so the user needs no note on them. */
+const usualValues: Readonly<Record<string, number>> = {
   saveEverySteps: 2,
   'limits.inlineBytes': defaultWireLimits.inlineLimit,
 }
@@ -49,14 +51,15 @@ export async function readScenarioSwarm(scenario: Section, scenarioPath: string)
     const [value, allowed] = [JSON.stringify(path), 'the path of one swarm file']
     throw scenarioError({ code: 'SCENARIO_BAD_VALUE', field: 'swarm', value, allowed })
   }
-  const swarm = await readNamedSwarm(path, scenarioPath)
+  const ofFile = await readNamedSwarm(path, scenarioPath)
   const listedArms: unknown[] = Array.isArray(arms) ? arms : [{}]
+  const hasScript = [scenario, ...listedArms].some((part) => valueAt(part, ['trainer']) !== undefined)
+  const swarm = hasScript ? withScriptDefaults(ofFile) : ofFile
   const isSet: IsSet = (...fields) =>
     listedArms.every((arm) =>
       fields.some((field) => [scenario, arm].some((part) => valueAt(part, field.split('.')) !== undefined)),
     )
   const standIn = [swarm.settings, scenario, ...listedArms].every(allowsQuadratic) ? 'quadratic' : 'mnist'
-  const hasScript = [scenario, ...listedArms].some((part) => valueAt(part, ['trainer']) !== undefined)
   const { shared, others } = sortSettings(swarm, hasScript)
   const unsupported = others.find((field) => !withoutEffect.test(field))
   const obstacle = unsupported
@@ -80,7 +83,10 @@ export async function readScenarioSwarm(scenario: Section, scenarioPath: string)
   ]
   return {
     swarmPath: path,
-    defaults: mergeSections(shared, translateTask(swarm, isSet)),
+    defaults: {
+      ...mergeSections(shared, translateTask(swarm, isSet)),
+      ...(isPlain(swarm.filled?.written) && { defaults: 'plain' }),
+    },
     notes: notes.map((note) => `${path}: ${note}`),
   }
 }
@@ -138,7 +144,7 @@ function sortSettings(
     const names = path.split('.')
     const value = valueAt(settings, names)
     if (allowed === undefined || value === undefined || translated.test(path)) continue
-    if (value === writtenByInit[path]) continue
+    if (value === usualValues[path]) continue
     if (fields.has(path) && (hasScript || !forScripts.test(path)))
       shared = mergeSections(shared, sectionWith(names, value))
     else if (path !== 'training.scriptMomentum' && !isDeepStrictEqual(value, fallback)) others.push(path)

@@ -10,7 +10,7 @@ import { findPackageTools } from '../../project/package-tools.ts'
 import { findExposure } from '../../state/exposed-secret.ts'
 import { ignoreStateSecrets } from '../../state/ignore-files.ts'
 import { keyPath } from '../../state/key-place.ts'
-import { acceptStudy, readSiteKey } from '../../study/accept-study.ts'
+import { acceptStudy, readSiteKey, withAcceptedDefaults } from '../../study/accept-study.ts'
 import { checkFeasible, expiryWarnings, idleStudyWarnings } from '../../study/feasibility.ts'
 import { StudyFounder } from '../../study/founder.ts'
 import { listCode } from '../../study/frozen-code.ts'
@@ -52,7 +52,7 @@ type Print = (line: string) => void
 
 /** Never resolves. @throws the reason of `signal`; STUDY_*, SWARM_*, COMMAND_*, PEER_* */
 export async function studyUp(flags: StudyUpFlags, print: Print, signal: AbortSignal): Promise<void> {
-  const study = await readStudyFile(flags.file)
+  const study = await withAcceptedDefaults(flags.data, await readStudyFile(flags.file))
   const mayBeNew = flags.join !== undefined
   const identity = await readSiteKey(flags.data, study, mayBeNew)
   const warnings = [...checkFeasible(study, flags.outsideProof), ...idleStudyWarnings(study)]

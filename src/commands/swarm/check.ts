@@ -6,7 +6,7 @@ import type { Guarantee, PhaseGuarantee } from '../../agreement/guard.ts'
 import { claimsContraction } from '../../agreement/profile.ts'
 import type { Warn } from '../../baseline/file-backup.ts'
 import { scriptProtocol } from '../../daemon/learner/script-facts.ts'
-import { momentumWarning, requireGuarantee } from '../../daemon/start/check-settings.ts'
+import { requireGuarantee } from '../../daemon/start/check-settings.ts'
 import { clampedText } from '../../gar/clamp.ts'
 import { isModelFile, openModel } from '../../model/training/open-model.ts'
 import { warningsOfFile } from '../../model/use/export-warnings.ts'
@@ -14,25 +14,31 @@ import { readBookmark } from '../../privacy/bookmarks.ts'
 import { locateLedger } from '../../privacy/open-ledger.ts'
 import type { Protocol } from '../../protocols/protocol.ts'
 import { parseProtocol } from '../../protocols/protocol-table.ts'
+import { shareOfMnist } from '../../settings/defaults/private-training.ts'
+import { rampsNote } from '../../settings/defaults/ramps.ts'
 import { readVerifiedRoster } from '../../state/damage/signed-files.ts'
 import { bookmarkPath, readMembership } from '../../state/state-directory.ts'
 import { readStudyToCheck } from '../../study/checked-study.ts'
 import { checkFeasible, expiryWarnings } from '../../study/feasibility.ts'
 import { idleWaitWarning } from '../../swarm-file/absent-members.ts'
+import { withDirectory } from '../../swarm-file/data-directory.ts'
 import { describeDefences } from '../../swarm-file/describe-defences.ts'
 import { toleranceLines } from '../../swarm-file/describe-tolerance.ts'
 import { describeGradientSize, knowsModelSize } from '../../swarm-file/gradient-size.ts'
 import { idleModelWarnings, idleSettingWarnings } from '../../swarm-file/idle-settings.ts'
+import { checkNewSwarm } from '../../swarm-file/mda-on-models.ts'
 import { isOwnRuleSetting } from '../../swarm-file/own-rule-setting.ts'
 import { checkPrivateSwarm, privacyTarget } from '../../swarm-file/private-swarm.ts'
-import { assessSwarm, type ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
-import { parseSwarmDescription, parseSwarmFile, readSwarmFile } from '../../swarm-file/swarm-file.ts'
+import { assessSwarm, type ResolvedSwarm, withScriptDefaults } from '../../swarm-file/resolve-swarm.ts'
+import {
+  formatSwarmFile,
+  parseSwarmDescription,
+  parseSwarmFile,
+  readSwarmFile,
+} from '../../swarm-file/swarm-file.ts'
 import { reasonOf } from '../../util/coded-error.ts'
 import { fitColumns } from '../../util/fit-columns.ts'
 import { longestRun, longestRunLines } from '../waiting/longest-run.ts'
-import { mdaOnModelsWarning } from './defaults/learn-defences.ts'
-import { missingDefencesWarning } from './defaults/missing-defences.ts'
-import { rampsNote } from './defaults/ramps-default.ts'
 import {
   budgetLine,
   countParameters,
@@ -40,7 +46,6 @@ import {
   forecastPrivacy,
   type KnownSizes,
   ledgerBalance,
-  shareOfMnist,
 } from './privacy-forecast.ts'
 import { askScriptSizes } from './script-sizes.ts'
 
@@ -56,6 +61,8 @@ export interface CheckFlags {
   /** The data for that script. */
   readonly dataset?: string
   readonly json: boolean
+  /** Whether to print only the settings, with all defaults. */
+  readonly settings?: boolean
 }
 
 /**
@@ -69,7 +76,8 @@ export async function check(
   print: (line: string) => void,
   signal?: AbortSignal,
 ): Promise<void> {
-  const { file, outsideProof, json } = flags
+  const { file, outsideProof } = flags
+  const isQuiet = flags.json || flags.settings
   const checked = await readStudyToCheck(file)
   if (checked === undefined) {
     const membership = await readMembership(file)
@@ -79,11 +87,11 @@ export async function check(
     const isForScript = stored === undefined && (swarm.isForScript || flags.trainer !== undefined)
     return checkSwarm({ swarm, stored, isForScript }, flags, print, signal)
   }
-  if (!json) print(`study      ${checked.note}`)
+  if (!isQuiet) print(`study      ${checked.note}`)
   await checkSwarm({ swarm: parseSwarmFile(checked.swarmText), isForScript: true }, flags, print, signal)
-  if (!json) for (const warning of expiryWarnings(checked.study)) print(`warning    ${warning}`)
+  if (!isQuiet) for (const warning of expiryWarnings(checked.study)) print(`warning    ${warning}`)
   const warnings = checkFeasible(checked.study, outsideProof)
-  if (!json) for (const { message } of warnings) print(`warning    ${message}`)
+  if (!isQuiet) for (const { message } of warnings) print(`warning    ${message}`)
 }
 
 interface CheckedSwarm {
@@ -106,7 +114,14 @@ async function checkSwarm(
   signal: AbortSignal | undefined,
 ): Promise<void> {
   const { file, outsideProof, json } = flags
-  const swarm = isForScript ? withScriptProtocol(given) : given
+  const swarm = isForScript ? withScriptProtocol(withScriptDefaults(given)) : given
+  if (flags.settings)
+    return print(
+      json
+        ? JSON.stringify(swarm.settings)
+        : formatSwarmFile(withDirectory(swarm), stored !== undefined || undefined).trimEnd(),
+    )
+  checkNewSwarm(swarm)
   checkPrivateSwarm(swarm)
   const { model, seed, training, privacy } = swarm.settings
   const warn: Warn = ({ message }) => process.stderr.write(`warning    ${message}\n`)
@@ -125,7 +140,6 @@ async function checkSwarm(
   else {
     const notes = [
       ...clampNote(swarm),
-      ...momentumNote(swarm),
       ...fedAdamNote(swarm),
       ...describeGradientSize(swarm, knowsModelSize(swarm, isForScript)),
       ...equalWeightsNote(swarm),
@@ -150,10 +164,6 @@ async function checkSwarm(
   if (!json && idleWait) print(`warning    ${idleWait.message}`)
   const idle = isForScript ? idleSettingWarnings(swarm) : idleModelWarnings(swarm)
   if (!json) for (const { message } of idle) print(`warning    ${message}`)
-  const undefended = isForScript ? missingDefencesWarning(swarm) : undefined
-  if (!json && undefended) print(`warning    ${undefended.message}`)
-  const mdaOnModels = mdaOnModelsWarning(swarm)
-  if (!json && mdaOnModels) print(`warning    ${mdaOnModels.message}`)
   if (!json && !isForScript) for (const note of optimiserNote(training)) print(`note       ${note}`)
   if (!json && forecast) for (const line of forecastLines(forecast)) print(`privacy    ${line}`)
   if (!json && forecast && flags.trainer === undefined && swarm.modelKind !== 'own')
@@ -224,12 +234,6 @@ function agreementNote({ protocol }: ResolvedSwarm, { standing }: Guarantee): st
 
 export function equalWeightsNote({ protocol }: ResolvedSwarm): string[] {
   return protocol.hasProfiles ? ['under LEARN all members count equally, however many samples they have'] : []
-}
-
-/** Returns a one-line note if the swarm's momentum would harm a training script. */
-function momentumNote(swarm: ResolvedSwarm): string[] {
-  const warning = swarm.modelKind === 'file' ? undefined : momentumWarning(swarm)
-  return warning === undefined ? [] : [`with --trainer, ${warning.message}`]
 }
 
 /** The output of `medoid check --json`. */

@@ -1,4 +1,5 @@
 /** Chooses the state directory of a peer that is started without `--data`. */
+
 import { existsSync, readdirSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { daemonError } from '../../daemon/errors.ts'
@@ -16,6 +17,7 @@ import {
   reserveDirectory,
   type StoredMembership,
 } from '../../state/state-directory.ts'
+import { withStoredDefaults, withUnrecordedDefaults } from '../../state/stored-defaults.ts'
 import { storedTables } from '../../swarm-file/choose-tables.ts'
 import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
 import { withReadingOf } from '../../swarm-file/signed-reading.ts'
@@ -69,7 +71,7 @@ export async function chooseStateDirectory(
     if (membership !== undefined) {
       const run = await readFirstReleaseRun(data)
       if (run !== undefined && !isNewRun && isResumed(run, origin)) earlier ??= data
-      if (run !== undefined || !(belongs?.(membership) ?? isOfSwarm(membership, origin))) {
+      if (run !== undefined || !(belongs?.(membership) ?? (await isOfSwarm(data, membership, origin)))) {
         others.push(data)
         continue
       }
@@ -99,7 +101,7 @@ async function findListedKey(
       if (key === undefined || isInUse(data)) continue
       const membership = await readMembership(data)
       if (membership === undefined) spare.set(data, key)
-      else if (isOfSwarm(membership, origin)) return undefined
+      else if (await isOfSwarm(data, membership, origin)) return undefined
     } catch {
       // A damaged directory is reported when it is chosen.
     }
@@ -131,7 +133,7 @@ export async function findRunOf(origin: SwarmOrigin): Promise<string | undefined
   for (const name of readdirSync(stateRoot).filter((name) => name.startsWith(basename(prefix)))) {
     const data = join(stateRoot, name)
     const membership = await readMembership(data).catch(() => undefined)
-    if (membership !== undefined && isOfSwarm(membership, origin) && !isInUse(data)) return data
+    if (membership !== undefined && (await isOfSwarm(data, membership, origin)) && !isInUse(data)) return data
   }
   return undefined
 }
@@ -139,11 +141,9 @@ export async function findRunOf(origin: SwarmOrigin): Promise<string | undefined
 /** Whether `origin` names the swarm of `run`. */
 function isResumed({ settings, swarmId }: FirstReleaseRun, origin: SwarmOrigin): boolean {
   if (origin.kind === 'join') return origin.swarmId === swarmId
-  return (
-    origin.kind === 'found' &&
-    formatSwarmDescription(withEditionOf(settings, origin.swarm).settings) ===
-      formatSwarmDescription(settings)
-  )
+  if (origin.kind !== 'found') return false
+  const begun = withEditionOf(settings, withUnrecordedDefaults(settings, origin.swarm))
+  return formatSwarmDescription(begun.settings) === formatSwarmDescription(settings)
 }
 
 const founderDirectoryAt = (k: number) => `${founderDirectory}${k === 1 ? '' : `-${k}`}`
@@ -158,11 +158,16 @@ export async function readFoundedRuns(): Promise<{ data: string; membership: Sto
   return runs
 }
 
-function isOfSwarm(
+async function isOfSwarm(
+  data: string,
   { document, signed }: StoredMembership,
   origin: Exclude<SwarmOrigin, { kind: 'resume' }>,
-): boolean {
-  if (origin.kind === 'found') return isDescribedBy(withoutUpgradeNotice(document.description), origin.swarm)
+): Promise<boolean> {
+  if (origin.kind === 'found')
+    return isDescribedBy(
+      withoutUpgradeNotice(document.description),
+      await withStoredDefaults(data, origin.swarm),
+    )
   if (origin.swarmId !== undefined) return swarmIdOf(document) === origin.swarmId
   return signed.roster.members.some(({ peer }) => origin.address.endsWith(`/p2p/${peer}`))
 }

@@ -89,11 +89,11 @@ export function declareInit(program: Command, { print }: CommandContext): void {
     )
     .option('--script', 'write only the settings that apply to a training script (--trainer)')
     .addOption(
-      new Option('--all-settings', 'explain every setting in the file, and not only the main ones').conflicts(
-        ['script', 'study', 'brief'],
-      ),
+      new Option(
+        '--all-settings',
+        'write and explain every setting, and not only those that you decide',
+      ).conflicts(['script', 'study']),
     )
-    .option('--brief', 'leave out the settings that do not apply; the swarm is the same')
     .addOption(
       new Option(
         '--study',
@@ -163,11 +163,19 @@ export function declareCheck(program: Command, { print, signal }: CommandContext
     .addOption(recordsOption('for a private swarm: print the noise ratio of a member with this many records'))
     .option(
       '--trainer <command>',
-      "for a private swarm: start this script, and print its model's noise ratio",
+      "check the swarm for this script; a private swarm starts it, and prints its model's noise ratio",
     )
     .option('--dataset <path>', 'the data for the script of --trainer')
+    .option('--settings', 'only print every setting with its value and meaning, the defaults included')
     .option('--json', 'print JSON', false)
-    .addHelpText('after', examples('medoid check swarm.yaml', 'medoid check swarm.yaml --json'))
+    .addHelpText(
+      'after',
+      examples(
+        'medoid check swarm.yaml',
+        'medoid check swarm.yaml --settings',
+        'medoid check swarm.yaml --json',
+      ),
+    )
     .action(async (file: string, flags: Omit<CheckFlags, 'file'>) => {
       const { check } = await import('./check.ts')
       await check({ ...flags, file }, print, signal)

@@ -1,6 +1,9 @@
 /** `medoid demo`: a rehearsal of a built-in swarm, which learns MNIST while some of its peers attack. */
+
 import { parseAgreementRule } from '../../agreement/rule.ts'
 import { parseAttack, splitAttacks } from '../../attack/parse-attack.ts'
+import { defaultEpsilon, linearModel, privateRule } from '../../settings/defaults/private-training.ts'
+import { mnistLearnSteps } from '../../settings/defaults/training.ts'
 import { isScriptPath } from '../../settings/script-file.ts'
 import type { ModelName } from '../../settings/training.ts'
 import { idleAttackWarnings } from '../../swarm-file/idle-settings.ts'
@@ -12,9 +15,8 @@ import type { RehearsalReport } from '../rehearsal/report.ts'
 import { type RehearsalContext, type RehearsalFlags, runRehearsal } from '../rehearsal/run-rehearsal.ts'
 import type { LearnRule } from '../shared/choices.ts'
 import { readOwnRule } from '../shared/own-rule-file.ts'
-import { learnMembers, mnistLearnSteps } from './defaults/learn-defaults.ts'
-import { defaultEpsilon, privateMnistModel, privateRule } from './defaults/private-defaults.ts'
-import { newSwarm, withFlagDefaults } from './init.ts'
+import { learnMembers } from './learn-flag.ts'
+import { newSwarm, withFlagDefaults } from './new-swarm.ts'
 
 export interface DemoFlags extends RehearsalFlags {
   /** The number of peers. Each peer is a process. */
@@ -30,7 +32,7 @@ export interface DemoFlags extends RehearsalFlags {
   readonly intro?: boolean
   /** The rounds of `intro`, if it selects LEARN. */
   readonly introSteps?: number
-  readonly model: ModelName | typeof privateMnistModel
+  readonly model: ModelName | typeof linearModel
   readonly seed: number
   /** Selects the protocol LEARN with this rule, in place of `rule` and `modelRule`. */
   readonly learn?: LearnRule
@@ -46,7 +48,7 @@ export function withPrivateDefaults(flags: DemoFlags, isDefault: (option: string
     ...flags,
     epsilon: flags.epsilon ?? defaultEpsilon,
     ...(isDefault('rule') && { rule: privateRule }),
-    ...(isDefault('model') && { model: privateMnistModel }),
+    ...(isDefault('model') && { model: linearModel }),
   }
 }
 

@@ -5,6 +5,7 @@ import { shortStanding } from '../../agreement/standing-text.ts'
 import { daemonError } from '../../daemon/errors.ts'
 import { exampleTrainer } from '../../model/trainer/script-language.ts'
 import { newIdentity } from '../../peer/identity.ts'
+import { defaultEpsilon } from '../../settings/defaults/private-training.ts'
 import { findExposure } from '../../state/exposed-secret.ts'
 import { readKey, storeKey } from '../../state/key.ts'
 import { keyPath } from '../../state/key-place.ts'
@@ -14,9 +15,12 @@ import { formatStudyFile } from '../../study/format-study-file.ts'
 import { parseStudyDraft, withNewSites } from '../../study/rehearsed-study.ts'
 import { completeTerms, parseStudyFile } from '../../study/study-file.ts'
 import { toleranceLines } from '../../swarm-file/describe-tolerance.ts'
+import { checkNewSwarm } from '../../swarm-file/mda-on-models.ts'
 import { checkPrivateSettings } from '../../swarm-file/private-swarm.ts'
-import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
+import { chooseDefaults, type ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
+import { shortSettings } from '../../swarm-file/short-swarm-file.ts'
 import type { CodedError } from '../../util/coded-error.ts'
+import { withSettings } from '../../util/settings-table.ts'
 import { medoidCommand } from '../../util/shell-command.ts'
 import { writeFileAtomic } from '../../util/write-file.ts'
 import { studyDirectory } from '../shared/choices.ts'
@@ -24,19 +28,16 @@ import { commandError } from '../shared/errors.ts'
 import { applyAssignments, parseAssignment } from '../shared/options.ts'
 import { roundLimitAssignments } from '../waiting/durations.ts'
 import { equalWeightsNote } from './check.ts'
-import { learnRuleLines } from './defaults/learn-rule-lines.ts'
-import { absenceDefaults } from './defaults/membership.ts'
-import { defaultEpsilon } from './defaults/private-defaults.ts'
 import {
   admitOnly,
   badAdmission,
   type InitFlags,
-  newSwarm,
   repeatedAdmissions,
-  shownSettings,
   statedIdleWarnings,
-  withFlagDefaults,
+  statedSettings,
 } from './init.ts'
+import { learnRuleLines } from './learn-rule-lines.ts'
+import { newSwarm, withFlagDefaults } from './new-swarm.ts'
 
 export interface InitStudyFlags extends InitFlags {
   readonly study?: boolean
@@ -66,9 +67,8 @@ export async function initStudy(flags: InitStudyFlags, print: (line: string) => 
     ...roundLimitAssignments(flags.roundLimit),
     ...set.filter((text) => !isTerm(text)),
   ]
-  const chosen = withFlagDefaults(assignments, { ...flags, script: true })
-  const wait = absenceDefaults(withListedSites(newSwarm(chosen, flags.records)).settings)
-  const swarm = newSwarm([...wait, ...chosen], flags.records)
+  const swarm = newSwarm(withFlagDefaults(assignments, { ...flags, script: true }))
+  checkNewSwarm(swarm)
   checkPrivateSettings(swarm)
   const varied = flags.vary.map((text) => parseAssignment(text, 'seed=[1, 2]'))
   const vary = Object.fromEntries(varied.map(({ name, value }) => [name, value]))
@@ -79,8 +79,7 @@ export async function initStudy(flags: InitStudyFlags, print: (line: string) => 
   const allowsEvaluations = !swarm.settings.privacy
   const study = { founder, vary, ...(allowsEvaluations && { evaluations: true }) }
   const terms = completeTerms(applyAssignments(set.filter(isTerm), { study }).study)
-  const stated = assignments.map((text) => parseAssignment(text, 'n=7').name)
-  const text = formatStudyFile(swarm.settings, terms, stated, shownSettings(swarm, stated, flags.brief))
+  const text = formatStudyFile(shortSettings(swarm, statedSettings(swarm), true), swarm.settings, terms)
   const warnings = [...(await checkNewStudy(text, flags)), ...statedIdleWarnings(swarm, assignments)]
   await writeFileAtomic(file, text, { create: true })
 
@@ -113,11 +112,10 @@ export async function initStudy(flags: InitStudyFlags, print: (line: string) => 
 
 /** Every study has a place for each of its sites, also if a draft does not list them yet. */
 function withListedSites(swarm: ResolvedSwarm): ResolvedSwarm {
-  const { settings } = swarm
-  return {
-    ...swarm,
-    settings: { ...settings, membership: { ...settings.membership, policy: 'listed', peers: [] } },
-  }
+  const { settings, filled } = swarm
+  const listed = { ...settings, membership: { ...settings.membership, policy: 'listed' as const, peers: [] } }
+  const chosen = chooseDefaults(withSettings(filled?.written, { membership: listed.membership }), true)
+  return { ...swarm, settings: withSettings(listed, chosen) as typeof listed }
 }
 
 /** Returns the warnings. @throws SWARM_*, GAR_* */

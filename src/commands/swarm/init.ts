@@ -8,19 +8,19 @@ import { listSome } from '../../data/findings.ts'
 import { exampleTrainer } from '../../model/trainer/script-language.ts'
 import { isModelFile } from '../../model/training/open-model.ts'
 import { isPeerId, newIdentity } from '../../peer/identity.ts'
-import { defaultWireLimits } from '../../peer/limits/pulls.ts'
 import { swarmIdOf } from '../../peer/membership/swarm-document.ts'
-import { modelNames } from '../../settings/training.ts'
+import { assumedRecords, defaultEpsilon, shareOfMnist } from '../../settings/defaults/private-training.ts'
+import { missingRampsNote, rampsNote } from '../../settings/defaults/ramps.ts'
 import { findExposure } from '../../state/exposed-secret.ts'
 import { readKey, storeKey } from '../../state/key.ts'
 import { keyPath } from '../../state/key-place.ts'
 import { makeStateDirectory } from '../../state/state-directory.ts'
 import { idleWaitWarning } from '../../swarm-file/absent-members.ts'
-import { applies } from '../../swarm-file/applicable-settings.ts'
 import { withDirectory } from '../../swarm-file/data-directory.ts'
 import { toleranceLines } from '../../swarm-file/describe-tolerance.ts'
 import { withFormat } from '../../swarm-file/file-format.ts'
 import { idleModelWarnings, idleSettingWarnings } from '../../swarm-file/idle-settings.ts'
+import { checkNewSwarm } from '../../swarm-file/mda-on-models.ts'
 import { ownRuleSetting } from '../../swarm-file/own-rule-setting.ts'
 import { checkPrivateSettings, missingFacts, protectedUnit } from '../../swarm-file/private-swarm.ts'
 import {
@@ -28,14 +28,11 @@ import {
   checkFounder,
   editionWarning,
   type ResolvedSwarm,
-  resolveUncheckedSwarm,
 } from '../../swarm-file/resolve-swarm.ts'
-import { formatScriptSwarmFile } from '../../swarm-file/script-swarm-file.ts'
-import { formatShortSwarmFile, type ShownSettings } from '../../swarm-file/short-swarm-file.ts'
+import { formatShortSwarmFile, shortSettings } from '../../swarm-file/short-swarm-file.ts'
 import { formatSwarmDescription, formatSwarmFile, resolveOwnSwarm } from '../../swarm-file/swarm-file.ts'
 import type { CodedError } from '../../util/coded-error.ts'
-import { splitName } from '../../util/parameter.ts'
-import { valueAt } from '../../util/settings-table.ts'
+import { valueAt, withSettings } from '../../util/settings-table.ts'
 import { medoidCommand } from '../../util/shell-command.ts'
 import { writeFileAtomic } from '../../util/write-file.ts'
 import type { LearnRule } from '../shared/choices.ts'
@@ -45,30 +42,11 @@ import { readOwnRule } from '../shared/own-rule-file.ts'
 import { roundLimitAssignments } from '../waiting/durations.ts'
 import { equalWeightsNote, fedAdamNote, optimiserNote } from './check.ts'
 import { chooseStateDirectory } from './choose-state-directory.ts'
-import { withChangedMembers } from './defaults/changed-members.ts'
-import { defenceDefaults, scriptDefences } from './defaults/defences.ts'
-import { type GivenValue, givenIn } from './defaults/given-value.ts'
-import { kardamDefaults } from './defaults/kardam-defaults.ts'
-import { learnDefaults } from './defaults/learn-defaults.ts'
-import { learnDefences, learnTables } from './defaults/learn-defences.ts'
-import { learnRuleLines } from './defaults/learn-rule-lines.ts'
-import { defaultRounds, localStepsTraining, untunedTraining } from './defaults/local-steps-training.ts'
-import { absenceDefaults, derivedF } from './defaults/membership.ts'
-import { ownDataDefaults } from './defaults/own-data.ts'
-import {
-  assumedRecords,
-  defaultEpsilon,
-  privateMnistModel,
-  privateMomentum,
-  privateRate,
-  privateRule,
-  privateTableModel,
-} from './defaults/private-defaults.ts'
-import { missingRampsNote, rampsDefaults, rampsNote } from './defaults/ramps-default.ts'
-import { statisticsDefaults } from './defaults/statistics-defaults.ts'
+import { continuedSwarm } from './continued-swarm.ts'
 import { readFactsFile } from './facts-file.ts'
 import { learnHint } from './learn-hint.ts'
-import { shareOfMnist } from './privacy-forecast.ts'
+import { learnRuleLines } from './learn-rule-lines.ts'
+import { newSwarm, withFlagDefaults } from './new-swarm.ts'
 import {
   continuedSettings,
   copyKeyAndModel,
@@ -92,8 +70,6 @@ export interface InitFlags {
   readonly script?: boolean
   /** Whether the file explains every setting. */
   readonly allSettings?: boolean
-  /** Whether the file leaves out the settings that do not apply. */
-  readonly brief?: boolean
   /** Selects the protocol LEARN with this rule. */
   readonly learn?: LearnRule | undefined
   /** The limit on training in one round, such as `3h`. */
@@ -106,9 +82,6 @@ export interface InitFlags {
   /** The state directory of an earlier run, whose settings, key and model the new swarm takes over. */
   readonly from?: string
 }
-
-/** The number of points on a run's learning curve. `init` sets the interval between evaluations accordingly. */
-const curvePoints = 20
 
 /**
  * Creates the swarm file, and the founder's key if it does not exist yet.
@@ -134,13 +107,15 @@ export async function init({ file, set, ...flags }: InitFlags, print: (line: str
   // The earlier model has seen the records without any protection.
   if (earlier !== undefined && earlier.settings.privacy === undefined && isPrivate(assignments))
     throw commandError({ code: 'COMMAND_CONFLICT', options: '--from and --private' })
-  const { swarm, notes } =
+  const isForScript = flags.script === true || earlier?.hasScript === true
+  const { swarm: draft, notes } =
     earlier === undefined
-      ? {
-          swarm: newSwarm(withFlagDefaults(withModelDefaults(assignments, flags), flags), records),
-          notes: [],
-        }
-      : withChangedMembers(continuedSettings(earlier, file), assignments)
+      ? { swarm: newSwarm(withFlagDefaults(assignments, flags), records), notes: [] }
+      : continuedSwarm(continuedSettings(earlier, file), assignments, isForScript)
+  const stated = earlier === undefined ? statedSettings(draft) : applyAssignments(assignments)
+  const written = shortSettings(draft, stated, isForScript)
+  const swarm = resolveOwnSwarm(written, { isForScript })
+  checkNewSwarm(swarm)
   checkPrivateSettings(swarm)
   const missing = missingFacts(swarm.settings)
   const { settings, modelKind, plan } = swarm
@@ -165,7 +140,12 @@ export async function init({ file, set, ...flags }: InitFlags, print: (line: str
   const { peer } = (await readKey(data)) ?? (await storeKey(data, await newIdentity()))
   if (flags.admit?.includes(peer)) throw badAdmission(peer)
   checkFounder(swarm, peer, flags.script === true && settings.weights === 'none')
-  await writeFileAtomic(file, formatNewFile(swarm, assignments, flags))
+  await writeFileAtomic(
+    file,
+    flags.allSettings
+      ? withFormat(formatSwarmFile(withDirectory(swarm)), 'swarm-1')
+      : formatShortSwarmFile(written, isForScript),
+  )
   print(`swarm file   ${file}`)
   if (earlier?.model !== undefined)
     print(
@@ -192,14 +172,14 @@ export async function init({ file, set, ...flags }: InitFlags, print: (line: str
     if (warning !== undefined) print(`warning      ${warning}`)
   const exposure = await findExposure(keyPath(data))
   if (exposure !== undefined) print(`warning      ${exposure.message}`)
-  for (const warning of [editionWarning(swarm), idleWaitWarning(founded)])
+  for (const warning of [editionWarning(draft), idleWaitWarning(founded)])
     if (warning !== undefined) print(`warning      ${warning.message}`)
   if (standing !== 'proven' && settings.n <= 3 && settings.f > 0)
     print(
       'note         fewer than 4 members cannot outvote an attacker. If all trust each other, write f: 0 in the file, or pass --set f=0',
     )
-  const isForScript = flags.script || continuesScript
-  const idle = isForScript
+  const hasOwnLearner = isForScript || continuesScript
+  const idle = hasOwnLearner
     ? statedIdleWarnings(swarm, assignments)
     : idleModelWarnings(swarm, applyAssignments(set))
   for (const { message } of idle) print(`warning      ${message}`)
@@ -208,9 +188,9 @@ export async function init({ file, set, ...flags }: InitFlags, print: (line: str
   const modelNotes = [
     ...optimiserNote(settings.training),
     ...rampsNote(settings),
-    ...missingRampsNote(settings, assignments),
+    ...missingRampsNote(settings),
   ]
-  if (!isForScript) for (const note of modelNotes) print(`note         ${note}`)
+  if (!hasOwnLearner) for (const note of modelNotes) print(`note         ${note}`)
   if (earlier?.tables !== undefined && settings.lookupTables === 'auto')
     print(
       `note         lookupTables is auto. The earlier run had the tables ${listSome(earlier.tables)}; if you had named any of them, list them again`,
@@ -219,11 +199,11 @@ export async function init({ file, set, ...flags }: InitFlags, print: (line: str
   // Without --data, `medoid up` finds the directory as this function does.
   const directory = flags.data === undefined ? [] : ['--data', flags.data]
   const dataset = withDirectory(swarm).task.data === 'own' ? ['--dataset', 'PATH'] : []
-  const trainer = isForScript ? ['--trainer', exampleTrainer()] : []
+  const trainer = hasOwnLearner ? ['--trainer', exampleTrainer()] : []
   const code = [...trainer, ...(flags.rule === undefined ? [] : ['--rule', flags.rule])]
   const kept = earlier === undefined ? [] : takeOverOptions(earlier, settings, data)
   // A private script's ledger is that of its data.
-  const charged = isForScript && settings.privacy !== undefined ? ['--dataset', 'PATH'] : dataset
+  const charged = hasOwnLearner && settings.privacy !== undefined ? ['--dataset', 'PATH'] : dataset
   const options = kept.includes('--dataset') ? kept : [...kept, ...charged]
   const up = medoidCommand('up', '--swarm', file, ...directory, ...options, ...code)
   if (earlier?.options?.network.dialOnly && settings.n > 1)
@@ -261,62 +241,9 @@ function leavesProtocolOpen(
   return learn === undefined && from === undefined && !hasChosen
 }
 
-type InitFileFlags = Pick<InitFlags, 'script' | 'allSettings' | 'brief'>
-
-function formatNewFile(
-  swarm: ResolvedSwarm,
-  assignments: readonly string[],
-  { script, allSettings, brief }: InitFileFlags,
-): string {
-  const settings = withDirectory(swarm)
-  const stated = assignments.map((text) => text.split('=', 1)[0] ?? '')
-  const isShown = shownSettings(swarm, stated, brief)
-  if (script) return withFormat(formatScriptSwarmFile(settings, stated, isShown), 'script-1')
-  const isShort = brief || !allSettings
-  return withFormat(isShort ? formatShortSwarmFile(settings, isShown) : formatSwarmFile(settings), 'swarm-1')
-}
-
-/** @param stated the paths of the settings that the user has chosen */
-export function shownSettings(
-  swarm: ResolvedSwarm,
-  stated: readonly string[],
-  isBrief = false,
-): ShownSettings {
-  return (path) => !isBrief || stated.includes(path) || applies(path, swarm)
-}
-
-/** Puts the assignments of `--learn`, of `--script` and of common statistics before the user's. */
-export function withFlagDefaults(
-  assignments: readonly string[],
-  flags: Pick<InitFlags, 'learn' | 'script'>,
-): string[] {
-  const all = withProtocolDefaults(assignments, flags)
-  return [...statisticsDefaults(newSwarm(all).settings, assignments, { isForScript: flags.script }), ...all]
-}
-
-/** Adds the model with its default ramps to the user's assignments. `initScenario` leaves that out, for stored sweeps. */
-export function withModelDefaults(
-  assignments: readonly string[],
-  flags: Pick<InitFlags, 'learn' | 'script'> = {},
-): string[] {
-  if (flags.script) return [...assignments]
-  const { settings } = newSwarm(withFlagDefaults(assignments, flags))
-  return [...assignments, ...rampsDefaults(settings)]
-}
-
-function withProtocolDefaults(
-  assignments: readonly string[],
-  { learn, script }: Pick<InitFlags, 'learn' | 'script'>,
-): string[] {
-  if (learn === undefined)
-    return [...(script ? scriptDefences(newSwarm(assignments).settings) : []), ...assignments]
-
-  const defaults = learnDefaults(learn, assignments, { isForScript: script })
-  // A list of tables is valid only once the defences are chosen.
-  const draft = (defences: readonly string[]) =>
-    newSwarm([...defaults, ...defences, ...assignments, 'lookupTables=none'])
-  const defences = learnDefences(learn, draft([]), { isForScript: script })
-  return [...defaults, ...defences, ...learnTables(draft(defences), assignments), ...assignments]
+/** Returns the unchecked settings from which `newSwarm` has made `swarm`. */
+export function statedSettings({ filled, dataset }: ResolvedSwarm): unknown {
+  return withSettings(filled?.written, dataset === undefined ? {} : { 'task.data': dataset })
 }
 
 /** Returns the warnings about the assignments that have no effect on a script. */
@@ -369,102 +296,6 @@ function privacyNotes(
 }
 
 const isPrivate = (set: readonly string[]) => set.some((text) => /^privacy[.=]/.test(text))
-
-/**
- * Returns the swarm that `medoid init` writes for the `name=value` assignments in `set`.
- *
- * @param records for a private swarm: about how many records a member has
- * @throws SWARM_*
- */
-export function newSwarm(set: readonly string[], records?: number): ResolvedSwarm {
-  const stated = [...kindOfModel(set), ...set]
-  // The default swarm has 4 members and 1 attacker. It is the smallest swarm that withstands an attack, and does so
-  // only with `late` = 0.
-  const assignments = [
-    'synchrony.late=0',
-    `limits.inlineBytes=${defaultWireLimits.inlineLimit}`,
-    ...defaultsFor(stated),
-    ...stated,
-  ]
-  const draft = resolveOwnSwarm(applyAssignments(assignments))
-  const rate = privateRate(draft, records)
-  return resolveOwnSwarm(
-    applyAssignments([
-      `evaluation.everySteps=${Math.ceil(draft.settings.training.steps / curvePoints)}`,
-      ...(rate === undefined ? [] : [`training.learningRate.rate=${rate}`]),
-      ...defenceDefaults(draft.settings),
-      ...absenceDefaults(draft.settings),
-      ...assignments,
-      ...(set.some((text) => /^f\s*=/.test(text)) ? [] : [`f=${derivedF(draft)}`]),
-    ]),
-  )
-}
-
-/** Returns the `data.kind` that a built-in model implies. For other models, the founder's files show it. */
-function kindOfModel(set: readonly string[]): string[] {
-  const { name } = splitName(set.findLast((text) => text.startsWith('model='))?.slice('model='.length) ?? '')
-  const kind = name === 'gpt' ? 'text' : name === 'table' ? 'table' : undefined
-  return kind !== undefined && set.includes('task.data=own') ? [`data.kind=${kind}`] : []
-}
-
-/** Returns the `name=value` assignments that a new swarm gets, unless the user's `set` overrides them. */
-function defaultsFor(set: readonly string[]): string[] {
-  const given = givenIn(set)
-  const fallback = given('synchrony.policy') === 'reliable' ? 'learn' : 'local-steps'
-  const named = set.filter((text) => text.startsWith('agreement.protocol='))
-  const { protocol } = resolveUncheckedSwarm(applyAssignments([`agreement.protocol=${fallback}`, ...named]))
-  const training = isPrivate(set) ? privateDefaults : localStepsDefaults
-  const { name } = splitName(protocol.text)
-  const isSgd = (given('training.optimiser.kind') ?? 'sgd') === 'sgd'
-  return [
-    // A momentum that the user chooses applies to scripts too.
-    ...(given('training.momentum') === undefined ? ['training.scriptMomentum=0'] : []),
-    ...(protocol.recommendsClamp ? ['agreement.rule=arc>caf>clamp'] : []),
-    ...(isSgd ? [] : [`training.learningRate.rate=${untunedTraining(isSgd).learningRate.rate}`]),
-    ...(name === 'local-steps' ? training(given) : []),
-    ...(name === 'kardam' ? kardamDefaults(given) : []),
-  ]
-}
-
-/** Returns the assignments of a private swarm, apart from the learning rate of SGD. */
-function privateDefaults(given: GivenValue): string[] {
-  const isSgd = (given('training.optimiser.kind') ?? 'sgd') === 'sgd'
-  return [
-    'agreement.protocol=local-steps',
-    `agreement.rule=${privateRule}`,
-    `training.steps=${defaultRounds}`,
-    `training.momentum=${privateMomentum}`,
-    'training.learningRate.kind=cosine',
-    ...(isSgd ? [] : [`training.learningRate.rate=${untunedTraining(isSgd).learningRate.rate}`]),
-    'saveEverySteps=2',
-    ...((given('task.data') ?? 'mnist') === 'mnist' ? [`model=${privateMnistModel}`] : []),
-    ...(given('data.kind') === 'table' && given('model') === undefined
-      ? [`model=${privateTableModel}`, 'data.encoding=one-hot']
-      : []),
-    ...(given('data.kind') === 'text' ? ['data.tokens=bytes'] : []),
-  ]
-}
-
-/** Returns the assignments that select the protocol `local-steps` and its default training settings. */
-function localStepsDefaults(given: GivenValue): string[] {
-  const isSgd = (given('training.optimiser.kind') ?? 'sgd') === 'sgd'
-  const isMnist = (given('task.data') ?? 'mnist') === 'mnist'
-  const tuned = modelNames.find((name) => isSgd && isMnist && name === (given('model') ?? 'mlp'))
-  const { steps, learningRate } =
-    tuned === undefined
-      ? untunedTraining(isSgd)
-      : localStepsTraining(tuned, Number(given('training.steps')) || defaultRounds)
-  return [
-    'agreement.protocol=local-steps',
-    'agreement.rule=lenient>clamp',
-    'lookupTables=auto',
-    `training.steps=${steps}`,
-    // After a power cut of all members, the run continues from the saved models. A round is long, so few may be lost.
-    'saveEverySteps=2',
-    ...(isMnist ? [] : ownDataDefaults(given, isSgd)),
-    ...Object.entries(learningRate).map(([name, value]) => `training.learningRate.${name}=${value}`),
-  ]
-}
 
 async function exists(path: string): Promise<boolean> {
   return access(path).then(

@@ -22,8 +22,6 @@ import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
 import { printable } from '../../util/coded-error.ts'
 import { formatEpsilon } from '../../util/format.ts'
 
-const mnistImages = 60_000
-
 export interface PrivacyForecast {
   readonly epsilon: number
   readonly delta: number
@@ -98,12 +96,6 @@ export function forecastPrivacy(swarm: ResolvedSwarm, sizes: KnownSizes): Privac
 function modelOf({ settings: { model, task } }: ResolvedSwarm): string {
   if (typeof model === 'number') return "the swarm file's model"
   return `the model ${model}${task.data === 'mnist' ? ' on MNIST' : ''}`
-}
-
-/** Returns the mean number of a member's records, if the swarm trains on MNIST. */
-export function shareOfMnist({ settings: { task, n }, modelKind }: ResolvedSwarm): number | undefined {
-  if (task.data !== 'mnist' || modelKind === 'own') return undefined
-  return Math.round(mnistImages / (task.split === 'own' ? 1 : n))
 }
 
 const counted = (count: number) => count.toLocaleString('en')

@@ -1,9 +1,11 @@
 /** `medoid rehearse`: runs the swarm of a swarm file on this machine, with the user's own data or script. */
+
 import { existsSync } from 'node:fs'
 import { mkdir, readdir, rmdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { memberCount } from '../../peer/membership/roster.ts'
-import { type ResolvedSwarm, withOwnRule } from '../../swarm-file/resolve-swarm.ts'
+import { checkNewSwarm } from '../../swarm-file/mda-on-models.ts'
+import { type ResolvedSwarm, withOwnRule, withScriptDefaults } from '../../swarm-file/resolve-swarm.ts'
 import { readSwarmFile } from '../../swarm-file/swarm-file.ts'
 import { idleValueLines, unassignedAttackLines } from '../rehearsal/idle-values.ts'
 import { type AttackFlags, attacksOfMembers } from '../rehearsal/members.ts'
@@ -91,7 +93,9 @@ async function prepare(flags: RehearseFlags, context: RehearsalContext): Promise
     throw commandError({ code: 'COMMAND_BAD_OPTION', option: '--threads', value: '0', allowed: 'at least 1' })
   const ownRule = ruleFile === undefined ? undefined : await readOwnRule(ruleFile)
   const override = (written: object) => applyAssignments(flags.set ?? [], written)
-  const swarm = withOwnRule(await readSwarmFile(flags.swarm, override), ownRule)
+  const ofFile = await readSwarmFile(flags.swarm, override)
+  const swarm = withOwnRule(flags.trainer === undefined ? ofFile : withScriptDefaults(ofFile), ownRule)
+  checkNewSwarm(swarm)
   requireScript(swarm, flags.trainer)
   checkDatasets(swarm, flags)
   const { n, f } = swarm.settings

@@ -1,9 +1,11 @@
 /** Chooses the state directory of a founder with a script that is started without `--data`. */
+
 import { scriptFacts, withTemporaryScript } from '../../daemon/learner/script-facts.ts'
 import { EarlyAnnouncement } from '../../daemon/run/announce-early.ts'
 import { turnTf32Off } from '../../model/engines/tf32.ts'
 import { startTrainer, type Trainer } from '../../model/trainer/trainer.ts'
-import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
+import { withStoredDefaults } from '../../state/stored-defaults.ts'
+import { type ResolvedSwarm, withScriptDefaults } from '../../swarm-file/resolve-swarm.ts'
 import type { SwarmSettings } from '../../swarm-file/swarm-schema.ts'
 import { Cleanup } from '../../util/cleanup.ts'
 import { type ChoiceOptions, chooseStateDirectory, readFoundedRuns } from './choose-state-directory.ts'
@@ -23,6 +25,8 @@ type DirectoryOptions = Omit<TrainerFlags, 'data' | 'onStart'> & ChoiceOptions
 interface Candidate {
   readonly data: string
   readonly stored: SwarmSettings
+  /** The swarm file, with the run's defaults. */
+  readonly given: ResolvedSwarm
   /** The swarm file, completed with the run's model. */
   readonly swarm: ResolvedSwarm
 }
@@ -32,21 +36,26 @@ interface Candidate {
  * script knows its model. So if a stored run may fit, the script first starts in a temporary directory, where it cannot
  * touch the files of another run.
  */
-export async function chooseDirectory(given: ResolvedSwarm, options: DirectoryOptions): Promise<string> {
+export async function chooseDirectory(ofFile: ResolvedSwarm, options: DirectoryOptions): Promise<string> {
+  const given = withScriptDefaults(ofFile)
   const candidates = await findCandidates(given)
-  const find = () => findRunOfScript(given, candidates, options)
+  const find = () => findRunOfScript(candidates, options)
   const run = options.isPeek ? await find() : await whileAnnouncing(candidates, options, find)
 
   if (run !== undefined) return chooseStateDirectory({ kind: 'found', swarm: run.swarm }, options)
   return chooseStateDirectory({ kind: 'found', swarm: given }, { ...options, belongs: () => false })
 }
 
-async function findCandidates(given: ResolvedSwarm): Promise<Candidate[]> {
-  return (await readFoundedRuns()).flatMap(({ data, membership }) => {
+async function findCandidates(ofFile: ResolvedSwarm): Promise<Candidate[]> {
+  const candidates = []
+  for (const { data, membership } of await readFoundedRuns()) {
     const stored = storedSettings(membership)
-    const swarm = stored && asStoredRun(given, stored)
-    return stored && swarm ? [{ data, stored, swarm }] : []
-  })
+    if (stored === undefined) continue
+    const given = await withStoredDefaults(data, ofFile)
+    const swarm = asStoredRun(given, stored)
+    if (swarm !== undefined) candidates.push({ data, stored, given, swarm })
+  }
+  return candidates
 }
 
 /** Lets the members of all unfinished runs wait during `find`. Those of the run that it returns go on waiting. */
@@ -76,25 +85,26 @@ async function whileAnnouncing(
 }
 
 async function findRunOfScript(
-  given: ResolvedSwarm,
   candidates: readonly Candidate[],
   { command, timeoutMs, log, signal, name = 'probe', dataset }: DirectoryOptions,
 ): Promise<Candidate | undefined> {
+  const settings = candidates[0]?.given.settings
+  if (settings === undefined) return undefined
   const runs = candidates.map(({ stored }) => stored)
   for (const isPlain of new Set(runs.map(isPlainSwarm))) {
-    if (given.settings.privacy !== undefined) await turnTf32Off()
+    if (settings.privacy !== undefined) await turnTf32Off()
     log.info(
       'the trainer starts once to show its model, and which stored run it belongs to; --data skips this',
     )
 
-    const facts = scriptFacts({ settings: given.settings, runs }, { member: 1, name, dataset }, 'probe')
+    const facts = scriptFacts({ settings, runs }, { member: 1, name, dataset }, 'probe')
     const probe = await withTemporaryScript(
       facts,
       (run) => startTrainer({ command, timeoutMs, log, signal, isPlain, run }),
       (trainer) => trainer,
     )
 
-    const run = await matchScript(probe, given, candidates)
+    const run = await matchScript(probe, candidates)
     if (run !== undefined) return run
   }
   return undefined
@@ -102,19 +112,18 @@ async function findRunOfScript(
 
 async function matchScript(
   script: Trainer,
-  given: ResolvedSwarm,
   candidates: readonly Candidate[],
 ): Promise<Candidate | undefined> {
   // A run with this very model comes first.
   for (const isExact of [true, false])
-    for (const { data, stored } of candidates) {
+    for (const { data, stored, given } of candidates) {
       const mayFit = isExact
         ? given.settings.weights !== 'none' || script.firstModel === stored.firstModel
         : await awaitsScript(data, stored, script)
       if (!mayFit) continue
 
       const swarm = withModelOf(await foundingModel(script, given, { stored }), given)
-      if (isRunOf(swarm, stored)) return { data, stored, swarm }
+      if (isRunOf(swarm, stored)) return { data, stored, given, swarm }
     }
   return undefined
 }

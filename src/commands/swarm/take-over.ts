@@ -39,6 +39,8 @@ import { lostOptionsWarning, requireOptions } from './remembered-flags.ts'
 export interface RunToTakeOver {
   readonly data: string
   readonly settings: SwarmSettings
+  /** Whether the members have trained with a script. */
+  readonly hasScript?: boolean
   /** Absent if the key is lost. */
   readonly peer: string | undefined
   /** Absent if the run stopped before it saved a model. */
@@ -78,10 +80,11 @@ export async function readEarlierRun(data: string): Promise<RunToTakeOver> {
   return {
     data,
     voteNotes,
+    hasScript: firstModel !== 'any',
     settings: swarmSchema.parse({
       ...settings,
       synchrony,
-      ...(inheritsAutoTables(swarm) && { lookupTables: 'auto' }),
+      lookupTables: inheritedTables(swarm),
       training: { ...settings.training, steps: swarm.settings.training.steps - (continues?.step ?? 0) },
       membership: { ...settings.membership, peers, roles: Object.fromEntries(reserved) },
     }),
@@ -95,12 +98,11 @@ export async function readEarlierRun(data: string): Promise<RunToTakeOver> {
 
 /**
  * A founder signs only the tables that it has found. If it never looked for any, as with f = 0, the signed settings do
- * not show its choice, and the default of `medoid init` applies. That is none for a private swarm.
+ * not show its choice, and the default applies.
  */
-function inheritsAutoTables(swarm: ResolvedSwarm): boolean {
-  const { settings } = swarm
-  if (settings.lookupTables !== undefined) return true
-  return settings.privacy === undefined && ignoresAutoTables(swarm)
+function inheritedTables(swarm: ResolvedSwarm): 'auto' | 'none' | undefined {
+  if (swarm.settings.lookupTables !== undefined) return 'auto'
+  return ignoresAutoTables(swarm) ? undefined : 'none'
 }
 
 /** Returns a warning if the run's model has diverged. Negative infinity does not count, because attention masks hold it. */

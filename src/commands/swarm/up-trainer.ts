@@ -21,16 +21,20 @@ import { openKey } from '../../state/key.ts'
 import { storedSwarms } from '../../state/local-tensors.ts'
 import { readRunState } from '../../state/run-state.ts'
 import { readMembership, type StoredMembership, writingDirectory } from '../../state/state-directory.ts'
+import { withStoredDefaults } from '../../state/stored-defaults.ts'
 import { storedTables } from '../../swarm-file/choose-tables.ts'
 import { idleSettingWarnings } from '../../swarm-file/idle-settings.ts'
-import { type ResolvedSwarm, resolveUncheckedSwarm } from '../../swarm-file/resolve-swarm.ts'
+import {
+  type ResolvedSwarm,
+  resolveUncheckedSwarm,
+  withScriptDefaults,
+} from '../../swarm-file/resolve-swarm.ts'
 import { withEditionOf } from '../../swarm-file/stored-description.ts'
 import { formatSwarmDescription, parseSwarmDescription } from '../../swarm-file/swarm-file.ts'
 import type { SwarmSettings } from '../../swarm-file/swarm-schema.ts'
 import type { CodedError } from '../../util/coded-error.ts'
 import { logLineOf } from '../../util/log.ts'
 import { commandError } from '../shared/errors.ts'
-import { missingDefencesWarning } from './defaults/missing-defences.ts'
 import { environmentForWeights, type FoundingModel, foundingModel } from './founding-model.ts'
 
 export interface TrainerFlags
@@ -58,8 +62,10 @@ type ScriptRun = Pick<DaemonOptions, 'origin' | 'learner' | 'learnerFor'>
  * @throws MODEL_TRAINER_*
  */
 export async function prepareScript(origin: SwarmOrigin, options: TrainerFlags): Promise<ScriptRun> {
-  if (origin.kind === 'found' && origin.swarm.settings.continues === undefined)
-    return (await returnAsFounder(origin.swarm, options)) ?? found(origin.swarm, options)
+  if (origin.kind === 'found' && origin.swarm.settings.continues === undefined) {
+    const given = await withStoredDefaults(options.data, withScriptDefaults(origin.swarm))
+    return (await returnAsFounder(given, options)) ?? found(given, options)
+  }
   return {
     origin,
     learnerFor: ({ settings, membership, document: { founder } }) =>
@@ -128,10 +134,7 @@ async function found(given: ResolvedSwarm, options: TrainerFlags) {
   if (model.inherited !== undefined && membership === undefined)
     await keepInheritedStatistics(options.data, model.inherited)
 
-  const swarm = withModelOf(model, given)
-  const undefended = missingDefencesWarning({ ...given, ...swarm }, learner.layout)
-  if (undefended !== undefined) options.log.warn(...logLineOf(undefended))
-  return { origin: { kind: 'found', swarm } as const, learner }
+  return { origin: { kind: 'found', swarm: withModelOf(model, given) } as const, learner }
 }
 
 /** Completes the swarm file with the model of a stored run. Returns undefined if that run has another file. */
@@ -231,7 +234,7 @@ export function ownFilesAmong(paths: string[], name: string, folderUse?: FolderU
  */
 export function withModelOf(
   { dimension, firstModel: found, script, lookupTables, modelFile, expectsFedAvg }: FoundingModel,
-  { settings, fileFormat }: ResolvedSwarm,
+  { settings, fileFormat, filled }: ResolvedSwarm,
 ): ResolvedSwarm {
   // With `weights`, the tensors' names and shapes have identified the model.
   const model = typeof settings.model === 'number' && settings.weights === 'none' ? settings.model : dimension
@@ -251,5 +254,6 @@ export function withModelOf(
       agreement,
     }),
     ...(fileFormat && { fileFormat }),
+    ...(filled && { filled }),
   }
 }

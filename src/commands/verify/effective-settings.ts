@@ -2,6 +2,7 @@
 
 import { gradientFormatOf } from '../../agreement/gradients/format.ts'
 import { predictsClass } from '../../data/data-settings.ts'
+import { masksClasses } from '../../settings/class-mask.ts'
 import {
   canWaitForSlow,
   chosenOptimiser,
@@ -11,15 +12,14 @@ import {
   waitsByBandwidth,
 } from '../../settings/defences.ts'
 import { scalesByCommonStatistics } from '../../settings/learner-effects.ts'
-import { masksClasses } from '../../swarm-file/class-mask.ts'
-import { resolveSwarm } from '../../swarm-file/resolve-swarm.ts'
+import { resolveUncheckedSwarm } from '../../swarm-file/resolve-swarm.ts'
 import type { SwarmSettings } from '../../swarm-file/swarm-schema.ts'
 import { valueAt } from '../../util/settings-table.ts'
 
 /** Returns settings and sections, separated by spaces, with the condition under which they count. All others always do. */
 function conditionsOf(settings: SwarmSettings): Readonly<Record<string, boolean>> {
   const { task, data, training, privacy, agreement, membership } = settings
-  const { protocol, modelKind, plan } = resolveSwarm(settings)
+  const { protocol, modelKind, plan } = resolveUncheckedSwarm(settings)
   const isScript = modelKind === 'own' && settings.firstModel !== 'any'
   const kind = task.data === 'mnist' ? 'images' : data.kind
   const hasClasses = task.data === 'mnist' || predictsClass(data)

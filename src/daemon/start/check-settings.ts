@@ -7,7 +7,6 @@ import type { Guarantee } from '../../agreement/guard.ts'
 import { noEffectReason, requireEffect } from '../../attack/attack-conditions.ts'
 import { type Attack, requireOwnSamples } from '../../attack/parse-attack.ts'
 import type { PeerId } from '../../messaging/mesh.ts'
-import { isExternal } from '../../model/learner.ts'
 import { Trainer } from '../../model/trainer/trainer.ts'
 import { attackConditionsFor } from '../../protocols/attack-conditions.ts'
 import { type BestMetric, parseBestMetric } from '../../state/best-round.ts'
@@ -135,24 +134,18 @@ export function warnBeforeAdmission({ options, log }: PeerContext, swarm: KnownS
   logWarnings(log, [idleWaitWarning(swarm)])
 }
 
-/** Returns a warning if `training.momentum`, which suits single batches, would apply to a script's whole passes. */
-export function momentumWarning({ settings }: ResolvedSwarm): CodedError | undefined {
-  const { momentum, scriptMomentum } = settings.training
-  if (momentum === 0 || scriptMomentum !== undefined) return undefined
-  return daemonError({ code: 'DAEMON_SCRIPT_MOMENTUM', momentum })
-}
-
 /**
  * Returns what is proven for the swarm.
  *
  * @throws AGREEMENT_* if the swarm is impossible, or if nothing is proven and `outsideProof` is not set
- * @throws DAEMON_EMPTY_SWARM_FILE in place of these, for the defaults of an empty file
+ * @throws DAEMON_EMPTY_SWARM_FILE because an empty file is more likely a mistake than a wish for all defaults
  */
 export function requireGuarantee(swarm: ResolvedSwarm, outsideProof: boolean): Guarantee {
+  if (swarm.isFileEmpty) throw daemonError({ code: 'DAEMON_EMPTY_SWARM_FILE' })
   const guarantee = assessSwarm(swarm)
   if (guarantee.standing === 'proven') return guarantee
   if (guarantee.standing === 'outside-proof' && outsideProof) return guarantee
-  throw swarm.isFileEmpty ? daemonError({ code: 'DAEMON_EMPTY_SWARM_FILE' }) : guarantee.error
+  throw guarantee.error
 }
 
 /** @throws DAEMON_CANNOT_EVALUATE if this peer must evaluate but cannot, or must train but may only evaluate */
@@ -191,8 +184,7 @@ function logPhases(log: Log, protocol: string, { phases }: Guarantee): void {
 }
 
 function warnOfWeakTraining(swarm: KnownSwarm, { learner, attack, log }: CheckedOptions): void {
-  const ofMomentum = learner && isExternal(learner) ? momentumWarning(swarm) : undefined
-  logWarnings(log, [ofMomentum, fewRoundsWarning(swarm), hardMaskWarning(swarm)])
+  logWarnings(log, [fewRoundsWarning(swarm), hardMaskWarning(swarm)])
 
   if (learner !== undefined && attack?.kind.poison !== undefined)
     log.warn(

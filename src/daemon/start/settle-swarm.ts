@@ -7,6 +7,8 @@ import { Trainer } from '../../model/trainer/trainer.ts'
 import { type BestRound, openBestRound } from '../../state/best-round.ts'
 import { settleReadingOfRun } from '../../state/isolated-records.ts'
 import { readMembership } from '../../state/state-directory.ts'
+import { storeDefaults, withStoredDefaults } from '../../state/stored-defaults.ts'
+import { checkNewSwarm } from '../../swarm-file/mda-on-models.ts'
 import { withOwnRule } from '../../swarm-file/resolve-swarm.ts'
 import { withStoredReading } from '../../swarm-file/swarm-file.ts'
 import type { CodedError } from '../../util/coded-error.ts'
@@ -39,7 +41,8 @@ export async function settleSwarm(
   { isDry = false, stored }: { readonly isDry?: boolean; readonly stored?: KnownSwarm | undefined } = {},
 ): Promise<CheckedPeer> {
   const located = await findMembersNearby(opened)
-  const found = await findSwarm({ ...located, origin: await withFoundersModel(located), known: stored })
+  const origin = await withFoundersModel(located, await settleDefaults(located))
+  const found = await findSwarm({ ...located, origin, known: stored })
   refuseOpenNetwork(found, located.options)
   if (found.settings.privacy !== undefined) await turnTf32Off()
 
@@ -64,8 +67,19 @@ export async function settleSwarm(
   return { peer, swarm, facts, best, dataWarnings }
 }
 
+/** Gives a founder's swarm the defaults of its stored run, or stores those of a new one. @throws SWARM_MDA_ON_MODELS */
+async function settleDefaults({ options: { origin }, data }: PeerContext): Promise<SwarmOrigin> {
+  if (origin.kind !== 'found') return origin
+  if ((await readMembership(data)) !== undefined)
+    return { kind: 'found', swarm: await withStoredDefaults(data, origin.swarm) }
+
+  checkNewSwarm(origin.swarm)
+  await storeDefaults(data, origin.swarm)
+  return origin
+}
+
 /**
- * Creates the founder's initial model file. Returns `options.origin`, with the file's digest added to the settings.
+ * Creates the founder's initial model file. Returns `origin`, with the file's digest added to the settings.
  * A founder that restarts with its swarm file does this again, so that `findSwarm` can compare the result with the
  * stored settings.
  *
@@ -74,8 +88,11 @@ export async function settleSwarm(
  * - The caller supplies its own learner.
  * - The model needs no file.
  */
-async function withFoundersModel({ options, data, log, signal }: PeerContext): Promise<SwarmOrigin> {
-  const { origin, dataset, backend, learner, learnerFor } = options
+async function withFoundersModel(
+  { options, data, log, signal }: PeerContext,
+  origin: SwarmOrigin,
+): Promise<SwarmOrigin> {
+  const { dataset, backend, learner, learnerFor } = options
   if (origin.kind !== 'found' || origin.swarm.settings.continues !== undefined) return origin
 
   if ((learner ?? learnerFor) !== undefined) {

@@ -20,21 +20,30 @@ const silent = new Set(['seed', 'label', 'outsideProof'])
  *
  * If the user gave an arm the setting `label`, the name starts with that text. The name then adds only the settings
  * that differ among the arms with the same `label`. Programs select rows by such a name, so it has no remarks.
+ *
+ * @param unnamed the paths of settings to leave out
  */
-export function labelArms(arms: readonly ArmSettings[]): string[] {
-  return makeUnique(arms.map((arm) => (arm.label === '' ? generateLabel(arm, arms) : extendLabel(arm, arms))))
+export function labelArms(arms: readonly ArmSettings[], unnamed: readonly string[] = []): string[] {
+  const hidden = new Set([...silent, ...unnamed])
+  return makeUnique(arms.map((arm) => (arm.label === '' ? generateLabel : extendLabel)(arm, arms, hidden)))
 }
 
-function generateLabel(arm: ArmSettings, arms: readonly ArmSettings[]): string {
-  const parts = differingPaths(arms, silent)
+/** Returns the settings in which arms can differ only because their defaults follow other settings. */
+export function pathsOfDefaults(written: readonly unknown[]): string[] {
+  const isSame = (path: string) => new Set(written.map((arm) => valueAt(arm, path.split('.')))).size === 1
+  return isSame('defaults') ? settingPaths().filter(isSame) : []
+}
+
+function generateLabel(arm: ArmSettings, arms: readonly ArmSettings[], hidden: ReadonlySet<string>): string {
+  const parts = differingPaths(arms, hidden)
     .filter((path) => isWorthNaming(arm, path, arms))
     .map((path) => formatLabelPart(arm, path))
   return parts.length === 0 ? nameOfMethod(arm) : joinParts(parts)
 }
 
-function extendLabel(arm: ArmSettings, arms: readonly ArmSettings[]): string {
+function extendLabel(arm: ArmSettings, arms: readonly ArmSettings[], hidden: ReadonlySet<string>): string {
   const alike = arms.filter(({ label }) => label === arm.label)
-  return joinParts([arm.label, ...differingPaths(alike, silent).map((path) => formatLabelPart(arm, path))])
+  return joinParts([arm.label, ...differingPaths(alike, hidden).map((path) => formatLabelPart(arm, path))])
 }
 
 const joinParts = (parts: readonly string[]) => parts.filter((part) => part !== '').join(', ')

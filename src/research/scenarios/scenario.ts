@@ -6,6 +6,7 @@
 
 import type { AgreementRule } from '../../agreement/rule.ts'
 import type { Attack } from '../../attack/parse-attack.ts'
+import { type DefaultsKey, withDefaults } from '../../settings/defaults/with-defaults.ts'
 import { currentEdition, earlierEditionNotice, namesEarlierEdition } from '../../settings/edition.ts'
 import type { IdleValue } from '../../settings/effects.ts'
 import { firstProblem } from '../../util/settings-table.ts'
@@ -13,11 +14,12 @@ import { scenarioError } from '../errors.ts'
 import { checkArm } from './check-arm.ts'
 import { checkClaim, type ScenarioClaim } from './claim.ts'
 import { findIdleValues } from './idle-values.ts'
-import { labelArms } from './labels.ts'
+import { labelArms, pathsOfDefaults } from './labels.ts'
 import { numberNamesakes } from './namesakes.ts'
+import { planOfArm, resolveArm } from './resolve-arm.ts'
 import { measureAtSameSites } from './same-sites.ts'
 import { type ArmInput, type ArmSettings, armSchema } from './scenario-schema.ts'
-import { withScriptData, withScriptDefaults } from './script-arm.ts'
+import { withScriptData } from './script-arm.ts'
 import { expandCombinations, isSection, mergeSections, type Section } from './sweep.ts'
 
 type Leaf = string | number | boolean | AgreementRule | Attack
@@ -30,7 +32,7 @@ export type Sweepable<T> = [T] extends [Leaf]
     : { readonly [K in keyof T]?: Sweepable<Exclude<T[K], undefined>> | undefined }
 
 /** The argument of `defineScenario`, and the content of a YAML file. */
-export interface ScenarioInput extends Sweepable<ArmInput> {
+export interface ScenarioInput extends Sweepable<ArmInput & DefaultsKey> {
   /** The name in reports and pictures. */
   readonly name: string
   /** A sentence for readers of the results. */
@@ -41,7 +43,7 @@ export interface ScenarioInput extends Sweepable<ArmInput> {
    * Arms listed one by one. The settings of each entry override the scenario's top-level settings. An entry with lists
    * of values expands into several arms.
    */
-  readonly arms?: readonly Sweepable<ArmInput>[]
+  readonly arms?: readonly Sweepable<ArmInput & DefaultsKey>[]
 }
 
 /** A checked scenario. */
@@ -102,10 +104,14 @@ export function checkScenario(value: unknown, defaults: Section = {}): Scenario 
     expandCombinations(mergeSections(common, arm)).map((combination) => ({ position, arm, combination })),
   )
   const parsed = combinations.map(({ position, arm, combination }) => {
-    const { seed, ...rest } = withScriptData(withScriptDefaults(mergeSections(defaults, combination)))
+    const { seed, ...written } = withScriptData(mergeSections(defaults, combination))
+    const parseArm = (input: unknown) => parse(input, position, arm)
+    const filled = withArmDefaults(written, parseArm)
     const seeds = Array.isArray(seed) ? seed : [seed]
-    const repeated = seeds.map((seed) => parse(seed === undefined ? rest : { ...rest, seed }, position, arm))
-    return { settings: repeated[0] as ArmSettings, seeds: repeated.map(({ seed }) => seed) }
+    const repeated = seeds.map((seed) =>
+      checkArm(parseArm(seed === undefined ? filled : { ...filled, seed })),
+    )
+    return { written, settings: repeated[0] as ArmSettings, seeds: repeated.map(({ seed }) => seed) }
   })
   if (combinations.some(({ combination }) => namesEarlierEdition(combination)))
     process.emitWarning(earlierEditionNotice)
@@ -113,7 +119,7 @@ export function checkScenario(value: unknown, defaults: Section = {}): Scenario 
   const runs = parsed.reduce((sum, { seeds }) => sum + seeds.length, 0)
   if (runs > maxRuns) throw scenarioError({ code: 'SCENARIO_TOO_MANY_RUNS', runs, most: maxRuns })
   const distinct = numberNamesakes(parsed.map(({ settings }) => settings))
-  const labels = labelArms(distinct)
+  const labels = labelArms(distinct, pathsOfDefaults(parsed.map(({ written }) => written)))
   const fair = measureAtSameSites(distinct)
   return {
     name: textOf('name', name, 64),
@@ -125,6 +131,18 @@ export function checkScenario(value: unknown, defaults: Section = {}): Scenario 
       return { number: i + 1, label: labels[i] as string, settings, seeds, ...(idle.length > 0 && { idle }) }
     }),
   }
+}
+
+function withArmDefaults(written: Section, parseArm: (input: unknown) => ArmSettings): Section {
+  const { input } = withDefaults<ArmSettings>(written, {
+    isForScript: written.trainer !== undefined,
+    resolve(input) {
+      const arm = resolveArm(parseArm(input))
+      return { ...arm, plan: planOfArm(arm, 1) }
+    },
+    refuse: (problem) => scenarioError({ code: 'SCENARIO_BAD_VALUE', ...problem }),
+  })
+  return input as Section
 }
 
 /** Checks that all arms have the same backend: a process runs many arms, but loads only one backend. */
@@ -153,13 +171,13 @@ function textOf(field: string, value: unknown, maxLength: number): string {
 }
 
 /**
- * Checks one combination of settings and fills in its defaults. Errors give the field's path in the scenario:
+ * Checks one combination of settings and gives omitted ones their plain values. Errors give the field's path in the scenario:
  * `arms.2.training.batch` for a field in an arm, `training.batch` for a field outside `arms`.
  */
-function parse(combination: Section, position: number, arm: Section): ArmSettings {
+function parse(combination: unknown, position: number, arm: Section): ArmSettings {
   const { data, error } = armSchema.safeParse(combination)
   // The keys of stored results have the edition, so those of an earlier behaviour are never reused.
-  if (error === undefined) return checkArm({ ...data, edition: currentEdition })
+  if (error === undefined) return { ...data, edition: currentEdition }
   const problem = firstProblem(error, combination, armSchema)
   const isOfArm = problem.field !== '' && hasPath(arm, problem.field.split('.'))
   const field = isOfArm ? `arms.${position + 1}.${problem.field}` : problem.field
@@ -169,7 +187,9 @@ function parse(combination: Section, position: number, arm: Section): ArmSetting
     throw scenarioError({ code: 'SCENARIO_BAD_VALUE', field, value: 'set here', allowed })
   }
   if (problem.kind === 'unknown field') {
-    const known = field.includes('.') ? problem.known : ['name', 'about', 'swarm', 'arms', ...problem.known]
+    const known = field.includes('.')
+      ? problem.known
+      : ['name', 'about', 'swarm', 'arms', 'defaults', ...problem.known]
     throw scenarioError({ code: 'SCENARIO_UNKNOWN_FIELD', field, known })
   }
   const { value, allowed } = problem

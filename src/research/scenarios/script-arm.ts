@@ -19,12 +19,6 @@ export function protocolTextOf({ trainer, privacy, agreement: { protocol } }: Ar
   return trainer === undefined || privacy !== undefined ? protocol : withTrainerDefaults(protocol)
 }
 
-/** A script has an optimiser of its own, so it gets further momentum only on request. */
-export function withScriptDefaults(stated: Section): Section {
-  if (stated.trainer === undefined || valueAt(stated, ['training', 'momentum']) !== undefined) return stated
-  return mergeSections({ training: { scriptMomentum: 0 } }, stated)
-}
-
 /** For a script, a stated `mnist` is a path like any other. It gets a spelling that differs from the default. */
 export function withScriptData(stated: Section): Section {
   const isPath = stated.trainer !== undefined && valueAt(stated, ['task', 'data']) === 'mnist'

@@ -71,6 +71,7 @@ const checks = {
   'patience.json': isDamagedJson,
   'medoid-addresses.json': isDamagedJson,
   'medoid-attendance.json': isDamagedJson,
+  'medoid-defaults.json': isDamagedJson,
   'medoid-findings.json': isDamagedJson,
   'medoid-local-from.json': isDamagedJson,
   'medoid-pace.json': isDamagedJson,

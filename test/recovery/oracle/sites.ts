@@ -1,9 +1,9 @@
 /** The swarms of the oracle, and their deterministic scripts. */
 import { setTimeout } from 'node:timers/promises'
 import type { LearnRule } from '../../../src/commands/shared/choices.ts'
-import { privateRule } from '../../../src/commands/swarm/defaults/private-defaults.ts'
 import { layoutOf } from '../../../src/model/flatten.ts'
 import { type ExternalLearner, wrapLearner } from '../../../src/model/learner.ts'
+import { privateRule } from '../../../src/settings/defaults/private-training.ts'
 import { storedSwarms } from '../../../src/state/local-tensors.ts'
 import { readIfExists } from '../../../src/state/stored-file.ts'
 import { type ResolvedSwarm, resolveSwarm } from '../../../src/swarm-file/resolve-swarm.ts'
@@ -100,7 +100,12 @@ export function swarmOf(setup: Setup, peers: readonly string[]): ResolvedSwarm {
   if (!setup.isPrivate) return swarm
   const { agreement, f } = swarm.settings
   const rule = f > 0 ? privateRule : agreement.rule
-  return resolveSwarm({ ...swarm.settings, privacy: { epsilon: 3 }, agreement: { ...agreement, rule } })
+  return resolveSwarm({
+    defaults: 'plain',
+    ...swarm.settings,
+    privacy: { epsilon: 3 },
+    agreement: { ...agreement, rule },
+  })
 }
 
 /** A private script adds no noise, so that runs can be compared. Its ledger is charged as usual. */

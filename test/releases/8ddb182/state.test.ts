@@ -49,7 +49,10 @@ test('the old swarm file does not start anew with another key, and another swarm
 
   const warnings: string[] = []
   const log = { ...silentLog, warn: (message: string) => void warnings.push(message) }
-  const chosen = await chooseStateDirectory({ kind: 'found', swarm: resolveSwarm({ seed: 2 }) }, { log })
+  const chosen = await chooseStateDirectory(
+    { kind: 'found', swarm: resolveSwarm({ defaults: 'plain', seed: 2 }) },
+    { log },
+  )
   assert.equal(chosen, join('.medoid', 'founder-2'))
   assert.match(warnings.join(), /new key in .*founder-2, because the runs in .*founder /)
 })

@@ -1,16 +1,13 @@
 /** Describes a run of sites that train a script. Both the simulator and whole daemons can play it. */
 
 import type { LearnRule } from '../../../src/commands/shared/choices.ts'
-import { admitOnly, newSwarm, withFlagDefaults } from '../../../src/commands/swarm/init.ts'
+import { admitOnly } from '../../../src/commands/swarm/init.ts'
+import { newSwarm, withFlagDefaults } from '../../../src/commands/swarm/new-swarm.ts'
 import { scriptProtocol } from '../../../src/daemon/learner/script-facts.ts'
 import type { Milliseconds, PeerId, Step } from '../../../src/messaging/mesh.ts'
 import type { Learner, ScriptModel } from '../../../src/model/learner.ts'
 import { quadraticLearner } from '../../../src/model/quadratic-learner.ts'
-import { withDirectory } from '../../../src/swarm-file/data-directory.ts'
-import { withFormat } from '../../../src/swarm-file/file-format.ts'
 import { type ResolvedSwarm, resolveSwarm } from '../../../src/swarm-file/resolve-swarm.ts'
-import { formatScriptSwarmFile } from '../../../src/swarm-file/script-swarm-file.ts'
-import { parseSwarmFile } from '../../../src/swarm-file/swarm-file.ts'
 import { seededRandom } from '../../../src/util/prng.ts'
 
 export const minute: Milliseconds = 60_000
@@ -132,13 +129,10 @@ export function scriptSwarm(consortium: Consortium, peers: readonly PeerId[]): R
     }).flatMap(([name, value]) => (value === undefined ? [] : `${name}=${value}`)),
     ...(consortium.set ?? []),
   ]
-  const stated = assignments.map((text) => text.slice(0, text.indexOf('=')))
-  const { learn } = consortium
-  const withDefaults = learn ? withFlagDefaults(assignments, { learn, script: true }) : assignments
-  const file = formatScriptSwarmFile(withDirectory(newSwarm(withDefaults)), stated)
-  const { settings } = parseSwarmFile(withFormat(file, 'script-1'))
+  const { settings } = newSwarm(withFlagDefaults(assignments, { learn: consortium.learn, script: true }))
   const agreement = { ...settings.agreement, protocol: scriptProtocol(settings) }
   return resolveSwarm({
+    defaults: 'plain',
     ...settings,
     agreement,
     model: dimension,

@@ -4,7 +4,7 @@ import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { loadWeights } from '../../../src/client/load-weights.ts'
-import { newSwarm } from '../../../src/commands/swarm/init.ts'
+import { newSwarm } from '../../../src/commands/swarm/new-swarm.ts'
 import { runDaemon } from '../../../src/index.ts'
 import { temporaryDirectory } from './daemons.ts'
 

@@ -69,7 +69,7 @@ const variants: Readonly<Record<string, SwarmInput & { readonly n: number }>> = 
 
 for (const [name, variant] of Object.entries(variants))
   test(`daemons in memory and on disk compute the simulator's model, and leave a learner its vectors: ${name}`, async (t) => {
-    const resolved = resolveSwarm({ ...common, ...variant })
+    const resolved = resolveSwarm({ defaults: 'plain', ...common, ...variant })
     const { settings } = resolved
     const sites = Array.from({ length: settings.n }, (_, site) => keepingLearner(site))
     const optionsOf = (site: number) => ({

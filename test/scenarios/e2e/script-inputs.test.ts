@@ -1,17 +1,17 @@
 /** What a script gets from its swarm: `config` and common statistics. And what a left-out site cannot give to it. */
+
 import assert from 'node:assert/strict'
 import { existsSync } from 'node:fs'
 import { cp, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { newSwarm } from '../../../src/commands/swarm/init.ts'
 import { readTensorFile } from '../../../src/model/files/model-file.ts'
 import { startTrainer } from '../../../src/model/trainer/trainer.ts'
 import { openKey } from '../../../src/state/key.ts'
 import { makeStateDirectory } from '../../../src/state/state-directory.ts'
-import { formatScriptSwarmFile } from '../../../src/swarm-file/script-swarm-file.ts'
 import { silentLog } from '../../../src/util/log.ts'
 import { onLoopback, setFlags } from '../../harness/medoid-process.ts'
+import { scriptFile } from '../../harness/script-file.ts'
 import { withPython } from '../../unit/model/trainer/line-trainer.ts'
 import { MedoidProcess, temporaryDirectory } from './daemons.ts'
 
@@ -59,10 +59,7 @@ async function consortium() {
       return (await openKey(file(data), silentLog)).peer
     },
     writeSwarm: (...settings: string[]) =>
-      writeFile(
-        file('s.yaml'),
-        formatScriptSwarmFile(newSwarm(['f=0', 'training.steps=3', ...settings]).settings, []),
-      ),
+      writeFile(file('s.yaml'), scriptFile('f=0', 'training.steps=3', ...settings)),
     up: (data: string, words: string, ...flags: string[]) =>
       medoid('up', '--data', data, '--no-page', ...onLoopback, '--trainer', trainer(words), ...flags),
     /** The distinct inputs with which the script of `x` has trained. */

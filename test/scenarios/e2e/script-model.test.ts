@@ -34,7 +34,6 @@ for (const [protocol, more] of [
     for (const peer of peers) await peer.succeeds()
     for (const [i, peer] of peers.entries()) {
       assertNoFaults(await readReport(data[i] ?? ''))
-      assert.match(peer.errors, /DAEMON_SCRIPT_MOMENTUM/)
       // The forger's own script may see its own variance.
       if (i === 3) continue
       const variances = Array.from(peer.errors.matchAll(/with variance (\S+)/g), ([, x]) =>

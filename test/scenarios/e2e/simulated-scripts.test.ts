@@ -187,7 +187,7 @@ test('a comparison shows the metric of a script that has neither loss nor accura
 test("a script's arm warns of the user's idle settings, and not of those of initScenario", () => {
   for (const learn of [undefined, 'mda'] as const) {
     const fields = initScenario(['training.batch=7'], { script: true, learn })
-    const [arm] = defineScenario({ name: 'mine', ...fields, trainer: 'true' }).arms
+    const [arm] = defineScenario({ defaults: 'plain', name: 'mine', ...fields, trainer: 'true' }).arms
     assert.deepEqual(
       arm?.idle?.map(({ path }) => path),
       ['training.batch'],

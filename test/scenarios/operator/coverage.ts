@@ -52,7 +52,7 @@ export const harmless: Record<string, readonly string[]> = {
     'study up --min-count --announce --certificate --budget --epsilon --ledger --no-ledger --trainer-timeout --gpu --outside-proof',
     'study up --stream --no-stream --publish-scores',
   ],
-  'writes the same settings at another length': ['init --all-settings --brief'],
+  'writes the same settings at another length': ['init --all-settings'],
   'changes only the format of a log': ['study up --log'],
   'chooses where the same numbers are computed': ['up --gpu --kernels', 'doctor --gpu'],
   'speaks to the local network; test/scenarios/hosts tries it in namespaces': [

@@ -32,7 +32,7 @@ test('the entry points share their classes', async () => {
     'program.mjs': `import { CodedError } from 'medoid'
       import { defineScenario } from 'medoid/lab'
       import { parseProtocol } from 'medoid/protocol'
-      for (const refuse of [() => parseProtocol('none'), () => defineScenario({ name: 'bad', n: -1 })])
+      for (const refuse of [() => parseProtocol('none'), () => defineScenario({ defaults: 'plain', name: 'bad', n: -1 })])
         try { refuse() } catch (error) { console.log(error instanceof CodedError) }`,
   })
   assert.equal(await user.node('program.mjs'), 'true\ntrue\n')
@@ -61,6 +61,7 @@ test('a scenario that imports medoid runs in processes of the command line', asy
     'scenario.mjs': `import { defineScenario } from 'medoid/lab'
       import { rule } from './rule.mjs'
       export const scenario = defineScenario({
+        defaults: 'plain',
         name: 'built', n: 4, f: 0, seed: [1, 2], outsideProof: true,
         task: { data: 'quadratic', dimension: 3 }, training: { steps: 2 }, agreement: { rule },
       })`,

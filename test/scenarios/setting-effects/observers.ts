@@ -1,6 +1,6 @@
 /** What daemons and their scripts receive or do under given settings. No observer reads a setting itself. */
 import { setTimeout } from 'node:timers/promises'
-import { newSwarm } from '../../../src/commands/swarm/init.ts'
+import { newSwarm } from '../../../src/commands/swarm/new-swarm.ts'
 import { checkLearner } from '../../../src/daemon/learner/open-learner.ts'
 import { scriptFacts } from '../../../src/daemon/learner/script-facts.ts'
 import { checkScriptStatistics } from '../../../src/daemon/start/script-fit.ts'

@@ -17,7 +17,7 @@ const rounds = 12
 const [restarted, attacker] = [2, 4]
 const protocols = {
   'the default protocol': [],
-  'LEARN with MDA': ['agreement.protocol=learn', 'agreement.rule=mda', 'agreement.modelRule=mda'],
+  'LEARN with MDA': ['agreement.protocol=learn', 'agreement.rule=mda'],
 }
 
 // Otherwise the first script takes almost all memory of the GPU.

@@ -1,7 +1,7 @@
 /** Five sites classify texts by logistic regression under `init --script --learn`. Each site has its own words. */
 import type { Attack } from '../../../src/attack/parse-attack.ts'
 import type { LearnRule } from '../../../src/commands/shared/choices.ts'
-import { newSwarm, withFlagDefaults } from '../../../src/commands/swarm/init.ts'
+import { newSwarm, withFlagDefaults } from '../../../src/commands/swarm/new-swarm.ts'
 import { type Learner, wrapLearner } from '../../../src/model/learner.ts'
 import { quadraticLearner } from '../../../src/model/quadratic-learner.ts'
 import type { Protocol } from '../../../src/protocols/protocol.ts'
@@ -76,7 +76,7 @@ export async function learnWords(
   const assignments = ['n=5', `model=${dimension}`, 'training.steps=12', `seed=${seed}`, ...set]
   const written = newSwarm(withFlagDefaults(assignments, { learn, script: true }))
   const lookupTables = chooseTables(written, { layout, tables: ['words'] })
-  const swarm = resolveSwarm({ ...written.settings, lookupTables })
+  const swarm = resolveSwarm({ defaults: 'plain', ...written.settings, lookupTables })
   const textsOf = (site: number, use: string) =>
     drawTexts(vocabularies[site] as number, seed, `${use} ${site}`)
 

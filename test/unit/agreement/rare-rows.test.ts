@@ -29,7 +29,9 @@ test('an attacker moves an unused row by at most a fifth of the largest honest s
 
   const move = await moveWith()
   assert.ok(move > 0 && move <= 1.0001 * bound, `${move} against ${bound}`)
-  assert.ok((await moveWith('agreement.rule=normalise>nnm>mda')) > 2 * bound)
+  assert.ok(
+    (await moveWith('defaults=plain', 'agreement.rule=normalise>nnm>mda', 'synchrony.late=0')) > 2 * bound,
+  )
 })
 
 test('without leeway, every site reports the table', async () => {

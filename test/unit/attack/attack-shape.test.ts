@@ -26,6 +26,7 @@ const asFactory = (value: unknown) => ownAttack({ name: 'mine', create: value as
 
 function run(attack: Attack, protocol = 'learn') {
   const [arm] = defineScenario({
+    defaults: 'plain',
     name: 'shapes',
     n: 5,
     f: 1,

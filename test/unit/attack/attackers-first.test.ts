@@ -10,6 +10,7 @@ const steps = 3
 /** With equal latencies, an attacker that waits for the honest vectors is the last to send. */
 function run(protocol: string, policy: string, attack: unknown) {
   const [arm] = checkScenario({
+    defaults: 'plain',
     name: 'first',
     n: policy === 'quorum' ? 11 : 7,
     f: 2,

@@ -11,6 +11,7 @@ const steps = 12
 
 function run(attack: string, needsImages: boolean): Promise<ArmResult> {
   const [arm] = defineScenario({
+    defaults: 'plain',
     name: 'every attack',
     n: 5,
     f: 0,

@@ -6,6 +6,7 @@ import { defineScenario } from '../../../src/research/scenarios/scenario.ts'
 
 async function simulateAccuracy(attack: string, commitReveal: boolean): Promise<number> {
   const [arm] = defineScenario({
+    defaults: 'plain',
     ...{ name: 'strength', seed: 1, n: 7, f: 2, attack },
     ...{ model: 'mlp:hidden=12', backend: 'cpu', task: { split: 'dirichlet', alpha: 0.1 } },
     training: {

@@ -87,12 +87,16 @@ test('in a script with two hidden layers, the aim inflates one unit, and then sw
   assert.ok(Math.max(...meanOutputs()) < 0.01, `${meanOutputs()}`)
 })
 
-/** Five members learn MNIST with the settings of `init --learn mda`. One attacks, with only its own samples. */
-async function attackedAccuracy(...set: string[]): Promise<number> {
+/** Four members learn MNIST with the settings of `init --learn mda`. One attacks, with only its own samples. */
+async function attackedAccuracy(rule?: string): Promise<number> {
   const small = ['model=mlp:hidden=12', 'training.steps=100', 'training.learningRate.rate=1']
+  const fields = initScenario(small, { learn: 'mda' })
   const [arm] = defineScenario({
     name: 'switch-off',
-    ...initScenario([...small, ...set], { learn: 'mda' }),
+    ...fields,
+    // Among five, so short a run does not let the attack finish.
+    n: 4,
+    ...(rule && { defaults: 'plain', agreement: { ...fields.agreement, rule } }),
     task: { split: 'dirichlet', alpha: 0.1 },
     attack: 'switch-off',
     seed: 1,
@@ -108,6 +112,6 @@ test('the rule of init --learn mda withstands the attack, which ruins the model 
   const byDefault = await attackedAccuracy()
   assert.ok(byDefault > 0.7, `${byDefault} by default`)
 
-  const unclamped = await attackedAccuracy('agreement.rule=normalise>nnm>mda')
+  const unclamped = await attackedAccuracy('normalise>nnm>mda')
   assert.ok(unclamped < 0.4, `${unclamped} without the clamp`)
 })

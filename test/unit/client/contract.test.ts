@@ -126,7 +126,12 @@ function contract(client: Client): void {
       [plain, exact],
       [exact, plain],
     ] as const) {
-      const swarm = resolveSwarm({ ...settings, scriptModel: founder.script, firstModel: founder.firstModel })
+      const swarm = resolveSwarm({
+        defaults: 'plain',
+        ...settings,
+        scriptModel: founder.script,
+        firstModel: founder.firstModel,
+      })
       checkScriptModel(swarm, founder)
       checkScriptFit(swarm, 'founder', founder)
       assert.equal(`${founder.warnings.all}`.includes('table pruned is exact'), founder === exact)

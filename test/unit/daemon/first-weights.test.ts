@@ -4,7 +4,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
-import { newSwarm } from '../../../src/commands/swarm/init.ts'
+import { newSwarm } from '../../../src/commands/swarm/new-swarm.ts'
 import { makeFirstModel } from '../../../src/daemon/learner/first-model.ts'
 import { checkLearner } from '../../../src/daemon/learner/open-learner.ts'
 import { writeTrainedModel } from '../../../src/model/files/trained-model.ts'
@@ -25,6 +25,7 @@ test('a swarm starts from the weights of a file, whose path it does not reveal',
   const trained = await openModel(model, { seed: 7, task })
   await writeTrainedModel(data, trained)
   const swarm = resolveSwarm({
+    defaults: 'plain',
     model,
     weights: join(data, 'model.safetensors'),
     task: { data: 'own' },
@@ -75,7 +76,10 @@ test('a founder keeps the ramps for a table, and drops them if its data turn out
 
 test('weights for members that bring their own learner are refused', () => {
   const learner = quadraticLearner({ center: new Float32Array(7), schedule: { kind: 'constant', rate: 1 } })
-  assert.throws(() => checkLearner(resolveSwarm({ model: 7, weights: 'a.safetensors' }), learner), {
-    code: 'SWARM_BAD_VALUE',
-  })
+  assert.throws(
+    () => checkLearner(resolveSwarm({ defaults: 'plain', model: 7, weights: 'a.safetensors' }), learner),
+    {
+      code: 'SWARM_BAD_VALUE',
+    },
+  )
 })

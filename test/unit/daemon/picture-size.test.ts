@@ -14,7 +14,7 @@ test('a founder is refused if the pictures have another size than the model decl
   t.after(() => rm(data, { recursive: true }))
   const model = join(data, 'cnn.onnx')
   await writeFile(model, writeGraph(await openModel('cnn', { seed: 1 })))
-  const swarm = resolveSwarm({ model, task: { data: 'own' }, data: { height: 29 } })
+  const swarm = resolveSwarm({ defaults: 'plain', model, task: { data: 'own' }, data: { height: 29 } })
   const dataset = fileURLToPath(new URL('../../fixtures/data/pictures', import.meta.url))
   await assert.rejects(makeFirstModel(swarm, { data, dataset, signal: t.signal }), {
     code: 'SWARM_BAD_VALUE',

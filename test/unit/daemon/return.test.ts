@@ -18,6 +18,7 @@ test('under local-steps, a member that is started again joins the others while t
   const directory = await mkdtemp(join(tmpdir(), 'medoid-return-'))
   t.after(() => rm(directory, { recursive: true, force: true }))
   const swarm = resolveSwarm({
+    defaults: 'plain',
     ...{ n: 4, f: 1, model: dimension, saveEverySteps: 2 },
     training: { steps, momentum: 0 },
     agreement: { protocol: 'local-steps:local=1' },

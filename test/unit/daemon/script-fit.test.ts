@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { foundingModel } from '../../../src/commands/swarm/founding-model.ts'
-import { newSwarm } from '../../../src/commands/swarm/init.ts'
+import { newSwarm } from '../../../src/commands/swarm/new-swarm.ts'
 import type { KnownSwarm } from '../../../src/daemon/membership/find-swarm.ts'
 import { checkBeforeStart } from '../../../src/daemon/start/check-settings.ts'
 import { checkScriptFit } from '../../../src/daemon/start/script-fit.ts'

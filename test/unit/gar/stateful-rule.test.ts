@@ -16,6 +16,7 @@ import { gradients, plainAverage } from '../attack/helpers.ts'
 
 function run(create: RuleFactory, settings: Partial<ScenarioInput> = {}, protocol = 'local-steps:local=2') {
   const [arm] = defineScenario({
+    defaults: 'plain',
     name: 'state',
     n: 4,
     f: 1,

@@ -1,7 +1,7 @@
 /** How the members' sizes reach a rule that weighs them. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { newSwarm } from '../../../src/commands/swarm/init.ts'
+import { newSwarm } from '../../../src/commands/swarm/new-swarm.ts'
 import { updateTags } from '../../../src/local-steps/updates/positions.ts'
 import { type Learner, wrapLearner } from '../../../src/model/learner.ts'
 import { memberName } from '../../../src/research/simulator/world.ts'

@@ -12,6 +12,7 @@ import { scratchFor } from '../../harness/scratch.ts'
 import { connectAll, newKeys, roomyLimits, rosterOf, startNode, stop } from './loopback.ts'
 
 const { protocol, plan, window } = resolveSwarm({
+  defaults: 'plain',
   n: 8,
   model: 50_000,
   agreement: { protocol: 'local-steps' },

@@ -11,7 +11,7 @@ const megabyte = 2 ** 20
 const file = new Uint8Array(40 * megabyte)
 for (let i = 0; i < file.length; i += 4099) file[i] = 1 + (i % 251)
 const modelFile = { sha256: toHex(sha256(file)), bytes: file.length, parameters: 1 }
-const { settings } = resolveSwarm({ model: 'table', modelFile })
+const { settings } = resolveSwarm({ defaults: 'plain', model: 'table', modelFile })
 
 interface Holder {
   /** @default 1,000 */

@@ -60,7 +60,8 @@ test('a name needs the signature of the founder or of its member, for this roste
 
 test('a swarm file with a bad name or with look-alikes is refused', async () => {
   const [a, b] = [(await newIdentity()).peer, (await newIdentity()).peer]
-  const swarm = (names: Record<string, string>) => () => resolveSwarm({ membership: { names } })
+  const swarm = (names: Record<string, string>) => () =>
+    resolveSwarm({ defaults: 'plain', membership: { names } })
   assert.throws(swarm({ [a]: '=cmd' }), { code: 'SWARM_BAD_VALUE', message: /start with a letter/ })
   assert.throws(swarm({ [a]: 'Bern', [b]: 'Bem' }), { code: 'SWARM_BAD_VALUE', message: /"Bern" and "Bem"/ })
 })
@@ -90,7 +91,7 @@ test('a member warns of a clash, and may start with another name if it has lost'
   t.after(() => rm(data, { recursive: true }))
   const { members, swarm: document, roster: signed } = await signedRun(4)
   const [low, high] = members.slice(1).sort((a, b) => (a.peer < b.peer ? -1 : 1)) as [Identity, Identity]
-  const swarm = resolveSwarm({ n: 4, model: 2 })
+  const swarm = resolveSwarm({ defaults: 'plain', n: 4, model: 2 })
   const warned: unknown[] = []
   const log = { ...silentLog, warn: (_: string, fields: unknown) => warned.push(fields) }
   const host = { self: high.peer, sign: createSigner(high.key) }

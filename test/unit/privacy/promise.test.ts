@@ -67,7 +67,7 @@ async function site(t: TestContext) {
     input: SwarmInput,
     { asks = 50, isMember, isContinuing, during, ...given }: Start = {},
   ) => {
-    const resolved = resolveSwarm(input)
+    const resolved = resolveSwarm({ defaults: 'plain', ...input })
     const id = toHex(sha256(formatSwarmDescription(resolved.settings)))
     const known = { ...resolved, id, isContinuing, ...(isMember && { membership: {} }) } as KnownSwarm
     const options = completeOptions({

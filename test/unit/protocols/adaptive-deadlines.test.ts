@@ -27,6 +27,7 @@ interface Run {
 /** Returns the virtual time of a run, and how many vectors the honest members missed. */
 async function play(text: string, { gradientMs, attack, lateOffers, ...run }: Run) {
   const { plan, protocol } = resolveSwarm({
+    defaults: 'plain',
     n,
     f: 1,
     model: 8,

@@ -104,7 +104,7 @@ test('the documents say correctly under which protocols a member can return', ()
   const crashes = scenarioRows().find(({ path }) => path === 'crashes')?.about ?? ''
   const mentions = (text: string, name: string) => text.split(/[^\w-]+/).includes(name)
   for (const name of Object.keys(protocolTable)) {
-    const swarm = resolveSwarm({ agreement: { protocol: name } })
+    const swarm = resolveSwarm({ defaults: 'plain', agreement: { protocol: name } })
     const returns = canReturn(swarm)
     assert.ok(
       rows.some(

@@ -140,7 +140,7 @@ seeded("a study's evaluation waits an hour for a slow site, and two hours for mo
     const learner = { evaluate: async () => ({ loss: 0, accuracy: 1, samples: 10 }) }
     const common = {
       learner,
-      swarm: resolveSwarm({ n: 4, f: 1, synchrony: { roundLimitMs } }),
+      swarm: resolveSwarm({ defaults: 'plain', n: 4, f: 1, synchrony: { roundLimitMs } }),
       log: silentLog,
       scores: { evaluateOptions: {}, check() {}, async publish() {} },
     }

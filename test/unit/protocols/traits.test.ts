@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { privateRule } from '../../../src/commands/swarm/defaults/private-defaults.ts'
 import { areModelsEqual } from '../../../src/protocols/traits.ts'
+import { privateRule } from '../../../src/settings/defaults/private-training.ts'
 import { resolveSwarm } from '../../../src/swarm-file/resolve-swarm.ts'
 import { initSwarm } from '../../harness/init-swarm.ts'
 
@@ -9,7 +9,7 @@ test("models are equal by default, but not under a private swarm's rule, the pol
   const swarm = initSwarm({ n: 4, f: 1 })
   const { settings, plan } = swarm
   const under = (agreement: object) =>
-    resolveSwarm({ ...settings, agreement: { ...settings.agreement, ...agreement } })
+    resolveSwarm({ defaults: 'plain', ...settings, agreement: { ...settings.agreement, ...agreement } })
   const learn = { protocol: 'learn', rule: 'median', commitReveal: false, serverOptimiser: 'none' }
   assert.equal(areModelsEqual(swarm), true)
   assert.equal(areModelsEqual(under({ rule: privateRule })), false)

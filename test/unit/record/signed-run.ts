@@ -15,7 +15,14 @@ export async function signedRun(n: number, settings: SwarmInput = {}, founder?: 
   const members = await Promise.all(
     Array.from({ length: n }, (_, i) => (i === 0 && founder) || newIdentity()),
   )
-  const resolved = resolveSwarm({ n, f: 1, model: 2, agreement: { protocol: 'local-steps' }, ...settings })
+  const resolved = resolveSwarm({
+    defaults: 'plain',
+    n,
+    f: 1,
+    model: 2,
+    agreement: { protocol: 'local-steps' },
+    ...settings,
+  })
   const first = members[0] as Identity
   const swarm = await signDocument(first, formatSwarmDescription(resolved.settings))
   const peers = members.map(({ peer }) => peer)

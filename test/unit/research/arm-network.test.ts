@@ -4,7 +4,7 @@ import { describeNetwork } from '../../../src/research/runs/arm-network.ts'
 import { checkScenario } from '../../../src/research/scenarios/scenario.ts'
 
 const describeInput = (input: object) => {
-  const [arm] = checkScenario({ name: 'x', ...input }).arms
+  const [arm] = checkScenario({ defaults: 'plain', name: 'x', ...input }).arms
   assert.ok(arm)
   return describeNetwork(arm.settings)
 }

@@ -12,6 +12,7 @@ import { defineScenario } from '../../../src/research/scenarios/scenario.ts'
 
 test('a run with a backdoor reports its success for each honest member, and other runs report none', async (t) => {
   const scenario = defineScenario({
+    defaults: 'plain',
     ...{ name: 'backdoor', n: 3, f: 0, byzantine: 1, attack: ['none', 'backdoor'], backend: 'cpu' },
     agreement: { protocol: 'local-steps', rule: 'average', modelRule: 'average' },
     training: { steps: 6, learningRate: { rate: 0.3 } },

@@ -12,7 +12,14 @@ function comparison(
   input: Omit<ScenarioInput, 'name'>,
   given: (arm: number) => Partial<RunResult> | undefined = () => ({}),
 ) {
-  const scenario = defineScenario({ name: 'x', n: 11, f: 1, training: { steps: 20 }, ...input })
+  const scenario = defineScenario({
+    defaults: 'plain',
+    name: 'x',
+    n: 11,
+    f: 1,
+    training: { steps: 20 },
+    ...input,
+  })
   const results = selectRuns(scenario, '').flatMap(({ digest, arm, seed }): RunResult[] => {
     const own = given(arm.number)
     if (own === undefined) return []

@@ -179,6 +179,7 @@ seeded('a member may crash repeatedly, and the same seed gives the same run', as
 
 function armWith(crashes: unknown, input: Record<string, unknown> = {}): ArmSettings {
   const { arms } = checkScenario({
+    defaults: 'plain',
     name: 'x',
     task: { data: 'quadratic', dimension: d },
     training: { steps, momentum: 0.9, learningRate: { rate: 0.2 } },

@@ -12,6 +12,7 @@ import { defineScenario } from '../../../src/research/scenarios/scenario.ts'
 import { plainAverage } from '../attack/helpers.ts'
 
 const scenario = defineScenario({
+  defaults: 'plain',
   name: 'fair',
   n: 4,
   f: 1,

@@ -8,6 +8,7 @@ import { defineScenario, type ScenarioInput } from '../../../src/research/scenar
 
 const scenarioWith = (fields: Partial<ScenarioInput>) =>
   defineScenario({
+    defaults: 'plain',
     name: 'first',
     n: 5,
     f: 1,

@@ -19,10 +19,11 @@ const tiny = {
   training: { steps: 3 },
 }
 
-const labelsOf = (settings: object) => checkScenario({ ...tiny, ...settings }).arms.map(({ label }) => label)
+const labelsOf = (settings: object) =>
+  checkScenario({ defaults: 'plain', ...tiny, ...settings }).arms.map(({ label }) => label)
 
 async function simulate(settings: object) {
-  const scenario = checkScenario({ ...tiny, ...settings })
+  const scenario = checkScenario({ defaults: 'plain', ...tiny, ...settings })
   const results: RunResult[] = []
   for (const run of selectRuns(scenario, '')) results.push(relabelResult(run, await runArm(run.settings)))
   return {
@@ -96,6 +97,6 @@ test('a baseline without an attack may share the number of attackers with the ot
 
 test('an arm whose learning rate suits another optimiser gets a warning', () => {
   const training = { optimiser: { kind: ['sgd', 'adam'] }, learningRate: { rate: 0.2 } }
-  const { arms } = checkScenario({ ...tiny, task: { data: 'mnist' }, training })
+  const { arms } = checkScenario({ defaults: 'plain', ...tiny, task: { data: 'mnist' }, training })
   assert.match(unfitRateNotes(arms).join('\n'), /^warning: arm 2: .* suits sgd\..*$/)
 })

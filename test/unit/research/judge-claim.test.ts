@@ -15,7 +15,15 @@ const claim: ScenarioClaim = {
 }
 
 function scenarioOf(steps = 10, rule = ['median', 'krum']) {
-  return defineScenario({ name: 'test', claim, n: 7, f: 1, agreement: { rule }, training: { steps } })
+  return defineScenario({
+    defaults: 'plain',
+    name: 'test',
+    claim,
+    n: 7,
+    f: 1,
+    agreement: { rule },
+    training: { steps },
+  })
 }
 
 /** Has only the fields that a verdict reads. */
@@ -40,6 +48,7 @@ test('results that meet every criterion support the claim, and the criteria are 
 
 test('with several seeds, the mean decides, and the table shows the worst seed of each criterion', () => {
   const scenario = defineScenario({
+    defaults: 'plain',
     name: 'test',
     claim,
     seed: [1, 2],
@@ -91,9 +100,12 @@ test('results that say nothing about the claim get no verdict', () => {
 })
 
 test('a scenario without a claim gets no sentence, and a claim that cannot fail is refused', () => {
-  assert.deepEqual(judgeClaim(defineScenario({ name: 'test', n: 4, f: 1 }), [median]), [])
+  assert.deepEqual(judgeClaim(defineScenario({ defaults: 'plain', name: 'test', n: 4, f: 1 }), [median]), [])
   for (const criteria of [[], [{ figure: 'one', measure: () => 1 }], [{ figure: 'one', atLeast: 1 }]])
-    assert.throws(() => checkScenario({ name: 'test', n: 4, f: 1, claim: { ...claim, criteria } }), {
-      code: 'SCENARIO_BAD_VALUE',
-    })
+    assert.throws(
+      () => checkScenario({ defaults: 'plain', name: 'test', n: 4, f: 1, claim: { ...claim, criteria } }),
+      {
+        code: 'SCENARIO_BAD_VALUE',
+      },
+    )
 })

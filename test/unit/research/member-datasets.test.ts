@@ -32,6 +32,7 @@ const datasets = [await site('a', 0), await site('b', 2), await site('c', 4), aw
 
 function armWith(input: Partial<ScenarioInput> = {}) {
   const { arms } = defineScenario({
+    defaults: 'plain',
     ...{ name: 'sites', n: 4, f: 1, attack: 'label-flip', backend: 'cpu', model: 'table:hidden=8' },
     task: { datasets },
     data: { kind: 'table', target: 'y' },
@@ -120,9 +121,13 @@ test('an arm without the setting has the settings, and so the digest, that it al
 test('all arms are measured at the sites that are honest in all of them', async () => {
   const [a = '', b = '', c = '', d = ''] = datasets
   const armsOf = (input: Partial<ScenarioInput>) =>
-    defineScenario({ ...armWith(), name: 'sites', outsideProof: true, ...input } as ScenarioInput).arms.map(
-      ({ settings }) => settings,
-    )
+    defineScenario({
+      defaults: 'plain',
+      ...armWith(),
+      name: 'sites',
+      outsideProof: true,
+      ...input,
+    } as ScenarioInput).arms.map(({ settings }) => settings)
   const arms = armsOf({
     arms: [
       { attack: ['none', 'delay:ms=0'] },

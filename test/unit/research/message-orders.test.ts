@@ -20,6 +20,7 @@ const steps = 8
 
 function armWith(network: object, input: object = {}): ArmSettings {
   const { arms } = checkScenario({
+    defaults: 'plain',
     name: 'x',
     n,
     f,

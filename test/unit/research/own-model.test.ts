@@ -26,6 +26,7 @@ const training = {
 
 function armWith(input: Partial<ScenarioInput>) {
   const { arms } = defineScenario({
+    defaults: 'plain',
     ...{ name: 'line', n: 4, f: 1, attack: 'sign-flip', backend: 'cpu', model, training },
     task: { data: source },
     data: { kind: 'table', target: 'y', predict: 'number' },

@@ -44,7 +44,7 @@ test('a private arm learns under attack, spends its epsilon, and repeats from it
   assert.ok(Number(result.epsilon) <= 3 && Number(result.epsilon) > 2.999, `${result.epsilon}`)
   assert.deepEqual(await run({ attack: 'in-noise' }), result)
 
-  const scenario = defineScenario({ name: 'private' })
+  const scenario = defineScenario({ defaults: 'plain', name: 'private' })
   const results = scenario.arms.map((arm) => relabelResult(makeRun(arm, 1, ''), result))
   assert.match(summaryCsv(summarise(scenario, results)), /,sentence,epsilon,.*\n.*,(?:2\.999|3)/)
 })

@@ -11,6 +11,7 @@ import { isCodedError } from '../../../src/util/coded-error.ts'
 
 function settings(protocol: string, input: Omit<ScenarioInput, 'name'> = {}): ArmSettings {
   const { arms } = defineScenario({
+    defaults: 'plain',
     name: 'x',
     n: 9,
     f: 1,

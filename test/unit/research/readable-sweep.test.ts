@@ -9,6 +9,7 @@ import { runArm } from '../../../src/research/runs/run-arm.ts'
 import { defineScenario } from '../../../src/research/scenarios/scenario.ts'
 
 const scenario = defineScenario({
+  defaults: 'plain',
   name: 'exploding',
   n: 4,
   f: 1,

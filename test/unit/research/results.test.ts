@@ -18,6 +18,7 @@ import { runArm } from '../../../src/research/runs/run-arm.ts'
 import { defineScenario } from '../../../src/research/scenarios/scenario.ts'
 
 const scenario = defineScenario({
+  defaults: 'plain',
   name: 'x',
   f: [1, 2],
   attack: ['none', 'alie', 'ipm'],
@@ -111,7 +112,7 @@ test('a line from another version of the program is kept, but not used', async (
 test('a journal returns the results of a scenario, then those of the seed that is asked for, and leaves out other scenarios', () => {
   const [arm] = scenario.arms
   assert.ok(arm)
-  const other = defineScenario({ name: 'y', attack: 'zero', training: { steps: 20 } })
+  const other = defineScenario({ defaults: 'plain', name: 'y', attack: 'zero', training: { steps: 20 } })
   const [stranger] = selectRuns(other, '')
   assert.ok(stranger)
   const base = resultOf(0)
@@ -198,6 +199,7 @@ test('the same results give the same charts, which contain every arm', async () 
 
 test('the journal reads back what an attacker did in a swarm with commitments', async () => {
   const { arms } = defineScenario({
+    defaults: 'plain',
     ...{ name: 'committed', n: 4, f: 1, attack: 'alie', synchrony: { late: 0 } },
     task: { data: 'quadratic', dimension: 4 },
     training: { steps: 3 },

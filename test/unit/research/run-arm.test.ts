@@ -9,6 +9,7 @@ type Input = Omit<ScenarioInput, 'name'>
 
 function settings(input: Input = {}): ArmSettings {
   const { arms } = defineScenario({
+    defaults: 'plain',
     name: 'x',
     task: { data: 'quadratic', dimension: 12 },
     training: { steps: 20, momentum: 0, learningRate: { rate: 0.2 } },

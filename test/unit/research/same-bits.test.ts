@@ -11,7 +11,7 @@ import { defineScenario, type ScenarioInput } from '../../../src/research/scenar
 async function recorded(
   input: Omit<ScenarioInput, 'name'>,
 ): Promise<{ trace: string | null; figures: string }> {
-  const { arms } = defineScenario({ name: 'x', ...input })
+  const { arms } = defineScenario({ defaults: 'plain', name: 'x', ...input })
   const [arm] = arms
   assert.ok(arm)
   const { traceHash, final, curve, unprovenRounds, virtualMs } = await runArm(arm.settings)

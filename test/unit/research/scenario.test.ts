@@ -22,6 +22,7 @@ function complaintAbout(value: unknown): string {
 
 test('every combination of list values is an arm, in the order of the file, with the last list varying fastest', () => {
   const { arms } = defineScenario({
+    defaults: 'plain',
     name: 'x',
     attack: ['none', 'alie'],
     training: { learningRate: { rate: [0.1, 0.2] } },
@@ -46,6 +47,7 @@ test('every combination of list values is an arm, in the order of the file, with
 
 test('explicit arms override single settings, and may contain lists', () => {
   const { arms } = defineScenario({
+    defaults: 'plain',
     name: 'x',
     f: 1,
     training: { steps: 7, batch: 5 },
@@ -65,7 +67,7 @@ test('explicit arms override single settings, and may contain lists', () => {
 })
 
 test('each seed repeats all arms without adding any', () => {
-  const scenario = defineScenario({ name: 'x', seed: [3, 4], n: [4, 7], f: 1 })
+  const scenario = defineScenario({ defaults: 'plain', name: 'x', seed: [3, 4], n: [4, 7], f: 1 })
   assert.equal(scenario.arms.length, 2)
   const runs = selectRuns(scenario, '')
   assert.deepEqual(
@@ -94,6 +96,7 @@ test('a list of partitions is one value, and own rules can be values in a list',
   })
   const partitions = [{ fromMs: 0, untilMs: 10, sides: [[0], [1, 2]] }]
   const { arms } = defineScenario({
+    defaults: 'plain',
     name: 'x',
     network: { partitions },
     agreement: { rule: [mine, 'median'] },
@@ -106,7 +109,7 @@ test('a list of partitions is one value, and own rules can be values in a list',
 })
 
 test('labels are unique, even if two arms are equal', () => {
-  const { arms } = defineScenario({ name: 'x', arms: [{}, {}, { label: 'a' }] })
+  const { arms } = defineScenario({ defaults: 'plain', name: 'x', arms: [{}, {}, { label: 'a' }] })
   assert.equal(new Set(arms.map(({ label }) => label)).size, 3)
 })
 
@@ -209,7 +212,7 @@ test("positions include the protocol's servers, which come first", () => {
   const partitions = [{ fromMs: 0, untilMs: 10, sides: [[0], [10]] }]
   const protocol = 'byzsgd:servers=4'
   const input = { name: 'x', network: { partitions }, slow: [{ members: [10], workMs: 1 }] }
-  const { arms } = defineScenario({ ...input, agreement: { protocol } })
+  const { arms } = defineScenario({ defaults: 'plain', ...input, agreement: { protocol } })
   assert.deepEqual(arms[0]?.settings.network.partitions, partitions)
 })
 
@@ -222,6 +225,7 @@ test('the digest of a run depends on settings, seed and the files of own rules, 
     },
   })
   const [a, b, c, d] = defineScenario({
+    defaults: 'plain',
     name: 'x',
     arms: [{ label: 'a' }, { label: 'b' }, { f: 1 }, { agreement: { rule: own } }],
   }).arms.map(({ settings }) => settings)
@@ -244,7 +248,7 @@ test('a YAML file and a module with the same content are the same scenario', asy
   const module = await write(
     'a.ts',
     `import { defineScenario } from '${index}'
-     export const scenario = defineScenario({ name: 'x', f: [1, 2], agreement: { rule: 'median' } })`,
+     export const scenario = defineScenario({ defaults: 'plain', name: 'x', f: [1, 2], agreement: { rule: 'median' } })`,
   )
   assert.deepEqual((await readScenarioFile(yaml)).scenario, (await readScenarioFile(module)).scenario)
   // The module need not use defineScenario.

@@ -140,11 +140,11 @@ test('a file must export a function or the result of ownRule, and others are rej
 
 test('a TypeScript scenario may not name a path, and the error says what to write instead', () => {
   assert.throws(
-    () => defineScenario({ name: 'a path', attack: './script.ts' }),
+    () => defineScenario({ defaults: 'plain', name: 'a path', attack: './script.ts' }),
     /attack is "\.\/script\.ts" and must be imported in TypeScript: attack: ownAttack\(.* or ownAdversary\(name, script\)/,
   )
   assert.throws(
-    () => defineScenario({ name: 'a path', agreement: { rule: './rule.ts' } }),
+    () => defineScenario({ defaults: 'plain', name: 'a path', agreement: { rule: './rule.ts' } }),
     /agreement\.rule is "\.\/rule\.ts" and must be imported in TypeScript: rule: ownRule/,
   )
 })

@@ -11,6 +11,7 @@ async function incomplete(waitForSlow: boolean, commitReveal: boolean): Promise<
     return aggregate(updates, { rule: 'median', f })
   }
   const { arms } = defineScenario({
+    defaults: 'plain',
     ...{ name: 'early', n: 4, f: 1, attack: 'delay:ms=0' },
     task: { data: 'quadratic', dimension: 16 },
     training: { steps: 10, learningRate: { rate: 0.02 } },

@@ -46,7 +46,7 @@ test('terms that no run could use are refused', () => {
 })
 
 test('the examples in a new study file work once they are uncommented', () => {
-  const text = formatStudyFile(study.settings, { ...study.terms, vary: {} }, [])
+  const text = formatStudyFile(study.settings, study.settings, { ...study.terms, vary: {} })
   const opened = parseStudyFile(text.replaceAll(/^ {2}# (until:|leaveOneOut:|vary:| {2})/gm, '  $1'))
   checkFeasible(opened, false)
   assert.deepEqual([opened.terms.leaveOneOut, opened.terms.vary.seed], [{ f: 0 }, [1, 2, 3]])

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { newSwarm } from '../../../src/commands/swarm/init.ts'
+import { newSwarm } from '../../../src/commands/swarm/new-swarm.ts'
 import { lookupTablesOf } from '../../../src/model/graph/parameters.ts'
 import { openModel } from '../../../src/model/training/open-model.ts'
 import { chooseTables } from '../../../src/swarm-file/choose-tables.ts'
@@ -12,7 +12,7 @@ const users = { name: 'users', start: 6, end: 10 }
 const model = { layout: [words, users], tables: ['words'] }
 const chosen = (set: string[], signed?: object) => chooseTables(newSwarm(set), model, signed)
 const signing = (lookupTables: (typeof words)[]) =>
-  resolveSwarm({ ...newSwarm(['model=10']).settings, lookupTables })
+  resolveSwarm({ defaults: 'plain', ...newSwarm(['model=10']).settings, lookupTables })
 const refused = { code: 'SWARM_BAD_VALUE', message: /lookupTables/ }
 
 test("a new swarm has the model's tables and the named ones", () => {
@@ -23,10 +23,10 @@ test("a new swarm has the model's tables and the named ones", () => {
 })
 
 test('other swarms have none', () => {
-  const sets = 'lookupTables=none f=0 privacy.epsilon=3 agreement.rule=lenient agreement.protocol=learn'
+  const sets = 'lookupTables=none f=0 privacy.epsilon=3 agreement.rule=lenient agreement.protocol=monna'
   for (const set of sets.split(' ')) assert.equal(chosen([set]), undefined, set)
   const { lookupTables: _, ...earlier } = newSwarm([]).settings
-  assert.equal(chooseTables(resolveSwarm(earlier), model), undefined)
+  assert.equal(chooseTables(resolveSwarm({ ...earlier, defaults: 'plain' }), model), undefined)
 })
 
 test('a stored run keeps its tables whatever the script says now, and another wish makes another swarm', () => {

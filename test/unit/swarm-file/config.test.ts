@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { applyAssignments } from '../../../src/commands/shared/options.ts'
-import { newSwarm } from '../../../src/commands/swarm/init.ts'
+import { newSwarm } from '../../../src/commands/swarm/new-swarm.ts'
 import { scriptFacts } from '../../../src/daemon/learner/script-facts.ts'
 import { scriptEnvironment } from '../../../src/model/trainer/script-environment.ts'
-import { formatScriptSwarmFile } from '../../../src/swarm-file/script-swarm-file.ts'
+import { formatShortSwarmFile } from '../../../src/swarm-file/short-swarm-file.ts'
 import {
   formatSwarmDescription,
   formatSwarmFile,
@@ -29,7 +29,7 @@ test('values keep their type from --set through both kinds of file and the signa
     ...Object.entries(config).map(([key, value]) => `config.${key}=${JSON.stringify(value)}`),
     'config.lr=1e-3',
   ])
-  for (const file of [formatSwarmFile(settings), formatScriptSwarmFile(settings, [])]) {
+  for (const file of [formatSwarmFile(settings), formatShortSwarmFile({ config: settings.config }, true)]) {
     const signed = parseSwarmDescription(formatSwarmDescription(parseSwarmFile(file).settings))
     const run = { ...scriptFacts(signed, { member: 1, name: 'a', dataset: undefined }, 'alone'), state: '.' }
     const { MEDOID_CONFIG = '' } = scriptEnvironment('socket', { run })

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { newSwarm } from '../../../src/commands/swarm/init.ts'
+import { newSwarm } from '../../../src/commands/swarm/new-swarm.ts'
 import { defineScenario } from '../../../src/research/scenarios/scenario.ts'
 import { editionWarning, resolveSwarm } from '../../../src/swarm-file/resolve-swarm.ts'
 import {
@@ -25,7 +25,8 @@ test('every new swarm has edition 3, and an earlier one in its file gets a warni
 
 test('so has every scenario', (t) => {
   const { mock } = t.mock.method(process, 'emitWarning', () => {})
-  const editionOf = (fields: object) => defineScenario({ name: 'any', ...fields }).arms[0]?.settings.edition
+  const editionOf = (fields: object) =>
+    defineScenario({ defaults: 'plain', name: 'any', ...fields }).arms[0]?.settings.edition
 
   assert.deepEqual([editionOf({}), mock.callCount()], [3, 0])
   assert.deepEqual([editionOf({ edition: 1 }), mock.callCount()], [3, 1])

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { newSwarm } from '../../../src/commands/swarm/init.ts'
+import { newSwarm } from '../../../src/commands/swarm/new-swarm.ts'
 import { requireGuarantee } from '../../../src/daemon/start/check-settings.ts'
 import { resizeSwarm } from '../../../src/swarm-file/resize-swarm.ts'
 import { checkFounder } from '../../../src/swarm-file/resolve-swarm.ts'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { foundingModel } from '../../../src/commands/swarm/founding-model.ts'
-import { newSwarm } from '../../../src/commands/swarm/init.ts'
+import { newSwarm } from '../../../src/commands/swarm/new-swarm.ts'
 import { openEnding } from '../../../src/daemon/run/open-ending.ts'
 import type { ExternalLearner } from '../../../src/model/learner.ts'
 import { checkFounder } from '../../../src/swarm-file/resolve-swarm.ts'

@@ -6,7 +6,7 @@ import {
   idleValueLines,
   unassignedAttackLines,
 } from '../../../src/commands/rehearsal/idle-values.ts'
-import { newSwarm } from '../../../src/commands/swarm/init.ts'
+import { newSwarm } from '../../../src/commands/swarm/new-swarm.ts'
 import { protocolTable } from '../../../src/protocols/protocol-table.ts'
 import { idleModelWarnings } from '../../../src/swarm-file/idle-settings.ts'
 

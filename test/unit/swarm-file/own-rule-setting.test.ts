@@ -5,7 +5,7 @@ import { resizeSwarm } from '../../../src/swarm-file/resize-swarm.ts'
 import { resolveSwarm, withOwnRule } from '../../../src/swarm-file/resolve-swarm.ts'
 
 const rule = ownRule({ name: 'first', aggregate: ([first = new Float32Array()]) => first })
-const swarmWith = (rule: string) => resolveSwarm({ n: 7, f: 1, agreement: { rule } })
+const swarmWith = (rule: string) => resolveSwarm({ defaults: 'plain', n: 7, f: 1, agreement: { rule } })
 
 test("a swarm keeps the user's rule when its roster changes", () => {
   const swarm = withOwnRule(swarmWith('own:v1'), { id: 'v1', rule })
@@ -26,7 +26,12 @@ test("a swarm's settings cannot make a member load a file", () => {
 
 test('without the code of its rule, the guard does not call a swarm impossible', () => {
   for (const name of ['local-steps', 'learn', 'aggregathor', 'two-server']) {
-    const { protocol, plan } = resolveSwarm({ n: 9, f: 1, agreement: { protocol: name, rule: 'own:v1' } })
+    const { protocol, plan } = resolveSwarm({
+      defaults: 'plain',
+      n: 9,
+      f: 1,
+      agreement: { protocol: name, rule: 'own:v1' },
+    })
     assert.notEqual(protocol.assess(plan).standing, 'impossible', name)
   }
 })

@@ -7,7 +7,12 @@ import { resolveSwarm } from '../../../src/swarm-file/resolve-swarm.ts'
 import { withReadingOf } from '../../../src/swarm-file/signed-reading.ts'
 import { formatSwarmDescription, parseSwarmDescription } from '../../../src/swarm-file/swarm-file.ts'
 
-const swarm = resolveSwarm({ task: { data: 'own' }, model: 'table', data: { kind: 'table' } })
+const swarm = resolveSwarm({
+  defaults: 'plain',
+  task: { data: 'own' },
+  model: 'table',
+  data: { kind: 'table' },
+})
 const signed = formatSwarmDescription(swarm.settings)
 const unmarked = signed.replace('"reading":2,', '')
 

@@ -15,7 +15,7 @@ const range = (length: number) => [...Array(length).keys()]
 test('a swarm has at most 4,096 embedding tables', () => {
   const agreement = { protocol: 'local-steps', rule: 'lenient>clamp' }
   const parse = (count: number) =>
-    resolveSwarm({ agreement, lookupTables: range(count).map((i) => `table${i}`) })
+    resolveSwarm({ defaults: 'plain', agreement, lookupTables: range(count).map((i) => `table${i}`) })
   assert.equal(parse(4096).settings.lookupTables?.length, 4096)
   assert.throws(() => parse(4097), { code: 'SWARM_BAD_VALUE' })
 })
@@ -57,19 +57,19 @@ test('an envelope has at most 64 signatures', async () => {
 })
 
 test('a swarm has at most 256 members', () => {
-  assert.equal(resolveSwarm({ n: 256 }).settings.n, 256)
-  assert.throws(() => resolveSwarm({ n: 257 }), { code: 'SWARM_BAD_VALUE' })
+  assert.equal(resolveSwarm({ defaults: 'plain', n: 256 }).settings.n, 256)
+  assert.throws(() => resolveSwarm({ defaults: 'plain', n: 257 }), { code: 'SWARM_BAD_VALUE' })
 })
 
 test('the settings cannot name an initial model of 2 GiB', () => {
-  const withModelOf = (bytes: number) => resolveSwarm({ modelFile: { bytes } })
+  const withModelOf = (bytes: number) => resolveSwarm({ defaults: 'plain', modelFile: { bytes } })
   assert.equal(withModelOf(2 ** 31 - 1).settings.modelFile.bytes, 2 ** 31 - 1)
   assert.throws(() => withModelOf(2 ** 31), /SWARM_BAD_VALUE.*modelFile.bytes/)
 })
 
 test('the window of the default protocol has at least 8 rounds', () => {
   const windowFor = (window: number) =>
-    resolveSwarm({ agreement: { protocol: 'local-steps' }, limits: { window } }).window
+    resolveSwarm({ defaults: 'plain', agreement: { protocol: 'local-steps' }, limits: { window } }).window
   assert.deepEqual([2, 9].map(windowFor), [8, 9])
 })
 

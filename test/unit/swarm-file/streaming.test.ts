@@ -12,7 +12,7 @@ import { resolveSwarm } from '../../../src/swarm-file/resolve-swarm.ts'
 import { assertNobodyBlamed, LocalSwarm } from '../daemon/local-swarm.ts'
 
 const swarmOf = (model: number, protocol = 'local-steps') =>
-  resolveSwarm({ n: 8, model, agreement: { protocol } })
+  resolveSwarm({ defaults: 'plain', n: 8, model, agreement: { protocol } })
 
 test("a peer streams if the vectors exceed its share of the container's memory, unless it has chosen", (t) => {
   const limit = t.mock.method(process, 'constrainedMemory', () => 2e9)

@@ -17,6 +17,7 @@ import { settingRows } from '../../../src/swarm-file/swarm-schema.ts'
 
 test('the file that init writes reads back as the same settings', () => {
   const { settings: changed } = resolveSwarm({
+    defaults: 'plain',
     n: 7,
     f: 2,
     name: 'night-run.2',
@@ -84,12 +85,13 @@ test('an error names the field, its value and the allowed values', () => {
 })
 
 test('the error for a name with an umlaut says which letters are allowed', () => {
-  assert.throws(() => resolveSwarm({ name: 'Zürich' }), /ASCII letters \(A to Z, a to z\)/)
+  assert.throws(() => resolveSwarm({ defaults: 'plain', name: 'Zürich' }), /ASCII letters \(A to Z, a to z\)/)
 })
 
 test('a listed swarm must list at least n - 1 peers besides the founder', async () => {
   const [one, two] = [(await newIdentity()).peer, (await newIdentity()).peer]
-  const listed = (peers: string[]) => resolveSwarm({ n: 3, membership: { policy: 'listed', peers } })
+  const listed = (peers: string[]) =>
+    resolveSwarm({ defaults: 'plain', n: 3, membership: { policy: 'listed', peers } })
   assert.throws(() => listed([one, one]), { code: 'SWARM_LIST_TOO_SHORT' })
   assert.deepEqual(listed([one, two]).settings.membership.peers, [one, two])
 })
@@ -119,12 +121,14 @@ test('servers are added to n: the list must include them, and roles can be reser
 test('reserved roles must leave one for the founder, and be for peers that may join', async () => {
   const [a = '', b = '', c = ''] = await Promise.all([1, 2, 3].map(async () => (await newIdentity()).peer))
   const full = resolveSwarm({
+    defaults: 'plain',
     ...{ n: 1, f: 0, agreement: { protocol: 'draco' } },
     membership: { roles: { server: [a], worker: [b] } },
   })
   checkFounder(full, b)
   assert.throws(() => checkFounder(full, c), { code: 'SWARM_BAD_ROLES', message: /no role is left/ })
   const listed = resolveSwarm({
+    defaults: 'plain',
     ...{ n: 1, f: 0, agreement: { protocol: 'draco' } },
     membership: { policy: 'listed', peers: [b], roles: { server: [a] } },
   })
@@ -152,7 +156,9 @@ test('equal settings have one description, however their file was laid out', () 
   const other = descriptionOf('# seven\ntask:\n  data: mnist\nf: 2\nn: 7')
   assert.equal(one, other)
   assert.notEqual(one, descriptionOf('n: 7'))
-  assert.deepEqual(parseSwarmDescription(one).settings, parseSwarmFile('n: 7\nf: 2').settings)
+  // The word `auto` is never signed.
+  const { lookupTables: _, ...signed } = parseSwarmFile('n: 7\nf: 2').settings
+  assert.deepEqual(parseSwarmDescription(one).settings, signed)
 })
 
 test('a description from another machine is checked like a file', () => {
@@ -162,13 +168,13 @@ test('a description from another machine is checked like a file', () => {
 })
 
 test('by default as many honest members may be late as may attack', () => {
-  assert.equal(resolveSwarm({ n: 7, f: 2 }).plan.late, 2)
-  assert.equal(resolveSwarm({ n: 7, f: 2, synchrony: { late: 0 } }).plan.late, 0)
+  assert.equal(resolveSwarm({ defaults: 'plain', n: 7, f: 2 }).plan.late, 2)
+  assert.equal(resolveSwarm({ defaults: 'plain', n: 7, f: 2, synchrony: { late: 0 } }).plan.late, 0)
 })
 
 test('each kind of learning rate has its own settings', () => {
   const schedule = (learningRate: object) =>
-    learningRateSchedule(resolveSwarm({ training: { learningRate } }).settings.training)
+    learningRateSchedule(resolveSwarm({ defaults: 'plain', training: { learningRate } }).settings.training)
   assert.deepEqual(schedule({ rate: 0.2 }), { kind: 'constant', rate: 0.2, warmUp: 0 })
   assert.deepEqual(schedule({ kind: 'step', rate: 0.2, everySteps: 10 }), {
     kind: 'step',

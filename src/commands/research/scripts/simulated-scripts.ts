@@ -29,7 +29,6 @@ import { type ResolvedSwarm, resolveSwarm } from '../../../swarm-file/resolve-sw
 import { silentLog } from '../../../util/log.ts'
 import { shareGpus } from '../../rehearsal/gpu-sharing.ts'
 import { sharedEnvironment } from '../../rehearsal/member-process.ts'
-import { missingDefencesWarning } from '../../swarm/defaults/missing-defences.ts'
 import { foundingModel } from '../../swarm/founding-model.ts'
 import { withModelOf } from '../../swarm/up-trainer.ts'
 import { combineStatistics } from './common-statistics.ts'
@@ -95,8 +94,6 @@ export class SimulatedScripts implements AsyncDisposable {
 
     this.#compareFacts()
     this.#warnIfTooShortToMeasure(founder)
-    const undefended = missingDefencesWarning(this.#swarm, founder.layout)
-    if (undefended !== undefined) this.#warnings.push(undefended.message)
     await this.#combineStatistics()
     const learners = await Promise.all(this.#members.map((_, position) => this.#openLearner(position)))
 
@@ -255,7 +252,17 @@ function swarmOfArm({ settings }: ResolvedArm): ResolvedSwarm {
     rule: typeof rule === 'string' ? rule : 'own:simulated',
     modelRule: typeof modelRule === 'string' ? modelRule : undefined,
   }
-  const swarm = resolveSwarm({ n, f, seed, config, training, privacy, synchrony, agreement })
+  const swarm = resolveSwarm({
+    defaults: 'plain',
+    n,
+    f,
+    seed,
+    config,
+    training,
+    privacy,
+    synchrony,
+    agreement,
+  })
   return { ...swarm, fileFormat: 'script-1' }
 }
 

@@ -30,7 +30,7 @@ export function underProtocol(protocol: string): Base {
     mergeSections(mergeSections(quadratic, { agreement: { protocol } }), variant),
   )
   const settings = variants.find((variant) => {
-    const [arm] = checkScenario({ name: protocol, ...variant }).arms
+    const [arm] = checkScenario({ defaults: 'plain', name: protocol, ...variant }).arms
     return (
       arm && parseProtocol(protocol).assess(planOfArm(resolveArm(arm.settings))).standing !== 'impossible'
     )

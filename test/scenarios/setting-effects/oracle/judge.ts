@@ -26,7 +26,7 @@ interface Observation {
 
 async function observe(settings: Section): Promise<Observation | undefined> {
   try {
-    const scenario = checkScenario({ name: 'trial', ...settings })
+    const scenario = checkScenario({ defaults: 'plain', name: 'trial', ...settings })
     const [arm] = scenario.arms
     if (arm === undefined || scenario.arms.length > 1) throw new Error('a trial must have one arm')
     const result = await runArm(arm.settings)

@@ -87,7 +87,7 @@ test('a damaged file is named, and stays in place', async () => {
 
 test('a model that cannot fit into memory or onto the disk is refused', () => {
   const machine = { memory: 1e9, freeMemory: 1e3, freeDisk: 1e9 }
-  const costOf = (model: number) => predictCost(resolveSwarm({ model }))
+  const costOf = (model: number) => predictCost(resolveSwarm({ defaults: 'plain', model }))
   requireMemory(machine, costOf(6e7).memory)
   requireDisk(machine, costOf(6e7).disk, 'state')
   assert.throws(() => requireMemory(machine, costOf(7e7).memory), { code: 'DAEMON_TOO_LITTLE_MEMORY' })
@@ -148,7 +148,14 @@ test('a line has a rate in bits and a round trip', () => {
 
 test("a round's time on a line follows from model, members and protocol", () => {
   const predict = (protocol: string, more: object = {}, line = '50Mbit,30ms') => {
-    const swarm = resolveSwarm({ n: 4, f: 1, model: 1e7, agreement: { protocol }, ...more })
+    const swarm = resolveSwarm({
+      defaults: 'plain',
+      n: 4,
+      f: 1,
+      model: 1e7,
+      agreement: { protocol },
+      ...more,
+    })
     return said((say) => checkLine(swarm, line ? parseLine(line) : undefined, say)).join('\n')
   }
   // Three packed updates of about 3 MB take 1.6 s with headers. Three models of 40 MB take 20 s.
@@ -173,7 +180,7 @@ test("a round's time on a line follows from model, members and protocol", () => 
 
 test('a round that outlasts the patience of the swarm is a warning', () => {
   const verdict = (ms: number, synchrony: object, f = 1) =>
-    judgeWaiting(resolveSwarm({ f, synchrony }), ms)[0]
+    judgeWaiting(resolveSwarm({ defaults: 'plain', f, synchrony }), ms)[0]
   const fixed = { deadlineMs: 60_000 }
   assert.deepEqual(
     [
@@ -186,7 +193,12 @@ test('a round that outlasts the patience of the swarm is a warning', () => {
   )
   const judge = (size: number, f: number) =>
     judgeWaiting(
-      resolveSwarm({ f, agreement: { protocol: 'local-steps' }, synchrony: { deadlineMs: 'auto' } }),
+      resolveSwarm({
+        defaults: 'plain',
+        f,
+        agreement: { protocol: 'local-steps' },
+        synchrony: { deadlineMs: 'auto' },
+      }),
       66_000,
       size,
     ).join(': ')

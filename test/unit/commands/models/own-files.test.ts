@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { parse } from 'yaml'
 import { data } from '../../../../src/commands/models/data.ts'
-import { newSwarm } from '../../../../src/commands/swarm/init.ts'
+import { newSwarm } from '../../../../src/commands/swarm/new-swarm.ts'
 import {
   openFounderData,
   requireRoomForColumns,

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { attacksOfMembers, createMembers, withMembers } from '../../../../src/commands/rehearsal/members.ts'
-import { newSwarm } from '../../../../src/commands/swarm/init.ts'
+import { newSwarm } from '../../../../src/commands/swarm/new-swarm.ts'
 import { newIdentity, readIdentity } from '../../../../src/peer/identity.ts'
 import { assignRoles, rosterOf } from '../../../../src/peer/membership/roster.ts'
 import { readLedgerFile } from '../../../../src/privacy/ledger-file.ts'
@@ -54,6 +54,7 @@ test('member k is k-th in the roster, whoever the swarm file names and in whatev
   t.after(() => rm(root, { recursive: true }))
   const named = await newPeers(4)
   const swarm = resolveSwarm({
+    defaults: 'plain',
     n: 3,
     agreement: { protocol: 'aggregathor' },
     membership: { policy: 'listed', peers: named, roles: { server: named.slice(3) } },
@@ -85,7 +86,7 @@ test('member k is k-th in the roster, whoever the swarm file names and in whatev
 test('private members get ledgers that hold out the samples of the given key', async (t) => {
   const root = await mkdtemp(join(tmpdir(), 'medoid-members-'))
   t.after(() => rm(root, { recursive: true }))
-  const swarm = resolveSwarm({ n: 2, f: 0, privacy: { epsilon: 3 } })
+  const swarm = resolveSwarm({ defaults: 'plain', n: 2, f: 0, privacy: { epsilon: 3 } })
   const heldOutKey = 'a'.repeat(64)
   const members = await createMembers(root, { swarm, datasets: ['a.csv', 'b.csv'], attacks: [], heldOutKey })
   for (const { ledger } of members) assert.equal((await readLedgerFile(`${ledger}`))?.head.key, heldOutKey)

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { nextAfterRehearsal } from '../../../../src/commands/rehearsal/next-commands.ts'
-import { newSwarm } from '../../../../src/commands/swarm/init.ts'
+import { newSwarm } from '../../../../src/commands/swarm/new-swarm.ts'
 
 function nextOf(settings: readonly string[], hasOverrides = false): string {
   const rehearsal = {

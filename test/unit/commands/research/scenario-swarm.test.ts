@@ -1,20 +1,20 @@
 /** A scenario that names a swarm file. */
+
 import assert from 'node:assert/strict'
 import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { readScenarioFile } from '../../../../src/commands/research/scenario-file.ts'
-import { newSwarm } from '../../../../src/commands/swarm/init.ts'
 import { initScenario, initSettings } from '../../../../src/commands/swarm/init-settings.ts'
+import { newSwarm } from '../../../../src/commands/swarm/new-swarm.ts'
 import { runArm } from '../../../../src/research/runs/run-arm.ts'
 import { checkScenario } from '../../../../src/research/scenarios/scenario.ts'
 import type { ArmSettings } from '../../../../src/research/scenarios/scenario-schema.ts'
-import { formatScriptSwarmFile } from '../../../../src/swarm-file/script-swarm-file.ts'
 import { formatSwarmFile } from '../../../../src/swarm-file/swarm-file.ts'
 import { makeTemporaryDirectory } from '../../../../src/util/temporary-directory.ts'
+import { scriptFile } from '../../../harness/script-file.ts'
 
 const swarmFile = (...set: string[]) => formatSwarmFile(newSwarm(set).settings)
-const scriptFile = (...set: string[]) => formatScriptSwarmFile(newSwarm(set).settings, [])
 
 async function read(swarm: string, scenario = '') {
   await using directory = await makeTemporaryDirectory('medoid-scenario-')
@@ -104,7 +104,7 @@ test('a swarm file must be valid, and only the top of a scenario file can name i
   await assert.rejects(read('n: many'), { code: 'SWARM_BAD_VALUE' })
   const misplaced = { code: 'SCENARIO_BAD_VALUE', message: /swarm is set here and must be at the top/ }
   await assert.rejects(read(swarmFile(), 'arms: [{ swarm: other.yaml }]'), misplaced)
-  assert.throws(() => checkScenario({ name: 'code', swarm: 'swarm.yaml' }), misplaced)
+  assert.throws(() => checkScenario({ defaults: 'plain', name: 'code', swarm: 'swarm.yaml' }), misplaced)
 })
 
 test("lookupTables: auto finds the model's embedding tables, as a founder does", async () => {
@@ -123,7 +123,7 @@ test("lookupTables: auto finds the model's embedding tables, as a founder does",
     task: { data },
   }
   const lossOf = async (changes: object) => {
-    const [arm] = checkScenario({ ...common, ...changes }).arms
+    const [arm] = checkScenario({ defaults: 'plain', ...common, ...changes }).arms
     return (await runArm(arm?.settings as ArmSettings)).final?.loss
   }
   assert.notEqual(await lossOf({}), await lossOf({ lookupTables: 'none' }))

@@ -169,6 +169,7 @@ test('if a process dies, only its current run is lost; a scenario file can also 
      import { ownAttack } from '${protocol}'
      const deadly = ownAttack('deadly', () => process.exit(3))
      export const scenario = defineScenario({
+       defaults: 'plain',
        name: 'deadly', n: 4, f: 1, attack: ['none', deadly, 'zero'],
        task: { data: 'quadratic', dimension: 2 }, training: { steps: 3 },
      })

@@ -292,6 +292,7 @@ test('a stopped and resumed sweep over strengths, rules and protocols equals eac
     import { ownAttack } from '${source}attack/own-attack.ts'
     const make = ${make}
     export const scenario = defineScenario({
+      defaults: 'plain',
       ...${JSON.stringify(common)}, name: 'x', label: 'same',
       attack: ${strengths}.map((strength) => make(Number(strength))),
       arms: ${JSON.stringify(agreements.map((agreement) => ({ agreement })))},

@@ -21,6 +21,7 @@ type Figures = Partial<Omit<SiteMeasurement, 'site'>>
 
 function scenarioWith(input: Partial<ScenarioInput> = {}): Scenario {
   return defineScenario({
+    defaults: 'plain',
     name: 'sites',
     n: 4,
     f: 1,
@@ -179,6 +180,7 @@ test('stored results of earlier releases get their sites from the settings, or s
   )
 
   const withServer = defineScenario({
+    defaults: 'plain',
     ...{ name: 'server', n: 4, f: 1, attack: 'none', task: { datasets: ['a', 'b', 'c', 'd'] } },
     agreement: { protocol: 'aggregathor', rule: 'median' },
   })

@@ -131,6 +131,7 @@ test('a sweep whose reader exits after one line ends with all its processes, and
     program,
     `import { defineScenario, runScenario } from '${lab}'
      export const scenario = defineScenario({
+       defaults: 'plain',
        name: 'long', n: 4, f: 1, arms: [{ training: { steps: 2 } }, { training: { steps: 100000 } }],
        task: { data: 'quadratic', dimension: 4 }, evaluation: { everySteps: 0 },
      })

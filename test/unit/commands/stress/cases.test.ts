@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { sizingCase, swarmOfCase } from '../../../../src/commands/stress/cases.ts'
-import { newSwarm } from '../../../../src/commands/swarm/init.ts'
+import { newSwarm } from '../../../../src/commands/swarm/new-swarm.ts'
 import { newIdentity } from '../../../../src/peer/identity.ts'
 
 test('FedAvg weighs the sites of a private swarm only if its file lists their sizes', async () => {

@@ -4,8 +4,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, test } from 'node:test'
 import { exitCodeOf, exitCodes } from '../../../../src/commands/shared/exit-codes.ts'
-import { type CheckReport, check } from '../../../../src/commands/swarm/check.ts'
-import { newSwarm } from '../../../../src/commands/swarm/init.ts'
+import { type CheckFlags, type CheckReport, check } from '../../../../src/commands/swarm/check.ts'
+import { newSwarm } from '../../../../src/commands/swarm/new-swarm.ts'
+import { parseSwarmFile } from '../../../../src/swarm-file/swarm-file.ts'
 
 let directory: string
 beforeEach(async () => {
@@ -14,7 +15,7 @@ beforeEach(async () => {
 afterEach(() => rm(directory, { recursive: true }))
 
 /** Returns the output and the exit code. */
-async function checked(settings: object, flags: { outsideProof?: boolean; json?: boolean } = {}) {
+async function checked(settings: object, flags: Partial<CheckFlags> = {}) {
   const file = join(directory, 'swarm.yaml')
   await writeFile(file, JSON.stringify(settings))
   const lines: string[] = []
@@ -23,8 +24,8 @@ async function checked(settings: object, flags: { outsideProof?: boolean; json?:
   return { lines, text: lines.join('\n'), code }
 }
 
-const proven = { n: 4, f: 1, synchrony: { late: 0 } }
-const outside = { n: 4, f: 1 }
+const proven = { defaults: 'plain', n: 4, f: 1, synchrony: { late: 0 } }
+const outside = { defaults: 'plain', n: 4, f: 1 }
 const impossible = { n: 4, f: 2 }
 
 test('the table has a row for each phase: rule, bound, required n, factor, rounds and standing', async () => {
@@ -141,10 +142,15 @@ test('the proof of a default swarm is a list of short sentences, and a script ta
   assert.match(text, /^timing +u = 0 .*: every honest member must answer before the deadline$/m)
 })
 
-test('a momentum that would apply to scripts gets a note', async () => {
-  assert.match((await checked(proven)).text, /^note +with --trainer, DAEMON_SCRIPT_MOMENTUM/m)
-  for (const training of [{ momentum: 0 }, { scriptMomentum: 0.5 }])
-    assert.doesNotMatch((await checked({ ...proven, training })).text, /MOMENTUM/)
+test('--settings prints a file of the same swarm, with all defaults', async () => {
+  const { text } = await checked({ n: 7 }, { settings: true })
+  assert.match(text, /^ {2}rule: lenient>clamp$/m)
+  assert.deepEqual(parseSwarmFile(text).settings, parseSwarmFile('n: 7').settings)
+
+  const { agreement } = JSON.parse(
+    (await checked({ n: 7 }, { settings: true, json: true, trainer: 'true' })).text,
+  )
+  assert.equal(agreement.measuringRound, true)
 })
 
 test('under LEARN, it says what is not proven, and advises the clamp only where the proof allows it', async () => {
@@ -155,23 +161,26 @@ test('under LEARN, it says what is not proven, and advises the clamp only where 
   assert.doesNotMatch(await under('proven'), /clamp/)
 })
 
-test('a swarm with MDA on models is told what that risks, and still starts', async () => {
-  const swarm = (agreement: object, f = 1) => ({
-    ...proven,
-    n: 5,
-    f,
-    agreement: { rule: 'mda', ...agreement },
+test('a new swarm with MDA on models is refused, unless it asks for the algorithm of the paper', async () => {
+  const swarm = (agreement: object, others = {}) => ({
+    ...{ n: 5, f: 1, agreement: { protocol: 'learn', rule: 'mda', modelRule: 'mda', ...agreement } },
+    ...others,
   })
-  const warning = /^warning +SWARM_MDA_ON_MODELS: .*forged model.*agreement\.modelRule: trmean/m
+  const refusal = /SWARM_MDA_ON_MODELS: .*forged model.*Leave out agreement\.modelRule/
+  const file = join(directory, 'mda-on-models.yaml')
+  await writeFile(file, JSON.stringify(swarm({})))
+  await assert.rejects(
+    check({ file, outsideProof: true, json: false }, () => {}),
+    refusal,
+  )
 
-  const risky = await checked(swarm({ modelRule: 'mda' }))
-  assert.match(risky.text, warning)
-  assert.equal(risky.code, exitCodes.ok)
-
-  const safe = [
+  const accepted = [
     swarm({ modelRule: 'trmean' }),
-    swarm({ modelRule: 'mda' }, 0),
-    swarm({ modelRule: 'mda', profile: 'single' }),
+    swarm({}, { f: 0 }),
+    swarm({ profile: 'single' }),
+    swarm({ profile: 'proven' }),
+    swarm({}, { defaults: 'plain' }),
   ]
-  for (const settings of safe) assert.doesNotMatch((await checked(settings)).text, warning)
+  for (const settings of accepted)
+    assert.equal((await checked(settings, { outsideProof: true })).code, exitCodes.ok)
 })

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { mkdtemp, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
 import { after, before, test } from 'node:test'
 import {
   chooseStateDirectory,
@@ -11,7 +11,12 @@ import { newIdentity } from '../../../../src/peer/identity.ts'
 import { rosterOf, signRoster } from '../../../../src/peer/membership/roster.ts'
 import { signDocument, swarmIdOf } from '../../../../src/peer/membership/swarm-document.ts'
 import { makeStateDirectory, takeLock, writeMembership } from '../../../../src/state/state-directory.ts'
-import { type ResolvedSwarm, resolveSwarm } from '../../../../src/swarm-file/resolve-swarm.ts'
+import { storeDefaults } from '../../../../src/state/stored-defaults.ts'
+import {
+  type ResolvedSwarm,
+  resolveSwarm,
+  withChosenDefaults,
+} from '../../../../src/swarm-file/resolve-swarm.ts'
 import { formatSwarmDescription } from '../../../../src/swarm-file/swarm-file.ts'
 
 const here = process.cwd()
@@ -49,8 +54,12 @@ async function found(data: string, { settings }: ResolvedSwarm): Promise<void> {
 }
 
 test('a founder returns to the directory of its swarm, and another swarm gets another directory', async () => {
-  const [one, two] = [resolveSwarm({ seed: 1 }), resolveSwarm({ seed: 2 })]
+  const [one, two] = [
+    resolveSwarm({ defaults: 'plain', seed: 1 }),
+    resolveSwarm({ defaults: 'plain', seed: 2 }),
+  ]
   const file = resolveSwarm({
+    defaults: 'plain',
     model: 'models/own.onnx',
     weights: 'models/first.safetensors',
     task: { data: 'own', split: 'own' },
@@ -80,4 +89,32 @@ test('a folder of samples is refused as a new state directory, so that no key is
   })
   await writeFile(join(folder, 'identity.key'), '')
   await rejectDatasetAsStateDirectory(folder)
+})
+
+/** Returns the directory that a founder with the file `now` gets, beside a run that began as `begun`. */
+async function chosenBeside(begun: ResolvedSwarm, now: ResolvedSwarm, isRecorded = true): Promise<string> {
+  process.chdir(await mkdtemp(join(tmpdir(), 'medoid-choose-')))
+  const data = join('.medoid', 'founder')
+  await found(data, begun)
+  if (isRecorded) await storeDefaults(data, begun)
+  return basename(await chooseStateDirectory({ kind: 'found', swarm: now }))
+}
+
+test('a founder returns to its run, whichever defaults its release chose for the file', async () => {
+  const file = resolveSwarm({ n: 5, agreement: { protocol: 'learn', rule: 'mda' } })
+  const ofOtherRelease = withChosenDefaults(file, { 'agreement.rule': 'nnm>mda', 'training.steps': 77 })
+  assert.equal(await chosenBeside(ofOtherRelease, file), 'founder')
+  // Releases up to 0.13.0 neither chose nor recorded any.
+  assert.equal(await chosenBeside(withChosenDefaults(file, {}), file, false), 'founder')
+  assert.equal(await chosenBeside(file, file, false), 'founder')
+})
+
+test('a founder that deletes a line of its file asks for another swarm', async () => {
+  const file = resolveSwarm({ n: 6 })
+  for (const line of [
+    { defaults: 'plain' },
+    { training: { steps: 400 } },
+    { agreement: { rule: 'krum' } },
+  ] as const)
+    assert.equal(await chosenBeside(resolveSwarm({ n: 6, ...line }), file), 'founder-2')
 })

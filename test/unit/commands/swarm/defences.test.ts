@@ -1,4 +1,4 @@
-/** The defences that `medoid init` writes, and what becomes of them when a user changes the swarm. */
+/** The defences that a new swarm gets, and what becomes of them when a user changes the swarm. */
 
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
@@ -8,8 +8,8 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { applyAssignments } from '../../../../src/commands/shared/options.ts'
-import { newSwarm } from '../../../../src/commands/swarm/init.ts'
 import { initSettings } from '../../../../src/commands/swarm/init-settings.ts'
+import { newSwarm } from '../../../../src/commands/swarm/new-swarm.ts'
 import { prepareScript } from '../../../../src/commands/swarm/up-trainer.ts'
 import { effectiveSettings } from '../../../../src/commands/verify/effective-settings.ts'
 import type { Trainer } from '../../../../src/model/trainer/trainer.ts'
@@ -20,7 +20,6 @@ import { describeDefences } from '../../../../src/swarm-file/describe-defences.t
 import { withFormat } from '../../../../src/swarm-file/file-format.ts'
 import { swarmUnder } from '../../../../src/swarm-file/resize-swarm.ts'
 import type { ResolvedSwarm } from '../../../../src/swarm-file/resolve-swarm.ts'
-import { formatScriptSwarmFile } from '../../../../src/swarm-file/script-swarm-file.ts'
 import {
   formatSwarmDescription,
   formatSwarmFile,
@@ -28,6 +27,7 @@ import {
   parseSwarmFile,
 } from '../../../../src/swarm-file/swarm-file.ts'
 import { silentLog } from '../../../../src/util/log.ts'
+import { scriptFile } from '../../../harness/script-file.ts'
 import { folderOf } from '../../../releases/releases.ts'
 
 const fileOf = (...set: string[]) => withFormat(formatSwarmFile(newSwarm(set).settings), 'swarm-1')
@@ -53,7 +53,7 @@ const kinds: readonly (readonly [set: string[], defences: string])[] = [
   [['training.loss=mse'], 'commitReveal serverOptimiser waitForSlow'],
   [numbers, 'commitReveal serverOptimiser waitForSlow'],
   [['privacy.epsilon=3'], 'commitReveal waitForSlow'],
-  [['agreement.protocol=learn'], ''],
+  [['agreement.protocol=learn'], 'softMask waitForSlow'],
 ]
 
 test('init writes each defence only where it has an effect', () => {
@@ -74,11 +74,8 @@ test('--set overrides each defence', () => {
   )
 })
 
-test("a script's file has no mask, and a comment on each other defence", () => {
-  const text = formatScriptSwarmFile(newSwarm([]).settings, [])
-  assert.equal(written(parseSwarmFile(text)), 'commitReveal serverOptimiser waitForSlow')
-  assert.match(text, /^ {2}commitReveal: auto +# \w.*\n {2}serverOptimiser: auto +# \w/m)
-  assert.match(text, /^ {2}waitForSlow: true +# \w/m)
+test("a script's swarm has no mask, but each other defence", () => {
+  assert.equal(written(parseSwarmFile(scriptFile())), 'commitReveal serverOptimiser waitForSlow')
 })
 
 test('auto follows a later change of f, the policy or the protocol', () => {
@@ -153,9 +150,13 @@ test('check and verify name the defences that have an effect', () => {
   )
   assert.match(described(edited('f=0')), /^defences +a soft mask of 4$/)
   assert.match(described(edited('training.softMask=0')), /^defences +commit-then-reveal;.*\nmask +none/)
-  assert.match(described(parseSwarmFile(fileOf().replace('softMask: 4', ''))), /^warning .*softMask/m)
+  assert.match(
+    described(parseSwarmFile(fileOf().replace('softMask: 4', '').concat('defaults: plain'))),
+    /^warning .*softMask/m,
+  )
   const earlier = parseSwarmFile(readFileSync(folderOf('7105fb2c', 'stored/swarm.yaml'), 'utf8'), (file) => ({
     ...file,
+    defaults: 'plain',
     n: 4,
     f: 1,
   }))

@@ -1,7 +1,7 @@
 /** The f that `medoid init` derives, and its plain words about it. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { newSwarm } from '../../../../src/commands/swarm/init.ts'
+import { newSwarm } from '../../../../src/commands/swarm/new-swarm.ts'
 import { toleranceLines } from '../../../../src/swarm-file/describe-tolerance.ts'
 
 const fOf = (...set: string[]) => newSwarm(set).settings.f

@@ -69,13 +69,7 @@ for (const options of [{ learn: 'median' }, { script: true }, { learn: 'mda', sc
     })
   })
 
-test("the defaults for daemons' restarts and downloads are left out unless stated, so stored results still apply", () => {
-  const valuesWith = (set: readonly string[]) => {
-    const fields = initScenario(set, { learn: 'mda', script: true })
-    const { settings } =
-      defineScenario({ name: 'same', ...fields, trainer: 'node train.ts' }).arms[0] ?? assert.fail()
-    return [settings.agreement.boundedTraffic, settings.synchrony.timetable]
-  }
-  assert.deepEqual(valuesWith([]), [undefined, undefined])
-  assert.deepEqual(valuesWith(['agreement.boundedTraffic=true', 'synchrony.timetable=true']), [true, true])
+test('the fields have the defences against equivocation and for restarts', () => {
+  const { agreement, synchrony } = initScenario([], { learn: 'mda', script: true })
+  assert.deepEqual([agreement.boundedTraffic, synchrony.timetable], [true, true])
 })

@@ -6,9 +6,10 @@ import { after, before, test } from 'node:test'
 import { parse } from 'yaml'
 import { exitCodeOf, exitCodes } from '../../../../src/commands/shared/exit-codes.ts'
 import { check } from '../../../../src/commands/swarm/check.ts'
-import { type InitFlags, init, newSwarm } from '../../../../src/commands/swarm/init.ts'
+import { init } from '../../../../src/commands/swarm/init.ts'
 import { initStudy } from '../../../../src/commands/swarm/init-study.ts'
 import { key } from '../../../../src/commands/swarm/key.ts'
+import { newSwarm } from '../../../../src/commands/swarm/new-swarm.ts'
 import { requireGuarantee } from '../../../../src/daemon/start/check-settings.ts'
 import { readOrCreateIdentity } from '../../../../src/peer/identity.ts'
 import { resolveSwarm } from '../../../../src/swarm-file/resolve-swarm.ts'
@@ -102,7 +103,7 @@ test('every model gets robust local steps and a rate that fits the optimiser, un
   }
   assert.deepEqual(await chosen('resnet.yaml', ['model=resnet', 'task.data=own']), ['local-steps', 0.2])
   assert.deepEqual(await chosen('adamw.yaml', ['training.optimiser.kind=adamw']), ['local-steps', 0.001])
-  assert.deepEqual(await chosen('reliable.yaml', ['synchrony.policy=reliable']), ['learn', 0.5])
+  assert.deepEqual(await chosen('reliable.yaml', ['synchrony.policy=reliable']), ['learn', 1])
 })
 
 test('existing files are not overwritten', async () => {
@@ -152,7 +153,7 @@ test('own data get fill, classes of tables a weight prior, and new models of pic
     return [agreement.rule, training.weightPrior, data.normalise]
   }
   const table = ['model=table', 'data.kind=table']
-  assert.deepEqual(defaultsOf(...table), ['lenient>clamp', 3, 'numbers'])
+  assert.deepEqual(defaultsOf(...table), ['lenient>clamp', 5, 'numbers'])
   assert.equal(defaultsOf(...table, 'data.predict=number')[1], undefined)
   assert.deepEqual(defaultsOf('model=resnet').slice(1), [undefined, 'all'])
   for (const own of ['model=scans.onnx', 'weights=first.safetensors'])
@@ -188,7 +189,7 @@ test('the file for a script has at most 40 lines, and differs from the long one 
   }
 })
 
-test('the short file has exactly the settings of the long one', async () => {
+test('the short file describes the same swarm as the long one', async () => {
   const sets = [
     [],
     ['agreement.protocol=learn', 'synchrony.policy=reliable', 'config={a: [1, 2], b: "x # y"}'],
@@ -203,38 +204,7 @@ test('the short file has exactly the settings of the long one', async () => {
     const [one, other] = [await readSwarmFile(short), await readSwarmFile(long)]
     assert.deepEqual([one.settings, one.dataset], [other.settings, other.dataset])
     assert.equal(one.fileFormat, other.fileFormat)
-    const [shortText, longText] = [await readFile(short, 'utf8'), await readFile(long, 'utf8')]
-    assert.ok(shortText.split('\n').length <= 125, shortText)
-    assert.deepEqual(parse(shortText), parse(longText))
   }
-})
-
-/** Returns the file of `--brief`, after checking that it describes the same swarm as the usual file. */
-async function briefFile(flags: Partial<InitFlags>): Promise<string> {
-  const folder = await mkdtemp(join(directory, 'brief-'))
-  const write = async (brief: boolean) => {
-    const file = join(folder, `${brief}.yaml`)
-    await init({ set: [], ...flags, brief, file, data: join(directory, 'founder') }, () => {})
-    const text = await readFile(file, 'utf8')
-    const { settings, dataset } = parseSwarmFile(text)
-    return { text, swarm: { settings, dataset } }
-  }
-  const [usual, brief] = [await write(false), await write(true)]
-  assert.deepEqual(brief.swarm, usual.swarm)
-  return brief.text
-}
-
-test('--brief shows only the settings that apply, and describes the same swarm', async () => {
-  const learn = await briefFile({ learn: 'mda', set: ['task.split=dirichlet', 'training.steps=30'] })
-  assert.doesNotMatch(learn, /vocabulary|tokens|target|modelFile|beta1|commitReveal|halvings/)
-  assert.match(learn, /alpha: 0\.5.*profile: practical/s)
-  const text = await briefFile({ set: ['task.data=own', 'model=gpt', 'training.optimiser.kind=adam'] })
-  assert.match(text, /vocabulary.*beta1/s)
-  assert.doesNotMatch(text, /height|profile|alpha/)
-  assert.match(await briefFile({ set: ['data.vocabulary=1024'] }), /vocabulary: 1024/)
-  assert.doesNotMatch(await briefFile({ script: true, learn: 'median' }), /commitReveal|serverOptimiser/)
-  await briefFile({ private: true })
-  for (const set of [['task.data=./digits'], ['task.data=own', 'model=table']]) await briefFile({ set })
 })
 
 test('a new file is read alike without its comments, also by a program that parses it itself', async () => {
@@ -324,7 +294,7 @@ test('Adam gets its own learning rate under every protocol, unless the user choo
       assert.equal(rateOf(protocol, `training.optimiser.kind=${kind}`), 0.001)
     assert.equal(rateOf(protocol, 'training.optimiser.kind=adam', 'training.learningRate.rate=0.02'), 0.02)
   }
-  assert.equal(rateOf('agreement.protocol=learn'), 0.5)
+  assert.equal(rateOf('agreement.protocol=local-sgd'), 0.5)
 })
 
 test('medoid key says if the key already existed', async () => {

@@ -1,17 +1,18 @@
 /** The option `--learn` of `medoid init` and of the demo. */
+
 import assert from 'node:assert/strict'
 import { existsSync } from 'node:fs'
-import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { learnRules } from '../../../../src/commands/shared/choices.ts'
 import { planCases, swarmOfCase } from '../../../../src/commands/stress/cases.ts'
 import { type DemoFlags, withLearnSizes, withQuickRounds } from '../../../../src/commands/swarm/demo.ts'
-import { type InitFlags, init, newSwarm, withFlagDefaults } from '../../../../src/commands/swarm/init.ts'
-import { initScenario } from '../../../../src/commands/swarm/init-settings.ts'
+import { type InitFlags, init } from '../../../../src/commands/swarm/init.ts'
 import { initStudy } from '../../../../src/commands/swarm/init-study.ts'
+import { newSwarm, withFlagDefaults } from '../../../../src/commands/swarm/new-swarm.ts'
 import { requireGuarantee } from '../../../../src/daemon/start/check-settings.ts'
 import { readOrCreateIdentity } from '../../../../src/peer/identity.ts'
+import { readStudyFile } from '../../../../src/study/study-file.ts'
 import { chooseTables } from '../../../../src/swarm-file/choose-tables.ts'
 import { equalWeightsWarning, idleSettingWarnings } from '../../../../src/swarm-file/idle-settings.ts'
 import { readSwarmFile } from '../../../../src/swarm-file/swarm-file.ts'
@@ -82,7 +83,7 @@ test('each choice gets the defences that suit its model', async () => {
       undefined,
     ],
     [{ learn: 'mda', set: ['f=0'] }, 'mda', 2],
-    [{ learn: 'mda', set: ['agreement.rule=mda', 'training.softMask=1'] }, 'mda', 1],
+    [{ learn: 'mda', set: ['agreement.rule=mda', 'training.softMask=1'] }, 'normalise>nnm>mda>clamp', 1],
   ]
   for (const [flags, rule, softMask] of cases) {
     const { agreement, training, synchrony, f } = (await written(flags)).settings
@@ -92,12 +93,12 @@ test('each choice gets the defences that suit its model', async () => {
   }
 })
 
-test('several exchanges of gradients keep plain MDA with a warning', async () => {
+test('several exchanges of gradients get MDA with the clamp', async () => {
   const flags = { learn: 'mda', set: ['agreement.profile=garfield'] } as const
   const swarm = await written(flags)
-  assert.deepEqual([swarm.plan.rule.text, swarm.settings.training.softMask], ['mda', 2])
+  assert.deepEqual([swarm.plan.rule.text, swarm.settings.training.softMask], ['mda>clamp', 2])
   assert.equal(requireGuarantee(swarm, false).standing, 'proven')
-  assert.match(await printedBy(flags), /^warning +DAEMON_PLAIN_MDA/m)
+  assert.doesNotMatch(await printedBy(flags), /^warning/m)
 })
 
 test('a named edition takes no defence from the file of init', async () => {
@@ -140,7 +141,7 @@ test('a growing batch without momentum gets a smaller learning rate', async () =
   assert.equal(await rateOf(), 1)
 })
 
-test('only new swarms round alike and relax the clamp in tables', async () => {
+test('scripts round alike and relax the clamp in tables, unless the swarm is plain', async () => {
   const tensors = { layout: [{ name: 'words', start: 0, end: 4 }], tables: ['words'] }
   const featuresOf = async (flags: Partial<InitFlags>) => {
     const swarm = await written({ script: true, ...flags })
@@ -148,8 +149,8 @@ test('only new swarms round alike and relax the clamp in tables', async () => {
   }
   assert.deepEqual(await featuresOf({ learn: 'mda' }), [true, 1])
   assert.deepEqual(await featuresOf({ learn: 'median' }), [true, undefined])
-  const earlierFile = ['agreement.protocol=learn', 'lookupTables=auto']
-  assert.deepEqual(await featuresOf({ set: earlierFile }), [undefined, undefined])
+  const plain = ['defaults=plain', 'agreement.protocol=learn', 'lookupTables=auto']
+  assert.deepEqual(await featuresOf({ set: plain }), [undefined, undefined])
 
   const listed = { learn: 'mda', set: ['lookupTables=[words]'] } as const
   assert.deepEqual(await featuresOf(listed), [true, 1])
@@ -199,9 +200,10 @@ test('too few listed members get one error with the remedy, and no file', async 
   await assert.rejects(written({ learn: 'median', admit: admit.slice(1) }), /needs 4 .* fewer attackers/)
 
   await initStudy({ ...flags, learn: 'median', study: true, vary: [] }, () => {})
-  assert.match(
-    await readFile(flags.file, 'utf8'),
-    /protocol: learn .*\n +rule: median .*waitForAbsentMs: 600000/s,
+  const { agreement, membership } = (await readStudyFile(flags.file)).settings
+  assert.deepEqual(
+    [agreement.protocol, agreement.rule, membership.waitForAbsentMs],
+    ['learn', 'median', 600_000],
   )
 })
 
@@ -245,9 +247,8 @@ test('--quick shortens only a plain demo whose rounds the user has not chosen', 
     assert.equal(roundsOf({ quick: true, ...other }), 28)
 })
 
-test('scripts get a timetable, which stored sweeps do without', async () => {
+test('only scripts get a timetable', async () => {
   const flags = { learn: 'mda', script: true } as const
   assert.equal((await written(flags)).settings.synchrony.timetable, true)
   assert.equal((await written({ learn: 'mda' })).settings.synchrony.timetable, undefined)
-  assert.equal(initScenario([], flags).synchrony.timetable, undefined)
 })

@@ -1,4 +1,5 @@
 /** Which swarms get the ramps of the model `table`, and what earlier programs and members get. */
+
 import assert from 'node:assert/strict'
 import { mkdtemp, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -7,6 +8,7 @@ import { after, test } from 'node:test'
 import { check } from '../../../../src/commands/swarm/check.ts'
 import { type InitFlags, init } from '../../../../src/commands/swarm/init.ts'
 import { initScenario, initSettings } from '../../../../src/commands/swarm/init-settings.ts'
+import { defineScenario } from '../../../../src/research/scenarios/scenario.ts'
 import { parseSwarmFile } from '../../../../src/swarm-file/swarm-file.ts'
 
 const directory = await mkdtemp(join(tmpdir(), 'medoid-ramps-'))
@@ -29,11 +31,11 @@ test('init adds ramps and more regularisation under both protocols', async () =>
   }
 })
 
-test('init keeps a stated number of ramps, and writes 0 so that every release can read it', async () => {
+test('init keeps a stated number of ramps', async () => {
   const { settings } = (await written([...table, 'model=table:ramps=8', 'data.predict=number'])).swarm
   assert.deepEqual([settings.model, settings.training.weightPrior], ['table:ramps=8', 5])
   const { model, training } = (await written([...table, 'model=table:ramps=0'])).swarm.settings
-  assert.deepEqual([model, training.weightPrior], ['table', 3])
+  assert.deepEqual([model, training.weightPrior], ['table:ramps=0', 3])
 })
 
 test('init adds no ramps where they do not fit, or where the user has fixed the model', async () => {
@@ -72,16 +74,14 @@ test('init and check say when to turn the ramps off', async () => {
   }
 })
 
-test('a scenario keeps the model of its stored results, and is told that init writes another', (t) => {
-  const warn = t.mock.method(process, 'emitWarning', () => {})
+test('a scenario gets the ramps too, unless it declines them', () => {
   for (const fieldsOf of [initScenario, initSettings]) {
-    warn.mock.resetCalls()
-    const fields = fieldsOf(table, {})
-    assert.deepEqual([fields.model, fields.training.weightPrior], ['table', 3])
-    assert.deepEqual(fieldsOf([...table, 'model=table:ramps=0'], {}), fields)
-    const { model, training } = fieldsOf([...table, 'model=table:ramps=24'], {})
-    assert.deepEqual([model, training.weightPrior], ['table:ramps=24', 5])
-    assert.equal(warn.mock.callCount(), 1)
-    assert.match(`${warn.mock.calls[0]?.arguments[0]}`, /medoid init writes table:ramps=24/)
+    const modelOf = (...set: string[]) => {
+      const fields = fieldsOf([...table, ...set], {})
+      const [arm] = defineScenario({ name: 'ramps', ...fields, task: { data: 'table.csv' } }).arms
+      return [arm?.settings.model, arm?.settings.training.weightPrior]
+    }
+    assert.deepEqual(modelOf(), ['table:ramps=24', 5])
+    assert.deepEqual(modelOf('model=table:ramps=0'), ['table:ramps=0', 3])
   }
 })

@@ -6,8 +6,9 @@ import { test } from 'node:test'
 import { checkLine } from '../../../../src/commands/doctor/line.ts'
 import { judgeWaiting, ScriptWatch, tryRound } from '../../../../src/commands/doctor/trainer.ts'
 import { check } from '../../../../src/commands/swarm/check.ts'
-import { init, newSwarm } from '../../../../src/commands/swarm/init.ts'
+import { init } from '../../../../src/commands/swarm/init.ts'
 import { type InitStudyFlags, initStudy } from '../../../../src/commands/swarm/init-study.ts'
+import { newSwarm } from '../../../../src/commands/swarm/new-swarm.ts'
 import { formatRoundLimit, roundLimitAssignments } from '../../../../src/commands/waiting/durations.ts'
 import { longestRun } from '../../../../src/commands/waiting/longest-run.ts'
 import { roundLimitAdvice } from '../../../../src/commands/waiting/suggest-limit.ts'
@@ -173,7 +174,10 @@ test('a scenario warns of a limit that no arm uses', () => {
   const notes = (commitReveal: boolean) => {
     const agreement = { protocol: 'local-steps', commitReveal }
     const synchrony = { roundLimitMs: hour, minMbitPerSecond: 5, deadlineMs: 'auto' }
-    return tableNotes(checkScenario({ name: 'a', n: 4, f: 1, agreement, synchrony }), []).join()
+    return tableNotes(
+      checkScenario({ defaults: 'plain', name: 'a', n: 4, f: 1, agreement, synchrony }),
+      [],
+    ).join()
   }
   assert.match(notes(false), /roundLimitMs has no effect.*minMbitPerSecond has no effect/)
   assert.equal(notes(true), '')

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { batchNormAdvice, needsFrozenBatchNorm } from '../../../../src/commands/rehearsal/batch-norm.ts'
-import { newSwarm } from '../../../../src/commands/swarm/init.ts'
+import { newSwarm } from '../../../../src/commands/swarm/new-swarm.ts'
 import { requireSignedFacts } from '../../../../src/daemon/learner/compare-stated-facts.ts'
 import { startTrainer, type Trainer } from '../../../../src/model/trainer/trainer.ts'
 import { silentLog } from '../../../../src/util/log.ts'

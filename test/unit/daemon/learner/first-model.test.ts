@@ -20,6 +20,7 @@ import { seeded, seedsUpTo } from '../../research/simulator/seeded.ts'
 
 const file = Uint8Array.of(1, 2, 3, 4)
 const { settings } = resolveSwarm({
+  defaults: 'plain',
   model: 'table',
   modelFile: { sha256: toHex(sha256(file)), bytes: file.length, parameters: 1 },
 })

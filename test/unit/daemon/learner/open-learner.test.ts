@@ -75,7 +75,7 @@ test('only attacks on the data change the samples', () => {
 
 test('a server has no share, and under a protocol with shared data every trainer has all samples', () => {
   const cast = ['server', 'worker', 'worker'].map((role, i) => ({ peer: `p${i + 1}`, role }))
-  const swarm = resolveSwarm({ agreement: { protocol: 'draco' } })
+  const swarm = resolveSwarm({ defaults: 'plain', agreement: { protocol: 'draco' } })
   const of = (self: string) => learnerOptions({ swarm, members: cast, self, backend: 'auto' })
   const { data: served } = of('p1')
   // It steps as the others would: whoever has all has momentum at the step.
@@ -86,7 +86,7 @@ test('a server has no share, and under a protocol with shared data every trainer
 
 test('protocols that compare gradients require the backend with reproducible bits, and refuse others', () => {
   for (const protocol of ['draco', 'draco:code=cyclic', 'btard']) {
-    const swarm = resolveSwarm({ agreement: { protocol } })
+    const swarm = resolveSwarm({ defaults: 'plain', agreement: { protocol } })
     for (const choice of ['auto', 'wasm'] as const) assert.equal(requiredBackend(swarm, choice), 'wasm')
     for (const choice of ['tensorflow', 'webgpu', 'cpu'] as const)
       assert.throws(
@@ -94,7 +94,7 @@ test('protocols that compare gradients require the backend with reproducible bit
         (error) => isCodedError(error, 'DAEMON_WRONG_BACKEND') && error.message.includes(choice),
       )
   }
-  const swarm = resolveSwarm({ agreement: { protocol: 'aggregathor' } })
+  const swarm = resolveSwarm({ defaults: 'plain', agreement: { protocol: 'aggregathor' } })
   for (const choice of ['auto', 'webgpu'] as const) assert.equal(requiredBackend(swarm, choice), choice)
 })
 
@@ -103,10 +103,14 @@ test("a learner of one's own must have as many parameters as the swarm's model",
     center: new Float32Array(3),
     schedule: { kind: 'constant', rate: 0.1 },
   })
-  checkLearner(resolveSwarm({ model: 3 }), learner)
-  checkLearner(resolveSwarm({ model: 'mlp' }), undefined)
-  assert.throws(() => checkLearner(resolveSwarm({ model: 4 }), learner), { code: 'DAEMON_WRONG_DIMENSION' })
-  assert.throws(() => checkLearner(resolveSwarm({ model: 3 }), undefined), { code: 'DAEMON_NO_LEARNER' })
+  checkLearner(resolveSwarm({ defaults: 'plain', model: 3 }), learner)
+  checkLearner(resolveSwarm({ defaults: 'plain', model: 'mlp' }), undefined)
+  assert.throws(() => checkLearner(resolveSwarm({ defaults: 'plain', model: 4 }), learner), {
+    code: 'DAEMON_WRONG_DIMENSION',
+  })
+  assert.throws(() => checkLearner(resolveSwarm({ defaults: 'plain', model: 3 }), undefined), {
+    code: 'DAEMON_NO_LEARNER',
+  })
 })
 
 test("a trainer must start from the founder's first model", () => {
@@ -115,15 +119,18 @@ test("a trainer must start from the founder's first model", () => {
     schedule: { kind: 'constant', rate: 1 },
   })
   const trainer = { ...learner, layout: [], firstModel: 'a'.repeat(64) }
-  checkLearner(resolveSwarm({ model: 3 }), trainer)
-  checkLearner(resolveSwarm({ model: 3, firstModel: trainer.firstModel }), trainer)
-  assert.throws(() => checkLearner(resolveSwarm({ model: 3, firstModel: 'b'.repeat(64) }), trainer), {
-    code: 'DAEMON_OTHER_FIRST_MODEL',
-  })
+  checkLearner(resolveSwarm({ defaults: 'plain', model: 3 }), trainer)
+  checkLearner(resolveSwarm({ defaults: 'plain', model: 3, firstModel: trainer.firstModel }), trainer)
+  assert.throws(
+    () => checkLearner(resolveSwarm({ defaults: 'plain', model: 3, firstModel: 'b'.repeat(64) }), trainer),
+    {
+      code: 'DAEMON_OTHER_FIRST_MODEL',
+    },
+  )
 })
 
 test('the data leave disk space for the models, and for the vectors of members under streaming', () => {
-  const swarm = resolveSwarm({ n: 8, f: 1, model: 1e8 })
+  const swarm = resolveSwarm({ defaults: 'plain', n: 8, f: 1, model: 1e8 })
   const reservedBytes = predictCost(swarm).disk.underAttack
   assert.ok(reservedBytes > 15e9, `${reservedBytes}`)
   assert.equal(options({}, { reservedBytes }).reservedBytes, reservedBytes)

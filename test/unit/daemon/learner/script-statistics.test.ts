@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { newSwarm } from '../../../../src/commands/swarm/init.ts'
+import { newSwarm } from '../../../../src/commands/swarm/new-swarm.ts'
 import { statisticsOfSummary, summaryOfStatistics } from '../../../../src/daemon/learner/script-statistics.ts'
 import { checkScriptStatistics } from '../../../../src/daemon/start/script-fit.ts'
 import { newestReading } from '../../../../src/data/reading.ts'

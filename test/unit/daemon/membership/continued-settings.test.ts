@@ -1,4 +1,5 @@
 /** What `up --rounds` and `init --from` do with each setting of the swarm schema. */
+
 import assert from 'node:assert/strict'
 import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -6,19 +7,26 @@ import { test } from 'node:test'
 import { isDeepStrictEqual } from 'node:util'
 import { privateKeyToProtobuf } from '@libp2p/crypto/keys'
 import { applyAssignments } from '../../../../src/commands/shared/options.ts'
-import { type InitFlags, init, newSwarm } from '../../../../src/commands/swarm/init.ts'
+import { type InitFlags, init } from '../../../../src/commands/swarm/init.ts'
+import { newSwarm } from '../../../../src/commands/swarm/new-swarm.ts'
 import { planNextRun } from '../../../../src/daemon/membership/next-run.ts'
 import { modelShape, writeModel } from '../../../../src/model/files/model-file.ts'
 import { rosterOf, signRoster } from '../../../../src/peer/membership/roster.ts'
 import { signDocument, swarmIdOf } from '../../../../src/peer/membership/swarm-document.ts'
 import { keyPath } from '../../../../src/state/key-place.ts'
 import { firstModelPath, modelPath, writeMembership } from '../../../../src/state/state-directory.ts'
-import { type ResolvedSwarm, resolveUncheckedSwarm } from '../../../../src/swarm-file/resolve-swarm.ts'
+import {
+  type ResolvedSwarm,
+  resolveSwarm,
+  resolveUncheckedSwarm,
+} from '../../../../src/swarm-file/resolve-swarm.ts'
+import { whyNoEffect } from '../../../../src/swarm-file/script-effects.ts'
 import {
   formatSwarmDescription,
   parseSwarmDescription,
   parseSwarmFile,
 } from '../../../../src/swarm-file/swarm-file.ts'
+import type { SwarmInput } from '../../../../src/swarm-file/swarm-schema.ts'
 import { type SwarmSettings, settingRows, swarmSchema } from '../../../../src/swarm-file/swarm-schema.ts'
 import { valueAt } from '../../../../src/util/settings-table.ts'
 import { makeTemporaryDirectory } from '../../../../src/util/temporary-directory.ts'
@@ -111,8 +119,14 @@ for (const kind of swarmKinds) {
   })
 
   test(`init --from keeps the settings of a swarm with the ${kind}`, async () => {
-    const { settings } = await initFrom(swarmOf(kind))
-    assert.deepEqual(surprises(kind, 'afterFrom', settings), {})
+    const swarm = swarmOf(kind)
+    const lost = Object.keys(surprises(kind, 'afterFrom', (await initFrom(swarm)).settings))
+    // A script's file leaves out what no script uses.
+    const hasScript = swarm.settings.firstModel !== 'any'
+    assert.deepEqual(
+      lost.filter((path) => !(hasScript && whyNoEffect(path, swarm)?.isFinal)),
+      [],
+    )
   })
 }
 
@@ -130,17 +144,7 @@ test('init --from derives f for other members, unless the founder had chosen it'
 test('init --from --admit lets the run start without f members', async () => {
   const { settings, printed } = await initFrom(newSwarm([]), { admit: peers.slice(1, 4) })
   assert.equal(settings.membership.waitForAbsentMs, 600_000)
-  assert.match(printed, /a run can start with 3 members.*waitForAbsentMs is added/s)
-})
-
-test('init --from --script leaves out only settings that have no effect on a script', async () => {
-  const { settings } = await initFrom(swarmOf('private script'), { script: true })
-  const lost = Object.keys(surprises('private script', 'afterFrom', settings))
-  const ownChoices = /^(?:task\.|data\.|model$|training\.(?:learningRate\.|momentum$|weightPrior$|softMask$))/
-  assert.deepEqual(
-    lost.filter((path) => !ownChoices.test(path)),
-    [],
-  )
+  assert.match(printed, /a run can start with 3 members.*gets membership\.waitForAbsentMs/s)
 })
 
 test('init --from names the earlier embedding tables, which auto may not find again', async () => {
@@ -154,7 +158,24 @@ test('init --from keeps lookupTables: auto of a swarm in which it had no effect'
   const tablesAfter = async (swarm: ResolvedSwarm) => (await initFrom(swarm, { set })).settings.lookupTables
   assert.equal(await tablesAfter(initSwarm({ n: 1, f: 0 })), 'auto')
   assert.equal(await tablesAfter(initSwarm({ agreement: { rule: 'median' } })), 'auto')
-  assert.equal(await tablesAfter(initSwarm({ lookupTables: 'none' })), undefined)
+  assert.equal(await tablesAfter(initSwarm({ lookupTables: 'none' })), 'none')
   const isPrivate = initSwarm({ n: 1, f: 0, privacy: { epsilon: 3 } })
   assert.equal((await initFrom(isPrivate)).settings.lookupTables, undefined)
+})
+
+test('init --from gives a run without defences those of a new swarm, and names them', async () => {
+  const old = (agreement: SwarmInput['agreement']) =>
+    resolveSwarm({ defaults: 'plain', n: 5, synchrony: { late: 0 }, ...(agreement && { agreement }) })
+  const unnamed = await initFrom(old({ protocol: 'local-steps' }))
+  assert.deepEqual(
+    [unnamed.settings.agreement.rule, unnamed.settings.agreement.commitReveal],
+    ['lenient>clamp', 'auto'],
+  )
+
+  const { settings, printed } = await initFrom(old({ rule: 'mda', modelRule: 'mda' }))
+  assert.deepEqual(
+    [settings.agreement.rule, settings.agreement.modelRule],
+    ['normalise>nnm>mda>clamp', 'trmean'],
+  )
+  assert.match(printed, /^note .*agreement\.rule: normalise>nnm>mda>clamp.*agreement\.modelRule: trmean$/m)
 })

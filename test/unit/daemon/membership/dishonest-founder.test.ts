@@ -27,6 +27,7 @@ async function foundWith(t: TestContext, third: string) {
   await mkdir(data, { mode: 0o700 })
   const { peer } = await openKey(data, silentLog)
   const { settings, roles } = resolveSwarm({
+    defaults: 'plain',
     n: 3,
     f: 0,
     model: 8,

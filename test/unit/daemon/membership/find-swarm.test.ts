@@ -13,7 +13,7 @@ import { formatSwarmDescription } from '../../../../src/swarm-file/swarm-file.ts
 import { createLog } from '../../../../src/util/log.ts'
 
 // Without an exchange of models, a member that was away cannot return.
-const swarm = resolveSwarm({ n: 2, f: 0, agreement: { profile: 'single' } })
+const swarm = resolveSwarm({ defaults: 'plain', n: 2, f: 0, agreement: { profile: 'single' } })
 let data: string
 let founder: Identity
 let membership: StoredMembership
@@ -71,7 +71,7 @@ test('a stored roster with another run number is refused', async () => {
 test('a founder does not sign settings that are longer than joiners accept', async () => {
   const empty = await mkdtemp(join(data, 'long-'))
   const classes = Array.from({ length: 60_000 }, (_, i) => `class ${i}`)
-  const long = resolveSwarm({ task: { data: 'own' }, data: { classes } })
+  const long = resolveSwarm({ defaults: 'plain', task: { data: 'own' }, data: { classes } })
   await assert.rejects(find({ kind: 'found', swarm: long }, empty), {
     code: 'SWARM_BAD_VALUE',
     message: /characters long/,
@@ -79,7 +79,14 @@ test('a founder does not sign settings that are longer than joiners accept', asy
 })
 
 test('a swarm whose founder did not sign the digest of its model is refused', async () => {
-  const open = resolveSwarm({ n: 2, f: 0, model: 'table', task: { data: 'own' }, data: { kind: 'table' } })
+  const open = resolveSwarm({
+    defaults: 'plain',
+    n: 2,
+    f: 0,
+    model: 'table',
+    task: { data: 'own' },
+    data: { kind: 'table' },
+  })
   const document = await signDocument(founder, formatSwarmDescription(open.settings))
   await writeMembership(data, { ...membership, document })
   await assert.rejects(find({ kind: 'resume' }), { code: 'SWARM_BAD_VALUE', message: /modelFile\.sha256/ })

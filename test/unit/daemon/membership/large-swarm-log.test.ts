@@ -24,7 +24,7 @@ test('a joiner tells of 70 other peers in one line of its log', async (t) => {
   await mkdir(data, { mode: 0o700 })
   const { peer } = await openKey(data, silentLog)
   const membership = { policy: 'listed' as const, peers: [peer, ...others] }
-  const { settings, roles } = resolveSwarm({ n: 71, f: 1, model: 8, membership })
+  const { settings, roles } = resolveSwarm({ defaults: 'plain', n: 71, f: 1, model: 8, membership })
   const document = await signDocument(founder, formatSwarmDescription(settings))
   const host = await createHost({ key: founder.key, listen: ['/ip4/127.0.0.1/tcp/0'] })
   const server = new AdmissionServer({ host: host.node, identity: founder, document, roles })

@@ -4,7 +4,7 @@ import { expectedNumber } from '../../../../src/daemon/membership/member-number.
 import { resolveSwarm } from '../../../../src/swarm-file/resolve-swarm.ts'
 
 test('a joiner knows its number in advance if the settings list exactly the members', () => {
-  const { settings } = resolveSwarm({ n: 4 })
+  const { settings } = resolveSwarm({ defaults: 'plain', n: 4 })
   const numbers = (...peers: string[]) => {
     const listed = { ...settings, membership: { ...settings.membership, policy: 'listed' as const, peers } }
     return ['a', 'b', 'Z'].map((self) => expectedNumber(listed, 'founder', self))

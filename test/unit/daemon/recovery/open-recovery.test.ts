@@ -3,11 +3,11 @@ import assert from 'node:assert/strict'
 import { mkdir, readFile, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { privateRule } from '../../../../src/commands/swarm/defaults/private-defaults.ts'
 import type { StepModel } from '../../../../src/daemon/recovery/model-source.ts'
 import type { Recovery } from '../../../../src/daemon/recovery/open-recovery.ts'
 import type { KeptState } from '../../../../src/daemon/recovery/recovery-inputs.ts'
 import { roundFile } from '../../../../src/local-steps/saved/round-file.ts'
+import { privateRule } from '../../../../src/settings/defaults/private-training.ts'
 import { writeCheckpoint } from '../../../../src/state/checkpoint.ts'
 import { checkpointPath, readReservation, writeReservation } from '../../../../src/state/state-directory.ts'
 import { resolveSwarm } from '../../../../src/swarm-file/resolve-swarm.ts'
@@ -20,7 +20,9 @@ test('a new process finds the saved round, and knows whether the models of its s
   const { saved } = (await open()).resuming ?? assert.fail()
   assert.deepEqual([saved?.earlier.step, saved?.areModelsEqual], [5, true])
   const agreement = { ...swarm.settings.agreement, rule: privateRule }
-  const { resuming } = await open({ swarm: resolveSwarm({ ...swarm.settings, agreement }) })
+  const { resuming } = await open({
+    swarm: resolveSwarm({ defaults: 'plain', ...swarm.settings, agreement }),
+  })
   assert.equal(resuming?.saved?.areModelsEqual, false)
 })
 
@@ -249,6 +251,7 @@ test('a saved round begins with the transferred model on disk, even if the check
 
 const learn = (saveEverySteps: number) =>
   resolveSwarm({
+    defaults: 'plain',
     n: 4,
     f: 1,
     model: 8,

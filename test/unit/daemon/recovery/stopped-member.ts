@@ -29,7 +29,8 @@ export const modelOf = (step: number, value = step) => ({
   parameters: new Float32Array(dimension).fill(value),
 })
 
-export const swarmWith = (changes: SwarmInput) => resolveSwarm({ ...swarm.settings, ...changes })
+export const swarmWith = (changes: SwarmInput) =>
+  resolveSwarm({ defaults: 'plain', ...swarm.settings, ...changes })
 
 export const membershipWith = (changes: Partial<StoredMembership>) =>
   ({ signed: { roster: { run } }, hasBegun: true, ...changes }) as StoredMembership

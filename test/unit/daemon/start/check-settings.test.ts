@@ -9,7 +9,7 @@ import { silentLog } from '../../../../src/util/log.ts'
 const factsOf = (digit: string) => ({ classes: { digest: digit.repeat(64), sketch: [] } })
 
 test('a joiner with another fact opens its host to tell the founder, but not in a dry run', async () => {
-  const resolved = resolveSwarm({ n: 2, f: 0, model: 2 })
+  const resolved = resolveSwarm({ defaults: 'plain', n: 2, f: 0, model: 2 })
   const settings = { ...resolved.settings, scriptModel: { facts: factsOf('0') } }
   const swarm = { ...resolved, settings } as unknown as KnownSwarm
   const script = { facts: factsOf('1'), ownStatistics: undefined, watchFacts() {} }

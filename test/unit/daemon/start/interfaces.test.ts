@@ -22,7 +22,7 @@ const [loopback, everywhere] = [['/ip4/127.0.0.1/tcp/0'], ['/ip4/0.0.0.0/tcp/0']
 const at = (ip: string) => `/ip4/${ip}/tcp/4001/p2p/${peer}`
 
 function founder(options: Partial<InterfaceOptions>, settings: SwarmInput = {}) {
-  const swarm = resolveSwarm({ n: 2, f: 0, ...settings })
+  const swarm = resolveSwarm({ defaults: 'plain', n: 2, f: 0, ...settings })
   return { swarm, options: { origin: { kind: 'found', swarm }, announce: [], ...options } as const }
 }
 

@@ -12,7 +12,10 @@ test('a peer whose data cannot be read ends before it can be admitted to a swarm
   let isRunning = false
   const run = runDaemon({
     data: await mkdtemp(join(tmpdir(), 'medoid-preflight-')),
-    origin: { kind: 'found', swarm: resolveSwarm({ task: { split: 'own' }, synchrony: { late: 0 } }) },
+    origin: {
+      kind: 'found',
+      swarm: resolveSwarm({ defaults: 'plain', task: { split: 'own' }, synchrony: { late: 0 } }),
+    },
     listen: ['/ip4/127.0.0.1/tcp/0'],
     dataset: join(tmpdir(), 'no-such-directory'),
     onRunning() {
@@ -25,6 +28,7 @@ test('a peer whose data cannot be read ends before it can be admitted to a swarm
 
 test('a peer whose share of divided data is less than a batch is refused before it asks to join', async () => {
   const swarm = resolveSwarm({
+    defaults: 'plain',
     task: { data: 'own', split: 'iid' },
     data: { classes: ['red', 'blue'] },
     synchrony: { late: 0 },
@@ -41,7 +45,7 @@ test('a peer whose share of divided data is less than a batch is refused before 
 
 test('common test data may have a column of patients', async () => {
   const data = { kind: 'table', target: 'outcome', group: 'patient' } as const
-  const swarm = resolveSwarm({ model: 'table', task: { data: 'own' }, data })
+  const swarm = resolveSwarm({ defaults: 'plain', model: 'table', task: { data: 'own' }, data })
   const report = await checkOwnData(swarm, folderOf('bcc3c1fb', 'stored/table.csv'), { isTest: true })
   assert.equal(report?.train?.samples, 600)
 })
@@ -51,6 +55,7 @@ test('the report of a member that has trained on test data says so', async () =>
   const dataset = join(folder, 'test.csv')
   await copyFile(folderOf('bcc3c1fb', 'stored/table.csv'), dataset)
   const swarm = resolveSwarm({
+    defaults: 'plain',
     ...{ n: 1, f: 0, model: 'table', task: { data: 'own' }, training: { steps: 1 } },
     data: { kind: 'table', target: 'outcome', group: 'none' },
   })

@@ -11,6 +11,7 @@ import { silentLog } from '../../../../src/util/log.ts'
 import { members } from './example-swarm.ts'
 
 const usual = resolveSwarm({
+  defaults: 'plain',
   n: 4,
   f: 1,
   model: 8,

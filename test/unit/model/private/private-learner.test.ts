@@ -96,6 +96,7 @@ test('the weight prior and the saved files depend on the noised counts, and not 
 
 test("a model that needs no first model's file is saved without the member's own classes", async (t) => {
   const swarm = resolveSwarm({
+    defaults: 'plain',
     model: 'mlp',
     task: { data: 'own' },
     data: { classes: ['a', 'b'], holdout: 0 },

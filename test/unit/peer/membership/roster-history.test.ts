@@ -30,7 +30,13 @@ async function newPeer() {
 const [old, one, two] = [await newPeer(), await newPeer(), await newPeer()]
 const others = await Promise.all(Array.from({ length: 7 }, newPeer))
 const [four, five] = [others.slice(0, 4), others.slice(0, 5)]
-const swarm = resolveSwarm({ n: 8, f: 1, model: 8, agreement: { protocol: 'local-steps' } })
+const swarm = resolveSwarm({
+  defaults: 'plain',
+  n: 8,
+  f: 1,
+  model: 8,
+  agreement: { protocol: 'local-steps' },
+})
 const first = rosterOf(
   '0'.repeat(64),
   [old, ...others].map(({ peer }) => ({ peer, role: 'peer' })),
@@ -121,7 +127,10 @@ test('an attacker cannot remove itself if this would lower f by more than 1', ()
     const roster = rosterOf('0'.repeat(64), members)
     const envelope = { rosterDigest: rosterDigest(roster), from: old.peer, tag: modelTag(1), byteLength: 1 }
     const announce = (text: string) => base64(signEnvelope({ ...envelope, digest: sha256(text) }, old.sign))
-    return historyOf(resolveSwarm({ n, f, model: 8, agreement: { protocol: 'draco' } }), roster).add({
+    return historyOf(
+      resolveSwarm({ defaults: 'plain', n, f, model: 8, agreement: { protocol: 'draco' } }),
+      roster,
+    ).add({
       change: { after: [], out: old.peer },
       equivocation: { after: [], first: announce('a'), later: announce('b') },
     })
@@ -143,7 +152,7 @@ test('a joiner refuses an admission by a change that is not proven', () => {
 })
 
 test('f falls only as far as the guard requires, and never exceeds the declared f', () => {
-  const seven = resolveSwarm({ n: 7, f: 2, model: 8, synchrony: { late: 0 } })
+  const seven = resolveSwarm({ defaults: 'plain', n: 7, f: 2, model: 8, synchrony: { late: 0 } })
   assert.deepEqual(
     [3, 4, 6, 7, 10].map((n) => resizeSwarm(seven, n).plan.f),
     [0, 1, 1, 2, 2],

@@ -16,7 +16,12 @@ import { scratchFor } from '../../../harness/scratch.ts'
 import { connectAll, newKeys, rosterOf, startNode, stop } from '../loopback.ts'
 
 const d = 1_500_000
-const { protocol, plan } = resolveSwarm({ n: 4, model: d, agreement: { protocol: 'local-steps:halvings=2' } })
+const { protocol, plan } = resolveSwarm({
+  defaults: 'plain',
+  n: 4,
+  model: d,
+  agreement: { protocol: 'local-steps:halvings=2' },
+})
 
 /** Returns the bytes that each member has received, in models. Member 0 is the last to have its model. */
 async function agree(t: TestContext, values: readonly number[]): Promise<number[]> {

@@ -18,7 +18,7 @@ import {
 } from '../loopback.ts'
 
 const d = 600_000
-const { protocol, plan } = resolveSwarm({ n: 4, f: 1, model: d })
+const { protocol, plan } = resolveSwarm({ defaults: 'plain', n: 4, f: 1, model: d })
 const codec = f32(d)
 const tagOf = (step: number, phase: string) => ({ step, phase, kind: 'value', round: 0 })
 

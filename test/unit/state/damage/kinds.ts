@@ -271,6 +271,7 @@ export const stateKinds: Record<keyof typeof stateFiles, Kind | Kind[] | Exempti
   'medoid-schedules.json': json,
   'medoid-provisional.json': json,
   'medoid-source.json': json,
+  'medoid-defaults.json': json,
   'medoid-started.json': plain(1234),
   'medoid-statistics-tensors.json': json,
   'local.safetensors': localTensors,
