@@ -4,13 +4,18 @@
  */
 
 import { followsEqualVectors } from '../agreement/equal-inputs.ts'
-import { finestFormat, gradientFormatOf, isFirstGradient, maxBytesOf } from '../agreement/gradients/format.ts'
+import {
+  finestFormat,
+  gradientFormatOf,
+  isFirstGradient,
+  maxBytesOf,
+  usualBytesOf,
+} from '../agreement/gradients/format.ts'
 import { assessLearn } from '../agreement/guard.ts'
 import { memberSetBytes } from '../agreement/member-set.ts'
 import { isLargeModel } from '../agreement/model-buffers.ts'
 import { roundsPerStep } from '../agreement/profile.ts'
 import { asOnGradients } from '../agreement/rare-rows.ts'
-import { baseBytes } from '../gar/kernels/quantised-vector.ts'
 import { bytes as anyBytes, f32, fixedBytes } from '../messaging/codec.ts'
 import type { DescribeTag, Member, PeerId, Step, Tag, TagDescription } from '../messaging/mesh.ts'
 import { sha256Bytes } from '../util/digest.ts'
@@ -80,7 +85,7 @@ function withQuantisedGradients(describe: DescribeTag, plan: ProtocolPlan): Desc
 
 function savedByQuantisation(plan: ProtocolPlan): number {
   const format = gradientFormatOf(plan)
-  return format ? 4 * plan.dimension - baseBytes(format) : 0
+  return format ? 4 * plan.dimension - usualBytesOf(format) : 0
 }
 
 /**

@@ -6,6 +6,7 @@
  * n and f count only the members that train, not the servers.
  */
 
+import type { GradientBits } from '../agreement/gradients/format.ts'
 import type { AgreementPlan, Guarantee } from '../agreement/guard.ts'
 import type { LearnOptions } from '../agreement/learn.ts'
 import type { AgreementRule } from '../agreement/rule.ts'
@@ -40,7 +41,7 @@ export interface ProtocolPlan extends AgreementPlan {
   /** Under LEARN: whether members with scripts round their next model alike. @default false */
   readonly equalModels?: boolean | undefined
   /** Under LEARN: the bits of each value in a step's first exchange of gradients. @default float32 */
-  readonly gradientBits?: 4 | 8 | undefined
+  readonly gradientBits?: GradientBits | undefined
   /** Under LEARN: whether members skip the downloads that only an attacker causes. @default false */
   readonly boundedTraffic?: boolean | undefined
   /** With `boundedTraffic`: whether members wait by a timetable, which changes an equivocator's standing. @default false */

@@ -67,7 +67,7 @@ export const agreementSchema = z.strictObject({
   ),
   gradientBits: setting(
     `For LEARN: the bits of each value in a step's first exchange of gradients. The last planned step that trains has ${lastStepBits}. Gradients stay float32 with 32, without this setting, in a run of at most ${fewRounds} rounds, for a model of at most ${maxExactParameters} parameters, in a swarm of one, and under the profile proven or the policy reliable.`,
-    describeAllowed('4, 8 or 32', z.literal([4, 8, 32])).optional(),
+    describeAllowed('1, 4, 8 or 32', z.literal([1, 4, 8, 32])).optional(),
   ),
   equalModels: setting(
     "For LEARN with scripts: whether all members round their next model alike. Equal models need no download. Otherwise each keeps its script's last bits, as a swarm of one always does.",

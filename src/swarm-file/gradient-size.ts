@@ -1,7 +1,6 @@
 /** Says what `agreement.gradientBits` does in a swarm. */
-import { gradientFormatOf } from '../agreement/gradients/format.ts'
+import { gradientFormatOf, usualBytesOf } from '../agreement/gradients/format.ts'
 import { fewRounds, maxExactParameters } from '../gar/kernels/quantisation.ts'
-import { baseBytes } from '../gar/kernels/quantised-vector.ts'
 import { hasGradientBits } from '../settings/effects.ts'
 import { formatBytes } from '../util/format.ts'
 import type { ResolvedSwarm } from './resolve-swarm.ts'
@@ -18,17 +17,16 @@ export function describeGradientSize(swarm: ResolvedSwarm, isSizeKnown = true): 
   const ignored = (reason: string) => [
     `gradients stay float32 despite agreement.gradientBits, because ${reason}`,
   ]
+  const size = gradientBits === 1 ? 'about 1 bit' : `${gradientBits} bits`
   const isTiny = `the model has at most ${maxExactParameters.toLocaleString('en')} parameters`
   if (swarm.plan.gradientBits === undefined) return ignored(`the run has at most ${fewRounds} rounds`)
-  if (!isSizeKnown) return [`gradients have ${gradientBits} bits a value, unless ${isTiny}`]
+  if (!isSizeKnown) return [`gradients have ${size} a value, unless ${isTiny}`]
 
   const format = gradientFormatOf(swarm.plan)
   if (format === undefined) return ignored(isTiny)
 
-  const [quantised, plain] = [baseBytes(format), 4 * format.dimension].map((bytes) => formatBytes(bytes))
-  return [
-    `gradients have ${gradientBits} bits a value: ${quantised} each before compression, in place of ${plain}`,
-  ]
+  const [quantised, plain] = [usualBytesOf(format), 4 * format.dimension].map((bytes) => formatBytes(bytes))
+  return [`gradients have ${size} a value: ${quantised} each before compression, in place of ${plain}`]
 }
 
 /** Whether `plan.dimension` is that of the model to be trained. @param isForScript whether a script will bring its own */

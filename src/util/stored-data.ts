@@ -67,7 +67,7 @@ export interface VectorOrigin {
   /** If present, the vector is `minuend` minus these coordinates. A shorter `minuend` continues with zeros. */
   readonly minuend?: Float32Array
   /** If present, `bytes` hold the coordinates in this form instead. */
-  readonly quantised?: QuantisedForm
+  readonly quantised?: QuantisedForm | SignsForm
 }
 
 /** The parts of a quantised vector (gar/kernels/quantised-vector.ts). */
@@ -78,6 +78,27 @@ export interface QuantisedForm {
   readonly parameters: number
   /** The groups among these that also come as float32, in ascending order. */
   readonly exactGroups: readonly number[]
+}
+
+/** The parts of a vector of rotated signs (gar/kernels/signs/sign-payload.ts). */
+export interface SignsForm {
+  readonly bits: 1
+  readonly dimension: number
+  /** How many of the first coordinates lie in `pieces`. */
+  readonly parameters: number
+  readonly seed: number
+  readonly pieces: readonly Piece[]
+}
+
+/** The coordinates `start` to `end - 1`, as a matrix whose last row may be incomplete. */
+export interface Piece {
+  readonly start: number
+  readonly end: number
+  readonly columns: number
+  readonly hasColumnScales: boolean
+  readonly coding: 'bfloat16' | 'signs' | 'signs and zeros' | '4-bit levels' | '8-bit levels'
+  /** Where its bytes begin in the payload. */
+  readonly offset: number
 }
 
 export type Vector = Float32Array | StoredVector

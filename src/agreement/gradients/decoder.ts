@@ -7,6 +7,8 @@ import {
   quantisedVector,
   readExactGroups,
 } from '../../gar/kernels/quantised-vector.ts'
+import { signsVector } from '../../gar/kernels/signs/read-signs.ts'
+import { openSigns } from '../../gar/kernels/signs/sign-payload.ts'
 import { type Decoded, type Decoder, streamedF32 } from '../../messaging/codec.ts'
 import { type BytesOrFile, loadVector, type QuantisedForm, type Vector } from '../../util/stored-data.ts'
 import { declareFrozen } from '../../util/typed-array.ts'
@@ -28,7 +30,7 @@ export function gradientDecoder(format: GradientFormat, worksInBlocks: boolean):
 
 /**
  * Simulated members receive the same payload, and share its vector while one of them uses it. A mesh keeps the payload
- * for several more steps, and the vector is eight times as large.
+ * for several more steps, and the vector is many times as large.
  */
 const loaded = new WeakMap<Uint8Array, WeakRef<Float32Array>>()
 
@@ -47,16 +49,21 @@ export function loadQuantised(payload: Uint8Array, format: GradientFormat): Deco
 }
 
 function openQuantised(payload: BytesOrFile, format: GradientFormat): Decoded<Vector> {
-  const form = formOf(payload, format)
+  if (format.bits === 1) {
+    const opened = openSigns(payload, format)
+    return 'fault' in opened ? opened : { value: signsVector(payload, opened.form) }
+  }
+
+  const bits = payload.byteLength < baseBytes({ ...format, bits: 8 }) ? 4 : 8
+  const form = formOf(payload, { ...format, bits })
   if (form === undefined) return { fault: 'CODEC_WRONG_LENGTH' }
 
   const fault = findQuantisedFault(payload, form)
   return fault === undefined ? { value: quantisedVector(payload, form) } : { fault }
 }
 
-function formOf(payload: BytesOrFile, format: GradientFormat): QuantisedForm | undefined {
-  const bits = payload.byteLength < baseBytes({ ...format, bits: 8 }) ? 4 : 8
-  const count = (payload.byteLength - baseBytes({ ...format, bits })) / bytesPerExactGroup
+function formOf(payload: BytesOrFile, format: Omit<QuantisedForm, 'exactGroups'>): QuantisedForm | undefined {
+  const count = (payload.byteLength - baseBytes(format)) / bytesPerExactGroup
   if (!Number.isInteger(count) || count < 0 || count > maxExactGroups(format)) return undefined
-  return { ...format, bits, exactGroups: readExactGroups(payload, count) }
+  return { ...format, exactGroups: readExactGroups(payload, count) }
 }

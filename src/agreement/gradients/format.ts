@@ -1,7 +1,7 @@
 /**
  * When and how LEARN quantises the first exchange of gradients.
  *
- * The sender chooses 4 bits, 8 bits or float32, and the length of the payload tells which. `lastBitsFrom` limits that
+ * The sender chooses the swarm's bits, 8 bits or float32, and the payload tells which. `lastBitsFrom` limits that
  * choice to what honest members send. It follows from the signed settings, so members need not agree on which step turns
  * out to be the last.
  */
@@ -10,7 +10,14 @@ import { baseBytes, bytesPerExactGroup } from '../../gar/kernels/quantised-vecto
 import type { Step, Tag } from '../../messaging/mesh.ts'
 import type { QuantisedForm } from '../../util/stored-data.ts'
 
-export type GradientFormat = Omit<QuantisedForm, 'exactGroups'>
+/** One bit means rotated signs, and the others mean evenly spaced levels. */
+export type GradientBits = 1 | 4 | 8
+
+export interface GradientFormat extends Pick<QuantisedForm, 'dimension' | 'parameters'> {
+  readonly bits: GradientBits
+  /** With one bit: whether logarithmic levels of 8 bits replace the signs. @default false */
+  readonly isPrecise?: boolean
+}
 
 export interface GradientPlan {
   readonly n: number
@@ -20,13 +27,16 @@ export interface GradientPlan {
   readonly profile: string
   /** The number of exchanges of gradients, if the settings fix it. */
   readonly rounds?: number | undefined
-  readonly gradientBits?: 4 | 8 | undefined
+  readonly gradientBits?: GradientBits | undefined
   /** See `ProtocolPlan.lastBitsFrom`. */
   readonly lastBitsFrom?: Step | undefined
 }
 
 /** No later step corrects the noise of the last one. That matters most if a script trains to convergence in each step. */
 export const lastStepBits = 8
+
+export const lastFormatOf = (format: GradientFormat): GradientFormat =>
+  format.bits === 1 ? { ...format, isPrecise: true } : { ...format, bits: lastStepBits }
 
 /**
  * LEARN's theorem needs noise that falls as the batch grows, and that of rounding does not. A reliable broadcast passes
@@ -56,7 +66,7 @@ export function maxExactGroups({ parameters }: GradientFormat): number {
 /** Returns the length of the longest first gradient that an honest member sends, before compression. */
 export function maxGradientBytes(plan: GradientPlan): number {
   const format = gradientFormatOf(plan)
-  return format === undefined ? 4 * plan.dimension : maxBytesOf({ ...format, bits: lastStepBits })
+  return format === undefined ? 4 * plan.dimension : maxBytesOf(lastFormatOf(format))
 }
 
 /** Returns the format with the most bits that members accept in `step`; undefined if they accept float32. */
@@ -66,9 +76,24 @@ export function finestFormat(
   { lastBitsFrom }: Pick<GradientPlan, 'lastBitsFrom'>,
 ): GradientFormat | undefined {
   if (lastBitsFrom === undefined) return undefined
-  return step >= lastBitsFrom ? { ...format, bits: lastStepBits } : format
+  return step >= lastBitsFrom ? lastFormatOf(format) : format
+}
+
+/** The guard of rotated signs can send every tensor in levels of 4 bits. */
+function levelBytesOf({ bits, isPrecise, dimension, parameters }: GradientFormat): number {
+  return baseBytes({ bits: isPrecise || bits === 8 ? 8 : 4, dimension, parameters })
 }
 
 export function maxBytesOf(format: GradientFormat): number {
-  return baseBytes(format) + maxExactGroups(format) * bytesPerExactGroup
+  return levelBytesOf(format) + maxExactGroups(format) * bytesPerExactGroup
+}
+
+/** With their scales and the small tensors, rotated signs take about this many bits in a large network. */
+const usualSignBits = 1.15
+
+/** Returns the length of an ordinary gradient, before compression. */
+export function usualBytesOf(format: GradientFormat): number {
+  const { bits, isPrecise, dimension, parameters } = format
+  if (bits !== 1 || isPrecise) return levelBytesOf(format)
+  return Math.ceil((usualSignBits * parameters) / 8) + 4 * (dimension - parameters)
 }

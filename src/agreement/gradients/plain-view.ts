@@ -3,29 +3,31 @@
  * unchanged travels as an honest one does. A forged one is rounded only if members refuse float32 (`lastBitsFrom`).
  */
 
-import { baseBytes, writeQuantised } from '../../gar/kernels/quantised-vector.ts'
 import type { Delivery, Step, Tag } from '../../messaging/mesh.ts'
 import type { PlainView } from '../../messaging/plain-view.ts'
 import { wrapMesh } from '../../messaging/wrap-mesh.ts'
+import type { Layout } from '../../model/flatten.ts'
 import { withoutPauses } from '../../util/block-pass.ts'
 import { sha256, toHex } from '../../util/digest.ts'
 import { seededRandom } from '../../util/prng.ts'
 import { loadBytes, loadVector, type StoredBytes } from '../../util/stored-data.ts'
 import { allFinite, bytesOf, copyBytes } from '../../util/typed-array.ts'
 import { gradientDecoder, loadQuantised } from './decoder.ts'
+import { encodeGradient } from './encoder.ts'
 import {
   finestFormat,
   type GradientFormat,
   type GradientPlan,
   gradientFormatOf,
   isFirstGradient,
+  usualBytesOf,
 } from './format.ts'
 
 /** An attack may delay or replay a gradient. An older one travels as float32, with the same values. */
 const rememberedGradients = 8
 
 /** Returns the view of one attacker; undefined if the swarm sends plain vectors anyway. */
-export function plainViewOf(plan: GradientPlan): PlainView | undefined {
+export function plainViewOf(plan: GradientPlan, layout: Layout = []): PlainView | undefined {
   const format = gradientFormatOf(plan)
   if (format === undefined) return undefined
 
@@ -57,7 +59,7 @@ export function plainViewOf(plan: GradientPlan): PlainView | undefined {
     if (!isFirstGradient(tag)) return plain
 
     const finest = finestFormat(format, tag.step, plan)
-    return honest.get(toHex(sha256(plain))) ?? (finest ? roundForged(plain, finest, tag.step) : plain)
+    return honest.get(toHex(sha256(plain))) ?? (finest ? roundForged(plain, finest, layout, tag.step) : plain)
   }
 
   async function* decodeAll(messages: AsyncIterable<Delivery>): AsyncGenerator<Delivery, void> {
@@ -86,14 +88,13 @@ export function plainViewOf(plan: GradientPlan): PlainView | undefined {
  * Quantises a forged gradient. Equal vectors get equal bytes, so that the rounding makes nobody equivocate. A payload
  * that cannot be quantised keeps its fault, which its recipients then report.
  */
-function roundForged(plain: Uint8Array, format: GradientFormat, step: Step): Uint8Array {
+function roundForged(plain: Uint8Array, format: GradientFormat, layout: Layout, step: Step): Uint8Array {
   if (plain.byteLength !== 4 * format.dimension) return plain
 
   const aligned = plain.byteOffset % 4 === 0 ? plain : copyBytes(plain)
   const vector = new Float32Array(aligned.buffer, aligned.byteOffset, format.dimension)
   const seed = seededRandom(step, 'forged rounding').below(2 ** 32)
-  const rounded =
-    allFinite(vector) && withoutPauses(writeQuantised(vector, { ...format, exactGroups: [] }, seed))
+  const rounded = allFinite(vector) && withoutPauses(encodeGradient(vector, format, layout, seed))
   // A scale with all bits set is NaN.
-  return rounded || new Uint8Array(baseBytes(format)).fill(0xff)
+  return rounded || new Uint8Array(usualBytesOf(format)).fill(0xff)
 }

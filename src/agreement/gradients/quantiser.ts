@@ -4,7 +4,6 @@
  *
  * The sender's rule gets the rounded gradient too. Members that receive the same messages thus get the same result.
  */
-import { writeQuantised } from '../../gar/kernels/quantised-vector.ts'
 import type { Codec } from '../../messaging/codec.ts'
 import type { Mesh, Step } from '../../messaging/mesh.ts'
 import type { Layout } from '../../model/flatten.ts'
@@ -14,15 +13,21 @@ import { loadVector, type Vector } from '../../util/stored-data.ts'
 import { agreementError } from '../errors.ts'
 import { isMeasuringStep, type MeasuringOptions } from '../measuring-round.ts'
 import { gradientDecoder } from './decoder.ts'
-import { chooseExactGroups } from './exact-groups.ts'
-import { finestFormat, type GradientFormat, type GradientPlan, lastStepBits } from './format.ts'
+import { encodeGradient } from './encoder.ts'
+import {
+  finestFormat,
+  type GradientBits,
+  type GradientFormat,
+  type GradientPlan,
+  lastFormatOf,
+} from './format.ts'
 
 export interface QuantiserOptions extends Pick<GradientPlan, 'lastBitsFrom'> {
   /** The bits of each value in a step's first exchange of gradients. @default float32 */
-  readonly gradientBits?: 4 | 8 | undefined
+  readonly gradientBits?: GradientBits | undefined
   /** The swarm's seed. @default 0 */
   readonly roundingSeed?: number | undefined
-  /** The model's tensors. With them, small ones keep their precision beside larger values. */
+  /** The model's tensors. With them, small values keep their precision beside larger ones. */
   readonly layout?: Layout | undefined
 }
 
@@ -49,9 +54,8 @@ export async function quantiseGradient(
   const seed = seededRandom(roundingSeed, 'rounding', member, step).below(2 ** 32)
 
   const endsTraining = step >= steps || isMeasuringStep(step + 1, options)
-  const bits = endsTraining ? (finestFormat(format, step, options)?.bits ?? lastStepBits) : format.bits
-  const blocksOf = (vector: Float32Array) =>
-    writeQuantised(vector, { ...format, bits, exactGroups: chooseExactGroups(vector, layout, format) }, seed)
+  const used = endsTraining ? (finestFormat(format, step, options) ?? lastFormatOf(format)) : format
+  const blocksOf = (vector: Float32Array) => encodeGradient(vector, used, layout, seed)
   const requireFinite = (payload: Uint8Array | undefined) => {
     if (payload === undefined) throw agreementError({ code: 'AGREEMENT_DIVERGED', step, phase: 'gradient' })
     return payload

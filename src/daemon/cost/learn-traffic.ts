@@ -1,7 +1,6 @@
 /** What a member of LEARN sends to one other member, if nobody attacks or is late. All sizes are in bytes. */
-import { gradientFormatOf, lastStepBits } from '../../agreement/gradients/format.ts'
+import { gradientFormatOf, lastFormatOf, usualBytesOf } from '../../agreement/gradients/format.ts'
 import { roundsPerStep } from '../../agreement/profile.ts'
-import { baseBytes } from '../../gar/kernels/quantised-vector.ts'
 import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
 import { copyBytesOf } from './member-vectors.ts'
 
@@ -9,7 +8,7 @@ import { copyBytesOf } from './member-vectors.ts'
 export function firstGradientBytes(swarm: ResolvedSwarm, { isLast = false } = {}): number {
   const format = gradientFormatOf(swarm.plan)
   if (format === undefined) return copyBytesOf(swarm)
-  return baseBytes(isLast ? { ...format, bits: lastStepBits } : format)
+  return usualBytesOf(isLast ? lastFormatOf(format) : format)
 }
 
 /** Whether all further vectors of a step are equal, and cost only their digests. */

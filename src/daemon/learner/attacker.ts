@@ -87,7 +87,7 @@ export function wrapForAttack(
     protocol,
     context,
     decoder,
-    plainView: plainViewOf(plan),
+    plainView: plainViewOf(plan, layout),
   })
   if (kind.script !== undefined)
     StagedAttacker.runScript(kind.script, [attacker], { colluders: context.colluders, signal }).catch(fail)

@@ -197,7 +197,8 @@ function sampleOf(vector: Vector, length: number): Float32Array {
 function coordinateReader(vector: Vector): (k: number) => number {
   if (isInMemory(vector)) return (k) => vector[k] ?? 0
   const { bytes, minuend, quantised } = vector.origin ?? {}
-  if (bytes instanceof Uint8Array && quantised !== undefined) return quantisedSampler(bytes, quantised)
+  if (bytes instanceof Uint8Array && quantised && quantised.bits !== 1)
+    return quantisedSampler(bytes, quantised)
   if (bytes instanceof Uint8Array && minuend !== undefined) {
     const values = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
     return (k) => (minuend[k] ?? 0) - values.getFloat32(4 * k, true)

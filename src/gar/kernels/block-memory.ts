@@ -9,6 +9,8 @@ import { allFinite, bytesOf, copyInto } from '../../util/typed-array.ts'
 import { createSharedMemory } from '../../util/webassembly.ts'
 import { type Kernels, stripeLength } from './kernels.ts'
 import { referenceKernels } from './reference.ts'
+import { referenceSigns } from './signs/reference-signs.ts'
+import type { SignKernels } from './signs/sign-kernels.ts'
 import { type Kernel, loadBinary } from './simd/binary.ts'
 import { DifferenceKernels } from './simd/difference-kernels.ts'
 import { simdKernels } from './simd/simd-kernels.ts'
@@ -41,11 +43,13 @@ export class BlockMemory {
   readonly kernels: Kernels
   /** Undefined without SIMD. */
   readonly fused: DifferenceKernels | undefined
+  readonly signs: SignKernels
 
   constructor() {
     const binary = loadBinary(this.#memory)
     this.simd = binary?.kernel
     this.fused = binary && new DifferenceKernels(binary, this.#space)
+    this.signs = binary?.kernel ?? referenceSigns(this.#memory)
     this.kernels = simdKernels({ memory: this.#memory }) ?? referenceKernels
   }
 

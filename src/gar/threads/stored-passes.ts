@@ -12,6 +12,7 @@ import {
 import { type Kernels, type Rows, stripeLength } from '../kernels/kernels.ts'
 import { readQuantised } from '../kernels/quantised-vector.ts'
 import { referenceKernels } from '../kernels/reference.ts'
+import { readSigns } from '../kernels/signs/read-signs.ts'
 import type { DifferenceKernel, DifferenceKernels, Differences } from '../kernels/simd/difference-kernels.ts'
 import { type CombinationPass, distanceCount, mirrorDistances, type ReductionPass } from '../plan.ts'
 import { toFirstRow } from '../spread.ts'
@@ -238,7 +239,8 @@ function readOrigins(origins: readonly VectorOrigin[], from: number, length: num
 }
 
 function readRow({ bytes, quantised }: VectorOrigin, from: number, row: Float32Array): Float32Array {
-  if (quantised) readQuantised(bytes, quantised, from, row)
+  if (quantised?.bits === 1) readSigns(bytes, quantised, from, row)
+  else if (quantised) readQuantised(bytes, quantised, from, row)
   else readInto(bytes, 4 * from, bytesOf(row))
   return row
 }

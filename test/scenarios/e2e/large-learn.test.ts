@@ -64,6 +64,11 @@ const variants: Readonly<Record<string, SwarmInput & { readonly n: number }>> = 
     agreement: { rule: 'median', rounds: 2, gradientBits: 4 },
     synchrony: { ...common.synchrony, roundLimitMs: 120_000 },
   },
+  'the format of rotated signs, with a table': {
+    n: 5,
+    agreement: { rule: 'normalise>nnm>mda>clamp', tableLeeway: true, gradientBits: 1 },
+    lookupTables: [{ name: 'table', start: 7, end: 50_000 }],
+  },
   'two exchanges in each phase': { n: 4, agreement: { rule: 'median', rounds: 2, modelRounds: 2 } },
 }
 

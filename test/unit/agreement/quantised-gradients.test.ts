@@ -192,3 +192,26 @@ test('daemons watch for lost constraints wherever gradients are quantised', () =
     [true, false],
   )
 })
+
+const oneBit = 'agreement.gradientBits=1'
+const matrix = layoutOf([{ name: 'kernel', shape: [128, 80] }])
+
+for (const learn of ['mda', 'median'] as const)
+  test(`with one bit and ${learn}, members get equal models from noisy gradients`, async () => {
+    const { model, models, blames, aggregates } = await train([oneBit], { learn, layout: matrix })
+    assert.deepEqual(blames, [])
+    for (const other of models.values()) assert.deepEqual(other, model)
+    assert.ok(rmsBetween(aggregates[0], (await train([float32], { learn })).aggregates[0]) > 0.3)
+  })
+
+for (const [name, layout] of Object.entries({ matrix, 'flat vector': undefined }))
+  test(`with one bit, the smallest of 80 targets in a ${name} ends as precise as the largest`, async () => {
+    const sizeAt = (k: number) => 1000 ** -((k % 80) / 79)
+    const target = (site: number) => normalTarget(site, dimension).map((value, k) => value * sizeAt(k))
+    const finalModel = async (bits: string) =>
+      (await train([...averaging, bits], { target, layout })).model.map((value, k) => value / sizeAt(k))
+
+    const exact = await finalModel(float32)
+    assert.ok(rmsBetween(await finalModel(oneBit), exact) < 0.03)
+    assert.ok(rmsBetween(await finalModel('agreement.gradientBits=4'), exact) > 0.06)
+  })

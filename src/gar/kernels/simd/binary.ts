@@ -6,6 +6,7 @@ import {
   type WasmMemory,
   type WasmModule,
 } from '../../../util/webassembly.ts'
+import type { SignKernels } from '../signs/sign-kernels.ts'
 
 /**
  * The functions that the WebAssembly binary exports. Common parameters:
@@ -16,7 +17,7 @@ import {
  *
  * Except for `touch` and `sum`, a return value of 0 means that an input was NaN or infinite.
  */
-export interface Kernel {
+export interface Kernel extends SignKernels {
   areFinite(rows: number, count: number, bytes: number): number
   /** Brings the rows into the cache. */
   touch(rows: number, count: number, bytes: number): number

@@ -4,7 +4,9 @@
  */
 import assert from 'node:assert/strict'
 import { gradientDecoder } from '../../../../src/agreement/gradients/decoder.ts'
+import { encodeGradient } from '../../../../src/agreement/gradients/encoder.ts'
 import { writeQuantised } from '../../../../src/gar/kernels/quantised-vector.ts'
+import { layoutOf } from '../../../../src/model/flatten.ts'
 import { withoutPauses } from '../../../../src/util/block-pass.ts'
 import { loadVector } from '../../../../src/util/stored-data.ts'
 import { allFinite, bytesOf } from '../../../../src/util/typed-array.ts'
@@ -19,9 +21,22 @@ const payloads = ([4, 8] as const).flatMap((bits) =>
 )
 payloads.push(bytesOf(gradient))
 
+const ofSigns = { ...format, bits: 1 } as const
+const shapes = [[32, 33], [45], [40, 110], [50, 90]]
+const layout = layoutOf(shapes.map((shape, i) => ({ name: `${i}`, shape })))
+/** Its tensors get signs with zeros, bfloat16, signs, and levels. */
+const uneven = gradient.map((value, k) => (k > 5500 ? value ** 15 : value))
+const cases = [
+  ...payloads.map((valid) => ({ format, valid })),
+  ...[false, true].map((isPrecise) => ({
+    format: ofSigns,
+    valid: withoutPauses(encodeGradient(uneven, { ...ofSigns, isPrecise }, layout, 1)),
+  })),
+]
+
 export const fuzz: Target = (bytes) => {
   if (bytes.length < 2) return false
-  const valid = payloads[bytes.readUInt8(0) % payloads.length] ?? assert.fail()
+  const { format, valid = assert.fail() } = cases[bytes.readUInt8(0) % cases.length] ?? assert.fail()
   // Four times this is the length of an exact group.
   const payload = new Uint8Array(Math.max(0, valid.length + 257 * bytes.readInt8(1)))
   payload.set(valid.subarray(0, payload.length))

@@ -77,3 +77,9 @@ export function allFinite(greatest: v128): bool {
 export function greater(greatest: v128, x: v128): v128 {
   return i32x4.max_u(greatest, withoutSign(x))
 }
+
+// @ts-expect-error: decorator
+@inline
+export function sumOfLanes(x: v128): f32 {
+  return f32x4.extract_lane(x, 0) + f32x4.extract_lane(x, 1) + f32x4.extract_lane(x, 2) + f32x4.extract_lane(x, 3)
+}

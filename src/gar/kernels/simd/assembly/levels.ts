@@ -2,7 +2,7 @@
  * Quantisation in groups of 256 values, with the same bits as gar/kernels/quantisation.ts, which describes
  * the format. `scales` and `packed` are the addresses of the groups' scales and of their packed levels.
  */
-import { allFinite, greater, widenLower, widenUpper } from './lanes'
+import { allFinite, greater, sumOfLanes, widenLower, widenUpper } from './lanes'
 
 const groupBytes: usize = 1024
 const droppedScaleBits: u32 = 0xfffff
@@ -67,12 +67,6 @@ export function measureGroups(
 @inline
 function plusSquare(sum: v128, x: v128): v128 {
   return f32x4.add(sum, f32x4.mul(x, x))
-}
-
-// @ts-expect-error: decorator
-@inline
-function sumOfLanes(x: v128): f32 {
-  return f32x4.extract_lane(x, 0) + f32x4.extract_lane(x, 1) + f32x4.extract_lane(x, 2) + f32x4.extract_lane(x, 3)
 }
 
 /** Quantises the float32 values at `row`. Returns false if one is not finite. `minScales` is 0 if there are none. */
