@@ -64,12 +64,17 @@ const variants: Readonly<Record<string, SwarmInput & { readonly n: number }>> = 
     agreement: { rule: 'median', rounds: 2, gradientBits: 4 },
     synchrony: { ...common.synchrony, roundLimitMs: 120_000 },
   },
+  'the format of rotated signs, with a table': {
+    n: 5,
+    agreement: { rule: 'normalise>nnm>mda>clamp', tableLeeway: true, gradientBits: 1 },
+    lookupTables: [{ name: 'table', start: 7, end: 50_000 }],
+  },
   'two exchanges in each phase': { n: 4, agreement: { rule: 'median', rounds: 2, modelRounds: 2 } },
 }
 
 for (const [name, variant] of Object.entries(variants))
   test(`daemons in memory and on disk compute the simulator's model, and leave a learner its vectors: ${name}`, async (t) => {
-    const resolved = resolveSwarm({ ...common, ...variant })
+    const resolved = resolveSwarm({ defaults: 'plain', ...common, ...variant })
     const { settings } = resolved
     const sites = Array.from({ length: settings.n }, (_, site) => keepingLearner(site))
     const optionsOf = (site: number) => ({

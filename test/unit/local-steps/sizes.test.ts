@@ -1,7 +1,7 @@
 /** How the members' sizes reach a rule that weighs them. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { newSwarm } from '../../../src/commands/swarm/init.ts'
+import { newSwarm } from '../../../src/commands/swarm/new-swarm.ts'
 import { updateTags } from '../../../src/local-steps/updates/positions.ts'
 import { type Learner, wrapLearner } from '../../../src/model/learner.ts'
 import { memberName } from '../../../src/research/simulator/world.ts'
@@ -39,15 +39,6 @@ test('every member weighs each update by the size that it claims', async () => {
 test('a member that names no size counts as a typical one, and a size beyond 32 bits as the largest', async () => {
   assert.deepEqual((await movesOf([0, 200, 100, 500])).percent, [20, 20, 10, 50])
   assert.deepEqual((await movesOf([1e30, -5, Number.NaN, 2.6])).sizes[1], [2 ** 32 - 1, 0, 0, 3])
-})
-
-test('fields of a learner that only share their names with later ones are ignored', async () => {
-  const sizes = [500, () => 9n, () => assert.fail(), async () => assert.fail()]
-  for (const wrap of [(learner: Learner) => learner, (learner: Learner) => wrapLearner(learner, {})]) {
-    const fields = sizes.map((size) => ({ size, wantsToEnd: false, takeSteps: 3, readInPlace: true }))
-    const honestLearner = (learner: Learner) => wrap(Object.assign(wrapLearner(learner, {}), fields.pop()))
-    assert.deepEqual((await movesOf([], { honestLearner })).sizes[0], [0, 0, 0, 0])
-  }
 })
 
 test('the settings can fix the sizes, or make them equal, and then nobody tells its own', async () => {

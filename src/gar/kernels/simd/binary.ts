@@ -6,6 +6,7 @@ import {
   type WasmMemory,
   type WasmModule,
 } from '../../../util/webassembly.ts'
+import type { SignKernels } from '../signs/sign-kernels.ts'
 
 /**
  * The functions that the WebAssembly binary exports. Common parameters:
@@ -16,7 +17,7 @@ import {
  *
  * Except for `touch` and `sum`, a return value of 0 means that an input was NaN or infinite.
  */
-export interface Kernel {
+export interface Kernel extends SignKernels {
   areFinite(rows: number, count: number, bytes: number): number
   /** Brings the rows into the cache. */
   touch(rows: number, count: number, bytes: number): number
@@ -90,8 +91,8 @@ export interface Kernel {
     packed: number,
   ): number
   areOrdinaryLevels(groups: number, bits: number, scales: number, packed: number): number
-  /** assembly/levels.ts describes it. The binary of an earlier build lacks it. */
-  measureGroups?(
+  /** assembly/levels.ts describes it. */
+  measureGroups(
     goal: number,
     start: number,
     error: number,
@@ -100,8 +101,8 @@ export interface Kernel {
     sums: number,
     trainedSums: number,
   ): void
-  /** assembly/momentum.ts describes it. The binary of an earlier build lacks it. */
-  nesterovStep?(
+  /** assembly/momentum.ts describes it. */
+  nesterovStep(
     start: number,
     model: number,
     lead: number,
@@ -151,8 +152,6 @@ export function loadBinary(memory: WasmMemory): Binary | undefined {
   const module = compiledModule(memory.buffer instanceof SharedArrayBuffer ? 'shared' : 'private')
   if (module === undefined) return undefined
   const exports = instantiateModule(module, memory) as Kernel & { readonly [name: string]: unknown }
-  // Sources can be run with the binary of an earlier build.
-  if (exports.addLevelsInto === undefined) return undefined
   return {
     kernel: exports,
     rankMean: (n, from, to) => exports[`rankMean_${n}_${from}_${to}`] as RankMean | undefined,
