@@ -57,7 +57,7 @@ const methods: Readonly<Record<string, Omit<Method, 'label' | 'set'>>> = {
   pooled: { ...fedAvg, sites: 'pooled' },
   'rule-only': {
     ...defaults,
-    overrides: ['edition=2', 'agreement.rule=lenient>clamp'],
+    overrides: ['agreement.rule=lenient>clamp'],
     without: laterDefences,
   },
   default: defaults,
