@@ -20,6 +20,7 @@ const attacked = { f: 2, attack: 'ipm:tau=0.5' }
 
 export const scenario = defineScenario({
   name: 'Accuracy over traffic',
+  defaults: 'plain',
   n: 7,
   task: { split: 'dirichlet', alpha: 0.5 },
   evaluation: { members: 1, samples: 10_000 },

@@ -248,7 +248,7 @@ export interface Protocol {
 
   /** The rule settings that the protocol uses: `rule` for gradients, `modelRule` for models. */
   readonly rules: readonly ('rule' | 'modelRule')[]
-  /** Whether `medoid init` puts the clamp after `rule`. Most published systems prescribe their rule. */
+  /** Whether the default `rule` has the clamp. Most published systems prescribe their rule. */
   readonly recommendsClamp?: boolean
   /** The gradients in a round of robust local steps. Only that protocol allows `privacy` and the rule `history`. */
   readonly localSteps?: number

@@ -1,5 +1,5 @@
 /**
- * Whether a run may start without some of its listed members. `medoid init` writes `membership.waitForAbsentMs` unasked,
+ * Whether a run may start without some of its listed members. A swarm gets `membership.waitForAbsentMs` unasked,
  * so a swarm in which the wait cannot apply is valid, and needs all its members.
  */
 import type { PeerId } from '../messaging/mesh.ts'

@@ -15,7 +15,7 @@ import { type SwarmSettings, settingRows } from './swarm-schema.ts'
 /** Values that ask for nothing. `own` says that members have their own data, which holds for every script. */
 const neutralValues: readonly unknown[] = [undefined, false, 'auto', 'none', 'own']
 
-/** `medoid init` writes `late: 0` under every policy. Under `reliable` that is also the number that the proof uses. */
+/** The default is `late: 0` under every policy. Under `reliable` that is also the number that the proof uses. */
 const isNeutral = (path: string, value: unknown, { plan }: ResolvedSwarm) =>
   neutralValues.includes(value) || (path === 'synchrony.late' && value === 0 && plan.policy === 'reliable')
 
@@ -68,8 +68,8 @@ function findIdleForScripts(swarm: ResolvedSwarm): (NoEffect & { readonly path: 
   })
 }
 
-/** `medoid init` writes a schedule of steps for MNIST, whatever else the user chooses. So a file does not show who chose these. */
-const chosenByInit = /^training\.learningRate\.(?:kind|factor|everySteps)$/
+/** MNIST gets a schedule of steps, whatever else the user chooses. So the settings do not show who chose these. */
+const chosenUnasked = /^training\.learningRate\.(?:kind|factor|everySteps)$/
 
 /**
  * Returns the warnings for a swarm whose members train a built-in model or an ONNX file.
@@ -84,7 +84,7 @@ export function idleModelWarnings(swarm: ResolvedSwarm, stated?: unknown): Coded
     if (allowed === undefined || isNeutral(path, value, swarm)) return []
     const isChosen =
       valueAt(stated, path.split('.')) !== undefined ||
-      !(isDeepStrictEqual(value, fallback) || chosenByInit.test(path))
+      !(isDeepStrictEqual(value, fallback) || chosenUnasked.test(path))
     const reason = isChosen ? findIdleReason(effects, path, swarm) : undefined
     return reason === undefined ? [] : { path, subject: path, reason }
   })

@@ -34,7 +34,7 @@ export async function idleValueLines(
   return warnings.map(({ message }) => `warning: ${message}`)
 }
 
-/** Without `--script`, `medoid init` itself writes settings for a built-in model. */
+/** A file that is not for a script can have settings for a built-in model, which nobody has chosen. */
 function scriptWarnings(swarm: ResolvedSwarm) {
   return idleSettingWarnings(swarm, ([section]) => swarm.isForScript === true || section === 'agreement')
 }

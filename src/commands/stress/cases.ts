@@ -93,7 +93,7 @@ const [minSearchMs, maxSearchMs] = [60_000, 24 * 3_600_000]
  * Gives the attacker as long for a round as a whole honest run takes. A real attacker has a machine of its own, and a
  * staged one that misses the deadline would look harmless.
  *
- * The waiting that `init` writes stays as it is, because it treats that attacker like any slow site.
+ * The default waiting stays as it is, because it treats that attacker like any slow site.
  */
 export function withTimeToSearch(swarm: ResolvedSwarm, honestSeconds: number): ResolvedSwarm {
   const { settings } = swarm

@@ -6,6 +6,7 @@ import { daemonError } from '../../daemon/errors.ts'
 import type { SwarmOrigin } from '../../daemon/membership/find-swarm.ts'
 import { arrayPattern, findFiles, picturePattern } from '../../data/parts/find-files.ts'
 import { tablePattern } from '../../data/tables/table-formats.ts'
+import { withRamps } from '../../model/built-in/table-text.ts'
 import { createHost } from '../../peer/host/host.ts'
 import { type Identity, newIdentity, readIdentity } from '../../peer/identity.ts'
 import { swarmIdOf } from '../../peer/membership/swarm-document.ts'
@@ -180,7 +181,10 @@ function isDescribedBy(description: string, swarm: ResolvedSwarm): boolean {
   // If the model is a file, the founder adds facts about the model and its data to the settings before it signs them.
   const data = Object.assign({ reading: settings.data.reading }, valueAt(signed, ['data']))
   const facts = { data, modelFile: valueAt(signed, ['modelFile']), lookupTables: storedTables(swarm, signed) }
-  const names = { model: basename(`${settings.model}`), weights: basename(settings.weights) }
+  // If its data are no table, it also removes the ramps.
+  const isOtherKind = settings.data.kind === 'table' && valueAt(data, ['kind']) !== 'table'
+  const model = basename(`${settings.model}`)
+  const names = { model: isOtherKind ? withRamps(model, 0) : model, weights: basename(settings.weights) }
   return description === formatSwarmDescription({ ...settings, ...names, ...facts } as SwarmSettings)
 }
 

@@ -36,7 +36,7 @@ export interface InitOptions {
 }
 
 /**
- * Returns what `medoid init` writes, in the form of a scenario.
+ * Returns the settings of `medoid init` with all defaults, in the form of a scenario.
  *
  *     defineScenario({ name: 'mine', ...initScenario(['n=7'], { learn: 'mda' }), attack: ['none', 'alie'] })
  *

@@ -28,7 +28,7 @@ export function repeatedRunLines(data: string, peer: PeerId, settings: Settings)
         : []),
       // A ledger knows a run by its swarm's id, which stays if the founder keeps its key.
       ...(privacy
-        ? ['first change name in the swarm file; the new run spends more of the privacy budget']
+        ? ['first set another name in the swarm file; the new run spends more of the privacy budget']
         : []),
     ]),
   ]

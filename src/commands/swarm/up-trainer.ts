@@ -105,7 +105,7 @@ async function returnAsFounder(given: ResolvedSwarm, options: TrainerFlags): Pro
 
 async function found(given: ResolvedSwarm, options: TrainerFlags) {
   const { settings } = given
-  // Without --script, `medoid init` itself writes settings for a built-in model.
+  // A file of `medoid init` without --script can list settings for a built-in model, which nobody has chosen.
   const level = given.isForScript || given.fileFormat === undefined ? 'warn' : 'info'
   for (const warning of idleSettingWarnings(given)) options.log[level](...logLineOf(warning))
   const membership = await readMembership(options.data)

@@ -118,7 +118,7 @@ export async function makeFirstModel(
       onWarning,
     })
     const samples = inherited?.settings ?? completed
-    // If the founder's data turn out to be no table, the ramps that `medoid init` wrote for one do not suit them.
+    // If the founder's data turn out to be no table, the default ramps for one do not suit them.
     const isOtherKind = settings.data.kind === 'table' && samples.kind !== 'table'
     const model = isOtherKind ? withRamps(`${settings.model}`, 0) : `${settings.model}`
     const hasRoom = !isModelFile(model) && declared === undefined && inherited === undefined

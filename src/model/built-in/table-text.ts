@@ -19,7 +19,7 @@ export const hasRamps = (model: string | number): boolean => (tableParameter(mod
 
 /**
  * Returns the model `table` with this number of ramps, and any other model unchanged. For 0, the text omits the
- * parameter, so that all releases can read it.
+ * parameter.
  */
 export function withRamps(model: string, ramps: number): string {
   const others = pairsOf(model)?.filter((pair) => nameOf(pair) !== 'ramps')

@@ -38,7 +38,10 @@ function callCounts({ child }: MedoidProcess) {
   }
 }
 
-/** Stops `medoid` if it still runs, and checks its counts. Each resolution parses the protocol once. */
+/** One for the file as it is written, and one after each group of choices but the last. */
+const maxDrafts = 8
+
+/** Stops `medoid` if it still runs, and checks its counts. Each resolution parses the protocol once, and so does each draft of a file's defaults. */
 async function assertCounts(
   t: TestContext,
   who: string,
@@ -50,7 +53,9 @@ async function assertCounts(
   await medoid.ended()
   const counts = callCounts(medoid)
   t.diagnostic(`${who}: ${JSON.stringify(counts)}`)
-  assert.deepEqual(counts, { reads, resolutions, parses: resolutions }, who)
+  assert.deepEqual([counts.reads, counts.resolutions], [reads, resolutions], who)
+  const drafts = counts.parses - resolutions
+  assert.ok(drafts >= 0 && drafts <= reads * maxDrafts, `${who}: ${drafts} drafts`)
 }
 
 const listen = ['--listen', '/ip4/127.0.0.1/tcp/0']

@@ -118,3 +118,10 @@ test('a founder that deletes a line of its file asks for another swarm', async (
   ] as const)
     assert.equal(await chosenBeside(resolveSwarm({ n: 6, ...line }), file), 'founder-2')
 })
+
+test('a founder returns to its run if its data turned out to be no table, and lost their ramps', async () => {
+  const file = resolveSwarm({ model: 'table', task: { data: 'own' } })
+  const { settings } = file
+  const signed = { ...settings, model: 'table', data: { ...settings.data, kind: 'images' as const } }
+  assert.equal(await chosenBeside({ ...file, settings: signed }, file), 'founder')
+})
