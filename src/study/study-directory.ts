@@ -15,7 +15,7 @@ import { readStudyFile, type Study } from './study-file.ts'
 
 export function studyPaths(data: string) {
   return {
-    /** The study file that this site has accepted. */
+    /** The study file that this site has accepted, with the values of its defaults. */
     accepted: join(data, 'accepted-study.yaml'),
     /** The site's id and current code. */
     site: join(data, 'site.json'),

@@ -60,7 +60,7 @@ const membership = z
       describeAllowed('a list of peer ids', z.array(peerId).max(maxMembers)).default([]),
     ),
     waitForAbsentMs: setting(
-      'For the policy listed: once n - f members are there, how long they wait for the others before they start without them, in milliseconds. The others may join later, and count towards f until then. If this setting is absent, a run starts only with all members.',
+      'For the policy listed: once n - f members are there, how long they wait for the others before they start without them, in milliseconds. The others may join later, and count towards f until then. The default is ten minutes if f > 0, under local-steps or LEARN. Where it is absent, a run starts only with all members.',
       wholeSetting(0, 7 * day).optional(),
     ),
     names: setting(
@@ -209,7 +209,7 @@ const training = trainingSettings
       describeAllowed(allowedSteps, z.int().min(0).max(100_000_000)).default(400),
     ),
     scriptMomentum: setting(
-      'Replaces momentum for members that train with --trainer. Their scripts have optimisers of their own, so 0 is best unless a step is a single batch. If this setting is absent, momentum applies.',
+      'Replaces momentum for members that train with --trainer. Their scripts have optimisers of their own, so 0 is best unless a step is a single batch. The default is 0, unless you set momentum, which then applies.',
       numberSetting(0, 0.9999).optional(),
     ),
   })
@@ -272,7 +272,7 @@ export const swarmSchema = z.strictObject({
   privacy: setting(aboutPrivacy, privacySettings.optional()),
   agreement: setting('How members agree on gradients and models.', agreementSchema.prefault({})),
   lookupTables: setting(
-    "The embedding tables. The clamp is relaxed for them, so that the swarm learns rows that few members use. auto: the embeddings of the founder's model. A list of names adds to them. If there are any, the founder's medoid up signs their positions in the model, and members need medoid 0.4.0. If this setting is absent, there are none.",
+    "The embedding tables. The clamp is relaxed for them, so that the swarm learns rows that few members use. auto: the embeddings of the founder's model. A list of names adds to them. If there are any, the founder's medoid up signs their positions in the model.",
     lookupTablesSchema.optional(),
   ),
   synchrony: setting(

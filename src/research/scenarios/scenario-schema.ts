@@ -270,7 +270,7 @@ export const armSchema = z.strictObject({
   privacy: setting(aboutPrivacy, privacySettings.optional()),
   agreement: setting('The protocol and its aggregation rules.', agreement),
   lookupTables: setting(
-    'The embedding tables, in which the clamp is relaxed. auto: the embeddings of the model. A list of names adds to them. If this setting is absent, there are none.',
+    'The embedding tables, in which the clamp is relaxed. auto: the embeddings of the model. A list of names adds to them.',
     lookupTablesSchema.optional(),
   ),
   synchrony: setting('How long members wait for each other.', synchrony),

@@ -43,7 +43,7 @@ export function acceptedStudy(...changes: string[]): Study {
   const study = { founder: keys.Bern.peer, vary }
   const { waitForAbsentMs, ...membership } = settings.membership
   return parseStudyFile(
-    stringify(applyAssignments(changes, { ...settings, membership, study }), {
+    stringify(applyAssignments(changes, { defaults: 'plain', ...settings, membership, study }), {
       aliasDuplicateObjects: false,
     }),
   )
