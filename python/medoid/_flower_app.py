@@ -91,7 +91,7 @@ def _partition(members: int) -> dict[str, Any]:
     share = shares.index(str(_environment.member)) if str(_environment.member) in shares else _environment.member - 1
     now, file = f"partition-id={share} num-partitions={members}", _environment.state_directory / "flower-partition"
     if os.environ.get("MEDOID_STATE"):
-        # A joiner learns its number later. `flower-state.pb` shows that it has trained.
+        # `flower-state.pb` shows that the member has trained.
         if not (file.exists() and file.with_name("flower-state.pb").exists()):
             file.write_text(now)
         elif file.read_text() != now:

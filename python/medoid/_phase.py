@@ -6,8 +6,8 @@ import os
 
 
 def is_outside_swarm() -> bool:
-    """True in the runs of `doctor`, `check`, the verdict and the own model. False without medoid."""
-    return (os.environ.get("MEDOID_PHASE") or "swarm") != "swarm"
+    """True in the runs of `doctor`, `check`, the verdict, the own model and with placeholders. False without medoid."""
+    return (os.environ.get("MEDOID_PHASE") or "swarm") != "swarm" or "MEDOID_COPY" in os.environ
 
 
 def disable(owner: object, *methods: str) -> None:

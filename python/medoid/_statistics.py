@@ -3,16 +3,19 @@
 from __future__ import annotations
 
 import atexit
+import contextlib
 import json
 import math
 import os
+import socket
 from pathlib import Path
-from typing import Any, Iterator, NamedTuple, Sequence
+from typing import Any, Iterator, NamedTuple, NoReturn, Sequence
 
 from ._environment import phase, say, some_of, warn
-from ._machines import from_rank_0
+from ._machines import from_rank_0, is_remote
 from ._model import is_instance
 from ._statistics_watch import note_returned_statistics
+from ._write_guard import guard_placeholders
 
 #: medoid refuses more columns and longer names.
 _MAX_COLUMNS, _MAX_NAME_LENGTH = 10_000, 256
@@ -58,10 +61,10 @@ _was_called = False
 def common_statistics(features: Any, columns: Sequence[str] | None = None) -> Statistics:
     """Returns means and standard deviations that are equal at all members. Call it once, before `join`.
 
-    medoid starts the script twice. The first start gets means of 0 and deviations of 1, and ends before it trains, so
-    do not cache scaled data on disk. Without medoid, the result describes `features`, so a program that predicts
-    must call `load_statistics` instead. To scale a target too, pass it as a further column. A private swarm refuses
-    the call.
+    Until the members have agreed, the call ends the script, and medoid starts it again. A start in a temporary copy
+    gets means of 0 and deviations of 1, and never trains. Without medoid, the result describes `features`, so a
+    program that predicts must call `load_statistics` instead. To scale a target too, pass it as a further column. A
+    private swarm refuses the call.
 
     features: this member's training samples, one in each row: an array, a tensor, a DataFrame or a list of lists.
         NaN and None count as missing. The other members learn the mean and the deviation of each column
@@ -81,7 +84,10 @@ def common_statistics(features: Any, columns: Sequence[str] | None = None) -> St
     if not source:
         raise RuntimeError("common_statistics needs medoid 0.5.0 or later, and its variable MEDOID_STATISTICS.")
     _own.update(columns=names, mean=own.mean, std=own.std, count=counts)
+    if source == "unknown":
+        _ask_for_statistics()
     if source == "pending":
+        guard_placeholders()
         if constant := [name for name, deviation in zip(names, own.std) if deviation == 0]:
             say(f"These columns are empty or constant at this member: {some_of(constant)}.")
         atexit.register(_warn_unless_joined)
@@ -92,6 +98,19 @@ def common_statistics(features: Any, columns: Sequence[str] | None = None) -> St
     statistics = Statistics([float(one) for one in common["mean"]], [float(one) for one in common["std"]])
     # `doctor` returns this member's own values, which say nothing about the swarm's.
     return statistics if phase == "doctor" else _noted(statistics)
+
+
+def _ask_for_statistics() -> NoReturn:
+    """Waits until medoid kills the script. No handler of the script may run, because it could go on without them."""
+    with contextlib.suppress(OSError), socket.socket(socket.AF_UNIX) as connection:
+        connection.connect(os.environ["MEDOID_SOCKET"])
+        connection.sendall(b'{"kind": "wants-statistics"}\n')
+        connection.recv(1)
+    # A rank on another machine has no socket. It waits until the store of rank 0 closes.
+    if is_remote():
+        with contextlib.suppress(Exception):
+            from_rank_0("statistics", bytes)
+    os._exit(1)
 
 
 def _noted(statistics: Statistics) -> Statistics:

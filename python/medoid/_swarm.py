@@ -42,7 +42,7 @@ from ._statistics import statistics_for_hello
 from ._swarm_seed import swarm_seed
 from ._unfrozen import CodeWatch
 from ._versions import PRIVACY, require_pytorch
-from ._working_copy import enter_working_copy
+from ._write_guard import guard_originals
 
 if TYPE_CHECKING:
     import torch
@@ -237,9 +237,6 @@ class Swarm:
             self.__schedules.may_search = False
         if self.__model.has_searched_heap:
             _environment.say("join has searched the heap for the module of this dict. Pass the module to avoid that.")
-        # Ranks may hand each other files, so they need one directory.
-        if rank_and_count()[1] == 1:
-            enter_working_copy()
         return self
 
     def __exit__(self, kind: type | None, error: BaseException | None, trace: TracebackType | None) -> None:
@@ -273,6 +270,7 @@ class Swarm:
 
             self.__freeze = BatchNormFreeze(self.__given, self.__freeze_after, self.__exchange.names)
         hello: dict[str, object] = {"tensors": self.__exchange.listing(), **statistics_for_hello()}
+        guard_originals()
         hello["evaluates"] = self.__measures["evaluate"] is not None
         if self.__measures["validate"] is not None:
             hello["validates"] = True

@@ -26,7 +26,6 @@ from . import _config, _environment
 from ._flower_arrays import ClientArrays, copies, guess_roles, numbers_in
 from ._model import Model, is_instance
 from ._swarm import Swarm
-from ._working_copy import enter_working_copy
 
 if TYPE_CHECKING:
     from ._flower_arrays import Array
@@ -144,7 +143,6 @@ def _run_script(arguments: list[str]) -> None:
 def _main(arguments: list[str]) -> None:
     # Flower reads this when it is imported. medoid sets it too, but a script may run alone.
     os.environ.setdefault("FLWR_TELEMETRY_ENABLED", "0")
-    enter_working_copy()
     path = Path(arguments[0] if arguments else "")
     # Python also runs a folder that has a `__main__.py`.
     if (path.is_file() and path.name != "pyproject.toml") or (arguments and (path / "__main__.py").exists()):

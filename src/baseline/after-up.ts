@@ -16,7 +16,6 @@ import {
   type OutcomeOptions,
 } from './outcome.ts'
 import { isSameResult, metricText, valuesOf } from './scores.ts'
-import { withResultsProtected } from './second-run.ts'
 import { isOwnModelStale, readOwnModel, retireOwnModel } from './stored-personalised-model.ts'
 
 export interface OwnVerdictOptions extends OutcomeOptions {
@@ -124,6 +123,12 @@ async function trainAlone(report: DaemonReport, options: OwnVerdictOptions): Pro
   // An attacker never evaluates, although it runs the same script as the others.
   const baseline =
     asksForBaseline(options) ?? (script && report.validates === true && report.attack === undefined)
+  if (baseline && report.privacy !== undefined && asked !== true) {
+    log.info(
+      'training alone adds no noise, so a private script does it only with --baseline or --personalise',
+    )
+    return {}
+  }
   if (!(baseline ?? (mayTrainUnasked(report, options) && isBaselineCheap(report)))) return {}
   if (report.swarm.evaluators?.includes(report.peer) || !canTrainAlone(report, own)) {
     const needs = script ? 'a script that evaluates' : 'test samples'
@@ -131,7 +136,7 @@ async function trainAlone(report: DaemonReport, options: OwnVerdictOptions): Pro
     return {}
   }
   const outcome = await runAgain(report, options, {
-    ...{ run: findOutcome, isAsked: asked === true, result: 'verdict', activity: 'training alone' },
+    ...{ run: findOutcome, result: 'verdict', activity: 'training alone' },
     notice: 'training alone, for comparison; --no-baseline skips this',
   })
   if (baseline && outcome && outcome.verdict === undefined)
@@ -151,7 +156,7 @@ async function fineTune(report: DaemonReport, options: OwnVerdictOptions): Promi
     return {}
   }
   const outcome = await runAgain(report, options, {
-    ...{ run: fineTuneOnly, isAsked: true, result: 'personalised model', activity: 'fine-tuning' },
+    ...{ run: fineTuneOnly, result: 'personalised model', activity: 'fine-tuning' },
     notice: `fine-tuning the global model for a personalised one; --no-own skips this`,
   })
   return outcome ?? {}
@@ -159,8 +164,6 @@ async function fineTune(report: DaemonReport, options: OwnVerdictOptions): Promi
 
 interface SecondRun {
   readonly run: typeof findOutcome
-  /** Whether an option has asked for the run. */
-  readonly isAsked: boolean
   /** The words for the log. */
   readonly notice: string
   readonly activity: string
@@ -171,21 +174,12 @@ interface SecondRun {
 async function runAgain(
   report: DaemonReport,
   { data, dataset, log, ...options }: OwnVerdictOptions,
-  { run, isAsked, notice, activity, result }: SecondRun,
+  { run, notice, activity, result }: SecondRun,
 ): Promise<Outcome | undefined> {
   const { script, signal } = options
-  const train = (script: OutcomeOptions['script']) => {
-    log.info(notice)
-    return run({ peer: report.peer, data, dataset }, report, { ...options, script })
-  }
   try {
-    return await (script === undefined
-      ? train(undefined)
-      : withResultsProtected(
-          { folder: process.cwd(), data, datasets: [dataset] },
-          { mayDropNoise: isAsked, say: log.info, warn: script.onWarning, signal },
-          (kept) => train({ ...script, kept }),
-        ))
+    log.info(notice)
+    return await run({ peer: report.peer, data, dataset }, report, options)
   } catch (error) {
     if (isWithheld(error)) script?.onWarning(error)
     else if (signal?.aborted)

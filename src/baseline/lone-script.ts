@@ -1,35 +1,29 @@
 /**
  * Runs a member's script without the swarm.
  *
- * Each run is a new process, so its optimiser and its schedule start anew. It has a temporary state directory, and is
- * ended within its loop. A script without `with` can escape that by a `break`. It is then started with the swarm's
- * model once more, so that it saves the right model last.
+ * Each run is a new process, so its optimiser and its schedule start anew. It works in a copy of the project, has a
+ * temporary state directory, and is ended within its loop.
  */
 
-import { resolve } from 'node:path'
 import { scriptFacts, withTemporaryScript } from '../daemon/learner/script-facts.ts'
 import { hasScriptStatistics, statisticsPath } from '../daemon/learner/script-statistics.ts'
 import { ownName } from '../daemon/membership/member-names.ts'
 import { memberNumber } from '../daemon/membership/member-number.ts'
 import { readTakenRun } from '../daemon/membership/next-run.ts'
 import { modelError } from '../model/errors.ts'
-import { readModel } from '../model/files/model-file.ts'
 import { LeftMark } from '../model/trainer/left-mark.ts'
 import type { ScriptPhase, ScriptRunFacts, TrainerReport } from '../model/trainer/messages.ts'
-import { TrainerScript, type TrainerScriptOptions } from '../model/trainer/trainer-script.ts'
-import { startOfWatch } from '../project/find-changes.ts'
-import { findChangedOriginals } from '../project/python-copy.ts'
-import { storedSwarms } from '../state/local-tensors.ts'
-import { modelPath, readMembership } from '../state/state-directory.ts'
+import { TrainerScript } from '../model/trainer/trainer-script.ts'
+import type { CopySource } from '../project/snapshot.ts'
+import { readMembership } from '../state/state-directory.ts'
 import type { SwarmSettings } from '../swarm-file/swarm-schema.ts'
-import { isCodedError } from '../util/coded-error.ts'
+import { type CodedError, isCodedError } from '../util/coded-error.ts'
 import { verdictError } from './errors.ts'
-import type { Warn } from './file-backup.ts'
 import { LoneRun } from './lone-run.ts'
-import type { KeptFiles } from './script-files.ts'
 import { firstStartMs } from './script-notes.ts'
 import type { TrainedMember } from './stored-learner.ts'
-import { copyInputs } from './written-files.ts'
+
+type Warn = (warning: CodedError) => void
 
 export interface LoneScriptOptions {
   readonly command: string
@@ -40,8 +34,8 @@ export interface LoneScriptOptions {
   readonly environment?: NodeJS.ProcessEnv
   readonly onOutput?: (line: string) => void
   readonly onWarning: Warn
-  /** The protection under which the script runs. */
-  readonly kept?: KeptFiles | undefined
+  /** The project as it was before the swarm's run. @default the working directory as it is */
+  readonly snapshot?: CopySource | undefined
 }
 
 export interface LoneScript {
@@ -72,7 +66,7 @@ export async function openLoneScript(
     environment,
     onOutput = () => {},
     onWarning,
-    kept,
+    snapshot,
   }: LoneScriptOptions,
   signal: AbortSignal,
 ): Promise<LoneScript> {
@@ -86,9 +80,7 @@ export async function openLoneScript(
   // The model trained alone competes with the swarm's for the own model, so both must take the same inputs.
   const statistics = hasScriptStatistics(settings) ? statisticsPath(data) : undefined
   const options = {
-    command,
     timeoutMs,
-    onOutput,
     signal,
     environment,
     statistics,
@@ -99,40 +91,29 @@ export async function openLoneScript(
     ...identity,
     local,
   })
-  const repair = async (error: unknown): Promise<never> => {
-    const hasLeft = isCodedError(error, 'MODEL_TRAINER_LEFT')
-    if (hasLeft) new LeftMark(data).set(true)
-    // Most crashes save nothing, and then the script's files are better left as they are.
-    if (hasLeft || (isCodedError(error, 'MODEL_TRAINER_EXITED') && (await kept?.findLost())?.length))
-      await handOverAgain(data, { ...options, run: { ...factsOf('swarm'), state: resolve(data) } })
-    throw hasLeft ? modelError({ code: 'MODEL_TRAINER_LEFT', isAlone: true }) : error
+  const explainLeaving = (error: unknown): never => {
+    if (!isCodedError(error, 'MODEL_TRAINER_LEFT')) throw error
+    new LeftMark(data).set(true)
+    throw modelError({ code: 'MODEL_TRAINER_LEFT', isAlone: true })
   }
   const warnOfNoMeasurement = ({ script: { isJavaScript } }: LoneRun, report?: TrainerReport) => {
     const reason = report?.notMeasured === undefined ? {} : { reason: report.notMeasured }
     onWarning(modelError({ code: 'MODEL_TRAINER_NOT_MEASURED', hasLeft: !report, isJavaScript, ...reason }))
   }
-  const withScript: LoneScript['withScript'] = (phase, steps, use) => {
-    const sinceMs = startOfWatch()
-    let state = ''
-    const warnOfOriginals = async () => {
-      const files = await findChangedOriginals(state, sinceMs)
-      if (files.length > 0) onWarning(modelError({ code: 'MODEL_TRAINER_LEFT_COPY', files }))
-    }
-    return withTemporaryScript(
+  const resultsSinceMs = await firstStartMs(data)
+  const withScript: LoneScript['withScript'] = (phase, steps, use) =>
+    withTemporaryScript(
       { ...factsOf(phase), steps },
-      async (run) => {
-        state = run.state
-        await copyInputs({ data, dataset }, run.state, await firstStartMs(data))
-        return TrainerScript.start({ ...options, run })
-      },
-      async (script) => {
+      { command, snapshot, data, resultsSinceMs, print: onOutput, onWarning, signal },
+      (place, { withOriginalPaths }) =>
+        TrainerScript.start({ ...options, ...place, onOutput: (line) => onOutput(withOriginalPaths(line)) }),
+      async (script, state) => {
         const run = await LoneRun.open(script, swarm, data, state)
-        const result = await use(run).finally(warnOfOriginals)
+        const result = await use(run)
         if (run.unmeasured) warnOfNoMeasurement(run, run.unmeasured)
         return result
       },
-    ).catch(repair)
-  }
+    ).catch(explainLeaving)
 
   const withMeasured: LoneScript['withMeasured'] = (phase, models, use) =>
     withScript(phase, Math.max(1, models.length), async (run) => {
@@ -144,22 +125,6 @@ export async function openLoneScript(
       return use(run)
     })
   return { data, settings, withScript, withMeasured, warn: onWarning }
-}
-
-/** Lets the script run to its end with the swarm's final model. @throws MODEL_TRAINER_*, MODEL_FILE_FAILED */
-async function handOverAgain(data: string, options: TrainerScriptOptions): Promise<void> {
-  const script = await TrainerScript.start({ ...options, swarms: () => storedSwarms(data) })
-  try {
-    const { parameters } = await readModel(modelPath(data), {
-      name: 'model of the script',
-      ...script.tensors,
-    })
-    if (script.evaluates) await script.evaluate(parameters)
-    const failure = await script.end(parameters, false)
-    if (failure !== undefined) throw failure
-  } finally {
-    await script.stop()
-  }
 }
 
 export function unlessDiverged(error: unknown): undefined {

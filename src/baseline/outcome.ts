@@ -102,11 +102,7 @@ function withCases(
   return { ...result, figures, reported, byClass, classSizes, cases }
 }
 
-const withholdingCodes = [
-  'MODEL_TRAINER_UNPROTECTED',
-  'MODEL_TRAINER_OTHER_SAMPLES',
-  'COMMAND_NO_LOCAL_TENSORS',
-]
+const withholdingCodes = ['MODEL_TRAINER_NO_ROOM', 'MODEL_TRAINER_OTHER_SAMPLES', 'COMMAND_NO_LOCAL_TENSORS']
 
 /** Whether medoid itself has decided against a script's second run, or against its verdict. */
 export const isWithheld = (error: unknown): error is CodedError =>

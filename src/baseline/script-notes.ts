@@ -9,7 +9,7 @@ import { jsonFile } from '../state/stored-file.ts'
 const samplesFile = (data: string) => jsonFile(data, 'medoid-samples.json', z.int().nullable())
 const startFile = (data: string) => jsonFile(data, 'medoid-started.json', z.number())
 
-export const hasScriptStarted = (data: string): boolean =>
+const hasScriptStarted = (data: string): boolean =>
   isPresent(statePath(data, 'medoid-started.json')) || isPresent(statePath(data, 'swarm.json'))
 
 /** Notes the time of the script's first start. Restarts and further rounds keep it. */

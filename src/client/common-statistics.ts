@@ -1,10 +1,12 @@
 /** Means and standard deviations that are equal at all members. src/model/trainer/README.md has the exchange. */
 import { readFile } from 'node:fs/promises'
 import { type ColumnMoments, type Features, type Statistics, summariseColumns } from './column-moments.ts'
+import { DaemonLink } from './daemon-link.ts'
 import { phase } from './environment.ts'
 import { badValueError, someOf } from './errors.ts'
 import { say, warn } from './output.ts'
 import { noteReturnedStatistics } from './statistics-watch.ts'
+import { guardPlaceholders } from './write-guard.ts'
 
 let own: ColumnMoments | undefined
 let hasJoined = false
@@ -15,9 +17,9 @@ const callOnce =
 /**
  * Resolves with means and standard deviations that are equal at all members. Await it once, before `join`.
  *
- * medoid starts the script twice. The first start gets means of 0 and deviations of 1, and ends before it trains, so do
- * not cache scaled data on disk. Without medoid, the result describes `features`, so a program that predicts must call
- * `loadStatistics` instead. To scale a target too, pass it as a further column.
+ * Until the members have agreed, the call ends the script, and medoid starts it again. A start in a temporary copy gets
+ * means of 0 and deviations of 1, and never trains. Without medoid, the result describes `features`, so a program that
+ * predicts must call `loadStatistics` instead. To scale a target too, pass it as a further column.
  *
  * @param features this member's training samples, one in each row: a tensor, or a list of lists of numbers. NaN, null
  *   and undefined count as missing. The other members learn the mean and the deviation of each column that has at least
@@ -43,6 +45,7 @@ export async function commonStatistics(features: Features, columns?: readonly st
       'Upgrade medoid to 0.5.0 or later',
     )
   own = summary
+  if (source === 'unknown') await askForStatistics(socket)
   if (source === 'pending') return placeholdersFor(summary)
 
   const common: ColumnMoments = JSON.parse(await readFile(source, 'utf8'))
@@ -61,7 +64,16 @@ function noted(statistics: Statistics): Statistics {
   return statistics
 }
 
+/** Never returns, because medoid kills the script. */
+async function askForStatistics(socket: string): Promise<never> {
+  const link = await DaemonLink.open(socket)
+  link.write({ kind: 'wants-statistics' })
+  await link.read().catch(() => {})
+  process.exit(1)
+}
+
 function placeholdersFor({ columns, std }: ColumnMoments): Statistics {
+  guardPlaceholders()
   const constant = columns.filter((_, i) => std[i] === 0)
   if (constant.length > 0) say(`These columns are empty or constant at this member: ${someOf(constant)}.`)
 

@@ -13,6 +13,7 @@ import { openExchange } from './open-exchange.ts'
 import { isPlainObject } from './plain-object.ts'
 import { PrivateSteps } from './private/private-steps.ts'
 import { SwarmLoop } from './swarm-loop.ts'
+import { guardOriginals } from './write-guard.ts'
 
 const flagOptions = ['stableNames']
 const functionOptions = ['evaluate', 'validate']
@@ -70,6 +71,7 @@ export async function joinSwarm(model: unknown, options: JoinOptions = {}): Prom
   const privateSteps = records === undefined ? undefined : await PrivateSteps.open(model, exchange, records)
   const facts = await statedFacts(options.facts ?? {})
   const statistics = statisticsForHello()
+  guardOriginals()
   const socket = process.env.MEDOID_SOCKET
   const link = socket ? await DaemonLink.open(socket) : new AloneLink(records)
   const memory = await link.greet({

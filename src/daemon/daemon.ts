@@ -63,7 +63,7 @@ async function runStages(options: CompleteOptions, cleanup: Cleanup): Promise<Da
   const announcement = await announceReturn(peer, stored)
 
   // 2. Get the settings, and check them. A script starts here too, except that of a new founder, which the caller has
-  //    started to learn its model (commands/swarm/up-trainer.ts).
+  //    started to learn its model (commands/swarm/up-trainer.ts), and that of a joiner without a number, which waits for 3.
   const checked = await settleSwarm(peer, { stored })
 
   // 3. Gather the members.

@@ -1,5 +1,6 @@
 /** The errors of models, learners and model files. */
 import { createErrorFactory, printable, type Sentences, withFullStop } from '../util/coded-error.ts'
+import { formatBytes } from '../util/format.ts'
 import { badParameterSentence } from '../util/parameter.ts'
 
 export type ModelProblem =
@@ -27,30 +28,11 @@ export type ModelProblem =
   | { readonly code: 'MODEL_TRAINER_NO_SOCKET' }
   | { readonly code: 'MODEL_TRAINER_OLD_PYTORCH'; readonly reason: string }
   | { readonly code: 'MODEL_TRAINER_UNGUARDED' }
-  | {
-      readonly code: 'MODEL_TRAINER_OVERWROTE'
-      readonly files: readonly string[]
-      readonly copies: string
-      readonly isPrivate?: boolean
-    }
-  | {
-      readonly code: 'MODEL_TRAINER_FILES_RESTORED'
-      readonly files: readonly string[]
-      readonly aside: string
-      readonly isPrivate: boolean
-    }
-  | {
-      readonly code: 'MODEL_TRAINER_PROVISIONAL_FILES'
-      readonly files: readonly string[]
-      readonly causes: readonly ('number' | 'statistics')[]
-    }
-  | { readonly code: 'MODEL_TRAINER_LEFT_COPY'; readonly files: readonly string[] }
-  | { readonly code: 'MODEL_TRAINER_FILES_NOT_PRIVATE'; readonly files: readonly string[] }
-  | {
-      readonly code: 'MODEL_TRAINER_UNPROTECTED'
-      readonly reason: string
-      readonly remedy: string
-    }
+  | { readonly code: 'MODEL_TRAINER_LEFT_COPY'; readonly text: string }
+  | { readonly code: 'MODEL_TRAINER_NO_ROOM'; readonly folder: string; readonly bytes: number }
+  | { readonly code: 'MODEL_TRAINER_OLD_BACKUP'; readonly backup: string }
+  | { readonly code: 'MODEL_TRAINER_OLD_CACHE'; readonly files: readonly string[]; readonly note: string }
+  | { readonly code: 'MODEL_TRAINER_WANTS_STATISTICS' }
   | {
       readonly code: 'MODEL_TRAINER_OTHER_SAMPLES'
       readonly of: 'training' | 'test'
@@ -261,46 +243,33 @@ export const modelSentences: Sentences<ModelProblem> = {
   /** Warning: A script without `with` left its loop, and may lack the final model. */
   MODEL_TRAINER_LEFT: (p) =>
     p.isAlone
-      ? "The trainer left its loop while it trained alone, and was started again to save the swarm's model. For a verdict, put the loop into `with medoid.join(model) as swarm:`."
+      ? 'The trainer left its loop and exited while it trained alone. For a verdict, put the loop into `with medoid.join(model) as swarm:`.'
       : 'The trainer left its loop and exited, and did not run to its end again with the final model. So its own files may not hold that model: it is model.safetensors in the state directory. To get it in the script, put the loop into `with medoid.join(model) as swarm:`.',
   /** A wrapper such as `docker run` or `ssh` dropped `MEDOID_SOCKET`. */
   MODEL_TRAINER_NO_SOCKET: () =>
     'The trainer began to train alone, because its environment lacks MEDOID_SOCKET. A wrapper such as docker, ssh or env -i must pass on all MEDOID_* variables, and share the temporary folder and /dev/shm. Or start medoid itself within that wrapper.',
   /** The script uses a feature that [needs a later PyTorch](docs/guides/scripts.md). */
   MODEL_TRAINER_OLD_PYTORCH: ({ reason }) => withFullStop(reason),
-  /** Warning: Files changed while the script trained alone. medoid kept copies. */
-  MODEL_TRAINER_OVERWROTE: (p) =>
-    `These files changed while the trainer ran outside the swarm, so they may not hold the swarm's results: ${listOf(p.files)}. ${p.isPrivate ? 'They are NOT private, because that run adds no noise. ' : ''}Their earlier versions, the oldest first, are in ${p.copies}. Let the script save in its state directory, or only if medoid.phase is "swarm". A Python script may also save by relative paths within "with medoid.join(model) as swarm". Rehearse in another folder.`,
-  /** Warning: medoid restored files that changed while the script trained alone. */
-  MODEL_TRAINER_FILES_RESTORED: (p) =>
-    `These files changed while the trainer ran outside the swarm, and medoid has put them back: ${listOf(p.files)}. The changed versions are in ${p.aside}${p.isPrivate ? ', and are NOT private, because that run adds no noise' : ''}. If you made a change yourself, take it from there. Let the script save only if medoid.phase is "swarm".`,
-  /** Warning: Files appeared or grew while a private script trained without noise. */
-  MODEL_TRAINER_FILES_NOT_PRIVATE: (p) =>
-    `These files appeared or grew while the trainer ran alone, without noise: ${listOf(p.files)}. If the script wrote them, they are NOT private. Keep them as secret as the data.`,
-  /** Warning: Files appeared before the script knew its partition or the common statistics, and are still in place. */
-  MODEL_TRAINER_PROVISIONAL_FILES: ({ files, causes }) => {
-    const values = {
-      number: 'a guessed number and partition',
-      statistics: 'placeholders for the common statistics',
-    }
-    return `These files appeared while the trainer ran with ${causes.map((cause) => values[cause]).join(', and with ')}: ${listOf(files)}. A plain download is harmless. But if they hold data that the script has prepared by those values, it trains on wrong data. Then delete them, let the script prepare its data at each start or cache them in its own state directory, and start this peer again. If it has trained meanwhile, repeat the run. A later start cannot tell these files from your own, and will not warn again.`
-  },
-  /** Warning: Training alone changed files outside its copy of the working directory, such as in `../out`. */
-  MODEL_TRAINER_LEFT_COPY: (p) =>
-    `These files outside the script's temporary copy changed while it trained alone: ${listOf(p.files)}. They may no longer hold the swarm's results. Save under medoid.state_directory instead.`,
-  /**
-   * Training alone could overwrite the script's results.
-   *
-   * medoid then usually gives no comparison and no personalised model.
-   */
-  MODEL_TRAINER_UNPROTECTED: (p) =>
-    `medoid does not start the trainer again, because ${p.reason}. ${p.remedy}. Then repeat the command, and add --baseline for a verdict and a personalised model, or --personalise for that model alone.`,
+  /** Warning: Files outside the script's copy of the project changed during an extra run, such as in `../out`. */
+  MODEL_TRAINER_LEFT_COPY: ({ text }) => text,
+  /** The temporary folder has no room for the copy in which an [extra run](docs/guides/scripts.md#runs-outside-the-swarm) works. */
+  MODEL_TRAINER_NO_ROOM: ({ folder, bytes }) =>
+    `The trainer must start in a copy of the working directory, which needs ${formatBytes(bytes)} in ${folder}. Name large data in --dataset, move them out of this directory, or set TMPDIR to a larger disk.`,
+  /** Warning: An earlier release was killed during a baseline, and has left a backup of the script's files. */
+  MODEL_TRAINER_OLD_BACKUP: ({ backup }) =>
+    `An earlier release was killed while the trainer ran outside the swarm, so the script's files may hold the results of that run, which are never private. The swarm's versions are under ${backup}/files, by their absolute paths. Copy back those that you want, and delete ${backup}.`,
+  /** An earlier release was stopped after the script had written files with a guessed partition or placeholder statistics. */
+  MODEL_TRAINER_OLD_CACHE: ({ files, note }) =>
+    `An earlier release started the trainer with a guessed partition or placeholder statistics, and these files appeared: ${listOf(files)}. Delete those that are caches of prepared data, then delete ${note}, and start again.`,
+  /** The script asked for common statistics that it already had. */
+  MODEL_TRAINER_WANTS_STATISTICS: () =>
+    'The trainer waits for the common statistics, although MEDOID_STATISTICS is not "unknown". Do not change that variable.',
   /** The script had other `samples` alone than in the swarm. */
   MODEL_TRAINER_OTHER_SAMPLES: (p) =>
     `The trainer had ${p.inSwarm} ${p.of} samples in the swarm and ${p.alone} alone, so no verdict on the two models is valid. Let it read the same data in every phase, and repeat the command with --baseline.`,
   /** Warning: A script without `with` left its loop, and kept running. */
   MODEL_TRAINER_UNGUARDED: () =>
-    'The trainer left its loop early and kept running, so training alone could overwrite the files that it saves. It runs alone only with --baseline. Put the loop into `with medoid.join(model) as swarm:`, and save after that block.',
+    'The trainer left its loop early and kept running, so it could not be measured after training alone. It runs alone only with --baseline. Put the loop into `with medoid.join(model) as swarm:`, and save after that block.',
   /**
    * The script never received the final model.
    *

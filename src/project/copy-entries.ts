@@ -9,6 +9,7 @@ import {
   statSync,
   symlinkSync,
   utimesSync,
+  writeFileSync,
 } from 'node:fs'
 import { copyFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -112,8 +113,10 @@ async function copyFiles(paths: readonly string[], from: string, to: string, sig
 
 async function copyWithTimes(from: string, to: string): Promise<void> {
   const stats = statSync(from)
+  // An empty file may be a lock of this process, which reading would release.
+  if (stats.size === 0) writeFileSync(to, '', { mode: stats.mode })
   // Node.js would fill the holes.
-  if (isSparse(stats)) await promisify(execFile)('cp', [from, to])
+  else if (isSparse(stats)) await promisify(execFile)('cp', [from, to])
   else await copyFile(from, to, constants.COPYFILE_FICLONE)
   utimesSync(to, stats.atimeMs / 1000, stats.mtimeMs / 1000)
 }

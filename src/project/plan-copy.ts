@@ -3,7 +3,7 @@
  * and the targets of links have a place. Everything beside the copied folders is a link to its original.
  */
 import { existsSync, lstatSync, readlinkSync, type Stats } from 'node:fs'
-import { basename, dirname, join, resolve } from 'node:path'
+import { basename, dirname, join, resolve, sep } from 'node:path'
 import { bytesOfCopy, type CopyEntry } from './copy-entries.ts'
 import { entriesOfGit, findGitFolders } from './git-folders.ts'
 import { entryNames, isToolFolder, listEntries, type ProjectEntry } from './list-folder.ts'
@@ -17,12 +17,16 @@ export interface PlanOptions {
   readonly isOwn: (path: string) => boolean
   /** The room for what lies behind the project's links. */
   readonly linkedBytes: number
+  /** The project's files that have last changed before `beforeMs` share the room `bytes`. @default all are copied */
+  readonly inputs?: { readonly beforeMs: number; readonly bytes: number } | undefined
+  /** The real path of a state directory in which the user's files are copied too. */
+  readonly stateDirectory?: string | undefined
 }
 
 export interface CopyPlan {
   /** Their paths are those of the originals. */
   readonly entries: readonly CopyEntry[]
-  /** What lies behind a link, and is shared because of its size. */
+  /** What is shared because of its size. */
   readonly tooLarge: readonly string[]
 }
 
@@ -46,6 +50,8 @@ class Planner {
   readonly #targets = new Set<string>()
   /** The files behind links. */
   readonly #linkedFiles = new Map<string, Stats>()
+  /** The project's own files that may be shared. */
+  readonly #inputs = new Map<string, Stats>()
   readonly #tooLarge: string[] = []
 
   constructor(project: string, options: PlanOptions) {
@@ -63,7 +69,8 @@ class Planner {
 
     // Iteration also visits the targets that are added on the way.
     for (const target of this.#targets) await this.#addTarget(target)
-    this.#chooseLinkedFiles()
+    this.#fitFiles(this.#linkedFiles, this.#options.linkedBytes)
+    this.#fitFiles(this.#inputs, this.#options.inputs?.bytes ?? 0)
     this.#addSurroundings()
 
     const entries = [...this.#entries.values()].sort((a, b) => (a.path < b.path ? -1 : 1))
@@ -74,8 +81,16 @@ class Planner {
     const { datasets, isOwn } = this.#options
     return listEntries(
       top,
-      (path, stats) => datasets.includes(path) || isOwn(path) || (stats.isDirectory() && isToolFolder(path)),
+      (path, stats) =>
+        datasets.includes(path) || isOwn(path) || (stats.isDirectory() && this.#isForeign(path)),
     )
+  }
+
+  /** A service may work in the home folder, or in the root of the file system. */
+  #isForeign(folder: string): boolean {
+    const { stateDirectory } = this.#options
+    if (stateDirectory !== undefined && isWithin(folder, stateDirectory)) return false
+    return isToolFolder(folder) || isMachineFolder(folder) || dirname(folder) === sep
   }
 
   #set(entry: CopyEntry): void {
@@ -92,6 +107,7 @@ class Planner {
     else if (kind === 'file') {
       this.#set({ kind, path, bytes: bytesOfCopy(stats) })
       if (!isWithin(this.#project, path)) this.#linkedFiles.set(path, stats)
+      else if (stats.ctimeMs < (this.#options.inputs?.beforeMs ?? 0)) this.#inputs.set(path, stats)
     } else for (const entry of entriesOfShared(path, this.#project)) this.#set(entry)
   }
 
@@ -143,9 +159,9 @@ class Planner {
   }
 
   /** Results are newer than the data that they come from, so the newest files get the room. */
-  #chooseLinkedFiles(): void {
-    let room = this.#options.linkedBytes
-    for (const [path, stats] of [...this.#linkedFiles].sort(([, a], [, b]) => b.mtimeMs - a.mtimeMs)) {
+  #fitFiles(files: ReadonlyMap<string, Stats>, bytes: number): void {
+    let room = bytes
+    for (const [path, stats] of [...files].sort(([, a], [, b]) => b.mtimeMs - a.mtimeMs)) {
       if (bytesOfCopy(stats) <= room) room -= bytesOfCopy(stats)
       else {
         this.#tooLarge.push(path)

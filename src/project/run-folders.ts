@@ -9,6 +9,8 @@ import { type CopySource, copySnapshot, snapshotRoot } from './snapshot.ts'
 export interface RunFolders extends AsyncDisposable {
   /** A folder for other files that end with the run. */
   readonly scratch: string
+  /** Returns the folder that stands for the root of the file system, for the member with this number. */
+  readonly rootOf: (member: number) => string
   /** Returns the working directory of the member with this number. */
   readonly folderOf: (member: number) => string
   /** Returns a shell command that runs `command` there. */
@@ -50,18 +52,34 @@ export async function workInCopies(
   const prefixes = [...roots, snapshotRoot(source), join(scratch, sep)].sort((a, b) => b.length - a.length)
   return {
     scratch,
+    rootOf,
     folderOf,
     commandOf(member, command) {
       const copy = folderOf(member)
-      return [`cd ${quoteWord(copy)} || exit`, ...exportsOf(variablesInCopy(tools, copy)), command].join('; ')
+      const inCopy = withPathsInCopy(command, project, rootOf(member))
+      return [`cd ${quoteWord(copy)} || exit`, ...exportsOf(variablesInCopy(tools, copy)), inCopy].join('; ')
     },
     withOriginalPaths: (text) => prefixes.reduce((rest, prefix) => rest.replaceAll(prefix, ''), text),
     [Symbol.asyncDispose]: temporary.remove,
   }
 }
 
+/**
+ * Lets a command such as `python /project/train.py` start the copy's script, which may save beside its source. The same holds
+ * for `cd` and PYTHONPATH. The script's other arguments stay as they are.
+ */
+function withPathsInCopy(command: string, project: string, root: string): string {
+  // Any other root would need the quoting of each place in the command.
+  if (project === sep || !/^[\w./+@-]+$/.test(root)) return command
+
+  const path = project.replaceAll(/[$()*+.?[\\\]^{|}]/g, String.raw`\$&`)
+  const program = String.raw`(?<=^|[\s'"])${path}(?=/[^\s'"]+\.(?:py|[cm]?[jt]s|sh|R|jl)(?:$|[\s'";]))`
+  const folder = String.raw`(?<=\bcd ['"]?|\bPYTHONPATH=(?:\S*['":])?)${path}(?=$|[\s'"/:;])`
+  return command.replaceAll(new RegExp(`${program}|${folder}`, 'g'), () => root + project)
+}
+
 /** The script's own PYTHONPATH already has the package `medoid`, and must stay. */
-function exportsOf(variables: Readonly<Record<string, string>>): string[] {
+export function exportsOf(variables: Readonly<Record<string, string>>): string[] {
   return Object.entries(variables).map(([name, value]) => {
     const rest = name === 'PYTHONPATH' ? `"\${PYTHONPATH:+${delimiter}$PYTHONPATH}"` : ''
     return `export ${name}=${quoteWord(value)}${rest}`

@@ -13,7 +13,7 @@ import { type CopyEntry, copyEntries, makeUnusedLink, totalBytes } from './copy-
 import { findChanges, placesOfData, startOfWatch, statsOf } from './find-changes.ts'
 import { findPackageTools, type PackageTools } from './package-tools.ts'
 import { isWithin, realPathOf } from './paths.ts'
-import { type CopyPlan, planCopy } from './plan-copy.ts'
+import { type CopyPlan, type PlanOptions, planCopy } from './plan-copy.ts'
 import { changeWarnings, namePaths } from './warnings.ts'
 
 /** What a run needs to make its copy. It can be sent to another process. */
@@ -33,7 +33,7 @@ export interface Snapshot extends AsyncDisposable {
   checkOriginals(): Promise<string[]>
 }
 
-export interface SnapshotOptions {
+export interface SnapshotOptions extends Pick<PlanOptions, 'stateDirectory'> {
   /** The commands of the scripts. */
   readonly commands: readonly string[]
   readonly datasets: readonly string[]
@@ -43,6 +43,8 @@ export interface SnapshotOptions {
   readonly copies: number
   /** The number of these that exist at the same time. @default all */
   readonly copiesAtOnce?: number
+  /** The project's files that have last changed before this time are linked if room is short. @default none is */
+  readonly inputsBeforeMs?: number
   /** How the user names data, such as `--dataset`. */
   readonly dataOption: string
   /** Gets advice before the copying begins. */
@@ -63,7 +65,7 @@ const planPath = (scratch: string) => join(scratch, 'plan.json')
 
 /** @throws NoRoomForCopy */
 export async function takeSnapshot(directory: string, options: SnapshotOptions): Promise<Snapshot> {
-  const { commands, copies, copiesAtOnce = copies, print, signal } = options
+  const { commands, copies, copiesAtOnce = copies, inputsBeforeMs, stateDirectory, print, signal } = options
   const project = await realpath(directory)
   const datasets = [...new Set(options.datasets)].map((path) => realPathOf(resolve(path)))
   const tools = await findPackageTools(project, commands.join('; '))
@@ -73,7 +75,13 @@ export async function takeSnapshot(directory: string, options: SnapshotOptions):
     const scratch = await realpath(temporary.path)
     const isOwn = (path: string) => path === scratch || options.isOwn?.(path) === true
     const room = (linkedShareOfDisk * freeBytes(statfsSync(scratch))) / (1 + copiesAtOnce)
-    const plan = await planCopy(project, { datasets, isOwn, linkedBytes: Math.min(maxLinkedBytes, room) })
+    const plan = await planCopy(project, {
+      datasets,
+      isOwn,
+      stateDirectory,
+      linkedBytes: Math.min(maxLinkedBytes, room),
+      inputs: inputsBeforeMs === undefined ? undefined : { beforeMs: inputsBeforeMs, bytes: room },
+    })
     for (const line of adviceOn(project, plan, options.dataOption)) print?.(line)
 
     const root = snapshotRoot({ scratch })
@@ -135,6 +143,9 @@ interface Watched {
   readonly sinceMs: number
 }
 
+/** Other members and a scheduler write their logs meanwhile. */
+const logPattern = /\.(?:log|out|err)$/
+
 /** An absolute path can reach the project itself, so that is searched too. */
 async function checkOriginals(source: CopySource, watched: Watched): Promise<string[]> {
   const { project } = source
@@ -144,7 +155,8 @@ async function checkOriginals(source: CopySource, watched: Watched): Promise<str
   const temporary = realPathOf(tmpdir())
   const isIgnored = (path: string, stats: Stats) =>
     isOwn(path) ||
-    (dirname(path) === temporary && basename(path).startsWith('medoid-trainer-')) ||
+    (dirname(path) === temporary && /^medoid-(?:trainer|state|copies)-/.test(basename(path))) ||
+    logPattern.test(path) ||
     basename(path) === '.git' ||
     (stats.isDirectory() && basename(path) === 'node_modules' && !followed.includes(path))
   const places = [...placesOfData(datasets), project, ...followed]

@@ -216,23 +216,28 @@ export const stateFiles = {
   'medoid-damaged-*': { about: 'a [damaged file](#damaged-files) that medoid has set aside' },
   'medoid-*.crc32': { about: 'the checksum of a file whose bytes must be equal at all members' },
   'script-left': { about: 'empty; marks a script that went on after a `break`' },
-  'overwritten-*': { about: "copies of a script's files that it overwrote while it trained alone" },
+  'overwritten-*': {
+    about: "up to 0.13.0: copies of a script's files that it overwrote while it trained alone",
+  },
   'medoid-started.json': {
     about: "the time of the script's first start, by which medoid distinguishes its outputs from its inputs",
   },
   'medoid-samples.json': { about: 'the `samples` with which the script has trained in the swarm' },
   'medoid-backup-*': {
-    about: "backups of a script's files while it [runs outside the swarm](docs/guides/scripts.md)",
+    about:
+      "up to 0.13.0: backups of a script's files from a baseline that was killed (`MODEL_TRAINER_OLD_BACKUP`)",
   },
   'medoid-provisional.json': {
-    about: 'the files that a script has created before it knows its partition and the common statistics',
+    about:
+      'up to 0.13.0: the files that a script created before it knew its partition and the common statistics',
   },
   'medoid-first-start-*': {
     about:
-      'files that a script created before it knew its partition or the common statistics. medoid does not need them',
+      'up to 0.13.0: files that a script created before it knew its partition or the common statistics. medoid does not need them',
   },
   'medoid-second-run-*': {
-    about: 'the versions of those files that the script wrote outside the swarm. They are never private',
+    about:
+      'up to 0.13.0: the versions of files that a script wrote outside the swarm. They are never private',
   },
   'data-facts.json': {
     about: 'the [facts about the data](docs/guides/data.md) that all members share',

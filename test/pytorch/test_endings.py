@@ -100,7 +100,8 @@ def test_a_rehearsal_names_a_member_that_trains_alone_and_runs_no_script_twice_u
 
 
 def test_the_doctors_round_has_a_phase_of_its_own(tmp_path):
-    (tmp_path / "train.py").write_text(SCRIPT.replace("swarm.send()", "open(medoid.phase, 'w'); swarm.send()"))
+    notes = f"open('{tmp_path}/' + medoid.phase, 'w'); swarm.send()"
+    (tmp_path / "train.py").write_text(SCRIPT.replace("swarm.send()", notes))
     medoid(tmp_path, "init", "swarm.yaml", "--script", "--set=n=1", "--set=f=0")
     options = ["--swarm=swarm.yaml", "--listen=/ip4/127.0.0.1/tcp/0", f"--trainer='{sys.executable}' train.py"]
     done = medoid(tmp_path, "doctor", *options)
@@ -126,15 +127,19 @@ pathlib.Path("final").write_text(medoid.phase)
 
 def test_no_run_outside_the_swarm_loses_a_file_of_the_script(tmp_path):
     code, output = up_alone(tmp_path, SAVES)
-    assert code == 0 and (tmp_path / "state/own.safetensors").exists() and "FILES_RESTORED" in output, output
+    assert code == 0 and (tmp_path / "state/own.safetensors").exists() and "LEFT_COPY" not in output, output
     listen = "--listen=/ip4/127.0.0.1/tcp/0"
     done = medoid(tmp_path, "doctor", "--data=state", listen, f"--trainer='{sys.executable}' train.py")
-    assert "FILES_RESTORED" in done.stdout, done
+    assert done.returncode == 0, done
     done = medoid(tmp_path, "doctor", "--swarm=swarm.yaml", "--data=state", listen)
     assert done.returncode == 0 and "Not tried" in done.stdout, done
-    assert {copy.read_text() for copy in tmp_path.glob("state/medoid-second-run-*/absolute")} == {"own", "doctor"}
+    assert {(tmp_path / name).read_text() for name in ("absolute", "final", "in-loop")} == {"swarm"}
+
+
+def test_a_run_alone_ends_before_it_overwrites_a_result_by_its_absolute_path(tmp_path):
+    code, output = up_alone(tmp_path, SAVES.replace('Path("absolute")', f'Path("{tmp_path}/absolute")'))
+    assert code == 0 and "no verdict" in output and "would overwrite" in output, output
     assert (tmp_path / "absolute").read_text() == "swarm"
-    assert (tmp_path / "final").read_text() == (tmp_path / "in-loop").read_text() == "swarm"
 
 
 ESCAPES = """
@@ -154,7 +159,6 @@ finally:
 
 
 @pytest.mark.parametrize("escape", ["break", "raise OSError"])
-def test_a_script_that_saves_after_leaving_its_run_alone_saves_the_swarms_model_again(tmp_path, escape):
+def test_a_script_that_saves_after_leaving_its_run_alone_keeps_the_swarms_model(tmp_path, escape):
     code, output = up_alone(tmp_path, ESCAPES.replace("ESCAPE", escape))
     assert code == 0 and "no verdict" in output and (tmp_path / "final").read_text() == "[4.0]", output
-    assert not list(tmp_path.glob("state/medoid-second-run-*"))

@@ -2,7 +2,6 @@
 
 import json
 import sys
-from pathlib import Path
 
 import numpy
 import pytest
@@ -264,44 +263,6 @@ def test_two_members_train_an_app_and_its_evaluations_judge_and_choose_their_mod
     assert [peer["loss"] for peer in peers] == pytest.approx([5, 5], abs=0.1)
     own = sorted(load_file(path)["w"][0] for path in tmp_path.rglob("own.safetensors"))
     assert own == pytest.approx([0, 10], abs=0.1)
-
-
-SAVING = """
-from pathlib import Path
-
-def save(round, arrays):
-    Path(%r).write_text("alone")
-
-def step(arrays, context):
-    seen.append([Path(name).read_text() for name in ("../data", "large", "out/head", "state/identity.key")])
-    seen.append([Path(name).is_symlink() for name in ("large", "state/identity.key")])
-    for path in ("out/head", "linked/head", "new", Path(__file__).parent / "beside"):
-        Path(path).write_text("alone")
-    return arrays
-
-options = {"evaluate_fn": save}
-"""
-
-
-@pytest.mark.parametrize(("phase", "final"), [("alone", "final"), ("own", "final"), ("doctor", "{}/app/final")])
-def test_a_run_outside_the_swarm_leaves_the_files_of_an_app_alone(daemon, run, tmp_path, monkeypatch, phase, final):
-    site = tmp_path / "site"
-    files = {name: "swarm" for name in ("data", "app/final", "far/head", "app/out/head", "app/state/identity.key")}
-    files["app/large"] = "x" * 10_001
-    for name, text in files.items():
-        (site / name).parent.mkdir(parents=True, exist_ok=True)
-        (site / name).write_text(text)
-    (site / "app/linked").symlink_to("../far")
-    (site / "app/out/loop").symlink_to("..")
-    monkeypatch.chdir(site / "app")
-    monkeypatch.setenv("PWD", str(site / "app"))
-    monkeypatch.setenv("MEDOID_PHASE", phase)
-    daemon(request(1), "evaluate", "end")
-    app = run(SAVING % final.format(site), folder=Path())
-    assert app.seen[1:] == [["swarm", files["app/large"], "swarm", "swarm"], [False, True]]
-    assert {name: (site / name).read_text() for name in files} == files
-    assert Path("final").read_text() == ("swarm" if phase == "doctor" else "alone")
-    assert not (site / "app/new").exists() and not (site / "app/line/beside").exists()
 
 
 @pytest.mark.parametrize(

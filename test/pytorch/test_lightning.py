@@ -209,15 +209,3 @@ def test_a_schedule_that_is_planned_for_another_length_gets_a_warning(daemon, mo
     printed = capsys.readouterr().err
     assert ("Pass max_epochs=2" in printed) == bool(planned)
     assert not planned or f"plans {planned} optimiser steps, but the swarm's run has 6" in printed
-
-
-@pytest.mark.parametrize("hides_scheduler", [False, True])
-def test_fit_enters_the_working_copy_unless_a_scheduler_is_unknown(daemon, monkeypatch, hides_scheduler):
-    entered, model = [], module_of(lightning)
-    monkeypatch.setattr("medoid._swarm.enter_working_copy", lambda: entered.append(True))
-    optimizer = torch.optim.SGD(model.parameters(), 0.1)
-    scheduler = torch.optim.lr_scheduler.StepLR(optimizer, 1)
-    model.configure_optimizers = lambda: ([optimizer], [] if hides_scheduler else [scheduler])
-    daemon()
-    lightning.Trainer(callbacks=[SwarmCallback()], **QUIET).fit(model, DATA)
-    assert bool(entered) != hides_scheduler

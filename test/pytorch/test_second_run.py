@@ -35,12 +35,11 @@ def test_no_file_without_noise_takes_the_place_of_a_private_one(tmp_path, monkey
     (tmp_path / "records").mkdir()
     up += [f"--trainer='{preloaded.torch()}' train.py private", "--dataset=records", "--report=report.json"]
     done = medoid(tmp_path, *up)
-    assert "add --baseline" in done.stdout and not (tmp_path / "state/own.safetensors").exists(), done
+    assert "only with --baseline" in done.stdout + done.stderr, done
+    assert not (tmp_path / "state/own.safetensors").exists()
     done = medoid(tmp_path, *up, "--baseline")
     assert (tmp_path / "state/own.safetensors").exists() and (tmp_path / "train.py.pt").read_text() == "swarm", done
-    status = medoid(tmp_path, "status", "--data=state").stdout
-    for text in (done.stdout.splitlines()[-1], (tmp_path / "report.json").read_text(), status):
-        assert "put them back: train.py.pt" in text and "are NOT private" in text, text
+    assert "A personalised model is NOT private" in done.stdout, done
 
 
 def test_a_scripts_files_survive_under_medoids_names(tmp_path):

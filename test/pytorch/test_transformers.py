@@ -298,11 +298,3 @@ def test_a_classifier_gets_the_label_check(make, swarm, kind, way):
     # Tokens are no cases, even if each sample has only one with a label.
     case_labels = mock.reports[0].get("cases", {}).get("labels")
     assert case_labels == ([1, 0, 1] if kind is LlamaForSequenceClassification else None)
-
-
-def test_train_enters_the_working_copy(make, daemon, monkeypatch):
-    entered = []
-    monkeypatch.setattr("medoid._swarm.enter_working_copy", lambda: entered.append(True))
-    daemon()
-    make(SwarmCallback(steps=1)).train()
-    assert entered

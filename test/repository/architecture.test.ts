@@ -90,7 +90,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
     'swarm-file',
     'util',
   ],
-  project: ['state', 'util'],
+  project: ['model', 'state', 'util'],
   baseline: [
     'agreement',
     'daemon',
@@ -119,6 +119,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
     'model',
     'peer',
     'privacy',
+    'project',
     'protocols',
     'record',
     'scores',

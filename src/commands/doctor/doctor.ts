@@ -1,6 +1,5 @@
 /** `medoid doctor`: checks whether this machine can run a peer, and says what to change. */
 
-import { keepScriptFiles } from '../../baseline/script-files.ts'
 import { baseCost, predictCost } from '../../daemon/cost/predict-cost.ts'
 import { withKindOfData } from '../../daemon/learner/founder-data.ts'
 import { admitsOnlyLocalPeers, onlyLocalPeers } from '../../daemon/start/interfaces.ts'
@@ -131,18 +130,8 @@ export async function doctor(words: DoctorFlags, { print, signal }: DoctorContex
       found &&
       (await examine('start', () => findDirectory({ ...flags, ...(dataset && { dataset }) }, signal)))
     const data = chosen ?? flags.data ?? founderDirectory
-    const protection = await examine('trainer', async (say) => {
-      if (trainer === undefined) return { kept: undefined }
-      const kept = await keepScriptFiles(
-        { folder: process.cwd(), data, datasets: [dataset] },
-        { settings: found?.settings ?? {}, run: 'trial', warn: ({ message }) => say('warning', message) },
-      )
-      return { kept }
-    })
-    await using _kept = protection?.kept
     // A script's model decides what the other checks need. They explain a refusal best, so they report first.
-    const starting =
-      chosen === undefined || protection === undefined ? undefined : tryStart(given, chosen, signal)
+    const starting = chosen === undefined ? undefined : tryStart(given, { data: chosen, dataset }, signal)
     const started = await starting?.catch(() => undefined)
     const fitted = found && isFounder && trainer === undefined ? await withKindOfData(found, dataset) : found
     const swarm =

@@ -36,7 +36,8 @@ export async function checkSeededModel(
   const timeoutMs = trainerTimeout && trainerTimeout * 1000
   const secondModel = await withTemporaryScript(
     scriptFacts(swarm, { member: 1, name: 'doctor', dataset }, 'doctor'),
-    (run) => startTrainer({ command, run, timeoutMs, signal, log: silentLog }),
+    { command, signal },
+    (place) => startTrainer({ ...place, timeoutMs, signal, log: silentLog }),
     (second) => second.firstModel,
   )
   if (secondModel !== first.firstModel)

@@ -8,9 +8,11 @@ import { daemonError } from '../../daemon/errors.ts'
 import { describeOthers } from '../../daemon/membership/show-members.ts'
 import { refuseOpenNetwork } from '../../daemon/start/interfaces.ts'
 import type { DaemonOptions } from '../../daemon/start/options.ts'
+import { modelError } from '../../model/errors.ts'
 import { Trainer } from '../../model/trainer/trainer.ts'
 import { peerError } from '../../peer/errors.ts'
 import { createIdentity } from '../../peer/identity.ts'
+import { openScriptCopy } from '../../project/script-copy.ts'
 import { findDamagedFiles } from '../../state/damage/damaged-files.ts'
 import { stateError } from '../../state/errors.ts'
 import { hasIdentity, keyPath } from '../../state/key-place.ts'
@@ -35,7 +37,6 @@ import { chooseDirectory } from '../swarm/script-directory.ts'
 import { up } from '../swarm/up.ts'
 import type { DoctorFlags, ReportFinding } from './checks.ts'
 import { ScriptWatch, type TrialRound, tryRound } from './trainer.ts'
-import { watchTrialFiles } from './trial-files.ts'
 
 /** Adds the options that `up` would recall. Without `--data`, it looks for the swarm's directory under `.medoid`. */
 export async function withRememberedFlags(typed: DoctorFlags): Promise<DoctorFlags> {
@@ -78,7 +79,11 @@ export interface TriedStart extends CheckedStart {
 }
 
 /** With a script, also trains one round. @throws the errors with which `up` would refuse to start */
-export async function tryStart(flags: DoctorFlags, data: string, signal: AbortSignal): Promise<TriedStart> {
+export async function tryStart(
+  flags: DoctorFlags,
+  { data, dataset }: { readonly data: string; readonly dataset: string | undefined },
+  signal: AbortSignal,
+): Promise<TriedStart> {
   if (flags.data !== undefined && flags.dataset === undefined && flags.trainer === undefined)
     await rejectDatasetAsStateDirectory(data)
   if (await writingDirectory(data, () => isInUse(data)))
@@ -93,7 +98,11 @@ export async function tryStart(flags: DoctorFlags, data: string, signal: AbortSi
   )
   const copy = folder.path
   const watch = new ScriptWatch(signal)
-  const checkTrialFiles = flags.trainer === undefined ? undefined : await watchTrialFiles(flags)
+  const { trainer: command } = flags
+  await using project =
+    command === undefined
+      ? undefined
+      : await openScriptCopy({ command, dataset, data, hasOtherState: true, signal })
   const isChecked = new Error('the start is checked')
   let tried: TriedStart | undefined
   const daemon = async (options: DaemonOptions): Promise<never> => {
@@ -105,8 +114,8 @@ export async function tryStart(flags: DoctorFlags, data: string, signal: AbortSi
     const round = learner && tryRound(learner, checked.swarm, { ...flags, watch }, isEvaluator)
     await Promise.allSettled([round])
     await learner?.abort()
-    const warning = await checkTrialFiles?.(checked, copy)
-    if (warning) learner?.warnings.add(warning)
+    for (const text of (await project?.checkOriginals()) ?? [])
+      learner?.warnings.add(modelError({ code: 'MODEL_TRAINER_LEFT_COPY', text }), text)
     tried = { ...checked, data, hasKey: hasIdentity(data), learner, round }
     throw isChecked
   }
@@ -120,6 +129,7 @@ export async function tryStart(flags: DoctorFlags, data: string, signal: AbortSi
   const isReportInside = flags.report !== undefined && dirname(resolve(flags.report)) === resolve(data)
   const own = {
     data: copy,
+    ...(project && { trainer: project.command }),
     log: 'json',
     logLevel: 'warn',
     ...(isReportInside && { report: join(copy, 'report') }),

@@ -203,7 +203,8 @@ export async function checkAlone(
   const plain = newSwarm(['agreement.protocol=local-steps:local=1'])
   const tried = await withTemporaryScript(
     scriptFacts(plain, { member: 1, name: 'doctor', dataset }, 'doctor'),
-    (run) => startTrainer({ command, run, timeoutMs: trainerTimeout && trainerTimeout * 1000, ...watch }),
+    { command, signal, onWarning: ({ message }) => say('warning', message) },
+    (place) => startTrainer({ ...place, timeoutMs: trainerTimeout && trainerTimeout * 1000, ...watch }),
     async (trainer) => {
       const swarm = trainer.isPrivate ? newSwarm([`privacy.epsilon=${defaultEpsilon}`]) : plain
       reportRound(await tryRound(trainer, swarm, { watch }), undefined, say)

@@ -1,5 +1,6 @@
 /** The copies of the project in which the scripts of a rehearsal work. */
 import { realPlaceOf } from '../../project/paths.ts'
+import type { CopySource } from '../../project/snapshot.ts'
 import { openScriptFolders, openSnapshot } from '../shared/script-folders.ts'
 import type { RehearsalMember } from './members.ts'
 
@@ -11,6 +12,8 @@ export interface MemberFolders extends AsyncDisposable {
 
 /** The project as it was at the start of a rehearsal. */
 export interface RehearsedProject extends AsyncDisposable {
+  readonly snapshot: CopySource
+  readonly command: string
   /** Gives each of the members a new copy. @throws COMMAND_NOT_WRITTEN */
   copyFor(members: readonly RehearsalMember[]): Promise<MemberFolders>
 }
@@ -40,6 +43,8 @@ export async function openRehearsedProject({
   const snapshot = await openSnapshot('.', { ...options, ...copies, commands: [command] })
 
   return {
+    snapshot: snapshot.source,
+    command,
     async copyFor(members) {
       const numbers = members.map(({ number }) => number)
       const folders = await openScriptFolders('.', {

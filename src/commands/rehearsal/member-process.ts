@@ -5,7 +5,7 @@ import { once } from 'node:events'
 import { createWriteStream } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { createServer } from 'node:net'
-import { join } from 'node:path'
+import { join, resolve } from 'node:path'
 import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
 import type { HeardSenders } from '../../attack/split-log.ts'
@@ -41,7 +41,7 @@ export interface StartMemberOptions {
   readonly members: number
   /** The variables that give the member its share of the GPUs. */
   readonly gpuVariables: NodeJS.ProcessEnv
-  /** The copy of the project in which the member's script works. */
+  /** The copy of the project in which the member works. */
   readonly folder: string | undefined
   readonly neverPauses?: boolean | undefined
   /** Undefined if nobody attacks. */
@@ -90,12 +90,13 @@ export async function startMember(
         `${Math.min(threads, maxThreads)}`,
       ],
       ...['--no-page', '--log', 'json', '--report', reportPath(member)],
-      ...(dataset === undefined ? [] : ['--dataset', dataset]),
+      ...(dataset === undefined ? [] : ['--dataset', resolve(dataset)]),
       ...(ledger === undefined ? [] : ['--ledger', ledger]),
       ...(attack === undefined ? [] : ['--attack', attack]),
     ],
     {
       stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
+      cwd: folder,
       env: {
         ...sharedMachine.environment,
         ...(await sharedEnvironment(threads)),
@@ -104,7 +105,6 @@ export async function startMember(
         MEDOID_NAME: name,
         MEDOID_REHEARSAL: '1',
         MEDOID_REHEARSAL_MEMBERS: `${members}`,
-        MEDOID_REHEARSAL_FOLDER: folder,
         MEDOID_REHEARSAL_FIRST: member.firstSenders?.join() || undefined,
         MEDOID_REHEARSAL_ATTACKS: attacks && JSON.stringify(attacks),
         MEDOID_REHEARSAL_NO_PAUSE: neverPauses ? '1' : undefined,

@@ -64,10 +64,10 @@ export async function findVerdicts(
       try {
         if (onlyFineTunes && script && !ending.validates)
           throw verdictError({ code: 'COMMAND_NO_VALIDATION' })
-        await using folders = await script?.project.copyFor([member])
-        const own = folders && {
-          command: folders.commandOf(member),
-          timeoutMs: script?.timeoutMs,
+        const own = script && {
+          command: script.project.command,
+          snapshot: script.project.snapshot,
+          timeoutMs: script.timeoutMs,
           identity,
           onWarning: ({ message }: Error) => onWarning(message),
           environment: { ...(await sharedEnvironment(threads)), ...gpuVariablesOf(member.number) },

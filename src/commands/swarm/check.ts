@@ -4,7 +4,6 @@ import { realpath } from 'node:fs/promises'
 import { effectiveLate } from '../../agreement/contraction.ts'
 import type { Guarantee, PhaseGuarantee } from '../../agreement/guard.ts'
 import { claimsContraction } from '../../agreement/profile.ts'
-import type { Warn } from '../../baseline/file-backup.ts'
 import { scriptProtocol } from '../../daemon/learner/script-facts.ts'
 import { requireGuarantee } from '../../daemon/start/check-settings.ts'
 import { clampedText } from '../../gar/clamp.ts'
@@ -124,7 +123,7 @@ async function checkSwarm(
   checkNewSwarm(swarm)
   checkPrivateSwarm(swarm)
   const { model, seed, training, privacy } = swarm.settings
-  const warn: Warn = ({ message }) => process.stderr.write(`warning    ${message}\n`)
+  const warn = ({ message }: Error) => process.stderr.write(`warning    ${message}\n`)
   const forecast = privacy && forecastPrivacy(swarm, await findSizes(swarm, flags, signal, warn))
   const isFile = stored === undefined && typeof model === 'string' && isModelFile(model)
   const warnings = isFile ? warningsOfFile(await openModel(model, { seed }), training) : []
@@ -190,7 +189,7 @@ async function findSizes(
   swarm: ResolvedSwarm,
   { trainer: command, dataset, records }: CheckFlags,
   signal: AbortSignal | undefined,
-  warn: Warn,
+  warn: (warning: Error) => void,
 ): Promise<KnownSizes> {
   const sizes =
     command === undefined

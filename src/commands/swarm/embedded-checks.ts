@@ -3,6 +3,7 @@
  * so most checks warn where the command refuses.
  */
 
+import { bringsLearner } from '../../daemon/start/options.ts'
 import { exampleTrainer } from '../../model/trainer/script-language.ts'
 import { readMembership } from '../../state/state-directory.ts'
 import { readOptions } from '../../state/stored-options.ts'
@@ -59,9 +60,6 @@ function checkOutcomeOptions({ baseline, personalise, metric, own, ...options }:
   for (const [name, isGiven] of Object.entries({ baseline, personalise, metric }))
     if (isGiven) throw commandError({ code: 'COMMAND_CONFLICT', options: `learner and ${name}` })
 }
-
-export const bringsLearner = ({ learner, learnerFor }: EmbeddedPeerOptions): boolean =>
-  learner !== undefined || learnerFor !== undefined
 
 const bringsModel = (options: EmbeddedPeerOptions): boolean =>
   options.trainer !== undefined || bringsLearner(options)
@@ -163,6 +161,7 @@ const knownOptions: Readonly<Record<keyof EmbeddedPeerOptions, true>> = {
   evaluateOnly: true,
   learner: true,
   learnerFor: true,
+  learnerNeedsNumber: true,
   ledger: true,
   listen: true,
   log: true,

@@ -1,13 +1,13 @@
 /** `runDaemon`: a peer inside a program, with the scripts, checks and results of `medoid up`. */
-import { useFolder } from '../../baseline/folder-users.ts'
 import { notPrivate } from '../../baseline/outcome.ts'
 import { runDaemon } from '../../daemon/daemon.ts'
+import { bringsLearner } from '../../daemon/start/options.ts'
 import { readRunState } from '../../state/run-state.ts'
 import { makeStateDirectory } from '../../state/state-directory.ts'
 import type { DaemonReport } from '../../status/status.ts'
 import { readMetricOption } from '../shared/options.ts'
 import { addOwnResults, finishScript, type PeerReport } from './conclude-peer.ts'
-import { bringsLearner, checkEmbeddedOptions } from './embedded-checks.ts'
+import { checkEmbeddedOptions } from './embedded-checks.ts'
 import type { EmbeddedPeerOptions } from './embedded-options.ts'
 import { EmbeddedWarnings } from './embedded-warnings.ts'
 import { PeerRecord } from './peer-record.ts'
@@ -35,12 +35,11 @@ export async function runEmbeddedPeer(given: EmbeddedPeerOptions): Promise<PeerR
   if (command !== undefined) await makeStateDirectory(data)
   const state = await readRunState(data)
   await using record = new PeerRecord(log)
-  await using folderUse = command === undefined ? undefined : await useFolder(process.cwd(), 'swarm')
   const script =
     command === undefined
       ? undefined
       : new PeerScript({
-          ...{ command, timeoutMs, data, dataset, name, log, signal, folderUse },
+          ...{ command, timeoutMs, data, dataset, name, log, signal },
           onFailure: (error) => warnings.noteScriptFailure(error),
           onWarning: record.warn,
           onTrained: record.addTraining,
@@ -51,7 +50,6 @@ export async function runEmbeddedPeer(given: EmbeddedPeerOptions): Promise<PeerR
     const { backend = 'auto', calibration } = given
     const trainer = script?.trainer
     const report = await finishScript(ofDaemon, record, trainer)
-    await folderUse?.end()
     whole = await addOwnResults(report, {
       ...{ ...asked, data, dataset, backend, calibration, log, signal },
       ...{ record, trainer, command, timeoutMs },

@@ -136,8 +136,11 @@ export class PeerRecord implements AsyncDisposable {
   readonly addPublished = (peer: string, evaluation: StepEvaluation): void =>
     this.#source.addPublished(peer, evaluation)
 
-  readonly addTraining = (round: number, metrics: ReportedFigures): void =>
+  readonly addTraining = (round: number, metrics: ReportedFigures): void => {
     this.#source.addTraining(round, metrics)
+    // The script of a joiner may start after `start`.
+    if (round === 1) this.#warnOfIdleOptions()
+  }
 
   /** Whether the run has started here, and is not over. */
   get isRunning(): boolean {

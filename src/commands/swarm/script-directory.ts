@@ -33,7 +33,7 @@ interface Candidate {
 
 /**
  * Returns the directory of the run that has this swarm file and this script's model, or else a free one. Only the
- * script knows its model. So if a stored run may fit, the script first starts in a temporary directory, where it cannot
+ * script knows its model. So if a stored run may fit, the script first starts in a copy of the project, where it cannot
  * touch the files of another run.
  */
 export async function chooseDirectory(ofFile: ResolvedSwarm, options: DirectoryOptions): Promise<string> {
@@ -100,7 +100,8 @@ async function findRunOfScript(
     const facts = scriptFacts({ settings, runs }, { member: 1, name, dataset }, 'probe')
     const probe = await withTemporaryScript(
       facts,
-      (run) => startTrainer({ command, timeoutMs, log, signal, isPlain, run }),
+      { command, print: log.info, signal },
+      (place) => startTrainer({ ...place, timeoutMs, log, signal, isPlain }),
       (trainer) => trainer,
     )
 

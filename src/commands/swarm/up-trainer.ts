@@ -1,13 +1,10 @@
 /** Starts the training script of `medoid up --trainer`, and completes a founder's settings with the script's model. */
 
-import { basename, relative, resolve } from 'node:path'
-import { settleAbandonedBackups } from '../../baseline/file-backup.ts'
-import { type FolderUse, isFolderUsed } from '../../baseline/folder-users.ts'
-import { ProvisionalFiles } from '../../baseline/provisional-files.ts'
+import { basename, resolve } from 'node:path'
 import { noteFirstStart } from '../../baseline/script-notes.ts'
 import { daemonError } from '../../daemon/errors.ts'
 import { type ScriptSwarm, scriptFacts, scriptProtocol } from '../../daemon/learner/script-facts.ts'
-import { keepInheritedStatistics } from '../../daemon/learner/script-statistics.ts'
+import { hasScriptStatistics, keepInheritedStatistics } from '../../daemon/learner/script-statistics.ts'
 import type { SwarmOrigin } from '../../daemon/membership/find-swarm.ts'
 import { ownName } from '../../daemon/membership/member-names.ts'
 import { expectedNumber, memberNumber } from '../../daemon/membership/member-number.ts'
@@ -16,7 +13,9 @@ import { turnTf32Off } from '../../model/engines/tf32.ts'
 import { exampleTrainer } from '../../model/trainer/script-language.ts'
 import { startTrainer, type Trainer, type TrainerOptions } from '../../model/trainer/trainer.ts'
 import { swarmIdOf } from '../../peer/membership/swarm-document.ts'
+import { openScriptCopy } from '../../project/script-copy.ts'
 import { replaceAutoOptimiser } from '../../settings/defences.ts'
+import { backupWarnings, refuseProvisionalFiles } from '../../state/earlier-script-files.ts'
 import { openKey } from '../../state/key.ts'
 import { storedSwarms } from '../../state/local-tensors.ts'
 import { readRunState } from '../../state/run-state.ts'
@@ -45,19 +44,18 @@ export interface TrainerFlags
   readonly name?: string | undefined
   /** @default swarm */
   readonly phase?: 'doctor' | undefined
-  /** This member's mark on the working directory. Without it, medoid does not look for new files there. */
-  readonly folderUse?: FolderUse | undefined
   /** Gets the warnings about the script's files. @default the log */
   readonly onWarning?: (problem: CodedError) => void
   /** Called with each script that has started. The caller must end the last one. */
   readonly onStart: (trainer: Trainer) => void
 }
 
-type ScriptRun = Pick<DaemonOptions, 'origin' | 'learner' | 'learnerFor'>
+type ScriptRun = Pick<DaemonOptions, 'origin' | 'learner' | 'learnerFor' | 'learnerNeedsNumber'>
 
 /**
  * Returns the options with which the daemon trains by the script. A founder starts its script now, because it signs the
- * script's model. Any other peer starts it once it knows the swarm's settings, and so does a founder that returns.
+ * script's model. Any other peer starts it once it knows the swarm's settings and its own number, and so does a founder
+ * that returns.
  *
  * @throws MODEL_TRAINER_*
  */
@@ -68,6 +66,7 @@ export async function prepareScript(origin: SwarmOrigin, options: TrainerFlags):
   }
   return {
     origin,
+    learnerNeedsNumber: true,
     learnerFor: ({ settings, membership, document: { founder } }) =>
       start(options, { settings, isPlain: settings.scriptModel === undefined, membership, founder }),
   }
@@ -176,7 +175,7 @@ interface KnownRun extends ScriptSwarm, Pick<TrainerOptions, 'environment'> {
 }
 
 async function start(
-  { data, dataset, name, phase, folderUse, onStart, onWarning, ...options }: TrainerFlags,
+  { data, dataset, name, phase, onStart, onWarning, ...options }: TrainerFlags,
   swarm: KnownRun,
 ): Promise<Trainer> {
   const { settings, isPlain, environment, membership } = swarm
@@ -189,20 +188,16 @@ async function start(
   const evaluatesOnly = settings.membership.evaluators?.includes(peer)
   const run = { ...scriptFacts(swarm, own, phase ?? 'swarm'), evaluatesOnly, state: resolve(data) }
   await writingDirectory(data, () => noteFirstStart(data))
-  // The script must not resume from a file that a killed second run has left.
-  await settleAbandonedBackups(data, onWarning ?? (({ message }) => options.log.warn(message)))
-  const provisionalWatch = new ProvisionalFiles({
-    data,
-    log: options.log,
-    ...(folderUse && {
-      elsewhere: scriptFolders(dataset),
-      selectOwn: (paths: string[]) => ownFilesAmong(paths, run.name, folderUse),
-    }),
-  })
+  await refuseProvisionalFiles(data)
+  for (const warning of backupWarnings(data))
+    (onWarning ?? (({ message }) => options.log.warn(message)))(warning)
+  const { command, log, signal } = options
+  const openCopy = () => openScriptCopy({ command, dataset, data, print: log.info, signal })
   const trainer = await startTrainer({
     ...options,
-    isNumberGuessed: swarm.member === undefined && membership === undefined,
-    provisionalWatch,
+    // The command of `doctor` already works in a copy.
+    openCopy: phase === undefined ? openCopy : undefined,
+    asksForStatistics: hasScriptStatistics(settings),
     isPlain,
     environment,
     run,
@@ -210,19 +205,6 @@ async function start(
   })
   onStart(trainer)
   return trainer
-}
-
-/** A rehearsal's command changes to the member's copy of the project. */
-const scriptFolder = (): string => process.env.MEDOID_REHEARSAL_FOLDER ?? '.'
-
-/** The folders outside its state directory in which a script is likely to save. */
-export const scriptFolders = (dataset: string | undefined): string[] =>
-  dataset === undefined ? [scriptFolder()] : [scriptFolder(), dataset]
-
-/** In a working directory that several members share, only the member's name shows whose file a path is. */
-export function ownFilesAmong(paths: string[], name: string, folderUse?: FolderUse): string[] {
-  const isShared = isFolderUsed(scriptFolder(), 'swarm', folderUse)
-  return isShared ? paths.filter((path) => relative('.', path).includes(name)) : paths
 }
 
 /**

@@ -3,7 +3,6 @@
 import { lstatSync } from 'node:fs'
 import { flushCompileCache } from 'node:module'
 import { parseAttack } from '../../attack/parse-attack.ts'
-import { type FolderUse, useFolder } from '../../baseline/folder-users.ts'
 import { notPrivate, outcomeLines } from '../../baseline/outcome.ts'
 import { runDaemon } from '../../daemon/daemon.ts'
 import { daemonError } from '../../daemon/errors.ts'
@@ -153,8 +152,6 @@ export async function up(words: UpFlags, context: UpContext): Promise<DaemonRepo
   const { signal } = roundStop
   await using record = new PeerRecord(log)
   using watch = new PeerWatch(output, screen)
-  const runsScript = typed.trainer !== undefined && phase === undefined
-  await using folderUse = runsScript ? await useFolder(process.cwd(), 'swarm') : undefined
   try {
     const data = await findDirectory(origin, { flags: typed, output, signal })
     await makeStateDirectory(data)
@@ -170,7 +167,6 @@ export async function up(words: UpFlags, context: UpContext): Promise<DaemonRepo
     if (command !== undefined)
       script = new PeerScript({
         ...{ command, timeoutMs: timeoutOf(flags), gpu: flags.gpu, log, signal, data, dataset, name, phase },
-        folderUse,
         onWarning: record.warn,
         onTrained: record.addTraining,
       })
@@ -208,7 +204,6 @@ export async function up(words: UpFlags, context: UpContext): Promise<DaemonRepo
           record,
           watch,
           screen,
-          folderUse,
         }),
     })
   } catch (error) {
@@ -335,14 +330,13 @@ interface FinishedPeer extends Start {
   readonly trainer: Trainer | undefined
   readonly record: PeerRecord
   readonly watch: PeerWatch
-  readonly folderUse: FolderUse | undefined
   readonly screen: Screen
 }
 
 /** Continues the stages of `finishRun` with those that concern only this member. @throws the run's failure */
 async function conclude(
   ofDaemon: DaemonReport,
-  { flags, output, signal, data, trainer, record, watch, screen, folderUse }: FinishedPeer,
+  { flags, output, signal, data, trainer, record, watch, screen }: FinishedPeer,
 ): Promise<void> {
   const { log, say } = output
   const { trainer: command, dataset, backend, calibration, baseline, own = true, personalise } = flags
@@ -355,7 +349,6 @@ async function conclude(
     for (const line of repeatedRunLines(data, report.peer, record.settings)) say(line)
 
   // 9. Train alone.
-  await folderUse?.end()
   const whole = await addOwnResults(report, {
     ...{ data, dataset, backend, calibration, baseline, own, personalise, log, signal },
     ...{ record, trainer, command, timeoutMs: timeoutOf(flags), metric: readMetricOption(flags) },

@@ -1,15 +1,17 @@
 /** The one way to start a member's script: with all facts of its swarm, in every phase. */
 
 import { resolve } from 'node:path'
+import { modelError } from '../../model/errors.ts'
 import type { ScriptPhase, ScriptRunFacts } from '../../model/trainer/messages.ts'
 import { chosenIdentity } from '../../model/trainer/script-environment.ts'
+import { openScriptCopy, type ProjectScriptCopy, type ScriptCopyOptions } from '../../project/script-copy.ts'
 import { parseServerOptimiser } from '../../protocols/parse-optimiser.ts'
 import { parseProtocol, withTrainerDefaults } from '../../protocols/protocol-table.ts'
 import { traitsOf } from '../../protocols/traits.ts'
 import { replaceAutoOptimiser } from '../../settings/defences.ts'
 import type { StoredMembership } from '../../state/state-directory.ts'
 import type { SwarmSettings } from '../../swarm-file/swarm-schema.ts'
-import { makeConfidentialDirectory } from '../../util/temporary-directory.ts'
+import type { CodedError } from '../../util/coded-error.ts'
 import { sharesVariable } from '../membership/member-number.ts'
 
 export interface ScriptSwarm {
@@ -58,18 +60,35 @@ function aggregationOf(settings: SwarmSettings): Record<string, string | number>
   }
 }
 
-/** Runs a script outside the swarm: gives it a temporary state directory, and kills it within its loop after `use`. */
+interface TemporaryScriptOptions extends Omit<ScriptCopyOptions, 'dataset'> {
+  /** Gets the warnings on files outside the copy that have changed. @default medoid does not look for them */
+  readonly onWarning?: ((warning: CodedError) => void) | undefined
+}
+
+/**
+ * Runs a script outside the swarm: in a copy of the project, and with a temporary state directory. Kills it within its loop
+ * after `use`.
+ *
+ * @throws MODEL_TRAINER_NO_ROOM
+ */
 export async function withTemporaryScript<Script extends { abort(): Promise<void> }, T>(
   facts: ScriptFacts,
-  start: (run: ScriptRunFacts) => Promise<Script>,
-  use: (script: Script) => Promise<T> | T,
+  { onWarning, ...options }: TemporaryScriptOptions,
+  start: (
+    place: { readonly command: string; readonly run: ScriptRunFacts },
+    copy: ProjectScriptCopy,
+  ) => Promise<Script>,
+  use: (script: Script, state: string) => Promise<T> | T,
 ): Promise<T> {
-  await using state = await makeConfidentialDirectory(`medoid-${facts.phase}-`)
-  const script = await start({ ...facts, state: state.path })
+  await using copy = await openScriptCopy({ ...options, dataset: facts.dataset })
+  let script: Script | undefined
   try {
-    return await use(script)
+    script = await start({ command: copy.command, run: { ...facts, state: copy.state } }, copy)
+    return await use(script, copy.state)
   } finally {
-    await script.abort()
+    await script?.abort()
+    for (const text of onWarning ? await copy.checkOriginals() : [])
+      onWarning?.(modelError({ code: 'MODEL_TRAINER_LEFT_COPY', text }))
   }
 }
 

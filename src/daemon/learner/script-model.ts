@@ -89,8 +89,7 @@ export async function restoreScriptModel<Swarm extends KnownSwarm>(
     return { ...swarm, hasFirstModel: true }
   }
   const isMember = swarm.membership !== undefined
-  // The model of an abandoned start must reach no member of this swarm.
-  if (!isMember && !swarm.isContinuing) await removeWithChecksumFile(scriptModelPath(data))
+  await removeAbandonedModel(swarm, data)
   const keep = async (model: Float32Array) => {
     if ((await digestOfScriptModel(script, bytesOf(model))) !== firstModel) return false
     // A stored run may lack the file, and goes on although the disk is full.
@@ -142,4 +141,10 @@ export async function keepScriptModel(
 ): Promise<void> {
   await writeWithChecksumFile(scriptModelPath(data), bytes)
   await load(script, bytes)
+}
+
+/** The model of an abandoned start must reach no member of this swarm. Call this before the peer joins. */
+export async function removeAbandonedModel(swarm: KnownSwarm, data: string): Promise<void> {
+  if (swarm.membership === undefined && !swarm.isContinuing)
+    await removeWithChecksumFile(scriptModelPath(data))
 }

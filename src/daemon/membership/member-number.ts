@@ -34,8 +34,8 @@ export function listedNumber(
 }
 
 /**
- * Returns the number that a joiner will probably get, so that its script need not start twice. Without a listed number,
- * a joiner knows only that it is not the founder.
+ * Returns a joiner's number before it has the roster. Unless the number is listed, 2 is certain only in a swarm of two.
+ * So elsewhere only the trial of `doctor` may use it.
  */
 export function expectedNumber(settings: SwarmSettings, founder: PeerId | undefined, self: PeerId): number {
   return listedNumber(settings, founder, self) ?? 2

@@ -3,7 +3,7 @@
  * member tells the others its partition. Their word changes only the status and a warning.
  */
 import type { PeerId } from '../../messaging/mesh.ts'
-import { partitionOf } from '../../model/trainer/provisional-start.ts'
+import { partitionOf } from '../../model/trainer/partition.ts'
 import { chosenIdentity } from '../../model/trainer/script-environment.ts'
 import type { SwarmSettings } from '../../swarm-file/swarm-schema.ts'
 import type { CodedError } from '../../util/coded-error.ts'

@@ -24,10 +24,10 @@ import { ScriptPartitions } from '../membership/script-partitions.ts'
 import { warnBeforeAdmission } from '../start/check-settings.ts'
 import { admissionFault, type PeerContext } from '../start/open-peer.ts'
 import { openPrivacy } from '../start/open-privacy.ts'
-import { openStatus } from '../start/open-status.ts'
-import type { CheckedPeer } from '../start/settle-swarm.ts'
+import { openStatus, scriptOf } from '../start/open-status.ts'
+import { type CheckedPeer, startLateScript } from '../start/settle-swarm.ts'
 import type { StatusTracker } from '../status/status-tracker.ts'
-import type { ReturnAnnouncement } from './announce-return.ts'
+import { announceReturn, type ReturnAnnouncement } from './announce-return.ts'
 import { limitOldGeneration, limitYoungGeneration } from './heap-growth.ts'
 import { type Ending, openEnding } from './open-ending.ts'
 import { openFindings } from './open-findings.ts'
@@ -54,9 +54,10 @@ export interface AdmittedPeer extends GatheredSwarm {
 
 export async function becomeMember(
   checked: CheckedPeer,
-  announcement: ReturnAnnouncement | undefined,
+  ofReturn: ReturnAnnouncement | undefined,
 ): Promise<AdmittedPeer> {
-  const { peer, swarm, best, dataWarnings } = checked
+  const { best, dataWarnings, awaitsNumber } = checked
+  let { peer, swarm } = checked
 
   const privacy = await openPrivacy(peer, swarm)
   const { tracker, control } = await openStatus(checked, privacy)
@@ -65,7 +66,15 @@ export async function becomeMember(
   limitHeap(swarm, peer.cleanup)
 
   const gathered = await admitMembers(peer, swarm, tracker, ownFirstModel)
+  const { membership } = gathered
+  // The others wait for a script that starts now as for that of a member that returns.
+  const announcement = awaitsNumber ? await announceReturn(peer, { ...swarm, membership }) : ofReturn
   const rosters = await openRosters(peer, swarm, gathered)
+  if (awaitsNumber) {
+    tracker.enterPhase('loading', 'starting the trainer')
+    ;({ peer, swarm } = await startLateScript(checked, membership))
+    tracker.script = scriptOf(peer.options)
+  }
   await compareStatedFacts(await peer.openHost(), swarm.settings, peer.options.learner)
   const ending = await openEnding(peer, swarm, rosters, gathered)
 

@@ -29,13 +29,13 @@ import { tellOfOtherFact } from '../membership/stopped-joiner.ts'
 import type { RunFacts } from '../status/status-tracker.ts'
 import { admitsOnlyLocalPeers, onlyLocalPeers } from './interfaces.ts'
 import type { PeerContext } from './open-peer.ts'
-import type { CompleteOptions } from './options.ts'
+import { bringsLearner, type CompleteOptions } from './options.ts'
 import { runFactsOf } from './run-facts.ts'
 import { checkScriptFit, checkScriptStatistics } from './script-fit.ts'
 
 type CheckedOptions = Pick<
   CompleteOptions,
-  'learner' | 'backend' | 'attack' | 'outsideProof' | 'log' | 'evaluateOnly'
+  'learner' | 'learnerFor' | 'backend' | 'attack' | 'outsideProof' | 'log' | 'evaluateOnly'
 >
 
 /** Checks what needs neither a swarm nor a state directory. @throws DAEMON_BAD_METRIC */
@@ -106,14 +106,26 @@ export function checkBestMetric(
  * @throws DAEMON_WRONG_BACKEND, DAEMON_WRONG_DIMENSION, DAEMON_NO_LEARNER, ATTACK_IDLE, PRIVACY_*
  */
 export function checkBeforeStart(swarm: KnownSwarm, peer: PeerId, options: CheckedOptions): RunFacts {
-  const { learner, backend, attack, outsideProof, log } = options
+  checkLearnerBeforeStart(swarm, peer, options)
+  return checkSwarmBeforeStart(swarm, peer, options)
+}
+
+/** The part of `checkBeforeStart` that needs this peer's script, if it has one. */
+export function checkLearnerBeforeStart(swarm: KnownSwarm, peer: PeerId, options: CheckedOptions): void {
+  const { learner, backend } = options
 
   checkPrivateSwarm(swarm)
   checkLearner(swarm, learner)
   checkEvaluator(swarm, peer, options)
   if (learner instanceof Trainer) checkScriptFit(swarm, peer, learner)
   if (learner === undefined) requiredBackend(swarm, backend)
+}
 
+/** The other part of `checkBeforeStart`. */
+export function checkSwarmBeforeStart(swarm: KnownSwarm, peer: PeerId, options: CheckedOptions): RunFacts {
+  const { attack, outsideProof, log } = options
+
+  checkEvaluator(swarm, peer, options)
   const guarantee = requireGuarantee(swarm, outsideProof)
   if (attack !== undefined) {
     requireEffectInSomeRole(swarm, attack.kind)
@@ -183,10 +195,11 @@ function logPhases(log: Log, protocol: string, { phases }: Guarantee): void {
     })
 }
 
-function warnOfWeakTraining(swarm: KnownSwarm, { learner, attack, log }: CheckedOptions): void {
+function warnOfWeakTraining(swarm: KnownSwarm, options: CheckedOptions): void {
+  const { attack, log } = options
   logWarnings(log, [fewRoundsWarning(swarm), hardMaskWarning(swarm)])
 
-  if (learner !== undefined && attack?.kind.poison !== undefined)
+  if (bringsLearner(options) && attack?.kind.poison !== undefined)
     log.warn(
       `${attack.kind.text} cannot poison the data of your own script or learner: that must do so itself`,
     )

@@ -1,7 +1,6 @@
 /** Before a peer asks to join, makes sure that the run keeps the member's promise, and opens the ledger of its data. */
 
 import { dirname } from 'node:path'
-import { isExternal } from '../../model/learner.ts'
 import { type Bookmark, describeContents, placesOf, writeBookmark } from '../../privacy/bookmarks.ts'
 import { accessing, privacyError } from '../../privacy/errors.ts'
 import { Ledger } from '../../privacy/ledger.ts'
@@ -19,7 +18,9 @@ import { type MemberPrivacy, PrivateRun } from '../learner/private-run.ts'
 import type { KnownSwarm, SwarmOrigin } from '../membership/find-swarm.ts'
 import { localLocksWarning } from './local-locks.ts'
 import type { PeerContext } from './open-peer.ts'
+import { bringsLearner } from './options.ts'
 import {
+  checkPrivateLearner,
   checkPrivateMember,
   type PrivacyChoices,
   readPrivacyChoices,
@@ -45,18 +46,12 @@ export async function openPrivacy(
   const noiseless = withoutNoise(settings)
   if (target === undefined || noiseless === undefined) {
     await requireNoPromise(options, choices)
-    if (options.learner && isExternal(options.learner) && options.learner.isPrivate)
-      throw privacyError({
-        code: 'PRIVACY_NOT_OFFERED',
-        subject: 'The swarm has no privacy section',
-        cause: 'the script declares itself private',
-        remedy: 'Take part only in a swarm from medoid init --script --private',
-      })
+    checkPrivateLearner(swarm, options.learner)
     return undefined
   }
   if (options.attack?.kind.skipsNoise) {
     await requireNoPromise(options, choices, `The attack ${options.attack.kind.text} trains without noise`)
-    checkPrivateMember(swarm, { learner: options.learner }, choices)
+    checkPrivateMember(swarm, { learner: options.learner, learnerFor: options.learnerFor }, choices)
     return { mechanism: noiseless, guard: (learner) => learner, status: () => undefined }
   }
   checkPrivateMember(swarm, options, choices)
@@ -99,7 +94,7 @@ export async function openPrivacy(
     limit: Math.min(run.epsilon, target.epsilon),
     clip: noiseless.clip,
     local: protocol.localSteps ?? 1,
-    isDeclared: options.learner !== undefined,
+    isDeclared: bringsLearner(options),
     mark,
     log,
   })

@@ -10,12 +10,16 @@ import { type ControlSocket, serveControl } from '../status/control-socket.ts'
 import { MetricMinimum } from '../status/metric-minimum.ts'
 import { StatusTracker } from '../status/status-tracker.ts'
 import { openLocalNetwork } from './local-network.ts'
+import type { CompleteOptions } from './options.ts'
 import type { CheckedPeer } from './settle-swarm.ts'
 
 export interface OpenedStatus {
   readonly tracker: StatusTracker
   readonly control: ControlSocket
 }
+
+export const scriptOf = ({ learner }: CompleteOptions): Trainer | undefined =>
+  learner instanceof Trainer ? learner : undefined
 
 export async function openStatus(
   { peer, swarm, facts }: CheckedPeer,
@@ -46,8 +50,6 @@ export async function openStatus(
     leadMetric: options.best && parseBestMetric(options.best).name,
     names: peer.names,
     privacy: () => privacy?.status(),
-    scriptDevice: () => (options.learner instanceof Trainer ? options.learner.deviceDescription : undefined),
-    scriptFunctions: options.learner instanceof Trainer ? options.learner.functions : undefined,
     onEvaluation(result, evaluation) {
       options.onEvaluation?.(result)
       const isMeasured = result.fromScript !== 'training' || result.neverEvaluates
@@ -55,7 +57,7 @@ export async function openStatus(
         metrics.publish(minimum.withoutRareClasses(result, evaluation))
     },
   })
-  tracker.scriptEvaluates = options.learner instanceof Trainer && options.learner.evaluates
+  tracker.script = scriptOf(options)
   tracker.findings.mayPublish = mayPublish
 
   const control = await serveControl(peer.socket, () => tracker.status())

@@ -51,6 +51,12 @@ export interface DaemonOptions {
    */
   readonly learnerFor?: ((swarm: KnownSwarm) => Promise<Learner>) | undefined
   /**
+   * For `medoid up`: whether `learnerFor` starts a script, which may choose its data by the member's number. If only the
+   * roster gives that number, the script starts after this peer has joined.
+   * @default false
+   */
+  readonly learnerNeedsNumber?: boolean | undefined
+  /**
    * Your own rule for gradients. In the swarm file, set `agreement.rule` to `own:ID`, where ID is `ownRule.id`. Every
    * member must pass the same rule.
    * @default the built-in rule that the swarm names
@@ -235,3 +241,9 @@ function withUsableOrigin(origin: SwarmOrigin, warn: (warning: CodedError) => vo
     throw peerError({ code: 'PEER_WRONG_SWARM', expected, found })
   return { ...origin, ...invitation }
 }
+
+/** Whether the caller supplies the learner, now or later. */
+export const bringsLearner = ({
+  learner,
+  learnerFor,
+}: Pick<DaemonOptions, 'learner' | 'learnerFor'>): boolean => (learner ?? learnerFor) !== undefined

@@ -1,6 +1,8 @@
 /** Finds out what a member has promised for its data: from its options, its state directory and the data's ledger. */
+
 import { realpath } from 'node:fs/promises'
 import { resolve } from 'node:path'
+import { isExternal } from '../../model/learner.ts'
 import { isPrivateLearner } from '../../model/private/own-learner.ts'
 import { type FoundBookmark, findBookmark, readBookmark } from '../../privacy/bookmarks.ts'
 import { privacyError } from '../../privacy/errors.ts'
@@ -11,7 +13,7 @@ import { bookmarkPath, publicLedgerPath } from '../../state/state-directory.ts'
 import { swarmError } from '../../swarm-file/errors.ts'
 import { checkPrivateSwarm, protectedUnit, remedyForGroup } from '../../swarm-file/private-swarm.ts'
 import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
-import type { DaemonOptions } from './options.ts'
+import { bringsLearner, type DaemonOptions } from './options.ts'
 
 export interface PrivacyOptions
   extends Pick<DaemonOptions, 'data' | 'dataset' | 'learner' | 'epsilon' | 'budget' | 'ledger' | 'unit'> {
@@ -106,7 +108,7 @@ export async function requireNoPromise(
  */
 export function checkPrivateMember(
   swarm: ResolvedSwarm,
-  options: Pick<DaemonOptions, 'learner' | 'ledger' | 'publishMetrics' | 'publishScores'>,
+  options: Pick<DaemonOptions, 'learner' | 'learnerFor' | 'ledger' | 'publishMetrics' | 'publishScores'>,
   { dataset, unit, remembered }: Pick<PrivacyChoices, 'dataset' | 'unit'> & Partial<LedgerSearch>,
 ): void {
   checkPrivateSwarm(swarm)
@@ -117,15 +119,11 @@ export function checkPrivateMember(
   if (publishMetrics) throw refuse('--publish-metrics, whose figures have no noise', 'Leave it out')
   if (publishScores) throw refuse('--publish-scores, whose groups have no noise', 'Leave it out')
   if (ledger === false) throw refuse('--no-ledger', 'Leave it out')
-  if (learner !== undefined && !isPrivateLearner(learner))
-    throw refuse(
-      'a script or a learner that adds no noise',
-      'Train by swarm.privateStep in TensorFlow.js or by swarm.private_gradient in PyTorch (docs/guides/privacy.md), or let medoid train the model as an ONNX file',
-    )
-  if (learner === undefined && dataset !== undefined && settings.task.data === 'mnist')
+  checkPrivateLearner(swarm, learner)
+  if (!bringsLearner(options) && dataset !== undefined && settings.task.data === 'mnist')
     throw refuse('--dataset with task.data: mnist', 'Leave it out, or ask the founder for task.data: own')
   const found = protectedUnit(settings)
-  if (learner !== undefined && found !== 'sample')
+  if (bringsLearner(options) && found !== 'sample')
     throw refuse(
       `a script or a learner, which does not know that each ${found} is one record`,
       'Let medoid train the model, or ask the founder for a swarm that a script has founded',
@@ -137,4 +135,23 @@ export function checkPrivateMember(
     remembered?.unit === undefined ? 'leave out --unit' : 'start without --unit in a new --data directory'
   const remedy = remedyForGroup(settings, unit, dropUnit)
   throw privacyError({ code: 'PRIVACY_OTHER_UNIT', found, expected: unitOfGroup(unit), remedy })
+}
+
+/** Checks that a member's own learner adds noise exactly if the swarm is private. @throws PRIVACY_* */
+export function checkPrivateLearner({ settings }: ResolvedSwarm, learner: DaemonOptions['learner']): void {
+  if (learner === undefined) return
+  if (settings.privacy !== undefined && !isPrivateLearner(learner))
+    throw privacyError({
+      code: 'PRIVACY_UNSUPPORTED',
+      subject: 'a script or a learner that adds no noise',
+      remedy:
+        'Train by swarm.privateStep in TensorFlow.js or by swarm.private_gradient in PyTorch (docs/guides/privacy.md), or let medoid train the model as an ONNX file',
+    })
+  if (settings.privacy === undefined && isExternal(learner) && learner.isPrivate)
+    throw privacyError({
+      code: 'PRIVACY_NOT_OFFERED',
+      subject: 'The swarm has no privacy section',
+      cause: 'the script declares itself private',
+      remedy: 'Take part only in a swarm from medoid init --script --private',
+    })
 }

@@ -3,25 +3,37 @@
 import { minimumOf } from '../../data/common/minimum-count.ts'
 import { requireEngine } from '../../model/engines/choose-engine.ts'
 import { turnTf32Off } from '../../model/engines/tf32.ts'
+import { chosenIdentity } from '../../model/trainer/script-environment.ts'
 import { Trainer } from '../../model/trainer/trainer.ts'
+import { hasRoster } from '../../peer/membership/admission-client.ts'
+import { memberCount } from '../../peer/membership/roster.ts'
 import { type BestRound, openBestRound } from '../../state/best-round.ts'
 import { settleReadingOfRun } from '../../state/isolated-records.ts'
-import { readMembership } from '../../state/state-directory.ts'
+import { readMembership, type StoredMembership } from '../../state/state-directory.ts'
 import { storeDefaults, withStoredDefaults } from '../../state/stored-defaults.ts'
 import { checkNewSwarm } from '../../swarm-file/mda-on-models.ts'
 import { withOwnRule } from '../../swarm-file/resolve-swarm.ts'
 import { withStoredReading } from '../../swarm-file/swarm-file.ts'
 import type { CodedError } from '../../util/coded-error.ts'
 import { makeFirstModel } from '../learner/first-model.ts'
-import { restoreScriptModel } from '../learner/script-model.ts'
+import { removeAbandonedModel, restoreScriptModel } from '../learner/script-model.ts'
 import { findSwarm, type KnownSwarm, type SwarmOrigin } from '../membership/find-swarm.ts'
 import { ownName } from '../membership/member-names.ts'
+import { listedNumber } from '../membership/member-number.ts'
 import type { RunFacts } from '../status/status-tracker.ts'
-import { checkBeforeStart, checkBestMetric, checkOwnLearner, warnOfIdleSettings } from './check-settings.ts'
+import {
+  checkBestMetric,
+  checkLearnerBeforeStart,
+  checkOwnLearner,
+  checkSwarmBeforeStart,
+  warnOfIdleSettings,
+} from './check-settings.ts'
 import { refuseOpenNetwork } from './interfaces.ts'
 import { findMembersNearby } from './local-network.ts'
 import type { PeerContext } from './open-peer.ts'
+import { bringsLearner } from './options.ts'
 import { checkMachineBeforeStart } from './preflight.ts'
+import { checkPrivateLearner } from './privacy-choices.ts'
 import { canBreakConstraints } from './script-fit.ts'
 
 /** A peer that knows its swarm, and may ask for admission. */
@@ -33,6 +45,8 @@ export interface CheckedPeer {
   readonly best: BestRound | undefined
   /** The findings about this peer's data that the end of the run repeats. */
   readonly dataWarnings: readonly CodedError[]
+  /** Whether its script has not started yet. The caller must then call `startLateScript` once it has the roster. */
+  readonly awaitsNumber: boolean
 }
 
 /** With `isDry`, no member is told why this peer cannot join. */
@@ -46,25 +60,62 @@ export async function settleSwarm(
   refuseOpenNetwork(found, located.options)
   if (found.settings.privacy !== undefined) await turnTf32Off()
 
-  const peer = await withNameAndLearner(located, found)
+  const named = await withName(located, found)
+  const awaitsNumber = !isDry && (await lacksNumber(named, found))
+  const withReading = await settleReadingOfRun(
+    withOwnRule(found, named.options.ownRule),
+    named.data,
+    named.log,
+  )
+  const { peer, swarm } = awaitsNumber
+    ? { peer: named, swarm: withReading }
+    : await withLearner(named, withReading, { isDry })
   const { options, data, identity, log } = peer
-  warnOfIdleSettings(found, options, log)
-  await checkOwnLearner(peer, found, { isDry })
-
-  const withReading = await settleReadingOfRun(withOwnRule(found, options.ownRule), data, log)
-  const isFounding = options.origin.kind === 'found'
-  const swarm = await restoreScriptModel(withReading, options.learner, { data, isFounding })
 
   const metric = checkBestMetric(swarm, options, log)
   const best = metric && (await openBestRound(data, metric, log))
-  const facts = checkBeforeStart(swarm, identity.peer, options)
+  if (awaitsNumber) await removeAbandonedModel(swarm, data)
+  else checkLearnerBeforeStart(swarm, identity.peer, options)
+  const facts = checkSwarmBeforeStart(swarm, identity.peer, options)
 
   const isEvaluator = swarm.plan.evaluators?.has(identity.peer)
   const dataWarnings = await checkMachineBeforeStart(swarm, options, isEvaluator)
-  const unusedCard = options.learner === undefined && (await requireEngine(options.backend))
+  const unusedCard = !bringsLearner(options) && (await requireEngine(options.backend))
   if (unusedCard) log.warn(unusedCard)
 
-  return { peer, swarm, facts, best, dataWarnings }
+  return { peer, swarm, facts, best, dataWarnings, awaitsNumber }
+}
+
+/** Starts the script of a joiner that has had to wait for its number, and makes the checks that need it. */
+export async function startLateScript(
+  waiting: Pick<CheckedPeer, 'peer' | 'swarm'>,
+  membership: StoredMembership,
+): Promise<Pick<CheckedPeer, 'peer' | 'swarm'>> {
+  const { peer, swarm } = await withLearner(waiting.peer, waiting.swarm, { isDry: false, membership })
+  checkLearnerBeforeStart(swarm, peer.identity.peer, peer.options)
+  checkPrivateLearner(swarm, peer.options.learner)
+  return { peer, swarm }
+}
+
+/** Whether this peer's script needs a number or a partition that only the roster can give. */
+async function lacksNumber(
+  { options, identity, openHost }: PeerContext,
+  swarm: KnownSwarm,
+): Promise<boolean> {
+  const { settings, membership, document, roles } = swarm
+  if (!options.learnerNeedsNumber || membership !== undefined || identity.peer === document.founder)
+    return false
+  // A greater number is that of a successor, who takes over another member's partition.
+  const { member: chosen = Number.POSITIVE_INFINITY } = chosenIdentity()
+  if (chosen <= settings.n || listedNumber(settings, document.founder, identity.peer) !== undefined)
+    return false
+  // Such a swarm has no script, and the error must come before this peer takes a place.
+  if (typeof settings.model !== 'number') return false
+  if (memberCount(roles) > 2 || settings.continues !== undefined) return true
+
+  const { node } = await openHost()
+  const connection = node.getConnections().at(-1)
+  return connection === undefined || hasRoster(node, connection)
 }
 
 /** Gives a founder's swarm the defaults of its stored run, or stores those of a new one. @throws SWARM_MDA_ON_MODELS */
@@ -92,10 +143,10 @@ async function withFoundersModel(
   { options, data, log, signal }: PeerContext,
   origin: SwarmOrigin,
 ): Promise<SwarmOrigin> {
-  const { dataset, backend, learner, learnerFor } = options
+  const { dataset, backend } = options
   if (origin.kind !== 'found' || origin.swarm.settings.continues !== undefined) return origin
 
-  if ((learner ?? learnerFor) !== undefined) {
+  if (bringsLearner(options)) {
     const stored = (await readMembership(data))?.document.description
     return { kind: 'found', swarm: withStoredReading(stored, origin.swarm) }
   }
@@ -108,16 +159,31 @@ async function withFoundersModel(
   }
 }
 
-/** Settles this peer's name, and starts its script if that had to wait for the settings. */
-async function withNameAndLearner(peer: PeerContext, swarm: KnownSwarm): Promise<PeerContext> {
+async function withName(peer: PeerContext, swarm: KnownSwarm): Promise<PeerContext> {
   const { options, data, identity, names } = peer
 
   for (const [member, name] of Object.entries(swarm.settings.membership.names ?? {})) names.set(member, name)
   const name = await ownName(data, swarm.settings, identity.peer, options.name)
   if (name !== undefined) names.set(identity.peer, name)
 
-  const learner = options.learner ?? (await options.learnerFor?.(swarm))
+  return { ...peer, options: { ...options, name } }
+}
+
+/** Starts this peer's script if that had to wait, compares it with the founder's, and gives it a stored first model. */
+async function withLearner(
+  named: PeerContext,
+  swarm: KnownSwarm,
+  { isDry, membership }: { readonly isDry: boolean; readonly membership?: StoredMembership },
+): Promise<Pick<CheckedPeer, 'peer' | 'swarm'>> {
+  const { options, data, log } = named
+  const learner =
+    options.learner ?? (await options.learnerFor?.({ ...swarm, ...(membership && { membership }) }))
   if (learner instanceof Trainer && canBreakConstraints(swarm)) learner.watchConstraints()
 
-  return { ...peer, options: { ...options, name, learner } }
+  const peer = { ...named, options: { ...options, learner } }
+  warnOfIdleSettings(swarm, peer.options, log)
+  await checkOwnLearner(peer, swarm, { isDry })
+
+  const isFounding = options.origin.kind === 'found'
+  return { peer, swarm: await restoreScriptModel(swarm, learner, { data, isFounding }) }
 }

@@ -7,6 +7,7 @@ import { quantisationRatio } from '../../dashboard/update-norm.ts'
 import { isViolation } from '../../messaging/fault.ts'
 import type { Member, Milliseconds, PeerId, Step } from '../../messaging/mesh.ts'
 import type { Evaluation } from '../../model/learner.ts'
+import type { Trainer } from '../../model/trainer/trainer.ts'
 import type { MemberRoute } from '../../peer/network/links.ts'
 import type { PublishedMetrics } from '../../peer/services/published-metrics.ts'
 import type { PooledScores } from '../../scores/pooled-scores.ts'
@@ -38,8 +39,6 @@ export interface StatusSources {
   /** See `FaultCounter.hasSpoilt`. */
   readonly hasSpoilt?: (peer: PeerId, step: Step) => boolean
   readonly privacy?: () => DaemonStatus['privacy']
-  readonly scriptDevice?: () => string | undefined
-  readonly scriptFunctions?: string[] | undefined
   readonly bytesByPeer?: () => ReadonlyMap<PeerId, ReturnType<StatusSources['bytes']>>
   readonly names?: ReadonlyMap<PeerId, string>
   readonly published?: PublishedMetrics
@@ -117,8 +116,8 @@ export class StatusTracker {
   #evaluation: DaemonStatus['evaluation']
   #labelCounts: DaemonStatus['labelCounts']
   #hasEvaluated = false
-  /** Whether a script can measure the model, although it may have been too busy so far. */
-  scriptEvaluates = false
+  /** Undefined until this member's script has started. */
+  script: Pick<Trainer, 'evaluates' | 'functions' | 'deviceDescription'> | undefined
   #unprovenRounds = 0
   #exchangesWithAbsences = 0
   #fallbackRounds = 0
@@ -343,7 +342,7 @@ export class StatusTracker {
     this.#evaluation = {
       step,
       ...testResultOf(own),
-      ...(!this.#hasEvaluated && !this.scriptEvaluates && { neverEvaluates: true }),
+      ...(!this.#hasEvaluated && !this.script?.evaluates && { neverEvaluates: true }),
       ...(common && { common: testResultOf(common) }),
     }
     this.#labelCounts = own.fromScript?.labelCounts
@@ -365,7 +364,7 @@ export class StatusTracker {
     const influences = this.#influencesByPeer()
     const bytes = this.#sources.bytesByPeer?.()
     const privacy = this.#sources.privacy?.()
-    const scriptDevice = this.#sources.scriptDevice?.()
+    const scriptDevice = this.script?.deviceDescription
     const { names, leadMetric } = this.#sources
     const published = this.published?.received
     const hasFinalModel = this.isDone && this.#evaluation !== undefined
@@ -384,7 +383,7 @@ export class StatusTracker {
       ...(this.#backend === undefined ? {} : { backend: this.#backend, notUsed: [...this.#notUsed] }),
       ...(this.#gpu !== undefined && { gpu: this.#gpu }),
       ...(scriptDevice !== undefined && { scriptDevice }),
-      ...(this.#sources.scriptFunctions && { scriptFunctions: this.#sources.scriptFunctions }),
+      ...(this.script && { scriptFunctions: this.script.functions }),
       step: this.step,
       doing: this.#doing,
       waitingFor: this.#waitingFor.filter((peer) => peer !== this.#facts.peer),

@@ -2,8 +2,9 @@
  * The means and standard deviations of a script's features.
  *
  * A script needs them before it builds its model, but members can agree only once the founder has signed that model.
- * So such a script starts twice. Its *provisional* start gets means of 0 and deviations of 1, reports the statistics of
- * its own samples, and never trains. That start is compared with the founder's. The second start gets the agreed values.
+ * So such a script first has a *provisional* start in a temporary copy of the project. It gets means of 0 and deviations
+ * of 1, reports the statistics of its own samples, and never trains. That start is compared with the founder's. In the
+ * user's own folders, the script gets only the agreed values.
  */
 import * as z from 'zod'
 import { sha256, toHex } from '../../util/digest.ts'

@@ -115,6 +115,8 @@ const scriptMessage = z.discriminatedUnion('kind', [
   }),
   /** The script asks for the end of the run. It may send this at any time, and gets no answer. */
   z.object({ kind: z.literal('stop') }),
+  /** In place of `hello`: the script cannot go on without the common statistics. */
+  z.object({ kind: z.literal('wants-statistics') }),
   /** The script is about to exit: after it has left its loop, or with an error that a wrapper's exit code may hide. */
   z.object({ kind: z.literal('exit'), left: z.boolean().optional(), error: z.string().max(4096).optional() }),
   z.object({

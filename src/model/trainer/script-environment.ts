@@ -24,13 +24,15 @@ export interface EnvironmentOptions {
   readonly isPlain?: boolean | undefined
   /** The absolute path of the common statistics, once the members have agreed on them. */
   readonly statistics?: string | undefined
+  /** Whether the script works in a copy, and gets placeholders while it lacks `statistics`. @default false */
+  readonly givesPlaceholders?: boolean | undefined
   /** Further variables. */
   readonly environment?: NodeJS.ProcessEnv | undefined
 }
 
 export function scriptEnvironment(
   socketPath: string,
-  { run, isPlain, statistics, environment }: EnvironmentOptions,
+  { run, isPlain, statistics, givesPlaceholders, environment }: EnvironmentOptions,
 ): NodeJS.ProcessEnv {
   const { PYTHONPATH } = process.env
   return {
@@ -59,7 +61,7 @@ export function scriptEnvironment(
     MEDOID_FROZEN: run?.frozen.join(' '),
     MEDOID_STATE: run?.state,
     MEDOID_DATASET: run?.dataset,
-    MEDOID_STATISTICS: statistics ?? 'pending',
+    MEDOID_STATISTICS: statistics ?? (givesPlaceholders ? 'pending' : 'unknown'),
     MEDOID_TENSORS: isPlain ? 'state_dict' : undefined,
     PYTHONPATH: PYTHONPATH ? `${pythonFolder}${delimiter}${PYTHONPATH}` : pythonFolder,
     PYTHONUNBUFFERED: '1',

@@ -11,7 +11,7 @@ import { modelError } from '../errors.ts'
 import type { ScriptHealth } from '../learner.ts'
 import { digestOfColumns, type FeatureStatistics } from './feature-statistics.ts'
 import { LeftMark } from './left-mark.ts'
-import { type ProvisionalWatch, partitionOf } from './provisional-start.ts'
+import { partitionOf } from './partition.ts'
 import { RepeatedFailures } from './repeated-failures.ts'
 import { chosenIdentity, type EnvironmentOptions } from './script-environment.ts'
 import { startsJavaScript } from './script-language.ts'
@@ -21,8 +21,18 @@ import { differingFacts, type StatedFacts } from './stated-facts.ts'
 import { findStatisticsTensors, type StatisticsTensors } from './statistics-tensors.ts'
 import { TrainerScript, type TrainerScriptOptions } from './trainer-script.ts'
 
+/** The place of a start whose files must reach no other start. Its disposal deletes them. */
+export interface ScriptCopy extends AsyncDisposable {
+  /** Starts the script in a copy of the project. */
+  readonly command: string
+  /** A temporary state directory. */
+  readonly state: string
+  /** Rewrites a text, such as a traceback, so that it names the user's own files. */
+  readonly withOriginalPaths: (text: string) => string
+}
+
 export interface TrainerOptions
-  extends Omit<EnvironmentOptions, 'statistics'>,
+  extends Omit<EnvironmentOptions, 'statistics' | 'givesPlaceholders'>,
     Pick<TrainerScriptOptions, 'swarms'> {
   /** The command that starts the script, such as `python train.py`. A shell runs it. */
   readonly command: string
@@ -39,10 +49,10 @@ export interface TrainerOptions
   readonly pauseMs?: number | undefined
   /** The GPU that the user has selected. A script that trains elsewhere gets a warning. */
   readonly gpu?: number | undefined
-  /** Whether `run.member` may still change. The caller must then call `setMember` before the script trains. */
-  readonly isNumberGuessed?: boolean | undefined
-  /** @default the files of a provisional start stay in place */
-  readonly provisionalWatch?: ProvisionalWatch | undefined
+  /** Opens the place of a provisional start. @default `command` itself works in a copy */
+  readonly openCopy?: (() => Promise<ScriptCopy>) | undefined
+  /** Whether the script is known to ask for common statistics, which saves a start. @default false */
+  readonly asksForStatistics?: boolean | undefined
   readonly log: Log
   /** Gets each line that the script prints, as the log does. */
   readonly onOutput?: ((line: string) => void) | undefined
@@ -89,9 +99,10 @@ export class ScriptSupervisor {
   readonly #wish = Promise.withResolvers<void>()
   readonly #firstPauseMs: number
   #options: TrainerScriptOptions
-  #isNumberGuessed: boolean
-  /** Undefined once a script has started with its final values. */
-  #provisionalWatch: ProvisionalWatch | undefined
+  readonly #openCopy: TrainerOptions['openCopy']
+  #asksForStatistics: boolean
+  /** The place of the latest start, if that is provisional. */
+  #copy: ScriptCopy | undefined
   /** The start that later ones must match: the first, and then the first with the common statistics. */
   #reference: TrainerScript | undefined
   #health: Exclude<ScriptHealth, 'left'> = 'sound'
@@ -117,11 +128,11 @@ export class ScriptSupervisor {
     swarms,
     onOutput,
     onFailure,
-    isNumberGuessed = false,
-    provisionalWatch,
+    openCopy,
+    asksForStatistics = false,
   }: TrainerOptions) {
-    this.#isNumberGuessed = isNumberGuessed
-    this.#provisionalWatch = provisionalWatch
+    this.#openCopy = openCopy
+    this.#asksForStatistics = asksForStatistics
     this.leftMark = new LeftMark(run?.state)
     this.warnings = new ScriptWarnings(log)
     this.signal = AbortSignal.any([this.#closed.signal, ...(signal ? [signal] : [])])
@@ -189,35 +200,62 @@ export class ScriptSupervisor {
   }
 
   async #startFittingScript(): Promise<TrainerScript> {
-    const { run, statistics } = this.#options
-    const hasStatistics = statistics !== undefined
-    if (run !== undefined)
-      await this.#provisionalWatch?.beforeStart({
-        member: run.member,
-        partition: partitionOf(run),
-        hasStatistics,
-      })
-
     try {
-      const script = await TrainerScript.start(this.#options)
+      const script = await this.#startInItsPlace()
       const refusal = this.#refusalOf(script)
-      if (refusal !== undefined) {
-        await script.stop()
-        throw refusal
-      }
-      await this.#settleIfFinal(script)
-      return script
-    } finally {
-      await this.#provisionalWatch?.noteFiles('start')
+      if (refusal === undefined) return script
+      await script.stop()
+      throw refusal
+    } catch (error) {
+      await this.#removeCopy()
+      throw error
     }
   }
 
-  async #settleIfFinal(script: TrainerScript | undefined): Promise<void> {
-    const watch = this.#provisionalWatch
-    if (watch === undefined || script === undefined || script.isProvisional || this.#isNumberGuessed) return
-    this.#provisionalWatch = undefined
-    const warning = await watch.settle()
-    if (warning !== undefined) this.warnings.add(warning)
+  /** In the user's own folders, a script gets only agreed statistics. If it asks for them earlier, that start ends. */
+  async #startInItsPlace(): Promise<TrainerScript> {
+    await this.#removeCopy()
+    const options = this.#options
+    if (options.statistics !== undefined) return TrainerScript.start(options)
+    if (this.#openCopy === undefined) return TrainerScript.start({ ...options, givesPlaceholders: true })
+
+    if (this.#asksForStatistics) {
+      const script = await this.#startInCopy(this.#openCopy)
+      if (script.isProvisional) return script
+      // Only a provisional start is ever replaced, so this one would train in the copy.
+      await script.stop()
+      await this.#removeCopy()
+      return TrainerScript.start(options)
+    }
+    try {
+      return await TrainerScript.start(options)
+    } catch (error) {
+      if (!isCodedError(error, 'MODEL_TRAINER_WANTS_STATISTICS')) throw error
+      this.#asksForStatistics = true
+      return this.#startInItsPlace()
+    }
+  }
+
+  async #startInCopy(openCopy: () => Promise<ScriptCopy>): Promise<TrainerScript> {
+    const options = this.#options
+    this.#log.info(
+      'the common statistics are not known yet, so the trainer shows its model in a temporary copy',
+    )
+    this.#copy = await openCopy()
+    const { command, state, withOriginalPaths } = this.#copy
+    return TrainerScript.start({
+      ...options,
+      command,
+      run: options.run && { ...options.run, state },
+      givesPlaceholders: true,
+      onOutput: (line) => options.onOutput(withOriginalPaths(line)),
+    })
+  }
+
+  async #removeCopy(): Promise<void> {
+    const copy = this.#copy
+    this.#copy = undefined
+    await copy?.[Symbol.asyncDispose]()
   }
 
   #refusalOf(script: TrainerScript): CodedError | undefined {
@@ -251,7 +289,7 @@ export class ScriptSupervisor {
   }
 
   /**
-   * Starts the script again if it was started with another number or partition, by which it may have chosen its data.
+   * Starts the script again if the roster gives it another number or partition than the settings or an earlier roster did.
    *
    * @throws MODEL_TRAINER_* if the script fails before it can train, or has another model under this number
    */
@@ -264,8 +302,6 @@ export class ScriptSupervisor {
       this.#log.info('the trainer starts again, with its number in the roster', { member: final.member })
       await this.#startAgain()
     }
-    this.#isNumberGuessed = false
-    await this.#settleIfFinal(this.idle)
   }
 
   #startAgain(): Promise<TrainerScript | undefined> {
@@ -324,7 +360,7 @@ export class ScriptSupervisor {
     this.#closed.abort(modelError({ code: 'MODEL_CLOSED' }))
     const script = await this.running.catch(() => undefined)
     await script?.stop()
-    await this.#provisionalWatch?.noteFiles('later')
+    await this.#removeCopy()
     if (error === undefined || !(this.#hasRunOut || error.code === 'MODEL_TRAINER_LEFT')) return error
     for (const warning of [error, modelError({ code: 'MODEL_TRAINER_LEFT' })]) this.warnings.add(warning)
     return undefined

@@ -530,6 +530,8 @@ export class TrainerScript {
   readonly #takeMessage = (line: string) => {
     const message = parseScriptMessage(line)
     if (typeof message !== 'string' && message.kind === 'stop') return this.#options.onStop?.()
+    if (typeof message !== 'string' && message.kind === 'wants-statistics')
+      return void this.#fail(modelError({ code: 'MODEL_TRAINER_WANTS_STATISTICS' }))
     if (typeof message !== 'string' && message.kind === 'exit') {
       this.#farewell = message
       return

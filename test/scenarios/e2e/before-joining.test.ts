@@ -60,10 +60,11 @@ test('the round of a private script has noise, and reaches no ledger', async () 
   process.chdir(await temporaryDirectory())
   await initScriptFile('s.yaml', 'n=1', 'f=0', 'privacy.epsilon=3', 'agreement.protocol=local-steps:local=2')
   const hello = { private: true, records: 500, tensors: [{ name: 'a', shape: [3] }] }
-  const flags = { swarm: 's.yaml', ledger: 'ledger', trainer: `${normalisedTrainer({ hello })} >log` }
+  const log = join(await temporaryDirectory(), 'log')
+  const flags = { swarm: 's.yaml', ledger: 'ledger', trainer: `${normalisedTrainer({ hello })} >'${log}'` }
   assert.deepEqual((await examine(flags)).errors, [])
-  assert.equal((await readFile('log', 'utf8')).match(/"kind":"train".*"noise":(?!0,)/g)?.length, 2)
-  assert.deepEqual((await readdir('.')).sort(), ['log', 's.yaml'])
+  assert.equal((await readFile(log, 'utf8')).match(/"kind":"train".*"noise":(?!0,)/g)?.length, 2)
+  assert.deepEqual(await readdir('.'), ['s.yaml'])
   assert.deepEqual((await examine({ ...flags, budget: 1 })).errors, ['PRIVACY_OVER_BUDGET'])
   assert.deepEqual((await examine({ ...flags, trainer })).errors, ['PRIVACY_UNSUPPORTED'])
 })
@@ -117,6 +118,7 @@ test('a listed joiner finds its key, and doctor refuses whatever up would refuse
 })
 
 test('doctor refuses more rounds in a directory without a run', async () => {
+  process.chdir(await temporaryDirectory())
   const data = await temporaryDirectory()
   assert.deepEqual((await examine({ data, rounds: 4, trainer })).errors, ['DAEMON_NOTHING_TO_RUN'])
 })

@@ -4,10 +4,10 @@ import { existsSync, linkSync, readFileSync, rmSync, writeFileSync } from 'node:
 import * as medoid from '../../../src/client.ts'
 
 if (medoid.config.get('refusesModel', false) && existsSync('model')) throw new Error('it would resume')
-if (medoid.config.get('scales', false))
-  await medoid.commonStatistics(Array.from({ length: 20 }, (_, i) => [i]))
+const table = Array.from({ length: 20 }, (_, i) => [i])
+const statistics = medoid.config.get('scales', false) ? await medoid.commonStatistics(table) : undefined
 
-const rows = readFileSync(`${medoid.dataset}/rows`, 'utf8')
+const rows = readFileSync(`${medoid.dataset}/rows`, 'utf8') + (statistics?.mean ?? '')
 const cache = medoid.config.get('cache', 'prepared').replace('DATA', medoid.dataset)
 const unfinished = `${cache}.${process.pid}`
 writeFileSync(unfinished, rows)

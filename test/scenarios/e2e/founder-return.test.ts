@@ -12,11 +12,14 @@ const pacedScript = [process.execPath, join(import.meta.dirname, 'paced-script.t
   .join(' ')
 
 /** It loads for as long as the test wants if it only shows its model. Its first round lasts until the file `go` exists. */
-const script = `while [ "$MEDOID_PHASE" = probe ] && [ ! -e loaded ]; do sleep 0.1; done; exec ${pacedScript} 1 go 0`
+const scriptUntil = (loaded: string) =>
+  `while [ "$MEDOID_PHASE" = probe ] && [ ! -e '${loaded}' ]; do sleep 0.1; done; exec ${pacedScript} 1 go 0`
 
 test('the others wait for a restarted founder while its script shows which run it belongs to', async () => {
   const directory = await temporaryDirectory()
   await initScriptFile(join(directory, 'swarm.yaml'), 'n=4', 'training.steps=2')
+  // The probe works in a copy of the directory.
+  const loaded = join(await temporaryDirectory(), 'loaded')
   const up = (...flags: string[]) =>
     new MedoidProcess(
       directory,
@@ -26,7 +29,7 @@ test('the others wait for a restarted founder while its script shows which run i
       '--no-page',
       '--no-baseline',
       '--trainer',
-      script,
+      scriptUntil(loaded),
     )
 
   const founderData = join(directory, '.medoid/founder')
@@ -58,7 +61,7 @@ test('the others wait for a restarted founder while its script shows which run i
   for (const data of joinerData)
     await waitForStatus(data, ({ waitingFor }) => isDeepStrictEqual(waitingFor, [founderId]))
 
-  await writeFile(join(directory, 'loaded'), '')
+  await writeFile(loaded, '')
   for (const peer of [restarted, ...joiners]) await peer.succeeds()
 
   assert.match(restarted.output, /^model .*\.medoid\/founder\//m)

@@ -1,53 +1,57 @@
-/** Scripts that cache their data at a start whose partition or statistics are provisional. */
+/** Scripts that cache their prepared data, while their partition or the common statistics are not yet known. */
 import assert from 'node:assert/strict'
-import { existsSync, globSync } from 'node:fs'
-import { mkdir, readFile, writeFile } from 'node:fs/promises'
+import { existsSync } from 'node:fs'
+import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import type { DaemonStatus } from '../../../src/status/status.ts'
 import { onLoopback } from '../../harness/medoid-process.ts'
 import { initScriptFile, MedoidProcess, readReport, temporaryDirectory, waitForStatus } from './daemons.ts'
 
 /** It keeps its prepared data in the folder of its first argument, and waits in its loop until `go` exists. */
-const script = `import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+const script = `import { appendFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { setTimeout } from 'node:timers/promises'
 import * as medoid from '${new URL('../../../src/client.ts', import.meta.url)}'
 const [place, scales] = process.argv.slice(2)
+appendFileSync(import.meta.dirname + '/starts', process.env.MEDOID_MEMBER + '\\n')
 const rows = Array.from({ length: 20 }, (_, i) => [100 + (i % 2)])
 const mean = scales ? (await medoid.commonStatistics(rows, ['x'])).mean[0] : 0
-const cache = place + '/cache'
-if (!existsSync(cache)) {
-  mkdirSync(cache)
-  writeFileSync(cache + '/prepared.json', JSON.stringify({ partition: medoid.partition, mean }))
-}
+const cache = place + '/cache-' + medoid.name
+if (!existsSync(cache)) writeFileSync(cache, JSON.stringify({ partition: medoid.partition, mean }))
 const model = { w: new Float32Array(1) }
 const swarm = await medoid.join(model)
 while (await swarm.receive()) {
-  writeFileSync(medoid.stateDirectory + '/used.json', readFileSync(cache + '/prepared.json'))
+  writeFileSync(medoid.stateDirectory + '/used.json', readFileSync(cache))
   while (!existsSync(import.meta.dirname + '/go')) await setTimeout(20)
   model.w[0] += 1
   await swarm.send({ samples: 20 })
 }`
 
-/** Starts an open swarm of three, whose members have working directories of their own. */
-async function startMembers(scriptArguments: string) {
+/** The script lies outside the members' working directories. @param argumentsIn returns its arguments */
+async function prepareSwarm(argumentsIn: (directory: string) => string, ...settings: readonly string[]) {
   const directory = await temporaryDirectory()
   await writeFile(join(directory, 'train.mjs'), script)
-  await initScriptFile(join(directory, 'swarm.yaml'), 'n=3', 'f=0', 'training.steps=2')
-
-  const sites = await Promise.all([1, 2, 3].map(temporaryDirectory))
-  const data = sites.map((site) => join(site, 'state'))
-  const trainer = `'${process.execPath}' '${join(directory, 'train.mjs')}' ${scriptArguments}`
-  const options = ['--data', 'state', '--report', 'state/report.json', '--trainer', trainer, ...onLoopback]
-  for (const state of data) {
-    await mkdir(state)
-    await writeFile(join(state, 'input.txt'), 'of the operator')
+  await initScriptFile(join(directory, 'swarm.yaml'), 'n=3', 'f=0', 'training.steps=2', ...settings)
+  const trainer = `'${process.execPath}' '${join(directory, 'train.mjs')}' ${argumentsIn(directory)}`
+  return {
+    directory,
+    origin: ['--swarm', join(directory, 'swarm.yaml')],
+    options: ['--data', 'state', '--trainer', trainer, ...onLoopback],
   }
+}
+
+/** Starts an open swarm, whose members have working directories of their own. */
+async function startMembers(argumentsIn: (directory: string) => string, n = 3, f = 0) {
+  const { directory, origin, options } = await prepareSwarm(argumentsIn, `n=${n}`, `f=${f}`)
+  const sites = await Promise.all(Array.from({ length: n }, () => temporaryDirectory()))
+  const data = sites.map((site) => join(site, 'state'))
+  for (const state of data) await mkdir(state)
 
   const [first = '', ...others] = sites
-  const founder = new MedoidProcess(first, 'up', '--swarm', join(directory, 'swarm.yaml'), ...options)
+  const up = (site: string, words: readonly string[]) =>
+    new MedoidProcess(site, 'up', ...words, ...options, '--report', 'state/report.json')
+  const founder = up(first, origin)
   const invitation = await founder.invitation()
-  const peers = [founder, ...others.map((site) => new MedoidProcess(site, 'up', ...invitation, ...options))]
+  const peers = [founder, ...others.map((site) => up(site, invitation))]
   return {
     directory,
     data,
@@ -60,104 +64,62 @@ async function startMembers(scriptArguments: string) {
   }
 }
 
-const provisionalWarnings = ({ warnings = [] }: Pick<DaemonStatus, 'warnings'>) =>
-  warnings.filter(({ code }) => code === 'MODEL_TRAINER_PROVISIONAL_FILES')
+for (const place of ['"$MEDOID_STATE"', '.'])
+  test(`a cache in ${place} has the partition that medoid members shows, and the common statistics`, async () => {
+    const { directory, data, finish } = await startMembers(() => `${place} scales`)
+    const [founder = ''] = data
+    await waitForStatus(founder, ({ phase }) => phase === 'learning')
+    const list = await new MedoidProcess(directory, 'members', '--data', founder).succeeds()
+    const { used, reports } = await finish()
 
-test('each member trains on the partition that medoid members shows, and on the common statistics', async () => {
-  const { directory, data, finish } = await startMembers('"$MEDOID_STATE" scales')
-  const [founder = ''] = data
-  await waitForStatus(founder, ({ phase }) => phase === 'learning')
-  const list = await new MedoidProcess(directory, 'members', '--data', founder).succeeds()
+    assert.deepEqual(used.map(({ partition }) => partition).sort(), [1, 2, 3])
+    // Every site has the values 100 and 101. The placeholder is 0.
+    assert.deepEqual(
+      used.map(({ mean }) => mean),
+      [100.5, 100.5, 100.5],
+    )
+    for (const [i, { peer }] of reports.entries())
+      assert.match(list, new RegExp(`${peer} .* partition ${used[i].partition} `))
+  })
+
+test('each script starts once, with its own number, so a cache by an absolute path is right', async () => {
+  const { directory, finish } = await startMembers((directory) => `'${directory}'`, 5, 1)
   const { used, reports } = await finish()
 
-  assert.deepEqual(used.map(({ partition }) => partition).sort(), [1, 2, 3])
-  // Every site has the values 100 and 101. The placeholder is 0.
-  assert.deepEqual(
-    used.map(({ mean }) => mean),
-    [100.5, 100.5, 100.5],
-  )
-  for (const [i, { peer }] of reports.entries())
-    assert.match(list, new RegExp(`${peer} .* partition ${used[i].partition} `))
-  assert.deepEqual(reports.flatMap(provisionalWarnings), [])
-  assert.ok(data.every((state) => existsSync(join(state, 'input.txt'))))
-  assert.equal(globSync('medoid-first-start-*/cache/prepared.json', { cwd: founder }).length, 1)
+  assert.deepEqual(used.map(({ partition }) => partition).sort(), [1, 2, 3, 4, 5])
+  assert.equal((await readFile(join(directory, 'starts'), 'utf8')).split('\n').sort().join(''), '12345')
+  for (const { scriptFunctions } of reports) assert.deepEqual(scriptFunctions, [])
 })
 
-test('a cache of a guessed partition in the working directory gets a warning', async () => {
-  const { used, reports } = await (await startMembers('.')).finish()
-  const warned = reports.flatMap(provisionalWarnings)
-
-  // The guess is right for one of the two joiners.
-  assert.deepEqual(
-    used.map(({ partition }) => partition),
-    [1, 2, 2],
-  )
-  assert.equal(warned.length, 1)
-  assert.match(warned[0]?.message ?? '', /guessed number and partition: cache\/prepared.json/)
-})
-
-test('doctor warns of a cache that its trial has left in the working directory, unless the number is known', async () => {
-  const directory = await temporaryDirectory()
-  await writeFile(join(directory, 'train.mjs'), script)
-  await writeFile(join(directory, 'go'), '')
-  await initScriptFile(join(directory, 'swarm.yaml'), 'n=3', 'f=0')
-  const trainer = `'${process.execPath}' '${join(directory, 'train.mjs')}' .`
-  const options = ['--data', 'state', '--trainer', trainer, ...onLoopback]
-  const origin = ['--swarm', join(directory, 'swarm.yaml')]
-  const founder = new MedoidProcess(await temporaryDirectory(), 'up', ...origin, ...options)
-  const doctor = async (...origin: readonly string[]) =>
-    new MedoidProcess(await temporaryDirectory(), 'doctor', ...origin, ...options).succeeds()
-
-  const ofJoiner = await doctor(...(await founder.invitation()))
-  assert.match(ofJoiner.replace(/\s+/g, ' '), /guessed number and partition: cache\/prepared.json/)
-  assert.doesNotMatch(await doctor(...origin), /MODEL_TRAINER_PROVISIONAL_FILES/)
-})
-
-test('doctor warns a founder and a joiner of a cache that its trial has made with placeholder statistics', async () => {
-  const directory = await temporaryDirectory()
-  await writeFile(join(directory, 'train.mjs'), script)
-  await writeFile(join(directory, 'go'), '')
-  await initScriptFile(join(directory, 'swarm.yaml'), 'n=3', 'f=0')
-  const trainer = `'${process.execPath}' '${join(directory, 'train.mjs')}' . scales`
-  const options = ['--data', 'state', '--trainer', trainer, ...onLoopback]
-  const origin = ['--swarm', join(directory, 'swarm.yaml')]
-  const founder = new MedoidProcess(await temporaryDirectory(), 'up', ...origin, ...options)
-  const doctor = async (...origin: readonly string[]) => {
-    const output = await new MedoidProcess(
-      await temporaryDirectory(),
-      'doctor',
-      ...origin,
-      ...options,
-    ).succeeds()
-    return output.replace(/\s+/g, ' ')
+test('a cache of placeholder statistics by an absolute path is refused before it is written', async () => {
+  const { directory, origin, options } = await prepareSwarm((directory) => `'${directory}' scales`)
+  for (const command of ['up', 'doctor']) {
+    const refused = new MedoidProcess(await temporaryDirectory(), command, ...origin, ...options)
+    assert.notEqual(await refused.ended(), 0)
+    assert.match(refused.output + refused.errors, /CLIENT_LEFT_COPY/)
   }
-
-  assert.match(
-    await doctor(...origin),
-    /ran with placeholders for the common statistics: cache\/prepared.json/,
-  )
-  assert.match(
-    await doctor(...(await founder.invitation())),
-    /partition, and with placeholders for the common statistics: cache\/prepared.json/,
-  )
+  assert.deepEqual((await readdir(directory)).sort(), ['starts', 'swarm.yaml', 'train.mjs'])
 })
 
-test("doctor warns of a cache that its trial's round has made with this site's own statistics", async () => {
-  const directory = await temporaryDirectory()
-  const cachesInLoop = `import { writeFileSync } from 'node:fs'
-import * as medoid from '${new URL('../../../src/client.ts', import.meta.url)}'
-const { mean } = await medoid.commonStatistics(Array.from({ length: 20 }, (_, i) => [i]), ['x'])
-const model = { w: new Float32Array(1) }
-const swarm = await medoid.join(model)
-while (await swarm.receive()) {
-  writeFileSync('scaled.json', JSON.stringify(mean))
-  model.w[0] += 1
-  await swarm.send({ samples: 20 })
-}`
-  await writeFile(join(directory, 'train.mjs'), cachesInLoop)
-  await initScriptFile(join(directory, 'swarm.yaml'), 'n=3', 'f=0')
-  const options = ['--swarm', 'swarm.yaml', '--trainer', `'${process.execPath}' train.mjs`, ...onLoopback]
+test("doctor's trial leaves no cache in the working directory", async () => {
+  const { directory, origin, options } = await prepareSwarm(() => '. scales')
+  await writeFile(join(directory, 'go'), '')
+  const site = await temporaryDirectory()
 
-  const output = await new MedoidProcess(directory, 'doctor', ...options).succeeds()
-  assert.match(output.replace(/\s+/g, ' '), /statistics: scaled.json\./)
+  assert.match(await new MedoidProcess(site, 'doctor', ...origin, ...options).succeeds(), /a round takes/)
+  assert.deepEqual(await readdir(site), [])
+})
+
+test('the provisional cache of an earlier release is refused, and stays', async () => {
+  const { origin, options } = await prepareSwarm(() => '.')
+  const site = await temporaryDirectory()
+  await mkdir(join(site, 'state'))
+  await writeFile(join(site, 'state/cache'), 'of partition 2')
+  const note = { member: 2, partition: 2, files: { cache: '14 0' }, folders: [], staying: {} }
+  await writeFile(join(site, 'state/medoid-provisional.json'), JSON.stringify(note))
+
+  const refused = new MedoidProcess(site, 'up', ...origin, ...options)
+  assert.notEqual(await refused.ended(), 0)
+  assert.match(refused.output + refused.errors, /MODEL_TRAINER_OLD_CACHE/)
+  assert.ok(existsSync(join(site, 'state/cache')))
 })

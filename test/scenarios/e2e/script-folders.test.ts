@@ -92,9 +92,14 @@ test("a rehearsal's baseline finds no file of the swarm's run", async () => {
   assert.doesNotMatch(output, /no verdict/)
 })
 
-test('a cache of placeholder statistics is named in a rehearsal and in a simulation', async () => {
-  const { directory, simulate } = await makeProject({ edition: 3, config: { scales: true } })
+test('no cache of placeholder statistics reaches a rehearsal or a simulation', async () => {
+  const { directory, at, simulate } = await makeProject({ config: { scales: true } })
 
-  assert.match(await rehearse(directory, '--set=config.scales=true'), /PROVISIONAL_FILES.*prepared/)
-  assert.match(await simulate().succeeds(), /PROVISIONAL_FILES.*prepared/)
+  await rehearse(directory, '--set=config.scales=true')
+  const { peers } = JSON.parse(await readFile(at('report.json'), 'utf8'))
+  for (const { metrics } of peers) assert.equal(metrics.own, 1)
+
+  await simulate().succeeds()
+  const [line] = (await readJournal(at('out/runs.jsonl'))).values()
+  assert.equal(line?.result?.final?.metrics?.own, 1)
 })

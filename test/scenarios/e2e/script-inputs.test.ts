@@ -44,7 +44,7 @@ open("saved", "w").close()
 
 async function consortium() {
   const directory = await temporaryDirectory()
-  // medoid undoes what a second run writes into the working directory.
+  // A second run works in a copy of the working directory.
   const traces = await temporaryDirectory()
   const file = (...names: string[]) => join(directory, ...names)
   await writeFile(file('train.py'), script)
@@ -156,6 +156,7 @@ test(
     assert.match(await readFile(file('run-2/out/medoid.log'), 'utf8'), /its trainer's vote does not count/)
     assert.deepEqual(await modelOf({ a: 1, b: 3, out: -7 }), first)
 
+    await writeSwarm('n=2', `membership.evaluators=[${leftOut}]`)
     const fitted = up('out', '900 fitted', '--swarm', 's.yaml')
     const trainer = up('a', '1 fitted', ...(await fitted.invitation()))
     assert.notEqual(await trainer.ended(), 0)

@@ -1,4 +1,4 @@
-/** Plays the table test/fixtures/project-copies.json with the copies of simulations, studies and the Python package. */
+/** Plays the table test/fixtures/project-copies.json with the copies of simulations, studies and extra starts. */
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
 import fs from 'node:fs'
@@ -13,16 +13,14 @@ import {
   openSnapshot,
   scenarioDataOption,
 } from '../../../src/commands/shared/script-folders.ts'
-import { pythonFolder } from '../../../src/model/trainer/script-environment.ts'
 import { startOfWatch } from '../../../src/project/find-changes.ts'
 import { findPackageTools } from '../../../src/project/package-tools.ts'
-import { findChangedOriginals } from '../../../src/project/python-copy.ts'
+import { openScriptCopy } from '../../../src/project/script-copy.ts'
 import { requireStudyRoom } from '../../../src/study/disk.ts'
 import { copyFrozenCode, freezeCode, listCode } from '../../../src/study/frozen-code.ts'
 import { checkSharedFiles, variablesOfRun } from '../../../src/study/shared-files.ts'
 import { runPaths } from '../../../src/study/study-directory.ts'
 import { sha256, toHex } from '../../../src/util/digest.ts'
-import { quoteWord } from '../../../src/util/shell-command.ts'
 import { makeTemporaryDirectory } from '../../../src/util/temporary-directory.ts'
 
 export interface CopyCase {
@@ -41,20 +39,20 @@ export interface CopyCase {
   readonly command: string
   readonly run?: string
   readonly study?: string
-  readonly python?: string
+  readonly extra?: string
   readonly names?: string
   /** What `run` prints before it copies. */
   readonly advice?: string
 }
 
-type Copier = 'run' | 'study' | 'python'
+type Copier = 'run' | 'study' | 'extra'
 
 const table = new URL('../../fixtures/project-copies.json', import.meta.url)
 export const copyCases: readonly CopyCase[] = JSON.parse(fs.readFileSync(table, 'utf8')).cases
 
 /** Returns the copiers to which the contract applies in this case. */
 export const copiersOf = (one: CopyCase): Copier[] =>
-  (['run', 'study', 'python'] as const).filter((copier) =>
+  (['run', 'study', 'extra'] as const).filter((copier) =>
     ['kept', 'named', 'refused'].includes(one[copier] ?? 'kept'),
   )
 
@@ -83,7 +81,7 @@ export async function playCase(t: TestContext, one: CopyCase, copier: Copier): P
   const outcome = one[copier] ?? 'kept'
   const datasets = one.dataset === undefined ? [] : [join(project, one.dataset)]
   const play = { one, project, datasets, scratch, runs: outcome === 'kept' ? 2 : 1 }
-  const playing = { run: playRuns, study: playStudy, python: playPython }[copier](play).finally(() => {
+  const playing = { run: playRuns, study: playStudy, extra: playExtraStarts }[copier](play).finally(() => {
     for (const path of one.unreadable ?? []) fs.chmodSync(join(project, path), 0o700)
   })
 
@@ -143,37 +141,18 @@ async function playStudy({ one, project, datasets, scratch, runs }: Play): Promi
   return said
 }
 
-const pythonScript = `
-import shutil, subprocess, sys, time, types
-from medoid._working_copy import enter_working_copy
-
-command, free = sys.argv[1:]
-if free:
-    shutil.disk_usage = lambda _: types.SimpleNamespace(free=int(free))
-enter_working_copy()
-# A tick of the clock for files.
-time.sleep(0.02)
-subprocess.run(command, shell=True, check=True)
-`
-
-async function playPython({ one, project, datasets, scratch, runs }: Play): Promise<string[]> {
+async function playExtraStarts({
+  one,
+  project,
+  datasets: [dataset],
+  scratch,
+  runs,
+}: Play): Promise<string[]> {
   const said: string[] = []
   for (let run = 1; run <= runs; run++) {
-    const state = join(scratch, `state-${run}`)
-    fs.mkdirSync(state)
-    const words = ['python3', '-c', pythonScript, one.command, `${one.freeBytes ?? ''}`]
-    const variables = {
-      MEDOID_PHASE: 'alone',
-      MEDOID_STATE: state,
-      MEDOID_DATASET: datasets[0],
-      PYTHONPATH: pythonFolder,
-    }
-
-    const sinceMs = startOfWatch()
-    const { stderr } = await shell(words.map(quoteWord).join(' '), project, variables)
-    const changed = await findChangedOriginals(state, sinceMs)
-    said.push(...stderr.split('\n').filter((line) => line.startsWith('medoid:')))
-    if (changed.length > 0) said.push(`These have changed: ${changed.join(', ')}`)
+    await using copy = await openScriptCopy({ command: one.command, project, dataset })
+    await runAsScript(copy.command, scratch)
+    said.push(...(await copy.checkOriginals()))
   }
   return said
 }
@@ -218,7 +197,7 @@ function checksums(folder: string): Record<string, string> {
 }
 
 /** Only root can mount a small disk. A study's reserve exceeds it, so `playStudy` makes it the study's limit instead. */
-function limitDisk(t: TestContext, bytes: number): void {
+export function limitDisk(t: TestContext, bytes: number): void {
   const statfs = t.mock.method(fs, 'statfsSync', () => ({ bavail: bytes, bsize: 1 }))
   syncBuiltinESMExports()
   t.after(() => {

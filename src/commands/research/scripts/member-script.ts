@@ -3,11 +3,11 @@
  * run, because a restart takes real time, on which no simulated result may depend.
  */
 
-import { ProvisionalFiles } from '../../../baseline/provisional-files.ts'
 import { type ModelProblem, modelError } from '../../../model/errors.ts'
 import type { EvaluateOptions } from '../../../model/learner.ts'
 import type { ScriptRunFacts } from '../../../model/trainer/messages.ts'
 import { startTrainer, type Trainer } from '../../../model/trainer/trainer.ts'
+import { openScriptCopy } from '../../../project/script-copy.ts'
 import { scenarioError } from '../../../research/errors.ts'
 import type { ModelScore } from '../../../research/runs/arm-learners.ts'
 import { type CodedError, isCodedError } from '../../../util/coded-error.ts'
@@ -90,16 +90,14 @@ export class MemberScript {
   async #replaceTrainer(): Promise<void> {
     const { command, folders, run, environment, timeoutMs } = this.#options
     await this.#trainer?.abort()
+    const place = { command: folders.commandOf(run.member, command), project: folders.folderOf(run.member) }
     this.#trainer = await startTrainer({
-      command: folders.commandOf(run.member, command),
+      command: place.command,
       run,
       environment,
       timeoutMs,
-      provisionalWatch: new ProvisionalFiles({
-        data: run.state,
-        elsewhere: [folders.folderOf(run.member)],
-        log: silentLog,
-      }),
+      openCopy: () =>
+        openScriptCopy({ ...place, dataset: run.dataset, data: run.state, signal: this.#signal }),
       log: silentLog,
       signal: this.#signal,
       onOutput: (line) => this.#keepLine(line),

@@ -143,13 +143,6 @@ test('no script saves in a run alone', withPython, async (t) => {
   }
 })
 
-test('in a run alone, the block reads its files and leaves them as they are', withPython, async (t) => {
-  const body = block('assert json.load(open("saved")) == 10; print(99, file=open("saved", "w"))')
-  const { alone, saved, state } = await script(t, body)
-  await writeFile(join(state, 'saved'), '10')
-  assert.deepEqual([await alone(), await saved()], [3, [10]])
-})
-
 test('the folder of a run alone goes although medoid is killed', async (t) => {
   const module = new URL('../../../../src/util/temporary-directory.ts', import.meta.url)
   const program = `const { path } = await (await import('${module}')).makeConfidentialDirectory('medoid-test-')
@@ -179,7 +172,7 @@ swarm = medoid.join(model, measure)
 save("joined"); swarm.receive(); train(); save("trained")`,
   )
   await assert.rejects(
-    askScriptSizes(swarm, { command, dataset: undefined, signal, warn() {} }),
+    askScriptSizes(newSwarm(['privacy.epsilon=3']), { command, dataset: undefined, signal, warn() {} }),
     /adds no noise/,
   )
   await checkAlone({ trainer: command }, { say() {}, signal })
