@@ -1,13 +1,20 @@
 /** Writes CSV that is safe to open in a spreadsheet, although scripts and other members choose some of its texts. */
-import { printable } from '../util/coded-error.ts'
+import { printableName } from '../util/coded-error.ts'
 
 /**
- * Removes control characters, and disarms what a spreadsheet takes for a formula. In some languages a semicolon begins a
- * new cell. A harmless text stays as it is.
+ * Matches the place before a sign that starts a formula, also in its full-width form. Spreadsheets in many countries
+ * split lines at semicolons, so a cell can also begin there. See https://owasp.org/www-community/attacks/CSV_Injection.
  */
-export function spreadsheetText(text: string): string {
-  return printable(text, text.length).replace(/(?<=^|;)(?=[ "]*[=+\-@])/g, "'")
-}
+const formulaStart = /(?<=^|[;\t\r\n])(?=[ "]*[=+\-@＝＋－＠])/g
+
+/** Matches texts that begin with a sign but are no formula: a number such as -1, or a sign alone. */
+const harmless = /^[+-](?:\d*\.?\d+(?:e[+-]?\d+)?)?$/i
+
+/** Puts an apostrophe before text that a spreadsheet would run as a formula. */
+const disarmed = (text: string): string => (harmless.test(text) ? text : text.replace(formulaStart, "'"))
+
+/** Removes control characters, and disarms formulas. A harmless text stays as it is. */
+export const spreadsheetText = (text: string): string => disarmed(printableName(text, text.length))
 
 /** Returns safe titles for the columns of metrics, which differ from each other and from `reserved`. */
 export function metricTitles(names: readonly string[], reserved: readonly string[]): string[] {
@@ -21,7 +28,13 @@ export function metricTitles(names: readonly string[], reserved: readonly string
   })
 }
 
+const quoted = (cell: string): string => (/[",\r\n]/.test(cell) ? `"${cell.replaceAll('"', '""')}"` : cell)
+
 export function joinCsv(rows: readonly (readonly string[])[]): string {
-  const quote = (cell: string) => (/[",\r\n]/.test(cell) ? `"${cell.replaceAll('"', '""')}"` : cell)
-  return rows.map((row) => `${row.map(quote).join(',')}\n`).join('')
+  return rows.map((row) => `${row.map(quoted).join(',')}\n`).join('')
+}
+
+/** Returns a line of the user's own texts, which keep their control characters. Formulas are disarmed. */
+export function csvLine(cells: readonly (string | number)[]): string {
+  return cells.map((cell) => (typeof cell === 'number' ? cell : quoted(disarmed(cell)))).join(',')
 }

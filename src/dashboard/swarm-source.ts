@@ -1,5 +1,6 @@
 /** Collects the data that the page shows: the peers' current status, and new points for the charts. */
 
+import type { PooledScores } from '../scores/pooled-scores.ts'
 import type {
   PlottedPoint,
   ReportedFigures,
@@ -35,6 +36,7 @@ export class SwarmSource implements RunSource {
   readonly #waiting = new Map<string, StepEvaluation[]>()
   /** The highest step of each member's published results so far. */
   readonly #highestSteps = new Map<string, number>()
+  #pooledScores: PooledScores[] | undefined
   readonly #verdicts = new Map<string, ShownVerdict>()
   /** The trainings of this peer's script, by round, until that round's update is sent. A run may end before. */
   readonly #trainings = new Map<number, PlottedPoint>()
@@ -96,8 +98,15 @@ export class SwarmSource implements RunSource {
     this.#verdicts.set(name, verdict)
   }
 
+  /** Shows a rehearsal's exact results in place of those that its members have estimated. */
+  setPooledScores(results: PooledScores[]): void {
+    this.#pooledScores = results
+  }
+
   sample(): RunSample | undefined {
-    const peers = this.#read().map((peer) => {
+    const pooledScores = this.#pooledScores
+    const peers = this.#read().map((read) => {
+      const peer = pooledScores && read.status ? { ...read, status: { ...read.status, pooledScores } } : read
       const verdict = this.#verdicts.get(peer.name)
       return verdict === undefined ? peer : { ...peer, verdict }
     })

@@ -1,6 +1,6 @@
 /**
  * What a model has predicted for each test case. These lists describe single records, so they stay in the member's
- * memory: no log, status, file or message to another member may hold them.
+ * memory: no log, status, file or message to another member may hold them. Only a rehearsal stores their scores.
  */
 
 /** The predictions of a model that gives each case one class. */
@@ -12,6 +12,8 @@ export interface ScoredCases {
   readonly predicted: Int32Array
   /** For each case in turn, the finite log-odds of each class against all others. */
   readonly logOdds: Float64Array
+  /** For each class, the site's calibration, if `predict` adds it to the logits and `logOdds` lack it. */
+  readonly offsets?: readonly number[] | undefined
 }
 
 /** The cases are in the order in which they were measured. */

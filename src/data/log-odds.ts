@@ -50,7 +50,7 @@ export function crossEntropyOf(logOdds: number): number {
   return Math.max(-logOdds, 0) + Math.log1p(Math.exp(-Math.abs(logOdds)))
 }
 
-function logit(probability: number): number {
+export function logit(probability: number): number {
   if (probability === 0) return -certain
   if (probability === 1) return certain
   return Math.log(probability) - Math.log1p(-probability)

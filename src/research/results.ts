@@ -9,6 +9,7 @@
 import { appendFile, open, readFile } from 'node:fs/promises'
 import * as z from 'zod'
 import type { AttackCounts } from '../attack/attack-log.ts'
+import { migratePooledScores } from '../scores/outdated-scores.ts'
 import { type PooledScores, pooledScoresSchema } from '../scores/pooled-scores.ts'
 import { writeFileAtomic } from '../util/write-file.ts'
 import { scenarioError } from './errors.ts'
@@ -238,8 +239,6 @@ const fields = z.strictObject({
     .exactOptional(),
 }) satisfies z.ZodType<RunResult>
 
-/** The schema of one line in the results file, for the current format version. */
-const ownLine = fields.extend({ format: z.literal(journalFormat) })
 /** The fields that every line in the results file has, whatever its format version. */
 const anyLine = z.looseObject({ digest: z.string(), format: z.int().optional() })
 
@@ -292,13 +291,20 @@ function parse(path: string, text: string, number: number): JournalLine {
     const value: unknown = JSON.parse(text)
     const { digest, format } = anyLine.parse(value)
     if (format !== journalFormat) return { digest, text, result: undefined }
-    ownLine.parse(value)
     // Uses `value` rather than the result of zod, which changes the order of the keys. A line must keep its bytes.
-    const { format: _, ...result } = value as RunResult & { readonly format: number }
+    const { format: _, ...stored } = value as RunResult & { readonly format: number }
+    const result = withMigratedScores(stored)
+    fields.parse(result)
     return { digest, text, result }
   } catch (cause) {
     throw scenarioError({ code: 'SCENARIO_BAD_JOURNAL', path, line: number }, { cause })
   }
+}
+
+function withMigratedScores(result: RunResult): RunResult {
+  const { final } = result
+  if (!final?.pooledScores) return result
+  return { ...result, final: { ...final, pooledScores: migratePooledScores(final.pooledScores) } }
 }
 
 async function truncate(path: string, length: number): Promise<void> {

@@ -2,14 +2,17 @@
 import { wilsonInterval } from '../util/wilson-interval.ts'
 import { aucWithInterval, countOrderedPairs } from './auc.ts'
 import { calibrationCurve, rocCurve } from './curves.ts'
+import { aucBounds, type BoundedCount, calibrationBounds, countFrom } from './grouping-error.ts'
 import { rangeOfAuc, rangeOfMean } from './leave-out.ts'
-import type { ClassScores, Estimate } from './pooled-scores.ts'
-import { type CaseCounts, countCases, countCasesBySite, scoreLevels } from './score-points.ts'
-import { type ScoreReport, scoreOf } from './score-report.ts'
+import type { ClassScores, Estimate, PooledCalibration } from './pooled-scores.ts'
+import { type CaseCounts, countCases, type ScoreLevel, scoreLevels } from './score-points.ts'
+import { scoreOf } from './score-report.ts'
+import { type ScoreSlice, scoreSlicesOf } from './score-slices.ts'
+import { isComplete, predictedScoresOf, type SiteScores, sizesOf } from './site-scores.ts'
 
 export interface NamedReport {
   readonly name: string
-  readonly report: ScoreReport
+  readonly report: SiteScores
 }
 
 export interface PoolingOptions {
@@ -18,64 +21,131 @@ export interface PoolingOptions {
   readonly threshold: number
 }
 
-/** How many of a site's cases of one kind the model gets right. */
-interface Hits {
-  readonly right: number
+interface ClassOptions extends PoolingOptions {
+  /** The number of sites that have offered their scores, including those that withhold all of them. */
+  readonly offering: number
+}
+
+/** How many of the cases of one kind the model gets right. */
+interface Hits extends BoundedCount {
   readonly cases: number
 }
 
-export function classScoresOf(
-  sites: readonly NamedReport[],
-  label: number,
-  { f, threshold }: PoolingOptions,
-): ClassScores {
-  const reports = sites.map(({ report }) => report)
-  const levels = scoreLevels(reports, label)
-  const counts = countCasesBySite(levels, sites.length)
-  const total = countCases(counts)
-  const pairs = countOrderedPairs(levels, sites.length)
-  const hasAuc = total.positives > 0 && total.negatives > 0
+interface Site extends CaseCounts {
+  readonly name: string
+  readonly slices: readonly ScoreSlice[]
+  readonly found: Hits
+  readonly cleared: Hits
+}
 
-  const limit = scoreOf(threshold)
-  const below = countCasesBySite(
-    levels.filter(({ score }) => score < limit),
-    sites.length,
-  )
-  const bySite = sites.map(({ name }, i) => {
-    const [all, low] = [counts[i] as CaseCounts, below[i] as CaseCounts]
-    return {
-      name,
-      ...all,
-      ordered: { right: pairs[i]?.[i] ?? 0, cases: all.positives * all.negatives },
-      found: { right: all.positives - low.positives, cases: all.positives },
-      cleared: { right: low.negatives, cases: all.negatives },
-    }
-  })
-  const [found, cleared] = [bySite.map((site) => site.found), bySite.map((site) => site.cleared)]
+type Figure = Omit<Estimate, 'range'>
+
+export function classScoresOf(
+  reports: readonly NamedReport[],
+  label: number,
+  { f, threshold, offering }: ClassOptions,
+): ClassScores {
+  // The other cases of a site that withholds the class would be compared only with other sites' cases of it.
+  const sites = reports
+    .filter(({ report }) => isComplete(report) || sizesOf(report)[label] !== 0)
+    .map(({ name, report }) => siteOf(name, scoreSlicesOf(report, label), scoreOf(threshold)))
+  const pooled = isEnough(sites.length, offering) ? sites : []
+  const levels = scoreLevels(pooled.map(({ slices }) => slices))
+  const auc = aucOf(pooled, levels)
 
   return {
-    name: reports[0]?.classes[label] ?? '',
-    ...total,
-    auc: hasAuc ? { ...aucWithInterval(levels), range: rangeOfAuc(pairs, counts, f) } : null,
-    sensitivity: pooledShare(found, f),
-    specificity: pooledShare(cleared, f),
-    roc: hasAuc ? rocCurve(levels) : [],
-    calibration: calibrationCurve(levels),
-    sites: bySite.map(({ ordered, found, cleared, ...site }) => ({
-      ...site,
-      auc: shareOf(ordered),
-      sensitivity: shareOf(found),
-      specificity: shareOf(cleared),
-    })),
+    name: reports[0]?.report.classes[label] ?? '',
+    ...countCases(sites),
+    auc: auc && { ...auc, range: rangeOfAuc(countOrderedPairs(levels, pooled.length), pooled, f) },
+    sensitivity: pooledShare(
+      pooled.map(({ found }) => found),
+      f,
+    ),
+    specificity: pooledShare(
+      pooled.map(({ cleared }) => cleared),
+      f,
+    ),
+    roc: auc ? rocCurve(levels) : [],
+    calibration: calibrationOf(reports, label, offering),
+    sites: sites.map(figuresOfSite),
   }
 }
 
-const shareOf = ({ right, cases }: Hits): number | null => (cases === 0 ? null : right / cases)
+/** The figure of the only site that withholds nothing would pass for that of the consortium. */
+const isEnough = (covered: number, offering: number): boolean => covered >= Math.min(2, offering)
+
+function siteOf(name: string, slices: readonly ScoreSlice[], limit: number): Site {
+  const hitsAmong = (isPositive: boolean): Hits => {
+    const ofKind = slices.filter((slice) => slice.isPositive === isPositive)
+    const cases = ofKind.reduce((sum, { count }) => sum + count, 0)
+    const { likely, least, most } = countFrom(ofKind, limit)
+    if (isPositive) return { cases, likely, least, most }
+    return { cases, likely: cases - likely, least: cases - most, most: cases - least }
+  }
+  const [found, cleared] = [hitsAmong(true), hitsAmong(false)]
+  return { name, slices, positives: found.cases, negatives: cleared.cases, found, cleared }
+}
+
+function figuresOfSite(site: Site): ClassScores['sites'][number] {
+  const { name, positives, negatives } = site
+  const auc = aucOf([site], scoreLevels([site.slices]))
+  const [sensitivity, specificity] = [shareOf([site.found]), shareOf([site.cleared])]
+  return {
+    ...{ name, positives, negatives },
+    auc: auc?.value ?? null,
+    sensitivity: sensitivity?.value ?? null,
+    specificity: specificity?.value ?? null,
+    grouping: { auc: auc?.grouping, sensitivity: sensitivity?.grouping, specificity: specificity?.grouping },
+  }
+}
+
+function aucOf(sites: readonly Site[], levels: readonly ScoreLevel[]): Figure | null {
+  const { positives, negatives } = countCases(sites)
+  if (positives === 0 || negatives === 0) return null
+
+  const { value, interval } = aucWithInterval(levels)
+  const [low, high] = aucBounds(
+    value,
+    sites.flatMap(({ slices }) => slices),
+    levels,
+  )
+  return {
+    value,
+    interval: [Math.max(0, interval[0] + low - value), Math.min(1, interval[1] + high - value)],
+    grouping: [low, high],
+  }
+}
+
+function shareOf(sites: readonly Hits[]): Figure | null {
+  const sumOf = (key: keyof Hits) => sites.reduce((sum, site) => sum + site[key], 0)
+  const cases = sumOf('cases')
+  if (cases === 0) return null
+
+  const [low, high] = [sumOf('least') / cases, sumOf('most') / cases]
+  return {
+    value: sumOf('likely') / cases,
+    interval: [wilsonInterval(low, cases)[0], wilsonInterval(high, cases)[1]],
+    grouping: [low, high],
+  }
+}
 
 function pooledShare(sites: readonly Hits[], f: number): Estimate | null {
-  const cases = sites.reduce((sum, site) => sum + site.cases, 0)
-  const value = shareOf({ right: sites.reduce((sum, site) => sum + site.right, 0), cases })
-  if (value === null) return null
-  const shares = sites.map((site) => ({ value: shareOf(site) ?? 0, weight: site.cases }))
-  return { value, interval: wilsonInterval(value, cases), range: rangeOfMean(shares, f) }
+  const share = shareOf(sites)
+  const shares = sites.map((site) => ({ value: shareOf([site])?.value ?? 0, weight: site.cases }))
+  return share && { ...share, range: rangeOfMean(shares, f) }
+}
+
+function calibrationOf(
+  reports: readonly NamedReport[],
+  label: number,
+  offering: number,
+): PooledCalibration | null {
+  const sites = reports.flatMap(({ name, report }) => {
+    const predicted = isComplete(report) ? predictedScoresOf(report) : undefined
+    return predicted ? { name, slices: scoreSlicesOf(predicted, label) } : []
+  })
+  if (!isEnough(sites.length, offering)) return null
+  const slices = sites.map((site) => site.slices)
+  const curve = calibrationCurve(scoreLevels(slices))
+  return { sites: sites.map(({ name }) => name), ...curve, grouping: calibrationBounds(curve, slices.flat()) }
 }

@@ -1,5 +1,5 @@
 /** The ROC curve and the calibration curve of one class. */
-import type { ClassScores } from './pooled-scores.ts'
+import type { ClassScores, PooledCalibration } from './pooled-scores.ts'
 import { countCases, type ScoreLevel } from './score-points.ts'
 import { probabilityOf } from './score-report.ts'
 
@@ -35,7 +35,9 @@ const maxBins = 10
 const minBinCases = 20
 
 /** Compares predicted probabilities with observed shares, in bins with about equally many cases. */
-export function calibrationCurve(levels: readonly ScoreLevel[]): ClassScores['calibration'] {
+export function calibrationCurve(
+  levels: readonly ScoreLevel[],
+): Omit<PooledCalibration, 'sites' | 'grouping'> {
   const total = countCases(levels)
   const cases = total.positives + total.negatives
   const binCount = Math.max(1, Math.min(maxBins, Math.floor(cases / minBinCases)))
@@ -52,6 +54,7 @@ export function calibrationCurve(levels: readonly ScoreLevel[]): ClassScores['ca
     squaredError += positives * (1 - probability) ** 2 + negatives * probability ** 2
   }
   return {
+    cases,
     predicted: predicted / cases,
     observed: total.positives / cases,
     brier: squaredError / cases,

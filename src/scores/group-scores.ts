@@ -1,5 +1,6 @@
 /** Makes a site's report from its cases. docs/guides/privacy.md#grouped-scores says what the report reveals. */
 import type { ScoredCases } from '../data/cases.ts'
+import { divideCases, meanAndDeviationOf } from './divide-cases.ts'
 import {
   compress,
   maxClassNameLength,
@@ -8,7 +9,9 @@ import {
   maxScoredClasses,
   type ScoreGroup,
   type ScoreReport,
+  Side,
   scoreColumns,
+  scoreDecimals,
 } from './score-report.ts'
 
 /** The options of the evaluation. A calibration would reveal the site's class frequencies, and raise the pooled AUC by them. */
@@ -19,48 +22,77 @@ export function canGroup(cases: ScoredCases | undefined): cases is ScoredCases {
 }
 
 /** Divides each class's cases into groups of at least `minCount` cases with similar scores. */
-export function groupScores({ classes, labels, logOdds }: ScoredCases, minCount: number): ScoreReport {
+export function groupScores(cases: ScoredCases, minCount: number): ScoreReport {
+  const { classes, labels, offsets } = cases
   const least = Math.max(1, minCount)
-  const columns = scoreColumns(classes.length)
-  const scoreAt = (index: number, column: number) =>
-    Math.max(-maxScore, Math.min(maxScore, compress(logOdds[index * classes.length + column] ?? 0)))
-
-  const describe = (indices: readonly number[]): ScoreGroup => {
-    const moments = columns.map((column) => momentsOf(indices.map((index) => scoreAt(index, column))))
-    return {
-      count: indices.length,
-      means: moments.map(({ mean }) => rounded(mean)),
-      deviations: moments.map(({ deviation }) => rounded(deviation)),
-    }
-  }
+  const scores = classes.map((_, label) => logOddsOfClass(cases, label))
 
   const byClass = Map.groupBy(labels.keys(), (index) => labels[index])
-  const sizes = classes.map((_, label) => byClass.get(label)?.length ?? 0)
-  const groups = sizesToPublish(sizes, least).map((size, label) => {
-    const ownScore = (index: number) => logOdds[index * classes.length + label] ?? 0
-    const sorted = (byClass.get(label) ?? []).sort((a, b) => ownScore(a) - ownScore(b))
-    const groupCount = Math.min(maxGroupsOfClass(classes.length), Math.floor(size / least))
-    const axes = (classes.length === 2 ? [label] : columns).map(
-      (column) => (index: number) => scoreAt(index, column),
-    )
-    return divide(thinned(sorted, size), groupCount, axes).map(describe)
+  const sizes = sizesToPublish(
+    classes.map((_, label) => byClass.get(label)?.length ?? 0),
+    least,
+  )
+  const groups = sizes.map((size, label) => {
+    const own = scores[label] as LogOddsOf
+    const sorted = (byClass.get(label) ?? []).sort((a, b) => own(a) - own(b))
+    const others = classes.length === 2 ? [] : scores.toSpliced(label, 1)
+    const axes = [own, ...others].map((logOddsOf) => (index: number) => clipped(logOddsOf(index)))
+    const parts = divideCases(thinned(sorted, size), maxGroupsOfClass(classes.length), { least, axes })
+    return parts.map((indices) => describeGroup(scores.map((logOddsOf) => indices.map(logOddsOf))))
   })
-  return { classes: classes.map((name) => name.slice(0, maxClassNameLength)), groups }
+  return {
+    classes: classes.map((name) => name.slice(0, maxClassNameLength)),
+    groups,
+    isComplete: sumOf(sizes) === labels.length,
+    needsCalibration: offsets !== undefined,
+  }
+}
+
+type LogOddsOf = (index: number) => number
+
+function logOddsOfClass({ classes, logOdds }: ScoredCases, label: number): LogOddsOf {
+  if (classes.length === 2 && label === 0) return (index) => -Number(logOdds[2 * index + 1])
+  return (index) => Number(logOdds[index * classes.length + label])
+}
+
+const clipped = (logOdds: number): number => Math.max(-maxScore, Math.min(maxScore, compress(logOdds)))
+
+/** @param logOdds for each class, its log-odds at the group's cases */
+function describeGroup(logOdds: readonly (readonly number[])[]): ScoreGroup {
+  const moments = scoreColumns(logOdds.length).map((column) => {
+    const values = logOdds[column] ?? []
+    const { mean, deviation } = meanAndDeviationOf(values.map(clipped))
+    const isTied = values.every((value) => value === values[0])
+    return { mean, deviation: isTied ? 0 : Math.max(deviation, 10 ** -scoreDecimals) }
+  })
+  return {
+    count: logOdds[0]?.length ?? 0,
+    means: moments.map(({ mean }) => rounded(mean)),
+    deviations: moments.map(({ deviation }) => rounded(deviation)),
+    sides: logOdds.map(sideOf).join(''),
+  }
+}
+
+function sideOf(logOdds: readonly number[]): string {
+  if (logOdds.every((value) => value >= 0)) return Side.above
+  return logOdds.every((value) => value < 0) ? Side.below : Side.both
 }
 
 /**
  * Returns how many cases of each class are published. Members may know the site's total from its metrics, so the
- * withheld cases must be none or at least `least` too. Cases of the largest classes fill them up.
+ * withheld cases must be none or at least `least` too. Cases of the largest classes fill them up. A single class
+ * that remains would be in no figure, so it is withheld too.
  */
 function sizesToPublish(sizes: readonly number[], least: number): number[] {
   const published = sizes.map((size) => (size < least ? 0 : size))
   for (let withheld = sumOf(sizes) - sumOf(published); withheld > 0 && withheld < least; withheld++) {
     const largest = Math.max(...published)
     const label = published.indexOf(largest)
-    if (largest <= least) return published.with(label, 0)
-    published[label] = largest - 1
+    published[label] = largest <= least ? 0 : largest - 1
+    if (largest <= least) break
   }
-  return published
+  const isUseful = sumOf(published) === sumOf(sizes) || published.filter(Boolean).length >= 2
+  return isUseful ? published : sizes.map(() => 0)
 }
 
 /** Keeps `size` items, evenly spread over the sorted list, so that the distribution of the scores stays. */
@@ -68,33 +100,7 @@ function thinned(sorted: readonly number[], size: number): number[] {
   return Array.from({ length: size }, (_, i) => sorted[Math.floor(((i + 0.5) * sorted.length) / size)] ?? 0)
 }
 
-/**
- * Halves the cases along the score in which they differ most, again and again. The score of their own class is not
- * enough: the doubtful cases of a middle grade lean either to the grade below or to the one above.
- */
-function divide(
-  cases: readonly number[],
-  parts: number,
-  axes: readonly ((index: number) => number)[],
-): number[][] {
-  if (parts <= 1) return parts === 1 ? [[...cases]] : []
-  const deviations = axes.map((axis) => momentsOf(cases.map(axis)).deviation)
-  const axis = axes[deviations.indexOf(Math.max(...deviations))] as (index: number) => number
-  const sorted = cases.toSorted((a, b) => axis(a) - axis(b))
-  const lowerParts = Math.floor(parts / 2)
-  const middle = Math.floor((lowerParts * cases.length) / parts)
-  return [
-    ...divide(sorted.slice(0, middle), lowerParts, axes),
-    ...divide(sorted.slice(middle), parts - lowerParts, axes),
-  ]
-}
-
 const sumOf = (values: readonly number[]): number => values.reduce((sum, value) => sum + value, 0)
 
-function momentsOf(values: readonly number[]): { mean: number; deviation: number } {
-  const mean = sumOf(values) / values.length
-  return { mean, deviation: Math.sqrt(sumOf(values.map((value) => (value - mean) ** 2)) / values.length) }
-}
-
 /** Adding 0 turns -0 into the 0 that the other members read from JSON. */
-const rounded = (value: number): number => Number(value.toFixed(5)) + 0
+const rounded = (value: number): number => Number(value.toFixed(scoreDecimals)) + 0

@@ -1,8 +1,8 @@
 /** Pools the sites' reports. Daemons, the simulator and `medoid status` all use this. Training never does. */
 import { classScoresOf, type NamedReport, type PoolingOptions } from './class-scores.ts'
 import { isRangeExact } from './leave-out.ts'
-import type { ClassScores, Estimate, Omission, PooledScores } from './pooled-scores.ts'
-import type { ScoreReport } from './score-report.ts'
+import type { ClassScores, Estimate, Interval, Omission, PooledScores } from './pooled-scores.ts'
+import { areCases, isComplete, needsCalibration, type SiteScores, sizesOf, totalOf } from './site-scores.ts'
 
 export const defaultThreshold = 0.5
 
@@ -11,7 +11,7 @@ export interface ScoredSite {
   readonly isSelf?: boolean | undefined
   readonly evaluatesOnly?: boolean | undefined
   /** A checked report, or the reason why there is none. */
-  readonly report: ScoreReport | Omission
+  readonly report: SiteScores | Omission
 }
 
 /** Returns the results of the training sites, and then of those that only evaluate. A kind without reports has none. */
@@ -33,14 +33,24 @@ function poolCohort(
   options: PoolingOptions,
 ): Omit<PooledScores, 'evaluatesOnly'> {
   const { pooled, leftOut } = selectReports(cohort, options.f)
-  const classes = (pooled[0]?.report.classes ?? []).map((_, label) => classScoresOf(pooled, label, options))
+  const withholding = leftOut.filter(({ reason }) => reason === 'few-cases').length
+  const classes = (pooled[0]?.report.classes ?? []).map((_, label) =>
+    classScoresOf(pooled, label, { ...options, offering: pooled.length + withholding }),
+  )
+  const reports = pooled.map(({ report }) => report)
+  const incomplete = pooled.filter(({ report }) => !isComplete(report)).map(({ name }) => name)
+  const needs = reports.map(needsCalibration)
   return {
+    source: reports.length > 0 && reports.every(areCases) ? 'cases' : 'groups',
     sites: pooled.map(({ name }) => name),
+    cases: reports.reduce((sum, report) => sum + totalOf(report), 0),
+    incomplete,
+    needsCalibration: needs.includes(true) || (needs.includes(undefined) ? null : false),
     leftOut,
     ...options,
     isRangeExact: isRangeExact(pooled.length, options.f),
     classes,
-    macroAuc: macroAucOf(classes),
+    macroAuc: macroAucOf(classes, incomplete.length + withholding > 0),
   }
 }
 
@@ -52,25 +62,31 @@ function selectReports(
   const pooled: NamedReport[] = []
   const leftOut: PooledScores['leftOut'] = []
   // Sites that share one test set would count each case several times, and narrow the intervals.
-  const seen = new Set<string>()
+  const seen = new Map<string, string>()
   for (const { name, report } of cohort) {
     if (typeof report === 'string') {
       leftOut.push({ name, reason: report })
       continue
     }
-    const groups = JSON.stringify(report.groups)
+    const content = areCases(report) ? `${report.labels} ${report.logOdds}` : JSON.stringify(report.groups)
+    const sameAs = seen.get(content)
     if (classesOf(report) !== classes) leftOut.push({ name, reason: 'other-classes' })
-    else if (report.groups.flat().length === 0) leftOut.push({ name, reason: 'few-cases' })
-    else if (seen.has(groups)) leftOut.push({ name, reason: 'duplicate' })
+    else if (!hasUsableCases(report)) leftOut.push({ name, reason: 'few-cases' })
+    else if (sameAs !== undefined) leftOut.push({ name, reason: 'duplicate', sameAs })
     else {
-      seen.add(groups)
+      seen.set(content, name)
       pooled.push({ name, report })
     }
   }
   return { pooled, leftOut }
 }
 
-const classesOf = ({ classes }: ScoreReport): string => JSON.stringify(classes)
+/** If a site withholds all classes but one, that class has no other to be compared with. */
+function hasUsableCases(report: SiteScores): boolean {
+  return sizesOf(report).filter(Boolean).length >= (isComplete(report) ? 1 : 2)
+}
+
+const classesOf = ({ classes }: SiteScores): string => JSON.stringify(classes)
 
 /** Returns the most frequent classes. If only f sites have them, those may all lie, and this site's own classes count. */
 function commonClasses(cohort: readonly ScoredSite[], f: number): string | undefined {
@@ -84,20 +100,26 @@ function commonClasses(cohort: readonly ScoredSite[], f: number): string | undef
   return (own ?? commonest[0])?.classes
 }
 
-function macroAucOf(classes: readonly ClassScores[]): PooledScores['macroAuc'] {
+function macroAucOf(classes: readonly ClassScores[], isAnyWithheld: boolean): PooledScores['macroAuc'] {
   const aucs = classes.flatMap(({ auc }) => auc ?? [])
-  if (classes.length < 3 || aucs.length === 0) return null
+  if (classes.length < 3 || aucs.length === 0 || (isAnyWithheld && aucs.length < classes.length)) return null
   const meanOf = (pick: (auc: Estimate) => number) =>
     aucs.reduce((sum, auc) => sum + pick(auc), 0) / aucs.length
-  return {
-    value: meanOf(({ value }) => value),
-    range: [meanOf(({ range }) => range[0]), meanOf(({ range }) => range[1])],
-  }
+  const endsOf = (key: 'grouping' | 'range'): Interval => [
+    meanOf((auc) => auc[key][0]),
+    meanOf((auc) => auc[key][1]),
+  ]
+  return { value: meanOf(({ value }) => value), grouping: endsOf('grouping'), range: endsOf('range') }
 }
 
-/** Keeps the status short. Rounding keeps the order, so a range still contains each figure that it contained. */
+/**
+ * Keeps the status short. Rounding keeps the order, so a range still contains each figure that it contained. Thresholds
+ * stay whole, because those of a confident model differ from 1 only in their last digits.
+ */
 function withSixDigits(results: PooledScores): PooledScores {
-  const round = (_: string, value: unknown) =>
-    typeof value === 'number' && !Number.isInteger(value) ? Number(value.toPrecision(6)) : value
+  const round = (key: string, value: unknown) =>
+    key !== 'threshold' && typeof value === 'number' && !Number.isInteger(value)
+      ? Number(value.toPrecision(6))
+      : value
   return JSON.parse(JSON.stringify(results, round))
 }

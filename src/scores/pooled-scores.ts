@@ -1,4 +1,4 @@
-/** The results of all sites' cases together, as the status, reports and sweeps hold them. All are estimated from groups. */
+/** The results of all sites' cases together, as the status, reports and sweeps hold them. */
 import * as z from 'zod'
 
 const interval = z.tuple([z.number(), z.number()])
@@ -6,16 +6,32 @@ export type Interval = z.infer<typeof interval>
 
 const estimate = z.object({
   value: z.number(),
-  /** The 95 % confidence interval, for independent cases. */
+  /** The 95 % confidence interval, for independent cases. It includes the error of the grouping. */
   interval,
+  /** The values that these very cases may have, given their groups. Both ends are equal if the figure is exact. */
+  grouping: interval,
   /** The lowest and the highest value when up to f sites are left out. */
   range: interval,
 })
 export type Estimate = z.infer<typeof estimate>
 
-/** A figure is null if the published cases lack the kind that it needs. A positive case belongs to the class. */
+/** The mean predicted probability and the observed share of a class, overall and in bins, and the Brier score. */
+const calibration = z.object({
+  /** The sites that have withheld nothing. A selection by class would falsify the observed share. */
+  sites: z.array(z.string()),
+  cases: z.number(),
+  predicted: z.number(),
+  observed: z.number(),
+  brier: z.number(),
+  grouping: z.object({ predicted: interval, brier: interval }),
+  bins: z.array(z.object({ cases: z.number(), predicted: z.number(), observed: z.number() })),
+})
+export type PooledCalibration = z.infer<typeof calibration>
+
+/** A figure is null if too few sites or cases remain for it. A positive case belongs to the class. */
 const classScores = z.object({
   name: z.string(),
+  /** The cases of `sites`. */
   positives: z.number(),
   negatives: z.number(),
   auc: estimate.nullable(),
@@ -23,14 +39,8 @@ const classScores = z.object({
   specificity: estimate.nullable(),
   /** From the highest threshold to the lowest. Empty without an AUC. */
   roc: z.array(z.object({ threshold: z.number(), sensitivity: z.number(), specificity: z.number() })),
-  /** The mean predicted probability and the observed share of the class, overall and in bins, and the Brier score. */
-  calibration: z.object({
-    predicted: z.number(),
-    observed: z.number(),
-    brier: z.number(),
-    bins: z.array(z.object({ cases: z.number(), predicted: z.number(), observed: z.number() })),
-  }),
-  /** The figures of each pooled site alone. One without positives has none of the class, or has withheld them. */
+  calibration: calibration.nullable(),
+  /** The sites that the figures cover, each with its own. */
   sites: z.array(
     z.object({
       name: z.string(),
@@ -39,6 +49,7 @@ const classScores = z.object({
       auc: z.number().nullable(),
       sensitivity: z.number().nullable(),
       specificity: z.number().nullable(),
+      grouping: z.object({ auc: interval, sensitivity: interval, specificity: interval }).partial(),
     }),
   ),
 })
@@ -47,12 +58,21 @@ export type ClassScores = z.infer<typeof classScores>
 export const pooledScoresSchema = z.object({
   /** Whether these are the sites that only evaluate. They are never pooled with those that have trained. */
   evaluatesOnly: z.boolean(),
-  /** The names of the pooled sites. */
+  /** Rehearsals and simulations pool the single cases. `outdated` results were stored by 0.13.0, and lack its doubtful figures. */
+  source: z.enum(['cases', 'groups', 'outdated']),
+  /** The names of the pooled sites. A class's figures may cover only some of them. */
   sites: z.array(z.string()),
+  cases: z.number(),
+  /** The pooled sites that have withheld some cases. */
+  incomplete: z.array(z.string()),
+  /** Whether `predict` corrects the scores by each site's class frequencies. Null if a report does not say. */
+  needsCalibration: z.boolean().nullable(),
   leftOut: z.array(
     z.object({
       name: z.string(),
       reason: z.enum(['no-report', 'invalid', 'other-round', 'other-classes', 'few-cases', 'duplicate']),
+      /** For a duplicate, the pooled site with the same scores. Either may have copied them. */
+      sameAs: z.string().optional(),
     }),
   ),
   /** The number of sites that the ranges leave out. */
@@ -63,7 +83,7 @@ export const pooledScoresSchema = z.object({
   threshold: z.number(),
   /** Empty if no site is pooled. */
   classes: z.array(classScores),
-  /** The mean over the classes that have an AUC. Its range is a bound. Null with fewer than three classes. */
+  /** The mean over the classes that have an AUC. Its range is a bound. Null with fewer than three classes, or if one is withheld. */
   macroAuc: estimate.omit({ interval: true }).nullable(),
 })
 export type PooledScores = z.infer<typeof pooledScoresSchema>

@@ -3,6 +3,7 @@
  * difference between groups describes fewer cases than a group does.
  */
 import * as z from 'zod'
+import { logit } from '../data/log-odds.ts'
 
 /** The most classes for which `--publish-scores` works. A report grows with the square of this number. */
 export const maxScoredClasses = 32
@@ -11,19 +12,31 @@ export const maxClassNameLength = 256
 const maxGroupCount = 100_000_000
 /** The compressed score of the log-odds 1,500. Larger ones are clipped. */
 export const maxScore = 32
+/** A report's means and deviations have this many decimals. */
+export const scoreDecimals = 5
 
 export interface ScoreGroup {
   readonly count: number
   /** For each of `scoreColumns`, the mean of the cases' compressed scores. */
   readonly means: readonly number[]
+  /** 0 only if all cases have the same score. */
   readonly deviations: readonly number[]
+  /** A `Side` for each class. Reports up to 0.13.0 lack it. */
+  readonly sides?: string | undefined
 }
+
+/** Whether a class's probability is at least 0.5 for all cases of a group, for none, or for some. */
+export const Side = { above: '+', below: '-', both: '~' } as const
 
 export interface ScoreReport {
   /** The model's classes, whether or not the site has cases of them. */
   readonly classes: readonly string[]
   /** For each class, the groups of its cases; of two classes, by rising score of that class. A withheld or absent class has none. */
   readonly groups: readonly (readonly ScoreGroup[])[]
+  /** Whether the site has withheld no case. Reports up to 0.13.0 lack it. */
+  readonly isComplete?: boolean | undefined
+  /** Whether `predict` corrects these scores by the site's private class frequencies. Reports up to 0.13.0 lack it. */
+  readonly needsCalibration?: boolean | undefined
 }
 
 /** Returns the classes whose scores a group describes. Of two classes, the first one's score is minus the second's. */
@@ -45,7 +58,7 @@ export const compress = (logOdds: number): number => linearRange * Math.asinh(lo
 export const probabilityOf = (score: number): number =>
   1 / (1 + Math.exp(-linearRange * Math.sinh(score / linearRange)))
 
-export const scoreOf = (probability: number): number => compress(Math.log(probability / (1 - probability)))
+export const scoreOf = (probability: number): number => compress(logit(probability))
 
 /** `z.array` alone would check every entry of a long list, and overflow the stack with their issues. */
 const boundedList = <Entry>(entry: z.ZodType<Entry>, most: number) =>
@@ -55,15 +68,19 @@ const groupSchema = z.object({
   count: z.int().min(1).max(maxGroupCount),
   means: boundedList(z.number().min(-maxScore).max(maxScore), maxScoredClasses),
   deviations: boundedList(z.number().min(0).max(maxScore), maxScoredClasses),
+  sides: z
+    .string()
+    .regex(/^[+~-]*$/)
+    .optional(),
 })
 
 function hasItsShape({ classes, groups }: ScoreReport): boolean {
   const width = scoreColumns(classes.length).length
-  const isComplete = ({ means, deviations }: ScoreGroup) =>
-    means.length === width && deviations.length === width
+  const fits = ({ means, deviations, sides }: ScoreGroup) =>
+    means.length === width && deviations.length === width && (sides ?? classes).length === classes.length
   return (
     groups.length === classes.length &&
-    groups.every((ofClass) => ofClass.length <= maxGroupsOfClass(classes.length) && ofClass.every(isComplete))
+    groups.every((ofClass) => ofClass.length <= maxGroupsOfClass(classes.length) && ofClass.every(fits))
   )
 }
 
@@ -73,6 +90,8 @@ export const scoreReportSchema: z.ZodType<ScoreReport> = z
       ({ length }) => length >= 2,
     ),
     groups: boundedList(boundedList(groupSchema, maxGroupsOfClass(2)), maxScoredClasses),
+    isComplete: z.boolean().optional(),
+    needsCalibration: z.boolean().optional(),
   })
   .refine(hasItsShape)
 

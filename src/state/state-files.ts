@@ -103,7 +103,7 @@ export const stateFiles = {
   },
   'medoid-scores.json': {
     about:
-      "the members' [grouped scores](docs/guides/monitoring.md#one-roc-curve-for-all-sites). It also keeps this peer from publishing twice",
+      "the members' [grouped scores](docs/guides/monitoring.md#one-roc-curve-for-all-sites). It also keeps this peer from publishing twice. In a rehearsal, it has each test case's label and scores",
     copiedBy: ['rounds'],
   },
   'best-*': {

@@ -2,6 +2,7 @@
 import { existsSync, readFileSync, statfsSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { DatabaseSync } from 'node:sqlite'
+import { migratePooledScores } from '../scores/outdated-scores.ts'
 import { parseCheckedJson, withChecksum } from '../util/checksums/json-checksum.ts'
 import { loadSqlite } from '../util/file-lock.ts'
 import { makeTemporaryDirectorySync } from '../util/temporary-directory.ts'
@@ -292,7 +293,7 @@ export class RunRecord implements Disposable {
 
   stateOf(run: number): RunState | undefined {
     const found = this.#database.prepare('SELECT state FROM states WHERE run = ?').get(run)
-    return found && parseCheckedJson(String(found.state))
+    return found && withMigratedScores(parseCheckedJson(String(found.state)))
   }
 
   /** Returns a run's last state and its curve points, sorted by curve and step. Undefined if there is no such run. */
@@ -327,6 +328,15 @@ export class RunRecord implements Disposable {
     this.#database.close()
     this.#removeCopy?.()
   }
+}
+
+function withMigratedScores(state: RunState): RunState {
+  if (state.kind !== 'swarm') return state
+  const peers = state.peers.map((peer) => {
+    const pooledScores = peer.status?.pooledScores?.map(migratePooledScores)
+    return peer.status && pooledScores ? { ...peer, status: { ...peer.status, pooledScores } } : peer
+  })
+  return { ...state, peers }
 }
 
 /**

@@ -66,6 +66,13 @@ export function printable(text: string, maxLength = 256): string {
   return cut.replace(/[\p{C}\p{Zl}\p{Zp}]/gu, '?')
 }
 
+/** Like `printable`, but keeps the joiners between letters, with which Persian and Indic scripts spell words. */
+export function printableName(text: string, maxLength = 256): string {
+  const parts = text.slice(0, maxLength).split(/(?<=[\p{L}\p{M}])(\u200c|\u200d)(?=[\p{L}\p{M}])/u)
+  const shown = parts.map((part, i) => (i % 2 === 1 ? part : printable(part, part.length))).join('')
+  return text.length > maxLength ? `${shown}...` : shown
+}
+
 /** Returns foreign text as the end of a sentence: printable, and with a full stop unless it has its own. */
 export function withFullStop(text: string, maxLength?: number): string {
   const shown = printable(text, maxLength)

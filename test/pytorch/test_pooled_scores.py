@@ -49,4 +49,4 @@ def test_three_classes_of_which_one_site_lacks_one(tmp_path, preloaded):
     (results,) = json.loads((tmp_path / "report.json").read_text())["pooledScores"]
     assert [one["positives"] for one in results["classes"]] == [140, 200, 200]
     expected = [roc_auc_score(cases[:, 0] == label, cases[:, 1 + label]) for label in range(3)]
-    assert [one["auc"]["value"] for one in results["classes"]] == pytest.approx(expected, abs=0.015)
+    assert [one["auc"]["value"] for one in results["classes"]] == pytest.approx(expected, abs=1e-4)

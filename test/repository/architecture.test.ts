@@ -21,7 +21,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
   waiting: ['messaging', 'util'],
   gar: ['util'],
   data: ['gar', 'util'],
-  scores: ['util'],
+  scores: ['data', 'util'],
   privacy: ['data', 'util'],
   model: ['data', 'gar', 'privacy', 'util'],
   settings: ['agreement', 'attack', 'data', 'gar', 'model', 'privacy', 'protocols', 'util'],
@@ -218,7 +218,6 @@ const subfolders: Readonly<Record<string, readonly string[]>> = {
 
 /** Single files whose types another folder may know. */
 const sharedTypes: Readonly<Record<string, readonly string[]>> = {
-  scores: ['src/data/cases.ts'],
   agreement: ['src/model/learner.ts', 'src/model/flatten.ts'],
   attack: ['src/model/learner.ts', 'src/model/flatten.ts', 'src/data/sampling/poison.ts'],
   messaging: ['src/waiting/interfaces.ts', 'src/waiting/wait-times.ts'],

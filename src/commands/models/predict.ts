@@ -1,5 +1,6 @@
 /** `medoid predict`: uses a trained model on new data, or continues a text. */
 
+import { csvLine } from '../../dashboard/csv.ts'
 import { encodeNpyHeader } from '../../data/formats/npy.ts'
 import { openNewData } from '../../data/unlabelled-data.ts'
 import { continueText } from '../../model/use/continue-text.ts'
@@ -9,7 +10,6 @@ import { commandError } from '../shared/errors.ts'
 import { checkOutputFile, writeOutputFile } from '../shared/output-file.ts'
 import { openTrained, type TrainedFlags, type TrainedModel } from './open-trained.ts'
 import { type OutputReader, readerOf } from './read-outputs.ts'
-import { csvLine } from './spreadsheet.ts'
 
 export interface PredictFlags extends TrainedFlags {
   /** The file for the predictions. @default the predictions are printed */

@@ -9,21 +9,21 @@ export function poolsScores({ settings }: ResolvedSwarm, trainer: string | undef
   return settings.privacy === undefined && (trainer !== undefined || settings.task.data !== 'mnist')
 }
 
-/**
- * Pools the reports that the members have stored, under the names of the rehearsal.
- *
- * @param out the directory that gets a copy of the reports, for `medoid status`
- */
-export async function keepScores(
+export interface RehearsedScores {
+  readonly stored: StoredScores
+  readonly pooled: PooledScores[]
+}
+
+/** Pools the scores that the members have stored, under the names of the rehearsal. Undefined if there are none. */
+export async function poolRehearsedScores(
   members: readonly RehearsalMember[],
-  out: string | undefined,
-): Promise<PooledScores[]> {
-  const stored = await readReports(members)
-  if (stored === undefined) return []
+): Promise<RehearsedScores | undefined> {
+  const read = await readReports(members)
+  if (read === undefined) return undefined
   const nameOf = (peer: string) => members.find((member) => member.peer === peer)?.name ?? peer
-  const named = { ...stored, sites: stored.sites.map((site) => ({ ...site, name: nameOf(site.peer) })) }
-  if (out !== undefined) await scoresFile(out).write(named)
-  return poolStoredScores(named)
+  const stored = { ...read, sites: read.sites.map((site) => ({ ...site, name: nameOf(site.peer) })) }
+  const pooled = poolStoredScores(stored)
+  return pooled.length === 0 ? undefined : { stored, pooled }
 }
 
 /** Takes each report from its own site, so that none is missing because a member has left early. */

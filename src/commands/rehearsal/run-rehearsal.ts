@@ -13,6 +13,7 @@ import { requireGuarantee } from '../../daemon/start/check-settings.ts'
 import type { Poison } from '../../data/sampling/poison.ts'
 import type { BackendChoice } from '../../model/learner-options.ts'
 import { isScriptPath, readScriptFile } from '../../settings/script-file.ts'
+import { scoresFile } from '../../state/stored-scores.ts'
 import type { DaemonStatus } from '../../status/status.ts'
 import { checkPrivateSwarm } from '../../swarm-file/private-swarm.ts'
 import { formatSwarmFile } from '../../swarm-file/swarm-file.ts'
@@ -41,7 +42,7 @@ import {
   withMembers,
 } from './members.ts'
 import { demoResultLines, introduction, resultLines } from './output.ts'
-import { keepScores, poolsScores } from './rehearsed-scores.ts'
+import { poolRehearsedScores, poolsScores, type RehearsedScores } from './rehearsed-scores.ts'
 import {
   type FinalStatus,
   type RehearsalReport,
@@ -158,11 +159,11 @@ export async function runRehearsal(
       const first = kept.find((path) => path !== null)
       if (first !== undefined) screen.print(`models: ${out}, such as ${first}`)
     })
-    const { endings } = ended
-    const pooledScores = await keepScores(members, out)
+    const { endings, scores } = ended
+    if (scores !== undefined && out !== undefined) await scoresFile(out).write(scores.stored)
     const report = {
       ...(await reportOf(rehearsal, { ...ended, members, kept, hasBackdoor })),
-      ...(pooledScores.length > 0 && { pooledScores }),
+      ...(scores && { pooledScores: scores.pooled }),
     }
     const claims = endings.find(({ attack }) => attack === undefined)?.members ?? []
     const advice = trainer === undefined ? [] : dominantSiteAdvice(report.swarm.f, report.peers, claims)
@@ -218,7 +219,7 @@ interface Members extends RehearsalContext {
 async function runMembers(
   rehearsal: Rehearsal,
   { members, swarmFile, project, screen, signal }: Members,
-): Promise<Pick<EndedRun, 'endings' | 'seconds' | 'splits' | 'verdicts'>> {
+): Promise<Pick<EndedRun, 'endings' | 'seconds' | 'splits' | 'verdicts' | 'scores'>> {
   await using folders = await project?.copyFor(members)
   const startedAt = performance.now()
   const { threads = Math.max(1, Math.floor(availableParallelism() / members.length)) } = rehearsal
@@ -254,6 +255,8 @@ async function runMembers(
   })
   const seconds = (performance.now() - startedAt) / 1000
   const { splits } = swarm
+  const scores = await poolRehearsedScores(members)
+  if (scores !== undefined) swarm.source.setPooledScores(scores.pooled)
   // The baselines need the room.
   await folders?.[Symbol.asyncDispose]()
   const baseline = asksForBaseline(outcomeFlags)
@@ -265,7 +268,7 @@ async function runMembers(
   if (onlyFineTunes && !isAsked) warnOnce(verdictError({ code: 'COMMAND_NO_VALIDATION' }))
   else if (baseline === undefined && !isAsked && endings.some((ending) => canTrainAlone(ending, own)))
     warn('To compare with training alone, add --baseline. It runs each script a second time.')
-  if (!isAsked) return { endings, seconds, splits, verdicts: undefined }
+  if (!isAsked) return { endings, seconds, splits, scores, verdicts: undefined }
   const script = project && { project, timeoutMs: trainerTimeout && trainerTimeout * 1000 }
   const verdicts = await findVerdicts(members, endings, {
     own,
@@ -280,7 +283,7 @@ async function runMembers(
     const shown = showOutcome(name, outcome)
     if (shown !== undefined) swarm.source.setVerdict(name, shown)
   }
-  return { endings, seconds, splits, verdicts }
+  return { endings, seconds, splits, scores, verdicts }
 }
 
 /** Returns the options of `medoid up` that a member gets from the rehearsal's. */
@@ -309,6 +312,7 @@ interface EndedRun {
   readonly kept: readonly (string | null)[]
   readonly hasBackdoor: boolean
   readonly splits: LocalSwarm['splits']
+  readonly scores: RehearsedScores | undefined
   readonly verdicts: ReadonlyMap<RehearsalMember, Outcome> | undefined
 }
 

@@ -51,6 +51,8 @@ export function describeWithheld(
   const sizes = publishedSizesOf(report)
   const published = sizes.reduce((sum, size) => sum + size, 0)
   if (published === labels.length) return undefined
+  if (published === 0)
+    return `This member withholds the scores of all its ${labels.length} test cases, because a class has fewer than ${minCount}.`
   const names = classes.filter((_, label) => sizes[label] === 0 && labels.includes(label)).map(inQuotes)
   return `This member publishes the scores of ${published} of its ${labels.length} test cases. It withholds those of ${listSome(names)}, and enough others that no count below ${minCount} follows from its total.`
 }

@@ -14,6 +14,7 @@ import { runIdOf } from '../../record/statement.ts'
 import { casesForGroups, groupScores } from '../../scores/group-scores.ts'
 import type { PooledScores } from '../../scores/pooled-scores.ts'
 import { publishedSizesOf } from '../../scores/score-report.ts'
+import { allScoresOf } from '../../scores/site-scores.ts'
 import { findSetAside } from '../../state/damage/damaged-files.ts'
 import { isPresent } from '../../state/damage/unreadable-file.ts'
 import { statePath } from '../../state/state-files.ts'
@@ -22,8 +23,10 @@ import {
   poolStoredScores,
   type ScorePublication,
   type StoredScores,
+  type StoredSiteScores,
   scoresFile,
   scoresName,
+  toStored,
 } from '../../state/stored-scores.ts'
 import { reasonOf } from '../../util/coded-error.ts'
 import { logLineOf } from '../../util/log.ts'
@@ -42,6 +45,10 @@ import { ScoreExchange } from './score-exchange.ts'
 /** Reports that arrive within this time are stored and pooled together. */
 const storePauseMs = 1_000
 
+/** Whether `medoid rehearse` runs this member. Its user holds all sites' data, and gets exact figures. */
+const isRehearsedAlone = (): boolean =>
+  process.env.MEDOID_REHEARSAL !== undefined && process.env.MEDOID_STUDY === undefined
+
 export class ScoreKeeper {
   readonly #member: AdmittedPeer
   readonly #file: JsonFile<StoredScores>
@@ -49,6 +56,7 @@ export class ScoreKeeper {
   readonly #minCount: number
   readonly #isPublishing: boolean
   #earlierSizes: StoredScores['earlierSizes'] = []
+  #allScores: StoredSiteScores | undefined
   /** Whether the file of an earlier process is damaged, so that this member may have published already. */
   #hasLostFile = false
   #hasNewReport = false
@@ -201,6 +209,7 @@ export class ScoreKeeper {
     const similarity = whyTooSimilar(report, this.#earlierSizes, this.#minCount)
     if (similarity !== undefined) return this.#warn(similarity)
 
+    if (isRehearsedAlone()) this.#allScores = toStored(allScoresOf(cases))
     this.#exchange.publications.set(peer.identity.peer, { step: this.#lastStep, report })
     try {
       await this.#store()
@@ -258,6 +267,7 @@ export class ScoreKeeper {
         name: own.names.get(peer) ?? shortPeer(peer),
         evaluatesOnly: swarm.plan.evaluators?.has(peer) ?? false,
         publication: this.#exchange.publications.get(peer),
+        allScores: peer === own.identity.peer ? this.#allScores : undefined,
       })),
       earlierSizes: this.#earlierSizes,
     }

@@ -5,7 +5,8 @@ import { joinCsv } from '../csv.ts'
 import { maxListedMembers } from '../large-swarm.ts'
 import { scoreRows } from '../scores/score-csv.ts'
 import { drawCalibration, drawRoc } from '../scores/score-plots.ts'
-import { classLabel, leadClasses, scoreTables, threeDigits } from '../scores/score-tables.ts'
+import { scoreTables } from '../scores/score-tables.ts'
+import { classLabel, leadClasses, threeDigits, thresholdText } from '../scores/score-text.ts'
 import { Card, Disclosure, Table } from './parts.tsx'
 
 const dataUrl = (type: string, text: string): string =>
@@ -85,7 +86,7 @@ function OtherThreshold({ scores: { name, roc } }: { readonly scores: ClassScore
         onInput={({ currentTarget }) => setIndex(currentTarget.valueAsNumber)}
       />
       <output>
-        {Number(threshold.toPrecision(4))} gives sensitivity {threeDigits(sensitivity)} and specificity{' '}
+        {thresholdText(threshold)} gives sensitivity {threeDigits(sensitivity)} and specificity{' '}
         {threeDigits(specificity)}
       </output>
     </label>

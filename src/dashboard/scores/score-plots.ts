@@ -1,6 +1,17 @@
 /** The ROC figure and the calibration figure of the pooled scores. */
 import type { ClassScores, PooledScores } from '../../scores/pooled-scores.ts'
-import { classLabel, describeCases, plural, rangeText, rangeTitle, threeDigits } from './score-tables.ts'
+import { calibrationSentences, withoutCalibration } from './score-sentences.ts'
+import {
+  calibrationText,
+  casesOfClass,
+  casesOfSites,
+  classLabel,
+  figureText,
+  plural,
+  rangeText,
+  rangeTitle,
+  threeDigits,
+} from './score-text.ts'
 import { drawUnitPlot, type UnitPoint, type UnitSeries } from './unit-plot.ts'
 
 export const rocAxes = { xTitle: '1 - specificity', yTitle: 'Sensitivity' } as const
@@ -8,57 +19,59 @@ export const rocAxes = { xTitle: '1 - specificity', yTitle: 'Sensitivity' } as c
 /** Returns none for a class without an AUC. */
 export function rocSeries(label: string, scores: ClassScores, f: number): UnitSeries[] {
   const { auc, roc, sensitivity, specificity } = scores
-  if (auc === null || sensitivity === null || specificity === null) return []
+  if (auc === null) return []
   const interval = `95 % CI ${auc.interval.map(threeDigits).join('-')}`
   const range = f === 0 ? '' : `,\n${rangeTitle(f)} ${rangeText(auc.range)}`
   return [
     {
-      label: `${label}: AUC ${threeDigits(auc.value)} (${interval})${range}`,
+      label: `${label}: AUC ${figureText(auc)} (${interval})${range},\non ${casesOfClass(scores)}`,
       line: roc.map((point): UnitPoint => [1 - point.specificity, point.sensitivity]),
-      marks: [[1 - specificity.value, sensitivity.value]],
+      marks: sensitivity && specificity ? [[1 - specificity.value, sensitivity.value]] : [],
     },
   ]
 }
 
-/** A figure travels without its table, so it says what it lacks. */
-function omissionNotes({ leftOut, classes }: PooledScores): string[] {
-  const lacksClass = classes.some(({ sites }) => sites.some(({ positives }) => positives === 0))
+/** A figure travels without its table, so it says how it was made, and what it lacks. */
+function commonNotes({ source, leftOut, evaluatesOnly }: PooledScores): string[] {
   return [
+    ...(evaluatesOnly ? ['These sites have only evaluated the model.'] : []),
+    ...(source === 'cases' ? [] : ['Estimated from grouped scores.']),
     ...(leftOut.length > 0 ? [`Not included: ${plural(leftOut.length, 'site')}.`] : []),
-    ...(lacksClass ? ['Some sites lack a class, or withhold its few cases.'] : []),
   ]
 }
 
 export function drawRoc(results: PooledScores, classes: readonly ClassScores[]): string {
+  const lacking = classes.filter(({ auc }) => auc === null).map(({ name }) => classLabel(name))
   return drawUnitPlot({
-    title: `ROC curve: ${describeCases(results)}`,
+    title: 'ROC curve on the pooled test cases',
     ...rocAxes,
     series: classes.flatMap((one) => rocSeries(`Class ${classLabel(one.name)}`, one, results.f)),
     notes: [
-      `Estimated from grouped scores. A dot marks the threshold ${results.threshold}.`,
-      ...omissionNotes(results),
+      `A dot marks the threshold ${results.threshold}.`,
+      ...(lacking.length > 0 ? [`No curve can be given for: ${lacking.join(', ')}.`] : []),
+      ...(results.needsCalibration ? [withoutCalibration] : []),
+      ...commonNotes(results),
     ],
   })
 }
 
 export function drawCalibration(results: PooledScores, classes: readonly ClassScores[]): string {
-  const series = classes.map(({ name, calibration: { bins, brier } }): UnitSeries => {
+  const series = classes.flatMap(({ name, calibration }): UnitSeries[] => {
+    if (calibration === null) return []
+    const { bins, cases, sites } = calibration
     const points = bins.map(({ predicted, observed }): UnitPoint => [predicted, observed])
-    return {
-      label: `Class ${classLabel(name)}: Brier score ${threeDigits(brier)}`,
-      line: points,
-      marks: points,
-    }
+    const label = `Class ${classLabel(name)}: Brier score ${calibrationText(calibration, 'brier')},\non ${casesOfSites(cases, sites)}`
+    return [{ label, line: points, marks: points }]
   })
   return drawUnitPlot({
-    title: `Calibration: ${describeCases(results)}`,
+    title: 'Calibration on the pooled test cases',
     xTitle: 'Predicted probability',
     yTitle: 'Observed share',
     series,
     notes: [
-      'Each dot stands for about equally many cases.',
-      "medoid's calibration to each site is not applied.",
-      ...omissionNotes(results),
+      ...(series.length > 0 ? ['Each dot stands for about equally many cases.'] : []),
+      ...calibrationSentences(results),
+      ...commonNotes(results),
     ],
   })
 }

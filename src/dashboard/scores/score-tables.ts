@@ -1,7 +1,21 @@
-/** The tables and sentences of the pooled scores, for the terminal, the dashboard and the model card. */
-import type { ClassScores, Estimate, Interval, Omission, PooledScores } from '../../scores/pooled-scores.ts'
+/** The tables of the pooled scores, for the terminal, the dashboard and the model card. */
+import type { ClassScores, Estimate, Interval, PooledScores } from '../../scores/pooled-scores.ts'
 import { printable } from '../../util/coded-error.ts'
-import { listMembers } from '../large-swarm.ts'
+import { explanations, omissionSentences } from './score-sentences.ts'
+import {
+  calibrationText,
+  casesOfClass,
+  classLabel,
+  countText,
+  describeCases,
+  estimateText,
+  figureText,
+  isRough,
+  leadClasses,
+  rangeText,
+  rangeTitle,
+  threeDigits,
+} from './score-text.ts'
 
 type Table = string[][]
 
@@ -15,41 +29,6 @@ export interface ScoreTables {
   readonly sites: Table
   readonly sentences: readonly string[]
 }
-
-/** Other members choose the names of classes. */
-export const classLabel = (name: string): string => printable(name, 40)
-
-export const threeDigits = (value: number | null | undefined): string => value?.toFixed(3) ?? '-'
-
-const count = (value: number): string => value.toLocaleString('en')
-
-export const plural = (number: number, noun: string): string =>
-  `${count(number)} ${noun}${number === 1 ? '' : 's'}`
-
-export function estimateText(estimate: Estimate | null): string {
-  if (estimate === null) return '-'
-  return `${threeDigits(estimate.value)} (${estimate.interval.map(threeDigits).join('-')})`
-}
-
-/** Rounds outwards, so that the text is still a bound. */
-export function rangeText(range: Interval | undefined): string {
-  if (range === undefined) return '-'
-  return `${threeDigits(Math.floor(1000 * range[0] + 1e-9) / 1000)}-${threeDigits(Math.ceil(1000 * range[1] - 1e-9) / 1000)}`
-}
-
-/** Of two classes, the rarer one is usually the outcome of interest. */
-export function leadClasses({ classes }: Pick<PooledScores, 'classes'>): ClassScores[] {
-  const [first, second] = classes
-  if (classes.length !== 2 || first === undefined || second === undefined) return classes
-  return [first.positives < second.positives ? first : second]
-}
-
-export function describeCases({ classes: [first], sites, evaluatesOnly }: PooledScores): string {
-  const cases = plural(first ? first.positives + first.negatives : 0, 'case')
-  return `${cases} of ${plural(sites.length, evaluatesOnly ? 'evaluating site' : 'site')}`
-}
-
-export const rangeTitle = (f: number): string => `without ${plural(f, 'site')}`
 
 export function scoreTables(results: PooledScores): ScoreTables {
   const isEmpty = results.classes.length === 0
@@ -65,26 +44,33 @@ export function scoreTables(results: PooledScores): ScoreTables {
 /** With f = 0, the range is the figure itself. */
 const ifRanged = (f: number, cell: string): string[] => (f === 0 ? [] : [cell])
 
-function rankingTable({ classes, macroAuc, f }: PooledScores): Table {
+function rankingTable(results: PooledScores): Table {
+  const { classes, macroAuc, f } = results
+  const isUneven = classes.some(({ sites }) => sites.length < results.sites.length)
+  const ifUneven = (cell: string) => (isUneven ? [cell] : [])
   const head = [
     'class',
     'cases',
+    ...ifUneven('among'),
     'AUC (95 %)',
     ...ifRanged(f, rangeTitle(f)),
     'predicted',
     'observed',
     'Brier',
   ]
-  const rows = classes.map(({ name, positives, auc, calibration: { predicted, observed, brier } }) => [
-    classLabel(name),
-    count(positives),
-    estimateText(auc),
-    ...ifRanged(f, rangeText(auc?.range)),
-    ...[predicted, observed, brier].map(threeDigits),
+  const rows = classes.map((one) => [
+    classLabel(one.name),
+    countText(one.positives),
+    ...ifUneven(casesOfClass(one)),
+    estimateText(one.auc),
+    ...ifRanged(f, rangeText(one.auc?.range)),
+    calibrationText(one.calibration, 'predicted'),
+    threeDigits(one.calibration?.observed),
+    calibrationText(one.calibration, 'brier'),
   ])
   if (macroAuc === null) return [head, ...rows]
   const range = ifRanged(f, rangeText(macroAuc.range))
-  return [head, ...rows, ['mean of classes', '', threeDigits(macroAuc.value), ...range, '', '', '']]
+  return [head, ...rows, ['mean of classes', '', ...ifUneven(''), figureText(macroAuc), ...range, '', '', '']]
 }
 
 function decisionTable({ classes, threshold, f }: PooledScores): Table {
@@ -104,58 +90,29 @@ function siteTable(results: PooledScores): Table {
       ? [`of class ${label}`, 'AUC', 'sensitivity', 'specificity']
       : [`AUC of ${label}`]
   }
-  const cellsOf = ({ sites }: ClassScores, i: number) => {
-    const { positives = 0, auc, sensitivity, specificity } = sites[i] ?? {}
-    if (shown.length > 1) return [threeDigits(auc)]
-    return [positives === 0 ? '-' : count(positives), ...[auc, sensitivity, specificity].map(threeDigits)]
+  const cellsOf = ({ sites }: ClassScores, name: string) => {
+    const site = sites.find((one) => one.name === name)
+    const textOf = (figure: 'auc' | 'sensitivity' | 'specificity') =>
+      siteFigureText(site?.[figure], site?.grouping[figure])
+    if (shown.length > 1) return [textOf('auc')]
+    return [
+      site ? countText(site.positives) : '-',
+      textOf('auc'),
+      textOf('sensitivity'),
+      textOf('specificity'),
+    ]
   }
-  const rows = results.sites.map((name, i) => {
-    const { positives = 0, negatives = 0 } = shown[0]?.sites[i] ?? {}
-    return [printable(name), count(positives + negatives), ...shown.flatMap((one) => cellsOf(one, i))]
+  const entries = results.classes.flatMap(({ sites }) => sites)
+  const rows = results.sites.map((name) => {
+    const { positives = 0, negatives = 0 } = entries.find((one) => one.name === name) ?? {}
+    return [printable(name), countText(positives + negatives), ...shown.flatMap((one) => cellsOf(one, name))]
   })
   return [['site', 'cases', ...shown.flatMap(titlesOf)], ...rows]
 }
 
-const omissionTexts: Readonly<Record<Omission, string>> = {
-  'no-report': 'no scores have arrived',
-  invalid: 'the report is invalid',
-  'other-round': 'the report is of another round',
-  'other-classes': 'the report has other classes',
-  'few-cases': 'the minimum count withholds all cases',
-  duplicate: "the scores equal another site's, as with a shared test set",
-}
-
-/** Says which sites and which cases the figures lack. */
-export function omissionSentences({ leftOut, classes }: PooledScores): string[] {
-  const list = (sites: readonly { name: string }[]) => listMembers(sites.map(({ name }) => printable(name)))
-  const ofSites = Array.from(
-    Map.groupBy(leftOut, ({ reason }) => reason),
-    ([reason, sites]) => `Not included, because ${omissionTexts[reason]}: ${list(sites)}.`,
-  )
-  const ofClasses = classes.flatMap(({ name, sites }) => {
-    const lacking = sites.filter(({ positives }) => positives === 0)
-    if (lacking.length === 0) return []
-    return `The class "${classLabel(name)}" is absent, or withheld for the minimum count, at ${list(lacking)}.`
-  })
-  const caution = 'Withheld cases are in no figure, so a withheld class looks rarer than it is.'
-  return [...ofSites, ...ofClasses, ...(ofClasses.length > 0 ? [caution] : [])]
-}
-
-/** A class counts as overestimated from this ratio of its mean probability to its share. */
-const overestimation = 1.5
-
-function explanations({ f, isRangeExact, classes }: PooledScores): string[] {
-  const bound = isRangeExact ? '' : " With this many sites, an AUC's range is a cautious bound."
-  const isOverestimated = classes.some(
-    ({ calibration: { predicted, observed } }) => observed > 0 && predicted > overestimation * observed,
-  )
-  return [
-    '"Predicted" is the mean probability of a class, and "observed" is its share of the cases.',
-    "The scores are the global model's, without medoid's calibration to each site.",
-    ...(isOverestimated ? ['Training on balanced classes overestimates rare ones.'] : []),
-    'All figures are estimated from grouped scores. A pooled AUC also rewards telling the sites apart.',
-    f === 0
-      ? 'Nobody can verify a report. With f = 0, no range shows what a false one could change.'
-      : `If at most ${f === 1 ? '1 site lies' : `${f} sites lie`}, the honest sites' figure is in the range "${rangeTitle(f)}".${bound}`,
-  ]
+/** A site's figure has no interval, so its bounds replace a rough one. */
+function siteFigureText(value: number | null | undefined, grouping: Interval | undefined): string {
+  if (value === null || value === undefined) return '-'
+  if (grouping === undefined) return `~${threeDigits(value)}`
+  return isRough({ value, grouping }) ? rangeText(grouping) : threeDigits(value)
 }

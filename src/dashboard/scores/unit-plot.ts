@@ -1,5 +1,5 @@
 /** Draws curves in the unit square as SVG. It needs no library, so the dashboard shows the same figure as the files. */
-import { printable } from '../../util/coded-error.ts'
+import { printableName } from '../../util/coded-error.ts'
 
 export type UnitPoint = readonly [x: number, y: number]
 
@@ -32,7 +32,7 @@ const xOf = (x: number): string => (left + side * x).toFixed(1)
 const yOf = (y: number): string => (top + side * (1 - y)).toFixed(1)
 
 function escaped(text: string): string {
-  return printable(text, text.length).replace(/[&<>"']/g, (character) => `&#${character.charCodeAt(0)};`)
+  return printableName(text, text.length).replace(/[&<>"']/g, (character) => `&#${character.charCodeAt(0)};`)
 }
 
 function wrapped(text: string): string[] {

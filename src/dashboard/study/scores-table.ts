@@ -1,13 +1,7 @@
 /** The table of a study's pooled scores, with a row for each run and class. */
 import type { ClassScores, PooledScores } from '../../scores/pooled-scores.ts'
-import {
-  classLabel,
-  describeCases,
-  estimateText,
-  leadClasses,
-  omissionSentences,
-  rangeText,
-} from '../scores/score-tables.ts'
+import { omissionSentences } from '../scores/score-sentences.ts'
+import { casesOfClass, classLabel, estimateText, leadClasses, rangeText } from '../scores/score-text.ts'
 import type { ComparedRun, StudyResults } from './results.ts'
 import { type StudyTable, tabulate } from './table-layout.ts'
 
@@ -34,7 +28,7 @@ export function scoresTable(study: StudyResults): StudyTable | undefined {
     title: "All sites' cases together, from grouped scores",
     columns: [
       ['run', ({ run }) => run.number],
-      ['pooled', ({ results }) => describeCases(results)],
+      ['pooled', ({ results, scores }) => casesOfClass(scores, results.evaluatesOnly)],
       ['class', ({ scores }) => classLabel(scores.name)],
       ['AUC (95 %)', ({ scores }) => estimateText(scores.auc)],
       ['without f sites', ({ results, scores }) => (results.f === 0 ? '' : rangeText(scores.auc?.range))],

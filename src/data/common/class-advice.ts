@@ -1,7 +1,8 @@
 /** Advice on a target's classes. All members read the swarm's settings, and its record has them, so no advice may put single records' values there. */
+
+import { defaultMinCount } from '../../util/default-min-count.ts'
 import type { DataSettings } from '../data-settings.ts'
 import { inQuotes } from '../findings.ts'
-import { defaultMinCount } from './minimum-count.ts'
 
 /** Grades and scores, which can be classes, rarely have more levels. */
 const maxLevels = 12

@@ -1,9 +1,8 @@
+import { defaultMinCount } from '../../util/default-min-count.ts'
 import { inQuotes, listSome } from '../findings.ts'
 import type { PartSurvey } from '../local-data.ts'
 import type { DataSummary } from '../shared-facts.ts'
 import { unreportedMoments } from './common-moments.ts'
-
-export const defaultMinCount = 10
 
 export interface Minimum {
   readonly count: number

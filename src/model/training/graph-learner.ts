@@ -261,7 +261,11 @@ export class GraphLearner implements LearnerWithMean {
       freeInputs(chunk)
     })
     const figures = metrics?.figures
-    const cases = recorder?.cases
+    const recorded = recorder?.cases
+    const cases =
+      uncalibrated && recorded?.scored
+        ? { ...recorded, scored: { ...recorded.scored, offsets: calibration?.offsets } }
+        : recorded
     return {
       loss: figures?.loss ?? total / end,
       accuracy: figures?.accuracy ?? Number.NaN,

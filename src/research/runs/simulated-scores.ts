@@ -1,8 +1,8 @@
-/** The results of all honest sites' cases in a simulated run. Each site groups its scores as a daemon does. */
-import { defaultMinCount } from '../../data/common/minimum-count.ts'
-import { canGroup, groupScores } from '../../scores/group-scores.ts'
+/** The results of all honest sites' cases in a simulated run. */
+import { canGroup } from '../../scores/group-scores.ts'
 import { poolScores, type ScoredSite } from '../../scores/pool-scores.ts'
 import type { PooledScores } from '../../scores/pooled-scores.ts'
+import { allScoresOf } from '../../scores/site-scores.ts'
 import type { ModelScore } from './arm-learners.ts'
 
 /**
@@ -18,7 +18,7 @@ export function poolSimulatedScores(
     sites,
     ([site, { cases }]): ScoredSite => ({
       name: `site ${site}`,
-      report: canGroup(cases) ? groupScores(cases, defaultMinCount) : 'no-report',
+      report: canGroup(cases) ? allScoresOf(cases) : 'no-report',
     }),
   )
   return poolScores(scored, f)[0]

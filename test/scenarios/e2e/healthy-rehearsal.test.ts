@@ -35,8 +35,10 @@ const linesOfVerdicts = [
 const linesOfPooledScores = [
   /^240 cases of 4 sites, pooled:$/,
   /^(?:class|threshold 0\.5|site|ill|well) {2}/,
-  /^All figures are estimated from grouped scores\./,
-  /^The scores are the global model's, without medoid's calibration/,
+  /^All figures are exact\.$/,
+  /^A pooled AUC also rewards/,
+  /^The calibration is that of the probabilities that predict gives/,
+  /^The AUC, sensitivity and specificity are those of predict --no-calibration/,
   /^If at most 1 site lies/,
   /^"Predicted" is the mean probability/,
   /^For CSV and SVG files: /,

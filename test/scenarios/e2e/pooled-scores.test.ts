@@ -15,14 +15,18 @@ interface Predictions {
   readonly scores: readonly (readonly number[])[]
 }
 
-function assertAucs(results: PooledScores | undefined, sites: readonly Predictions[]): void {
+function assertAucs(
+  results: PooledScores | undefined,
+  sites: readonly Predictions[],
+  tolerance = 0.015,
+): void {
   const cases = sites.flatMap(({ labels, scores }) => labels.map((label, i) => ({ label, row: scores[i] })))
   assert.equal(results?.classes.length, 3)
   for (const [label, { auc, positives, negatives }] of results.classes.entries()) {
     const scoresOf = (isOwn: boolean) =>
       cases.filter((one) => (one.label === label) === isOwn).map(({ row }) => Number(row?.[label]))
     const exact = exactAuc({ positives: scoresOf(true), negatives: scoresOf(false) })
-    assert.ok(exact > 0.6 && Math.abs(Number(auc?.value) - exact) < 0.015, `${auc?.value} and ${exact}`)
+    assert.ok(exact > 0.6 && Math.abs(Number(auc?.value) - exact) < tolerance, `${auc?.value} and ${exact}`)
     assert.equal(positives + negatives, cases.length)
   }
 }
@@ -63,7 +67,7 @@ test('scripts get the pooled AUC in the summary, the status, the card, the dashb
   assertAucs(pooledScores?.[0], cases)
   assert.deepEqual((await readReport(join(directory, 'site3'))).pooledScores, pooledScores)
   const auc = pooledScores?.[0]?.classes[0]?.auc?.value.toFixed(3)
-  assert.match(founder.output, new RegExp(`^scores  540 cases of 4 sites.*<b>ill</b> +140 +${auc}`, 'ms'))
+  assert.match(founder.output, new RegExp(`^scores  540 cases of 4 sites.*<b>ill</b> +140 +~?${auc}`, 'ms'))
 
   const status = async (...words: string[]) => {
     const process = medoid('status', '--data', 'site2', ...words)
@@ -78,12 +82,13 @@ test('scripts get the pooled AUC in the summary, the status, the card, the dashb
       Number(pooledScores?.[0]?.classes[0]?.sensitivity?.value),
   )
   assert.equal((await readdir(join(directory, 'paper'))).length, 5)
-  assert.match(await read('paper/scores.csv'), /^training,pooled,,'=1\+1,200,340,0\.1,/m)
+  assert.match(await read('paper/scores.csv'), /^trainers,pooled,,'=1\+1,200,340,0\.1,/m)
   assert.match(await status('--threshold', '20'), /COMMAND_BAD_OPTION: --threshold is "20"/)
   assert.match(await status('--export', 'paper', '--class', 'sick'), /one of the model's classes: <b>ill/)
 
   await medoid('verify', 'site1/record.json', '--card', 'card.md').succeeds()
-  assert.ok((await read('card.md')).includes(`| \\<b\\>ill\\</b\\> | 140 | ${auc}`))
+  assert.match(await read('card.md'), new RegExp(`ill.* \\| 140 \\| \\S{0,2}${auc}`))
+  assert.ok((await read('card.md')).includes('| \\<b\\>ill\\</b\\> | 140 | '))
   assert.match(
     await read('card.md'),
     /^\| auc \| 0\.[6-9]/m,
@@ -91,13 +96,16 @@ test('scripts get the pooled AUC in the summary, the status, the card, the dashb
   )
   await medoid('verify', 'site1/record.json', '--card', 'lenient.md', '--threshold', '0.1').succeeds()
   const sensitivity = lenient.classes[0]?.sensitivity?.value.toFixed(3)
-  assert.match(await read('lenient.md'), new RegExp(`threshold 0\\.1 .*\n.*\n.*ill.* \\| ${sensitivity} `))
+  assert.match(
+    await read('lenient.md'),
+    new RegExp(`threshold 0\\.1 .*\n.*\n.*ill.* \\| \\S{0,2}${sensitivity} `),
+  )
 
   await using browser = await startBrowser()
   const tab = await browser.newPage()
   await tab.goto(await medoid('open', '--data', 'site1', '--no-browser').says(/http:\/\/127\S+/))
   const card = tab.getByRole('region', { name: 'How good is the model on all 540 cases of 4 sites?' })
-  assert.ok((await card.innerText()).includes(`<b>ill</b>\t140\t${auc}`))
+  assert.match(await card.innerText(), new RegExp(`<b>ill</b>\t140\t~?${auc}`))
   await card.getByLabel('Plotted class').selectOption('1')
   await card.getByRole('slider').fill('0')
   await card.getByText('0 gives sensitivity 1.000 and specificity 0.000').waitFor()
@@ -162,7 +170,7 @@ test("a rehearsal of a built-in model pools the global model's scores without a 
     'report.json',
   )
   await rehearsal.succeeds()
-  assert.match(rehearsal.output, /The class "a" is absent, or withheld for the minimum count, at peer 2\./)
+  assert.match(rehearsal.output, /All figures are exact\./)
 
   const testRows = tables.map(({ test }, i) => (i === 0 ? test : test.replace(/.*\n/, ''))).join('')
   await writeFile(join(directory, 'test.csv'), testRows)
@@ -178,12 +186,24 @@ test("a rehearsal of a built-in model pools the global model's scores without a 
   const rows = (await read('predicted.jsonl')).trim().split('\n')
   const scores = rows.map((row) => [...'abc'].map((name) => JSON.parse(row).probabilities[name]))
   const labels = tables.flatMap(({ labels }) => labels)
-  assertAucs(JSON.parse(await read('report.json')).pooledScores[0], [{ labels, scores }])
+  const { pooledScores } = JSON.parse(await read('report.json'))
+  assertAucs(pooledScores[0], [{ labels, scores }], 1e-4)
+  const again = await medoid('status', '--data', 'out', '--threshold', '0.5', '--json').succeeds()
+  assert.deepEqual(JSON.parse(again).pooledScores, pooledScores)
+
+  let sum = 0
+  for (const [i, { test }] of tables.entries()) {
+    await writeFile(join(directory, 'own.csv'), test)
+    await medoid('predict', `out/peer-${i + 1}`, 'own.csv', '--json', '--out', `own-${i}.jsonl`).succeeds()
+    for (const row of (await read(`own-${i}.jsonl`)).trim().split('\n'))
+      sum += JSON.parse(row).probabilities.a
+  }
+  assert.ok(Math.abs(pooledScores[0].classes[0].calibration.predicted - sum / labels.length) < 1e-4)
 
   const scenario = { name: 'sites', swarm: 's.yaml', task: { datasets: tables.map((_, i) => `${i}.csv`) } }
   await writeFile(join(directory, 'scenario.yaml'), JSON.stringify(scenario))
   const simulation = medoid('simulate', 'scenario.yaml', '--no-page', '--out', 'sweep')
   await simulation.succeeds()
   assert.match(simulation.output, /All honest sites' cases together/)
-  assert.match(await read('sweep/medoid-scores.csv'), /,training,pooled,,a,180,490,0\.5,0\.[6-9]/)
+  assert.match(await read('sweep/medoid-scores.csv'), /,trainers,pooled,,a,180,490,0\.5,0\.[6-9]/)
 })

@@ -54,6 +54,20 @@ test('a finished run takes the pooled scores of a late site, and keeps them if a
   assert.equal(stored?.kind === 'swarm' && stored.peers[0]?.status?.pooledScores?.[0]?.sites.length, 4)
 })
 
+test('a run of 0.13.0 opens without the AUC that a withheld class has falsified', () => {
+  const fixture = join(import.meta.dirname, '../../fixtures/data/pooled-scores-0.13.0.json')
+  const status = {
+    ...statusOf(0, 180),
+    pooledScores: [JSON.parse(fs.readFileSync(fixture, 'utf8')).withheld],
+  }
+  using record = new RunRecord(':memory:')
+  const id = record.begin(run)
+  record.add(id, { state: { kind: 'swarm', peers: [{ name: 'a', status }] }, points: [] })
+  const stored = record.read(id)?.state
+  const [results] = (stored?.kind === 'swarm' && stored.peers[0]?.status?.pooledScores) || []
+  assert.deepEqual([results?.source, results?.classes[1]?.auc], ['outdated', null])
+})
+
 test('a long run keeps its rare measurements, and a bounded number of other points from all its parts', () => {
   using record = new RunRecord(':memory:')
   const id = record.begin(run)

@@ -67,6 +67,18 @@ const results = runs.map((_, i) => resultOf(i))
 
 const journalAt = async () => join(await mkdtemp(join(tmpdir(), 'medoid-journal-')), 'runs.jsonl')
 
+test('a journal of 0.13.0 opens without the AUC that a withheld class has falsified, and keeps its bytes', async () => {
+  const fixture = join(import.meta.dirname, '../../fixtures/data/pooled-scores-0.13.0.json')
+  const pooledScores = JSON.parse(await readFile(fixture, 'utf8')).withheld
+  const { final, ...rest } = resultOf(0)
+  const stored = { ...rest, final: final && { ...final, pooledScores } }
+  const path = await journalAt()
+  await appendToJournal(path, stored)
+  const line = (await readJournal(path)).get(stored.digest)
+  assert.equal(line?.text, formatJournalLine(stored))
+  assert.equal(line.result?.final?.pooledScores?.classes[1]?.auc, null)
+})
+
 test('a journal returns what was written, and an incomplete last line is removed', async () => {
   const path = await journalAt()
   assert.equal((await readJournal(path)).size, 0)

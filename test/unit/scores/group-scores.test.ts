@@ -17,6 +17,7 @@ test('no group is below the minimum, and neither is the rest of the total', () =
       const rest = sumOf(sizes) - sumOf(published)
       assert.ok(rest === 0 || rest >= minCount || sumOf(published) === 0, `${rest} cases remain`)
       if (sizes.every((size) => size === 0 || size >= minCount)) assert.deepEqual(published, sizes)
+      assert.equal(report.isComplete, rest === 0)
       assert.deepEqual(scoreReportSchema.parse(JSON.parse(JSON.stringify(report))), report)
     }),
     { numRuns: 300 },
@@ -24,8 +25,13 @@ test('no group is below the minimum, and neither is the rest of the total', () =
 })
 
 test('with the same total, the counts are the same for each size of a withheld class', () => {
-  for (let rare = 1; rare < 10; rare++)
-    assert.deepEqual(publishedSizesOf(groupScores(sampleCases(rare, [rare, 100 - rare]), 10)), [0, 90])
+  for (let rare = 1; rare < 10; rare++) {
+    assert.deepEqual(
+      publishedSizesOf(groupScores(sampleCases(rare, [rare, 100 - rare, 30]), 10)),
+      [0, 90, 30],
+    )
+    assert.deepEqual(publishedSizesOf(groupScores(sampleCases(rare, [rare, 100 - rare]), 10)), [0, 0])
+  }
 })
 
 test('a case changes one group only, so groups do not overlap', () => {
@@ -96,6 +102,7 @@ test('a report with a wrong count, value or shape is refused', () => {
       withGroup({ means }),
     ),
     ...[[-1], [1e6], []].map((deviations) => withGroup({ deviations })),
+    ...['+', '+x', '+-~', 1].map((sides) => withGroup({ sides })),
     { classes: ['a', 'b'], groups: [[group]] },
     { classes: ['a'], groups: [[group]] },
     { classes: ['a', 'b'.repeat(257)], groups: [[], []] },

@@ -65,7 +65,9 @@ test('the interval, the decisions at a threshold, the curves and the sites agree
     varianceOfMean(positives.map((one) => exactAuc({ positives: [one], negatives }))) +
     varianceOfMean(negatives.map((one) => exactAuc({ positives, negatives: [one] })))
   const [low = 0, high = 0] = scores.auc?.interval ?? []
-  assertNear(high - low, 2 * 1.96 * Math.sqrt(deLong), 0.001)
+  const [least = 0, most = 0] = scores.auc?.grouping ?? []
+  assert.ok(most - least < 0.01)
+  assertNear(high - low - (most - least), 2 * 1.96 * Math.sqrt(deLong), 0.001)
 
   const shareFrom = (values: number[], limit: number) =>
     meanOf(values.map((one) => Number(sigmoid(one) >= limit)))
@@ -81,9 +83,9 @@ test('the interval, the decisions at a threshold, the curves and the sites agree
   }
 
   const errors = [...positives.map((one) => 1 - sigmoid(one)), ...negatives.map(sigmoid)]
-  assertNear(scores.calibration.brier, meanOf(errors.map((error) => error ** 2)), 0.001)
+  assertNear(scores.calibration?.brier, meanOf(errors.map((error) => error ** 2)), 0.001)
   const ranked = [...positives, ...negatives].sort((a, b) => a - b)
-  assert.equal(scores.calibration.bins.length, 10)
+  assert.equal(scores.calibration?.bins.length, 10)
   for (const [i, { predicted, observed }] of scores.calibration.bins.entries()) {
     const tenth = ranked.slice(200 * i, 200 * (i + 1))
     assertNear(predicted, meanOf(tenth.map(sigmoid)), 0.005)
@@ -203,6 +205,7 @@ test('each site that does not count is named with the reason', () => {
     leftOut.map(({ reason }) => reason),
     ['duplicate', 'other-classes', 'few-cases', 'invalid', 'no-report'],
   )
+  assert.equal(leftOut[0]?.sameAs, 'site 0')
   // Two liars outnumber the only honest site that publishes.
   assert.deepEqual(pool([first, other, other], 2).sites, ['site 0'])
 })

@@ -1,4 +1,4 @@
-/** Random test cases of a site, and their exact figures, computed pair by pair without any of medoid's code. */
+/** Random test cases of a site, and their exact figures, computed without any of medoid's code. */
 import type { ScoredCases } from '../../../src/data/cases.ts'
 import { seededRandom } from '../../../src/util/prng.ts'
 
@@ -49,6 +49,15 @@ export function splitScores(sites: readonly ScoredCases[], label: number): Split
   return split
 }
 
+/** Mann and Whitney's statistic, from the mean rank of each distinct score. */
 export function exactAuc({ positives, negatives }: SplitScores): number {
-  return meanOf(positives.map((high) => meanOf(negatives.map((low) => (1 + Math.sign(high - low)) / 2))))
+  const [firstRanks, lastRanks] = [new Map<number, number>(), new Map<number, number>()]
+  for (const [i, score] of Float64Array.from([...positives, ...negatives])
+    .sort()
+    .entries()) {
+    if (!firstRanks.has(score)) firstRanks.set(score, i + 1)
+    lastRanks.set(score, i + 1)
+  }
+  const ranks = positives.map((score) => (Number(firstRanks.get(score)) + Number(lastRanks.get(score))) / 2)
+  return (meanOf(ranks) - (positives.length + 1) / 2) / negatives.length
 }

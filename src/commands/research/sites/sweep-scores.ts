@@ -2,14 +2,15 @@
 import { joinCsv, spreadsheetText } from '../../../dashboard/csv.ts'
 import { calibrationRows, rocRows, scoreRows } from '../../../dashboard/scores/score-csv.ts'
 import { rocAxes, rocSeries } from '../../../dashboard/scores/score-plots.ts'
+import { omissionSentences } from '../../../dashboard/scores/score-sentences.ts'
 import {
+  calibrationText,
   classLabel,
   estimateText,
+  figureText,
   leadClasses,
-  omissionSentences,
   rangeText,
-  threeDigits,
-} from '../../../dashboard/scores/score-tables.ts'
+} from '../../../dashboard/scores/score-text.ts'
 import { drawUnitPlot } from '../../../dashboard/scores/unit-plot.ts'
 import type { RunResult } from '../../../research/results.ts'
 import type { PooledScores } from '../../../scores/pooled-scores.ts'
@@ -56,19 +57,21 @@ export function scoreTableLines(results: readonly RunResult[]): string[] {
     'Brier',
   ]
   const rows = shown.flatMap(({ arm, seed, scores }) =>
-    leadClasses(scores).map(({ name, auc, sensitivity, specificity, calibration }) => [
+    leadClasses(scores).map((one) => [
       `${arm}`,
-      classLabel(name),
+      classLabel(one.name),
       `${seed}`,
-      estimateText(auc),
-      scores.f === 0 ? '' : rangeText(auc?.range),
-      ...[sensitivity?.value, specificity?.value, calibration.brier].map(threeDigits),
+      estimateText(one.auc),
+      scores.f === 0 ? '' : rangeText(one.auc?.range),
+      figureText(one.sensitivity),
+      figureText(one.specificity),
+      calibrationText(one.calibration, 'brier'),
     ]),
   )
   const others = shown.length < runs.length ? 'every seed and site' : 'every site'
   return [
     '',
-    "All honest sites' cases together, from grouped scores, with the threshold 0.5:",
+    "All honest sites' cases together, with the threshold 0.5:",
     ...fitColumns([head, ...rows], { keys: 2 }),
     ...new Set(shown.flatMap(({ scores }) => omissionSentences(scores))),
     `With --out, ${scoreFileNames[0]} has ${others}.`,

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { csvLine } from '../../../../src/commands/models/spreadsheet.ts'
+import { csvLine } from '../../../src/dashboard/csv.ts'
 
 test('text that a spreadsheet would run gets an apostrophe', () => {
   assert.equal(
