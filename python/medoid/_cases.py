@@ -15,9 +15,16 @@ from ._environment import warn
 from ._label_arrays import _opened
 from ._labels import _class_names, take_labelled
 from ._metrics import _MAX_ENTRIES, sample_count, single_number
+from ._score_scale import fits_scale, take_scale
 
 #: The daemon's limits: for labels, scores and losses together, and for classes.
 _MAX_NUMBERS, _MAX_CLASSES = 1_048_576, 10_000
+
+#: PyTorch's label of a sample without a class. Nobody calls a class so.
+_IGNORE_INDEX = -100
+
+#: A sample with this many labels is a mask or a text.
+_MIN_MASK_LABELS = 100
 
 #: An integration sets this key if its labels and scores are not those of all samples in their order.
 ONLY_LABEL_CHECK = "medoid: only the label check"
@@ -49,6 +56,8 @@ class _Predictions:
         if hasattr(labels, "shape"):
             self.is_mask = self.is_mask or labels.ndim > 1
             if self.is_mask or labels.size == 0:
+                self.count += labels.size
+                self.width = max(self.width, scores.shape[-1] if scores.ndim else 1)
                 return
             labels, scores = labels.reshape(-1), scores.reshape(labels.size, -1)
             self.known += int((labels >= 0).sum())
@@ -73,11 +82,17 @@ class _Predictions:
         """Whether there is one label for each sample. `samples` is 0 if it is unknown."""
         return self.known > 0 and not self.is_mask and samples in (0, self.count, self.known)
 
-    def skips_one_class(self) -> bool:
-        """Many tables call their two classes -1 and 1."""
-        if self.is_mask or self.known == self.count:
+    def skips_class(self, names: Any) -> bool:
+        """Whether a negative label seems to be a class, as in -1 and 1, or in -1, 0 and 1."""
+        if self.is_mask or self.known in (0, self.count):
             return False
-        return len({int(label) for labels in self._labels for label in labels if label >= 0}) == 1
+        occurring = {int(label) for labels in self._labels for label in labels} - {_IGNORE_INDEX}
+        skipped = {str(label) for label in occurring if label < 0}
+        count = max(2, self.width)
+        is_named = names is not None and single_number(names) is None
+        if is_named and skipped.intersection(map(str, _class_names(names, count))):
+            return True
+        return bool(skipped) and (len(occurring) - len(skipped) == 1 or count - 1 not in occurring)
 
     def are_known(self) -> Iterator[bool]:
         return (label >= 0 for labels in self._labels for label in labels)
@@ -102,17 +117,25 @@ def take_lists(metrics: dict[str, Any], kind: str, wants_cases: bool) -> Lists:
     is_partial = metrics.pop(ONLY_LABEL_CHECK, False)
     names = metrics.get("classes")
     if isinstance(names, Iterator):
-        names, metrics["classes"] = itertools.tee(names)
+        names = metrics["classes"] = list(itertools.islice(names, _MAX_CLASSES + 1))
+    scale = take_scale(metrics)
     predictions = _Predictions()
-    labelled = take_labelled(metrics, predictions.add)
+    labelled = take_labelled(metrics, predictions.add, scale)
 
     samples = sample_count(metrics.get("samples", 0))
-    skips_class = not is_partial and predictions.skips_one_class()
+    labels_per_sample = predictions.count / samples if samples else 0
+    skips_class = not is_partial and predictions.skips_class(names) and not (labelled or {}).get("masks")
     per_case = predictions if predictions.covers(samples) and not (is_partial or skips_class) else None
-    if wants_cases and skips_class:
+    if skips_class:
+        labelled = None
         _warn_once(
-            f"{kind} returned negative labels, which are skipped, and only one other class. "
-            "So medoid computes no AUC. If -1 is a class, number the classes from 0."
+            f"{kind} returned negative labels that seem to be a class, so medoid uses neither labels nor scores. "
+            "If -1 is a class, number the classes from 0. To skip a sample, label it -100."
+        )
+    elif wants_cases and not per_case and predictions.width == 1 and 1 < labels_per_sample < _MIN_MASK_LABELS:
+        _warn_once(
+            f"{kind} returned several labels for each sample that are not one-hot, so medoid computes no AUC. "
+            "Report the metrics of a multi-label model yourself."
         )
     elif wants_cases and not (is_partial or per_case or predictions.is_mask) and 0 < predictions.count < samples:
         _warn_once(
@@ -125,7 +148,7 @@ def take_lists(metrics: dict[str, Any], kind: str, wants_cases: bool) -> Lists:
         metrics["loss"] = sum(losses) / len(losses)
     if losses and samples == 0:
         metrics["samples"] = len(losses)
-    return Lists(labelled, _cases(kind, per_case, names, losses) if wants_cases else None)
+    return Lists(labelled, _cases(kind, per_case, names, scale, losses) if wants_cases else None)
 
 
 def _take_losses(metrics: dict[str, Any], kind: str, samples: int, per_case: _Predictions | None) -> Sequence[float]:
@@ -181,7 +204,9 @@ def _append_numbers(values: Any, numbers: array[float]) -> int:
     return int(opened.squeeze().ndim)
 
 
-def _cases(kind: str, per_case: _Predictions | None, names: Any, losses: Sequence[float]) -> dict[str, object] | None:
+def _cases(
+    kind: str, per_case: _Predictions | None, names: Any, scale: str | None, losses: Sequence[float]
+) -> dict[str, object] | None:
     predictions = per_case or _Predictions()
     consequence = "so medoid computes no figures from its cases"
     if predictions.size + len(losses) > _MAX_NUMBERS or predictions.width > _MAX_CLASSES:
@@ -198,9 +223,15 @@ def _cases(kind: str, per_case: _Predictions | None, names: Any, losses: Sequenc
         )
         return None
 
+    if not fits_scale(scores, scale):
+        _warn_once(f"{kind} returned scores that are no {scale}, {consequence}. Correct the scores or their scale.")
+        return None
+
     cases: dict[str, object] = {"losses": list(losses)} if losses else {}
     if labels:
         cases.update(labels=labels, scores=scores)
+    if labels and scale is not None:
+        cases["scale"] = scale
     if labels and names is not None and single_number(names) is None:
         count = max(2, len(scores) // len(labels))
         cases["classes"] = [str(name)[:64] for name in _class_names(names, count)]

@@ -16,6 +16,8 @@ from ._balanced_loss import uses_balanced_loss
 from ._environment import evaluates_only
 from ._label_arrays import paired
 from ._metrics import sample_count, single_number
+from ._one_hot import decoded
+from ._score_scale import NEUTRAL_SCORES, guess_scale
 
 #: These keep a message within the daemon's limit.
 _MAX_CLASSES, _MAX_RECORDS, _MAX_PER_CLASS = 100, 2000, 200
@@ -23,7 +25,7 @@ _MAX_COUNTS = 10_000
 
 
 def take_labelled(
-    metrics: dict[str, Any], on_batch: Callable[[Any, Any], None] | None = None
+    metrics: dict[str, Any], on_batch: Callable[[Any, Any], None] | None = None, scale: str | None = None
 ) -> dict[str, object] | None:
     """Removes the arrays `labels`, `scores` and `classes` from `metrics`. Single numbers of these names are metrics."""
     if all(_is_number(metrics.get(name, 0)) for name in ("labels", "scores")):
@@ -37,7 +39,8 @@ def take_labelled(
     arrays: list[Any] = []
     batches: list[Any] = []
     count, is_mask = 0, False
-    for labels, scores in paired(metrics.pop("labels"), metrics.pop("scores")):
+    samples = sample_count(metrics.get("samples", 0))
+    for labels, scores in decoded(paired(metrics.pop("labels"), metrics.pop("scores")), samples):
         batches.append(labels)
         is_array = hasattr(labels, "shape")
         if is_array:
@@ -53,11 +56,10 @@ def take_labelled(
             on_batch(labels, scores)
     if not rows:
         return None
-    samples = sample_count(metrics.get("samples", 0))
     # A script may have flattened its masks.
     if is_mask or 0 < 100 * samples <= count:
-        return {**_sample(rows, names, chooser), "masks": True, "maskCounts": _mask_counts(arrays, samples)}
-    return {**_sample(rows, names, chooser), "masks": False, **_counts_for_advice(batches)}
+        return {**_sample(rows, names, scale, chooser), "masks": True, "maskCounts": _mask_counts(arrays, samples)}
+    return {**_sample(rows, names, scale, chooser), "masks": False, **_counts_for_advice(batches)}
 
 
 def _counts_for_advice(batches: list[Any]) -> dict[str, list[int]]:
@@ -85,7 +87,7 @@ def _mask_counts(arrays: list[Any], samples: int) -> list[int]:
     return sorted(counts.values())[:_MAX_CLASSES]
 
 
-def _sample(rows: dict[int, list[Any]], names: Any, chooser: random.Random) -> dict[str, object]:
+def _sample(rows: dict[int, list[Any]], names: Any, scale: str | None, chooser: random.Random) -> dict[str, object]:
     widths = {len(row) for some in rows.values() for row in some}
     width = max(2, *widths)
     if len(widths) > 1 or 0 in widths:
@@ -98,9 +100,9 @@ def _sample(rows: dict[int, list[Any]], names: Any, chooser: random.Random) -> d
     names = range(width) if names is None else _class_names(names, width)
     columns = sorted(sorted(range(width), key=lambda one: -len(rows.get(one, ())))[:_MAX_CLASSES])
     most = min(_MAX_PER_CLASS, _MAX_RECORDS // min(len(rows), _MAX_CLASSES))
-    # A single score belongs to class 1. Class 0 gets the threshold: that of probabilities, or of logits.
+    # A single score belongs to class 1. Class 0 gets the threshold of the scale.
     is_single = widths == {1}
-    threshold = 0.5 if is_single and all(0 <= row[0] <= 1 for some in rows.values() for row in some) else 0.0
+    threshold = NEUTRAL_SCORES[scale or guess_scale(float(row[0]) for some in rows.values() for row in some)]
     labels: list[int] = []
     scores: list[float] = []
     for index, label in enumerate(columns):

@@ -91,8 +91,9 @@ def join(
         `{"loss": 0.3, "accuracy": 0.9, "samples": 1000}`. medoid calls it periodically within `receive`. If the dict
         also has the arrays `labels` and `scores`, medoid checks your labels for mistakes, and computes each class's
         AUC, sensitivity and precision. `scores` has probabilities or logits: a row for each sample, or only the score
-        of class 1. `classes` names the classes. `losses` has one loss for each sample, with or without classes, and
-        gives `loss` and `samples` if they are missing. These arrays stay on this machine.
+        of class 1. `scale` may state which: `"logits"`, `"probabilities"` or `"log-probabilities"`. `labels` has class
+        numbers or one-hot rows. `classes` names the classes. `losses` has one loss for each sample, with or without
+        classes, and gives `loss` and `samples` if they are missing. These arrays stay on this machine.
     validate: like `evaluate`, but on a validation set held out from the training data. After the run, medoid uses it
         to select a personalised model: the one with the lowest `loss`, or the best by `--metric`.
     exchange: names of tensors to exchange although they look frozen or constant. A `*` matches any text.

@@ -35,6 +35,7 @@ export interface ClientOptions<Evaluated = never, Validated = never> {
    *   count needs them before a site publishes per-class metrics.
    * - `scores` has probabilities or logits: a row for each sample, or only the score of class 1. With `labels`, medoid
    *   checks your labels for mistakes, and computes each class's AUC, sensitivity and precision.
+   * - `scale` may state what the scores are: `'logits'`, `'probabilities'` or `'log-probabilities'`.
    * - `classes` is an array with the names of the classes.
    * - `losses` has one loss for each sample, with or without classes. It gives `loss` and `samples` if they are missing.
    */

@@ -1,5 +1,6 @@
 /** Samples the labels and scores of `evaluate` for this member's own daemon, which runs the label check. */
 import type { ReportedLabels } from '../model/trainer/script-labels.ts'
+import { guessScale, neutralScores, type ScoreScale } from '../util/score-scale.ts'
 import type { Predictions } from './predictions.ts'
 
 /** These keep a message within the daemon's limit. The Python client has the same. */
@@ -12,6 +13,7 @@ export function labelSampleOf(
   predictions: Predictions,
   names: readonly string[] | undefined,
   samples: number,
+  scale: ScoreScale | undefined,
 ): ReportedLabels {
   const { labels, scores, width, isMask } = predictions
   const sizes = new Uint32Array(Math.max(2, width))
@@ -20,8 +22,8 @@ export function labelSampleOf(
   const columns = mostFrequent(sizes)
   const occurring = columns.filter((label) => sizes[label] !== 0).length
   const most = Math.min(maxPerClass, Math.floor(maxRecords / occurring))
-  // A single score belongs to class 1. Class 0 gets the threshold: that of probabilities, or of logits.
-  const threshold = scores.some((score) => score < 0 || score > 1) ? 0 : 0.5
+  // A single score belongs to class 1. Class 0 gets the threshold of the scale.
+  const threshold = neutralScores[scale ?? guessScale(scores)]
   const rowOf = (record: number) =>
     width === 1
       ? [threshold, Number(scores[record])]

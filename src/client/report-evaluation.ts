@@ -5,7 +5,9 @@
 import { maxCaseClasses, maxCaseNumbers } from '../model/trainer/case-limits.ts'
 import type { ReportedCases } from '../model/trainer/script-cases.ts'
 import type { ReportedLabels } from '../model/trainer/script-labels.ts'
+import { fitsScale, type ScoreScale, scoreScales } from '../util/score-scale.ts'
 import { classSizesOf } from './class-sizes.ts'
+import { clientError } from './errors.ts'
 import { labelSampleOf } from './label-sample.ts'
 import { isList, type NumberList, readNumbers, UnusableList } from './number-list.ts'
 import { warn } from './output.ts'
@@ -33,12 +35,16 @@ export function reportOfEvaluation(given: unknown, origin: string, wantsCases: b
   const stated = sampleCount(fields.samples ?? 0)
   const predictions = takePredictions(fields, stated, origin)
   const classes = predictions && takeClasses(fields, Math.max(2, predictions.width), origin)
-  const skipsClass = predictions !== undefined && skipsOneClass(predictions)
-  const perCase =
-    predictions && !skipsClass && coversEachSample(predictions, stated) ? predictions : undefined
-  if (wantsCases && skipsClass)
+  const scale = takeScale(fields, origin)
+  const isRefused = predictions !== undefined && skipsClass(predictions, classes)
+  const perCase = predictions && !isRefused && coversEachSample(predictions, stated) ? predictions : undefined
+  if (isRefused)
     warn(
-      `${origin} has negative labels, which are skipped, and only one other class. So medoid computes no AUC. If -1 is a class, number the classes from 0.`,
+      `${origin} has negative labels that seem to be a class, so medoid uses neither labels nor scores. If -1 is a class, number the classes from 0. To skip a sample, label it -100.`,
+    )
+  else if (wantsCases && predictions && isMultiLabel(predictions, stated))
+    warn(
+      `${origin} has several labels for each sample that are not one-hot, so medoid computes no AUC. Report the metrics of a multi-label model yourself.`,
     )
   else if (wantsCases && predictions && !perCase && !predictions.isMask)
     warn(
@@ -55,8 +61,9 @@ export function reportOfEvaluation(given: unknown, origin: string, wantsCases: b
   // The sample for the label check has lost the class frequencies.
   const classLabels = perCase && perCase.known === samples ? perCase.labels.filter(isKnown) : perCase?.labels
   const labels = classSizesOf(classLabels, samples) && { labels: classLabels }
-  const labelled = predictions?.known ? labelSampleOf(predictions, classes, samples) : undefined
-  const cases = wantsCases ? casesOf(perCase, classes, losses, origin) : undefined
+  const labelled =
+    predictions?.known && !isRefused ? labelSampleOf(predictions, classes, samples, scale) : undefined
+  const cases = wantsCases ? casesOf(perCase, { classes, scale }, losses, origin) : undefined
   return {
     ...reportOfMetrics({ ...fields, ...labels }, origin),
     ...(labelled && { labelled }),
@@ -69,9 +76,36 @@ const isKnown = (label: number) => label >= 0
 /** Single numbers with the names of the lists are metrics. */
 const isSingle = (value: unknown) => singleNumber(value) !== undefined
 
-/** Many tables call their two classes -1 and 1. */
-function skipsOneClass({ labels, known, isMask }: Predictions): boolean {
-  return !isMask && known < labels.length && new Set(labels.filter(isKnown)).size === 1
+/** PyTorch's label of a sample without a class. Nobody calls a class so. */
+const ignoreIndex = -100
+
+/** Whether a negative label seems to be a class, as in -1 and 1, or in -1, 0 and 1. */
+function skipsClass({ labels, known, width, isMask }: Predictions, names: readonly string[] = []): boolean {
+  if (isMask || known === 0) return false
+  const occurring = [...new Set(labels)].filter((label) => label !== ignoreIndex)
+  const skipped = occurring.filter((label) => !isKnown(label))
+  if (skipped.some((label) => names.includes(`${label}`))) return true
+  const lacksLastClass = !occurring.includes(Math.max(2, width) - 1)
+  return skipped.length > 0 && (occurring.length - skipped.length === 1 || lacksLastClass)
+}
+
+/** A sample with this many labels is a mask or a text. */
+const minMaskLabels = 100
+
+function isMultiLabel({ labels, width, isMask }: Predictions, samples: number): boolean {
+  return isMask && width === 1 && labels.length < minMaskLabels * samples
+}
+
+/** Removes the text `scale` from `fields`, and returns it. A number of that name is a metric. @throws CLIENT_BAD_VALUE */
+function takeScale(fields: Fields, origin: string): ScoreScale | undefined {
+  const given = fields.scale
+  if (typeof given !== 'string') return undefined
+
+  delete fields.scale
+  const scale = scoreScales.find((one) => one === given)
+  if (scale !== undefined) return scale
+  const remedy = `Use one of: ${scoreScales.join(', ')}`
+  throw clientError({ code: 'CLIENT_BAD_VALUE', subject: `${origin} has the scale "${given}"`, remedy })
 }
 
 function coversEachSample({ labels, known, isMask }: Predictions, samples: number): boolean {
@@ -160,7 +194,7 @@ function numbersOrNothing(losses: unknown): NumberList | undefined {
 
 function casesOf(
   predictions: Predictions | undefined,
-  classes: readonly string[] | undefined,
+  { classes, scale }: Pick<ReportedCases, 'classes' | 'scale'>,
   losses: Float64Array | undefined,
   origin: string,
 ): ReportedCases | undefined {
@@ -181,7 +215,16 @@ function casesOf(
     warn(`${origin} has scores or losses that are not finite, ${consequence}. Check the data and the model.`)
     return undefined
   }
-  return { ...scored, ...(scored && classes && { classes }), ...(losses && { losses: Array.from(losses) }) }
+  if (scored && !fitsScale(scored.scores, scale)) {
+    warn(`${origin} has scores that are no ${scale}, ${consequence}. Correct the scores or their scale.`)
+    return undefined
+  }
+  return {
+    ...scored,
+    ...(scored && classes && { classes }),
+    ...(scored && scale && { scale }),
+    ...(losses && { losses: Array.from(losses) }),
+  }
 }
 
 function knownCases({ labels, scores, width }: Predictions): { labels: number[]; scores: number[] } {

@@ -3,6 +3,8 @@
  * memory: no log, status, file or message to another member may hold them. Only a rehearsal stores their scores.
  */
 
+import type { GuessedScale } from '../util/score-scale.ts'
+
 /** The predictions of a model that gives each case one class. */
 export interface ScoredCases {
   readonly classes: readonly string[]
@@ -14,6 +16,8 @@ export interface ScoredCases {
   readonly logOdds: Float64Array
   /** For each class, the site's calibration, if `predict` adds it to the logits and `logOdds` lack it. */
   readonly offsets?: readonly number[] | undefined
+  /** What medoid has taken a script's scores for, if neither the script nor the scores make that certain. */
+  readonly guessedScale?: GuessedScale | undefined
 }
 
 /** The cases are in the order in which they were measured. */

@@ -23,7 +23,7 @@ export function canGroup(cases: ScoredCases | undefined): cases is ScoredCases {
 
 /** Divides each class's cases into groups of at least `minCount` cases with similar scores. */
 export function groupScores(cases: ScoredCases, minCount: number): ScoreReport {
-  const { classes, labels, offsets } = cases
+  const { classes, labels, offsets, guessedScale } = cases
   const least = Math.max(1, minCount)
   const scores = classes.map((_, label) => logOddsOfClass(cases, label))
 
@@ -45,6 +45,7 @@ export function groupScores(cases: ScoredCases, minCount: number): ScoreReport {
     groups,
     isComplete: sumOf(sizes) === labels.length,
     needsCalibration: offsets !== undefined,
+    ...(guessedScale && { guessedScale }),
   }
 }
 

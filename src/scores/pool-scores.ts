@@ -33,7 +33,9 @@ function poolCohort(
   options: PoolingOptions,
 ): Omit<PooledScores, 'evaluatesOnly'> {
   const { pooled, leftOut } = selectReports(cohort, options.f)
-  const withholding = leftOut.filter(({ reason }) => reason === 'few-cases').length
+  const withholding = leftOut.filter(
+    ({ reason }) => reason === 'few-cases' || reason === 'other-scale',
+  ).length
   const classes = (pooled[0]?.report.classes ?? []).map((_, label) =>
     classScoresOf(pooled, label, { ...options, offering: pooled.length + withholding }),
   )
@@ -58,7 +60,8 @@ function selectReports(
   cohort: readonly ScoredSite[],
   f: number,
 ): { pooled: NamedReport[]; leftOut: PooledScores['leftOut'] } {
-  const classes = commonClasses(cohort, f)
+  const classes = commonValue(cohort, f, classesOf)
+  const scale = commonValue(cohort, f, ({ guessedScale }) => guessedScale)
   const pooled: NamedReport[] = []
   const leftOut: PooledScores['leftOut'] = []
   // Sites that share one test set would count each case several times, and narrow the intervals.
@@ -71,6 +74,8 @@ function selectReports(
     const content = areCases(report) ? `${report.labels} ${report.logOdds}` : JSON.stringify(report.groups)
     const sameAs = seen.get(content)
     if (classesOf(report) !== classes) leftOut.push({ name, reason: 'other-classes' })
+    else if (report.guessedScale && report.guessedScale !== scale)
+      leftOut.push({ name, reason: 'other-scale' })
     else if (!hasUsableCases(report)) leftOut.push({ name, reason: 'few-cases' })
     else if (sameAs !== undefined) leftOut.push({ name, reason: 'duplicate', sameAs })
     else {
@@ -88,16 +93,21 @@ function hasUsableCases(report: SiteScores): boolean {
 
 const classesOf = ({ classes }: SiteScores): string => JSON.stringify(classes)
 
-/** Returns the most frequent classes. If only f sites have them, those may all lie, and this site's own classes count. */
-function commonClasses(cohort: readonly ScoredSite[], f: number): string | undefined {
-  const stated = cohort.flatMap(({ report, isSelf }) =>
-    typeof report === 'string' ? [] : { classes: classesOf(report), isSelf },
-  )
-  const [commonest = []] = [...Map.groupBy(stated, ({ classes }) => classes).values()].sort(
+/** Returns the most frequent value. If only f sites have it, those may all lie, and this site's own value counts. */
+function commonValue(
+  cohort: readonly ScoredSite[],
+  f: number,
+  read: (report: SiteScores) => string | undefined,
+): string | undefined {
+  const stated = cohort.flatMap(({ report, isSelf }) => {
+    const value = typeof report === 'string' ? undefined : read(report)
+    return value === undefined ? [] : { value, isSelf }
+  })
+  const [commonest = []] = [...Map.groupBy(stated, ({ value }) => value).values()].sort(
     (a, b) => b.length - a.length,
   )
   const own = commonest.length > f ? undefined : stated.find(({ isSelf }) => isSelf)
-  return (own ?? commonest[0])?.classes
+  return (own ?? commonest[0])?.value
 }
 
 function macroAucOf(classes: readonly ClassScores[], isAnyWithheld: boolean): PooledScores['macroAuc'] {

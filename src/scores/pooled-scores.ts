@@ -70,7 +70,15 @@ export const pooledScoresSchema = z.object({
   leftOut: z.array(
     z.object({
       name: z.string(),
-      reason: z.enum(['no-report', 'invalid', 'other-round', 'other-classes', 'few-cases', 'duplicate']),
+      reason: z.enum([
+        'no-report',
+        'invalid',
+        'other-round',
+        'other-classes',
+        'other-scale',
+        'few-cases',
+        'duplicate',
+      ]),
       /** For a duplicate, the pooled site with the same scores. Either may have copied them. */
       sameAs: z.string().optional(),
     }),

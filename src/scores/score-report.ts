@@ -4,6 +4,7 @@
  */
 import * as z from 'zod'
 import { logit } from '../data/log-odds.ts'
+import { type GuessedScale, guessedScales } from '../util/score-scale.ts'
 
 /** The most classes for which `--publish-scores` works. A report grows with the square of this number. */
 export const maxScoredClasses = 32
@@ -37,6 +38,8 @@ export interface ScoreReport {
   readonly isComplete?: boolean | undefined
   /** Whether `predict` corrects these scores by the site's private class frequencies. Reports up to 0.13.0 lack it. */
   readonly needsCalibration?: boolean | undefined
+  /** See `ScoredCases`. */
+  readonly guessedScale?: GuessedScale | undefined
 }
 
 /** Returns the classes whose scores a group describes. Of two classes, the first one's score is minus the second's. */
@@ -92,6 +95,7 @@ export const scoreReportSchema: z.ZodType<ScoreReport> = z
     groups: boundedList(boundedList(groupSchema, maxGroupsOfClass(2)), maxScoredClasses),
     isComplete: z.boolean().optional(),
     needsCalibration: z.boolean().optional(),
+    guessedScale: z.enum(guessedScales).optional(),
   })
   .refine(hasItsShape)
 

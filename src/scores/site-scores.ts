@@ -14,8 +14,8 @@ export const areCases = (scores: SiteScores): scores is SingleCases => 'labels' 
 
 /** Returns all cases of a site, for a user who holds all sites' data. Very many cases are grouped, but none is withheld. */
 export function allScoresOf(cases: ScoredCases): SiteScores {
-  const { classes, labels, logOdds, offsets } = cases
-  return logOdds.length <= maxSingleScores ? { classes, labels, logOdds, offsets } : groupScores(cases, 1)
+  const { predicted: _, ...single } = cases
+  return cases.logOdds.length <= maxSingleScores ? single : groupScores(cases, 1)
 }
 
 /** Returns the number of cases of each class. */

@@ -4,6 +4,7 @@ import { poolScores, type ScoredSite } from '../scores/pool-scores.ts'
 import type { PooledScores } from '../scores/pooled-scores.ts'
 import { scoreReportSchema } from '../scores/score-report.ts'
 import { areCases, type SiteScores } from '../scores/site-scores.ts'
+import { guessedScales } from '../util/score-scale.ts'
 import { type JsonFile, jsonFile } from './stored-file.ts'
 
 export const scoresName = 'medoid-scores.json'
@@ -18,6 +19,7 @@ const singleCasesSchema = z
     labels: z.array(z.int().min(0)),
     logOdds: z.array(z.number()),
     offsets: z.array(z.number()).optional(),
+    guessedScale: z.enum(guessedScales).optional(),
   })
   .refine(({ classes, labels, logOdds }) => logOdds.length === labels.length * classes.length)
 
@@ -52,12 +54,13 @@ export const scoresFile = (data: string): JsonFile<StoredScores> =>
 
 export function toStored(scores: SiteScores): StoredSiteScores {
   if (!areCases(scores)) return scores
-  const { classes, labels, logOdds, offsets } = scores
+  const { classes, labels, logOdds, offsets, guessedScale } = scores
   return {
     classes: [...classes],
     labels: [...labels],
     logOdds: [...logOdds],
     offsets: offsets && [...offsets],
+    guessedScale,
   }
 }
 

@@ -13,9 +13,13 @@ const omissionTexts: Readonly<Record<Omission, string>> = {
   invalid: 'the report is invalid',
   'other-round': 'the report is of another round',
   'other-classes': 'the report has other classes',
+  'other-scale':
+    'the scores look like logits at some sites, and like probabilities at others, and evaluate states no scale',
   'few-cases': 'a class has fewer cases than the minimum count',
   duplicate: "the scores equal another site's",
 }
+
+const scaleRemedy = 'To include all sites, let evaluate return scale: "logits" or "probabilities".'
 
 const outdatedSentence =
   'medoid 0.13.0 has stored these results, and those that could be wrong are left out. medoid status --threshold 0.5 computes all anew, and simulate --rerun does so for a sweep.'
@@ -36,6 +40,7 @@ export function omissionSentences(results: PooledScores): string[] {
   )
   return [
     ...ofSites,
+    ...(leftOut.some(({ reason }) => reason === 'other-scale') ? [scaleRemedy] : []),
     ...ofTwins,
     ...(source === 'outdated' ? [outdatedSentence] : withholdingSentences(results)),
   ]

@@ -1,8 +1,9 @@
 /** Decodes what a script has predicted for each case. No message quotes a value, because messages go into the log. */
 import * as z from 'zod'
 import type { Cases, ScoredCases } from '../../data/cases.ts'
-import { highestOf, logOddsOfProbabilities, writeLogOdds } from '../../data/log-odds.ts'
+import { fitsScale, scoreScales } from '../../util/score-scale.ts'
 import { maxCaseClasses, maxCaseNumbers } from './case-limits.ts'
+import { decodeScores } from './decode-scores.ts'
 
 /** `z.array` would copy a list before it checks the length, and make an issue for each wrong entry. */
 function listOf<Entry>(most: number, entries: string, isEntry: (entry: unknown) => boolean) {
@@ -22,6 +23,7 @@ const reportedSchema = z.object({
   labels: listOf<number>(maxCaseNumbers, 'class numbers from 0', isIndex).optional(),
   /** For each case in turn, a score for each class, or only that of class 1. */
   scores: numbers.optional(),
+  scale: z.enum(scoreScales).optional(),
   losses: numbers.optional(),
 })
 
@@ -35,9 +37,9 @@ const decodedSchema = reportedSchema.transform((reported, context): Cases => {
     return z.NEVER
   }
 
-  const { classes, labels, scores, losses } = reported
+  const { labels, scores, losses } = reported
   return {
-    ...(labels && scores && { scored: scoredCasesOf(labels, Float64Array.from(scores), classes) }),
+    ...(labels && scores && { scored: scoredCasesOf(labels, scores, reported) }),
     ...(losses && { losses: Float64Array.from(losses) }),
   }
 })
@@ -48,7 +50,13 @@ export const casesSchema = z.preprocess(
   decodedSchema.optional(),
 )
 
-function problemOf({ classes, labels = [], scores = [], losses = [] }: ReportedCases): string | undefined {
+function problemOf({
+  classes,
+  labels = [],
+  scores = [],
+  losses = [],
+  scale,
+}: ReportedCases): string | undefined {
   if (labels.length + scores.length + losses.length > maxCaseNumbers)
     return `has more than ${maxCaseNumbers} numbers`
   if (labels.length === 0 && scores.length === 0)
@@ -60,51 +68,21 @@ function problemOf({ classes, labels = [], scores = [], losses = [] }: ReportedC
   if (classCount > maxCaseClasses) return `has more than ${maxCaseClasses} classes`
   if (classes !== undefined && classes.length !== classCount) return 'needs one name for each class'
   if (labels.some((label) => label >= classCount)) return 'has a label without a score'
+  if (!fitsScale(scores, scale)) return `has scores that are no ${scale}`
   if (losses.length > 0 && losses.length !== labels.length) return 'needs one loss for each label'
   return undefined
 }
 
 function scoredCasesOf(
   labels: readonly number[],
-  scores: Float64Array,
-  names: readonly string[] | undefined,
+  scores: readonly number[],
+  { classes: names, scale }: ReportedCases,
 ): ScoredCases {
   const width = scores.length / labels.length
   const classes = names ?? Array.from({ length: Math.max(2, width) }, (_, label) => `${label}`)
-  const areProbabilities = scores.every((score) => score >= 0 && score <= 1)
-  const predictions =
-    width === 1 ? ofSingleScores(scores, areProbabilities) : ofRows(scores, width, areProbabilities)
-  return { classes, labels: Int32Array.from(labels), ...predictions }
-}
-
-type Predictions = Pick<ScoredCases, 'predicted' | 'logOdds'>
-
-/** Each score belongs to the second of two classes. */
-function ofSingleScores(scores: Float64Array, areProbabilities: boolean): Predictions {
-  const threshold = areProbabilities ? 0.5 : 0
-  const ofSecond = areProbabilities ? logOddsOfProbabilities(scores) : scores
-  const logOdds = new Float64Array(2 * scores.length)
-  for (const [i, value] of ofSecond.entries()) {
-    logOdds[2 * i] = -value
-    logOdds[2 * i + 1] = value
+  return {
+    classes,
+    labels: Int32Array.from(labels),
+    ...decodeScores(Float64Array.from(scores), width, scale),
   }
-  return { predicted: Int32Array.from(scores, (score) => Number(score > threshold)), logOdds }
-}
-
-function ofRows(scores: Float64Array, width: number, areProbabilities: boolean): Predictions {
-  const count = scores.length / width
-  const rowOf = (values: Float64Array, i: number) => values.subarray(i * width, (i + 1) * width)
-  const predicted = Int32Array.from({ length: count }, (_, i) => highestOf(rowOf(scores, i)))
-  const logOdds = new Float64Array(scores.length)
-  if (!areProbabilities) {
-    for (let i = 0; i < count; i++) writeLogOdds(rowOf(scores, i), rowOf(logOdds, i))
-    return { predicted, logOdds }
-  }
-
-  // Normalising a row would change the order within a column, and so the AUC that the script itself would compute.
-  for (let label = 0; label < width; label++) {
-    const column = Float64Array.from({ length: count }, (_, i) => Number(scores[i * width + label]))
-    for (const [i, value] of logOddsOfProbabilities(column).entries()) logOdds[i * width + label] = value
-  }
-  return { predicted, logOdds }
 }

@@ -19,6 +19,7 @@ import { allFinite } from '../../util/typed-array.ts'
 import { modelError } from '../errors.ts'
 import type { Probe } from '../learner.ts'
 import type { ConstraintWatch } from './constraint-watch.ts'
+import { ScaleMemory } from './decode-scores.ts'
 import { DiscardWatch } from './discard-watch.ts'
 import type { FeatureStatistics } from './feature-statistics.ts'
 import {
@@ -119,6 +120,7 @@ export class TrainerScript {
   ownStatistics: FeatureStatistics | undefined
   /** Runs before `stop` frees the shared memory. */
   beforeFreeing: (() => Promise<unknown>) | undefined
+  readonly #scales = { evaluate: new ScaleMemory(), validate: new ScaleMemory() }
   readonly #options: TrainerScriptOptions
   readonly #process: ScriptProcess
   readonly #closed: Promise<void>
@@ -239,12 +241,14 @@ export class TrainerScript {
    *
    * @throws MODEL_TRAINER_*
    */
-  evaluate(
+  async evaluate(
     model: Float32Array,
     kind: 'evaluate' | 'validate' = 'evaluate',
     files?: LocalFiles,
   ): Promise<TrainerReport> {
-    return this.#inTurn(() => this.#ask(model, { kind, cases: true, ...files }, 'evaluated'))
+    const report = await this.#inTurn(() => this.#ask(model, { kind, cases: true, ...files }, 'evaluated'))
+    const scored = report.cases?.scored && this.#scales[kind].settle(report.cases.scored)
+    return scored ? { ...report, cases: { ...report.cases, scored } } : report
   }
 
   /**

@@ -38,6 +38,7 @@ function contract(program: string, extension: string): void {
           labels: Int32Array.of(1, 0, 0),
           predicted: Int32Array.of(1, 0, 1),
           logOdds: Float64Array.of(-2, 2, 3, -3, -(0.1 + 0.2), 0.1 + 0.2),
+          guessedScale: 'logits',
         },
         losses: Float64Array.of(1, 2, 6),
       })
@@ -90,6 +91,8 @@ function contract(program: string, extension: string): void {
       [{ samples: 2, labels: [0, 1], scores: [0.777, 1], losses: [1, 'Infinity'] }, /not finite/],
       [{ samples: 3, labels: [0, 1], scores: [0.777, 1] }, /2 labels for 3 samples/],
       [{ samples: 500, losses: Array(40).fill(0.777) }, /40 losses, which are ignored/],
+      [{ samples: 2, labels: [0, 1], scores: [0.777, 3], scale: 'probabilities' }, /no probabilities/],
+      [{ samples: 2, labels: [1, 1, 0, 1], scores: [0.777, 1, 0, 1] }, /multi-label/],
       [{ losses: 'too many' }, /more than 1048576/],
     ]
     for (const [result, reason] of problems) {
@@ -98,6 +101,57 @@ function contract(program: string, extension: string): void {
       assert.match(warnings, reason)
       assert.doesNotMatch(warnings, /777|\n/)
     }
+  })
+
+  test('a stated scale decides, and is no metric', async (t) => {
+    const results = [
+      { labels: [0, 1], scores: [0.2, 0.7], scale: 'logits' },
+      { labels: [0, 1], scores: [0.2, 0.7].map(Math.log), scale: 'log-probabilities' },
+      { labels: [0, 1], scores: [0.2, 0.7], scale: 2 },
+    ]
+    const { reports, warnings } = await reportsOf(t, ...results)
+    assert.deepEqual(
+      reports.map(({ cases, metrics }) => [
+        cases?.scored?.predicted.join(),
+        cases?.scored?.guessedScale,
+        metrics,
+      ]),
+      [
+        ['1,1', undefined, {}],
+        ['0,1', undefined, {}],
+        ['0,1', 'probabilities', { scale: 2 }],
+      ],
+    )
+    assert.equal(warnings, '')
+  })
+
+  test('a run keeps the scale that its scores have shown', async (t) => {
+    const { reports } = await reportsOf(
+      t,
+      ...[1.3, 0.7].map((top) => ({ labels: [0, 1], scores: [0.2, top] })),
+    )
+    assert.equal(reports[1]?.cases?.scored?.guessedScale, 'logits')
+  })
+
+  test('labels that contradict the columns give neither figures nor a label check', async (t) => {
+    const scores = [
+      [3, 0, 0],
+      [0, 3, 0],
+      [0, 0, 3],
+    ]
+    const { reports, warnings } = await reportsOf(
+      t,
+      { samples: 3, labels: [-1, 0, 1], scores },
+      { samples: 3, labels: [-1, 0, 2], scores, classes: [-1, 0, 2] },
+      { samples: 3, labels: [-1, 1, 1], scores: [0.1, 0.8, 0.9] },
+      { samples: 3, labels: [-100, 0, 1], scores },
+      { samples: 3, labels: [0, 1, 2], scores, classes: [-1, 0, 1] },
+    )
+    assert.deepEqual(
+      reports.map(({ cases, labelled }) => [cases?.scored?.labels.length, labelled?.records]),
+      [...Array(3).fill([undefined, undefined]), [2, 2], [3, 3]],
+    )
+    assert.match(warnings, /^[^\n]*number the classes from 0\. To skip a sample, label it -100[^\n]*$/)
   })
 
   test('tokens get the label check and their losses, but no scores', async (t) => {

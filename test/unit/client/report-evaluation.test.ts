@@ -1,5 +1,6 @@
 /** The containers of labels and scores that only JavaScript has. cases-contract.test.ts has what both clients share. */
 import assert from 'node:assert/strict'
+import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import '@tensorflow/tfjs-backend-cpu'
 import * as tf from '@tensorflow/tfjs-core'
@@ -48,6 +49,18 @@ test('each score stays with its label, in every container', () => {
     assert.deepEqual([cases, metrics], [{ labels, scores: rows.flat() }, {}], `result ${i}`)
     if ('samples' in result) assert.deepEqual(classSizes, [1, 1, 2])
   }
+})
+
+const shared = new URL('../../fixtures/data/one-hot-labels.json', import.meta.url)
+for (const { name, result, cases } of JSON.parse(readFileSync(shared, 'utf8')))
+  test(`as in the Python client: ${name}`, (t) => {
+    t.mock.method(process.stderr, 'write', () => true)
+    assert.deepEqual(reportOfEvaluation(result, 'It', true).cases ?? null, cases)
+  })
+
+test('an unknown scale is refused', () => {
+  const result = { labels, scores: rows, scale: 'softmax' }
+  assert.throws(() => reportOfEvaluation(result, 'It', true), /Use one of: logits, probabilities/)
 })
 
 test('batches of two classes are no one-hot rows', () => {

@@ -210,6 +210,14 @@ test('each site that does not count is named with the reason', () => {
   assert.deepEqual(pool([first, other, other], 2).sites, ['site 0'])
 })
 
+test('scores that were taken for different scales are not pooled', () => {
+  const reports = (['probabilities', 'logits', 'probabilities', undefined] as const).map(
+    (guessedScale, seed) => reportOf({ ...sampleCases(seed, [20, 20]), guessedScale }),
+  )
+  assert.deepEqual(pool(reports, 1).leftOut, [{ name: 'site 1', reason: 'other-scale' }])
+  assert.equal(pool(reports.slice(0, 2), 0).classes[0]?.auc, null)
+})
+
 test('sites that only evaluate are pooled apart', () => {
   const sites = [1, 2, 3].map((seed) => ({
     name: `${seed}`,

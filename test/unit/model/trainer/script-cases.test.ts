@@ -7,6 +7,7 @@ import type { Cases } from '../../../../src/data/cases.ts'
 import { figuresOfCases } from '../../../../src/data/class-figures.ts'
 import { type Figures, metricsFor } from '../../../../src/data/metrics.ts'
 import { maxCaseNumbers } from '../../../../src/model/trainer/case-limits.ts'
+import { ScaleMemory } from '../../../../src/model/trainer/decode-scores.ts'
 import { maxMessageLength, parseScriptMessage, splitLines } from '../../../../src/model/trainer/messages.ts'
 
 interface Known {
@@ -80,10 +81,43 @@ test('the cases keep their order, their names and their losses', () => {
       labels: Int32Array.of(1, 0, 0),
       predicted: Int32Array.of(1, 0, 1),
       logOdds: Float64Array.of(-2, 2, 3, -3, -0.5, 0.5),
+      guessedScale: 'logits',
     },
     losses: Float64Array.of(0.1, 0.2, 0.3),
   })
   assert.deepEqual(decode(lineOf({ losses: [4, 1] })), { losses: Float64Array.of(4, 1) })
+})
+
+const scoredOf = (scores: number[], scale?: string) =>
+  decode(lineOf({ labels: [0, 1], scores, scale }))?.scored ?? assert.fail()
+
+test('a probability that rounding has taken above 1 does not turn the others into logits', () => {
+  const { predicted, logOdds, guessedScale } = scoredOf([0.2, 1.0000001])
+  assert.deepEqual([[...predicted], guessedScale], [[0, 1], 'probabilities'])
+  assert.ok(Math.abs(Number(logOdds[1]) - Math.log(0.25)) < 1e-12)
+})
+
+test('scores of 0 are logits, and neither they nor rows that add up to 1 count as a guess', () => {
+  assert.equal(figuresOfCases(scoredOf([0, 0])).loss, Math.LN2)
+  for (const scores of [
+    [0, 0],
+    [0.2, 0.8, 0.6, 0.4],
+  ])
+    assert.equal(scoredOf(scores).guessedScale, undefined)
+})
+
+test('scores that have been logits stay logits when they come to lie between 0 and 1', () => {
+  for (const scores of [
+    [0.2, 0.7],
+    [0.2, 0.7, 0.9, 0.4],
+  ]) {
+    const memory = new ScaleMemory()
+    assert.equal(memory.settle(scoredOf(scores)).guessedScale, 'probabilities')
+    memory.settle(scoredOf(scores.map((score) => 5 * score)))
+    const [settled, stated] = [memory.settle(scoredOf(scores)), scoredOf(scores, 'logits')]
+    assert.deepEqual(settled.predicted, stated.predicted)
+    assert.ok(settled.logOdds.every((value, i) => Math.abs(value - Number(stated.logOdds[i])) < 1e-12))
+  }
 })
 
 test('logits far apart keep finite log-odds and their order', () => {
@@ -105,6 +139,7 @@ test('lists that do not fit are refused, and no value is quoted', () => {
     [{ labels: [0], scores: [0.777], classes: ['777'] }, /one name for each class/],
     [{ labels: [0], scores: [0.777], losses: [1, 2] }, /one loss for each label/],
     [{ labels: [0], scores: Array(10_001).fill(0.777) }, /more than 10000 classes/],
+    [{ labels: [0], scores: [777], scale: 'probabilities' }, /no probabilities/],
     [{ losses: [0.777, null] }, /finite numbers/],
     [{ labels: [0], scores: [1], losses: Array(maxCaseNumbers).fill(1) }, /more than 1048576 numbers/],
   ]
