@@ -36,6 +36,7 @@ export type ProtocolName =
   | 'record'
   | 'results'
   | 'roster'
+  | 'score-copies'
   | 'scores'
   | 'start'
   | 'statement'
@@ -77,6 +78,7 @@ export const prefixes = {
   name: `medoid/${signedVersion}/name\0`,
   payload: `medoid/chunks/${signedVersion}\n`,
   roster: `medoid/${signedVersion}/roster\0`,
+  scores: `medoid/${signedVersion}/scores\0`,
   study: `medoid/${signedVersion}/study\0`,
   swarm: `medoid/${signedVersion}/swarm\0`,
 } as const

@@ -10,7 +10,12 @@ import { type JsonFile, jsonFile } from './stored-file.ts'
 export const scoresName = 'medoid-scores.json'
 
 /** A report, with the last round of the run as its site knew it. */
-export const publicationSchema = z.object({ step: z.int().min(0), report: scoreReportSchema })
+export const publicationSchema = z.object({
+  step: z.int().min(0),
+  report: scoreReportSchema,
+  /** The site's signature, in base64. Releases up to 0.13.0 had none, so nobody passes their reports on. */
+  signature: z.string().max(128).optional(),
+})
 export type ScorePublication = z.infer<typeof publicationSchema>
 
 const singleCasesSchema = z

@@ -11,6 +11,7 @@ import type { ScorePublication } from '../../src/state/stored-scores.ts'
 import type { SwarmInput } from '../../src/swarm-file/swarm-schema.ts'
 import { exactAuc, sampleCases, splitScores } from '../unit/scores/sample-cases.ts'
 import type { Machine } from '../virtual/machine.ts'
+import { systemError } from '../virtual/process.ts'
 import { founding, simulateDaemons, type VirtualSwarm } from '../virtual/swarm.ts'
 
 const settings = { n: 4, f: 1, training: { steps: 3 }, evaluation: { everySteps: 1 } } satisfies SwarmInput
@@ -123,6 +124,66 @@ test('a member that was down at the end gets the reports that it has missed, and
     await swarm.until(() => returning.every(({ lives }) => lives.length === 2))
     await swarm.finish()
     for (const machine of swarm.machines) assert.equal(resultsAt(machine)?.sites.length, 3)
+  }))
+
+/** The last member stops in the first rounds. It returns after the end, and meets only the first. */
+async function missTheEnd(swarm: VirtualSwarm): Promise<void> {
+  await startAll(swarm, (machine, i) => giveCases(machine, sites[i], publishing), { training: { steps: 6 } })
+  await swarm.until(() => swarm.at(3).step >= 1)
+  swarm.at(3).kill()
+  await swarm.finish(swarm.machines.slice(0, 3))
+}
+
+async function meetFirst(swarm: VirtualSwarm, machine: Machine): Promise<void> {
+  machine.start()
+  swarm.at(0).start()
+  await swarm.finish([swarm.at(0), machine])
+}
+
+test('a member that has missed the end gets all reports from any one, which passes its report on', () =>
+  simulateDaemons(1, async (swarm) => {
+    await missTheEnd(swarm)
+    await meetFirst(swarm, swarm.at(3))
+    assert.equal(resultsAt(swarm.at(3))?.sites.length, 4)
+    await meetFirst(swarm, swarm.at(1))
+    assert.deepEqual(resultsAt(swarm.at(1)), resultsAt(swarm.at(3)))
+  }))
+
+test('a report that is changed on its way is not taken', (t) =>
+  simulateDaemons(1, async (swarm) => {
+    await missTheEnd(swarm)
+    const { serve } = ScoreExchange.prototype
+    t.mock.method(ScoreExchange.prototype, 'serve', function (this: ScoreExchange) {
+      for (const [peer, one] of this.publications)
+        if (one !== 'invalid')
+          this.publications.set(peer, { ...one, report: { ...one.report, isComplete: false } })
+      return serve.call(this)
+    })
+    await meetFirst(swarm, swarm.at(3))
+    assert.deepEqual(
+      resultsAt(swarm.at(3))?.leftOut.map(({ reason }) => reason),
+      ['no-report', 'no-report'],
+    )
+  }))
+
+test('a member whose disk is full at the end stores all reports once it has room', () =>
+  simulateDaemons(1, async (swarm) => {
+    await startAll(swarm, (machine, i) => giveCases(machine, sites[i], publishing))
+    const victim = swarm.at(1)
+    let isFull = true
+    victim.disk.beforeOperation = (operation, name) => {
+      if (isFull && operation === 'write' && /scores|model/.test(name) && victim.step >= 3)
+        throw systemError('ENOSPC', name)
+    }
+    await swarm.finish(swarm.machines.filter((machine) => machine !== victim))
+    assert.match(victim.life.log, /medoid-scores.json could not be saved/)
+    isFull = false
+    await swarm.finish([victim])
+    const { sites: stored } = JSON.parse(`${victim.disk.backUp().get('medoid-scores.json')}`)
+    assert.equal(stored.filter(({ publication }: { publication: unknown }) => publication).length, 4)
+
+    await meetFirst(swarm, victim)
+    assert.equal(resultsAt(swarm.at(0))?.sites.length, 4)
   }))
 
 test('after an early end, the scores are those of that round', (t) =>

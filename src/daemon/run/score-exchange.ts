@@ -1,6 +1,6 @@
 /**
  * Members exchange their grouped scores. A call carries the caller's report, and the answer the receiver's, if it
- * publishes one. Nobody forwards a report, so the authenticated connection is its signature.
+ * publishes one. score-copies.ts fetches the reports of members that are not there.
  *
  *     {"run":"...","publication":{"step":20,"report":{"classes":["ill","well"],"groups":[[],[...]]}}}
  */
@@ -13,6 +13,8 @@ import type { Host } from '../../peer/host/host.ts'
 import { maxScoresBytes, metricsTimeoutMs, scoresGraceMs } from '../../peer/limits/notes.ts'
 import { type Sharing, shareWithMembers } from '../../peer/services/share-with-members.ts'
 import { publicationSchema, type ScorePublication } from '../../state/stored-scores.ts'
+import { abortable } from '../../util/signal.ts'
+import { ScoreCopies } from './score-copies.ts'
 
 /** The publication is checked apart, so that the results can name the sender of an invalid one. */
 const message = z.object({ run: z.string().max(128), publication: z.unknown().optional() })
@@ -29,11 +31,13 @@ export class ScoreExchange {
   /** The first publication of each member. A member therefore causes work only once. */
   readonly publications = new Map<PeerId, ScorePublication | 'invalid'>()
   readonly #sharing: Sharing
+  readonly #copies: ScoreCopies
   /** The members that have called or answered, with or without a report. */
   readonly #heard = new Set<PeerId>()
   #offered: ScorePublication | undefined
 
   constructor(host: Host, run: string, onReceived: () => void) {
+    this.#copies = new ScoreCopies(host, run, this.publications, onReceived)
     this.#sharing = shareWithMembers(host, scoresProtocol, {
       valueFor: () => ({ run, publication: this.#offered }),
       onValue: (peer, { run: theirRun, publication }) => {
@@ -45,8 +49,9 @@ export class ScoreExchange {
     })
   }
 
-  serve(): Promise<void> {
-    return this.#sharing.serve()
+  async serve(): Promise<void> {
+    await this.#sharing.serve()
+    await this.#copies.serve()
   }
 
   /** Sends this member's publication to all members, also to those that connect later. */
@@ -67,6 +72,15 @@ export class ScoreExchange {
       this.askForMissing()
       await systemClock.sleep(checkEveryMs, { signal: limit })
     }
+  }
+
+  /** Asks the connected members for the reports of those `peers` that have neither called nor answered. */
+  async fetchCopies(peers: readonly PeerId[], limitMs: Milliseconds, signal: AbortSignal): Promise<void> {
+    if (this.publications.size === 0) return
+    const absent = peers.filter((peer) => !this.#heard.has(peer))
+    const fetching = this.#copies.fetch(absent, [...this.#sharing.connected().values()])
+    // A copy that comes later is still stored.
+    await abortable(fetching, AbortSignal.any([signal, timeoutSignal(limitMs)])).catch(() => {})
   }
 
   /** Waits briefly for the calls that are under way, and never for a report. The last `f` calls get even less time. */

@@ -8,7 +8,7 @@ import { minimumOf } from '../../data/common/minimum-count.ts'
 import type { EvaluateOptions, Evaluation } from '../../model/learner.ts'
 import { Trainer } from '../../model/trainer/trainer.ts'
 import type { Host } from '../../peer/host/host.ts'
-import { metricsTimeoutMs } from '../../peer/limits/notes.ts'
+import { metricsTimeoutMs, scoresGraceMs } from '../../peer/limits/notes.ts'
 import { maxAttackersByRole } from '../../protocols/roles.ts'
 import { runIdOf } from '../../record/statement.ts'
 import { casesForGroups, groupScores } from '../../scores/group-scores.ts'
@@ -40,6 +40,7 @@ import {
   whyTooSimilar,
   whyUnscored,
 } from './own-scores.ts'
+import { signPublication } from './score-copies.ts'
 import { ScoreExchange } from './score-exchange.ts'
 
 /** Reports that arrive within this time are stored and pooled together. */
@@ -60,6 +61,10 @@ export class ScoreKeeper {
   /** Whether the file of an earlier process is damaged, so that this member may have published already. */
   #hasLostFile = false
   #hasNewReport = false
+  /** This member's report, with the sentence about its withheld cases, while it could not be stored. */
+  #unsaved: { readonly publication: ScorePublication; readonly withheld: string | undefined } | undefined
+  /** Whether the file lacks a report, also after a write that has failed. */
+  #isFileBehind = false
   #pooled: PooledScores[] | undefined
   #timer: NodeJS.Timeout | undefined
   #isClosed = false
@@ -122,7 +127,10 @@ export class ScoreKeeper {
 
   /** Call this before the others hear that this member has finished, because they may then leave. */
   async settle(signal: AbortSignal): Promise<void> {
+    await this.#retryReport()
     await this.#exchange.settle(this.#maxLiars, signal)
+    const limitMs = this.#member.membership.hasBegun ? metricsTimeoutMs : scoresGraceMs
+    await this.#exchange.fetchCopies(this.#others, limitMs, signal)
   }
 
   /**
@@ -130,28 +138,28 @@ export class ScoreKeeper {
    * One that adds its report to a finished run stays until the others can have started again too.
    */
   async meetAfterRestart(isRepeated: boolean, signal: AbortSignal): Promise<void> {
-    const { peer: own, swarm, history, membership } = this.#member
+    const { peer: own, swarm, membership } = this.#member
     const { publications } = this.#exchange
     if (!membership.hasBegun || publications.size === 0) return
 
-    const others = history.current.members
-      .map(({ peer }) => peer)
-      .filter((peer) => peer !== own.identity.peer)
+    const others = this.#others
     const unmet = this.#hasNewReport ? others : others.filter((peer) => !publications.has(peer))
     const isLate = isRepeated && this.#hasNewReport
     if (isLate) own.log.info('offering the scores to the members that start again')
     await this.#exchange.meet(unmet, isLate ? swarm.settings.limits.lingerMs : metricsTimeoutMs, signal)
+    await this.#exchange.fetchCopies(others, metricsTimeoutMs, signal)
   }
 
   /** Puts the results into the status. Pooling many sites takes seconds, so call this when no member waits any more. */
   async conclude(): Promise<void> {
+    await this.#retryReport()
     await this.#flush()
     this.#member.tracker.pooledScores = () => this.#results()
   }
 
   /** Stores the reports that are still only in memory. Never rejects. */
   async #flush(): Promise<void> {
-    if (this.#timer === undefined) return
+    if (!this.#isFileBehind) return
     await this.#store().catch((error: unknown) =>
       this.#member.peer.log.warn(`${scoresName} could not be saved`, { reason: reasonOf(error) }),
     )
@@ -160,6 +168,11 @@ export class ScoreKeeper {
   get #run(): string {
     const { document, signed } = this.#member.membership
     return runIdOf({ swarm: document, roster: signed }).roster
+  }
+
+  get #others(): string[] {
+    const { peer: own, history } = this.#member
+    return history.current.members.map(({ peer }) => peer).filter((peer) => peer !== own.identity.peer)
   }
 
   get #own(): ScorePublication | undefined {
@@ -200,7 +213,7 @@ export class ScoreKeeper {
   }
 
   async #makeReport(evaluation: Evaluation): Promise<void> {
-    const { peer, warnings } = this.#member
+    const { peer } = this.#member
     const cases = evaluation.cases?.scored
     const obstacle = this.#hasLostFile ? lostRecord : whyUnscored(evaluation)
     if (obstacle !== undefined || cases === undefined) return this.#warn(obstacle ?? noEvaluation)
@@ -210,7 +223,17 @@ export class ScoreKeeper {
     if (similarity !== undefined) return this.#warn(similarity)
 
     if (isRehearsedAlone()) this.#allScores = toStored(allScoresOf(cases))
-    this.#exchange.publications.set(peer.identity.peer, { step: this.#lastStep, report })
+    const publication = await signPublication(peer.identity, this.#run, { step: this.#lastStep, report })
+    this.#unsaved = { publication, withheld: describeWithheld(cases, report, this.#minCount) }
+    await this.#saveReport()
+  }
+
+  /** A report counts only once it is on disk. After a failure, a later call tries again. */
+  async #saveReport(): Promise<void> {
+    if (this.#unsaved === undefined) return
+    const { peer, warnings } = this.#member
+    const { publication, withheld } = this.#unsaved
+    this.#exchange.publications.set(peer.identity.peer, publication)
     try {
       await this.#store()
     } catch (error) {
@@ -219,12 +242,19 @@ export class ScoreKeeper {
       return this.#warn(`${scoresName} could not be saved (${reasonOf(error)}). Make room, and start again`)
     }
 
+    this.#unsaved = undefined
     this.#hasNewReport = true
-    // A script that was busy at the end has made up for its evaluation.
+    // A script that was busy at the end has made up for its evaluation, or the disk has room again.
     const outdated = warnings.findIndex(({ code }) => code === 'DAEMON_NO_SCORES')
     if (outdated >= 0) warnings.splice(outdated, 1)
-    const withheld = describeWithheld(cases, report, this.#minCount)
     if (withheld !== undefined) peer.log.info(withheld)
+  }
+
+  /** The disk may have been full at the evaluation. */
+  async #retryReport(): Promise<void> {
+    const publication = this.#unsaved?.publication
+    await this.#saveReport()
+    if (publication !== undefined && this.#unsaved === undefined) this.#exchange.offer(publication)
   }
 
   #warn(reason: string): void {
@@ -238,14 +268,22 @@ export class ScoreKeeper {
   }
 
   #storeSoon(): void {
-    if (!this.#isClosed) this.#timer ??= setTimeout(() => void this.#flush(), storePauseMs)
+    if (this.#isClosed) return
+    this.#isFileBehind = true
+    this.#timer ??= setTimeout(() => void this.#flush(), storePauseMs)
   }
 
-  #store(): Promise<void> {
+  async #store(): Promise<void> {
     clearTimeout(this.#timer)
     this.#timer = undefined
     this.#pooled = undefined
-    return this.#file.write(this.#snapshot())
+    this.#isFileBehind = false
+    try {
+      await this.#file.write(this.#snapshot())
+    } catch (error) {
+      this.#isFileBehind = true
+      throw error
+    }
   }
 
   #results(): PooledScores[] {

@@ -85,7 +85,7 @@ test('the largest reports fit into a message', () => {
     const report = groupScores(sampleCases(1, new Array(classCount).fill(64), { classes }), 2)
     const widest = JSON.stringify(report).replace(/-?\d+\.\d+/g, '-10.12345')
     assert.ok(scoreReportSchema.safeParse(report).success)
-    assert.ok(widest.length + 200 < maxScoresBytes, `${widest.length} bytes`)
+    assert.ok(widest.length + 400 < maxScoresBytes, `${widest.length} bytes`)
   }
 })
 

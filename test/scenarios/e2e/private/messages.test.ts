@@ -46,6 +46,7 @@ const protocols: Readonly<Record<ProtocolName, string | null>> = {
   datagram: null,
   results: null,
   scores: null,
+  'score-copies': null,
   statistics: null,
 }
 const files: Readonly<Record<FileName, string | null>> = {

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict'
 import type { z } from 'zod'
 import { startNoteSchema } from '../../../../src/daemon/attendance/start-notes.ts'
+import { scoreCopiesProtocol } from '../../../../src/daemon/run/score-copies.ts'
 import { scoresProtocol } from '../../../../src/daemon/run/score-exchange.ts'
 import { figuresOfCases } from '../../../../src/data/class-figures.ts'
 import { decodeSummary } from '../../../../src/data/decode-facts.ts'
@@ -126,4 +127,6 @@ export const fuzz = oneOf(
   frame(firstModelNoteSchema),
   scriptCases,
   frame(scoresProtocol.request, publishedScores),
+  frame(scoreCopiesProtocol.request),
+  frame(scoreCopiesProtocol.answer),
 )
