@@ -26,6 +26,7 @@ import { redactFindings } from './redact.ts'
 import { expectedColumns } from './values/table-reader.ts'
 
 export interface PartReport {
+  /** Without the rows that lack a target. */
   readonly samples: number
   /** The classes with their numbers of samples, the most frequent class first. */
   readonly classes: readonly { readonly name: string; readonly samples: number }[]
@@ -107,13 +108,15 @@ export async function reportData(
   return {
     path,
     kind: settings.kind,
-    train: partReport(train),
-    ...(test && { test: partReport(test) }),
+    train: partReport(train, settings),
+    ...(test && { test: partReport(test, settings) }),
     findings: shown.sort((a, b) => (a.level < b.level ? -1 : a.level > b.level ? 1 : 0)),
   }
 }
 
-function partReport({ samples, classes }: PartSurvey): PartReport {
+function partReport({ samples: rows, classes, columns }: PartSurvey, { target }: DataSettings): PartReport {
+  const { missing = 0, odd = 0 } = columns.find(({ column }) => column === target) ?? {}
+  const samples = rows - missing - odd
   const sorted = [...classes].sort(([a, x], [b, y]) => y - x || (a < b ? -1 : 1))
   return { samples, classes: sorted.map(([name, count]) => ({ name, samples: count })) }
 }

@@ -5,6 +5,9 @@
  */
 import {
   type CommonMoments,
+  constantDeviation,
+  isConstant,
+  isUnreported,
   type Moments,
   medianMoments,
   momentsWithSpread,
@@ -37,6 +40,9 @@ export interface SummaryOptions extends SpellingSettings {
   readonly hasSparseColumns?: boolean | undefined
   /** The number of members whose summary is missing. They count towards f. */
   readonly absent?: number | undefined
+  /** For a table, an input that has one and the same value at all members gets `constantDeviation`. */
+  readonly kind?: DataSettings['kind'] | undefined
+  readonly target?: string | undefined
 }
 
 /**
@@ -57,7 +63,9 @@ export interface SummaryOptions extends SpellingSettings {
 export function combineSummaries(
   summaries: readonly DataSummary[],
   f: number,
-  { hasSpread = false, hasSparseColumns = false, absent = 0, ...reading }: SummaryOptions = { reading: 1 },
+  { hasSpread = false, hasSparseColumns = false, absent = 0, kind, target, ...reading }: SummaryOptions = {
+    reading: 1,
+  },
 ): DataSummary {
   // A swarm outside the proof may have too few summaries to withstand f attackers.
   const presentAttackers = Math.max(0, Math.min(f - absent, Math.floor((summaries.length - 1) / 2)))
@@ -73,13 +81,22 @@ export function combineSummaries(
       terms.set(name, commonTerms(lists, f, isFirstReading(spellingOf(reading, name)) ? String : spellingKey))
   const numbers = new Map<string, Moments>()
   for (const [name, moments] of grouped(summaries.map((summary) => summary.numbers)))
-    if (isMajority(moments.length) && !terms.has(name)) numbers.set(name, combineMoments(moments))
+    if (isMajority(moments.length) && !terms.has(name)) {
+      const common = combineMoments(moments)
+      const isIgnored = kind === 'table' && name !== target && !isUnreported(common) && isConstant(moments)
+      numbers.set(name, isIgnored ? { mean: common.mean, deviation: constantDeviation } : common)
+    }
   const words = new Map<string, number>()
   for (const [word, shares] of grouped(summaries.map((summary) => summary.words))) {
     const share = shares.toSorted((a, b) => b - a)[f]
     if (share !== undefined && share > 0) words.set(word, share)
   }
   return { numbers, terms, words }
+}
+
+/** Returns the facts of a member that trains without others. */
+export function factsOfOne(summary: DataSummary, { kind, target }: SummaryOptions): DataSummary {
+  return combineSummaries([summary], 0, { reading: 1, kind, target })
 }
 
 /** Groups the values of all maps by key. The keys are sorted by code units. */

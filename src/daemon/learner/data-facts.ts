@@ -15,11 +15,12 @@ import { decodeSampleFormat } from '../../data/decode-facts.ts'
 import { inQuotes, listSome } from '../../data/findings.ts'
 import { isFirstReading } from '../../data/reading.ts'
 import {
-  combineSummaries,
   type DataSummary,
   emptySummary,
   encodeSampleFormat,
+  factsOfOne,
   maxSummaryBytes,
+  type SummaryOptions,
   sortTerms,
 } from '../../data/shared-facts.ts'
 import type { SpellingSettings } from '../../data/values/spelling.ts'
@@ -127,7 +128,7 @@ export interface StatisticsOptions extends FactsOptions {
 
 export interface FactsOptions {
   readonly swarm: ResolvedSwarm
-  readonly samples: SpellingSettings
+  readonly samples: SpellingSettings & Pick<SummaryOptions, 'kind' | 'target'>
   /**
    * Returns statistics of this member's data, such as means. Called only if the members must agree on them.
    *
@@ -283,7 +284,7 @@ async function agree(
 ): Promise<DataSummary> {
   const { protocol, settings } = swarm
   const isAbsent = attendance?.isAbsent
-  if (mesh.members.length === 1) return combineSummaries([own], 0)
+  if (mesh.members.length === 1) return factsOfOne(own, samples)
   const trainers = membersWithData(mesh, swarm)
   const f = settings.f + protocol.serverF
   await waitUntilDataAreRead(mesh, {
@@ -296,7 +297,7 @@ async function agree(
   const repeating = await repeatPublished(mesh, sentPath(path, mesh))
   return agreeOnData(repeating, trainers.includes(mesh.self) ? own : undefined, {
     ...{ trainers, f, isAbsent, onWaiting, signal, reading: samples.reading },
-    exact: samples.exact,
+    ...{ exact: samples.exact, kind: samples.kind, target: samples.target },
     ...deviationOptions(settings),
     deadlineMs: fixedDeadlineMs(settings.synchrony.deadlineMs),
   })

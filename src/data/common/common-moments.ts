@@ -36,6 +36,18 @@ export const isUnreported = ({ deviation }: Moments): boolean =>
   Math.fround(deviation) >= Math.fround(unreportedMoments.deviation)
 
 /**
+ * Turns every value of a column into nearly 0, too. Training learns no weights for a constant column, so a later value
+ * must not reach them. It is below the deviation of `unreportedMoments`, because the column has been reported.
+ */
+export const constantDeviation = 1e29
+
+/** Whether the column has one and the same value at all members that report it. */
+export function isConstant(sent: readonly Moments[]): boolean {
+  const reports = sent.filter((one) => !isUnreported(one))
+  return reports.every(({ mean, deviation }) => deviation === 0 && mean === reports[0]?.mean)
+}
+
+/**
  * The largest magnitude of a mean or deviation that a member reports; larger values are clamped.
  *
  * The members' values are converted to float32 and combined by the rule `median`, which throws on infinite input. A

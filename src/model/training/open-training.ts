@@ -7,7 +7,7 @@ import { holdOutRecords } from '../../data/parts/held-out-records.ts'
 import { isFirstReading } from '../../data/reading.ts'
 import { redacting, withRedactedErrors } from '../../data/redact.ts'
 import type { Dataset, Samples } from '../../data/samples.ts'
-import { combineSummaries, encodeSampleFormat } from '../../data/shared-facts.ts'
+import { encodeSampleFormat, factsOfOne } from '../../data/shared-facts.ts'
 import { Cleanup } from '../../util/cleanup.ts'
 import { canonicalJson, type Json } from '../../util/digest.ts'
 import type { EngineResult } from '../engines/choose-engine.ts'
@@ -76,7 +76,7 @@ async function readSamples(
     openLocalData({ ...settings, holdout }, source, { ...options, isolated: isIsolated }),
   )
   cleanup.add(() => data.close())
-  const facts = shared ?? declaredFacts(settings) ?? combineSummaries([data.summary], 0)
+  const facts = shared ?? declaredFacts(settings) ?? factsOfOne(data.summary, settings)
   const { train, test } = await redacting(isPrivate, source, async () => {
     const opened = await data.open(facts)
     // The network needs inputs to choose its engine, and to estimate batch normalisation.
