@@ -1,8 +1,10 @@
 /** The verdict of the one member that `medoid up` runs. */
+
 import type { BestMetric } from '../state/best-round.ts'
 import type { DaemonReport, TestResult } from '../status/status.ts'
 import { reasonOf } from '../util/coded-error.ts'
 import type { Log } from '../util/log.ts'
+import { metricAmong } from '../util/metric-names.ts'
 import { type MemberVerdict, withoutOwnModel } from './compare-with-swarm.ts'
 import { verdictError } from './errors.ts'
 import { asksForBaseline } from './idle-options.ts'
@@ -109,11 +111,12 @@ function isOutdatedBy(
 ): boolean {
   const names = valuesOf({ accuracy: null, loss: null, ...evaluation, figures: evaluation?.computed })
   // A misspelt metric has had its warning, and must not replace the personalised model.
-  const isUsable = named !== undefined && (names.has(named.name) || names.size === 0)
+  const hasNamed = metricAmong(names.keys(), named) !== undefined
+  const isUsable = named !== undefined && (hasNamed || names.size === 0)
   if (isUsable && metricText(named) !== namedMetric) return true
   const judgement = fineTuning?.judgement ?? verdict?.judgement
   const hadMetric = judgement?.reason === 'named' || (verdict === undefined && !fineTuning?.test)
-  const gainsMetric = named !== undefined && !hadMetric && names.has(named.name)
+  const gainsMetric = hasNamed && !hadMetric
   const gainsScores = judgement?.hasScores === false && evaluation?.computed !== undefined
   return gainsMetric || gainsScores
 }

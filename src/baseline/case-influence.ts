@@ -1,6 +1,6 @@
 /** Splits a metric into each case's influence on it. The variance of a difference between two models follows from these. */
 import type { Cases, ScoredCases } from '../data/cases.ts'
-import { usualName } from './deciding-metric.ts'
+import { usualName } from '../util/metric-names.ts'
 
 export interface Influences {
   /** The metric, as the cases give it. */

@@ -1,5 +1,7 @@
 /** Chooses the personalised model among its candidates, on held-out training samples. */
+
 import type { BestMetric } from '../state/best-round.ts'
+import { metricAmong } from '../util/metric-names.ts'
 import { buildCandidate, globalCandidate, type Ingredients, listCandidates } from './blends.ts'
 import { knownMetrics } from './deciding-metric.ts'
 import { verdictError } from './errors.ts'
@@ -28,7 +30,9 @@ export function choosingMetric(
   names: readonly string[],
   named: BestMetric | undefined,
 ): BestMetric | undefined {
-  return [named, loss, ...knownMetrics(names)].find((metric) => metric && names.includes(metric.name))
+  return [metricAmong(names, named), loss, ...knownMetrics(names)].find(
+    (metric) => metric && names.includes(metric.name),
+  )
 }
 
 /**

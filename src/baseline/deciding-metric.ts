@@ -1,5 +1,7 @@
 /** Chooses the metric by which a verdict compares two models. */
-import { type BestMetric, signOfMetric } from '../state/best-round.ts'
+
+import type { BestMetric } from '../state/best-round.ts'
+import { metricAmong, signOfMetric, usualName } from '../util/metric-names.ts'
 
 /** Why a metric decides. */
 export type MetricReason =
@@ -9,28 +11,10 @@ export interface DecidingMetric extends BestMetric {
   readonly reason: MetricReason
 }
 
-/** Scripts have other names for some of medoid's metrics. */
-const aliases: readonly (readonly [pattern: RegExp, name: string])[] = [
-  [/^(?:roc[_ -]?auc|auc[_ -]?roc|auroc|auc)$/i, 'auc'],
-  [/^balanced[_ -]?acc(?:uracy)?$/i, 'balancedAccuracy'],
-  [/^(?:macro[_ -]?)?f1(?:[_ -]?(?:macro|score))?$/i, 'f1'],
-  [/^dice$/i, 'dice'],
-  [/^(?:recall|sensitivity)$/i, 'recall'],
-  [/^specificity$/i, 'specificity'],
-  [/^mae$/i, 'meanAbsoluteError'],
-  [/^rmse$/i, 'rootMeanSquaredError'],
-]
-
-/** Returns medoid's own name of a script's metric. */
-export const usualName = (name: string): string =>
-  aliases.find(([pattern]) => pattern.test(name))?.[1] ?? name
-
 /** Returns those of the metrics whose direction is known. */
 export function knownMetrics(names: readonly string[]): BestMetric[] {
   return names.flatMap((name) => {
-    const sign = /^(?:recall|sensitivity|precision|specificity|iou)$/i.test(name)
-      ? 1
-      : signOfMetric(usualName(name))
+    const sign = signOfMetric(name)
     return sign === undefined ? [] : [{ name, sign }]
   })
 }
@@ -54,7 +38,8 @@ export function decidingMetric(
   classSizes: readonly number[] | undefined,
   named: BestMetric | undefined,
 ): DecidingMetric | undefined {
-  if (named && names.includes(named.name)) return { ...named, reason: 'named' }
+  const found = metricAmong(names, named)
+  if (found) return { ...found, reason: 'named' }
   const known = knownMetrics(names)
   const first = (reason: MetricReason, ...wanted: string[]) => {
     const [metric] = wanted.flatMap((name) => known.filter((one) => usualName(one.name) === name))

@@ -1,7 +1,9 @@
 /** Finds the options for a verdict or a personalised model that can have no effect, before the run has cost its time. */
-import { type BestMetric, signOfMetric } from '../state/best-round.ts'
+
+import type { BestMetric } from '../state/best-round.ts'
 import type { DaemonStatus } from '../status/status.ts'
 import { type CodedError, printable } from '../util/coded-error.ts'
+import { metricAmong, signOfMetric } from '../util/metric-names.ts'
 import { verdictError } from './errors.ts'
 import { valuesOf } from './scores.ts'
 
@@ -51,7 +53,7 @@ export function idleOptions(flags: OutcomeFlags, status: Start): CodedError[] {
     ...valuesOf({ ...evaluation, figures: evaluation.computed }).keys(),
     ...(evaluation.notFinite ?? []),
   ]
-  if (names.length === 0 || names.includes(metric.name)) return []
+  if (names.length === 0 || metricAmong(names, metric)) return []
   return warn(
     ['--metric'],
     `the test results have no ${printable(metric.name, 64)}`,

@@ -1,9 +1,11 @@
 /** Judges a member's models by the metric that suits its task, or that its user has named. */
+
 import type { ScoredCases } from '../data/cases.ts'
 import type { BestMetric } from '../state/best-round.ts'
+import { usualName } from '../util/metric-names.ts'
 import { readingsOf } from './case-influence.ts'
 import { compareModels, furtherConfidence, type ModelComparison, mainConfidence } from './compare-models.ts'
-import { type DecidingMetric, decidingMetric, type MetricReason, usualName } from './deciding-metric.ts'
+import { type DecidingMetric, decidingMetric, type MetricReason } from './deciding-metric.ts'
 import { type Tested, valuesOf } from './scores.ts'
 
 export interface JudgedBy {

@@ -5,8 +5,8 @@
  * It accounts for the choice of test cases, which it takes as independent, but not for the seed of the training.
  */
 import type { Cases } from '../data/cases.ts'
+import { usualName } from '../util/metric-names.ts'
 import { type Influences, readingsOf, transformed } from './case-influence.ts'
-import { usualName } from './deciding-metric.ts'
 
 export interface Uncertainty {
   readonly standardError: number

@@ -4,6 +4,7 @@ import { formatNote, frozenNote, writeModel } from '../model/files/model-file.ts
 import type { BestMetric } from '../state/best-round.ts'
 import { keepForeignModel } from '../state/foreign-files.ts'
 import { printable } from '../util/coded-error.ts'
+import { metricAmong } from '../util/metric-names.ts'
 import { buildCandidate, CheckpointCollector, type Checkpoints, type Ingredients } from './blends.ts'
 import { chooseEntrant, choosingMetric, measureCandidates } from './contest.ts'
 import { verdictError } from './errors.ts'
@@ -34,7 +35,7 @@ export async function personaliseScript(
     // This would otherwise show only after the training, which may take hours.
     const chooser = choosingMetric([...valuesOf(heldOut).keys(), ...(heldOut.reported ?? [])], metric)
     if (chooser === undefined) throw verdictError({ code: 'COMMAND_NO_OWN_MODEL' })
-    if (metric && chooser !== metric) lone.warn(unvalidatedMetric(metric, chooser))
+    if (metric && !metricAmong([chooser.name], metric)) lone.warn(unvalidatedMetric(metric, chooser))
 
     const model = global.slice()
     const collector = new CheckpointCollector('swarm', rounds, run.tensors)

@@ -7,6 +7,7 @@ import { modelError } from '../model/errors.ts'
 import { firstModelDigest } from '../model/trainer/script-tensors.ts'
 import { fillStatisticsTensors } from '../model/trainer/statistics-tensors.ts'
 import type { TrainerScript } from '../model/trainer/trainer-script.ts'
+import { isCodedError } from '../util/coded-error.ts'
 import { bytesOf } from '../util/typed-array.ts'
 import { CheckpointCollector } from './blends.ts'
 import type { BaselineOptions } from './lone-learner.ts'
@@ -20,7 +21,7 @@ import type { BaselineResult } from './train-alone.ts'
 
 /**
  * @param testSamples on how many samples the script has evaluated the swarm's model
- * @throws MODEL_TRAINER_*, MODEL_FILE_FAILED, DAEMON_OTHER_FIRST_MODEL, COMMAND_NO_OWN_MODEL, and the reason of `signal`
+ * @throws MODEL_TRAINER_*, MODEL_FILE_FAILED, DAEMON_OTHER_FIRST_MODEL, and the reason of `signal`
  */
 export async function measureScript(
   member: TrainedMember,
@@ -79,13 +80,16 @@ export async function measureScript(
   const baseline = { alone, together, mostFrequent: null, isScript: true }
   if (!personalises) return baseline
   const rounds = ownRounds(training.steps)
-  return {
-    ...baseline,
-    ...(await personaliseScript(lone, {
-      rounds,
-      metric,
-      baseline: alone ? collector.checkpoints : undefined,
-    })),
+  try {
+    const checkpoints = alone ? collector.checkpoints : undefined
+    return { ...baseline, ...(await personaliseScript(lone, { rounds, metric, baseline: checkpoints })) }
+  } catch (error) {
+    if (!isCodedError(error, 'COMMAND_NO_OWN_MODEL')) throw error
+    // The verdict needs only evaluate.
+    lone.warn(error)
+    if (alone?.cases === undefined) return baseline
+    const test = async (run: LoneRun) => run.evaluate(await run.readGlobalModel())
+    return { ...baseline, together: await lone.withScript('own', rounds, test) }
   }
 }
 

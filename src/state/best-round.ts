@@ -1,4 +1,5 @@
 /** Keeps the model of a member's best round by a metric, in the folder `best-METRIC` of its state directory. */
+
 import { rename } from 'node:fs/promises'
 import { join } from 'node:path'
 import * as z from 'zod'
@@ -8,6 +9,7 @@ import type { Evaluation } from '../model/learner.ts'
 import { withChecksum } from '../util/checksums/json-checksum.ts'
 import { printable, reasonOf } from '../util/coded-error.ts'
 import { type Log, logLineOf } from '../util/log.ts'
+import { directedMetrics, findMetricName, signOfMetric } from '../util/metric-names.ts'
 import { writeFileAtomic } from '../util/write-file.ts'
 import { isPresent } from './damage/unreadable-file.ts'
 import { stateError } from './errors.ts'
@@ -21,22 +23,13 @@ export interface BestMetric {
   readonly sign: 1 | -1
 }
 
-const higher = ['accuracy', 'balancedAccuracy', 'f1', 'auc', 'dice']
-const lower = ['loss', 'perplexity', 'meanAbsoluteError', 'rootMeanSquaredError']
-
-/** Returns undefined for a metric whose direction medoid does not know. */
-export function signOfMetric(name: string): BestMetric['sign'] | undefined {
-  if (higher.includes(name)) return 1
-  return lower.includes(name) ? -1 : undefined
-}
-
 /** Reads a metric such as `auc`, or `min:wer`. @throws DAEMON_BAD_METRIC */
 export function parseBestMetric(text: string): BestMetric {
   const [, direction, name = ''] = /^(?:(min|max):)?(.{1,64})$/.exec(text) ?? []
   if (name !== '' && direction !== undefined) return { name, sign: direction === 'max' ? 1 : -1 }
   const sign = signOfMetric(name)
   if (sign !== undefined) return { name, sign }
-  const reason = `name one of ${[...higher, ...lower].join(', ')}. For a script's own metric, write max:NAME or min:NAME`
+  const reason = `name one of ${directedMetrics.join(', ')}. For a script's own metric, write max:NAME or min:NAME`
   throw stateError({ code: 'DAEMON_BAD_METRIC', metric: text, reason })
 }
 
@@ -127,7 +120,7 @@ export async function openBestRound(data: string, { name, sign }: BestMetric, lo
           ...fromScript?.computed,
         }).filter((one): one is [string, number] => one[0] !== 'count' && Number.isFinite(one[1])),
       )
-      const value = values.get(name)
+      const value = values.get(findMetricName(values.keys(), name) ?? name)
       if (value === undefined)
         return warnOnce(
           'absent',

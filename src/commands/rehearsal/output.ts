@@ -1,12 +1,15 @@
 /** The output of a rehearsal: its first line, and the result. */
 
+import { hasRareClass } from '../../baseline/deciding-metric.ts'
 import { outcomeLines } from '../../baseline/outcome.ts'
 import { uncheckedLabelLines } from '../../dashboard/label-check-text.ts'
 import { maxListedMembers } from '../../dashboard/large-swarm.ts'
+import { classLabel, estimateText, figureText } from '../../dashboard/scores/score-text.ts'
 import { asStaged } from '../../status/finding-advice.ts'
 import { printable } from '../../util/coded-error.ts'
 import { fitColumns } from '../../util/fit-columns.ts'
 import { formatEpsilon } from '../../util/format.ts'
+import { withComputedMetrics } from '../shared/computed-metrics.ts'
 import { scoreLines } from '../shared/score-lines.ts'
 import type { MemberReport, RehearsalReport } from './report.ts'
 import { clearHonest, hasAttacked, reportAttacks } from './staged-attack.ts'
@@ -60,6 +63,7 @@ export function resultLines(report: RehearsalReport, samples = 'their test sampl
     ...asParagraph(scoreLines(report.pooledScores, { isBrief: true, data: out })),
     ...asParagraph(outcomes),
     ...asParagraph([...unchecked, ...attacks.lines, ...warnings.values(), ...clearHonest(report.peers)]),
+    ...rareClassLines(report),
     ...conclusion(report, samples),
   ]
 }
@@ -74,8 +78,7 @@ const asParagraph = (lines: readonly string[]) => (lines.length === 0 ? [] : [..
 
 /** Fills in what medoid has computed from a script's labels and scores. */
 function withComputed(member: MemberReport): MemberReport {
-  const { accuracy = member.accuracy, loss = member.loss, ...others } = member.computed ?? {}
-  return { ...member, accuracy, loss, metrics: { ...member.metrics, ...others } }
+  return { ...member, ...withComputedMetrics(member, member.computed) }
 }
 
 /** Returns a table with a row for each member. Columns in which no member has a value are left out. */
@@ -144,6 +147,7 @@ const heldOutSplit = /(?<![a-z])(?:val|valid|validation|eval|test)(?![a-z])/i
 const trainingSplit = /(?<![a-z])train/i
 
 function describeQuality(peers: readonly MemberReport[], samples: string): string {
+  const honest = peers.filter((member) => member.honest)
   const scored = peers.filter(({ accuracy, loss }) => accuracy !== null || loss !== null)
   // One range must not mix figures of tests with figures of training.
   const tested = scored.filter(({ fromScript }) => fromScript !== 'training')
@@ -151,20 +155,32 @@ function describeQuality(peers: readonly MemberReport[], samples: string): strin
   const accuracies = shown.flatMap(({ accuracy }) => accuracy ?? [])
   const losses = shown.flatMap(({ loss }) => loss ?? [])
   if (accuracies.length > 0)
-    return `${honestPeers(accuracies.length)} got ${range(accuracies, (value) => value.toFixed(4))} of ${measured} right`
+    return `${honestPeers(accuracies.length, honest.length)} got ${range(accuracies, (value) => value.toFixed(4))} of ${measured} right`
   if (losses.length > 0)
-    return `${honestPeers(losses.length)} had a loss of ${range(losses, fourDigits)} on ${measured}`
-  const honest = peers.filter((member) => member.honest)
+    return `${honestPeers(losses.length, honest.length)} had a loss of ${range(losses, fourDigits)} on ${measured}`
   // A script may report only a metric of its own, such as the concordance of a survival model.
   const names = honest.flatMap(({ metrics }) => Object.keys(metrics))
   const name =
     names.find((one) => heldOutSplit.test(one)) ?? names.find((one) => !trainingSplit.test(one)) ?? names[0]
   if (name === undefined) return `${honestPeers(honest.length)} reported no metrics`
   const values = honest.flatMap(({ metrics }) => metrics[name] ?? [])
-  return `${honestPeers(values.length)} reported ${printable(name, 32)} ${range(values, fourDigits)}`
+  return `${honestPeers(values.length, honest.length)} reported ${printable(name, 32)} ${range(values, fourDigits)}`
 }
 
-const honestPeers = (count: number) => (count === 1 ? 'honest peer' : `${count} honest peers`)
+/** Follows "the". `count` of `all` honest peers have the figure. */
+function honestPeers(count: number, all = count): string {
+  const peers = count === 1 ? 'honest peer' : `${count} honest peers`
+  return count < all ? `${peers} with this figure (of ${all})` : peers
+}
+
+/** An accuracy flatters a model that never finds a rare class. */
+function rareClassLines({ pooledScores: [results] = [] }: RehearsalReport): string[] {
+  const [rare] = results?.classes.toSorted((a, b) => a.positives - b.positives) ?? []
+  if (!rare?.auc || !hasRareClass(results?.classes.map(({ positives }) => positives) ?? [])) return []
+  return [
+    `The class "${classLabel(rare.name)}" is rare, so the accuracy says little. Its pooled AUC is ${estimateText(rare.auc)}, and its sensitivity ${figureText(rare.sensitivity)}.`,
+  ]
+}
 
 const fourDigits = (value: number) => value.toPrecision(4)
 

@@ -1,6 +1,8 @@
 /** Compares the runs of a stress test by one metric, always at the same honest sites. */
+
 import { differ, worstOf } from '../../research/report/sites/compare-sites.ts'
 import { type BestMetric, parseBestMetric } from '../../state/best-round.ts'
+import { metricAmong } from '../../util/metric-names.ts'
 import { commandError } from '../shared/errors.ts'
 import { isSameCase, type Method, type StressCase } from './cases.ts'
 import type { StressRun, StressSite } from './report.ts'
@@ -51,7 +53,8 @@ export function chooseMetric(sites: readonly StressSite[], asked: BestMetric | u
     sites.every(({ metrics }) => name in metrics),
   )
   const metric = asked ?? parseBestMetric(common.includes('accuracy') ? 'accuracy' : 'loss')
-  if (common.includes(metric.name)) return metric
+  const found = metricAmong(common, metric)
+  if (found) return found
   throw commandError({
     code: 'COMMAND_BAD_OPTION',
     option: '--metric',

@@ -1,7 +1,9 @@
 /** Judges one measurement of the swarm's model on this member's records. */
+
 import type { LabelCheck } from '../../data/label-check.ts'
 import type { Evaluation } from '../../model/learner.ts'
 import type { LabelCheckState } from '../../status/status.ts'
+import { usualName } from '../../util/metric-names.ts'
 import type { SiteFinding } from './errors.ts'
 
 /** A model has learned if its mean AUC over pairs of classes is above this. */
@@ -98,8 +100,7 @@ function judgePairs({ records, pairs }: LabelCheck, others: Others): SiteFinding
 function judgeMetrics(evaluation: Evaluation, firstLoss: number): SiteFinding | undefined {
   const { loss, accuracy, samples, fromScript } = evaluation
   if (samples > 0 && samples < minRecords) return undefined
-  const [, auc] =
-    Object.entries(fromScript?.metrics ?? {}).find(([name]) => /^(?:roc_?auc|auc|auroc)$/i.test(name)) ?? []
+  const [, auc] = Object.entries(fromScript?.metrics ?? {}).find(([name]) => usualName(name) === 'auc') ?? []
   // Libraries report an AUC of 0 for records of one class.
   if (auc)
     return auc < 1 / 3 ? { code: 'FINDING_WORSE', metric: 'AUC', value: auc, expected: 0.5 } : undefined

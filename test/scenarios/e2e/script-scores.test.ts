@@ -28,9 +28,9 @@ while (await swarm.receive()) {
 const singleCase = /1234543|7654345/
 const auc = 550 / 600
 
-async function trainerFlags(): Promise<string[]> {
+async function trainerFlags(text = script): Promise<string[]> {
   const file = join(await temporaryDirectory(), 'train.mjs')
-  await writeFile(file, script)
+  await writeFile(file, text)
   return ['--trainer', `'${process.execPath}' '${file}'`]
 }
 
@@ -109,4 +109,38 @@ test("a rehearsal's table has the computed figures", async () => {
   const printed = await rehearsal.succeeds()
   assert.match(printed, /accuracy +loss +f1 +auc +balancedAccuracy/)
   assert.match(printed, /0\.7000 +2\.000 +0\.2500 +0\.9167 +0\.7083/)
+})
+
+test('a simulation has them too', async () => {
+  const directory = await temporaryDirectory()
+  await initScriptFile(join(directory, 'swarm.yaml'), 'n=2', 'f=0', 'training.steps=2')
+  const [, trainer] = await trainerFlags(script.replace('loss: 2, f1: 0.25, ', ''))
+  await writeFile(
+    join(directory, 's.yaml'),
+    JSON.stringify({ name: 's', swarm: 'swarm.yaml', trainer, attack: 'none' }),
+  )
+  await new MedoidProcess(directory, 'simulate', 's.yaml', '--no-page', '--out', 'out').succeeds()
+  const { final } = JSON.parse(await readFile(join(directory, 'out/runs.jsonl'), 'utf8'))
+  assert.deepEqual([final.accuracy, final.metrics.auc, final.bySite[0].accuracy], [0.7, auc, 0.7])
+  assert.deepEqual(Object.keys(final.metrics).sort(), ['auc', 'balancedAccuracy', 'macroF1'])
+})
+
+test('a validate without a loss costs the personalised model, but not the verdict', async () => {
+  const directory = await temporaryDirectory()
+  await initScriptFile(join(directory, 'swarm.yaml'), 'n=2', 'f=0', 'training.steps=2')
+  const flags = await trainerFlags(
+    script.replace('{ evaluate }', '{ evaluate, validate: () => ({ val_loss: 1 }) }'),
+  )
+  const rehearsal = new MedoidProcess(
+    directory,
+    'rehearse',
+    '--swarm',
+    'swarm.yaml',
+    '--report',
+    'r.json',
+    ...flags,
+  )
+  assert.match(await rehearsal.succeeds(), /validate of the script returned no finite loss/)
+  const [{ verdict, ownModel }] = JSON.parse(await readFile(join(directory, 'r.json'), 'utf8')).peers
+  assert.deepEqual([verdict.judgement.hasScores, ownModel], [true, null])
 })

@@ -1,5 +1,6 @@
 import type { Evaluation } from '../../../model/learner.ts'
 import type { ModelScore } from '../../../research/runs/arm-learners.ts'
+import { withComputedMetrics } from '../../shared/computed-metrics.ts'
 
 /**
  * Converts what a script has reported. The metrics of a training describe a local model, which can look well although
@@ -7,14 +8,15 @@ import type { ModelScore } from '../../../research/runs/arm-learners.ts'
  */
 export function scoreOfScript({ loss, accuracy, samples, fromScript, cases }: Evaluation): ModelScore {
   const metrics = fromScript?.metrics ?? {}
-  if (fromScript?.source === 'evaluation')
+  if (fromScript?.source === 'evaluation') {
+    const figures = withComputedMetrics({ loss, accuracy, metrics }, fromScript.computed)
     return {
-      loss,
-      accuracy: Number.isNaN(accuracy) ? null : accuracy,
-      metrics,
+      ...figures,
+      accuracy: Number.isNaN(figures.accuracy) ? null : figures.accuracy,
       samples,
       ...(cases?.scored && { cases: cases.scored }),
     }
+  }
 
   const ofTraining = Object.entries({ loss, accuracy, ...metrics })
     .filter(([, value]) => !Number.isNaN(value))

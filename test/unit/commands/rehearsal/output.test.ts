@@ -9,9 +9,12 @@ import { daemonError } from '../../../../src/daemon/errors.ts'
 import { findingError } from '../../../../src/daemon/status/errors.ts'
 import { viewSwarm } from '../../../../src/dashboard/swarm-view.ts'
 import { ScriptWarnings } from '../../../../src/model/trainer/script-warnings.ts'
+import { poolScores } from '../../../../src/scores/pool-scores.ts'
+import { allScoresOf } from '../../../../src/scores/site-scores.ts'
 import { asStaged } from '../../../../src/status/finding-advice.ts'
 import { silentLog } from '../../../../src/util/log.ts'
 import { sampleSwarm, statusOf } from '../../dashboard/sample-swarm.ts'
+import { sampleCases } from '../../scores/sample-cases.ts'
 
 const peer = {
   pid: 1,
@@ -54,7 +57,18 @@ test('the result names unchecked labels, and mixes no figure of training into th
   const peers = report.peers.map((one, i) => (i === 1 ? { ...one, ...untested } : one))
   const text = resultLines({ ...report, peers }).join('\n')
   assert.match(text, /^The labels of peer 2 were not checked/m)
-  assert.match(text, /honest peer got 0.9500 of their test samples right/)
+  assert.match(text, /honest peer with this figure \(of 2\) got 0.9500 of their test samples right/)
+})
+
+test('a rare class gets its own line, and the mean F1 score says that it is one', () => {
+  const pooledScores = poolScores([{ name: 'peer 1', report: allScoresOf(sampleCases(1, [190, 10])) }], 0)
+  const peers = report.peers.map((one) => ({ ...one, computed: { f1: 0.487 } }))
+  const text = resultLines({ ...report, peers, pooledScores }).join('\n')
+  assert.match(text, /^peer .* macroF1 /m)
+  assert.match(
+    text,
+    /^The class "class 1" is rare, so the accuracy says little\. Its pooled AUC is 0\.\d{3} /m,
+  )
 })
 
 test('the last lines have the figures of the run', () => {
