@@ -41,8 +41,11 @@ def take_labelled(
     count, is_mask = 0, False
     samples = sample_count(metrics.get("samples", 0))
     for labels, scores in decoded(paired(metrics.pop("labels"), metrics.pop("scores")), samples):
-        batches.append(labels)
         is_array = hasattr(labels, "shape")
+        if is_array and labels.ndim > 1 and labels.size == samples:
+            # These are stacked batches, and no masks.
+            labels, scores = labels.reshape(-1), scores.reshape(samples, -1)
+        batches.append(labels)
         if is_array:
             arrays.append(labels)
         count += labels.size if is_array else len(labels)
