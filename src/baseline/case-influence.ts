@@ -1,4 +1,5 @@
 /** Splits a metric into each case's influence on it. The variance of a difference between two models follows from these. */
+import { AucSum } from '../data/auc-sum.ts'
 import type { Cases, ScoredCases } from '../data/cases.ts'
 import { usualName } from '../util/metric-names.ts'
 
@@ -39,30 +40,22 @@ function macroMean(
   return { value: sum / count, terms: terms.map((term) => term / count), strata: cases.labels }
 }
 
-/**
- * A case's term is its placement: the share of the other side's cases that it is ordered rightly against, where a tie
- * counts half (DeLong, DeLong and Clarke-Pearson, Biometrics 44, 1988).
- */
+/** A case's term is its placement, divided by the number of cases of its kind. */
 function aucOf({ classes, labels, logOdds }: ScoredCases, label: number): Influences {
   const scoreOf = (i: number) => logOdds[i * classes.length + label] as number
   const order = Uint32Array.from(labels.keys()).sort((a, b) => scoreOf(a) - scoreOf(b))
   const positives = labels.filter((one) => one === label).length
-  const pairs = positives * (labels.length - positives)
+  const negatives = labels.length - positives
+  const sum = new AucSum(positives, negatives)
   const terms = new Float64Array(labels.length)
-  let [value, positivesBelow, negativesBelow] = [0, 0, 0]
   for (let start = 0, end = 0; start < order.length; start = end) {
     while (end < order.length && scoreOf(order[end] as number) === scoreOf(order[start] as number)) end++
     const tied = order.subarray(start, end)
     const tiedPositives = tied.filter((i) => labels[i] === label).length
-    const tiedNegatives = tied.length - tiedPositives
-    const ofPositive = (negativesBelow + tiedNegatives / 2) / pairs
-    const ofNegative = (positives - positivesBelow - tiedPositives / 2) / pairs
-    for (const i of tied) terms[i] = labels[i] === label ? ofPositive : ofNegative
-    value += tiedPositives * ofPositive
-    positivesBelow += tiedPositives
-    negativesBelow += tiedNegatives
+    const { ofPositive, ofNegative } = sum.addLevel(tiedPositives, tied.length - tiedPositives)
+    for (const i of tied) terms[i] = labels[i] === label ? ofPositive / positives : ofNegative / negatives
   }
-  return { value, terms, strata: labels }
+  return { value: sum.value, terms, strata: labels }
 }
 
 function recallOf({ labels, predicted }: ScoredCases, label: number): Influences {

@@ -1,4 +1,5 @@
 /** The area under the ROC curve of one class. */
+import { AucSum } from './auc-sum.ts'
 
 /**
  * The most scores, over all test cases and classes, from which a built-in model's AUC is computed exactly.
@@ -56,30 +57,23 @@ export class RocScores {
 function exactArea({ own, others }: Sides<readonly number[]>): number | null {
   if (own.length === 0 || others.length === 0) return null
 
-  const sorted = Float64Array.from(others).sort()
-  let below = 0
-  let upTo = 0
-  let pairs = 0
-  for (const score of Float64Array.from(own).sort()) {
-    while (below < sorted.length && Number(sorted[below]) < score) below++
-    while (upTo < sorted.length && Number(sorted[upTo]) <= score) upTo++
-    pairs += (below + upTo) / 2
+  const [positives, negatives] = [Float64Array.from(own).sort(), Float64Array.from(others).sort()]
+  const sum = new AucSum(own.length, others.length)
+  for (let [i, j] = [0, 0]; i < positives.length; ) {
+    const score = Math.min(Number(positives[i]), negatives[j] ?? Number.POSITIVE_INFINITY)
+    const [firstPositive, firstNegative] = [i, j]
+    while (positives[i] === score) i++
+    while (negatives[j] === score) j++
+    sum.addLevel(i - firstPositive, j - firstNegative)
   }
-  return pairs / (own.length * others.length)
+  return sum.value
 }
 
 function binnedArea({ own, others }: Sides<Uint32Array>): number | null {
-  let pairs = 0
-  let othersBelow = 0
-  let ownCount = 0
-  for (let bin = 0; bin < bins; bin++) {
-    const ownInBin = own[bin] ?? 0
-    const othersInBin = others[bin] ?? 0
-    pairs += ownInBin * (othersBelow + othersInBin / 2)
-    othersBelow += othersInBin
-    ownCount += ownInBin
-  }
-  return ownCount === 0 || othersBelow === 0 ? null : pairs / (ownCount * othersBelow)
+  const countOf = (histogram: Uint32Array) => histogram.reduce((total, count) => total + count, 0)
+  const sum = new AucSum(countOf(own), countOf(others))
+  for (let bin = 0; bin < bins; bin++) sum.addLevel(own[bin] ?? 0, others[bin] ?? 0)
+  return Number.isNaN(sum.value) ? null : sum.value
 }
 
 function histogramOf(scores: readonly number[]): Uint32Array {

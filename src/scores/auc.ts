@@ -1,4 +1,5 @@
-/** The area under the ROC curve: the share of pairs of a positive and a negative case in the right order. A tie counts half. */
+/** The pooled AUC's interval, and its pairs by site. */
+import { AucSum } from '../data/auc-sum.ts'
 import { normal95, wilsonInterval } from '../util/wilson-interval.ts'
 import type { Interval } from './pooled-scores.ts'
 import { countCases, type ScoreLevel } from './score-points.ts'
@@ -9,20 +10,15 @@ import { countCases, type ScoreLevel } from './score-points.ts'
  */
 export function aucWithInterval(levels: readonly ScoreLevel[]): { value: number; interval: Interval } {
   const total = countCases(levels)
-  const below = { positives: 0, negatives: 0 }
-  // A case's placement is the share of the other kind's cases that it ranks correctly against. Its mean is the AUC.
+  const sum = new AucSum(total.positives, total.negatives)
   const squares = { positives: 0, negatives: 0 }
-  let value = 0
   for (const { positives, negatives } of levels) {
-    const ofPositive = (below.negatives + negatives / 2) / total.negatives
-    const ofNegative = 1 - (below.positives + positives / 2) / total.positives
-    value += (positives / total.positives) * ofPositive
+    const { ofPositive, ofNegative } = sum.addLevel(positives, negatives)
     squares.positives += (positives / total.positives) * ofPositive ** 2
     squares.negatives += (negatives / total.negatives) * ofNegative ** 2
-    below.positives += positives
-    below.negatives += negatives
   }
 
+  const { value } = sum
   const variance =
     (squares.positives - value ** 2) / Math.max(1, total.positives - 1) +
     (squares.negatives - value ** 2) / Math.max(1, total.negatives - 1)
