@@ -98,7 +98,7 @@ def _sample(rows: dict[int, list[Any]], names: Any, scale: str | None, chooser: 
     if max(rows) >= width:
         raise ValueError(
             f"evaluate returned a label without a score. Number the classes from 0 to {width - 1}. "
-            "Negative labels are skipped, so replace an ignore value such as 255 by -1, in a signed type."
+            "Negative labels are skipped, so replace an ignore value such as 255 by -100, in a signed type."
         )
     names = range(width) if names is None else _class_names(names, width)
     columns = sorted(sorted(range(width), key=lambda one: -len(rows.get(one, ())))[:_MAX_CLASSES])

@@ -31,7 +31,7 @@ export interface ClientOptions<Evaluated = never, Validated = never> {
    * Measures the global model. medoid calls it periodically within `receive`. Besides metrics, its result may have
    * these lists, as arrays, typed arrays, tensors, or arrays of batches. They stay on this machine.
    *
-   * - `labels` has a class number or a one-hot row for each sample. A negative number skips the sample. The minimum
+   * - `labels` has a class number or a one-hot row for each sample. The label -100 skips the sample. The minimum
    *   count needs them before a site publishes per-class metrics.
    * - `scores` has probabilities or logits: a row for each sample, or only the score of class 1. With `labels`, medoid
    *   checks your labels for mistakes, and computes each class's AUC, sensitivity and precision.

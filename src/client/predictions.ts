@@ -34,7 +34,7 @@ export function readPredictions(givenLabels: unknown, givenScores: unknown, samp
   const classCount = Math.max(2, width)
   if (labels.some((label) => label >= classCount))
     throw new UnusableList(
-      `a label has no score. Number the classes from 0 to ${classCount - 1}, and give a sample without a class the label -1`,
+      `a label has no score. Number the classes from 0 to ${classCount - 1}, and give a sample without a class the label -100`,
     )
 
   const known = labels.reduce((count, label) => count + Number(label >= 0), 0)

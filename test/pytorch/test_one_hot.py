@@ -9,7 +9,6 @@ from typing import Any, Callable
 import numpy
 import pytest
 import torch
-
 from medoid._cases import take_lists
 
 SHARED = json.loads((Path(__file__).parent.parent / "fixtures/data/one-hot-labels.json").read_text())
