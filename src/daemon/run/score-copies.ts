@@ -2,7 +2,6 @@
  * Members pass on each other's signed reports, so that one that has missed the end of a run gets all of them from any
  * other. A request lists the missing members, and the answer has the report of the first that the receiver holds.
  */
-import type { Connection } from '@libp2p/interface'
 import * as z from 'zod'
 import type { PeerId } from '../../messaging/mesh.ts'
 import type { Host } from '../../peer/host/host.ts'
@@ -11,6 +10,8 @@ import { maxScoresBytes } from '../../peer/limits/notes.ts'
 import { answerOf, call, serveCalls } from '../../peer/membership/json-call.ts'
 import { scoreReportSchema } from '../../scores/score-report.ts'
 import { publicationSchema, type ScorePublication } from '../../state/stored-scores.ts'
+
+type Connection = Parameters<typeof call>[0]
 
 const isListOfTexts = (list: unknown) => Array.isArray(list) && list.every((peer) => typeof peer === 'string')
 

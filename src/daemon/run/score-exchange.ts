@@ -35,13 +35,17 @@ export class ScoreExchange {
   /** The members that have called or answered, with or without a report. */
   readonly #heard = new Set<PeerId>()
   #offered: ScorePublication | undefined
+  /** The members whose reports are fetched from each member that is heard for the first time. */
+  #sought: readonly PeerId[] = []
 
   constructor(host: Host, run: string, onReceived: () => void) {
     this.#copies = new ScoreCopies(host, run, this.publications, onReceived)
     this.#sharing = shareWithMembers(host, scoresProtocol, {
       valueFor: () => ({ run, publication: this.#offered }),
       onValue: (peer, { run: theirRun, publication }) => {
+        const connection = this.#heard.has(peer) ? undefined : this.#sharing.connected().get(peer)
         this.#heard.add(peer)
+        if (connection) void this.#copies.fetch(this.#unheard(this.#sought), [connection])
         if (theirRun !== run || publication === undefined || this.publications.has(peer)) return
         this.publications.set(peer, publicationSchema.safeParse(publication).data ?? 'invalid')
         onReceived()
@@ -68,17 +72,25 @@ export class ScoreExchange {
   /** Waits until each of `peers` has called or answered, for at most `limitMs`. */
   async meet(peers: readonly PeerId[], limitMs: Milliseconds, signal: AbortSignal): Promise<void> {
     const limit = AbortSignal.any([signal, timeoutSignal(limitMs)])
-    while (!limit.aborted && peers.some((peer) => !this.#heard.has(peer))) {
+    while (!limit.aborted && this.#unheard(peers).length > 0) {
       this.askForMissing()
       await systemClock.sleep(checkEveryMs, { signal: limit })
     }
   }
 
+  /** From now on, asks each member that appears for the reports of those `peers` that have not. */
+  seekCopiesOf(peers: readonly PeerId[]): void {
+    this.#sought = peers
+  }
+
+  #unheard(peers: readonly PeerId[]): PeerId[] {
+    return peers.filter((peer) => !this.#heard.has(peer))
+  }
+
   /** Asks the connected members for the reports of those `peers` that have neither called nor answered. */
   async fetchCopies(peers: readonly PeerId[], limitMs: Milliseconds, signal: AbortSignal): Promise<void> {
     if (this.publications.size === 0) return
-    const absent = peers.filter((peer) => !this.#heard.has(peer))
-    const fetching = this.#copies.fetch(absent, [...this.#sharing.connected().values()])
+    const fetching = this.#copies.fetch(this.#unheard(peers), [...this.#sharing.connected().values()])
     // A copy that comes later is still stored.
     await abortable(fetching, AbortSignal.any([signal, timeoutSignal(limitMs)])).catch(() => {})
   }

@@ -93,6 +93,7 @@ export class ScoreKeeper {
       this.#isClosed = true
       await this.#flush()
     })
+    if (this.#member.membership.hasBegun) this.#exchange.seekCopiesOf(this.#others)
     await this.#exchange.serve()
     const { learner } = peer.options
     if (this.#owesReport && learner instanceof Trainer && !learner.evaluates) this.#warn(noEvaluation)
@@ -134,7 +135,7 @@ export class ScoreKeeper {
   }
 
   /**
-   * A member that has restarted near the end could leave before it has connected to all others, so it gives them a moment.
+   * A member that has restarted near the end could leave before it has connected to all others, so it gives them a moment. They may need its copies.
    * One that adds its report to a finished run stays until the others can have started again too.
    */
   async meetAfterRestart(isRepeated: boolean, signal: AbortSignal): Promise<void> {
@@ -142,12 +143,13 @@ export class ScoreKeeper {
     const { publications } = this.#exchange
     if (!membership.hasBegun || publications.size === 0) return
 
-    const others = this.#others
-    const unmet = this.#hasNewReport ? others : others.filter((peer) => !publications.has(peer))
     const isLate = isRepeated && this.#hasNewReport
     if (isLate) own.log.info('offering the scores to the members that start again')
-    await this.#exchange.meet(unmet, isLate ? swarm.settings.limits.lingerMs : metricsTimeoutMs, signal)
-    await this.#exchange.fetchCopies(others, metricsTimeoutMs, signal)
+    await this.#exchange.meet(
+      this.#others,
+      isLate ? swarm.settings.limits.lingerMs : metricsTimeoutMs,
+      signal,
+    )
   }
 
   /** Puts the results into the status. Pooling many sites takes seconds, so call this when no member waits any more. */
