@@ -2,7 +2,7 @@
 import { classScoresOf, type NamedReport, type PoolingOptions } from './class-scores.ts'
 import { isRangeExact } from './leave-out.ts'
 import type { ClassScores, Estimate, Interval, Omission, PooledScores } from './pooled-scores.ts'
-import { areCases, isComplete, needsCalibration, type SiteScores, sizesOf, totalOf } from './site-scores.ts'
+import { areCases, isComplete, lacksCalibration, type SiteScores, sizesOf, totalOf } from './site-scores.ts'
 
 export const defaultThreshold = 0.5
 
@@ -41,7 +41,7 @@ function poolCohort(
   )
   const reports = pooled.map(({ report }) => report)
   const incomplete = pooled.filter(({ report }) => !isComplete(report)).map(({ name }) => name)
-  const needs = reports.map(needsCalibration)
+  const needs = reports.map(lacksCalibration)
   return {
     source: reports.length > 0 && reports.every(areCases) ? 'cases' : 'groups',
     sites: pooled.map(({ name }) => name),

@@ -34,7 +34,7 @@ export function isComplete(scores: SiteScores): boolean {
 }
 
 /** Whether `predict` would correct these scores. Undefined if the report does not say. */
-export function needsCalibration(scores: SiteScores): boolean | undefined {
+export function lacksCalibration(scores: SiteScores): boolean | undefined {
   return areCases(scores) ? scores.offsets !== undefined : scores.needsCalibration
 }
 
