@@ -142,5 +142,8 @@ export function changeSettings<T extends object>(
   { overrides, without }: Pick<Method, 'overrides' | 'without'>,
 ): T {
   const removed = Object.fromEntries(without.map((path) => [path, undefined]))
-  return JSON.parse(JSON.stringify(withSettings(applyAssignments(overrides, written), removed)))
+  const settings = JSON.parse(JSON.stringify(withSettings(applyAssignments(overrides, written), removed)))
+  for (const [section = ''] of without.map((path) => path.split('.')))
+    if (Object.keys(settings[section] ?? {}).length === 0) delete settings[section]
+  return settings
 }

@@ -128,7 +128,6 @@ test('rule-only and FedAvg lack the later defences, which the other rules keep',
   const of = (name: string) => changeSettings(written, parseMethod(name))
   const plain = { rule: 'lenient', modelRule: 'median' }
   assert.deepEqual(of('rule-only'), {
-    edition: 2,
     f: 1,
     training: { steps: 9 },
     agreement: { rule: 'lenient>clamp' },
