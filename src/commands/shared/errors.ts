@@ -81,10 +81,10 @@ export const commandSentences: Sentences<CommandProblem> = {
   /** Two options exclude each other. */
   COMMAND_CONFLICT: ({ options, remedy = 'Leave out one of them.' }) =>
     `${options} exclude each other. ${remedy}`,
-  /** Warning: `runDaemon` ignores an option that it does not know. */
+  /** A program passes `runDaemon` an unknown option. */
   COMMAND_UNKNOWN_OPTION: ({ option }) =>
-    `runDaemon has no option "${printable(option)}", and ignores it. Correct its name, or leave it out.`,
-  /** Warning: `runDaemon` does not repeat the options that `medoid up` has remembered. */
+    `runDaemon has no option "${printable(option)}". Correct its name, or leave it out.`,
+  /** `runDaemon` does not repeat the options that `medoid up` has remembered. */
   COMMAND_OPTIONS_NOT_RECALLED: ({ options, data }) =>
     `medoid up has run in ${data} with options that runDaemon does not recall: ${options.join(', ')}. Pass them again. The file options.json there has their values.`,
   /** Warning: Only the last value of a repeated option counts. */

@@ -1,13 +1,9 @@
-/**
- * The checks of `medoid up` that the daemon itself does not make, for `runDaemon`. Earlier releases accepted these options,
- * so most checks warn where the command refuses.
- */
+/** The checks of `medoid up` that the daemon itself does not make, for `runDaemon`. */
 
 import { bringsLearner } from '../../daemon/start/options.ts'
 import { exampleTrainer } from '../../model/trainer/script-language.ts'
 import { readMembership } from '../../state/state-directory.ts'
 import { readOptions } from '../../state/stored-options.ts'
-import { editionWarning } from '../../swarm-file/resolve-swarm.ts'
 import { type CodedError, isCodedError } from '../../util/coded-error.ts'
 import { commandError } from '../shared/errors.ts'
 import { checkPersonalise } from '../shared/options.ts'
@@ -20,20 +16,16 @@ const maxTimeoutMs = 2 ** 31 - 1
 const badOption = (option: string, value: unknown, allowed: string): CodedError =>
   commandError({ code: 'COMMAND_BAD_OPTION', option, value: `${value}`, allowed })
 
-/** Returns the warnings about `options`. It creates no file. @throws COMMAND_BAD_OPTION, COMMAND_CONFLICT */
-export async function checkEmbeddedOptions(options: EmbeddedPeerOptions): Promise<CodedError[]> {
+/** Creates no file. @throws COMMAND_BAD_OPTION, COMMAND_CONFLICT, COMMAND_UNKNOWN_OPTION, COMMAND_OPTIONS_NOT_RECALLED */
+export async function checkEmbeddedOptions(options: EmbeddedPeerOptions): Promise<void> {
+  checkOptionNames(options)
   checkScriptOptions(options)
   checkOutcomeOptions(options)
-
-  return [
-    await missingScriptWarning(options),
-    options.origin.kind === 'found' ? editionWarning(options.origin.swarm) : undefined,
-    await stateDirectoryWarning(options),
-    ...networkWarnings(options),
-    ...valueWarnings(options),
-    await forgottenOptionsWarning(options),
-    ...unknownOptionWarnings(options),
-  ].filter((warning) => warning !== undefined)
+  checkNetworkOptions(options)
+  checkValues(options)
+  await checkScriptIsGiven(options)
+  await checkStateDirectory(options)
+  await checkRememberedOptions(options)
 }
 
 function checkScriptOptions({ trainer, trainerTimeoutMs: ms, ...options }: EmbeddedPeerOptions): void {
@@ -64,42 +56,34 @@ function checkOutcomeOptions({ baseline, personalise, metric, own, ...options }:
 const bringsModel = (options: EmbeddedPeerOptions): boolean =>
   options.trainer !== undefined || bringsLearner(options)
 
-/** Refuses a new run on MNIST. A stored run must go on, and a program that names data or a model may mean them. */
-async function missingScriptWarning(options: EmbeddedPeerOptions): Promise<CodedError | undefined> {
-  const { origin, data, dataset } = options
-  if (origin.kind !== 'found' || !origin.swarm.isForScript || bringsModel(options)) return undefined
+/** A stored run has signed its built-in model, and goes on with it. */
+async function checkScriptIsGiven(options: EmbeddedPeerOptions): Promise<void> {
+  const { origin, data } = options
+  if (origin.kind !== 'found' || !origin.swarm.isForScript || bringsModel(options)) return
   const { modelKind, settings } = origin.swarm
   // The daemon refuses this with DAEMON_NO_LEARNER.
-  if (modelKind === 'own') return undefined
+  if (modelKind === 'own' || (await readMembership(data)) !== undefined) return
 
-  const error = commandError({
+  throw commandError({
     code: 'COMMAND_BAD_OPTION',
     option: 'trainer',
     allowed: `the command of your script, such as '${exampleTrainer()}', because the swarm file is for a script`,
     explanation: `Without it, the model would be ${settings.model}.`,
   })
-  const isOnMnist = settings.task.data === 'mnist' && (dataset ?? origin.swarm.dataset) === undefined
-  if (isOnMnist && modelKind === 'reference' && (await readMembership(data)) === undefined) throw error
-  return error
 }
 
-async function stateDirectoryWarning(options: EmbeddedPeerOptions): Promise<CodedError | undefined> {
+async function checkStateDirectory(options: EmbeddedPeerOptions): Promise<void> {
   const { origin, data, dataset = origin.kind === 'found' ? origin.swarm.dataset : undefined } = options
-  if (dataset !== undefined || bringsModel(options)) return undefined
+  if (dataset !== undefined || bringsModel(options)) return
   try {
     await rejectDatasetAsStateDirectory(data)
-    return undefined
   } catch (error) {
     if (!isCodedError(error)) throw error
-    return badOption(
-      'data',
-      data,
-      "a directory for this peer's key and model. Name your samples with dataset",
-    )
+    throw badOption('data', data, "a directory for this peer's key and model. Name your samples with dataset")
   }
 }
 
-function networkWarnings({ origin, listen, announce = [], upnp }: EmbeddedPeerOptions): CodedError[] {
+function checkNetworkOptions({ origin, listen, announce = [], upnp }: EmbeddedPeerOptions): void {
   const isDialOnly = listen?.length === 0
   const hasJoiners = origin.kind === 'found' && origin.swarm.settings.n > 1
   const conflicts = {
@@ -108,27 +92,23 @@ function networkWarnings({ origin, listen, announce = [], upnp }: EmbeddedPeerOp
     'An empty listen and upnp': isDialOnly && upnp,
     'upnp and announce': upnp && announce.length > 0,
   }
-  return Object.entries(conflicts).flatMap(([options, isGiven]) =>
-    isGiven ? commandError({ code: 'COMMAND_CONFLICT', options }) : [],
-  )
+  for (const [options, isGiven] of Object.entries(conflicts))
+    if (isGiven) throw commandError({ code: 'COMMAND_CONFLICT', options })
 }
 
-function valueWarnings({ origin, minCount, scriptDigest }: EmbeddedPeerOptions): CodedError[] {
+function checkValues({ origin, minCount, scriptDigest }: EmbeddedPeerOptions): void {
   const digests = { 'origin.swarmId': origin.kind === 'join' ? origin.swarmId : undefined, scriptDigest }
-  const warnings = Object.entries(digests).flatMap(([name, value]) =>
-    value === undefined || /^[0-9a-f]{64}$/.test(value)
-      ? []
-      : badOption(name, value, '64 hexadecimal digits in lower case'),
-  )
+  for (const [name, value] of Object.entries(digests))
+    if (value !== undefined && !/^[0-9a-f]{64}$/.test(value))
+      throw badOption(name, value, '64 hexadecimal digits in lower case')
   if (minCount !== undefined && !(Number.isInteger(minCount) && minCount >= 0))
-    warnings.push(badOption('minCount', minCount, 'a whole number'))
-  return warnings
+    throw badOption('minCount', minCount, 'a whole number')
 }
 
 /** `medoid up` repeats these options of its last start, which choose the member's data and limit what others get. */
-async function forgottenOptionsWarning(given: EmbeddedPeerOptions): Promise<CodedError | undefined> {
+async function checkRememberedOptions(given: EmbeddedPeerOptions): Promise<void> {
   const stored = await readOptions(given.data).catch(() => undefined)
-  if (stored === undefined) return undefined
+  if (stored === undefined) return
   const { network, other } = stored
   const isRemembered = {
     dataset: other.dataset !== undefined && other.dataset !== other.datasetOfFile,
@@ -139,8 +119,8 @@ async function forgottenOptionsWarning(given: EmbeddedPeerOptions): Promise<Code
   const options = Object.entries(isRemembered).flatMap(([name, isSet]) =>
     isSet && given[name as keyof typeof isRemembered] === undefined ? name : [],
   )
-  if (options.length === 0) return undefined
-  return commandError({ code: 'COMMAND_OPTIONS_NOT_RECALLED', options, data: given.data })
+  if (options.length > 0)
+    throw commandError({ code: 'COMMAND_OPTIONS_NOT_RECALLED', options, data: given.data })
 }
 
 const knownOptions: Readonly<Record<keyof EmbeddedPeerOptions, true>> = {
@@ -194,8 +174,8 @@ const knownOptions: Readonly<Record<keyof EmbeddedPeerOptions, true>> = {
 }
 
 /** Node.js runs a TypeScript program without checking its types. */
-function unknownOptionWarnings(options: EmbeddedPeerOptions): CodedError[] {
-  return Object.entries(options)
-    .filter(([name, value]) => value !== undefined && !Object.hasOwn(knownOptions, name))
-    .map(([option]) => commandError({ code: 'COMMAND_UNKNOWN_OPTION', option }))
+function checkOptionNames(options: EmbeddedPeerOptions): void {
+  for (const [option, value] of Object.entries(options))
+    if (value !== undefined && !Object.hasOwn(knownOptions, option))
+      throw commandError({ code: 'COMMAND_UNKNOWN_OPTION', option })
 }

@@ -5,6 +5,7 @@ import { bringsLearner } from '../../daemon/start/options.ts'
 import { readRunState } from '../../state/run-state.ts'
 import { makeStateDirectory } from '../../state/state-directory.ts'
 import type { DaemonReport } from '../../status/status.ts'
+import { editionWarning } from '../../swarm-file/resolve-swarm.ts'
 import { readMetricOption } from '../shared/options.ts'
 import { addOwnResults, finishScript, type PeerReport } from './conclude-peer.ts'
 import { checkEmbeddedOptions } from './embedded-checks.ts'
@@ -27,7 +28,9 @@ export async function runEmbeddedPeer(given: EmbeddedPeerOptions): Promise<PeerR
   const warnings = new EmbeddedWarnings(given)
   const { log, signal } = warnings
   const asked = outcomeOptionsOf(given)
-  for (const warning of await checkEmbeddedOptions(given)) warnings.warnOfOptions(warning)
+  await checkEmbeddedOptions(given)
+  const ofEdition = given.origin.kind === 'found' && editionWarning(given.origin.swarm)
+  if (ofEdition) warnings.warnOfOptions(ofEdition)
   signal.throwIfAborted()
 
   const { origin, data, name, trainer: command, trainerTimeoutMs: timeoutMs } = given

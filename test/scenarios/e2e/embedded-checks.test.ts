@@ -1,6 +1,5 @@
 /** `runDaemon` has the checks of `medoid up`, and hands its warnings to the program. */
 import assert from 'node:assert/strict'
-import { once } from 'node:events'
 import { existsSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -18,26 +17,22 @@ async function scriptSwarm(...set: string[]) {
   return { directory, options: { data: join(directory, 'state'), origin, listen } }
 }
 
-/** Returns the warnings about `options`. The aborted signal keeps the peer from starting. */
-async function warningsOf(options: DaemonOptions): Promise<string> {
-  const lines: string[] = []
-  const onWarning = ({ code, message }: DaemonWarning) => lines.push(`${code}: ${message}`)
-  await assert.rejects(runDaemon({ ...options, onWarning, signal: AbortSignal.abort() }), {
-    name: 'AbortError',
-  })
-  return lines.join('\n')
-}
+/** Returns why `options` are refused, or "accepted". The aborted signal keeps the peer from starting. */
+const answerTo = (options: DaemonOptions): Promise<string> =>
+  runDaemon({ ...options, signal: AbortSignal.abort() }).then(
+    () => assert.fail('the peer has run'),
+    ({ name, message }) => (name === 'AbortError' ? 'accepted' : message),
+  )
 
-test("a script's swarm file without trainer is refused, unless the program names data", async () => {
+test("a script's swarm file without trainer is refused", async () => {
   const { options } = await scriptSwarm('n=1')
-  await assert.rejects(runDaemon({ ...options, signal: AbortSignal.abort() }), /trainer is required/)
+  assert.match(await answerTo(options), /trainer is required/)
+  assert.match(await answerTo({ ...options, dataset: 'mnist' }), /trainer is required/)
   assert.equal(existsSync(options.data), false)
-
-  assert.match(await warningsOf({ ...options, dataset: 'mnist' }), /trainer is required/)
-  assert.equal(await warningsOf({ ...options, trainer: 'true' }), '')
+  assert.equal(await answerTo({ ...options, trainer: 'true' }), 'accepted')
 })
 
-test('options that medoid up refuses get a warning', async () => {
+test('options that medoid up refuses are refused', async () => {
   const { options } = await scriptSwarm('n=2')
   const announce = ['/ip4/127.0.0.1/tcp/1']
   const cases: [object, RegExp][] = [
@@ -49,24 +44,21 @@ test('options that medoid up refuses get a warning', async () => {
     [{ mincount: 20 }, /^COMMAND_UNKNOWN_OPTION: .*"mincount"/],
   ]
   for (const [changes, expected] of cases)
-    assert.match(await warningsOf({ ...options, trainer: 'true', ...changes }), expected)
+    assert.match(await answerTo({ ...options, trainer: 'true', ...changes }), expected)
 })
 
-test('a folder of samples as the state directory gets a warning, which Node.js prints by default', async () => {
+test('a folder of samples as the state directory is refused', async () => {
   const data = await temporaryDirectory()
   await writeFile(join(data, 'train.csv'), 'x,y\n1,0\n')
-  const printed = once(process, 'warning')
-
-  await assert.rejects(runDaemon({ data, origin: { kind: 'resume' }, signal: AbortSignal.abort() }))
-  assert.match((await printed)[0].message, /Name your samples with dataset/)
+  assert.match(await answerTo({ data, origin: { kind: 'resume' } }), /Name your samples with dataset/)
 })
 
-test('a limit that medoid up remembers, and the program leaves out, gets a warning', async () => {
+test('a limit that medoid up remembers, and the program leaves out, is refused', async () => {
   const options = { data: await temporaryDirectory(), origin: { kind: 'resume' }, listen } as const
   writeOptions(options.data, undefined, { listen, announce: [], outsideProof: false, minCount: 50 })
 
-  assert.match(await warningsOf(options), /^COMMAND_OPTIONS_NOT_RECALLED: .*: minCount\./)
-  assert.equal(await warningsOf({ ...options, minCount: 50 }), '')
+  assert.match(await answerTo(options), /^COMMAND_OPTIONS_NOT_RECALLED: .*: minCount\./)
+  assert.equal(await answerTo({ ...options, minCount: 50 }), 'accepted')
 })
 
 /** It crashes in its first training. After its loop, it saves over the swarm's model. */
