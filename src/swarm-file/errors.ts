@@ -7,7 +7,12 @@ import { medoidCommand } from '../util/shell-command.ts'
 export type SwarmProblem =
   | { readonly code: 'SWARM_UNREADABLE'; readonly path: string; readonly reason: string }
   | { readonly code: 'SWARM_NOT_YAML'; readonly reason: string }
-  | { readonly code: 'SWARM_UNKNOWN_FIELD'; readonly field: string; readonly known: readonly string[] }
+  | {
+      readonly code: 'SWARM_UNKNOWN_FIELD'
+      readonly field: string
+      readonly known: readonly string[]
+      readonly elsewhere?: readonly string[]
+    }
   | {
       readonly code: 'SWARM_BAD_VALUE'
       readonly field: string
@@ -46,8 +51,10 @@ export const swarmSentences: Sentences<SwarmProblem> = {
   SWARM_NOT_YAML: ({ reason }) =>
     `The swarm file is not a valid YAML mapping: ${printable(reason)}. Correct it there.`,
   /** A setting is unknown. At a joiner, the founder's medoid is probably newer. */
-  SWARM_UNKNOWN_FIELD: ({ field, known }) =>
-    `There is no setting ${printable(field)}. Settings here: ${known.join(', ')}.`,
+  SWARM_UNKNOWN_FIELD: ({ field, known, elsewhere = [] }) =>
+    elsewhere.length > 0
+      ? `There is no setting ${printable(field)}. Move it to its section: ${elsewhere.join(' or ')}.`
+      : `There is no setting ${printable(field)}. Settings here: ${known.join(', ')}.`,
   /** A setting's value is invalid, or needs a newer medoid. */
   SWARM_BAD_VALUE: ({ field, value, allowed }) => `${field} is ${printable(value)} and must be ${allowed}.`,
   /** Warning: The learning rate seems meant for another optimiser. */

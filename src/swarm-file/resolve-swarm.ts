@@ -21,7 +21,7 @@ import { findCommitmentProblem } from '../settings/defences.ts'
 import { currentEdition, namesEarlierEdition } from '../settings/edition.ts'
 import { type ModelName, modelNames } from '../settings/training.ts'
 import type { CodedError } from '../util/coded-error.ts'
-import { firstProblem, valueAt, withSettings } from '../util/settings-table.ts'
+import { firstProblem, rowsOf, valueAt, withSettings } from '../util/settings-table.ts'
 import { checkTables } from './choose-tables.ts'
 import { swarmError } from './errors.ts'
 import { type FileFormat, withoutFormat } from './file-format.ts'
@@ -224,8 +224,11 @@ export function checkSettings<Schema extends z.ZodObject>(schema: Schema, value:
   if (error === undefined) return data
   const problem = firstProblem(error, value, schema)
   const { field } = problem
-  if (problem.kind === 'unknown field')
-    throw swarmError({ code: 'SWARM_UNKNOWN_FIELD', field, known: problem.known })
+  if (problem.kind === 'unknown field') {
+    const ending = `.${field.split('.').at(-1)}`
+    const elsewhere = rowsOf(swarmSchema).flatMap(({ path }) => (`.${path}`.endsWith(ending) ? path : []))
+    throw swarmError({ code: 'SWARM_UNKNOWN_FIELD', field, known: problem.known, elsewhere })
+  }
   const { value: given, allowed } = problem
   throw swarmError({ code: 'SWARM_BAD_VALUE', field: field || 'the swarm file', value: given, allowed })
 }

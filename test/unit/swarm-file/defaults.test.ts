@@ -100,3 +100,10 @@ test('a label names only what the scenario varies, and not the defaults that fol
     ['f=0', 'f=1'],
   )
 })
+
+test('a setting outside its section gets its path', () => {
+  assert.throws(
+    () => parseSwarmFile('n: 5\nprotocol: learn'),
+    /Move it to its section: agreement\.protocol\.$/,
+  )
+})
