@@ -57,6 +57,8 @@ export function settingsOf({ task, method, attack }: Case): unknown {
   // The journal has these spellings of the same model, and of a schedule that scripts ignore.
   const overrides = [
     ...(settings.model === 'table:ramps=0' ? ['model=table'] : []),
+    // The table of `hospitals` has ten columns.
+    ...(settings.model === 'table:ramps=24,rampsUpTo=50' ? ['model=table:ramps=24'] : []),
     ...(typeof settings.model === 'number' && !parsed.learn
       ? ['training.learningRate.kind=cosine', 'training.learningRate.rate=0.2']
       : []),

@@ -14,7 +14,6 @@ import { locateLedger } from '../../privacy/open-ledger.ts'
 import type { Protocol } from '../../protocols/protocol.ts'
 import { parseProtocol } from '../../protocols/protocol-table.ts'
 import { shareOfMnist } from '../../settings/defaults/private-training.ts'
-import { rampsNote } from '../../settings/defaults/ramps.ts'
 import { readVerifiedRoster } from '../../state/damage/signed-files.ts'
 import { bookmarkPath, readMembership } from '../../state/state-directory.ts'
 import { readStudyToCheck } from '../../study/checked-study.ts'
@@ -142,14 +141,13 @@ async function checkSwarm(
       ...fedAdamNote(swarm),
       ...describeGradientSize(swarm, knowsModelSize(swarm, isForScript)),
       ...equalWeightsNote(swarm),
-      ...(isForScript ? [] : rampsNote(swarm.settings)),
       ...agreementNote(swarm, guarantee),
     ].map((note) => `note       ${note}`)
     const summary = [
       ...toleranceLines(swarm, 11),
       ...timingLines(swarm),
       ...(duration === null ? [] : longestRunLines(duration, swarm)),
-      ...describeDefences(swarm),
+      ...describeDefences({ ...swarm, isForScript }),
       ...notes,
     ]
     const lines = [

@@ -10,7 +10,7 @@ import { isModelFile } from '../../model/training/open-model.ts'
 import { isPeerId, newIdentity } from '../../peer/identity.ts'
 import { swarmIdOf } from '../../peer/membership/swarm-document.ts'
 import { assumedRecords, defaultEpsilon, shareOfMnist } from '../../settings/defaults/private-training.ts'
-import { missingRampsNote, rampsNote } from '../../settings/defaults/ramps.ts'
+import { missingRampsNote } from '../../settings/defaults/ramps.ts'
 import { findExposure } from '../../state/exposed-secret.ts'
 import { readKey, storeKey } from '../../state/key.ts'
 import { keyPath } from '../../state/key-place.ts'
@@ -185,11 +185,7 @@ export async function init({ file, set, ...flags }: InitFlags, print: (line: str
   for (const { message } of idle) print(`warning      ${message}`)
   for (const line of learnRuleLines(flags.learn, swarm, assignments)) print(line)
   for (const note of [...fedAdamNote(swarm), ...equalWeightsNote(swarm)]) print(`note         ${note}`)
-  const modelNotes = [
-    ...optimiserNote(settings.training),
-    ...rampsNote(settings),
-    ...missingRampsNote(settings),
-  ]
+  const modelNotes = [...optimiserNote(settings.training), ...missingRampsNote(settings)]
   if (!hasOwnLearner) for (const note of modelNotes) print(`note         ${note}`)
   if (earlier?.tables !== undefined && settings.lookupTables === 'auto')
     print(

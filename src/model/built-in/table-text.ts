@@ -19,10 +19,10 @@ export const hasRamps = (model: string | number): boolean => (tableParameter(mod
 
 /**
  * Returns the model `table` with this number of ramps, and any other model unchanged. For 0, the text omits the
- * parameter.
+ * parameter and its limit.
  */
 export function withRamps(model: string, ramps: number): string {
-  const others = pairsOf(model)?.filter((pair) => nameOf(pair) !== 'ramps')
+  const others = pairsOf(model)?.filter((pair) => !nameOf(pair).startsWith('ramps'))
   if (others === undefined || (ramps === 0 && tableParameter(model, 'ramps') === undefined)) return model
   const pairs = ramps === 0 ? others : [...others, `ramps=${ramps}`]
   return pairs.length === 0 ? 'table' : `table:${pairs.join(',')}`

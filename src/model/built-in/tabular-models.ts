@@ -21,12 +21,13 @@ export const mlp = builtIn(
 )
 
 export const table = builtIn(
-  'tables: numbers and their ramps, an embedding for each category, and dense layers',
+  'tables: numbers, their ramps if there are at most rampsUpTo numeric columns, an embedding for each category, and dense layers',
   {
     hidden: whole(1, 65_536, 64),
     layers: whole(0, 16, 2),
     embedding: whole(1, 1024, 8),
     ramps: whole(0, 64, 0),
+    rampsUpTo: whole(1, 1_000_000, 1_000_000),
   },
   {
     inputs: [
@@ -35,14 +36,14 @@ export const table = builtIn(
     ],
     outputs: 2,
   },
-  (writer, { hidden, layers, embedding, ramps }, task) => {
+  (writer, { hidden, layers, embedding, ramps, rampsUpTo }, task) => {
     if (task.inputs.length === 0) refuseData('table', 'columns of numbers or categories', task)
     const parts = task.inputs.flatMap((input) => {
       const x = writer.input(input)
       const count = elementsPerSample(input)
       if (!input.cardinalities) {
         const numbers = { x: writer.node('Flatten', [x]), size: count }
-        if (ramps === 0) return numbers
+        if (ramps === 0 || count > rampsUpTo) return numbers
         // The numbers themselves stay, because the ramps are flat far from the mean.
         return [numbers, { x: writeRamps(writer, x, count, ramps), size: count * ramps }]
       }

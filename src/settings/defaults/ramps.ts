@@ -1,10 +1,13 @@
 /** Chooses whether the model `table` encodes its numbers by ramps. bench/trees/README.md has the measurements. */
-import { hasRamps, tableParameter, withRamps } from '../../model/built-in/table-text.ts'
+import { tableParameter, withRamps } from '../../model/built-in/table-text.ts'
 import { splitName } from '../../util/parameter.ts'
 import { hasMda } from './defences.ts'
 import { type ChosenValues, type CommonSettings, type Draft, protocolName, samplesOf } from './draft.ts'
 
 export const defaultRamps = 24
+
+/** With more numeric columns, ramps multiply the traffic, and can lower the accuracy. */
+const maxRampColumns = 50
 
 /** Whether ramps have cost a swarm of this kind accuracy in the measurements. */
 function isHarmedByRamps(settings: CommonSettings): boolean {
@@ -26,15 +29,7 @@ function suitsRamps(settings: CommonSettings): boolean {
 /** A model with parameters stays as written, because programs rely on its tensors. */
 export function rampsDefault({ settings, isForScript }: Draft): ChosenValues {
   const isWanted = !isForScript && settings.model === 'table' && suitsRamps(settings)
-  return isWanted ? { model: withRamps('table', defaultRamps) } : {}
-}
-
-/** Returns a one-line note on when to turn the ramps off, if the model has any. */
-export function rampsNote({ model }: CommonSettings): string[] {
-  if (!hasRamps(model)) return []
-  return [
-    `the model ${model} encodes each number by ramps. With over 50 numeric columns, they can lower the accuracy and multiply the traffic, so choose ramps=0 there`,
-  ]
+  return isWanted ? { model: `table:ramps=${defaultRamps},rampsUpTo=${maxRampColumns}` } : {}
 }
 
 /** Returns a one-line note if the model lacks ramps only because the user has given it other parameters. */

@@ -1,13 +1,14 @@
-/** Which swarms get the ramps of the model `table`, and what earlier programs and members get. */
+/** Which swarms get the ramps of the model `table`. */
 
 import assert from 'node:assert/strict'
 import { mkdtemp, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
-import { check } from '../../../../src/commands/swarm/check.ts'
 import { type InitFlags, init } from '../../../../src/commands/swarm/init.ts'
 import { initScenario, initSettings } from '../../../../src/commands/swarm/init-settings.ts'
+import { parseBuiltInModel } from '../../../../src/model/built-in/built-in-models.ts'
+import { writeGraph } from '../../../../src/model/graph/write.ts'
 import { defineScenario } from '../../../../src/research/scenarios/scenario.ts'
 import { parseSwarmFile } from '../../../../src/swarm-file/swarm-file.ts'
 
@@ -27,7 +28,7 @@ async function written(set: readonly string[], flags: Partial<InitFlags> = {}) {
 test('init adds ramps and more regularisation under both protocols', async () => {
   for (const flags of [{}, { learn: 'mda' }] as const) {
     const { model, training } = (await written(table, flags)).swarm.settings
-    assert.deepEqual([model, training.weightPrior], ['table:ramps=24', 5])
+    assert.deepEqual([model, training.weightPrior], ['table:ramps=24,rampsUpTo=50', 5])
   }
 })
 
@@ -62,16 +63,14 @@ test('a model with parameters stays as written, and init offers ramps unless it 
     assert.doesNotMatch((await written([...table, `model=${model}`])).printed, /has no ramps/, model)
 })
 
-test('init and check say when to turn the ramps off', async () => {
-  for (const [model, isNoted] of [
-    ['table', true],
-    ['table:ramps=0', false],
-  ] as const) {
-    const { file, printed } = await written([...table, `model=${model}`])
-    const lines: string[] = []
-    await check({ file, outsideProof: false, json: false }, (line) => lines.push(line))
-    for (const text of [printed, lines.join('\n')]) assert.equal(/^note .*ramps=0/m.test(text), isNoted, text)
+test('the default model has ramps for 50 numeric columns, and none for 51', async () => {
+  const sizeOf = (model: unknown, columns: number) => {
+    const inputs = [{ name: 'numbers', type: 'float32', shape: [columns] }] as const
+    return writeGraph(parseBuiltInModel(`${model}`).toGraph({ inputs, outputs: 2 }, 1)).length
   }
+  const { model } = (await written(table)).swarm.settings
+  assert.ok(sizeOf(model, 50) > 5 * sizeOf('table', 50))
+  assert.ok(sizeOf(model, 51) < 1.01 * sizeOf('table', 51))
 })
 
 test('a scenario gets the ramps too, unless it declines them', () => {
@@ -81,7 +80,7 @@ test('a scenario gets the ramps too, unless it declines them', () => {
       const [arm] = defineScenario({ name: 'ramps', ...fields, task: { data: 'table.csv' } }).arms
       return [arm?.settings.model, arm?.settings.training.weightPrior]
     }
-    assert.deepEqual(modelOf(), ['table:ramps=24', 5])
+    assert.deepEqual(modelOf(), ['table:ramps=24,rampsUpTo=50', 5])
     assert.deepEqual(modelOf('model=table:ramps=0'), ['table:ramps=0', 3])
   }
 })
