@@ -28,6 +28,7 @@ export async function sketchRecords(dataset: string): Promise<RecordSketches> {
 
 class Sketcher {
   readonly #rows = new Sketch()
+  readonly #namedRows = new Sketch()
   readonly #measurements = new Sketch()
   readonly #fileSizes = new Sketch()
   #bytes = 0
@@ -46,6 +47,7 @@ class Sketcher {
   finish(): RecordSketches {
     return {
       rows: this.#rows.finish(),
+      namedRows: this.#namedRows.finish(),
       measurements: this.#measurements.finish(),
       fileSizes: this.#fileSizes.finish(),
     }
@@ -54,7 +56,7 @@ class Sketcher {
   async #addTable(path: string): Promise<void> {
     const table = await openTable(path)
     try {
-      const columns = table.columns.filter((column) => !table.indexColumns?.includes(column))
+      const columns = table.columns.filter((column) => !table.indexColumns?.includes(column)).sort()
       for await (const block of table.blocks(columns, columns)) {
         for (const row of block) this.#addRow(row)
         this.#cells += block.length * columns.length
@@ -67,7 +69,8 @@ class Sketcher {
 
   #addRow(row: readonly Cell[]): void {
     const values = row.map(lastingValue).filter((value) => value !== undefined)
-    this.#rows.add(fingerprintOf(values.join('\0')))
+    this.#rows.add(fingerprintOf(values.toSorted().join('\0')))
+    this.#namedRows.add(fingerprintOf(values.join('\0')))
     const fractions = values.filter((value) => typeof value === 'number' && !Number.isInteger(value))
     // A single number could be a dose or a time, which all sites have.
     if (fractions.length > 1) this.#measurements.add(fingerprintOf(fractions.sort().join()))

@@ -11,9 +11,11 @@ const sketchSchema = z.hex().length(64).optional()
 
 /** A sketch is absent if the data have too few of its items. */
 export const sketchesSchema = z.object({
-  /** The rows of tables and arrays, without dates and row indices. */
+  /** The rows of tables and arrays, without dates and row indices. A table's cells are sorted, so its header does not matter. */
   rows: sketchSchema,
-  /** The fractions in each row of a table. They outlast changes of ids and labels, and of the columns' order. */
+  /** The rows of tables, in the order of the columns' names. Rows of a few codes, such as 0 and 1, look alike when sorted. */
+  namedRows: sketchSchema,
+  /** The fractions in each row of a table. They outlast changes of all other columns. */
   measurements: sketchSchema,
   /** For data with a file for each record. */
   fileSizes: sketchSchema,

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { encodeNpyHeader } from '../../../src/data/formats/npy.ts'
 import { sketchRecords } from '../../../src/privacy/record-sketches.ts'
-import { areSimilar } from '../../../src/privacy/sketch.ts'
+import { areSimilar, sketchesSchema } from '../../../src/privacy/sketch.ts'
 import { seededRandom } from '../../../src/util/prng.ts'
 import { type Files, save } from '../data/saved-files.ts'
 
@@ -11,7 +11,7 @@ type Row = readonly (string | number)[]
 
 async function areRecognised(some: Files, others: Files): Promise<boolean> {
   const [first, second] = [await sketchRecords(await save(some)), await sketchRecords(await save(others))]
-  return (['rows', 'measurements', 'fileSizes'] as const).some((kind) => {
+  return sketchesSchema.keyof().options.some((kind) => {
     const [one, other] = [first[kind], second[kind]]
     return one !== undefined && other !== undefined && areSimilar(one, other)
   })
@@ -70,6 +70,18 @@ for (const [name, convert] of [
           ['', ...header],
         ),
       },
+      'with reordered columns': {
+        'b.csv': csv(
+          rows.map((row) => row.toReversed()),
+          header.toReversed(),
+        ),
+      },
+      'with reordered and renamed columns': {
+        'b.csv': csv(
+          rows.map((row) => row.toReversed()),
+          [...'abcdef'],
+        ),
+      },
       divided: { 'train/a.csv': csv(rows.slice(100)), 'test/a.csv': csv(rows.slice(0, 100)) },
       'JSON Lines': {
         'b.jsonl': rows
@@ -94,6 +106,18 @@ test('measurements are recognised without ids and labels, and in another order',
     ['kg', 'crp'],
   )
   assert.equal(await areRecognised({ 'a.csv': csv(rows) }, { 'a.csv': copy }), true)
+})
+
+test('a table of zeros and ones is recognised with its columns in another order', async () => {
+  const genes = Array.from({ length: 20 }, (_, i) => `gene${i}`)
+  const mutations = (site: string) => {
+    const random = seededRandom(4, site)
+    return Array.from({ length: 200 }, () => genes.map(() => +(random.normal() > 0)))
+  }
+  const own = { 'a.csv': csv(mutations('bern'), genes) }
+  const reordered = mutations('bern').map((row) => row.toReversed())
+  assert.equal(await areRecognised(own, { 'a.csv': csv(reordered, genes.toReversed()) }), true)
+  assert.equal(await areRecognised(own, { 'a.csv': csv(mutations('graz'), genes) }), false)
 })
 
 test('sites whose columns allow few different rows stay apart', async () => {
@@ -135,5 +159,5 @@ test('few records get no sketch, since a guess of one could be confirmed', async
   const sketches = await sketchRecords(
     await save({ 'a.csv': csv(patients('bern', 63)), 'b.parquet': 'damaged' }),
   )
-  assert.deepEqual(Object.values(sketches), [undefined, undefined, undefined])
+  assert.deepEqual(new Set(Object.values(sketches)), new Set([undefined]))
 })
