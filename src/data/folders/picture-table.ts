@@ -143,8 +143,8 @@ export async function labelByTable(
   const tested = split && rowsOfPart(table, split, 'test')
   const ofPatients =
     tested && (await hasRows(tested))
-      ? await findingsOfPatients([rowsOfPart(table, split, 'train')], [tested], settings)
-      : await findingsOfPatients([table], [], settings)
+      ? await findingsOfPatients([rowsOfPart(table, split, 'train')], [tested], settings, column)
+      : await findingsOfPatients([table], [], settings, column)
   const findings = [
     ...warnings.map(warningFinding),
     ...ungroupedFindings(group, ungrouped.length),

@@ -2,7 +2,7 @@
 import type { ReaderSettings } from '../data-settings.ts'
 import { type Finding, inQuotes, loggable, refusalFinding } from '../findings.ts'
 import { manyValues } from '../tables/column-kind.ts'
-import { mayNamePersons, namesPersons } from '../tables/id-columns.ts'
+import { hasPersonalDetails, hasPersonIds, mayHavePersonIds, mayNamePersons } from '../tables/id-columns.ts'
 import { spellingKey } from '../values/spelling.ts'
 import { type TableReader, textOf } from '../values/table-reader.ts'
 import { namesGroup } from './groups.ts'
@@ -10,19 +10,28 @@ import { namesGroup } from './groups.ts'
 /** A column `patient` with two values tells patients from controls. */
 const leastPatients = 3
 
-/** @param test empty if a share of `train` is held out */
+/**
+ * @param test empty if a share of `train` is held out
+ * @param fileColumn the column with the names of pictures, which may be called `name`
+ */
 export async function findingsOfPatients(
   train: readonly TableReader[],
   test: readonly TableReader[],
   { group, isUngrouped, target, holdout, isolated }: ReaderSettings,
+  fileColumn?: string,
 ): Promise<Finding[]> {
   if (group !== undefined || isUngrouped || holdout === 1) return []
-  const columns = new Set(train.flatMap(({ columns }) => columns.filter(namesPersons)))
+  const header = train.flatMap(({ columns }) => columns)
+  const columns = new Set(header.filter(hasPersonIds))
   if (!isolated) for (const table of train) for (const column of await repeatedIds(table)) columns.add(column)
+  for (const column of header.filter(hasPersonalDetails)) if (column !== fileColumn) columns.add(column)
   columns.delete(target)
 
   for (const column of columns) {
-    const text = isolated ? ofPrivateSwarm(column) : await ofLeak(column, train, test, holdout)
+    const remedy = remedyFor(column, header)
+    const text = isolated
+      ? ofPrivateSwarm(column, remedy)
+      : await ofLeak(column, remedy, train, test, holdout)
     if (text !== undefined) return [loggable(refusalFinding(text))]
   }
   return []
@@ -39,13 +48,24 @@ async function repeatedIds(table: TableReader): Promise<string[]> {
 }
 
 const ifNoPatients = 'If the column does not name patients, set data.group to none.'
+const ifNamesakes = 'If they are different patients, set data.group to the column of patient ids, or to none.'
+
+/** Names make poor groups: two patients can share one, and one patient's can be spelled in two ways. */
+function remedyFor(column: string, header: readonly string[]): string {
+  if (!hasPersonalDetails(column))
+    return `The founder must set data.group to ${inQuotes(column)}. ${ifNoPatients}`
+  const ids = header.find(mayHavePersonIds)
+  const guess = ids === undefined ? '' : `, which may be ${inQuotes(ids)}`
+  return `The founder must set data.group to the column of patient ids${guess}. If no patient has several rows, set it to none.`
+}
 
 /** Only the header decides, because no record may decide whether the others are used. */
-const ofPrivateSwarm = (column: string): string =>
-  `${inQuotes(column)} seems to name patients, and epsilon would hold for each row, but not for a patient with several. The founder must set data.group to ${inQuotes(column)}. ${ifNoPatients}`
+const ofPrivateSwarm = (column: string, remedy: string): string =>
+  `${inQuotes(column)} seems to name patients, and epsilon would hold for each row, but not for a patient with several. ${remedy}`
 
 async function ofLeak(
   column: string,
+  remedy: string,
   train: readonly TableReader[],
   test: readonly TableReader[],
   holdout: number,
@@ -58,10 +78,10 @@ async function ofLeak(
     "a patient's rows would be both trained and tested on, and results would look better than they are"
   if (test.length > 0)
     return [...tested.patients].some((patient) => trained.patients.has(patient))
-      ? `Training and test data share values of ${inQuotes(column)}, so ${effect}. Move each patient's rows to one side. ${ifNoPatients}`
+      ? `Training and test data share values of ${inQuotes(column)}, so ${effect}. Move each patient's rows to one side. ${hasPersonalDetails(column) ? ifNamesakes : ifNoPatients}`
       : undefined
   return trained.rows > trained.patients.size
-    ? `${inQuotes(column)} repeats its values, so ${effect}. The founder must set data.group to ${inQuotes(column)}. ${ifNoPatients}`
+    ? `${inQuotes(column)} repeats its values, so ${effect}. ${remedy}`
     : undefined
 }
 

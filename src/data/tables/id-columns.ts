@@ -32,6 +32,8 @@ const personalDetail = new RegExp(
 )
 /** REDCap names its patients `record_id`. Elsewhere, such a column numbers the rows. */
 const anyId = /^(?:(?:record|study|member|hadm|stay|admission|encounter) ?id|[er]?id|donor)$/
+/** `pt` is also a clotting time, and `hospital_no` can number the sites. */
+const ambiguousId = /^(?:pt|pat|(?:hosp|hospital|chart) ?(?:no|nr|num|number))$/
 
 /** Returns the words of a name such as `PatientID` or `patient_no.`, in lower case and separated by spaces. */
 const wordsOf = (column: string): string =>
@@ -41,15 +43,25 @@ const wordsOf = (column: string): string =>
     .trim()
     .toLowerCase()
 
-/** Whether a column with this name usually tells patients apart. `inpatient_visits` and `patient_age` do not. */
-export const namesPersons = (column: string): boolean => personId.test(wordsOf(column))
+/** Whether a column with this name usually has names or addresses, which several patients can share. */
+export function hasPersonalDetails(column: string): boolean {
+  const words = wordsOf(column)
+  return personalDetail.test(words) || (personId.test(words) && words.includes('name'))
+}
+
+/** Whether a column with this name usually has patients' ids. `inpatient_visits` and `patient_age` do not. */
+export const hasPersonIds = (column: string): boolean =>
+  personId.test(wordsOf(column)) && !hasPersonalDetails(column)
+
+/** Whether a column with this name is worth suggesting as `data.group`, in a table that has patients' names. */
+export const mayHavePersonIds = (column: string): boolean => ambiguousId.test(wordsOf(column))
 
 /** Whether a column with this name tells patients or their stays apart, if its values repeat. */
 export const mayNamePersons = (column: string): boolean => anyId.test(wordsOf(column))
 
-/** Whether the values of a column with this name must stay at their site. Several patients can share a surname. */
+/** Whether the values of a column with this name must stay at their site. */
 export const identifiesPersons = (column: string): boolean =>
-  namesPersons(column) || personalDetail.test(wordsOf(column))
+  hasPersonIds(column) || hasPersonalDetails(column)
 
 /**
  * Whether a column of whole numbers only tells the rows apart.

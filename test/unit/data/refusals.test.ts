@@ -64,6 +64,27 @@ test('a private swarm decides by the header alone', async () => {
     assert.equal(await errorsOf(files, { ...facts, group }, true), '')
 })
 
+test('repeated names are refused too, with the advice to group by a number', async () => {
+  const named = (columns: string, rowsOfEach: number) => ({
+    'a.csv': table(columns, (row) => {
+      const patient = Math.floor(row / rowsOfEach)
+      return `H${patient},Meier ${patient}`
+    }),
+  })
+  const facts: Settings = { classes: ['ill', 'well'], scales: { x: [15, 9] } }
+  for (const [columns, advice] of [
+    ['pt,Name', /set data\.group to the column of patient ids, which may be "pt"/],
+    ['hosp_no,pt_name', /set data\.group to the column of patient ids, which may be "hosp_no"/],
+    ['code_word,E-Mail', /set data\.group to the column of patient ids\./],
+    ['patient_name,patient_id', /set data\.group to "patient_id"/],
+  ] as const) {
+    assert.match(await errorsOf(named(columns, 3)), advice)
+    assert.match(await errorsOf(named(columns, 1), facts, true), advice)
+    assert.equal(await errorsOf(named(columns, 1)), '')
+  }
+  assert.equal(await errorsOf(named('pt,Name', 3), { group: 'pt' }), '')
+})
+
 test("patients' names are in no summary, and cannot be made an input", async () => {
   for (const column of [
     'patient',
