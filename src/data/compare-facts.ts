@@ -80,7 +80,9 @@ function differenceOfColumn(
     const cause = settings.levels
       ? 'data.levels does not list them'
       : 'at most f members reported them at the start of the first run, or the model has no room for them, or its initial weights never saw them'
-    return `The swarm does not know ${naming('categories', unknown, isRedacted)} of ${name}: ${cause}. They count as unknown. Rename them if they mean one of: ${listSome(known.map(inQuotes)) || 'none'}.`
+    const advice =
+      known.length === 0 ? '' : ` Rename them if they mean one of: ${listSome(known.map(inQuotes))}.`
+    return `The swarm does not know ${naming('categories', unknown, isRedacted)} of ${name}: ${cause}. They count as unknown.${advice}`
   }
   const mine = own.numbers.get(column)
   if (moments === undefined) return undefined

@@ -2,6 +2,7 @@
  * The result of reading a member's data once: a summary to send to the other members, more detailed statistics for the
  * data's owner (the survey), and access to the samples.
  */
+import type { GroupCounts } from './common/group-counter.ts'
 import type { Finding } from './findings.ts'
 import type { CacheOptions } from './kinds/picture-cache.ts'
 import type { Reading } from './reading.ts'
@@ -13,6 +14,8 @@ export interface PartSurvey {
   readonly samples: number
   /** The number of samples of each class; empty if the task predicts no class. */
   readonly classes: ReadonlyMap<string, number>
+  /** For pictures with `data.group`: the patients behind the samples and the classes. */
+  readonly groups?: GroupCounts
   /** For each examined table column: its type, and how many values are missing or invalid. Empty for other data. */
   readonly columns: readonly ColumnNote[]
   /** For text: how often each word or character occurs. */
@@ -47,6 +50,8 @@ export interface ColumnNote {
   readonly missing: number
   /** How often each category occurs, in a column of categories. */
   readonly counts?: ReadonlyMap<string, number>
+  /** With `data.group`: the patients behind the numbers or the categories. */
+  readonly groups?: GroupCounts
   /** Whether the column belongs under `data.exact`, as one of genotypes does. */
   readonly needsExact?: boolean
   /** The number of invalid values in a numeric column. */

@@ -1,4 +1,4 @@
-/** A founder signs the names of its classes, and anybody can read them. So the minimum count applies to them too. */
+/** A founder signs the names of its classes, and all members can read them. So the minimum count applies to them too. */
 
 import { numericTargetAdvice, publicClassesAdvice } from '../../data/common/class-advice.ts'
 import { type Minimum, summaryToSend, valueCountsOf } from '../../data/common/minimum-count.ts'
@@ -32,14 +32,15 @@ export function withoutRareClasses(
   if (minimum === undefined || own === undefined || !predictsClass(samples) || classes.length > 0)
     return summary
   const ofTarget = { ...emptySummary, terms: new Map([[target, own]]) }
-  const sent = summaryToSend(ofTarget, valueCountsOf(train), { ...minimum, warn: () => {} })
+  const counts = valueCountsOf(train)
+  const sent = summaryToSend(ofTarget, counts, { ...minimum, warn: () => {} })
   // The classes that a stored run has signed are known to its members already, and its model needs them.
   const signed = stored && valueAt(decodeSwarmDescription(stored), ['data', 'classes'])
   const isSigned = (name: string) => Array.isArray(signed) && signed.includes(name)
   const common = new Set(own.filter((name) => sent.terms.get(target)?.includes(name) || isSigned(name)))
   const rare = own.filter((name) => !common.has(name))
   if (rare.length === 0) return summary
-  const problem = `The classes ${listSome(rare.map(inQuotes))} have fewer than ${minimum.count} samples, so their names stay at this member`
+  const problem = `The classes ${listSome(rare.map(inQuotes))} have fewer than ${minimum.count} ${counts.unit ?? 'samples'}, so their names stay at this member`
   const remedy =
     numericTargetAdvice(samples, train.classes) ??
     `Combine rare classes in the data, or list them in the swarm file. ${publicClassesAdvice}`

@@ -26,28 +26,36 @@ export function minimumOf(
 }
 
 /** Tells the operator that `what` comes from too few values. */
-export function warnOfFewValues({ count, warn }: Minimum, what: string): void {
+export function warnOfFewValues({ count, warn }: Minimum, what: string, unit = 'values'): void {
   warn(
-    `This member withholds what comes from fewer than ${count} values: ${what}. It could reveal single records.`,
+    `This member withholds what comes from fewer than ${count} ${unit}: ${what}. It could reveal single records.`,
   )
 }
 
 /** The number of values behind each entry of a summary. */
 export interface ValueCounts {
+  /** What is counted, if not values. */
+  readonly unit?: 'patients'
   ofColumn(column: string): number
   ofTerm(column: string, term: string): number
   ofWord(word: string): number
 }
 
-/** An array or an image counts as one value, however many numbers it has. */
-export function valueCountsOf({ samples, classes, columns, words }: PartSurvey): ValueCounts {
+/** An array or an image counts as one value, however many numbers it has. So do all samples with one value of `data.group`. */
+export function valueCountsOf({ samples, classes, groups, columns, words }: PartSurvey): ValueCounts {
   const notes = new Map(columns.map((note) => [note.column, note]))
+  const groupsOf = (column: string) => notes.get(column)?.groups ?? groups
+  const isGrouped = groups !== undefined || columns.some((note) => note.groups !== undefined)
   return {
+    ...(isGrouped && { unit: 'patients' }),
     ofColumn(column) {
       const { missing = 0, odd = 0 } = notes.get(column) ?? {}
-      return samples - missing - odd
+      return Math.min(samples - missing - odd, groupsOf(column)?.all ?? samples)
     },
-    ofTerm: (column, term) => (notes.get(column)?.counts ?? classes).get(term) ?? 0,
+    ofTerm(column, term) {
+      const values = (notes.get(column)?.counts ?? classes).get(term) ?? 0
+      return Math.min(values, groupsOf(column)?.byTerm.get(term) ?? values)
+    },
     ofWord: (word) => words?.get(word) ?? 0,
   }
 }
@@ -83,7 +91,7 @@ export function summaryToSend(
     rareTerms.length > 0 && `the categories or classes ${listSome(rareTerms)}`,
     rareWords > 0 && `${rareWords} rare words or characters`,
   ].filter(Boolean)
-  if (rare.length > 0) warnOfFewValues(minimum, rare.join('; '))
+  if (rare.length > 0) warnOfFewValues(minimum, rare.join('; '), counts.unit)
 
   const numbers = new Map(summary.numbers)
   for (const column of summary.numbers.keys().filter(isRareColumn)) numbers.set(column, unreportedMoments)

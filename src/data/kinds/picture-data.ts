@@ -1,6 +1,7 @@
 /** Data of kind `images`: pictures in folders, pictures that a table lists, and arrays of pixels such as MNIST's. */
 
 import { indicesBelow } from '../../util/typed-array.ts'
+import { GroupCounter, type GroupCounts } from '../common/group-counter.ts'
 import type { DataSettings } from '../data-settings.ts'
 import { dataError, notIsolated } from '../errors.ts'
 import { warningFinding } from '../findings.ts'
@@ -46,8 +47,9 @@ export async function openPictureData(
     await test?.source.close()
   }
   const channels = settings.normalise === 'all' ? await channelMoments(train.source, settings) : []
+  const groups = settings.group !== undefined && train.keys && groupsOf(train.labels, train.keys)
   return {
-    train: { ...train.survey, ...(heldOut !== undefined && { heldOut }) },
+    train: { ...train.survey, ...(groups && { groups }), ...(heldOut !== undefined && { heldOut }) },
     ...(test && { test: test.survey }),
     summary: {
       ...emptySummary,
@@ -77,6 +79,15 @@ function withClassNames(part: Part, settings: DataSettings): Part {
     labels,
     survey: { ...part.survey, classes, findings: [...(part.survey.findings ?? []), ...findings] },
   }
+}
+
+function groupsOf(labels: readonly string[], keys: readonly string[]): GroupCounts {
+  const counter = new GroupCounter()
+  for (const [i, key] of keys.entries()) {
+    counter.addToColumn(key)
+    counter.addToText(labels[i] ?? '', key)
+  }
+  return counter.counts((label) => label)
 }
 
 const channelName = (i: number) => `channel ${i + 1}`

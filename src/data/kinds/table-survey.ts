@@ -1,7 +1,9 @@
 /** Surveys a table in one pass, to find out what each column contains. */
 import type { DataSettings } from '../data-settings.ts'
+import { namesGroup } from '../parts/groups.ts'
 import { ColumnCounter, type ColumnRole, type ColumnSurvey } from '../tables/column-survey.ts'
-import type { Cell, TableReader } from '../values/table-reader.ts'
+import { spellingKey } from '../values/spelling.ts'
+import { type Cell, type TableReader, textOf } from '../values/table-reader.ts'
 
 export interface TableSurvey {
   readonly rows: number
@@ -27,6 +29,9 @@ export function textColumns({
   return [...categories, ...exact, ...Object.keys(levels), ...(predict === 'class' ? [target] : [])]
 }
 
+/** The rows without an id count as one patient, since they may be. */
+const groupOf = (cell: Cell): string => (namesGroup(cell) ? spellingKey(textOf(cell)) : '')
+
 /**
  * Reads a table once, and returns statistics for each of `columns`, such as its mean or its categories.
  *
@@ -46,12 +51,14 @@ export async function surveyTable(
   }
   const inputs = new Set(settings.inputs)
   const counters = columns.map((name) => new ColumnCounter(name, roleOf(name), settings, inputs.has(name)))
+  const ids = like === undefined ? table.columns.filter((column) => column === settings.group) : []
   let rows = 0
-  for await (const block of table.blocks(columns, textColumns(settings))) {
+  for await (const block of table.blocks([...columns, ...ids], [...textColumns(settings), ...ids])) {
     rows += block.length
     for (const row of block) {
+      const group = ids.length === 0 ? undefined : groupOf(row.pop())
       onRow?.(row)
-      for (const [i, counter] of counters.entries()) counter.add(row[i])
+      for (const [i, counter] of counters.entries()) counter.add(row[i], group)
     }
   }
   return { rows, columns: counters.map((counter) => counter.result) }

@@ -1,4 +1,5 @@
 /** Collects the statistics of a column: its mean or its categories, and the values that cannot be used. */
+import { GroupCounter } from '../common/group-counter.ts'
 import type { DataSettings } from '../data-settings.ts'
 import { Examples, type Finding, inQuotes, warningFinding } from '../findings.ts'
 import type { ColumnNote } from '../local-data.ts'
@@ -50,6 +51,7 @@ export class ColumnCounter {
   readonly #decorated = new Examples()
   readonly #units = new UnitsSeen()
   readonly #codes = new MissingCodes()
+  #groups: GroupCounter | undefined
   #missing = 0
   #placeholders = 0
   #bounds = 0
@@ -71,7 +73,8 @@ export class ColumnCounter {
     this.#maxTexts = role === 'classes' ? maxClasses : maxCategories
   }
 
-  add(cell: Cell): void {
+  /** @param group the row's patient, if the table has `data.group` */
+  add(cell: Cell, group?: string): void {
     if (cell === undefined) {
       this.#missing += 1
       return
@@ -83,6 +86,10 @@ export class ColumnCounter {
     else this.#odd.add(text)
     const count = this.#counts.get(text)
     if (count !== undefined || this.#counts.size <= this.#maxTexts) this.#counts.set(text, (count ?? 0) + 1)
+    if (group === undefined) return
+    this.#groups ??= new GroupCounter()
+    if (number !== undefined) this.#groups.addToColumn(group)
+    if (this.#counts.size <= this.#maxTexts) this.#groups.addToText(text, group)
   }
 
   #addNumber(number: number, cell: Cell): void {
@@ -119,6 +126,7 @@ export class ColumnCounter {
         missing: this.#missing + this.#placeholders,
         odd: this.#odd.count,
         oddValues: this.#odd.text,
+        ...(this.#groups && { groups: this.#groups.counts(() => undefined) }),
         findings: [...this.#findingsOfNumbers(), ...findings],
       }
     const spelling = this.#role === 'classes' ? this.#settings : spellingOf(this.#settings, this.#name)
@@ -129,6 +137,7 @@ export class ColumnCounter {
       kind: 'category',
       missing: this.#missing + terms.missing,
       counts: terms.counts,
+      ...(this.#groups && { groups: this.#groups.counts((text) => terms.termOf.get(text)) }),
       ...(terms.needsExact && { needsExact: true }),
       findings: [...terms.findings, ...findings],
     }

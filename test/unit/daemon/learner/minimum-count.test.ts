@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import sharp from 'sharp'
 import { withoutRareClasses } from '../../../../src/daemon/learner/founder-classes.ts'
 import { statisticsToSend } from '../../../../src/daemon/learner/script-statistics.ts'
 import { MetricMinimum } from '../../../../src/daemon/status/metric-minimum.ts'
@@ -50,6 +51,40 @@ test('a table sends nothing from fewer than ten values, unless the member choose
   assert.match(usual.warnings.join(), /withholds .* of "troponin"; .* "attic" in "ward", "kuru" in "y"/)
   assert.match(sentBy(lowered), /87\.25.*attic.*kuru/)
   assert.deepEqual(lowered.warnings, [])
+})
+
+test('with data.group, a table sends nothing from fewer than ten patients', async () => {
+  // Of 30 patients with 12 rows each, ten are in the north, in two spellings. Only the first row has the last one's id.
+  const visits = Array.from({ length: 360 }, (_, row) => {
+    const patient = row % 30
+    return [
+      patient === 29 && row > 29 ? '' : `P${patient}`,
+      `Smith ${String.fromCodePoint(0x3b1 + patient)}${patient}`,
+      patient < 5 ? 'North' : patient < 10 ? 'north' : patient < 19 ? 'attic' : 'south',
+      patient === 0 ? 87.25 : '',
+      patient === 0 ? 'kuru' : ['flu', 'well'][patient % 2],
+    ].join()
+  })
+  const files = { 'a.csv': ['patient_id,resident,ward,troponin,y', ...visits].join('\n') }
+  const own = await open(files, { kind: 'table', target: 'y', group: 'patient_id' })
+  const { minimum, warnings } = member()
+  const { terms, numbers } = summaryToSend(own.summary, valueCountsOf(own.train), minimum)
+  assert.equal(own.summary.terms.get('resident')?.length, 30)
+  assert.deepEqual(terms.get('resident'), [])
+  assert.match(`${terms.get('ward')}`, /^north,south$/i)
+  assert.ok(isUnreported(numbers.get('troponin') ?? assert.fail()))
+  assert.match(warnings.join(), /fewer than 10 patients/)
+  assert.deepEqual(withoutRareClasses(own, own, minimum).terms.get('y')?.toSorted(), ['flu', 'well'])
+})
+
+test('with data.group, the pictures of one patient do not make a class common', async () => {
+  const create = { width: 2, height: 2, channels: 3, background: 'grey' } as const
+  const picture = await sharp({ create }).png().toBuffer()
+  const paths = Array.from({ length: 10 }, (_, i) => [`flu/f${i}/0.png`, `kuru/k/${i}.png`]).flat()
+  const files = Object.fromEntries(paths.map((path) => [path, picture]))
+  const { summary, train } = await open(files, { kind: 'images', group: 'folder' })
+  const { terms } = summaryToSend(summary, valueCountsOf(train), member().minimum)
+  assert.deepEqual([...terms.values()], [['flu']])
 })
 
 test('a text sends no rare word, and nine long arrays count as nine values', async () => {
