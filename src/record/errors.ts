@@ -26,7 +26,7 @@ export const recordSentences: Sentences<RecordProblem> = {
     `The record has ${found}, which is not the value of ${option}. Ask a member for the record of your run.`,
   /** No member has signed this model. */
   RECORD_OTHER_MODEL: ({ file }) =>
-    `No member has signed the model in ${file}. It was changed, or it is a personalised model, an earlier round, a file that a script saved, or of another run. Ask a member for model.safetensors of its state directory, whose metadata can reveal that member's accuracy (docs/guides/models.md#metadata).`,
+    `No member has signed the model in ${file}. It was changed, or it is a personalised model, an earlier round, a file that a script saved, or of another run. Ask a member for model.safetensors of its state directory.`,
   /** A key of `--signer` has not signed this model. */
   RECORD_OTHER_SIGNERS: ({ missing }) =>
     `No signature of ${missing.join(', ')} vouches for the model. Ask each of these members for its record.json and its model.`,
