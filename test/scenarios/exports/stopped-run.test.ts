@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { makeFirstModel } from '../../../src/daemon/learner/first-model.ts'
+import { withUnrecordedDefaults } from '../../../src/state/stored-defaults.ts'
 import { withEditionOf } from '../../../src/swarm-file/stored-description.ts'
 import {
   decodeSwarmDescription,
@@ -19,8 +20,9 @@ async function copyOfRun(t: TestContext): Promise<string> {
   return folder
 }
 
-async function found(folder: string, signal: AbortSignal) {
-  const swarm = await readSwarmFile(join(folder, 'swarm.yaml'))
+async function found(folder: string, signal: AbortSignal, signed?: unknown) {
+  const written = await readSwarmFile(join(folder, 'swarm.yaml'))
+  const swarm = signed === undefined ? written : withUnrecordedDefaults(signed, written)
   const options = { data: folder, dataset: join(folder, 'data.npz'), backend: 'cpu', signal } as const
   return makeFirstModel(swarm, options)
 }
@@ -28,10 +30,8 @@ async function found(folder: string, signal: AbortSignal) {
 test('a founder continues a run of 0.1.0 with the same parameters and the same id', async (t) => {
   const folder = await copyOfRun(t)
   const { document } = JSON.parse(await readFile(join(folder, 'swarm.json'), 'utf8'))
-  const { settings } = withEditionOf(
-    decodeSwarmDescription(document.description),
-    await found(folder, t.signal),
-  )
+  const signed = decodeSwarmDescription(document.description)
+  const { settings } = withEditionOf(signed, await found(folder, t.signal, signed))
   assert.equal(settings.modelFile.parameters, 11)
   assert.equal(formatSwarmDescription(settings), document.description)
 })

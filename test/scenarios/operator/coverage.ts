@@ -62,7 +62,7 @@ export const harmless: Record<string, readonly string[]> = {
   'changes only the messages to other members': ['up --attack --colluders --min-count'],
   'changes only the settings of a new swarm': ['init --rule --learn --round-limit'],
   'changes only the answer of a command that reads': [
-    'check --outside-proof --records --trainer --dataset',
+    'check --settings --outside-proof --records --trainer --dataset',
     'doctor --announce --dial-only --certificate --rule --outside-proof --no-ledger',
     'status --all',
     'members --all',

@@ -87,14 +87,14 @@ const trials: readonly (readonly [change: string, observe: Observer, base?: read
   ['agreement.modelRule=median', training, [...learn, 'n=5', 'agreement.rounds=0']],
   // test/unit/agreement/quantised-gradients.test.ts trains a model that is large enough.
   [
-    'agreement.gradientBits=4',
+    'agreement.gradientBits=1',
     (set) => gradientFormatOf(swarmWith(set).plan),
     [...learn, 'model=20000', 'training.steps=4'],
   ],
   // test/unit/agreement/bounded-traffic.test.ts has attackers that meet these limits.
-  ['agreement.boundedTraffic=true', (set) => swarmWith(set).plan.lastBitsFrom, learn],
+  ['agreement.boundedTraffic=false', (set) => swarmWith(set).plan.lastBitsFrom, learn],
   ['agreement.equalModels=true', training, learn],
-  ['agreement.tableLeeway=true', foundTables, [...learn, 'lookupTables=auto']],
+  ['agreement.tableLeeway=false', foundTables, [...learn, 'lookupTables=auto']],
   ['agreement.measuringRound=true', training, ['scriptModel.buffers=1', 'training.steps=5']],
   // test/scenarios/e2e/sparse-columns.test.ts has daemons that agree on such columns.
   ['agreement.sparseColumns=true', (set) => deviationOptions(swarmWith(set).settings)],

@@ -180,7 +180,8 @@ function contract(client: Client): void {
   })
 
   test('the first start reports its own statistics and gets placeholders, and the second the common ones', async (t) => {
-    const first = await start(t, table)
+    await assert.rejects(start(t, table), { code: 'MODEL_TRAINER_WANTS_STATISTICS' })
+    const first = await start(t, table, { givesPlaceholders: true })
     assert.deepEqual(first.script.ownStatistics, statisticsOfTable)
     await first.script.stop()
     assert.deepEqual(first.told('statistics'), [[Array(4).fill(0), Array(4).fill(1)]])

@@ -130,7 +130,7 @@ const broken: readonly [value: unknown, message: RegExp][] = [
   ],
   [
     { name: 'x', traning: {} },
-    /^SCENARIO_UNKNOWN_FIELD: .*"traning"\. Choose one of name, about, swarm, arms, label, edition, n,/,
+    /^SCENARIO_UNKNOWN_FIELD: .*"traning"\. Choose one of name, about, swarm, arms, defaults, label, edition, n,/,
   ],
   [{ name: 'x', arms: [{ task: { spilt: 'iid' } }] }, /"arms\.1\.task\.spilt"\. Choose one of data, split,/],
   [{ name: 'x', seed: [] }, /: seed is \[\] and must be one value or a list/],
@@ -248,7 +248,7 @@ test('a YAML file and a module with the same content are the same scenario', asy
   const module = await write(
     'a.ts',
     `import { defineScenario } from '${index}'
-     export const scenario = defineScenario({ defaults: 'plain', name: 'x', f: [1, 2], agreement: { rule: 'median' } })`,
+     export const scenario = defineScenario({ name: 'x', f: [1, 2], agreement: { rule: 'median' } })`,
   )
   assert.deepEqual((await readScenarioFile(yaml)).scenario, (await readScenarioFile(module)).scenario)
   // The module need not use defineScenario.
