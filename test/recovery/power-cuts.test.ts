@@ -86,7 +86,7 @@ test('two members wait and skip nothing, three go on, and the fourth returns lat
   }))
 
 test('under learn, with a silent attacker and floors in two blocks, the honest members meet within ten deadlines', () =>
-  simulateDaemons(23, async (swarm) => {
+  simulateDaemons(22, async (swarm) => {
     await swarm.gather({ ...underLearn, training: { steps: 19 } }, 'silent')
     await swarm.until(() => swarm.at(0).step === 8)
     for (const machine of swarm.machines.slice(1)) machine.gradientMs = 1_000
