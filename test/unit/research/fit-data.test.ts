@@ -46,7 +46,7 @@ test('a simulation refuses such data, whether it divides them or gives them to o
       await assert.rejects(run({ task }), message)
   }
 
-  const names = await save({ 'a.csv': table('last_name', (row) => `Meier ${row % 4}`) })
+  const names = await save({ 'a.csv': table('last_name', (row) => `Meier ${row}`) })
   const listed = { task: { data: names }, data: { ...data, inputs: ['last_name', 'x'] } }
   await assert.rejects(run(listed), { code: 'SCENARIO_UNFIT_DATA', message: /seems to identify patients/ })
 })

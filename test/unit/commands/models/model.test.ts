@@ -57,7 +57,7 @@ test('frozen parameters have no gradient, and the text says so', async () => {
 })
 
 test('without a model, the built-in ones are listed', async () => {
-  assert.match((await linesOf(undefined)).join('\n'), /^table .*hidden=64,layers=2,embedding=8,ramps=0$/m)
+  assert.match((await linesOf(undefined)).join('\n'), /^resnet .*width=16,blocks=1,stages=3$/m)
 })
 
 test('what cannot be trained is refused in one line with a code', async () => {
