@@ -1,10 +1,10 @@
 /** The result of `--personalise`, which fine-tunes the swarm's model and trains no baseline. */
 import { listMembers } from '../dashboard/large-swarm.ts'
+import { formatGain } from '../dashboard/scores/gain-text.ts'
 import type { ShownVerdict } from '../status/run-content.ts'
 import type { FineTuningJudgement } from './judgement.ts'
 import {
   contradictionSentences,
-  formatGain,
   formatValue,
   intervalRemedy,
   metricName,

@@ -8,15 +8,6 @@ export const metricName = ({ metric }: { readonly metric: string }): string => p
 
 export const formatValue = (value: number | null | undefined): string => value?.toPrecision(4) ?? ''
 
-/** Returns a gain with its interval, in the precision of the metric's values. */
-export function formatGain(found: Gain | null | undefined): string {
-  if (!found) return ''
-  const size = Math.max(...found.values.map(Math.abs)) || 1
-  const digits = Math.min(12, Math.max(0, 2 - Math.floor(Math.log10(size * (1 - 1e-9)))))
-  const signed = (value: number) => `${value < 0 ? '' : '+'}${value.toFixed(digits)}`
-  return `${signed(found.gain)}${found.interval ? ` (${found.interval.map(signed).join(' to ')})` : ''}`
-}
-
 const reasons: Readonly<Record<MetricReason, string>> = {
   named: 'because --metric has named it',
   'rare class': 'because a class is rare, so that the accuracy says little',

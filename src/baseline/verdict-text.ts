@@ -1,14 +1,15 @@
 /** Shows verdicts on the terminal and the page. */
 import { listMembers } from '../dashboard/large-swarm.ts'
+import { formatGain } from '../dashboard/scores/gain-text.ts'
 import type { ShownVerdict } from '../status/run-content.ts'
 import { printable } from '../util/coded-error.ts'
 import { fitColumns } from '../util/fit-columns.ts'
 import { furtherConfidence, type ModelComparison } from './compare-models.ts'
 import { judgementOf, type MemberVerdict, type VerdictScore } from './compare-with-swarm.ts'
+import { gainOfVerdict } from './gain-of-verdict.ts'
 import type { Judgement } from './judgement.ts'
 import {
   contradictionSentences,
-  formatGain,
   formatValue,
   intervalRemedy,
   metricName,
@@ -29,7 +30,7 @@ export function showVerdict(name: string, verdict: MemberVerdict): ShownVerdict 
   const values = { [`${metric} together`]: together, [`${metric} alone`]: alone, [`${metric} own`]: own }
   const cells = { ...gains, ...(metric !== 'accuracy' && values), ...scoreCells(name, verdict) }
   const gain = judgement.together && ` The global model gains ${formatGain(judgement.together)} in ${metric}.`
-  return { cells, sentence: `${sentence}${gain ?? ''}` }
+  return { cells, sentence: `${sentence}${gain ?? ''}`, gain: gainOfVerdict(verdict) }
 }
 
 function scoreCells(name: string, verdict: MemberVerdict): Cells {

@@ -1,4 +1,5 @@
 /** A run's state and learning curves, as run-record.ts stores them and the dashboard shows them. */
+import type { SiteGain } from '../scores/site-gain.ts'
 import type { DaemonStatus } from './status.ts'
 
 /** A peer whose status the page shows. */
@@ -19,6 +20,8 @@ export interface ShownVerdict {
   /** The row of the verdict's table, by the titles of its columns. */
   readonly cells: Readonly<Record<string, string>>
   readonly sentence: string
+  /** The figures for the forest plot. Absent without a comparison with training alone, and in a run of 0.13.0 or earlier. */
+  readonly gain?: SiteGain | undefined
 }
 
 /** Measured values by name, such as `loss`, `accuracy` and `spread`. All are finite. */

@@ -101,6 +101,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
     'privacy',
     'project',
     'record',
+    'scores',
     'settings',
     'state',
     'status',

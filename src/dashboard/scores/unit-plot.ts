@@ -1,5 +1,5 @@
-/** Draws curves in the unit square as SVG. It needs no library, so the dashboard shows the same figure as the files. */
-import { printableName } from '../../util/coded-error.ts'
+/** Draws curves in the unit square as SVG. */
+import { colours, escaped, lineHeight, svgDocument, wrapped } from './svg.ts'
 
 export type UnitPoint = readonly [x: number, y: number]
 
@@ -19,26 +19,16 @@ export interface UnitPlot {
   readonly notes: readonly string[]
 }
 
-/** Okabe and Ito's colours. Further series repeat them with other dashes. */
-const colours = ['#0072b2', '#d55e00', '#009e73', '#cc79a7', '#e69f00', '#56b4e9', '#000000', '#8a8f98']
+/** Further series repeat the colours with other dashes. */
 const dashes = ['none', '7 3', '2 3', '9 3 2 3']
 
-const [left, top, side, width, lineHeight] = [64, 40, 400, 500, 18]
+const [left, top, side, width] = [64, 40, 400, 500]
 /** About this many characters of a legend or a note fit into a line. */
 const lineLength = 68
 const ticks = [0, 0.2, 0.4, 0.6, 0.8, 1]
 
 const xOf = (x: number): string => (left + side * x).toFixed(1)
 const yOf = (y: number): string => (top + side * (1 - y)).toFixed(1)
-
-function escaped(text: string): string {
-  return printableName(text, text.length).replace(/[&<>"']/g, (character) => `&#${character.charCodeAt(0)};`)
-}
-
-function wrapped(text: string): string[] {
-  const lines = text.match(new RegExp(`\\S.{0,${lineLength - 1}}(?=\\s|$)|\\S{${lineLength}}`, 'gu'))
-  return lines ?? []
-}
 
 function axes({ title, xTitle, yTitle }: UnitPlot): string[] {
   const grid = ticks.flatMap((tick) => [
@@ -61,7 +51,7 @@ export function drawUnitPlot(plot: UnitPlot): string {
   const elements = axes(plot)
   let y = top + side + 66
   const write = (text: string, x: number, colour: string) => {
-    for (const line of wrapped(text)) {
+    for (const line of wrapped(text, lineLength)) {
       elements.push(`<text x="${x}" y="${y}" fill="${colour}">${escaped(line)}</text>`)
       y += lineHeight
     }
@@ -81,11 +71,5 @@ export function drawUnitPlot(plot: UnitPlot): string {
   }
   for (const note of plot.notes) write(note, left, '#555')
 
-  return [
-    `<svg xmlns="http://www.w3.org/2000/svg" width="${width}" height="${y}" viewBox="0 0 ${width} ${y}" font-family="Helvetica, Arial, sans-serif" font-size="12">`,
-    `<title>${escaped(plot.title)}</title>`,
-    `<rect width="${width}" height="${y}" fill="#fff"/>`,
-    ...elements,
-    '</svg>\n',
-  ].join('\n')
+  return svgDocument(plot.title, width, y, elements)
 }
