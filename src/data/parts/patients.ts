@@ -23,7 +23,7 @@ export async function findingsOfPatients(
   if (group !== undefined || isUngrouped || holdout === 1) return []
   const header = train.flatMap(({ columns }) => columns)
   const columns = new Set(header.filter(hasPersonIds))
-  if (!isolated) for (const table of train) for (const column of await repeatedIds(table)) columns.add(column)
+  for (const column of await repeatedIds(train, isolated)) columns.add(column)
   for (const column of header.filter(hasPersonalDetails)) if (column !== fileColumn) columns.add(column)
   columns.delete(target)
 
@@ -37,13 +37,18 @@ export async function findingsOfPatients(
   return []
 }
 
-/** Looks at one file, because each may number its rows from 1. A few repetitions are slips, and change no result. */
-async function repeatedIds(table: TableReader): Promise<string[]> {
+/**
+ * Returns the columns such as `id` whose values repeat. Each file may number its rows from 1, and a few repetitions are
+ * slips that change no result. But epsilon must hold for every patient, so with `isolated` any repetition counts.
+ */
+async function repeatedIds(tables: readonly TableReader[], isolated = false): Promise<string[]> {
+  const mostRowsOfEach = isolated ? 1 : 1.1
   const repeated: string[] = []
-  for (const column of table.columns.filter(mayNamePersons)) {
-    const { patients, rows } = await readPatients([table], column)
-    if (patients.size >= manyValues && rows > 1.1 * patients.size) repeated.push(column)
-  }
+  for (const together of isolated ? [tables] : tables.map((table) => [table]))
+    for (const column of new Set(together.flatMap(({ columns }) => columns.filter(mayNamePersons)))) {
+      const { patients, rows } = await readPatients(together, column)
+      if (patients.size >= manyValues && rows > mostRowsOfEach * patients.size) repeated.push(column)
+    }
   return repeated
 }
 
@@ -59,7 +64,6 @@ function remedyFor(column: string, header: readonly string[]): string {
   return `The founder must set data.group to the column of patient ids${guess}. If no patient has several rows, set it to none.`
 }
 
-/** Only the header decides, because no record may decide whether the others are used. */
 const ofPrivateSwarm = (column: string, remedy: string): string =>
   `${inQuotes(column)} seems to name patients, and epsilon would hold for each row, but not for a patient with several. ${remedy}`
 

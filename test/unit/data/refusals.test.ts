@@ -56,12 +56,32 @@ test('with test data, only a patient on both sides is refused', async () => {
   assert.equal(await errorsOf(withTest(30)), '')
 })
 
-test('a private swarm decides by the header alone', async () => {
+test('a private swarm refuses a column such as patient_id even if no value repeats', async () => {
   const files = { 'a.csv': table('patient_id', (row) => row) }
   const facts: Settings = { classes: ['ill', 'well'], scales: { x: [15, 9] } }
   assert.match(await errorsOf(files, facts, true), /epsilon would hold for each row/)
   for (const group of ['patient_id', 'none'])
     assert.equal(await errorsOf(files, { ...facts, group }, true), '')
+})
+
+test('a private swarm refuses a column such as id as soon as one value repeats, in any training file', async () => {
+  const facts: Settings = { classes: ['ill', 'well'], scales: { x: [15, 9] } }
+  const numbered = table('id', (row) => row)
+  for (const files of [
+    visits('id'),
+    visits('record_id'),
+    { 'a.csv': table('id', (row) => Math.min(row, 118)) },
+    { '2023.csv': numbered, '2024.csv': numbered },
+  ]) {
+    assert.match(await errorsOf(files, facts, true), /epsilon would hold for each row.* set data\.group to "/)
+    assert.equal(await errorsOf(files, { ...facts, group: 'none' }, true), '')
+  }
+  for (const files of [
+    { 'a.csv': numbered },
+    { 'train.csv': numbered, 'test.csv': numbered },
+    { 'a.csv': table('study_id', (row) => row % 4) },
+  ])
+    assert.equal(await errorsOf(files, facts, true), '')
 })
 
 test('repeated names are refused too, with the advice to group by a number', async () => {
@@ -158,6 +178,35 @@ test('a code for a missing value is refused, wherever it stands', async () => {
     assert.match(await errorsOf({ 'a.csv': withCode(code, 120) }), new RegExp(`"crp" has ${code},`))
   for (const measured of ['999.01', '999.901'])
     assert.equal(await errorsOf({ 'a.csv': withCode(measured, 120) }), '')
+})
+
+/** A column whose first `times` rows have -1. */
+const withMinusOne = (times: number, value: (row: number) => string | number) => ({
+  'a.csv': table('y', (row) => (row < times ? -1 : value(row))),
+})
+
+test('-1 is refused where a gap shows that it is a code', async () => {
+  for (const [name, files] of Object.entries({
+    age: withMinusOne(3, (row) => 18 + (row % 70)),
+    height: withMinusOne(1, (row) => 150 + (row % 50)),
+    creatinine: withMinusOne(3, (row) => (0.6 + (row % 30) / 10).toFixed(1)),
+    answer: withMinusOne(12, (row) => 1 + (row % 5)),
+  }))
+    assert.match(await errorsOf(files), /"y" has -1, .* leave the cells empty/, name)
+})
+
+test('-1 stays a number where a scale or a measurement can reach it', async () => {
+  for (const [name, files] of Object.entries({
+    sign: withMinusOne(40, () => 1),
+    trend: withMinusOne(40, (row) => row % 2),
+    sedation: withMinusOne(40, (row) => row % 5),
+    change: withMinusOne(20, (row) => (row % 9) - 3),
+    frost: withMinusOne(2, (row) => 4 + (row % 25)),
+    dioptres: withMinusOne(4, (row) => (row % 12) / 4),
+    scaled: withMinusOne(60, (row) => [0.2, 0.6, 1][row % 3] ?? 0),
+    logarithm: withMinusOne(60, (row) => Math.log2(1.5 + (row % 40))),
+  }))
+    assert.equal(await errorsOf(files), '', name)
 })
 
 test('a second header that renames every column is refused, but not a row of remarks', async () => {
