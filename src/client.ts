@@ -16,6 +16,7 @@
  * @module medoid/client
  */
 import { watchDevice } from './client/webgpu-device.ts'
+import { guardCopy } from './client/write-guard.ts'
 import { restoreUtilities } from './model/engines/restore-utilities.ts'
 
 export type {
@@ -52,3 +53,5 @@ export { config, seed } from './client/settings.ts'
 restoreUtilities()
 // It may also prepare its data on WebGPU before `join`.
 watchDevice()
+// It may write a cache before `join`.
+guardCopy()

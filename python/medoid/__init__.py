@@ -29,6 +29,7 @@ from ._ranks import end_with_torchrun as _end_with_torchrun
 from ._statistics import Statistics, common_statistics
 from ._swarm import Swarm, join
 from ._swarm_seed import swarm_seed as _swarm_seed
+from ._write_guard import guard_copy as _guard_copy
 
 #: The package's version. `VERSION` is that of the protocol.
 __version__ = "0.13.0"
@@ -68,3 +69,4 @@ if not _TYPE_CHECKING:
 
 
 _end_with_torchrun()
+_guard_copy()

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import functools
 import os
 import sys
 import tempfile
@@ -10,6 +9,26 @@ from pathlib import Path
 from typing import Any, Callable
 
 from . import _environment
+from ._unshare import TOOL_FOLDERS, unshare_on_write
+from ._watch_writes import watch_writes
+
+
+def guard_copy() -> None:
+    """From now on, keeps changes in the copy. A simulated or rehearsed member may write no file that others could load."""
+    unshare_on_write()
+    if not os.environ.get("MEDOID_COPY_ROOT") or _environment.is_disposable:
+        return
+    is_original = _find_originals()
+    beside_data = _environment.dataset and _environment.dataset.resolve().parent
+
+    def check(path: Path) -> None:
+        if is_original(path) or (path.parent == beside_data and not path.name.startswith(".")):
+            raise PermissionError(
+                f"The script would write {path}, which all members on this machine share. Save under "
+                "medoid.state_directory, or by a relative path."
+            )
+
+    _check_lasting_files(check)
 
 
 def guard_placeholders() -> None:
@@ -17,73 +36,62 @@ def guard_placeholders() -> None:
     copy = os.environ.get("MEDOID_COPY")
     if not copy:
         return
-    # The first call writes a file, to test the folder.
-    tempfile.gettempdir()
     allowed = [Path(copy).resolve(), _environment.state_directory.resolve(), Path("/dev")]
 
-    def allow_temporary(event: str, arguments: tuple[Any, ...]) -> None:
-        """No later start knows such a random name."""
-        if event in ("tempfile.mkstemp", "tempfile.mkdtemp"):
-            allowed.append(Path(os.path.realpath(os.fsdecode(arguments[0]))))
-
     def check(path: Path) -> None:
-        if path.suffix != ".lock" and not any(place in (path, *path.parents) for place in allowed):
+        if not any(place in path.parents for place in allowed):
             raise PermissionError(
                 f"The script would write {path} before the common statistics are known, and could later use that "
                 "file as a cache. Write it before common_statistics, under medoid.state_directory, or by a relative "
                 "path within the working directory."
             )
 
-    sys.addaudithook(allow_temporary)
-    _watch_writes(check)
+    _check_lasting_files(check)
 
 
 def guard_originals() -> None:
     """From now on, refuses to overwrite a file of the user's own project or state directory."""
-    originals = [Path(folder) for folder in os.environ.get("MEDOID_ORIGINALS", "").split(os.pathsep) if folder]
-    if not originals or not _environment.is_disposable:
+    if not os.environ.get("MEDOID_COPY_ROOT") or not _environment.is_disposable:
         return
-    own = [Path(os.environ["MEDOID_COPY"]), _environment.state_directory, _environment.dataset]
-    allowed = [folder.resolve() for folder in own if folder is not None]
+    is_original = _find_originals()
 
     def check(path: Path) -> None:
-        if any(folder in path.parents for folder in allowed) or not path.is_file() or path.stat().st_size == 0:
-            return
-        # Tools keep their caches in hidden folders.
-        if any(folder in path.parents and path.relative_to(folder).parts[0][0] != "." for folder in originals):
+        if is_original(path) and path.is_file() and path.stat().st_size > 0:
             raise PermissionError(
                 f"The script would overwrite {path} in a run outside the swarm. Save under medoid.state_directory, "
-                "or by a relative path within the working directory."
+                "or by a relative path."
             )
 
-    _watch_writes(check)
+    watch_writes(check)
 
 
-def _watch_writes(check: Callable[[Path], None]) -> None:
-    """Calls `check` with the real path of each file that Python or PyTorch is about to create or replace."""
+def _find_originals() -> Callable[[Path], bool]:
+    """Returns a test for the real paths of the user's own files. Tools keep their caches in hidden folders."""
+    originals = [Path(folder) for folder in os.environ.get("MEDOID_ORIGINALS", "").split(os.pathsep) if folder]
+    own = [Path(os.environ["MEDOID_COPY_ROOT"]), _environment.state_directory, _environment.dataset]
+    allowed = [folder.resolve() for folder in own if folder is not None]
 
-    def check_target(target: object) -> None:
-        # `tempfile` passes a folder to `open`, together with an opener of its own.
-        if isinstance(target, (str, bytes, os.PathLike)) and not os.path.isdir(target):
-            check(Path(os.path.realpath(os.fsdecode(target))))
+    def is_original(path: Path) -> bool:
+        if TOOL_FOLDERS.intersection(path.parts) or any(folder in path.parents for folder in allowed):
+            return False
+        return any(folder in path.parents and path.relative_to(folder).parts[0][0] != "." for folder in originals)
 
-    def audit(event: str, arguments: tuple[Any, ...]) -> None:
-        # A log that grows loses nothing, and is no cache.
-        if event == "open" and arguments[2] & (os.O_CREAT | os.O_TRUNC) and not arguments[2] & os.O_APPEND:
-            check_target(arguments[0])
-        elif event in ("os.link", "os.rename"):
-            check_target(arguments[1])
+    return is_original
 
-    sys.addaudithook(audit)
 
-    # PyTorch opens the file in C++, which raises no audit event.
-    torch = sys.modules.get("torch")
-    if torch is not None:
-        save = torch.save
+def _check_lasting_files(check: Callable[[Path], None]) -> None:
+    """Calls `check` before each write, except of locks and of temporary files, whose names no other start knows."""
+    # The first call writes a file, to test the folder.
+    tempfile.gettempdir()
+    temporary: set[Path] = set()
 
-        @functools.wraps(save)
-        def checked_save(obj: object, f: object, *arguments: Any, **named: Any) -> None:
-            check_target(f)
-            save(obj, f, *arguments, **named)
+    def note_temporary(event: str, arguments: tuple[Any, ...]) -> None:
+        if event in ("tempfile.mkstemp", "tempfile.mkdtemp"):
+            temporary.add(Path(os.path.realpath(os.fsdecode(arguments[0]))))
 
-        vars(torch)["save"] = checked_save
+    def check_lasting(path: Path) -> None:
+        if path.suffix != ".lock" and temporary.isdisjoint((path, *path.parents)):
+            check(path)
+
+    sys.addaudithook(note_temporary)
+    watch_writes(check_lasting)

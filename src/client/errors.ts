@@ -9,9 +9,18 @@ export type ClientProblem =
   | { readonly code: 'CLIENT_NOT_PRIVATE'; readonly reason: string; readonly remedy: string }
   | { readonly code: 'CLIENT_GPU_FAILED'; readonly kind: 'error' | 'loss'; readonly reason: string }
   | { readonly code: 'CLIENT_LEFT_LOOP' }
-  | { readonly code: 'CLIENT_LEFT_COPY'; readonly path: string; readonly hasPlaceholders: boolean }
+  | { readonly code: 'CLIENT_LEFT_COPY'; readonly path: string; readonly risk: keyof typeof writeSentences }
   | { readonly code: 'CLIENT_NO_DAEMON'; readonly reason: string }
   | { readonly code: 'CLIENT_CONNECTION_LOST' }
+
+const writeSentences = {
+  placeholders: (path: string) =>
+    `The script would write ${path} before the common statistics are known, and could later use that file as a cache. Write it before commonStatistics, under medoid.stateDirectory, or by a relative path within the working directory.`,
+  loss: (path: string) =>
+    `The script would overwrite ${path} in a run outside the swarm. Save under medoid.stateDirectory, or by a relative path.`,
+  shared: (path: string) =>
+    `The script would write ${path}, which all members on this machine share. Save under medoid.stateDirectory, or by a relative path.`,
+}
 
 const turnSentences = {
   receive: 'The script calls receive twice. Await each receive, and call send at the end of every round.',
@@ -55,10 +64,7 @@ export const clientSentences: Sentences<ClientProblem> = {
   CLIENT_LEFT_LOOP: () =>
     "The script has ended before the last round, so its model is not the swarm's. To end the run early, call `await swarm.leave()` after the loop.",
   /** A start in a [copy of the project](docs/guides/scripts.md#runs-outside-the-swarm) would write a file outside that copy. */
-  CLIENT_LEFT_COPY: ({ path, hasPlaceholders }) =>
-    hasPlaceholders
-      ? `The script would write ${printable(path, 1024)} before the common statistics are known, and could later use that file as a cache. Write it before commonStatistics, under medoid.stateDirectory, or by a relative path within the working directory.`
-      : `The script would overwrite ${printable(path, 1024)} in a run outside the swarm. Save under medoid.stateDirectory, or by a relative path within the working directory.`,
+  CLIENT_LEFT_COPY: ({ path, risk }) => writeSentences[risk](printable(path, 1024)),
   /** Nobody listens at `MEDOID_SOCKET`. */
   CLIENT_NO_DAEMON: ({ reason }) =>
     `medoid accepts no connection at MEDOID_SOCKET (${reason}). A script may join only once. It must run on medoid's machine, and see medoid's temporary folder.`,

@@ -13,8 +13,8 @@ export interface RunFolders extends AsyncDisposable {
   readonly rootOf: (member: number) => string
   /** Returns the working directory of the member with this number. */
   readonly folderOf: (member: number) => string
-  /** Returns a shell command that runs `command` there. */
-  readonly commandOf: (member: number, command: string) => string
+  /** Returns a shell command that runs `command` there. The script must spare the project, and the folders `originals`. */
+  readonly commandOf: (member: number, command: string, originals?: readonly string[]) => string
   /** Rewrites a text, such as a traceback, so that it names the user's own files. */
   readonly withOriginalPaths: (text: string) => string
 }
@@ -54,10 +54,16 @@ export async function workInCopies(
     scratch,
     rootOf,
     folderOf,
-    commandOf(member, command) {
+    commandOf(member, command, originals = []) {
       const copy = folderOf(member)
       const inCopy = withPathsInCopy(command, project, rootOf(member))
-      return [`cd ${quoteWord(copy)} || exit`, ...exportsOf(variablesInCopy(tools, copy)), inCopy].join('; ')
+      const variables = {
+        ...variablesInCopy(tools, copy),
+        // Both clients guard their writes by these two (src/model/trainer/README.md).
+        MEDOID_COPY_ROOT: rootOf(member),
+        MEDOID_ORIGINALS: [project, ...originals].join(delimiter),
+      }
+      return [`cd ${quoteWord(copy)} || exit`, ...exportsOf(variables), inCopy].join('; ')
     },
     withOriginalPaths: (text) => prefixes.reduce((rest, prefix) => rest.replaceAll(prefix, ''), text),
     [Symbol.asyncDispose]: temporary.remove,

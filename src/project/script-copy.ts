@@ -2,7 +2,7 @@
  * The place of one extra start of a script, such as a baseline or the trial of `doctor`: a copy of the project, and a
  * temporary state directory. Both end with that start.
  */
-import { basename, delimiter, dirname, join, resolve } from 'node:path'
+import { basename, dirname, join, resolve } from 'node:path'
 import { modelError } from '../model/errors.ts'
 import type { ScriptCopy } from '../model/trainer/script-supervisor.ts'
 import { rowOf } from '../state/state-files.ts'
@@ -78,14 +78,12 @@ async function makeCopy(options: ScriptCopyOptions): Promise<ProjectScriptCopy> 
 
   const { MEDOID_CODE: frozenCode } = process.env
   const variables = {
-    // Both clients guard their writes by these two (src/model/trainer/README.md).
     MEDOID_COPY: folders.rootOf(1),
-    MEDOID_ORIGINALS: [source.project, ...(data ? [data] : [])].join(delimiter),
     ...(frozenCode && { MEDOID_CODE: join(folders.rootOf(1), realPathOf(frozenCode)) }),
   }
   const opened = cleanup.move()
   return {
-    command: [...exportsOf(variables), folders.commandOf(1, command)].join('; '),
+    command: [...exportsOf(variables), folders.commandOf(1, command, data ? [data] : [])].join('; '),
     state: state.path,
     withOriginalPaths: folders.withOriginalPaths,
     checkOriginals: async () => (await own?.checkOriginals()) ?? [],

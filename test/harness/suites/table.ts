@@ -114,7 +114,7 @@ export const table: readonly Row[] = [
     'test/unit/commands/support/track.test.ts': 4,
     'test/unit/commands/swarm/{check,choose-state-directory,defences,private,remembered-flags,run-state}.test.ts': 4,
     'test/unit/commands/swarm/recorded-settings.test.ts': 8,
-    'test/unit/project/script-copy.test.ts': 4,
+    'test/unit/project/{client-writes,script-copy}.test.ts': 4,
     'test/unit/state/{ignore-files,key}.test.ts': 8,
     'test/unit/daemon/{damaged-state,names,record,return}.test.ts': 15,
     'test/unit/daemon/{announce-early,roster-changes}.test.ts': 15,
