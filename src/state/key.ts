@@ -50,7 +50,8 @@ export async function storeKey(data: string, identity: Identity): Promise<Identi
   const path = join(keyDirectory(), `${identity.peer}.key`)
   try {
     await makeDirectory(dirname(path), { mode: 0o700 })
-    await writeIdentity(path, identity)
+    // A member that goes on in another directory may have its key there already.
+    if ((await readIdentity(path))?.peer !== identity.peer) await writeIdentity(path, identity)
   } catch (cause) {
     throw peerError({ code: 'PEER_KEY_NOT_WRITTEN', path, reason: reasonOf(cause) }, { cause })
   }

@@ -32,12 +32,12 @@ export const stateFiles = {
   'identity.key': {
     about:
       "the peer's private Ed25519 key, which is its identity. **Back it up.** medoid never overwrites it, and refuses it if other users can read it",
-    copiedBy: ['doctor', 'from'],
+    copiedBy: ['doctor'],
   },
   'medoid-key.txt': {
     about:
       'in place of `identity.key` if the directory lies under the working directory: the path of [the key](docs/guides/deploy.md#where-the-key-lies). It is no secret, and a copy gives another directory on this machine the same identity',
-    copiedBy: ['doctor', 'from'],
+    copiedBy: ['doctor'],
   },
   '.gitignore': {
     about: 'keeps [secrets](#git-and-npm) out of git, npm and Yarn. medoid only appends to it',

@@ -14,7 +14,7 @@ import { ignoresAutoTables, signedTables } from '../../settings/lookup-tables.ts
 import { requireUndamaged } from '../../state/damage/damaged-files.ts'
 import { readVerifiedRoster } from '../../state/damage/signed-files.ts'
 import { isPresent } from '../../state/damage/unreadable-file.ts'
-import { readKey } from '../../state/key.ts'
+import { readKey, storeKey } from '../../state/key.ts'
 import { inheritLocalTensors } from '../../state/local-tensors.ts'
 import { readRunState } from '../../state/run-state.ts'
 import {
@@ -208,13 +208,15 @@ async function copyMember({ data: from, peer }: Pick<RunToTakeOver, 'data' | 'pe
     ['names.json', names.length > 0 && names],
   ])
   await writingDirectory(data, () => inheritLocalTensors(from, data))
-  // The key comes last, so that no interrupted copy can start without the member's privacy choices.
-  for (const name of filesFor('from', from).reverse()) {
+  for (const name of filesFor('from', from)) {
     const [part, target] = [parts.get(name), join(data, name)]
     if (part === false || isPresent(target)) continue
     const content = part === undefined ? await readFile(join(from, name)) : withChecksum(JSON.stringify(part))
     await writingDirectory(data, () => writeFileAtomic(target, content, { mode: 0o600, create: true }))
   }
+  // The key comes last, so that no interrupted copy can start without the member's privacy choices.
+  const identity = present === undefined ? await readKey(from) : undefined
+  if (identity !== undefined) await storeKey(data, identity)
 }
 
 function notNew(value: string, from: string): Error {

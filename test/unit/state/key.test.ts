@@ -6,6 +6,7 @@ import { type TestContext, test } from 'node:test'
 import { doctor } from '../../../src/commands/doctor/doctor.ts'
 import { init } from '../../../src/commands/swarm/init.ts'
 import { key } from '../../../src/commands/swarm/key.ts'
+import { takeOverMember } from '../../../src/commands/swarm/take-over.ts'
 import { createIdentity } from '../../../src/peer/identity.ts'
 import { openKey } from '../../../src/state/key.ts'
 import { keyPath } from '../../../src/state/key-place.ts'
@@ -46,6 +47,18 @@ test('init and key put no key under the working directory', async (t) => {
   assert.equal(globSync('*.key', { cwd: at('home/medoid/keys') }).length, 3)
   assert.equal(keyPath('site'), at(`home/medoid/keys/${await peerIn('site')}.key`))
   assert.equal(statSync(keyPath('site')).mode & 0o077, 0)
+})
+
+test('a member that goes on under the working directory brings no key there', async (t) => {
+  const at = enterProject(t)
+  const peer = await peerIn(at('elsewhere'))
+  const origin = { kind: 'join', swarmId: 'next' } as Parameters<typeof takeOverMember>[1]
+
+  for (const data of ['second', 'third']) {
+    await takeOverMember(at('elsewhere'), origin, data)
+    assert.equal(await peerIn(data), peer)
+  }
+  assert.deepEqual(globSync('**/*.key'), [])
 })
 
 test('doctor leaves no key behind', async (t) => {
