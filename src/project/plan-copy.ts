@@ -31,7 +31,7 @@ export interface CopyPlan {
 }
 
 /** A linked folder with more entries stays one link. */
-const maxLinkedEntries = 20_000
+export const maxLinkedEntries = 20_000
 /** A link's target gets links to its neighbours, unless they are more than this. */
 const maxNeighbours = 2_000
 /** Linux follows no longer chain of links. */

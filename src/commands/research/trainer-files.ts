@@ -2,11 +2,15 @@
 import { existsSync, fstatSync, statSync } from 'node:fs'
 import { realpath } from 'node:fs/promises'
 import { dirname, join, relative, resolve, sep } from 'node:path'
+import { statsOf } from '../../project/find-changes.ts'
+import { isToolFolder } from '../../project/list-folder.ts'
+import { isWithin, realPathOf } from '../../project/paths.ts'
+import { maxLinkedEntries } from '../../project/plan-copy.ts'
 import { digestOfFile } from '../../record/weights.ts'
 import { inputPaths } from '../../research/report/input-files.ts'
 import { readCodeInputs } from '../../util/code-inputs.ts'
 import { sha256, toHex } from '../../util/digest.ts'
-import { codeOrConfiguration, listProjectFiles } from '../stress/inputs.ts'
+import { codeOrConfiguration, listProjectFiles, projectFiles } from '../stress/inputs.ts'
 import type { ScenarioFile } from './scenario-file.ts'
 
 /**
@@ -54,13 +58,31 @@ async function listProject(
     ...(swarmPath === undefined ? [] : [resolve(dirname(path), swarmPath)]),
   ]
   const datasets = scenario.arms.flatMap(({ settings }) => inputPaths(settings))
+  const skipped = [...new Set([...ofScenario, ...datasets, ...outputs])]
   const root = await realpath('.')
-  const files = await listProjectFiles(root, [...new Set([...ofScenario, ...datasets, ...outputs])])
-  // Editors and other tools write hidden files.
-  return files
-    .map((file) => relative(root, file))
-    .filter((name) => !name.split(sep).some((part) => part.startsWith('.')))
-    .filter((name) => codeOrConfiguration.test(name) || !isOutput(name))
+  const own = (await listProjectFiles(root, skipped)).map((file) => relative(root, file))
+
+  const names: string[] = []
+  for (const name of own.filter((name) => !isHidden(name)))
+    names.push(name, ...(await listBehindLink(name, root, skipped)))
+  return names.filter((name) => !isHidden(name) && (codeOrConfiguration.test(name) || !isOutput(name)))
+}
+
+/** Editors and other tools write hidden files, but `.env` has a script's settings. */
+const isHidden = (name: string): boolean =>
+  name.split(sep).some((part) => part.startsWith('.') && !/^\.env(?:\.\w+)?$/.test(part))
+
+/** Returns the files in the folder to which `name` links, if a copy of the project `root` has them too. */
+async function listBehindLink(name: string, root: string, skipped: readonly string[]): Promise<string[]> {
+  const folder = realPathOf(name)
+  const isCovered = [root, ...skipped.map(realPathOf)].some((other) => isWithin(other, folder))
+  if (!statsOf(folder)?.isDirectory() || isCovered || isWithin(folder, root) || isToolFolder(folder))
+    return []
+
+  const names: string[] = []
+  for await (const file of projectFiles(folder, skipped))
+    if (names.push(join(name, relative(folder, file))) > maxLinkedEntries) return []
+  return names
 }
 
 /** Logs, notes, plots and Python's compiled code change while a sweep runs, or between two of its starts. */

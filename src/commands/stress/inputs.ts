@@ -18,16 +18,18 @@ export const listCodeFiles = async (project: string, skipped: readonly string[])
   (await listProjectFiles(project, skipped)).filter((path) => codeOrConfiguration.test(path))
 
 /** Returns the files below the real path `project`, apart from tools, the results of stress tests and `skipped`. */
-export async function listProjectFiles(project: string, skipped: readonly string[]): Promise<string[]> {
+export const listProjectFiles = (project: string, skipped: readonly string[]): Promise<string[]> =>
+  Array.fromAsync(projectFiles(project, skipped))
+
+/** Like `listProjectFiles`, one by one. */
+export async function* projectFiles(project: string, skipped: readonly string[]): AsyncGenerator<string> {
   const skippedPaths = skipped.filter((path) => existsSync(path)).map((path) => realpathSync(path))
   const isSkipped = (path: string, stats: Stats) =>
     skippedPaths.includes(path) ||
     (stats.isDirectory() && (isToolFolder(path) || existsSync(join(path, reportName))))
 
-  const files: string[] = []
   for await (const { path, kind } of listEntries(project, isSkipped))
-    if (kind === 'file' || kind === 'link') files.push(path)
-  return files
+    if (kind === 'file' || kind === 'link') yield path
 }
 
 export async function describeInputs(

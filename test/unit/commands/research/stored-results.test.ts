@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
 import { existsSync } from 'node:fs'
-import { cp, mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
+import { cp, mkdir, mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { test } from 'node:test'
@@ -264,12 +264,13 @@ test("the digest of a script's run covers the files that it may open, but no out
   const before = process.cwd()
   process.chdir(dirname(path))
   t.after(() => process.chdir(before))
+  await symlink(dirname(await write('elsewhere/rate.json', '0')), 'linked')
   const digests = [await digestOf(path)]
-  for (const name of ['settings.json', 'tables/sites.csv', 'first.safetensors']) {
+  for (const name of ['settings.json', 'tables/sites.csv', 'first.safetensors', '.env', 'linked/rate.json']) {
     await write(`project/${name}`, '1')
     digests.push(await digestOf(path))
   }
-  assert.equal(new Set(digests).size, 4)
+  assert.equal(new Set(digests).size, 6)
   for (const name of ['slurm-7.out', 'README.md', 'earlier/runs.jsonl', 'earlier/summary.csv'])
     await write(`project/${name}`, '1')
   assert.equal(await digestOf(path), digests.at(-1))
