@@ -68,7 +68,10 @@ export const tables: Readonly<Record<string, Table>> = {
   wine: csv('winequality-white.csv', {
     prepare: (cells) => [...cells.slice(0, -1), Number(cells.at(-1)) >= 7 ? 'good' : 'plain'],
   }),
-  adult: csv('adult-train.csv'),
+  // Capital gains are capped at 99999, which medoid would take for the code of a missing value.
+  adult: csv('adult-train.csv', {
+    prepare: (cells) => cells.map((cell) => (cell.trim() === '99999' ? '99999.01' : cell)),
+  }),
   abalone: csv('abalone.csv', { predict: 'number', column: 1 }),
   // These are small or wide. The horses lose their hospital numbers, and all that is known only after the surgery.
   'horse-colic': csv('horse-colic.csv', {
