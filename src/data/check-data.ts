@@ -19,6 +19,7 @@ import {
   areTestFiles,
   findingOfMostlyTestData,
   findingsOfDoubtfulNames,
+  findingsOfExternalNames,
   findingsOfOnlyTestData,
   sortFiles,
 } from './parts/find-files.ts'
@@ -90,6 +91,9 @@ export async function reportData(
     ...(isAllTest ? findingsOfOnlyTestData(settings) : []),
     ...(test && settings.holdout < 1
       ? findingsOfDoubtfulNames(path, settings.kind === 'images' ? tables : read, settings)
+      : []),
+    ...(settings.holdout < 1
+      ? findingsOfExternalNames(path, settings.kind === 'images' ? tables : read)
       : []),
     ...(isMostlyTest ? [findingOfMostlyTestData(path, read, settings)] : []),
     ...findingsOfPart(train, settings.holdout === 1 ? 'test' : 'training', settings),

@@ -10,6 +10,7 @@ import { missingTableRemedy, plainTablePattern, tablePatternOf } from '../tables
 import {
   type DataPart,
   hasTestWord,
+  isExternalName,
   isSplitName,
   isTestName,
   marksTestDataClearly,
@@ -139,6 +140,16 @@ export function findingsOfDoubtfulNames(root: string, files: readonly string[], 
   const text = (examples: string) =>
     `It is unclear whether some files are test data, because their names only contain a word such as test${examples}. Move test data into a folder test. Rename other files without that word.`
   return [loggable(refusalFinding(text(`: ${listSome(doubtful)}`)), text(''))]
+}
+
+/** Refuses to train on a file or folder such as `external.csv` beside others. */
+export function findingsOfExternalNames(root: string, files: readonly string[]): Finding[] {
+  const trained = namesBelow(root, files).filter((names) => outermostPart(names) === undefined)
+  const external = [...new Set(trained.flatMap((names) => names.slice(0, 1).filter(isExternalName)))]
+  if (external.length === 0 || files.length === 1) return []
+  const text = (examples: string) =>
+    `It is unclear whether some files are test data, because they are named external${examples}. Move test data into a folder test. Rename other files without that word.`
+  return [loggable(refusalFinding(text(`: ${listSome(external)}`)), text(''))]
 }
 
 /** Whether all `files` are named as test data. The name of `root` counts too, unless a name below it says `train`. */

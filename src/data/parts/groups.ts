@@ -1,5 +1,5 @@
 /** The values of `data.group`, which say whose samples belong together. */
-import { type Finding, inQuotes, listSome, loggable, warningFinding } from '../findings.ts'
+import { type Finding, inQuotes, listSome, loggable, refusalFinding, warningFinding } from '../findings.ts'
 import { isPlaceholder } from '../values/missing.ts'
 import { cleanText } from '../values/spelling.ts'
 import { type Cell, type TableReader, textOf } from '../values/table-reader.ts'
@@ -33,7 +33,7 @@ export function ungroupedFindings(group: string | undefined, rows: number): Find
   return [loggable(warningFinding(text))]
 }
 
-/** Warns of groups, such as patients, that have both training and test samples. */
+/** Refuses groups, such as patients, that have both training and test samples. */
 export function sharedGroupFindings(
   group: string,
   train: readonly (string | undefined)[],
@@ -43,6 +43,6 @@ export function sharedGroupFindings(
   const shared = [...new Set(test)].filter((key) => key !== undefined).filter((key) => trained.has(key))
   if (shared.length === 0) return []
   const textWith = (examples: string) =>
-    `${shared.length} values of ${inQuotes(group)}${examples} have both training and test samples, so results look better than they are. Move their samples to one side.`
-  return [loggable(warningFinding(textWith(` (${listSome(shared)})`)), textWith(''))]
+    `${shared.length} values of ${inQuotes(group)}${examples} have both training and test samples, so results would look better than they are. Move their samples to one side.`
+  return [loggable(refusalFinding(textWith(` (${listSome(shared)})`)), textWith(''))]
 }

@@ -3,9 +3,12 @@ import { manyValues } from './column-kind.ts'
 
 const counterName = /^(?:index|level_0|row|row[_ ]?(?:no|num|number)|#|nr\.?)$/i
 
-const person = '(?:patient(?:en|in)?|subject|participant|person|proband(?:en)?)'
+const person = '(?:patient(?:en|in)?|paciente|paziente|subject|participant|person|proband(?:en)?)'
 /** These words name a person only before a word such as `id`. */
 const abbreviation = '(?:pat|pt|p|u?subj|case|donor|medical ?record|nhs)'
+/** These words name a person, or an animal in a study, only before `id` or `name`. Alone, they are often categories. */
+const otherSubject =
+  '(?:client|customer|user|resident|employee|individual|student|child|infant|mother|animal|mouse|rat)'
 const idWord = '(?:id|identifier|uu?id|no|nr|nbr|num|number|nummer|code|key|pseudonym|hash)'
 const nameWord = '(?:(?:first|last|full|given|family|middle|sur|fore|vor|nach|familien) ?name)'
 const personId = new RegExp(
@@ -15,6 +18,8 @@ const personId = new RegExp(
     `(?:^| )${person}(?:${idWord}|name)(?: |$)`,
     `^(?:id|name|code|nr|no) (?:of )?${person}$`,
     `^${abbreviation} ?${idWord}$`,
+    `^(?:${person}|${abbreviation}) ?(?:ref|reference|idx|index)$`,
+    '^(?:subj|fallnummer)$',
     '^(?:pat|pt) ?name$',
     // As eICU and NHANES name them.
     '^(?:patient\\p{L}*stayid|uniquepid|seqn)$',
@@ -26,12 +31,15 @@ const personalDetail = new RegExp(
   [
     '^(?:[fl]? ?name|initials|nom|pr[eé]nom|apellidos?|cognome)$',
     `(?:^| )${nameWord}(?: |$)`,
-    `^(?:${person} )?(?:e ?mail(?: address)?|(?:tele)?phone (?:no|number)|(?:home|street|postal) address)$`,
+    `^(?:${otherSubject} ?name|nombre)$`,
+    `^(?:(?:${person}|${otherSubject}|contact) )?(?:e ?mail(?: address| id)?|(?:tele)?phone (?:no|number)|(?:home|street|postal) address)$`,
   ].join('|'),
   'u',
 )
 /** REDCap names its patients `record_id`. Elsewhere, such a column numbers the rows. */
-const anyId = /^(?:(?:record|study|member|hadm|stay|admission|encounter) ?id|[er]?id|donor)$/
+const anyId = new RegExp(
+  `^(?:(?:${otherSubject}|sub|record|study|member|hadm|(?:icu ?)?stay|admission|encounter) ?id|[eir]?id|donor)$`,
+)
 /** `pt` is also a clotting time, and `hospital_no` can number the sites. */
 const ambiguousId = /^(?:pt|pat|(?:hosp|hospital|chart) ?(?:no|nr|num|number))$/
 

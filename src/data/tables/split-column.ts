@@ -172,12 +172,13 @@ function splitBy(column: string, values: readonly string[]): SplitColumn | undef
     test = [],
     others = [],
   } = Object.groupBy(values, (value) => partOfValue(column, value) ?? 'others')
+  const hasExternal = others.some((value) => /^external/i.test(value))
   const isSplit =
     test.length > 0
       ? train.length > 0 || isSplitName(column)
       : train.length > 0
-        ? onlyDividesRows(column) || others.every((value) => value === '')
-        : onlyDividesRows(column) && others.some((value) => /^external/i.test(value))
+        ? onlyDividesRows(column) || hasExternal || others.every((value) => value === '')
+        : onlyDividesRows(column) && hasExternal
   return isSplit ? { column, others, isTest: (cell) => test.includes(`${cell}`) } : undefined
 }
 

@@ -42,7 +42,7 @@ const subjectOf = (name: string): string =>
 
 /**
  * Whether a name with a word such as `test` can mean nothing but test data, unlike `blood_tests.csv`. That is so for
- * `test_2024.csv`, for `heart_test.csv` beside `heart.csv` or `train.csv`, and for `holdout`.
+ * `test_2024.csv`, for `heart_test.csv` beside `heart.csv` or `heart_train.csv`, and for `holdout`.
  *
  * @param trained the names of the files and folders that are trained on
  */
@@ -53,8 +53,15 @@ export function marksTestDataClearly(name: string, trained: readonly string[]): 
   if (subject === '' || name.includes('=') || /t10k|h[eo]ld[-_ ]?out|validat|validier/i.test(name))
     return true
   if (/tests/i.test(name)) return false
-  return trained.some((other) => subjectOf(other) === subject || partInName(other) === 'train')
+  if (trained.some((other) => subjectOf(other) === subject)) return true
+  // `blood_test.csv` stays unclear even beside `train.csv`.
+  const isQualified = /^(?:test|val|eval|external|internal)/i.test(name)
+  return isQualified && trained.some((other) => partInName(other) === 'train')
 }
+
+/** Whether the name of a file or folder usually marks the cohort of an external validation, such as `external` or `external_2.csv`. */
+export const isExternalName = (name: string): boolean =>
+  /^external(?:cohort|set|sites?|data|validation)?$/.test(subjectOf(name))
 
 /** Whether a column or a partition with this name usually says which rows are for testing. */
 export const isSplitName = (name: string): boolean =>

@@ -25,7 +25,18 @@ async function errorsOf(files: Files, given: Settings = {}, isolated = false): P
 const visits = (column = 'patient_id') => ({ 'a.csv': table(column, (row) => row % 30) })
 
 test('several rows of one patient are refused until data.group is set', async () => {
-  for (const column of ['patient_id', 'PatientID', 'Subject', 'MRN', 'USUBJID', 'Patient No.'])
+  for (const column of [
+    'patient_id',
+    'PatientID',
+    'Subject',
+    'MRN',
+    'USUBJID',
+    'Patient No.',
+    'patient_ref',
+    'subj',
+    'id_paciente',
+    'client_name',
+  ])
     assert.match(await errorsOf(visits(column)), /repeats its values.* set data\.group to/, column)
   assert.match(await errorsOf(visits(), { inputs: ['x'] }), /"patient_id" repeats its values/)
   assert.match(await errorsOf({ 'a.csv': table('patient', (row) => `P${row % 4}`) }), /repeats its values/)
@@ -39,7 +50,17 @@ test('several rows of one patient are refused until data.group is set', async ()
 })
 
 test('a column such as id or record_id is refused only if it repeats within a file', async () => {
-  for (const column of ['id', 'record_id', 'Study ID', 'hadm_id', 'patientunitstayid', 'SEQN'])
+  for (const column of [
+    'id',
+    'record_id',
+    'Study ID',
+    'hadm_id',
+    'patientunitstayid',
+    'SEQN',
+    'user_id',
+    'icustay_id',
+    'AnimalID',
+  ])
     assert.match(await errorsOf(visits(column)), /repeats its values.* set data\.group to/, column)
 
   const numbered = table('id', (row) => row)
@@ -126,7 +147,8 @@ test("patients' names are in no summary, and cannot be made an input", async () 
 })
 
 test('a column that only describes patients stays an input', () => {
-  const columns = 'patient_age number_inpatient inpatient patient_residence personality drug_name lipid'
+  const columns =
+    'patient_age number_inpatient inpatient patient_residence personality drug_name lipid client animal patient_frailty_index'
   assert.deepEqual(columns.split(' ').filter(identifiesPersons), [])
 })
 
@@ -142,6 +164,16 @@ test('a value of a split column that names no part is refused', async () => {
   }
 })
 
+test('external rows beside training rows are refused in a column of any name', async () => {
+  const files = { 'a.csv': table('cohort', (row) => (row % 3 ? 'train' : 'external')) }
+  assert.match(await errorsOf(files), /"external" names neither/)
+})
+
+test('a patient of data.group in both training and test data is refused', async () => {
+  const files = { 'train.csv': visits()['a.csv'], 'test.csv': table('patient_id', (row) => 29 + row) }
+  assert.match(await errorsOf(files, { group: 'patient_id' }), /have both training and test samples/)
+})
+
 test('a file whose name only contains a word such as test is refused', async () => {
   const rows = table('y', (row) => row % 7)
   const errors = (names: string) => errorsOf(Object.fromEntries(names.split(' ').map((name) => [name, rows])))
@@ -150,6 +182,9 @@ test('a file whose name only contains a word such as test is refused', async () 
     'visits.csv tests.csv',
     'train.csv blood_tests.csv',
     'visits.csv stress_test.csv',
+    'training.csv blood_test.csv',
+    'visits.csv external.csv',
+    'train/a.csv test/a.csv External/a.csv',
     'visits/a.csv test_results/a.csv',
   ])
     assert.match(await errors(names), /unclear whether some files are test data/, names)
@@ -160,6 +195,7 @@ test('a file whose name only contains a word such as test is refused', async () 
     'heartTrain.csv heartTest.csv',
     'train.csv external_test.csv',
     'visits.csv bern_holdout.csv',
+    'visits.csv external_fixation.csv',
     'a/rows.csv Validation_Set/rows.csv',
   ])
     assert.equal(await errors(names), '', names)

@@ -25,19 +25,14 @@ test('a private member logs no record, and isolates its records also after a res
   const dataset = join(swarm.directory, 'a.csv')
   const rows = Array.from(
     { length: 60 },
-    (_, i) => `secret${i >> 1},${40 + i},east,${i % 9 ? 'train' : 'test'},${i % 2}`,
+    (_, i) => `secret${i >> 1},${40 + i},east,${(i >> 1) % 9 ? 'train' : 'test'},${i % 2}`,
   )
   const odd = ['secret1,secret,secret,train,0', 'secret1,50,east,train,secret', ',50,east,train,1']
   await writeFile(dataset, ['patient,age,ward,split,ill', ...rows, ...odd].join('\n'))
   const options = { learner: undefined, dataset, backend: 'cpu' } as const
   const member = await swarm.start(founding(settings), options)
   assert.equal(await swarm.outcomeOf(member), 'done', member.log)
-  for (const said of [
-    /1 rows are left out/,
-    /have both training and test/,
-    /"age" is not a number/,
-    /1 of the categories/,
-  ])
+  for (const said of [/1 rows are left out/, /"age" is not a number/, /1 of the categories/])
     assert.match(member.log, said)
   assert.doesNotMatch(member.log, /secret|earlier release/)
 
