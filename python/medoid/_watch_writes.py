@@ -8,7 +8,7 @@ import sys
 from pathlib import Path
 from typing import Any, Callable, Literal
 
-#: `write` creates or replaces a file, `entry` makes a folder or removes a name, and `tree` removes a folder with its contents.
+#: `write` creates or replaces a file, `entry` makes a folder or removes a name, and `tree` a whole folder.
 Change = Literal["write", "entry", "tree"]
 Watcher = Callable[[Path, Change], None]
 

@@ -14,7 +14,7 @@ from ._watch_writes import watch_writes
 
 
 def guard_copy() -> None:
-    """From now on, keeps changes in the copy. A simulated or rehearsed member may write no file that others could load."""
+    """From now on, keeps changes in the copy. A simulated or rehearsed member may write no shared file."""
     unshare_on_write()
     if not os.environ.get("MEDOID_COPY_ROOT") or _environment.is_disposable:
         return

@@ -18,8 +18,11 @@ export const listCodeFiles = async (project: string, skipped: readonly string[])
   (await listProjectFiles(project, skipped)).filter((path) => codeOrConfiguration.test(path))
 
 /** Returns the files below the real path `project`, apart from tools, the results of stress tests and `skipped`. */
-export const listProjectFiles = (project: string, skipped: readonly string[]): Promise<string[]> =>
-  Array.fromAsync(projectFiles(project, skipped))
+export async function listProjectFiles(project: string, skipped: readonly string[]): Promise<string[]> {
+  const files: string[] = []
+  for await (const path of projectFiles(project, skipped)) files.push(path)
+  return files
+}
 
 /** Like `listProjectFiles`, one by one. */
 export async function* projectFiles(project: string, skipped: readonly string[]): AsyncGenerator<string> {
