@@ -97,6 +97,8 @@ export interface Piece {
   readonly columns: number
   readonly hasColumnScales: boolean
   readonly coding: 'bfloat16' | 'signs' | 'signs and zeros' | '4-bit levels' | '8-bit levels'
+  /** How many single values travel beside that coding. */
+  readonly exceptions: number
   /** Where its bytes begin in the payload. */
   readonly offset: number
 }

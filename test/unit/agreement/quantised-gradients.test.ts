@@ -215,3 +215,42 @@ for (const [name, layout] of Object.entries({ matrix, 'flat vector': undefined }
     assert.ok(rmsBetween(await finalModel(oneBit), exact) < 0.03)
     assert.ok(rmsBetween(await finalModel('agreement.gradientBits=4'), exact) > 0.06)
   })
+
+const headLayouts: Record<string, { shape: number[]; targetOf: (k: number) => number }> = {
+  "PyTorch's order": { shape: [80, 128], targetOf: (k) => (k >> 7) + (k % 128 < 50 ? 0 : 80) },
+  "TensorFlow.js's order": { shape: [128, 80], targetOf: (k) => (k % 80) + (k < 50 * 80 ? 0 : 80) },
+  'three axes': { shape: [64, 2, 80], targetOf: (k) => k % 160 },
+  'a flat vector': { shape: [dimension], targetOf: (k) => k % 160 },
+}
+
+const targetSizes: Record<string, (target: number) => number> = {
+  'one small target in each head': (target) => (target === 7 || target === 107 ? 1e-3 : 1),
+  'a span of 30': (target) => 30 ** -seededRandom(1, 'size', target).uniform(),
+}
+
+for (const [name, { shape, targetOf }] of Object.entries(headLayouts))
+  for (const [sizes, sizeOf] of Object.entries(targetSizes))
+    test(`with one bit, two heads in ${name} explain their worst target as float32 does: ${sizes}`, async () => {
+      const sizeOfTarget = Array.from({ length: 160 }, (_, target) => sizeOf(target))
+      const sized = (seed: number) =>
+        normalTarget(seed, dimension).map((x, k) => x * Number(sizeOfTarget[targetOf(k)]))
+      const truth = sized(9)
+      const learner = (site: number) =>
+        quadraticLearner({
+          center: sized(site).map((x, k) => Number(truth[k]) + 0.2 * x),
+          schedule: { kind: 'constant', rate: 0.3 },
+        })
+      const worstUnexplained = async (bits: string) => {
+        const layout = layoutOf([{ name: 'heads', shape }])
+        const { model } = await train([bits, 'training.steps=16'], { learner, layout })
+        const sums = sizeOfTarget.map(() => ({ error: 0, variance: 0 }))
+        for (const [k, value] of truth.entries()) {
+          const sum = sums[targetOf(k)] ?? assert.fail()
+          sum.error += (Number(model[k]) - value) ** 2
+          sum.variance += value ** 2
+        }
+        return Math.max(...sums.map(({ error, variance }) => error / variance))
+      }
+      const loss = (await worstUnexplained(oneBit)) - (await worstUnexplained(float32))
+      assert.ok(loss < 0.02, `${loss}`)
+    })

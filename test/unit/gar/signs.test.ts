@@ -45,7 +45,7 @@ function errorOf(decoded: Float32Array, exact: Float32Array, isCounted = (_: num
   return error / norm
 }
 
-/** Every coding, rows that straddle blocks or are longer than one, and lengths that are no multiple of 4. */
+/** Every coding, exceptions, rows that straddle blocks or are longer than one, and lengths that are no multiple of 4. */
 function mixedModel() {
   const shapes = [
     [37, 1001],
@@ -62,6 +62,7 @@ function mixedModel() {
   const { layout, vector } = model
   vector.fill(0, layout[3]?.start, (layout[3]?.start ?? 0) + 700)
   for (let k = layout[4]?.start ?? 0; k < (layout[4]?.end ?? 0); k++) vector[k] = (vector[k] as number) ** 9
+  for (let k = 0; k < 20; k++) vector[4000 + k] = vector[5 + 1001 * (17 + k)] = 1e-3
   return model
 }
 
@@ -140,10 +141,46 @@ for (const [name, { shape, targetOf, coding }] of Object.entries(layouts))
     assert.ok(errorOf(decoded, sized, (k) => targetOf(k) === 0) < 1.3)
   })
 
+const runs: Record<string, { shape: number[]; first: number; stride: number }> = {
+  'a column': { shape: [300, 250], first: 131 * 250 + 7, stride: 250 },
+  'a row': { shape: [300, 250], first: 16 * 250 + 90, stride: 1 },
+  'the first of three axes': { shape: [128, 2, 100], first: 200 * 112 + 107, stride: 200 },
+  "the input channels of PyTorch's convolution": { shape: [64, 64, 3, 3], first: 5000, stride: 9 },
+}
+
+for (const [name, { shape, first, stride }] of Object.entries(runs))
+  test(`sixteen small values along ${name} keep their precision, and the others keep one bit`, () => {
+    const { vector, options } = modelOf([shape])
+    const places = Array.from({ length: 16 }, (_, i) => first + i * stride)
+    const sized = vector.map((value, k) => (places.includes(k) ? value / 1000 : value))
+    const { decoded, payload } = send(sized, options)
+    assert.ok(errorOf(decoded, sized, (k) => places.includes(k)) < 1e-6)
+    assert.ok(8 * payload.length < 1.25 * vector.length)
+  })
+
+test('zeros neither make a run nor end one', () => {
+  const { vector, options } = modelOf([[128, 100]])
+  const exceptionsWith = (smallRows: number) => {
+    const sizeAt = (row: number, column: number) =>
+      column !== 7 || row >= 60 ? 1 : Number(row < smallRows) / 1000
+    const sized = vector.map((value, k) => ((k / 100) & 1 ? 0 : value * sizeAt(Math.floor(k / 100), k % 100)))
+    return send(sized, options).pieces[0]?.exceptions ?? assert.fail()
+  }
+  assert.equal(exceptionsWith(10), 0)
+  assert.ok(exceptionsWith(60) >= 30)
+})
+
 test('any range reads as the whole does, also into the block memory', () => {
   const { vector, options } = mixedModel()
   const { stored, decoded, pieces } = send(vector, options)
-  const starts = [7, rowLength - 1, options.parameters - 1, ...pieces.flatMap(({ end }) => [end - 300, end])]
+  const starts = [
+    7,
+    4010,
+    4096,
+    rowLength - 1,
+    options.parameters - 1,
+    ...pieces.flatMap(({ end }) => [end - 300, end]),
+  ]
   for (const from of starts)
     for (const most of [1, 256, 1001, rowLength]) {
       const length = Math.min(most, vector.length - from)
@@ -195,13 +232,15 @@ test('a payload with a wrong head, scale, factor or value is refused', () => {
     const opened = openSigns(changed, options)
     return 'fault' in opened && opened.fault
   }
-  const { rowScales, columnScales, factors, codes } = partsOf(matrix)
+  const { rowScales, columnScales, factors, codes, sectionEnds, exceptions } = partsOf(matrix)
   const outOfRange = {
     'billions of pieces': faultWith(4, 0, 0, 0, 255),
     'no pieces': faultWith(4, 0),
     'a longer piece': faultWith(11, 1),
     'no columns': faultWith(12, 0, 0),
     'an unknown coding': faultWith(16, 10),
+    'a section with too many exceptions': faultWith(exceptions - 3, 1),
+    'a section that ends before it begins': faultWith(sectionEnds + 4, 0),
     'a large row scale': faultWith(rowScales, 61),
     'a small row scale': faultWith(rowScales, -61),
     'a large column scale': faultWith(columnScales, 21),
@@ -210,12 +249,14 @@ test('a payload with a wrong head, scale, factor or value is refused', () => {
   }
   for (const [name, fault] of Object.entries(outOfRange)) assert.equal(fault, 'CODEC_OUT_OF_RANGE', name)
   assert.equal(faultWith(15, 255), 'CODEC_WRONG_LENGTH')
+  assert.equal(faultWith(23, 255), 'CODEC_WRONG_LENGTH')
+  assert.equal(faultWith(exceptions + 2, 0x80, 0x7f), 'CODEC_NOT_FINITE')
   assert.equal(faultWith(small.offset, 0x80, 0x7f), 'CODEC_NOT_FINITE')
   assert.equal(faultWith(payload.length - 2, 0xc0, 0x7f), 'CODEC_NOT_FINITE')
   for (const length of [0, 7, 20, payload.length - 1])
     assert.deepEqual(openSigns(payload.subarray(0, length), options), { fault: 'CODEC_WRONG_LENGTH' })
 
-  // The largest value that an attacker can choose is finite.
+  // The largest value that an attacker's scales can give is finite.
   payload
     .fill(60, rowScales, columnScales)
     .fill(20, columnScales, factors)

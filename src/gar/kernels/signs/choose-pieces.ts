@@ -1,6 +1,7 @@
 /** Divides the parameters into pieces, by the shapes of their tensors. */
 import type { Piece } from '../../../util/stored-data.ts'
 import { scaleGroupLength as groupLength } from '../quantisation.ts'
+import { minRunLength } from './drowned-runs.ts'
 import { minSliceLength } from './sign-payload.ts'
 
 export interface TensorShape {
@@ -11,7 +12,10 @@ export interface TensorShape {
 
 /** A piece whose values will decide its coding, unless it has one already. */
 export type PieceShape = Pick<Piece, 'start' | 'end' | 'columns' | 'hasColumnScales'> &
-  Partial<Pick<Piece, 'coding'>>
+  Partial<Pick<Piece, 'coding'>> & {
+    /** The distances between neighbours, along each axis that is long enough for a run. */
+    readonly strides?: readonly number[]
+  }
 
 /** Biases, gains and thin heads are a small part of a model, and have no axes that explain their sizes. */
 const maxSmallLength = 8192
@@ -51,13 +55,20 @@ function pieceOf({ shape, start, end }: TensorShape): PieceShape {
   const length = end - start
   const columns = columnsOf(shape, length)
   const rows = length / columns
+  const strides = stridesOf(shape, columns)
   if (Math.min(rows, columns) >= minSliceLength && length >= minMatrixLength)
-    return { start, end, columns, hasColumnScales: true }
+    return { start, end, columns, strides, hasColumnScales: true }
   if (length <= maxSmallLength) return { ...flatPiece(start, end), coding: 'bfloat16' }
   if (rows === 1 || columns === 1) return flatPiece(start, end)
   if (rows < minSliceLength) return flatPiece(start, end, columns)
   // Several short rows share a scale.
-  return { start, end, columns: columns * minSliceLength, hasColumnScales: true }
+  return { start, end, columns: columns * minSliceLength, strides, hasColumnScales: true }
+}
+
+function stridesOf(shape: readonly number[], columns: number): number[] {
+  const strideAt = (axis: number) => shape.slice(axis + 1).reduce((product, size) => product * size, 1)
+  const ofAxes = shape.flatMap((size, axis) => (size >= minRunLength ? [strideAt(axis)] : []))
+  return [...new Set([1, columns, ...ofAxes])]
 }
 
 /**

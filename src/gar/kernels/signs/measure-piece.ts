@@ -2,11 +2,17 @@
 import type { Piece } from '../../../util/stored-data.ts'
 import { blockMemory } from '../block-memory.ts'
 import type { PieceShape } from './choose-pieces.ts'
+import { findDrownedRuns } from './drowned-runs.ts'
+import { bitsPerException } from './exceptions.ts'
 import { exponentOf, powerOfTwo } from './float-bits.ts'
 import { countRows, exponents, type UnplacedPiece } from './sign-payload.ts'
 import { applyScales, loadSpans, type PieceSpan, type Scales, spareRow } from './span.ts'
 
-export type MeasuredPiece = UnplacedPiece & { readonly scales: Scales & { readonly bytes: Uint8Array } }
+export interface MeasuredPiece extends UnplacedPiece {
+  readonly scales: Scales & { readonly bytes: Uint8Array }
+  /** The places of the exceptions. */
+  readonly places: Uint32Array
+}
 
 /**
  * The guard. A rotation gives all values of a group the same noise, which drowns those far below the rest. Of normally
@@ -17,6 +23,9 @@ const maxTinyShare = 1 / 5
 
 /** The signs of a group with few values show only its largest. Logarithmic levels then also compress better. */
 const maxZeroShare = 3 / 4
+
+/** Signs, zeros and exceptions together are then no longer than 4-bit levels. */
+const maxExceptionShare = 2 / bitsPerException
 
 /** The smallest positive float32. */
 const leastSize = 2 ** -149
@@ -30,7 +39,13 @@ export function* measurePiece(vector: Float32Array, shape: PieceShape): Generato
     ofRows: 0,
     ofColumns: hasColumnScales ? rows : undefined,
   }
-  const measured = (coding: Piece['coding']) => ({ ...shape, coding, scales })
+  const measured = (coding: Piece['coding'], places: Uint32Array = new Uint32Array(0)) => ({
+    ...shape,
+    coding,
+    scales,
+    places,
+    exceptions: places.length,
+  })
   if (shape.coding === 'bfloat16') return measured(shape.coding)
 
   const { signs } = blockMemory()
@@ -59,15 +74,19 @@ export function* measurePiece(vector: Float32Array, shape: PieceShape): Generato
   if (zeros > maxZeroShare * (end - start)) return measured('4-bit levels')
 
   const others = end - start - zeros
-  const limit = tinySize * Math.sqrt(squares / others)
+  const rootMeanSquare = Math.sqrt(squares / others)
   let tiny = -zeros
   for (const { span, values } of loadSpans(vector, shape)) {
     applyScales(values, span, scales, -1)
-    tiny += signs.countBelow(values.byteOffset, values.length, limit)
+    tiny += signs.countBelow(values.byteOffset, values.length, tinySize * rootMeanSquare)
     yield
   }
   if (tiny > maxTinyShare * others) return measured('4-bit levels')
-  return measured(zeros > 0 ? 'signs and zeros' : 'signs')
+
+  const most = maxExceptionShare * (end - start)
+  const places = yield* findDrownedRuns(vector, shape, { exponents: found, rootMeanSquare, most })
+  if (places === undefined) return measured('4-bit levels')
+  return measured(zeros > 0 ? 'signs and zeros' : 'signs', places)
 }
 
 function sumSquares(values: Float32Array, { count, head, columns, rows, laterColumns }: PieceSpan) {

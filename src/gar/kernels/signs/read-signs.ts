@@ -10,6 +10,7 @@ import {
 import { bytesOf, copyInto } from '../../../util/typed-array.ts'
 import { blockMemory, rowLength } from '../block-memory.ts'
 import { scaleGroupLength as groupLength } from '../quantisation.ts'
+import { readExceptions } from './exceptions.ts'
 import { partsOf } from './sign-payload.ts'
 import { applyScales, spanOf, spareRow, spareRowBytes } from './span.ts'
 
@@ -30,6 +31,7 @@ export function readSigns(payload: BytesOrFile, form: SignsForm, from: number, i
     const part = into.subarray(at - from, piece.end - from)
     if (piece.coding === 'bfloat16') readBfloat16(payload, piece.offset + 2 * (at - piece.start), part)
     else readGroups(payload, piece, seed, at - piece.start, part)
+    if (piece.exceptions > 0) readExceptions(payload, partsOf(piece), at - piece.start, part)
     at += part.length
   }
   if (at < from + into.length)

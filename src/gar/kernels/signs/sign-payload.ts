@@ -2,11 +2,11 @@
  * The bytes of a vector at about one bit for each parameter. src/agreement/README.md explains the format.
  *
  *     payload = seed, number of pieces, the head of each piece, the body of each piece, the other coordinates as float32
- *     head    = length, columns, 2 * the number of its coding + whether it has column scales
- *     body    = its values as bfloat16; or row scales, column scales, factors, packed codes, packed zeros
+ *     head    = length, columns, 2 * the number of its coding + whether it has column scales, number of exceptions
+ *     body    = its values as bfloat16; or row scales, column scales, factors, packed codes, packed zeros, exceptions
  *
- * Numbers before the bodies are little-endian uint32. sign-kernels.ts describes the parts of a body. A payload describes
- * its own pieces, so a receiver needs to know nothing about the tensors.
+ * Numbers before the bodies are little-endian uint32. sign-kernels.ts and exceptions.ts describe the parts of a body. A
+ * payload describes its own pieces, so a receiver needs to know nothing about the tensors.
  */
 import {
   type BytesOrFile,
@@ -18,6 +18,7 @@ import {
 import { bytesOf } from '../../../util/typed-array.ts'
 import { blockMemory, rowLength } from '../block-memory.ts'
 import { scaleGroupLength as groupLength, type PayloadFault } from '../quantisation.ts'
+import { countSections, sectionEndTest } from './exceptions.ts'
 import { toNearestBfloat16 } from './float-bits.ts'
 
 export type VectorSize = Pick<SignsForm, 'dimension' | 'parameters'>
@@ -32,12 +33,12 @@ const codings: readonly Piece['coding'][] = [
 ]
 const levelBits: Partial<Record<Piece['coding'], number>> = { '4-bit levels': 4, '8-bit levels': 8 }
 const prefixBytes = 8
-const headBytes = 12
+const headBytes = 16
 
 /** A scale then costs at most one bit for each value, and a block has few enough rows. */
 export const minSliceLength = 8
 
-/** The exponents of scales. With `maxFactor`, no decoded value exceeds 2^118, so none has to be decoded for a check. */
+/** The exponents of scales. With `maxFactor`, no decoded sign or level exceeds 2^118, so none has to be decoded for a check. */
 export const exponents = { least: -60, mostOfRow: 60, mostOfColumn: 20 }
 const maxFactor = toNearestBfloat16(2 ** 30)
 
@@ -58,8 +59,21 @@ export function partsOf(piece: Piece) {
   const codes = factors + 2 * groups
   const zeros = codes + codeBytes * groups
   const zeroBytes = coding === 'signs and zeros' ? (groupLength / 8) * groups : 0
-  const after = coding === 'bfloat16' ? offset + 2 * (end - start) : zeros + zeroBytes
-  return { rowScales: offset, columnScales, factors, codes, bits, codeBytes, zeros, after }
+  const sectionEnds = coding === 'bfloat16' ? offset + 2 * (end - start) : zeros + zeroBytes
+  const exceptions = sectionEnds + (piece.exceptions > 0 ? 4 * countSections(end - start) : 0)
+  const after = exceptions + 4 * piece.exceptions
+  return {
+    rowScales: offset,
+    columnScales,
+    factors,
+    codes,
+    bits,
+    codeBytes,
+    zeros,
+    sectionEnds,
+    exceptions,
+    after,
+  }
 }
 
 /** Gives each piece its offset, and returns the length of the payload too. */
@@ -74,10 +88,11 @@ export function placePieces<P extends UnplacedPiece>(unplaced: readonly P[], siz
 }
 
 export function writeHeads(payload: Uint8Array, seed: number, pieces: readonly Piece[]): void {
-  const heads = pieces.flatMap(({ start, end, columns, coding, hasColumnScales }) => [
+  const heads = pieces.flatMap(({ start, end, columns, coding, hasColumnScales, exceptions }) => [
     end - start,
     columns,
     2 * codings.indexOf(coding) + Number(hasColumnScales),
+    exceptions,
   ])
   payload.set(new Uint8Array(Uint32Array.from([seed, pieces.length, ...heads]).buffer))
 }
@@ -113,11 +128,11 @@ function readWords(payload: BytesOrFile, offset: number, byteLength: number): Ui
 
 function parseHeads(words: Uint32Array): UnplacedPiece[] | undefined {
   const pieces: UnplacedPiece[] = []
-  for (let at = 0, start = 0; at < words.length; at += 3) {
-    const [length = 0, columns = 0, kind = 0] = words.subarray(at, at + 3)
+  for (let at = 0, start = 0; at < words.length; at += headBytes / 4) {
+    const [length = 0, columns = 0, kind = 0, exceptions = 0] = words.subarray(at)
     const coding = codings[kind >>> 1]
     if (coding === undefined || length === 0 || columns < minSliceLength) return undefined
-    pieces.push({ start, end: start + length, columns, coding, hasColumnScales: kind % 2 === 1 })
+    pieces.push({ start, end: start + length, columns, coding, hasColumnScales: kind % 2 === 1, exceptions })
     start += length
   }
   return pieces
@@ -131,9 +146,13 @@ const isColumnScale = (exponent: number): boolean =>
   exponent >= exponents.least && exponent <= exponents.mostOfColumn
 
 function faultOf(payload: BytesOrFile, piece: Piece): PayloadFault | undefined {
-  const { rowScales, columnScales, factors, codes, after } = partsOf(piece)
+  const { rowScales, columnScales, factors, codes, sectionEnds, exceptions, after } = partsOf(piece)
+  if (!holdsForAll(payload, sectionEnds, exceptions, Uint32Array, sectionEndTest(piece.exceptions)))
+    return 'CODEC_OUT_OF_RANGE'
+  if (!holdsForAll(payload, exceptions, after, Float32Array, Number.isFinite)) return 'CODEC_NOT_FINITE'
+
   if (piece.coding === 'bfloat16')
-    return holdsForAll(payload, piece.offset, after, Uint16Array, isFiniteBfloat16)
+    return holdsForAll(payload, piece.offset, sectionEnds, Uint16Array, isFiniteBfloat16)
       ? undefined
       : 'CODEC_NOT_FINITE'
 

@@ -4,6 +4,7 @@ import { bytesOf, copyInto } from '../../../util/typed-array.ts'
 import { allFiniteBySimd, blockMemory } from '../block-memory.ts'
 import { scaleGroupLength as groupLength } from '../quantisation.ts'
 import { choosePieces, flatPiece, type PieceShape, type TensorShape } from './choose-pieces.ts'
+import { writeExceptions } from './exceptions.ts'
 import { toNearestBfloat16 } from './float-bits.ts'
 import { type MeasuredPiece, measurePiece } from './measure-piece.ts'
 import { maxPieces, openSigns, partsOf, placePieces, type VectorSize, writeHeads } from './sign-payload.ts'
@@ -68,6 +69,8 @@ function* writeGroups(vector: Float32Array, piece: MeasuredPiece & Piece, seed: 
   const parts = partsOf(piece)
   const pack = parts.bits === 1 ? signs.packRotated : signs.packLogarithmic
   payload.set(piece.scales.bytes, parts.rowScales)
+  if (piece.exceptions > 0)
+    writeExceptions(vector.subarray(piece.start, piece.end), piece.places, payload, parts)
 
   for (const { span, values } of loadSpans(vector, piece)) {
     const [first, groups] = [span.from / groupLength, Math.ceil(span.count / groupLength)]
