@@ -9,6 +9,7 @@
 
 import { watchWeights } from '../../gar/explain.ts'
 import { quantisedSampler } from '../../gar/kernels/quantised-vector.ts'
+import { signsSampler } from '../../gar/kernels/signs/sample-signs.ts'
 import type { Pipeline } from '../../gar/pipeline.ts'
 import type { Plan } from '../../gar/plan.ts'
 import { cappedShares } from '../../gar/rules/lenient.ts'
@@ -197,8 +198,8 @@ function sampleOf(vector: Vector, length: number): Float32Array {
 function coordinateReader(vector: Vector): (k: number) => number {
   if (isInMemory(vector)) return (k) => vector[k] ?? 0
   const { bytes, minuend, quantised } = vector.origin ?? {}
-  if (bytes instanceof Uint8Array && quantised && quantised.bits !== 1)
-    return quantisedSampler(bytes, quantised)
+  if (bytes instanceof Uint8Array && quantised)
+    return quantised.bits === 1 ? signsSampler(bytes, quantised) : quantisedSampler(bytes, quantised)
   if (bytes instanceof Uint8Array && minuend !== undefined) {
     const values = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
     return (k) => (minuend[k] ?? 0) - values.getFloat32(4 * k, true)

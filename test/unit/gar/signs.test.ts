@@ -3,6 +3,7 @@ import { test } from 'node:test'
 import { blockMemory, rowLength } from '../../../src/gar/kernels/block-memory.ts'
 import { signsVector } from '../../../src/gar/kernels/signs/read-signs.ts'
 import { referenceSigns } from '../../../src/gar/kernels/signs/reference-signs.ts'
+import { signsSampler } from '../../../src/gar/kernels/signs/sample-signs.ts'
 import { openSigns, partsOf } from '../../../src/gar/kernels/signs/sign-payload.ts'
 import { type SignOptions, writeSigns } from '../../../src/gar/kernels/signs/write-signs.ts'
 import { layoutOf } from '../../../src/model/flatten.ts'
@@ -30,8 +31,16 @@ function send(vector: Float32Array, options: SignOptions) {
   const opened = openSigns(payload, options)
   assert.ok('form' in opened)
   const stored = signsVector(payload, opened.form)
-  const { pieces } = opened.form
-  return { payload, pieces, stored, decoded: loadVector(stored), codings: pieces.map(({ coding }) => coding) }
+  const { form } = opened
+  const { pieces } = form
+  return {
+    payload,
+    form,
+    pieces,
+    stored,
+    decoded: loadVector(stored),
+    codings: pieces.map(({ coding }) => coding),
+  }
 }
 
 /** The squared error over the squared norm. */
@@ -189,6 +198,18 @@ test('any range reads as the whole does, also into the block memory', () => {
         assert.deepEqual(into.slice(), decoded.slice(from, from + length))
       }
     }
+})
+
+test('each single coordinate is sampled as the whole reads, in every coding', () => {
+  const { vector, options } = mixedModel()
+  for (const isPrecise of [false, true]) {
+    const { payload, form, decoded } = send(vector, { ...options, isPrecise })
+    const at = signsSampler(payload, form)
+    assert.deepEqual(
+      decoded.map((_, k) => at(k)),
+      decoded,
+    )
+  }
 })
 
 test('the plain loops give the same bytes and values as SIMD, at every magnitude', (context) => {

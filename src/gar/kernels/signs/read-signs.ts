@@ -38,7 +38,7 @@ export function readSigns(payload: BytesOrFile, form: SignsForm, from: number, i
     readInto(payload, payload.byteLength - 4 * (dimension - at), bytesOf(into.subarray(at - from)))
 }
 
-function indexOfPiece(pieces: readonly Piece[], coordinate: number): number {
+export function indexOfPiece(pieces: readonly Piece[], coordinate: number): number {
   let [low, high] = [0, pieces.length - 1]
   while (low < high) {
     const middle = (low + high) >> 1
