@@ -64,7 +64,16 @@ export function swarmUnder<Swarm extends ResolvedSwarm>(
   const resized = resizeSwarm(swarm, members.length - swarm.roles.servers.length, removed.keys())
   const sized = resized.settings.f === 0 && swarm.settings.f > 0 ? withOptimiserOf(swarm, resized) : resized
   if (end === undefined) return sized
-  return { ...sized, settings: { ...sized.settings, training: { ...sized.settings.training, steps: end } } }
+
+  const { settings, plan } = sized
+  const { gradientBits, lastBitsFrom } = plan
+  return {
+    ...sized,
+    settings: { ...settings, training: { ...settings.training, steps: end } },
+    // The closing step corrects the noise of one bit (daemon/learner/precise-end.ts).
+    ...(gradientBits === 1 &&
+      lastBitsFrom !== undefined && { plan: { ...plan, lastBitsFrom: Math.min(lastBitsFrom, end) } }),
+  }
 }
 
 /** A run keeps its server optimiser when f falls to 0, where `auto` would mean none. */

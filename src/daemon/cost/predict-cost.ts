@@ -11,6 +11,7 @@ import { traitsOf } from '../../protocols/traits.ts'
 import { maxUncollectedBytes } from '../../state/collector.ts'
 import { isOwnRuleSetting } from '../../swarm-file/own-rule-setting.ts'
 import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
+import { needsPreciseEnd } from '../learner/precise-end.ts'
 import { firstGradientBytes, sendsOnlyFirstGradient } from './learn-traffic.ts'
 import { attackerBytes, copyBytesOf, meanTraffic, memberVectors, roundsOf } from './member-vectors.ts'
 import { canWorkInBlocks, isStreaming, type StreamingChoice } from './streaming.ts'
@@ -98,7 +99,8 @@ function trainingCopies(swarm: ResolvedSwarm, choice: CostChoice): number {
   if (!traitsOf(swarm.protocol).sendsModels) {
     const reusesVectors = canWorkInBlocks(swarm, choice) && isLargeModel(plan.dimension)
     // LEARN keeps the model with which it began, the gradient, and a script's result. Without reuse, garbage adds as much.
-    return ofEngine + (reusesVectors ? 3 : 6) + (settings.training.scriptMomentum ? 1 : 0)
+    const ofEnd = modelKind === 'own' && needsPreciseEnd(plan) ? 1 : 0
+    return ofEngine + (reusesVectors ? 3 : 6) + (settings.training.scriptMomentum ? 1 : 0) + ofEnd
   }
   // A script also keeps the round's first model, in case the round closes early.
   const ofSteps = localSteps === 1 ? 0 : modelKind === 'own' ? 2 : 1

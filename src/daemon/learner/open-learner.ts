@@ -41,6 +41,7 @@ import { copyVector } from '../../util/block-pass.ts'
 import type { Cleanup } from '../../util/cleanup.ts'
 import { daemonError } from '../errors.ts'
 import { carryLateSteps } from './late-steps.ts'
+import { needsPreciseEnd, type PreciseEnd, withPreciseEnd } from './precise-end.ts'
 import type { MemberPrivacy } from './private-run.ts'
 import { checkScriptModel } from './script-model.ts'
 
@@ -90,6 +91,8 @@ export interface FileModel {
 
 export interface OpenedLearner {
   readonly learner: Learner
+  /** Absent if the step that closes an ended run moves nothing. */
+  readonly closingLearner?: PreciseEnd['closingLearner']
   /** Writes the model to the state directory. The second argument is stored in the file's metadata. */
   readonly save: LocalLearner['save']
   readonly layout?: ModelShape['layout']
@@ -165,6 +168,7 @@ async function openGiven(options: OpenLearnerOptions, given: Learner): Promise<O
       mayBeCutShort && isRoundClosed
         ? carryLateSteps(learner, { isRoundClosed, buffers: plan.buffers ?? 0 })
         : learner,
+    ...(isExternal(given) && needsPreciseEnd(plan) && withPreciseEnd(learner, plan.buffers)),
     ...(isExternal(given) && { layout: given.layout }),
     ...storeParameters(given, isExternal(given) ? { ...shape, layout: given.layout } : shape),
   }

@@ -40,9 +40,11 @@ export async function openTraining(
   // Only the first term of a process finds no kept model, and only until `openRecovery` has loaded the checkpoint.
   const isRepeated = stored.isFinished && run.kept.latest === undefined
 
-  // The repeated last round trains nothing, but it may measure.
+  // The repeated last round trains nothing, but it may measure, or remove the noise of the last one.
   const onlyCloses = isEnded && !needsMeasuring(swarm.plan, opened.layout)
-  const learner = onlyCloses ? withoutTraining(opened.learner) : opened.learner
+  const learner = onlyCloses
+    ? (opened.closingLearner?.(swarm.settings.training.steps) ?? withoutTraining(opened.learner))
+    : opened.learner
   const recovery = await openRecoveryOfTerm(run, term, { ...opened, learner })
 
   const statistics = await statisticsMetadata(data, swarm.settings)

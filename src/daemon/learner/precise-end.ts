@@ -1,0 +1,61 @@
+/**
+ * Removes the noise of rotated signs from a run that ends early. Nobody knew that its last round was the last, and a script
+ * that has left its loop cannot train again. So each member keeps the model that its script has last proposed. In the
+ * step that closes the run, it sends the way from the swarm's model to that one, with the bits of a last step.
+ */
+import { type GradientPlan, gradientFormatOf } from '../../agreement/gradients/format.ts'
+import type { Step } from '../../messaging/mesh.ts'
+import { type Learner, wrapLearner } from '../../model/learner.ts'
+import { subtractInto } from '../../model/trainer/script-update.ts'
+
+/** The copy then takes at most 64 MiB. A larger model does not converge within a round, so its last noise is one of many. */
+const maxKeptDimension = 2 ** 24
+
+export interface PreciseEnd {
+  /** Trains as usual. */
+  readonly learner: Learner
+  /** Returns the learner for the step that closes a run with the last round `end`. */
+  readonly closingLearner: (end: Step) => Learner
+}
+
+export const needsPreciseEnd = (plan: GradientPlan): boolean =>
+  gradientFormatOf(plan)?.bits === 1 && plan.dimension <= maxKeptDimension
+
+/** @param script subtracts a direction from its model, without a learning rate */
+export function withPreciseEnd(script: Learner, buffers = 0): PreciseEnd {
+  const parameters = script.dimension - buffers
+  const proposed = new Float32Array(script.dimension)
+  let proposedIn: Step | undefined
+  let loads = 0
+
+  const learner = wrapLearner(script, {
+    async gradient(options) {
+      const loadsBefore = loads
+      const gradient = await script.gradient(options)
+      // A script that has left or is late proposes nothing. After a load, the gradient belongs to another model.
+      if (loads !== loadsBefore || gradient.every((value) => value === 0)) return gradient
+
+      proposedIn = undefined
+      await subtractInto(proposed, await script.parameters(proposed), gradient)
+      if (loads === loadsBefore) proposedIn = options.step
+      return gradient
+    },
+    load(model, options) {
+      loads++
+      return script.load(model, options)
+    },
+  })
+
+  const closingLearner = (end: Step) =>
+    wrapLearner(learner, {
+      async gradient() {
+        // Scripts that leave their loops at the start of a round make that round the last. An older model is outdated.
+        if (proposedIn === undefined || proposedIn < end - 1) return new Float32Array(script.dimension)
+
+        const way = new Float32Array(script.dimension)
+        await subtractInto(way, await script.parameters(way), proposed)
+        return way.fill(0, parameters)
+      },
+    })
+  return { learner, closingLearner }
+}
