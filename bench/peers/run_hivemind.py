@@ -63,7 +63,7 @@ def run_site(compression: str, site: int, initial_peers: list[str]) -> None:
         min_matchmaking_time=15,
         request_timeout=10,
         # With the default of 2**19, a small model has too few parts to share the work evenly.
-        part_size_bytes=min(2**19, workload.TENSORS * workload.WIDTH**2 // workload.SITES // 2),
+        part_size_bytes=min(2**19, workload.PARAMETERS // workload.SITES // 2),
         compression=getattr(hivemind.compression, compression)(),
         allow_state_sharing=False,
     )

@@ -32,7 +32,7 @@ def run_site(sends_updates: bool) -> None:
         model = flare.receive()
         # NVFlare computes a difference from the tensors that it has handed over.
         params = {name: tensor.clone() for name, tensor in model.params.items()} if sends_updates else model.params
-        arrays = [params[str(index)].numpy() for index in range(workload.TENSORS)]
+        arrays = [params[str(index)].numpy() for index in range(len(params))]
         workload.train(arrays, site, model.current_round + 1)
         flare.send(flare.FLModel(params=params, meta={"NUM_STEPS_CURRENT_ROUND": 1}))
         del model, params, arrays

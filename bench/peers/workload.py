@@ -5,6 +5,7 @@ from __future__ import annotations
 import base64
 import functools
 import json
+import math
 import os
 import socket
 import subprocess
@@ -20,15 +21,29 @@ from numpy.typing import NDArray
 ADDRESSES = os.environ["PEERS_ADDRESSES"].split()
 SITES = SERVER = len(ADDRESSES) - 1
 ROUNDS = int(os.environ["PEERS_ROUNDS"])
-WIDTH = 1000
-TENSORS = int(os.environ["PEERS_PARAMETERS"]) // WIDTH**2
+PARAMETERS = int(os.environ["PEERS_PARAMETERS"])
+WIDTH = 256
+# Rows and columns of the noise, which is longer than any tensor.
+NOISE = (1100, 1000)
 
 Arrays = list[NDArray[numpy.float32]]
 
 
+def shapes() -> list[tuple[int, ...]]:
+    """The tensors of a transformer with exactly PARAMETERS values: an embedding, as many blocks as fit, and a bias."""
+    # Attention and its projection, and the two layers of the feed-forward network.
+    layers = [(3 * WIDTH, WIDTH), (WIDTH, WIDTH), (4 * WIDTH, WIDTH), (WIDTH, 4 * WIDTH)]
+    norms: list[tuple[int, ...]] = [(WIDTH,)] * 4
+    block = [shape for layer in layers for shape in (layer, layer[:1])] + norms
+    size = sum(map(math.prod, block))
+    blocks = (PARAMETERS - WIDTH**2) // size
+    words = (PARAMETERS - blocks * size - 1) // WIDTH
+    return [(words, WIDTH), *block * blocks, (PARAMETERS - blocks * size - words * WIDTH,)]
+
+
 def first_model() -> Arrays:
     random = numpy.random.default_rng(0)
-    return [0.02 * random.standard_normal((WIDTH, WIDTH), numpy.float32) for _ in range(TENSORS)]
+    return [0.02 * random.standard_normal(shape, numpy.float32) for shape in shapes()]
 
 
 @functools.lru_cache
@@ -38,8 +53,8 @@ def noise(site: int) -> Arrays:
     Half of the sites add an offset and half subtract it, so that a robust rule can reach the mean too.
     """
     random = numpy.random.default_rng(1)
-    common, offsets = random.standard_normal((2, WIDTH + 100, WIDTH), numpy.float32)
-    signs = random.permuted(numpy.tile(numpy.array([1, -1], numpy.float32), (WIDTH, SITES // 2)), axis=1)
+    common, offsets = random.standard_normal((2, *NOISE), numpy.float32)
+    signs = random.permuted(numpy.tile(numpy.array([1, -1], numpy.float32), (NOISE[1], SITES // 2)), axis=1)
     return [5e-4 * common.ravel(), 1e-3 * (offsets * signs[:, site]).ravel()]
 
 
@@ -55,7 +70,7 @@ def update(arrays: Arrays, site: int, round: int) -> None:
 def sample(arrays: Arrays) -> str:
     """At least 32,000 values from all tensors, rows and columns, as float32 in base64, which takes little CPU time."""
     # The stride has no factor in common with WIDTH.
-    values = numpy.concatenate([array.ravel()[:: 30 * TENSORS + 1] for array in arrays])
+    values = numpy.concatenate([array.ravel()[:: 30 * (PARAMETERS // 10**6) + 1] for array in arrays])
     return base64.b64encode(values.astype(numpy.float32).tobytes()).decode()
 
 
