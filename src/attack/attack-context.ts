@@ -1,6 +1,7 @@
 /** The knowledge that attackers share: about each other, and about the swarm. */
 
 import type { Delivery, Milliseconds, PeerId, Step, Tag, TagPattern } from '../messaging/mesh.ts'
+import type { ForgedRounding } from '../messaging/plain-view.ts'
 import { formatTag } from '../messaging/tag.ts'
 import type { UpdateControl } from '../messaging/update-control.ts'
 import type { Layout } from '../model/flatten.ts'
@@ -32,6 +33,8 @@ export interface AttackContext {
   readonly layout?: Layout | undefined
   /** How many of the model's last coordinates are buffers. @default 0 */
   readonly buffers?: number | undefined
+  /** Present if members accept only rotated signs. */
+  readonly rounding?: ForgedRounding | undefined
   /** Present in the simulator. */
   readonly team?: AttackTeam | undefined
   /** Waits for an async attack. In the simulator, no virtual time passes meanwhile. @default `Clock.hold` */

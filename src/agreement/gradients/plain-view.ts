@@ -9,11 +9,11 @@ import { wrapMesh } from '../../messaging/wrap-mesh.ts'
 import type { Layout } from '../../model/flatten.ts'
 import { withoutPauses } from '../../util/block-pass.ts'
 import { sha256, toHex } from '../../util/digest.ts'
-import { seededRandom } from '../../util/prng.ts'
 import { loadBytes, loadVector, type StoredBytes } from '../../util/stored-data.ts'
 import { allFinite, bytesOf, copyBytes } from '../../util/typed-array.ts'
 import { gradientDecoder, loadQuantised } from './decoder.ts'
 import { encodeGradient } from './encoder.ts'
+import { type ChosenPayloads, forgingSeed } from './forged-rounding.ts'
 import {
   finestFormat,
   type GradientFormat,
@@ -27,7 +27,11 @@ import {
 const rememberedGradients = 8
 
 /** Returns the view of one attacker; undefined if the swarm sends plain vectors anyway. */
-export function plainViewOf(plan: GradientPlan, layout: Layout = []): PlainView | undefined {
+export function plainViewOf(
+  plan: GradientPlan,
+  layout: Layout = [],
+  chosen?: ChosenPayloads,
+): PlainView | undefined {
   const format = gradientFormatOf(plan)
   if (format === undefined) return undefined
 
@@ -59,7 +63,11 @@ export function plainViewOf(plan: GradientPlan, layout: Layout = []): PlainView 
     if (!isFirstGradient(tag)) return plain
 
     const finest = finestFormat(format, tag.step, plan)
-    return honest.get(toHex(sha256(plain))) ?? (finest ? roundForged(plain, finest, layout, tag.step) : plain)
+    return (
+      honest.get(toHex(sha256(plain))) ??
+      chosen?.payloadOf(plain) ??
+      (finest ? roundForged(plain, finest, layout, tag.step) : plain)
+    )
   }
 
   async function* decodeAll(messages: AsyncIterable<Delivery>): AsyncGenerator<Delivery, void> {
@@ -93,8 +101,8 @@ function roundForged(plain: Uint8Array, format: GradientFormat, layout: Layout, 
 
   const aligned = plain.byteOffset % 4 === 0 ? plain : copyBytes(plain)
   const vector = new Float32Array(aligned.buffer, aligned.byteOffset, format.dimension)
-  const seed = seededRandom(step, 'forged rounding').below(2 ** 32)
-  const rounded = allFinite(vector) && withoutPauses(encodeGradient(vector, format, layout, seed))
+  const rounded =
+    allFinite(vector) && withoutPauses(encodeGradient(vector, format, layout, forgingSeed(step)))
   // A scale with all bits set is NaN.
   return rounded || new Uint8Array(usualBytesOf(format)).fill(0xff)
 }

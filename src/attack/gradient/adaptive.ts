@@ -11,13 +11,7 @@
 import { between, type ParameterSet, wordOr } from '../../util/parameter.ts'
 import type { AttackRow } from '../attack-row.ts'
 import { forgingMesh } from '../forging.ts'
-import {
-  BestResponse,
-  type BestResponseOptions,
-  mostHarmful,
-  skippingEqualModels,
-  winsTiesIn,
-} from './best-response.ts'
+import { BestResponse, type BestResponseOptions, skippingEqualModels, winsTiesIn } from './best-response.ts'
 import { combine32, mean32, medianNorm, withNorm } from './float32-vectors.ts'
 import {
   type Aim,
@@ -27,6 +21,7 @@ import {
   type Search,
 } from './gradient-attack.ts'
 import { clippedToRange, edgeOf, type MixProblem, MixSearch } from './mix-search.ts'
+import { mostHarmful } from './most-harmful.ts'
 
 type SearchOptions = Pick<BestResponseOptions, 'buffers' | 'winsTies'>
 

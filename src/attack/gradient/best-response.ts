@@ -8,13 +8,12 @@
  */
 import { parseRule } from '../../gar/pipeline.ts'
 import type { Mesh } from '../../messaging/mesh.ts'
-import { isCodedError } from '../../util/coded-error.ts'
 import { between, whole, wordOr } from '../../util/parameter.ts'
 import type { AttackContext } from '../attack-context.ts'
 import type { AttackRow } from '../attack-row.ts'
 import { forgingMesh, type Half, halvesOf, splittingMesh } from '../forging.ts'
 import type { AsyncVectorAttack, AttackView } from '../vector-attack.ts'
-import { combine32, dot32, mean32, medianNorm, norm32, withNorm } from './float32-vectors.ts'
+import { combine32, mean32, medianNorm, norm32, withNorm } from './float32-vectors.ts'
 import {
   configureGradientAttack,
   gradientAttack,
@@ -22,6 +21,7 @@ import {
   type Search,
 } from './gradient-attack.ts'
 import type { MixProblem } from './mix-search.ts'
+import { mostHarmful } from './most-harmful.ts'
 import { type Arrange, Span, SpanSearch } from './span-search.ts'
 
 export interface BestResponseOptions {
@@ -112,23 +112,6 @@ export class BestResponse implements Search {
     }
     const finite = found.filter((vector, i) => i === 0 || Number.isFinite(norm32(vector)))
     return origin ? finite.map((vector) => combine32([origin, vector], [1, 1])) : finite
-  }
-}
-
-/** Returns the candidate that moves the rule's result furthest in the direction, or the first if the rule cannot be tried. */
-export function mostHarmful(candidates: readonly Float32Array[], problem: MixProblem): Float32Array {
-  const { expected, plausible, attackers, direction } = problem
-  const gainOf = (forged: Float32Array) => {
-    const result = problem.aggregate([...plausible, ...new Array<Float32Array>(attackers).fill(forged)])
-    return dot32(direction, result instanceof Float32Array ? result : Float32Array.from(result))
-  }
-  try {
-    const gains = expected.length > attackers ? candidates.map(gainOf) : [0]
-    return candidates[Math.max(0, gains.indexOf(Math.max(...gains)))] as Float32Array
-  } catch (error) {
-    // A daemon may have seen too few vectors to try the rule.
-    if (!isCodedError(error, 'GAR_TOO_FEW_VECTORS')) throw error
-    return candidates[0] as Float32Array
   }
 }
 

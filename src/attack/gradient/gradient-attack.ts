@@ -5,7 +5,8 @@
  * 2. differentiates its objective on its samples, at the model to which the honest updates lead;
  * 3. adds that gradient to a running mean, the direction;
  * 4. sends the vector that moves the rule's result furthest in that direction (mix-search.ts);
- * 5. pushes the running statistics of BatchNorm, which bypass the rule (push-statistics.ts).
+ * 5. pushes the running statistics of BatchNorm, which bypass the rule (push-statistics.ts);
+ * 6. under LEARN at one bit, chooses how the vector is rounded (knowing-rounding.ts).
  */
 import type { ProbeOptions } from '../../model/learner.ts'
 import { between, oneOf } from '../../util/parameter.ts'
@@ -16,6 +17,7 @@ import type { AsyncVectorAttack, AttackView } from '../vector-attack.ts'
 import { needsTwins, type ProbedSamples } from './attack-team.ts'
 import { combine32, mean32, norm32, withNorm } from './float32-vectors.ts'
 import type { Differentiate } from './hidden-units.ts'
+import { bestRounded } from './knowing-rounding.ts'
 import { type MixProblem, MixSearch } from './mix-search.ts'
 import {
   pushStatistics,
@@ -38,7 +40,9 @@ export type Aim = (
   differentiate: Differentiate,
 ) => Promise<Float32Array | undefined>
 
-export interface GradientAttackOptions extends Pick<ProbeOptions, 'objective' | 'mode'> {
+export interface GradientAttackOptions
+  extends Pick<ProbeOptions, 'objective' | 'mode'>,
+    Pick<AttackContext, 'rounding'> {
   /** How many rounds the attacker looks ahead. */
   readonly ahead: number
   /** The weight of the old direction in the running mean. */
@@ -68,6 +72,7 @@ export function gradientAttack(options: GradientAttackOptions): AsyncVectorAttac
     trainTwins,
     buffers = 0,
     push = 'gradient',
+    rounding,
   } = options
   const forecast = new UpdateForecast()
   const search = options.createSearch?.() ?? new MixSearch()
@@ -111,17 +116,21 @@ export function gradientAttack(options: GradientAttackOptions): AsyncVectorAttac
     const honest = await honestIn(view)
     const { round = 0, model, phase, layout } = view
     // An agreement has several exchanges in one round, and one gradient serves them all.
-    if (direction === undefined || last?.round !== round) {
+    const isFirstExchange = last?.round !== round
+    if (direction === undefined || isFirstExchange) {
       const way = await harmfulWay(view, honest.expected)
       const usable = Number.isFinite(norm32(way)) ? way : new Float32Array(way.length)
       direction = combine32([direction ?? usable, usable], [steady, 1 - steady])
       last = { round, model }
     }
     const revealed = view.isHonestOld ? view.honest : undefined
-    const forged = search.find({ ...view, ...honest, revealed, direction, areModels: phase === 'model' })
+    const problem = { ...view, ...honest, revealed, direction, areModels: phase === 'model' }
+    const forged = search.find(problem)
     if (phase !== 'model' && model && layout)
       pushStatistics(forged, { push, layout, buffers, model, direction })
-    return forged
+    return rounding && isFirstExchange && phase === 'gradient'
+      ? bestRounded(forged, problem, { rounding, round, buffers })
+      : forged
   }
 }
 
@@ -144,13 +153,20 @@ export function configureGradientAttack(
   const samples = values.samples as ProbedSamples
   /** Returns one attacker's attack for one phase. Simulated attackers with the same `variant` forge one vector together. */
   const joinTeam = (
-    { team, updates, buffers }: AttackContext,
+    { team, updates, buffers, rounding }: AttackContext,
     variant: readonly unknown[] = [],
     strategy: Pick<GradientAttackOptions, 'aim' | 'createSearch'> = {},
   ): AsyncVectorAttack => {
     const trainTwins = needsTwins(samples) ? team?.trainTwins : undefined
     const create = () =>
-      gradientAttack({ ...options, areDifferences: updates !== undefined, trainTwins, buffers, ...strategy })
+      gradientAttack({
+        ...options,
+        areDifferences: updates !== undefined,
+        trainTwins,
+        buffers,
+        rounding,
+        ...strategy,
+      })
     return team?.join(JSON.stringify([options, samples, ...variant]), create) ?? create()
   }
   return { samples, options, joinTeam }

@@ -5,6 +5,7 @@
  * - If the attack is a script, the script controls the mesh.
  */
 
+import { forgedRoundingOf } from '../../agreement/gradients/forged-rounding.ts'
 import { plainViewOf } from '../../agreement/gradients/plain-view.ts'
 import { requireEffect } from '../../attack/attack-conditions.ts'
 import type { AttackContext } from '../../attack/attack-context.ts'
@@ -73,11 +74,13 @@ export function wrapForAttack(
   // The counts go on under a new roster.
   const log = tracker?.attack?.log ?? createAttackLog(protocol)
   if (tracker !== undefined) tracker.attack = { kind, log }
+  const rounding = forgedRoundingOf(plan, layout)
   const context = {
     ...attackContext(new Set([mesh.self, ...colluders]), swarm),
     keepsWaiting: tracker && whileOthersTrain(tracker, signal),
     isStalled: tracker && (() => signal.aborted || tracker.status().stalled),
     layout,
+    rounding,
     log,
     fail,
   }
@@ -87,7 +90,7 @@ export function wrapForAttack(
     protocol,
     context,
     decoder,
-    plainView: plainViewOf(plan, layout),
+    plainView: plainViewOf(plan, layout, rounding),
   })
   if (kind.script !== undefined)
     StagedAttacker.runScript(kind.script, [attacker], { colluders: context.colluders, signal }).catch(fail)

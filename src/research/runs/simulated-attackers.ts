@@ -3,6 +3,7 @@
  * or learner forges the vectors. Alternatively, a script controls a group of attackers.
  */
 
+import { forgedRoundingOf } from '../../agreement/gradients/forged-rounding.ts'
 import { plainViewOf } from '../../agreement/gradients/plain-view.ts'
 import type { StepReport } from '../../agreement/step-report.ts'
 import { type AttackContext, SharedVectors } from '../../attack/attack-context.ts'
@@ -89,10 +90,12 @@ export function startAttackers(world: SimWorld, options: SimulatedAttackerOption
     (samples) => jointProbe([...meshes.keys()].filter((i) => samples !== 'own' || attacks.has(i))),
     twinsOfHonest(meshes, attacks, options),
   )
+  const rounding = forgedRoundingOf(plan, options.layout)
   const conspiracy: AttackContext = {
     colluders,
     team,
     layout: options.layout,
+    rounding,
     buffers: plan.buffers,
     rushMs: deadlineMs / 2,
     rounds: options.steps,
@@ -111,7 +114,13 @@ export function startAttackers(world: SimWorld, options: SimulatedAttackerOption
     // The member's own clock would charge the attack the time of a training, and make it late.
     const { hold } = world.clock.forMember(position)
     const context = { ...conspiracy, hold, log: createAttackLog(protocol) }
-    const staging = { attack, protocol, context, decoder, plainView: plainViewOf(plan) }
+    const staging = {
+      attack,
+      protocol,
+      context,
+      decoder,
+      plainView: plainViewOf(plan, options.layout, rounding),
+    }
     // For each honest member, the number of rounds in which its rule got this attacker's update.
     const reached = new Map<number, number>()
     return {

@@ -386,8 +386,8 @@ function planOf(options: SimulatedSwarmOptions, dimension: number): ProtocolPlan
     gradientBits: options.gradientBits,
     boundedTraffic: options.boundedTraffic,
     isTimed: options.boundedTraffic && (options.timetable || options.roundLimitMs !== undefined),
-    // Rounding can weaken a forged vector, so simulated attackers stay exact.
-    lastBitsFrom: undefined,
+    // Rounding can weaken a forged vector. Only under one bit do the searches know theirs, so other attackers stay exact.
+    lastBitsFrom: options.gradientBits === 1 ? options.lastBitsFrom : undefined,
     sizes: options.sizes,
     evaluators: options.evaluators,
     measuringRound: options.measuringRound,

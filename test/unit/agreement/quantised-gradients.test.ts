@@ -1,9 +1,12 @@
 /** LEARN under `init --script --learn`. Like a script that fits to convergence, each site moves all the way to its target. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { loadQuantised } from '../../../src/agreement/gradients/decoder.ts'
+import { forgedRoundingOf } from '../../../src/agreement/gradients/forged-rounding.ts'
+import { gradientFormatOf, maxBytesOf } from '../../../src/agreement/gradients/format.ts'
 import { decodeVector } from '../../../src/attack/intercept.ts'
 import { ownAdversary, ownAttack } from '../../../src/attack/own-attack.ts'
-import type { Attack } from '../../../src/attack/parse-attack.ts'
+import { type Attack, parseAttack } from '../../../src/attack/parse-attack.ts'
 import { overhearAll } from '../../../src/attack/script.ts'
 import type { LearnRule } from '../../../src/commands/shared/choices.ts'
 import { newSwarm, withFlagDefaults } from '../../../src/commands/swarm/new-swarm.ts'
@@ -18,6 +21,7 @@ import { simulationOptions } from '../../../src/research/runs/simulation-options
 import { describeGradientSize } from '../../../src/swarm-file/gradient-size.ts'
 import { idleSettingWarnings } from '../../../src/swarm-file/idle-settings.ts'
 import { seededRandom } from '../../../src/util/prng.ts'
+import { bytesOf } from '../../../src/util/typed-array.ts'
 
 const dimension = 10_240
 const float32 = 'agreement.gradientBits=32'
@@ -215,6 +219,42 @@ for (const [name, layout] of Object.entries({ matrix, 'flat vector': undefined }
     assert.ok(rmsBetween(await finalModel(oneBit), exact) < 0.03)
     assert.ok(rmsBetween(await finalModel('agreement.gradientBits=4'), exact) > 0.06)
   })
+
+test('with one bit, members get a forged gradient with the noise of the format', async () => {
+  const forged = normalTarget(7, dimension)
+  const attack = ownAttack('fixed', ({ phase, own }) => (phase === 'gradient' ? forged : own))
+  // Two honest values lie on each side, so the median is the attacker's.
+  const target = (site: number) => new Float32Array(dimension).fill(site < 2 ? -1000 : 1000)
+  const { aggregates, blames } = await train([oneBit, 'n=5'], { attack, target, learn: 'median' })
+  assert.deepEqual(blames, [])
+  assert.ok(Math.abs(rmsBetween(aggregates[0], forged) - 0.6) < 0.15, `${rmsBetween(aggregates[0], forged)}`)
+})
+
+test('an attacker that claims the guard and chooses its scales sends a far more precise vector', () => {
+  const { plan } = swarmOf([oneBit])
+  const format = gradientFormatOf(plan) ?? assert.fail()
+  const rounding = forgedRoundingOf(plan, matrix) ?? assert.fail()
+  const wanted = normalTarget(0, dimension)
+  const [asHonest, withOwnScales] = [0, 1].map((way) => {
+    const chosen = rounding.choose([wanted], 1, (all) => all[way] ?? assert.fail()) ?? assert.fail()
+    const payload = rounding.payloadOf(bytesOf(chosen)) ?? assert.fail()
+    assert.ok(payload.length <= maxBytesOf(format))
+    assert.deepEqual(loadQuantised(payload, format), { value: chosen })
+    return rmsBetween(chosen, wanted) ** 2
+  })
+  assert.ok(Number(asHonest) > 0.5 && Number(withOwnScales) < 0.12, `${asHonest}, ${withOwnScales}`)
+})
+
+test('with one bit, a search does nearly the harm that it does with float32', async () => {
+  const trial = { attack: parseAttack('best-response'), layout: matrix }
+  const harmOf = async (set: readonly string[]) => {
+    const { model, blames } = await train([oneBit, ...set], trial)
+    assert.deepEqual(blames, [])
+    return rmsBetween(model, (await train([float32], { layout: matrix })).model)
+  }
+  const [rounded, exact] = [await harmOf([]), await harmOf(['agreement.boundedTraffic=false'])]
+  assert.ok(rounded !== exact && rounded > 0.9 * exact, `${rounded} of ${exact}`)
+})
 
 const headLayouts: Record<string, { shape: number[]; targetOf: (k: number) => number }> = {
   "PyTorch's order": { shape: [80, 128], targetOf: (k) => (k >> 7) + (k % 128 < 50 ? 0 : 80) },
