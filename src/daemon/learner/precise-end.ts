@@ -4,9 +4,10 @@
  * step that closes the run, it sends the way from the swarm's model to that one, with the bits of a last step.
  */
 import { type GradientPlan, gradientFormatOf } from '../../agreement/gradients/format.ts'
+import { subtractFrom } from '../../gar/threads/stored-passes.ts'
 import type { Step } from '../../messaging/mesh.ts'
 import { type Learner, wrapLearner } from '../../model/learner.ts'
-import { subtractInto } from '../../model/trainer/script-update.ts'
+import { withPauses } from '../../util/block-pass.ts'
 
 /** The copy then takes at most 64 MiB. A larger model does not converge within a round, so its last noise is one of many. */
 const maxKeptDimension = 2 ** 24
@@ -27,6 +28,8 @@ export function withPreciseEnd(script: Learner, buffers = 0): PreciseEnd {
   const proposed = new Float32Array(script.dimension)
   let proposedIn: Step | undefined
   let loads = 0
+  const subtractFromModel = async (vector: Float32Array, into: Float32Array) =>
+    withPauses(subtractFrom.run({ minuend: await script.parameters(into), vector, into }))
 
   const learner = wrapLearner(script, {
     async gradient(options) {
@@ -36,7 +39,7 @@ export function withPreciseEnd(script: Learner, buffers = 0): PreciseEnd {
       if (loads !== loadsBefore || gradient.every((value) => value === 0)) return gradient
 
       proposedIn = undefined
-      await subtractInto(proposed, await script.parameters(proposed), gradient)
+      await subtractFromModel(gradient, proposed)
       if (loads === loadsBefore) proposedIn = options.step
       return gradient
     },
@@ -53,7 +56,7 @@ export function withPreciseEnd(script: Learner, buffers = 0): PreciseEnd {
         if (proposedIn === undefined || proposedIn < end - 1) return new Float32Array(script.dimension)
 
         const way = new Float32Array(script.dimension)
-        await subtractInto(way, await script.parameters(way), proposed)
+        await subtractFromModel(proposed, way)
         return way.fill(0, parameters)
       },
     })

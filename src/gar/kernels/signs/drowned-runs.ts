@@ -2,9 +2,11 @@
  * Finds small values that no scale protects, because their size follows neither their whole row nor their whole column.
  * That is a small target where several heads share one tensor. Its values form a *run*: they are neighbours along one axis.
  */
-import { rowLength } from '../block-memory.ts'
+import { bytesOf, copyInto } from '../../../util/typed-array.ts'
+import { blockMemory, rowLength } from '../block-memory.ts'
 import type { PieceShape } from './choose-pieces.ts'
 import { powerOfTwo } from './float-bits.ts'
+import { spareRow, spareRowBytes } from './span.ts'
 
 /** Of normally distributed values, fewer than one in a million begin a run by chance. Zeros neither count nor end it. */
 export const minRunLength = 16
@@ -15,102 +17,108 @@ const smallSize = 1 / 2
 /** A run's own root mean square lies below this share. Its noise would be over three times its size. */
 const drownedSize = 1 / 4
 
-export interface RunSearch {
-  /** The exponents of the rows' scales, and then those of the columns'. */
-  readonly exponents: Int8Array
-  /** Of the scaled values that are not 0. */
-  readonly rootMeanSquare: number
-  readonly most: number
-}
-
-/** Returns the places of the values in runs, in ascending order and counted from the piece's start; undefined if they exceed `most`. */
-export function* findDrownedRuns(
-  vector: Float32Array,
-  piece: PieceShape,
-  search: RunSearch,
-): Generator<void, Uint32Array | undefined, void> {
-  const values = vector.subarray(piece.start, piece.end)
-  const finder = new RunFinder(values, piece.columns, search)
-  for (const stride of piece.strides ?? [])
-    for (let from = 0; from < values.length; from += minRunLength * rowLength) {
-      finder.probe(stride, from, Math.min(values.length, from + minRunLength * rowLength))
-      if (finder.count > search.most) return undefined
-      yield
-    }
-  return finder.places()
-}
-
-class RunFinder {
-  count = 0
+export class RunFinder {
   readonly #values: Float32Array
-  readonly #columns: number
-  readonly #rowLimits: Float32Array
-  readonly #columnScales: Float32Array
-  /** One bit for each value. */
-  readonly #marks: Uint32Array
+  readonly #piece: PieceShape
+  readonly #exponents: Int8Array
+  readonly #rootMeanSquare: number
+  /** These two have one bit for each value, from the lowest bit of a word on. */
+  readonly #small: Int32Array
+  readonly #drowned: Int32Array
+  #count = 0
 
-  constructor(values: Float32Array, columns: number, { exponents, rootMeanSquare }: RunSearch) {
-    const scales = Float32Array.from(exponents, powerOfTwo)
-    this.#values = values
-    this.#columns = columns
-    this.#rowLimits = scales.subarray(0, -columns).map((scale) => scale * smallSize * rootMeanSquare)
-    this.#columnScales = scales.subarray(-columns)
-    this.#marks = new Uint32Array(Math.ceil(values.length / 32))
+  /**
+   * @param exponents those of the rows' scales, and then those of the columns'
+   * @param rootMeanSquare of the scaled values that are not 0
+   */
+  constructor(vector: Float32Array, piece: PieceShape, exponents: Int8Array, rootMeanSquare: number) {
+    this.#values = vector.subarray(piece.start, piece.end)
+    this.#piece = piece
+    this.#exponents = exponents
+    this.#rootMeanSquare = rootMeanSquare
+    this.#small = new Int32Array(Math.ceil(this.#values.length / 32) + 1)
+    this.#drowned = new Int32Array(this.#small.length)
   }
 
-  /** Tests every sixteenth value along an axis, which misses no run. */
-  probe(stride: number, from: number, to: number): void {
-    const period = minRunLength * stride
-    for (let line = from - (from % period); line < to; line += period)
-      for (let k = Math.max(from, line); k < Math.min(to, line + stride); k++)
-        if (this.#isSmall(k)) this.#follow(k, stride)
+  /** Notes which of a span's scaled values are small. They lie in the spare row `values`. */
+  add(from: number, count: number): void {
+    const words = Math.ceil(count / 32)
+    const values = spareRow('values', 32 * words).fill(Infinity, count)
+    const packed = spareRowBytes('codes', 4 * words)
+    blockMemory().signs.packBelow(
+      values.byteOffset,
+      words,
+      smallSize * this.#rootMeanSquare,
+      packed.byteOffset,
+    )
+    copyInto(packed, bytesOf(this.#small.subarray(from / 32)))
   }
 
-  places(): Uint32Array {
-    const places = new Uint32Array(this.count)
+  /** Returns the places of the values in runs, in ascending order; undefined if they exceed `most`. */
+  *find(most: number): Generator<void, Uint32Array | undefined, void> {
+    for (const stride of this.#piece.strides ?? []) {
+      const end = this.#values.length - (minRunLength - 1) * stride
+      for (let from = 0; from < end; from += rowLength) {
+        this.#followRuns(stride, from, Math.min(end, from + rowLength))
+        if (this.#count > most) return undefined
+        yield
+      }
+    }
+
+    const places = new Uint32Array(this.#count)
     for (let word = 0, found = 0; found < places.length; word++)
-      for (let bits = this.#marks[word] as number; bits !== 0; bits &= bits - 1)
-        places[found++] = 32 * word + 31 - Math.clz32(bits & -bits)
+      for (let bits = this.#drowned[word] as number; bits !== 0; bits &= bits - 1)
+        places[found++] = 32 * word + lowestBit(bits)
     return places
   }
 
-  #limitAt(k: number): number {
-    const row = Math.floor(k / this.#columns)
-    return (this.#rowLimits[row] as number) * (this.#columnScales[k - row * this.#columns] as number)
+  /** Tests 32 places at once for the start of a run. */
+  #followRuns(stride: number, from: number, to: number): void {
+    for (let k = from; k < to; k += 32) {
+      let starts = -1
+      for (let i = 0; i < minRunLength && starts !== 0; i++) starts &= this.#smallFrom(k + i * stride)
+      for (; starts !== 0; starts &= starts - 1) {
+        const first = k + lowestBit(starts)
+        if (first < stride || !this.#isSmall(first - stride)) this.#markIfDrowned(first, stride)
+      }
+    }
+  }
+
+  /** Returns the bits of the 32 values from `k` on. */
+  #smallFrom(k: number): number {
+    const low = this.#small[k >>> 5] as number
+    const high = this.#small[(k >>> 5) + 1] as number
+    // Shifts count modulo 32, so that of `high` takes two steps.
+    return (low >>> k) | ((high << 1) << ~k)
   }
 
   #isSmall(k: number): boolean {
-    return Math.abs(this.#values[k] as number) < this.#limitAt(k)
+    return k < this.#values.length && (this.#smallFrom(k) & 1) === 1
   }
 
-  #follow(probed: number, stride: number): void {
-    let first = probed
-    while (first >= stride && this.#isSmall(first - stride)) {
-      first -= stride
-      // The probe before has followed this run.
-      if (probed - first === minRunLength * stride) return
-    }
-
-    let end = probed + stride
-    while (end < this.#values.length && this.#isSmall(end)) end += stride
-    if (end - first >= minRunLength * stride) this.#markIfDrowned(first, end, stride)
+  #scaledAt(k: number): number {
+    const { columns } = this.#piece
+    const ofRow = this.#exponents[Math.floor(k / columns)] as number
+    const ofColumn = this.#exponents[this.#exponents.length - columns + (k % columns)] as number
+    return (this.#values[k] as number) * powerOfTwo(-ofRow - ofColumn)
   }
 
-  #markIfDrowned(first: number, end: number, stride: number): void {
-    let [length, squares] = [0, 0]
-    for (let k = first; k < end; k += stride) {
-      const value = this.#values[k] as number
-      if (value === 0) continue
+  #markIfDrowned(first: number, stride: number): void {
+    let [end, length, squares] = [first, 0, 0]
+    for (; this.#isSmall(end); end += stride) {
+      if (this.#values[end] === 0) continue
       length++
-      squares += ((smallSize * value) / this.#limitAt(k)) ** 2
+      squares += this.#scaledAt(end) ** 2
     }
-    if (length < minRunLength || squares > length * drownedSize ** 2) return
+    if (length < minRunLength || squares > length * (drownedSize * this.#rootMeanSquare) ** 2) return
 
     for (let k = first; k < end; k += stride) {
-      const word = this.#marks[k >>> 5] as number
+      const word = this.#drowned[k >>> 5] as number
       if (this.#values[k] === 0 || word & (1 << k)) continue
-      this.#marks[k >>> 5] = word | (1 << k)
-      this.count++
+      this.#drowned[k >>> 5] = word | (1 << k)
+      this.#count++
     }
   }
 }
+
+const lowestBit = (bits: number): number => 31 - Math.clz32(bits & -bits)

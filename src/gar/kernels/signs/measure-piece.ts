@@ -2,7 +2,7 @@
 import type { Piece } from '../../../util/stored-data.ts'
 import { blockMemory } from '../block-memory.ts'
 import type { PieceShape } from './choose-pieces.ts'
-import { findDrownedRuns } from './drowned-runs.ts'
+import { RunFinder } from './drowned-runs.ts'
 import { bitsPerException } from './exceptions.ts'
 import { exponentOf, powerOfTwo } from './float-bits.ts'
 import { countRows, exponents, type UnplacedPiece } from './sign-payload.ts'
@@ -75,16 +75,17 @@ export function* measurePiece(vector: Float32Array, shape: PieceShape): Generato
 
   const others = end - start - zeros
   const rootMeanSquare = Math.sqrt(squares / others)
+  const runs = new RunFinder(vector, shape, found, rootMeanSquare)
   let tiny = -zeros
   for (const { span, values } of loadSpans(vector, shape)) {
     applyScales(values, span, scales, -1)
     tiny += signs.countBelow(values.byteOffset, values.length, tinySize * rootMeanSquare)
+    runs.add(span.from, span.count)
     yield
   }
   if (tiny > maxTinyShare * others) return measured('4-bit levels')
 
-  const most = maxExceptionShare * (end - start)
-  const places = yield* findDrownedRuns(vector, shape, { exponents: found, rootMeanSquare, most })
+  const places = yield* runs.find(maxExceptionShare * (end - start))
   if (places === undefined) return measured('4-bit levels')
   return measured(zeros > 0 ? 'signs and zeros' : 'signs', places)
 }

@@ -55,6 +55,11 @@ export function referenceSigns(memory: { readonly buffer: ArrayBufferLike }): Si
       }
     },
     countBelow: (values, count, limit) => floats(values, count).filter((x) => abs(x) < fround(limit)).length,
+    packBelow(values, words, limit, packed) {
+      const bits = new Uint32Array(memory.buffer, packed, words).fill(0)
+      for (const [k, x] of floats(values, 32 * words).entries())
+        bits[k >> 5] = (bits[k >> 5] as number) | (Number(abs(x) < fround(limit)) << k)
+    },
     packRotated: eachGroup(packRotated),
     unpackRotated: eachGroup(unpackRotated),
     packLogarithmic: eachGroup(packLogarithmic),

@@ -31,6 +31,8 @@ export interface SignKernels {
   ): void
   /** Returns how many values have a size below `limit`. */
   countBelow(values: number, count: number, limit: number): number
+  /** Packs a bit for each value, which is set if its size is below `limit`. Each word has 32 neighbours, from its lowest bit on. */
+  packBelow(values: number, words: number, limit: number, packed: number): void
   /**
    * Flips signs at random, applies the Hadamard transform in place, and packs the signs of the result. Its squared norm
    * over the sum of its sizes is the factor that makes the decoded group nearly unbiased.

@@ -5,5 +5,5 @@ export { addLevelsInto, areOrdinaryLevels, measureGroups, packLevels, roundStoch
 export { nesterovStep } from './momentum'
 export * from './rank-kernels'
 export { clamp, nearestMean, sortBy } from './ranks'
-export { countBelow, packLogarithmic, packRotated, packZeros, restoreZeros, scaleValues, sumSquares, unpackLogarithmic, unpackRotated } from './signs'
+export { countBelow, packBelow, packLogarithmic, packRotated, packZeros, restoreZeros, scaleValues, sumSquares, unpackLogarithmic, unpackRotated } from './signs'
 export { areFinite, copy, gather, mean, meanOfWide, scale, sum, touch, weighted } from './sums'

@@ -55,9 +55,18 @@ export function countBelow(values: usize, count: i32, limit: f32): i32 {
   return found
 }
 
+export function packBelow(values: usize, words: i32, limit: f32, packed: usize): void {
+  const limits = f32x4.splat(limit)
+  for (const end = packed + 4 * words; packed < end; packed += 2, values += 64) {
+    const low = i16x8.narrow_i32x4_s(f32x4.lt(f32x4.abs(v128.load(values)), limits), f32x4.lt(f32x4.abs(v128.load(values, 16)), limits))
+    const high = i16x8.narrow_i32x4_s(f32x4.lt(f32x4.abs(v128.load(values, 32)), limits), f32x4.lt(f32x4.abs(v128.load(values, 48)), limits))
+    store<u16>(packed, i8x16.bitmask(i8x16.narrow_i16x8_s(low, high)))
+  }
+}
+
 export function packRotated(values: usize, groups: i32, counter: i32, factors: usize, packed: usize): void {
   for (; groups > 0; groups--, counter += 256, factors += 2) {
-    flipSigns(values, counter, f32x4.splat(1))
+    flipSigns(values, counter)
     hadamard(values)
     let squares = f32x4.splat(0), sizes = squares
     for (const last = packed + 32; packed < last; packed += 16) {
@@ -75,17 +84,73 @@ export function packRotated(values: usize, groups: i32, counter: i32, factors: u
   }
 }
 
+/**
+ * The transform of signs has whole numbers up to 256, so it runs on 16-bit lanes, in the second half of the group's memory.
+ * Vector 16 h + p holds the values from 128 h + 4 p on in its odd lanes, and those 64 places later in its even ones.
+ */
 export function unpackRotated(values: usize, groups: i32, counter: i32, factors: usize, packed: usize): void {
-  const signBits = i32x4.splat(0x80000000), ones = f32x4.splat(1)
   for (; groups > 0; groups--, counter += 256, factors += 2, values += groupBytes) {
-    let at = values
-    for (const last = packed + 32; packed < last; packed += 16) {
-      let words = v128.load(packed)
-      for (const end = at + groupBytes / 2; at < end; at += 16, words = i32x4.add(words, words))
-        v128.store(at, v128.or(ones, v128.and(words, signBits)))
+    const whole = values + groupBytes / 2
+    for (let at = whole; at < values + groupBytes; at += 256, packed += 16) {
+      const words = v128.load(packed)
+      storeEightSigns(at, words)
+      storeEightSigns(at + 128, i16x8.shl(words, 8))
     }
-    hadamard(values)
-    flipSigns(values, counter, i32x4.splat(<i32>load<u16>(factors) << 16))
+    for (let at = whole; at < whole + 128; at += 16) {
+      const x0 = v128.load(at), x1 = v128.load(at, 128), x2 = v128.load(at, 256), x3 = v128.load(at, 384)
+      const y0 = i16x8.add(x0, x1), y1 = i16x8.sub(x0, x1), y2 = i16x8.add(x2, x3), y3 = i16x8.sub(x2, x3)
+      v128.store(at, i16x8.add(y0, y2))
+      v128.store(at, i16x8.add(y1, y3), 128)
+      v128.store(at, i16x8.sub(y0, y2), 256)
+      v128.store(at, i16x8.sub(y1, y3), 384)
+    }
+    const factor = i32x4.splat(<i32>load<u16>(factors) << 16)
+    // The second call overwrites each vector only after it has been read.
+    storeHalf(values, whole, counter, factor)
+    storeHalf(whole, whole + 256, counter + 4, factor)
+  }
+}
+
+/** Expands the eight highest bits of each lane, and applies five stages: two across the lanes, three across the vectors. */
+// @ts-expect-error: decorator
+@inline
+function storeEightSigns(at: usize, words: v128): void {
+  const x0 = signsAt(words, 0), x1 = signsAt(words, 1), x2 = signsAt(words, 2), x3 = signsAt(words, 3)
+  const x4 = signsAt(words, 4), x5 = signsAt(words, 5), x6 = signsAt(words, 6), x7 = signsAt(words, 7)
+  const y0 = i16x8.add(x0, x1), y1 = i16x8.sub(x0, x1), y2 = i16x8.add(x2, x3), y3 = i16x8.sub(x2, x3)
+  const y4 = i16x8.add(x4, x5), y5 = i16x8.sub(x4, x5), y6 = i16x8.add(x6, x7), y7 = i16x8.sub(x6, x7)
+  const z0 = i16x8.add(y0, y2), z1 = i16x8.add(y1, y3), z2 = i16x8.sub(y0, y2), z3 = i16x8.sub(y1, y3)
+  const z4 = i16x8.add(y4, y6), z5 = i16x8.add(y5, y7), z6 = i16x8.sub(y4, y6), z7 = i16x8.sub(y5, y7)
+  v128.store(at, i16x8.add(z0, z4))
+  v128.store(at, i16x8.add(z1, z5), 16)
+  v128.store(at, i16x8.add(z2, z6), 32)
+  v128.store(at, i16x8.add(z3, z7), 48)
+  v128.store(at, i16x8.sub(z0, z4), 64)
+  v128.store(at, i16x8.sub(z1, z5), 80)
+  v128.store(at, i16x8.sub(z2, z6), 96)
+  v128.store(at, i16x8.sub(z3, z7), 112)
+}
+
+// @ts-expect-error: decorator
+@inline
+function signsAt(words: v128, bit: i32): v128 {
+  const x = v128.or(i16x8.shr_s(i16x8.shl(words, bit), 15), i16x8.splat(1))
+  const pairs = i16x8.add(i32x4.shuffle(x, x, 1, 0, 3, 2), i16x8.mul(x, i16x8(1, 1, -1, -1, 1, 1, -1, -1)))
+  return i16x8.add(i32x4.shuffle(pairs, pairs, 2, 3, 0, 1), i16x8.mul(pairs, i16x8(1, 1, 1, 1, -1, -1, -1, -1)))
+}
+
+/** Applies the last stage, between even and odd lanes, and stores 128 values with the signs of `flipSigns`, times `factor`. */
+// @ts-expect-error: decorator
+@inline
+function storeHalf(out: usize, whole: usize, counter: i32, factor: v128): void {
+  const signBits = i32x4.splat(0x80000000)
+  let words = hash(i32x4.add(i32x4.splat(counter), i32x4(0, 1, 2, 3)))
+  for (const end = whole + 256; whole < end; whole += 16, out += 16, words = i32x4.add(words, words)) {
+    const x = v128.load(whole)
+    const sums = f32x4.convert_i32x4_s(i32x4.extadd_pairwise_i16x8_s(x))
+    const differences = f32x4.convert_i32x4_s(i32x4.dot_i16x8_s(x, i16x8(-1, 1, -1, 1, -1, 1, -1, 1)))
+    v128.store(out, f32x4.mul(sums, v128.xor(factor, v128.and(words, signBits))))
+    v128.store(out, f32x4.mul(differences, v128.xor(factor, v128.and(i32x4.shl(words, 16), signBits))), 256)
   }
 }
 
@@ -152,15 +217,15 @@ export function restoreZeros(values: usize, groups: i32, packed: usize): void {
   }
 }
 
-/** Multiplies a group by `factor`, with a random sign for each value. */
+/** Gives each value of a group a random sign. */
 // @ts-expect-error: decorator
 @inline
-function flipSigns(values: usize, counter: i32, factor: v128): void {
+function flipSigns(values: usize, counter: i32): void {
   const signBits = i32x4.splat(0x80000000)
   for (let half = 0; half < 2; half++) {
     let words = hash(i32x4.add(i32x4.splat(counter + 4 * half), i32x4(0, 1, 2, 3)))
     for (const end = values + groupBytes / 2; values < end; values += 16, words = i32x4.add(words, words))
-      v128.store(values, f32x4.mul(v128.load(values), v128.xor(factor, v128.and(words, signBits))))
+      v128.store(values, v128.xor(v128.load(values), v128.and(words, signBits)))
   }
 }
 
