@@ -54,6 +54,13 @@ export function gradientFormatOf(plan: GradientPlan): GradientFormat | undefined
   return { bits, dimension, parameters }
 }
 
+/** A copy of the model then takes at most 64 MiB. A larger model does not converge within a round, so its last noise is one of many. */
+const maxKeptDimension = 2 ** 24
+
+/** Whether a run of scripts that ends early corrects its last noise (daemon/learner/precise-end.ts). */
+export const needsPreciseEnd = (plan: GradientPlan): boolean =>
+  gradientFormatOf(plan)?.bits === 1 && plan.dimension <= maxKeptDimension
+
 export function isFirstGradient({ phase, kind, round, origin, part }: Tag): boolean {
   return phase === 'gradient' && kind === 'value' && round === 0 && origin === undefined && part === undefined
 }

@@ -3,6 +3,7 @@
  * bench/large/returns.ts compares the predictions with real daemons. All sizes are in bytes.
  */
 
+import { needsPreciseEnd } from '../../agreement/gradients/format.ts'
 import { isLargeModel } from '../../agreement/model-buffers.ts'
 import { threadsFor } from '../../gar/threads/divided-pass.ts'
 import { memberCount } from '../../peer/membership/roster.ts'
@@ -11,7 +12,6 @@ import { traitsOf } from '../../protocols/traits.ts'
 import { maxUncollectedBytes } from '../../state/collector.ts'
 import { isOwnRuleSetting } from '../../swarm-file/own-rule-setting.ts'
 import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
-import { needsPreciseEnd } from '../learner/precise-end.ts'
 import { firstGradientBytes, sendsOnlyFirstGradient } from './learn-traffic.ts'
 import { attackerBytes, copyBytesOf, meanTraffic, memberVectors, roundsOf } from './member-vectors.ts'
 import { canWorkInBlocks, isStreaming, type StreamingChoice } from './streaming.ts'

@@ -4,6 +4,7 @@
  */
 
 import { dirname } from 'node:path'
+import { needsPreciseEnd } from '../../agreement/gradients/format.ts'
 import type { Attack } from '../../attack/parse-attack.ts'
 import { type DataSettings, mnistSettings } from '../../data/data-settings.ts'
 import { type DataSummary, emptySummary } from '../../data/shared-facts.ts'
@@ -41,7 +42,7 @@ import { copyVector } from '../../util/block-pass.ts'
 import type { Cleanup } from '../../util/cleanup.ts'
 import { daemonError } from '../errors.ts'
 import { carryLateSteps } from './late-steps.ts'
-import { needsPreciseEnd, type PreciseEnd, withPreciseEnd } from './precise-end.ts'
+import { type PreciseEnd, withPreciseEnd } from './precise-end.ts'
 import type { MemberPrivacy } from './private-run.ts'
 import { checkScriptModel } from './script-model.ts'
 

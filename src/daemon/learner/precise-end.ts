@@ -3,14 +3,10 @@
  * that has left its loop cannot train again. So each member keeps the model that its script has last proposed. In the
  * step that closes the run, it sends the way from the swarm's model to that one, with the bits of a last step.
  */
-import { type GradientPlan, gradientFormatOf } from '../../agreement/gradients/format.ts'
 import { subtractFrom } from '../../gar/threads/stored-passes.ts'
 import type { Step } from '../../messaging/mesh.ts'
 import { type Learner, wrapLearner } from '../../model/learner.ts'
 import { withPauses } from '../../util/block-pass.ts'
-
-/** The copy then takes at most 64 MiB. A larger model does not converge within a round, so its last noise is one of many. */
-const maxKeptDimension = 2 ** 24
 
 export interface PreciseEnd {
   /** Trains as usual. */
@@ -18,9 +14,6 @@ export interface PreciseEnd {
   /** Returns the learner for the step that closes a run with the last round `end`. */
   readonly closingLearner: (end: Step) => Learner
 }
-
-export const needsPreciseEnd = (plan: GradientPlan): boolean =>
-  gradientFormatOf(plan)?.bits === 1 && plan.dimension <= maxKeptDimension
 
 /** @param script subtracts a direction from its model, without a learning rate */
 export function withPreciseEnd(script: Learner, buffers = 0): PreciseEnd {

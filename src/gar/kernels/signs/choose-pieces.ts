@@ -1,7 +1,6 @@
 /** Divides the parameters into pieces, by the shapes of their tensors. */
 import type { Piece } from '../../../util/stored-data.ts'
 import { scaleGroupLength as groupLength } from '../quantisation.ts'
-import { minRunLength } from './drowned-runs.ts'
 import { minSliceLength } from './sign-payload.ts'
 
 export interface TensorShape {
@@ -16,6 +15,9 @@ export type PieceShape = Pick<Piece, 'start' | 'end' | 'columns' | 'hasColumnSca
     /** The distances between neighbours, along each axis that is long enough for a run. */
     readonly strides?: readonly number[]
   }
+
+/** See drowned-runs.ts. Of normally distributed values, fewer than one in a million begin so long a run by chance. */
+export const minRunLength = 16
 
 /** Biases, gains and thin heads are a small part of a model, and have no axes that explain their sizes. */
 const maxSmallLength = 8192

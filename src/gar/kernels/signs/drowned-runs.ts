@@ -1,15 +1,13 @@
 /**
  * Finds small values that no scale protects, because their size follows neither their whole row nor their whole column.
  * That is a small target where several heads share one tensor. Its values form a *run*: they are neighbours along one axis.
+ * Zeros neither count nor end a run.
  */
 import { bytesOf, copyInto } from '../../../util/typed-array.ts'
 import { blockMemory, rowLength } from '../block-memory.ts'
-import type { PieceShape } from './choose-pieces.ts'
+import { minRunLength, type PieceShape } from './choose-pieces.ts'
 import { powerOfTwo } from './float-bits.ts'
 import { spareRow, spareRowBytes } from './span.ts'
-
-/** Of normally distributed values, fewer than one in a million begin a run by chance. Zeros neither count nor end it. */
-export const minRunLength = 16
 
 /** Each value of a run lies below this share of the scaled root mean square. */
 const smallSize = 1 / 2
