@@ -25,8 +25,10 @@ export interface MemberView extends Partial<MemberStatus> {
   /** The member's last measurement of the model. */
   readonly measurement?: StepEvaluation | undefined
   readonly figures: FiguresByName
-  /** Short facts, such as `waits for peer 3`. */
+  /** Short facts, such as `came back once`. */
   readonly remarks: readonly string[]
+  /** Those that change within a round, such as `waits for peer 3`. */
+  readonly waits: readonly string[]
 }
 
 export interface MemberContext {
@@ -99,6 +101,7 @@ export function viewMember(member: MemberStatus, { observer, own, nameOf }: Memb
   return {
     ...member,
     ...(isMissing && isEmptyUpdate && { influence: undefined }),
+    ...(state === 'away' && { roundTripMs: undefined }),
     name: nameOf(peer),
     state,
     isMissing,
@@ -110,13 +113,15 @@ export function viewMember(member: MemberStatus, { observer, own, nameOf }: Memb
     remarks: [
       ...(member.evaluatesOnly ? ['only evaluates'] : []),
       ...(own?.attack === undefined ? [] : [`set to attack: ${own.attack}`]),
+      ...(patienceVoteMs === undefined ? [] : [`votes for a patience of ${formatDuration(patienceVoteMs)}`]),
+      ...(replaces === undefined ? [] : [`replaces ${nameOf(replaces)}`]),
+      ...(history?.returns ? [`came back ${countTimes(history.returns)}`] : []),
+    ],
+    waits: [
       ...(awaited.length > 0 ? [`waits for ${listNames(awaited.map(nameOf))}`] : []),
       ...(patienceLeftMs === undefined
         ? []
         : [`still working, awaited for up to ${formatDuration(patienceLeftMs)}`]),
-      ...(patienceVoteMs === undefined ? [] : [`votes for a patience of ${formatDuration(patienceVoteMs)}`]),
-      ...(replaces === undefined ? [] : [`replaces ${nameOf(replaces)}`]),
-      ...(history?.returns ? [`came back ${countTimes(history.returns)}`] : []),
     ],
   }
 }

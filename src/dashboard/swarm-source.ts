@@ -12,6 +12,7 @@ import type { DaemonStatus } from '../status/status.ts'
 import { describeModel } from '../util/format.ts'
 import { finiteFigures, pointOf, type StepEvaluation } from './figures.ts'
 import { shortPeer } from './member-view.ts'
+import { pausedFor } from './pause.ts'
 import type { RunSample, RunSource } from './run-watcher.ts'
 
 /** The curve of a peer's own results in its record. */
@@ -21,7 +22,7 @@ export const ownCurve = 'this peer'
 const maxWaitingMeasurements = 200
 
 function isTraining({ status, isStopped }: WatchedPeer): boolean {
-  if (status === undefined || isStopped || status.stalled) return false
+  if (status === undefined || isStopped || pausedFor(status)) return false
   return status.phase === 'learning' || status.phase === 'done'
 }
 

@@ -3,26 +3,23 @@
 import { asStaged } from '../status/finding-advice.ts'
 import type { FiguresByName, ShownVerdict, WatchedPeer } from '../status/run-content.ts'
 import type { DaemonStatus } from '../status/status.ts'
-import { describeMisses, isMany } from '../util/format.ts'
+import { shownStep } from '../util/format.ts'
 import { attendanceText } from './attendance-text.ts'
 import { type Concern, findConcerns } from './attention.ts'
 import { meanFigures, withComputedFigures } from './figures.ts'
+import { headline, outdatedHeadline } from './headline.ts'
 import { uncheckedLabelLines } from './label-check-text.ts'
 import { listMembers, maxListedMembers } from './large-swarm.ts'
-import {
-  hasLeft,
-  listNames,
-  type MemberStatus,
-  type MemberView,
-  shortPeer,
-  viewFormerMembers,
-  viewMember,
-} from './member-view.ts'
+import { listNames, type MemberView, shortPeer, viewFormerMembers, viewMember } from './member-view.ts'
 import { privacyText } from './privacy-text.ts'
 
 export interface SwarmView {
   /** What the swarm is doing, in a few sentences. */
   readonly summary: string
+  /** Whether the run is unfinished, and its status is no longer renewed. Nobody knows then what the members do. */
+  readonly isOutdated: boolean
+  /** Says whom the round waits for, or is empty. It changes every few seconds. */
+  readonly waiting: string
   /**
    * The status of the peer from whose viewpoint the swarm is shown. `viewSwarm` picks the first honest peer that is
    * still running, or else the first peer with a status.
@@ -33,8 +30,8 @@ export interface SwarmView {
    * included.
    */
   readonly figures: FiguresByName
-  /** The number of peers over which `figures` is a mean. */
-  readonly measuredPeers: number
+  /** Says when `figures` were measured, and over how many peers they are a mean. */
+  readonly measured: string
   readonly members: readonly MemberView[]
   /** The sentences of findings. If several peers have one about a member, its own are shown. */
   readonly findings: readonly string[]
@@ -54,17 +51,6 @@ export interface SwarmView {
   readonly nameOf: (peer: string) => string
 }
 
-/** Rewords one of medoid's own phrases, which programs may read in the status. It must contain no user's text. */
-export const inPlainWords = (text: string): string =>
-  text
-    .replace('two different messages under one tag', 'two conflicting versions of one message')
-    .replace('under a tag', 'of a kind')
-    .replace('its tag', 'the protocol')
-    .replace(/, in its message .*/, '')
-    .replaceAll('step', 'round')
-    .replaceAll('a vector', 'an update')
-    .replaceAll('vector', 'update')
-
 /** Says what the operator can do about a member that broke the protocol. */
 export function adviceOn({ peer, name }: MemberView, { phase, roster }: DaemonStatus): string {
   const ask = `Ask the operator of ${name} for the cause`
@@ -73,8 +59,12 @@ export function adviceOn({ peer, name }: MemberView, { phase, roster }: DaemonSt
   return `${ask}. To remove it, ${how}: ${roster.command ?? 'medoid members'} remove ${peer}`
 }
 
-/** Computes the content of the browser page. Returns undefined until a peer has reported its status. */
-export function viewSwarm(peers: readonly WatchedPeer[]): SwarmView | undefined {
+/**
+ * Computes the content of the browser page. Returns undefined until a peer has reported its status.
+ *
+ * @param isLive whether the statuses are the current ones
+ */
+export function viewSwarm(peers: readonly WatchedPeer[], isLive = true): SwarmView | undefined {
   const running = peers.flatMap(({ status, isStopped }) => (status && !isStopped ? [status] : []))
   const honest = running.filter(({ attack }) => attack === undefined)
   const observer = honest[0] ?? peers.find(({ status }) => status !== undefined)?.status
@@ -92,15 +82,18 @@ export function viewSwarm(peers: readonly WatchedPeer[]): SwarmView | undefined 
   const isStaged = (peer: string) =>
     peers.some(({ status }) => status?.peer === peer && status.attack !== undefined)
   const list = (peers: readonly string[]) => listMembers(peers.map(nameOf))
+  const isRehearsal = peers.length > 1
+  const isOutdated = !isLive && observer.phase !== 'done'
+  const opening = isOutdated ? outdatedHeadline(observer, isRehearsal) : headline(observer, members)
   return {
-    summary: [summarise(observer, members), ...problemLines(observer), ...spentLines(observer, nameOf)].join(
-      ' ',
-    ),
+    summary: [opening, ...problemLines(observer), ...spentLines(observer, nameOf)].join(' '),
+    isOutdated,
+    waiting: waitingText(observer, nameOf),
     status: observer,
     figures: meanFigures(
       honest.flatMap(({ evaluation }) => (evaluation ? [withComputedFigures(evaluation)] : [])),
     ),
-    measuredPeers: honest.filter(({ evaluation }) => evaluation).length,
+    measured: measuredText(honest),
     members,
     isLarge: members.length > maxListedMembers,
     concerns: findConcerns(members, observer),
@@ -128,7 +121,7 @@ export function viewSwarm(peers: readonly WatchedPeer[]): SwarmView | undefined 
       )
     }),
     verdicts: peers.flatMap(({ verdict }) => verdict ?? []),
-    isRehearsal: peers.length > 1,
+    isRehearsal,
     isStaged,
     nameOf,
   }
@@ -153,72 +146,22 @@ function spentLines(status: DaemonStatus, nameOf: SwarmView['nameOf']): string[]
   ]
 }
 
-/** A single cause needs no count of its own. */
-function causesOf(missedBy: NonNullable<MemberStatus['missedBy']>): string {
-  const text = inPlainWords(describeMisses(missedBy))
-  return Object.keys(missedBy).length === 1 ? text.replace(/^in \d+ /, '') : text
+/** Says in which round the figures were measured, which can lie far behind the current one. */
+function measuredText(statuses: readonly DaemonStatus[]): string {
+  const rounds = statuses.flatMap(({ evaluation, swarm }) =>
+    evaluation ? shownStep({ step: evaluation.step, swarm }) : [],
+  )
+  if (rounds.length === 0) return ''
+  const [first, last] = [Math.min(...rounds), Math.max(...rounds)]
+  const after = first === last ? `after round ${last}` : `after rounds ${first} to ${last}`
+  const when = last === 0 ? 'before training' : after
+  return rounds.length > 1 ? `${when}, mean of ${rounds.length} sites` : when
 }
 
-function summarise(status: DaemonStatus, members: readonly MemberView[]): string {
-  const { phase, doing, stalled, waitingFor, step, swarm } = status
-  // A member's own name keeps its case.
-  const sentence = (text: string) =>
-    Object.values(status.names ?? {}).some(
-      (name) => text.startsWith(`${name} `) || text.startsWith(`${name},`),
-    )
-      ? `${text}.`
-      : `${text.charAt(0).toUpperCase()}${text.slice(1)}.`
-  const about = (holds: (member: MemberView) => boolean, say: (names: string) => string) => {
-    const names = members.filter(holds).map(({ name }) => name)
-    return names.length === 0 ? [] : [sentence(say(listNames(names)))]
-  }
-  if (stalled) {
-    const awaited = about(
-      ({ peer }) => waitingFor.includes(peer),
-      (names) => `the swarm waits for ${names}`,
-    )
-    return [...awaited, 'Training goes on as soon as enough members answer.', status.stallAdvice ?? []]
-      .flat()
-      .join(' ')
-  }
-  if (phase !== 'learning' && phase !== 'done') return sentence(doing)
-  const isDone = phase === 'done'
-  if (isDone && step < swarm.steps) return `Training ended early, after round ${step}. The log says why.`
-  const hasNeverTrained = ({ peer, connected, missed, missedBy }: MemberStatus) =>
-    missedBy?.left === step ||
-    (isDone && missed >= step) ||
-    (!connected && status.attendance?.absentThroughout.includes(peer))
-  const size = status.members.filter((member) => !member.evaluatesOnly && !hasNeverTrained(member)).length
-  const opening = [
-    size === 1
-      ? `One member ${isDone ? 'has trained' : 'trains'} alone.`
-      : `${size} members ${isDone ? 'have trained' : 'train'} one model together.`,
-    ...about(
-      ({ patienceLeftMs }) => patienceLeftMs !== undefined,
-      (names) => `the swarm waits for the training of ${names}`,
-    ),
-    ...about(hasLeft, (names) => `the members voted out ${names}`),
-  ]
-  // The page of a large swarm names the other members in a list of its own.
-  if (members.length > maxListedMembers) return opening.join(' ')
-  return [
-    ...opening,
-    ...about(
-      (member) => member.isIgnored && (isDone || !hasLeft(member)),
-      (names) => `the rule ${isDone ? 'ignored' : 'ignores'} ${names}`,
-    ),
-    ...about(
-      ({ hasFaults }) => hasFaults,
-      (names) => `${names} broke the protocol`,
-    ),
-    ...about(
-      (member) => member.isMissing && !member.hasFaults && !hasLeft(member),
-      (names) => `${isDone ? 'the last round was' : 'training goes on'} without ${names}`,
-    ),
-    ...members.flatMap(({ name, missed = 0, missedBy = {} }) =>
-      isDone && isMany(missed, step)
-        ? sentence(`${name} missed ${missed} of ${step} rounds: ${causesOf(missedBy)}`)
-        : [],
-    ),
-  ].join(' ')
+function waitingText({ waitingFor, members }: DaemonStatus, nameOf: SwarmView['nameOf']): string {
+  const training = members.flatMap(({ peer, patienceLeftMs }) => (patienceLeftMs === undefined ? [] : peer))
+  const awaited = training.length > 0 ? training : waitingFor
+  if (awaited.length === 0) return ''
+  const who = awaited.length > 2 ? `${awaited.length} members` : listNames(awaited.map(nameOf))
+  return training.length > 0 ? `${who} still training` : `waiting for ${who}`
 }

@@ -126,7 +126,7 @@ test('a member whose state transfer takes several rounds names the round in whic
     await untilTraining(swarm, [swarm.at(0)], 6)
     returned.start()
     // An overloaded machine pauses after it has chosen its round.
-    while (!/waiting for step/.test(returned.status?.doing ?? '')) await setTimeout(1)
+    while (!/waiting for round/.test(returned.status?.doing ?? '')) await setTimeout(1)
     await setTimeout(1)
     returned.life.process.sleep()
     await setTimeout(3000)

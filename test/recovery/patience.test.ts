@@ -49,7 +49,7 @@ test('all wait for the largest site, say so, and count every step of every membe
     for (const { status = assert.fail() } of others) {
       assert.deepEqual([status.waitingFor, status.stalled], [[large.id], false])
       assert.match(formatStatus('', status).join('\n'), /waiting for …\w{6} \(still working; up to \d/)
-      assert.match(viewSwarm([{ name: 'me', status }])?.summary ?? '', /waits for the training of …\w{6}\./)
+      assert.match(viewSwarm([{ name: 'me', status }])?.waiting ?? '', /^…\w{6} still training$/)
     }
     await swarm.finish(swarm.machines, 2 * roundMs)
     for (const { status, life } of swarm.machines) {

@@ -91,6 +91,11 @@ function doneLine(report: DaemonReport): string {
   return `done    ${took}${finalFigures(report)}${skipped}${lost}${scriptProblem(report)}`
 }
 
+export function endingLines({ ending }: DaemonStatus, label: string): string[] {
+  if (!ending?.step) return []
+  return [`${label}early by the members' vote, after ${ending.step} of ${ending.planned} steps`]
+}
+
 /** Says who was absent, unless nobody was. */
 export function attendanceLines(status: DaemonStatus, label: string, isBrief = false): string[] {
   const { attendance, swarm } = status
@@ -102,7 +107,7 @@ export function attendanceLines(status: DaemonStatus, label: string, isBrief = f
 
 /** @param data the state directory, for the commands that the lines suggest */
 export function conclusionLines(report: DaemonReport, data?: string): string[] {
-  const { evaluation, modelPath, privacy, record, ending, best, warnings = [] } = report
+  const { evaluation, modelPath, privacy, record, best, warnings = [] } = report
   const isBrief = isSummarised(report.swarm)
   const messages = isBrief ? foldWarnings(report) : warnings.map(({ message }) => message)
   const lastLines = [
@@ -117,9 +122,7 @@ export function conclusionLines(report: DaemonReport, data?: string): string[] {
           `best    ${best.path}: step ${shownStep({ ...report, step: best.step })}, ${best.metric} ${Number(best.value.toPrecision(4))}`,
         ]
       : []),
-    ...(ending?.step
-      ? [`ended   early by the members' vote, after ${ending.step} of ${ending.planned} steps`]
-      : []),
+    ...endingLines(report, 'ended   '),
     ...attendanceLines(report, 'absent  ', isBrief),
     ...(isBrief ? underLabel('members ', [countMembers(report), ...concernLines(report)]) : []),
     ...(report.attackCounts ? [`attack  ${describeCounts(report.attackCounts)}`] : []),

@@ -30,7 +30,7 @@ import { printEarlierRuns } from '../shared/earlier-runs.ts'
 import { unreadableRuns } from '../shared/last-run.ts'
 import { concernLines, countMembers, foldWarnings } from '../shared/member-summary.ts'
 import { recentDirectories } from '../shared/page.ts'
-import { attendanceLines, siteResultLines } from '../shared/peer-lines.ts'
+import { attendanceLines, endingLines, siteResultLines } from '../shared/peer-lines.ts'
 import {
   describeActivity,
   evaluationText,
@@ -175,6 +175,7 @@ export function formatStatus(directory: string, status: ShownStatus, all = false
       : []),
     ...(status.attack === undefined ? [] : [`attack     ${status.attack}`]),
     `step       ${shownStep(status)} of ${swarm.steps}: ${ended === 'finished' || ended === 'failed' ? 'done' : `${status.phase}, ${describeActivity(status)}`}`,
+    ...endingLines(status, 'ended      '),
     ...(isLarge ? overviewLines(status, all) : []),
     ...(status.stallAdvice === undefined ? [] : [`pause      ${status.stallAdvice}`]),
     ...(status.roundLimit === undefined ? [] : [`limit      ${roundLimitText(status)}`]),
@@ -268,6 +269,7 @@ function memberLines(member: MemberView, isAwaited: boolean, nameOf: (peer: stri
     bytesIn !== undefined && `${formatBytes(bytesIn)} in, ${formatBytes(bytesOut)} out`,
     published && `reports ${evaluationText(published)}`,
     isAwaited && member.patienceLeftMs === undefined && 'awaited',
+    ...member.waits,
     ...member.remarks,
   ].filter(Boolean)
   const work = member.evaluatesOnly ? '' : `, last heard at step ${lastHeardStep}, missed ${missed}`

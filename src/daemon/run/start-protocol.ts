@@ -224,7 +224,7 @@ function recoveryReports(
         log.warn(...logLineOf(daemonError({ code: 'DAEMON_OLD_STATE', data, from: shown(from) })))
       tracker.enterPhase(
         'ready',
-        from === first ? 'waiting for all to be ready' : `waiting for step ${shown(from)}`,
+        from === first ? 'waiting for all to be ready' : `waiting for round ${shown(from)}`,
       )
     },
     onLearn(step: Step, catchUps: number, reason: ModelReason) {

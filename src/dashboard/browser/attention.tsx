@@ -64,6 +64,18 @@ export function Findings({ swarm }: Props) {
   )
 }
 
+export function PauseAdvice({ swarm: { status, isOutdated } }: Props) {
+  if (status.stallAdvice === undefined || isOutdated) return null
+  return (
+    <section class="warnings" aria-label="What to do">
+      <details>
+        <summary>What to do if the missing members stay away</summary>
+        <p class="muted">{status.stallAdvice}</p>
+      </details>
+    </section>
+  )
+}
+
 export function Attendance({ swarm: { attendance } }: Props) {
   return attendance !== undefined && <section class="finding">Attendance: {attendance}.</section>
 }

@@ -4,7 +4,8 @@ import { foldFaults } from '../attention.ts'
 import { withoutAliases } from '../figures.ts'
 import { maxListedMembers } from '../large-swarm.ts'
 import { countTimes, hasLeft, type MemberView } from '../member-view.ts'
-import { adviceOn, inPlainWords, type SwarmView } from '../swarm-view.ts'
+import { inPlainWords } from '../plain-words.ts'
+import { adviceOn, type SwarmView } from '../swarm-view.ts'
 import { formatFigure, labelOf, metricsOf, percent } from './format.ts'
 import { Card, type Column, Disclosure, Table, usedColumns } from './parts.tsx'
 import { InlineMark } from './target.tsx'
@@ -22,13 +23,18 @@ const columnNotes = new Map([
 ])
 
 export function Members({ swarm }: { readonly swarm: SwarmView }) {
-  const { members, figures, nameOf, status, isLarge, concerns } = swarm
+  const { members, figures, nameOf, status, isLarge, concerns, isOutdated } = swarm
   const [metric = 'accuracy'] = metricsOf([withoutAliases(figures)], status.leadMetric)
   const longest = Math.max(...members.map(({ history }) => history?.recent.length ?? 0))
   const columns: Column<MemberView>[] = [
     {
       title: 'Member',
-      cell: (member) => <Name member={member} relay={member.relay && nameOf(member.relay)} />,
+      cell: (member) => (
+        <Name
+          member={isOutdated ? { ...member, waits: [] } : member}
+          relay={member.relay && nameOf(member.relay)}
+        />
+      ),
     },
     {
       title: 'Last rounds',
@@ -38,9 +44,15 @@ export function Members({ swarm }: { readonly swarm: SwarmView }) {
     },
     {
       title: 'State',
-      cell: ({ state, hasFaults }) => (
-        <span class={hasFaults ? 'warning' : `state ${state}`}>{hasFaults ? `${state}, faulty` : state}</span>
-      ),
+      cell: (member) => {
+        const state = isOutdated && !hasLeft(member) ? 'unknown' : member.state
+        const { hasFaults } = member
+        return (
+          <span class={hasFaults ? 'warning' : `state ${state}`}>
+            {hasFaults ? `${state}, faulty` : state}
+          </span>
+        )
+      },
     },
     { title: 'Samples', kind: 'number', cell: ({ size }) => size?.toLocaleString('en') },
     {
@@ -77,7 +89,7 @@ export function Members({ swarm }: { readonly swarm: SwarmView }) {
     {
       title: 'Ping',
       kind: 'number',
-      cell: ({ roundTripMs }) => ifKnown(roundTripMs, (ms) => `${Math.ceil(ms)} ms`),
+      cell: ({ roundTripMs }) => ifKnown(isOutdated ? undefined : roundTripMs, (ms) => `${Math.ceil(ms)} ms`),
     },
     { title: 'Received', kind: 'number', cell: ({ bytesIn }) => ifKnown(bytesIn, formatBytes) },
     { title: 'Sent', kind: 'number', cell: ({ bytesOut }) => ifKnown(bytesOut, formatBytes) },
@@ -102,7 +114,10 @@ export function Members({ swarm }: { readonly swarm: SwarmView }) {
   if (members.some(({ published }) => published))
     notes.push('Nobody can check the metrics that other members publish.')
   return (
-    <Card title={`Members, as ${nameOf(status.peer)} sees them`} aside={legend}>
+    <Card
+      title={`Members, as ${nameOf(status.peer)} ${isOutdated ? 'last saw' : 'sees'} them`}
+      aside={legend}
+    >
       {tableOf(isLarge ? first : members)}
       {isLarge && <Disclosure title={`All ${members.length} members`}>{tableOf(members)}</Disclosure>}
       {notes.length > 0 && <p class="note">{notes.join(' ')}</p>}
@@ -115,10 +130,14 @@ const ifKnown = (value: number | undefined, format: (value: number) => string) =
 
 function Name({ member, relay }: { readonly member: MemberView; readonly relay: string | undefined }) {
   const remarks = [...(relay === undefined ? [] : [`relayed by ${relay}`]), ...member.remarks].join(' · ')
+  const waits = member.waits.join(' · ')
   return (
-    <div class="name" title={`${member.peer} ${remarks}`}>
-      <InlineMark treatment={member.treatment} />
-      {member.name} <span class="note">{remarks}</span>
+    <div class="name" title={`${member.peer} ${remarks} ${waits}`}>
+      <span>
+        <InlineMark treatment={member.treatment} />
+        {member.name} <span class="note">{remarks}</span>
+      </span>
+      <span class="note waiting">{waits}</span>
     </div>
   )
 }

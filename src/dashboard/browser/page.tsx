@@ -21,7 +21,7 @@ function Page({ studyRun }: { readonly studyRun: string | undefined }) {
   const recorded = useRecordedRun(isCurrent ? undefined : shownId, isConnected)
   const compared = useRecordedRun(comparedId === shownId ? undefined : comparedId, isConnected)
   const { state, points = [] } = (isCurrent ? live : recorded) ?? {}
-  const swarm = state?.kind === 'swarm' ? viewSwarm(state.peers) : undefined
+  const swarm = state?.kind === 'swarm' ? viewSwarm(state.peers, isCurrent && isConnected) : undefined
   const names = useMemo(() => curveNames(state), [state])
   const curves = { points, names, compared, comparedName: `run ${comparedId}` }
   const badge = studyRun ? (
@@ -73,9 +73,7 @@ function Page({ studyRun }: { readonly studyRun: string | undefined }) {
   return (
     <main>
       {state === undefined && <Header name="" summary={emptyText(live)} />}
-      {swarm !== undefined && (
-        <Swarm swarm={swarm} curves={curves} badge={badge} isRunning={isCurrent} pausesMs={live.pausesMs} />
-      )}
+      {swarm !== undefined && <Swarm swarm={swarm} curves={curves} badge={badge} pausesMs={live.pausesMs} />}
       {state?.kind === 'sweep' && <Sweep sweep={state} curves={curves} badge={badge} />}
       {runs.length > 0 && !studyRun && (
         <Card

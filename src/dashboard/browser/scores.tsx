@@ -7,12 +7,17 @@ import { scoreRows } from '../scores/score-csv.ts'
 import { drawCalibration, drawRoc } from '../scores/score-plots.ts'
 import { scoreTables } from '../scores/score-tables.ts'
 import { classLabel, leadClasses, threeDigits, thresholdText } from '../scores/score-text.ts'
-import { Card, Disclosure, Table } from './parts.tsx'
+import { dataUrl, Figure } from './figure.tsx'
+import { Card, Disclosure } from './parts.tsx'
+import { TextTable } from './text-table.tsx'
 
-const dataUrl = (type: string, text: string): string =>
-  `data:${type};charset=utf-8,${encodeURIComponent(text)}`
+interface ScoresProps {
+  readonly results: PooledScores
+  /** Sentences that relate these figures to the rest of the page. */
+  readonly notes: readonly string[]
+}
 
-export function Scores({ results }: { readonly results: PooledScores }) {
+export function Scores({ results, notes }: ScoresProps) {
   const [chosen, setChosen] = useState<number>()
   const { subject, ranking, decisions, sites, sentences } = scoreTables(results)
   const single = chosen === undefined ? undefined : results.classes[chosen]
@@ -36,38 +41,33 @@ export function Scores({ results }: { readonly results: PooledScores }) {
     <Card title={`How good is the model on all ${subject}?`} aside={shown.length > 0 && choice}>
       {shown.length > 0 && (
         <div class="scores">
-          <TextTable table={ranking} />
+          <ScoreTable table={ranking} />
           <div class="score-plots">
-            <Figure name="roc" title="ROC curve" svg={drawRoc(results, shown)} />
-            <Figure name="calibration" title="Calibration" svg={drawCalibration(results, shown)} />
+            <Figure name="roc" title="ROC curve" draw={(width) => drawRoc(results, shown, width)} />
+            <Figure
+              name="calibration"
+              title="Calibration"
+              draw={(width) => drawCalibration(results, shown, width)}
+            />
           </div>
-          <TextTable table={decisions} />
+          <ScoreTable table={decisions} />
           {only && only.roc.length > 0 && <OtherThreshold key={only.name} scores={only} />}
           {results.sites.length > maxListedMembers ? (
             <Disclosure title={`All ${results.sites.length} sites`}>
-              <TextTable table={sites} />
+              <ScoreTable table={sites} />
             </Disclosure>
           ) : (
-            <TextTable table={sites} />
+            <ScoreTable table={sites} />
           )}
         </div>
       )}
       <p class="note finding">
-        {sentences.join(' ')}{' '}
+        {[...notes, ...sentences].join(' ')}{' '}
         <a href={dataUrl('text/csv', joinCsv(scoreRows([results])))} download="scores.csv">
           These tables as CSV
         </a>
       </p>
     </Card>
-  )
-}
-
-function Figure({ name, title, svg }: Readonly<Record<'name' | 'title' | 'svg', string>>) {
-  const url = dataUrl('image/svg+xml', svg)
-  return (
-    <a href={url} download={`${name}.svg`} title="Save as SVG">
-      <img src={url} alt={title} />
-    </a>
   )
 }
 
@@ -93,18 +93,7 @@ function OtherThreshold({ scores: { name, roc } }: { readonly scores: ClassScore
   )
 }
 
-function TextTable({ table: [header = [], ...rows] }: { readonly table: readonly string[][] }) {
-  const titleOf = (text: string) => text.charAt(0).toUpperCase() + text.slice(1)
-  return (
-    <div style={{ overflowX: 'auto' }}>
-      <Table<string[]>
-        rows={rows}
-        keyOf={(row) => rows.indexOf(row)}
-        columns={header.map((title, i) => ({
-          title: titleOf(title),
-          cell: (row) => (row[i] === '-' ? '–' : row[i]),
-        }))}
-      />
-    </div>
-  )
+function ScoreTable({ table: [header = [], ...rows] }: { readonly table: readonly string[][] }) {
+  const titles = header.map((text) => text.charAt(0).toUpperCase() + text.slice(1))
+  return <TextTable table={[titles, ...rows]} />
 }

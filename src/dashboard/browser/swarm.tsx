@@ -2,76 +2,45 @@
 
 import type { ComponentChildren } from 'preact'
 import type { ShownVerdict } from '../../status/run-content.ts'
-import { describeModel, formatBytes, formatDuration, shownStep } from '../../util/format.ts'
-import { toleranceText } from '../attendance-text.ts'
-import { inTraining, withoutAliases } from '../figures.ts'
+import { describeModel, formatBytes } from '../../util/format.ts'
 import { listMembers, maxListedMembers } from '../large-swarm.ts'
-import { hasLeft, listNames, vouchText } from '../member-view.ts'
+import { hasLeft, vouchText } from '../member-view.ts'
 import { missingNotes, missingSentences } from '../missing-text.ts'
-import { meanRoundMs } from '../round-time.ts'
+import { scoreNotes } from '../scores/page-notes.ts'
 import { resultsTable } from '../site-results.ts'
 import type { SwarmView } from '../swarm-view.ts'
-import { Attendance, Attention, Findings } from './attention.tsx'
+import { Attendance, Attention, Findings, PauseAdvice } from './attention.tsx'
 import { Curves, type CurvesProps } from './curves.tsx'
-import { formatFigure, labelOf, metricsOf, percent } from './format.ts'
+import { formatFigure, labelOf, percent } from './format.ts'
+import { KeyFigures } from './key-figures.tsx'
 import { Faults, Members } from './members.tsx'
-import { Card, Disclosure, Header, KeyFigure, Table } from './parts.tsx'
+import { Card, Disclosure, Header, Table } from './parts.tsx'
 import { Scores } from './scores.tsx'
 import { Target } from './target.tsx'
+import { TextTable } from './text-table.tsx'
 
 interface SwarmProps {
   readonly swarm: SwarmView
   readonly curves: CurvesProps
   readonly badge: ComponentChildren
-  readonly isRunning: boolean
   readonly pausesMs: readonly number[]
 }
 
-export function Swarm({ swarm, curves, badge, isRunning, pausesMs }: SwarmProps) {
-  const { status, figures, members, summary, nameOf, isLarge } = swarm
-  const { name, steps, n, servers } = status.swarm
-  const [metric = 'accuracy'] = metricsOf([withoutAliases(figures)], status.leadMetric)
+export function Swarm({ swarm, curves, badge, pausesMs }: SwarmProps) {
+  const { status, members, summary, nameOf, isLarge, isOutdated } = swarm
+  const { name, steps } = status.swarm
   const own = curves.points
     .filter(({ curve }) => (curves.names.get(curve) ?? curve) === nameOf(status.peer))
     .sort((a, b) => a.step - b.step)
-  const present = status.members.length - members.filter(({ state }) => state === 'away').length
-  const tolerated = status.attendance?.toleratedAttackers
-  const awaited = status.phase === 'done' ? [] : status.waitingFor.map(nameOf)
+  const awaited = isOutdated || status.phase === 'done' ? [] : status.waitingFor.map(nameOf)
   return (
     <>
       <Header name={name} summary={summary} badge={badge} />
+      <PauseAdvice swarm={swarm} />
       <Findings swarm={swarm} />
-      <section class="figures">
-        <KeyFigure
-          label={labelOf(metric) + (metric.endsWith(inTraining) ? '' : ' on test data')}
-          value={formatFigure(metric, figures[metric])}
-        >
-          {swarm.measuredPeers > 1 && <span>mean of {swarm.measuredPeers} sites</span>}
-        </KeyFigure>
-        <KeyFigure label="Round" value={shownStep(status)} of={steps} progress={shownStep(status) / steps} />
-        {isRunning && status.phase !== 'done' ? (
-          <KeyFigure
-            label="Time left"
-            value={
-              status.stalled ? '–' : timeFor(steps - shownStep(status), meanRoundMs(own.slice(-20), pausesMs))
-            }
-          />
-        ) : (
-          <KeyFigure label="Training took about" value={timeFor(status.step, meanRoundMs(own, pausesMs))} />
-        )}
-        <KeyFigure label="Members present" value={present || '–'} of={n + servers.length}>
-          {isRunning && awaited.length > 0 && (
-            <span>
-              waiting for {isLarge && awaited.length > 1 ? `${awaited.length} members` : listNames(awaited)}
-            </span>
-          )}
-          {tolerated !== undefined && (
-            <span class="tolerance">{toleranceText(tolerated, status.swarm.f)}</span>
-          )}
-        </KeyFigure>
-      </section>
+      <KeyFigures swarm={swarm} points={own} pausesMs={pausesMs} />
       {isLarge ? <Attention swarm={swarm} /> : <Attendance swarm={swarm} />}
-      {isRunning && members.length === 0 && awaited.length > 3 && (
+      {members.length === 0 && awaited.length > 2 && (
         <section class="finding">Not here yet: {listMembers(awaited, awaited.length)}.</section>
       )}
       <Curves {...curves} steps={steps} lead={status.leadMetric} own={nameOf(status.peer)} width="wide" />
@@ -81,7 +50,7 @@ export function Swarm({ swarm, curves, badge, isRunning, pausesMs }: SwarmProps)
       <Faults swarm={swarm} />
       <Results swarm={swarm} />
       {status.pooledScores?.map((results) => (
-        <Scores key={results.evaluatesOnly} results={results} />
+        <Scores key={results.evaluatesOnly} results={results} notes={scoreNotes(results, swarm)} />
       ))}
       <SignedRecord swarm={swarm} />
       <Resources swarm={swarm} />
@@ -111,22 +80,12 @@ const samplesColumn = 2
 
 function ResultTable({ table: [header = [], ...rows] }: { readonly table: readonly string[][] }) {
   const titles = ['Member', 'Round', 'Measured samples', ...header.slice(3).map(labelOf)]
-  return (
-    <div style={{ overflowX: 'auto' }}>
-      <Table<string[]>
-        rows={rows}
-        keyOf={(row) => rows.indexOf(row)}
-        columns={titles.map((title, i) => ({ title, cell: (row) => resultCell(row, i) }))}
-      />
-    </div>
-  )
+  return <TextTable table={[titles, ...rows.map((row) => row.map(resultCell))]} />
 }
 
-/** Writes sample counts and missing values like the other tables of the page. */
-function resultCell(row: readonly string[], column: number): string | undefined {
-  const text = row[column]
-  if (text === '-') return '–'
-  return column === samplesColumn ? Number(text).toLocaleString('en') : text
+/** Writes sample counts like the other tables of the page. */
+function resultCell(text: string, column: number): string {
+  return column === samplesColumn && text !== '-' ? Number(text).toLocaleString('en') : text
 }
 
 function Verdicts({ swarm: { verdicts } }: Pick<SwarmProps, 'swarm'>) {
@@ -182,10 +141,6 @@ function SignedRecord({ swarm: { status, isRehearsal, isLarge, nameOf } }: Pick<
       <p class="note">Anybody can check the record and the model with medoid verify, without the members.</p>
     </Card>
   )
-}
-
-function timeFor(rounds: number, roundMs: number | undefined): string {
-  return roundMs === undefined ? '–' : formatDuration(Math.max(0, rounds) * roundMs)
 }
 
 const activities = [

@@ -40,22 +40,29 @@ function commonNotes({ source, leftOut, evaluatesOnly }: PooledScores): string[]
   ]
 }
 
-export function drawRoc(results: PooledScores, classes: readonly ClassScores[]): string {
+export function drawRoc(results: PooledScores, classes: readonly ClassScores[], width?: number): string {
   const lacking = classes.filter(({ auc }) => auc === null).map(({ name }) => classLabel(name))
-  return drawUnitPlot({
-    title: 'ROC curve on the pooled test cases',
-    ...rocAxes,
-    series: classes.flatMap((one) => rocSeries(`Class ${classLabel(one.name)}`, one, results.f)),
-    notes: [
-      `A dot marks the threshold ${results.threshold}.`,
-      ...(lacking.length > 0 ? [`No curve can be given for: ${lacking.join(', ')}.`] : []),
-      ...(results.needsCalibration ? [withoutCalibration] : []),
-      ...commonNotes(results),
-    ],
-  })
+  return drawUnitPlot(
+    {
+      title: 'ROC curve on the pooled test cases',
+      ...rocAxes,
+      series: classes.flatMap((one) => rocSeries(`Class ${classLabel(one.name)}`, one, results.f)),
+      notes: [
+        `A dot marks the threshold ${results.threshold}.`,
+        ...(lacking.length > 0 ? [`No curve can be given for: ${lacking.join(', ')}.`] : []),
+        ...(results.needsCalibration ? [withoutCalibration] : []),
+        ...commonNotes(results),
+      ],
+    },
+    width,
+  )
 }
 
-export function drawCalibration(results: PooledScores, classes: readonly ClassScores[]): string {
+export function drawCalibration(
+  results: PooledScores,
+  classes: readonly ClassScores[],
+  width?: number,
+): string {
   const series = classes.flatMap(({ name, calibration }): UnitSeries[] => {
     if (calibration === null) return []
     const { bins, cases, sites } = calibration
@@ -63,15 +70,18 @@ export function drawCalibration(results: PooledScores, classes: readonly ClassSc
     const label = `Class ${classLabel(name)}: Brier score ${calibrationText(calibration, 'brier')},\non ${casesOfSites(cases, sites)}`
     return [{ label, line: points, marks: points }]
   })
-  return drawUnitPlot({
-    title: 'Calibration on the pooled test cases',
-    xTitle: 'Predicted probability',
-    yTitle: 'Observed share',
-    series,
-    notes: [
-      ...(series.length > 0 ? ['Each dot stands for about equally many cases.'] : []),
-      ...calibrationSentences(results),
-      ...commonNotes(results),
-    ],
-  })
+  return drawUnitPlot(
+    {
+      title: 'Calibration on the pooled test cases',
+      xTitle: 'Predicted probability',
+      yTitle: 'Observed share',
+      series,
+      notes: [
+        ...(series.length > 0 ? ['Each dot stands for about equally many cases.'] : []),
+        ...calibrationSentences(results),
+        ...commonNotes(results),
+      ],
+    },
+    width,
+  )
 }

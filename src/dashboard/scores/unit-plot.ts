@@ -22,15 +22,25 @@ export interface UnitPlot {
 /** Further series repeat the colours with other dashes. */
 const dashes = ['none', '7 3', '2 3', '9 3 2 3']
 
-const [left, top, side, width] = [64, 40, 400, 500]
-/** About this many characters of a legend or a note fit into a line. */
-const lineLength = 68
+/** The margins around the square. */
+const [left, top, right] = [64, 40, 36]
+/** The width of an exported figure, which is also the largest. */
+const fullWidth = 500
+/** The mean width of a character of a legend or a note, with some to spare. */
+const characterWidth = 6.4
 const ticks = [0, 0.2, 0.4, 0.6, 0.8, 1]
 
-const xOf = (x: number): string => (left + side * x).toFixed(1)
-const yOf = (y: number): string => (top + side * (1 - y)).toFixed(1)
+function squareIn(width: number) {
+  const side = width - left - right
+  return {
+    side,
+    xOf: (x: number): string => (left + side * x).toFixed(1),
+    yOf: (y: number): string => (top + side * (1 - y)).toFixed(1),
+  }
+}
 
-function axes({ title, xTitle, yTitle }: UnitPlot): string[] {
+function axes({ title, xTitle, yTitle }: UnitPlot, width: number): string[] {
+  const { side, xOf, yOf } = squareIn(width)
   const grid = ticks.flatMap((tick) => [
     `<path d="M${xOf(tick)} ${yOf(0)}V${yOf(1)}M${xOf(0)} ${yOf(tick)}H${xOf(1)}" stroke="#e6e6e6"/>`,
     `<text x="${xOf(tick)}" y="${top + side + 18}" text-anchor="middle">${tick.toFixed(1)}</text>`,
@@ -47,8 +57,12 @@ function axes({ title, xTitle, yTitle }: UnitPlot): string[] {
   ]
 }
 
-export function drawUnitPlot(plot: UnitPlot): string {
-  const elements = axes(plot)
+/** @param room the available width in pixels, at least 320. The text has 12 pixels at any width */
+export function drawUnitPlot(plot: UnitPlot, room = fullWidth): string {
+  const width = Math.min(room, fullWidth)
+  const { side, xOf, yOf } = squareIn(width)
+  const lineLength = Math.floor((width - left) / characterWidth)
+  const elements = axes(plot, width)
   let y = top + side + 66
   const write = (text: string, x: number, colour: string) => {
     for (const line of wrapped(text, lineLength)) {

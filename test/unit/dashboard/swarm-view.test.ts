@@ -34,7 +34,7 @@ test('names replace the labels and keep their case, and a long list shows its fi
   const stalled = viewSwarm(
     sampleSwarm(40, { names, stalled: true, waitingFor: Object.keys(names).slice(2) }),
   )
-  assert.match(stalled?.summary ?? '', /^The swarm waits for iSite 3, iSite 4, iSite 5 and 2 more\./)
+  assert.match(stalled?.summary ?? '', /\. The swarm waits for iSite 3, iSite 4, iSite 5 and 2 more\./)
 })
 
 test('a finding is shown once, under the name of its member', () => {
@@ -119,4 +119,52 @@ test('a member that missed every round has not trained the model, and a single c
     viewSwarm(sampleSwarm(180, { members }))?.summary ?? '',
     /^6 members have trained .* Peer 2 missed 180 of 180 rounds: its update was refused\./,
   )
+})
+
+test('training is paused as soon as more than f trainers are away, and the advice stays out of the headline', () => {
+  const away = { connected: false, roundTripMs: 12 }
+  const short = { quorum: { met: false, lapses: 1 }, members: changed({}, away, away, away) }
+  const paused =
+    'Training is paused until enough members answer. The swarm waits for peer 2, peer 3 and peer 4.'
+  const view = viewSwarm(sampleSwarm(40, short))
+  assert.equal(view?.summary, paused)
+  assert.equal(view?.members[1]?.roundTripMs, undefined)
+
+  const waitingFor = short.members.slice(1, 4).map(({ peer }) => peer)
+  const stalled = { ...short, stalled: true, waitingFor, stallAdvice: 'Ask its operator first.' }
+  assert.equal(viewSwarm(sampleSwarm(40, stalled))?.summary, paused)
+
+  const members = changed({}, away, away, { ...away, evaluatesOnly: true })
+  assert.match(viewSwarm(sampleSwarm(40, { ...short, members }))?.summary ?? '', /Training goes on without/)
+})
+
+test('a wait for a member that trains leaves the headline as it is', () => {
+  const view = viewSwarm(sampleSwarm(40, { members: changed({}, { patienceLeftMs: 5000 }) }))
+  assert.equal(view?.summary, viewSwarm(sampleSwarm(40))?.summary)
+  assert.equal(view?.waiting, 'peer 2 still training')
+})
+
+test('a run that a vote has ended has both numbers of rounds', () => {
+  const ending = { voters: [], needed: 5, planned: 1500, step: 180 }
+  assert.match(
+    viewSwarm(sampleSwarm(180, { ending }))?.summary ?? '',
+    /The members voted to end the run after 180 of 1500 rounds\./,
+  )
+})
+
+test('the leading figure names the round in which it was measured', () => {
+  const measuredAt = (step: number) => {
+    const evaluation = { step, accuracy: 0.081, loss: 2.3, samples: 100 }
+    return viewSwarm(sampleSwarm(17, { evaluation }))?.measured
+  }
+  assert.equal(measuredAt(0), 'before training, mean of 5 sites')
+  assert.equal(measuredAt(10), 'after round 10, mean of 5 sites')
+})
+
+test('the record of an unfinished run does not claim that the swarm trains', () => {
+  assert.equal(
+    viewSwarm([{ name: 'this peer', status }], false)?.summary,
+    'No news since round 40 of 180: this member has stopped, or is out of reach.',
+  )
+  assert.match(viewSwarm(sampleSwarm(180), false)?.summary ?? '', /^7 members have trained/)
 })
