@@ -12,7 +12,7 @@ import {
   unknownUncertainty,
 } from './judgement-text.ts'
 import type { Measured } from './scores.ts'
-import { sentencesOf, tableOf } from './verdict-text.ts'
+import { type Cells, sentencesOf, tableOf } from './verdict-text.ts'
 
 export interface FineTuning {
   /** Whether a fine-tuned model or a blend has beaten the swarm's, and so is the personalised model. */
@@ -28,9 +28,12 @@ export interface FineTuning {
 /** Returns the rounds of `--personalise`: at most a quarter of the run's, but at least one. */
 export const fineTuningRounds = (steps: number): number => Math.max(1, Math.floor(steps / 4))
 
-/** Returns the result of the member `name` as text, for the terminal and the dashboard. */
+/** Returns the result of the member `name` as text, for the status and the dashboard. */
 export function showFineTuning(name: string, fineTuning: FineTuning): ShownVerdict {
-  const { test, judgement } = fineTuning
+  return { sentence: fineTuningSentence([name], fineTuning) }
+}
+
+function cellsOf(name: string, { test, judgement }: FineTuning): Cells {
   const accuracy = (score: Measured | undefined) => score?.accuracy?.toFixed(3) ?? ''
   const found = judgement?.ownOverTogether
   const metric = found && metricName(found)
@@ -39,7 +42,7 @@ export function showFineTuning(name: string, fineTuning: FineTuning): ShownVerdi
       [`${metric} together`]: formatValue(found.values[1]),
       [`${metric} own`]: formatValue(found.values[0]),
     }
-  const cells = {
+  return {
     peer: name,
     'test samples': test?.samples ? `${test.samples}` : '',
     together: accuracy(test?.together),
@@ -49,7 +52,6 @@ export function showFineTuning(name: string, fineTuning: FineTuning): ShownVerdi
     ...values,
     ...(found && { [`gain in ${metric}`]: formatGain(found) }),
   }
-  return { cells, sentence: fineTuningSentence([name], fineTuning) }
 }
 
 /** Returns a table with a row for each member, and a sentence for each outcome. The keys are the members' names. */
@@ -63,7 +65,7 @@ export function fineTuningLines(results: ReadonlyMap<string, FineTuning>): strin
     : ''
   return [
     `The global and the personalised model on each peer's own test samples${interval}:`,
-    ...tableOf(Array.from(results, ([name, result]) => showFineTuning(name, result).cells)),
+    ...tableOf(Array.from(results, ([name, result]) => cellsOf(name, result))),
     '',
     ...sentencesOf(judgements, (names, judgement) => metricSentence(listMembers(names), judgement)),
     ...new Set(gains.flatMap((gain) => intervalRemedy(gain) ?? [])),

@@ -17,20 +17,31 @@ import {
   unknownUncertainty,
 } from './judgement-text.ts'
 
-type Cells = ShownVerdict['cells']
+/** A row of a table, by the titles of its columns. */
+export type Cells = Readonly<Record<string, string>>
 
 /** Returns the verdict of the member `name` as text, for the page and the status. */
 export function showVerdict(name: string, verdict: MemberVerdict): ShownVerdict {
   const judgement = judgementOf(verdict)
   const sentence = verdictSentence([name], verdict)
-  if (judgement === undefined) return { cells: scoreCells(name, verdict), sentence }
+  if (judgement === undefined) return { answer: 'unclear', sentence }
 
-  const { together, alone, own, ...gains } = gainCells(name, judgement)
-  const metric = metricName(judgement)
-  const values = { [`${metric} together`]: together, [`${metric} alone`]: alone, [`${metric} own`]: own }
-  const cells = { ...gains, ...(metric !== 'accuracy' && values), ...scoreCells(name, verdict) }
-  const gain = judgement.together && ` The global model gains ${formatGain(judgement.together)} in ${metric}.`
-  return { cells, sentence: `${sentence}${gain ?? ''}`, gain: gainOfVerdict(verdict) }
+  const { together } = judgement
+  const gain = together && ` The global model gains ${formatGain(together)} in ${metricName(judgement)}.`
+  return { answer: answerOf(judgement), sentence: `${sentence}${gain ?? ''}`, gain: gainOfVerdict(verdict) }
+}
+
+function answerOf(judgement: Judgement): NonNullable<ShownVerdict['answer']> {
+  if (judgement.reason === 'one class') return 'unclear'
+  const deciding = decidingComparison(judgement)
+  if (deciding === null) return judgement.values.together === null ? 'no' : 'yes'
+  if (deciding.gain !== 0 && !deciding.isClear) return 'unclear'
+  return deciding.gain > 0 ? 'yes' : 'no'
+}
+
+/** Returns the comparison of the model through which the swarm has helped more. */
+function decidingComparison({ together, fineTuned }: Judgement): ModelComparison | null {
+  return fineTuned !== undefined && strengthOf(fineTuned) > strengthOf(together) ? fineTuned : together
 }
 
 function scoreCells(name: string, verdict: MemberVerdict): Cells {
@@ -139,10 +150,10 @@ function verdictSentence(names: readonly string[], verdict: MemberVerdict): stri
   if (judgement.reason === 'one class')
     return `medoid cannot tell whether the swarm helped ${name}: all ${its} test samples have the same class. Add samples of the others.`
 
-  const { together, fineTuned, values, rival } = judgement
+  const { together, values, rival } = judgement
   const models = names.length > 1 ? 'their personalised models' : 'its personalised model'
-  const isOwnBetter = fineTuned !== undefined && strengthOf(fineTuned) > strengthOf(together)
-  const deciding = isOwnBetter ? fineTuned : together
+  const deciding = decidingComparison(judgement)
+  const isOwnBetter = deciding !== together
   if (deciding === null)
     return values.together === null
       ? `The swarm did not help ${name}: the global model has no finite ${metricName(judgement)}.`

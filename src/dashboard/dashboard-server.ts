@@ -11,6 +11,8 @@ import { randomBytes, timingSafeEqual } from 'node:crypto'
 import { once } from 'node:events'
 import type { ServerResponse } from 'node:http'
 import type { AddressInfo, Socket } from 'node:net'
+import { setTimeout } from 'node:timers/promises'
+import type { SwarmState } from '../status/run-content.ts'
 import { readBuilt } from '../util/module-file.ts'
 import { formatCsv } from './figures.ts'
 import { withLatestSpendingOfAll } from './latest-spending.ts'
@@ -26,6 +28,10 @@ export interface PageOptions {
    * The page's previous address. The server reuses this address if the port is free, so that open pages reconnect.
    */
   readonly before?: PageAddress | undefined
+  /** Called if that port is taken. The server then tries it for `handoverMs`, before it takes another. */
+  readonly askForPort?: () => Promise<void>
+  /** Brings a recorded state up to date before it is sent. */
+  readonly renew?: (state: SwarmState) => Promise<SwarmState>
 }
 
 export interface PageAddress {
@@ -73,14 +79,23 @@ const maxUnreadBytes = 32 * 2 ** 20
 /** How long a closing server waits for open pages to read the final state. */
 const closeMs = 1000
 
-export function servePage({ watcher, before }: PageOptions): Promise<PageServer> {
-  return serveLocally((request) => answerForRun(request, watcher), before)
+/** How long a server waits for `medoid open` to leave its port. */
+const handoverMs = 3000
+
+/** Marks the responses of a server that shows only recorded runs. */
+export const recordHeader = 'medoid-record'
+
+export function servePage({ watcher, renew, ...options }: PageOptions): Promise<PageServer> {
+  return serveLocally((request) => {
+    if (!watcher.isLive) request.response.setHeader(recordHeader, '1')
+    return answerForRun(request, watcher, renew)
+  }, options)
 }
 
 /** Passes `answer` the GET requests that come from this machine and have the secret token. */
 export async function serveLocally(
   answer: (request: PageRequest) => Promise<void>,
-  before?: PageAddress,
+  { before, askForPort }: Pick<PageOptions, 'before' | 'askForPort'> = {},
 ): Promise<PageServer> {
   const token = before?.token ?? randomBytes(16).toString('hex')
   const unfinished = new Set<ServerResponse>()
@@ -109,7 +124,7 @@ export async function serveLocally(
     unproven.add(socket.on('close', () => unproven.delete(socket)))
     for (const old of [...unproven].slice(0, -maxUnprovenSockets)) old.destroy()
   })
-  await listen(server, before?.port ?? 0)
+  await listen(server, before?.port, askForPort)
   // `accept` fails when the process has no file descriptor left. This must not end the peer.
   server.on('error', () => {})
   const { port } = server.address() as AddressInfo
@@ -128,15 +143,26 @@ export async function serveLocally(
 }
 
 /** Listens on `port`, or on a free port if another program uses `port`. */
-async function listen(server: ReturnType<typeof createServer>, port: number): Promise<void> {
-  try {
-    server.listen(port, '127.0.0.1')
-    await once(server, 'listening')
-  } catch (error) {
-    if (port === 0) throw error
-    server.listen(0, '127.0.0.1')
-    await once(server, 'listening')
+async function listen(
+  server: ReturnType<typeof createServer>,
+  port: number | undefined,
+  askForPort: PageOptions['askForPort'],
+): Promise<void> {
+  const listenOn = (port: number) => once(server.listen(port, '127.0.0.1'), 'listening')
+  const gets = (port: number) =>
+    listenOn(port).then(
+      () => true,
+      () => false,
+    )
+  if (port !== undefined && (await gets(port))) return
+  if (port !== undefined && askForPort !== undefined) {
+    await askForPort()
+    for (let waitedMs = 0; waitedMs < handoverMs; waitedMs += 100) {
+      await setTimeout(100)
+      if (await gets(port)) return
+    }
   }
+  await listenOn(0)
 }
 
 export interface PageRequest {
@@ -146,10 +172,14 @@ export interface PageRequest {
   readonly query: URLSearchParams
 }
 
-export async function answerForRun({ response, path }: PageRequest, watcher: RunWatcher): Promise<void> {
+export async function answerForRun(
+  { response, path }: PageRequest,
+  watcher: RunWatcher,
+  renew?: PageOptions['renew'],
+): Promise<void> {
   const [name = '', argument = ''] = path
   if (name === 'events') return sendEvents(response, watcher)
-  if (name === 'runs') return sendRun(response, watcher, argument)
+  if (name === 'runs') return sendRun(response, watcher, argument, renew)
   if (name === 'metrics') {
     // The Prometheus client is slow to load, and most daemons are never scraped.
     const { formatMetrics } = await import('./metrics.ts')
@@ -200,12 +230,18 @@ function sendEvents(response: ServerResponse, watcher: RunWatcher): void {
   response.on('close', unsubscribe)
 }
 
-async function sendRun(response: ServerResponse, { record }: RunWatcher, argument: string): Promise<void> {
+async function sendRun(
+  response: ServerResponse,
+  { record }: RunWatcher,
+  argument: string,
+  renew: PageOptions['renew'],
+): Promise<void> {
   const [, id, ending] = /^(\d{1,9})(\.csv)?$/.exec(argument) ?? []
   const run = id === undefined ? undefined : record.read(Number(id))
   if (run === undefined) refuseRequest(response, 404, 'There is no such run. Write runs/3 or runs/3.csv.')
   else if (ending === undefined) {
-    const state = await withLatestSpendingOfAll(run.state)
+    const renewed = renew && run.state.kind === 'swarm' ? await renew(run.state) : run.state
+    const state = await withLatestSpendingOfAll(renewed)
     response.writeHead(200, { 'content-type': 'application/json' }).end(JSON.stringify({ ...run, state }))
   } else {
     const name = `attachment; filename="medoid-run-${id}.csv"`

@@ -60,6 +60,11 @@ export class RunWatcher implements Disposable {
     this.record = options.record
   }
 
+  /** Whether there is a run to follow, and not only recorded ones. */
+  get isLive(): boolean {
+    return this.#options.source !== undefined
+  }
+
   state(): RunState | undefined {
     return this.#update()?.state
   }
@@ -145,7 +150,7 @@ export class RunWatcher implements Disposable {
     const content = current === undefined ? undefined : this.#tryRecord(() => this.record.read(current))
     return {
       runs: this.#tryRecord(() => this.record.runs()) ?? [],
-      isLive: this.#options.source !== undefined,
+      isLive: this.isLive,
       current,
       points: content?.state.kind === 'swarm' ? thinHistory(content.points) : (content?.points ?? []),
       pausesMs: this.#tryRecord(() => this.record.pausesMs()) ?? [],

@@ -1,17 +1,12 @@
 /** Collects the data that the page shows: the peers' current status, and new points for the charts. */
 
 import type { PooledScores } from '../scores/pooled-scores.ts'
-import type {
-  PlottedPoint,
-  ReportedFigures,
-  RunNotes,
-  ShownVerdict,
-  WatchedPeer,
-} from '../status/run-content.ts'
+import type { PlottedPoint, ReportedFigures, RunNotes, WatchedPeer } from '../status/run-content.ts'
 import type { DaemonStatus } from '../status/status.ts'
 import { describeModel } from '../util/format.ts'
 import { finiteFigures, pointOf, type StepEvaluation } from './figures.ts'
 import { shortPeer } from './member-view.ts'
+import type { SiteOutcome } from './outcome-view.ts'
 import { pausedFor } from './pause.ts'
 import type { RunSample, RunSource } from './run-watcher.ts'
 
@@ -38,7 +33,7 @@ export class SwarmSource implements RunSource {
   /** The highest step of each member's published results so far. */
   readonly #highestSteps = new Map<string, number>()
   #pooledScores: PooledScores[] | undefined
-  readonly #verdicts = new Map<string, ShownVerdict>()
+  readonly #outcomes = new Map<string, Partial<SiteOutcome>>()
   /** The trainings of this peer's script, by round, until that round's update is sent. A run may end before. */
   readonly #trainings = new Map<number, PlottedPoint>()
   #notes: RunNotes = {}
@@ -95,8 +90,8 @@ export class SwarmSource implements RunSource {
     this.#waiting.set(peer, [...others, measurement].slice(-maxWaitingMeasurements))
   }
 
-  setVerdict(name: string, verdict: ShownVerdict): void {
-    this.#verdicts.set(name, verdict)
+  addOutcome(name: string, outcome: Omit<SiteOutcome, 'name'>): void {
+    this.#outcomes.set(name, { ...this.#outcomes.get(name), ...outcome })
   }
 
   /** Shows a rehearsal's exact results in place of those that its members have estimated. */
@@ -108,8 +103,7 @@ export class SwarmSource implements RunSource {
     const pooledScores = this.#pooledScores
     const peers = this.#read().map((read) => {
       const peer = pooledScores && read.status ? { ...read, status: { ...read.status, pooledScores } } : read
-      const verdict = this.#verdicts.get(peer.name)
-      return verdict === undefined ? peer : { ...peer, verdict }
+      return { ...peer, ...this.#outcomes.get(peer.name) }
     })
     const swarm = peers.find(({ status }) => status !== undefined)?.status?.swarm
     if (swarm === undefined) return undefined

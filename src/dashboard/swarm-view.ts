@@ -1,7 +1,7 @@
 /** The content of the page: a view of the swarm, computed from the status of the peers that the page can see. */
 
 import { asStaged } from '../status/finding-advice.ts'
-import type { FiguresByName, ShownVerdict, WatchedPeer } from '../status/run-content.ts'
+import type { FiguresByName, WatchedPeer } from '../status/run-content.ts'
 import type { DaemonStatus } from '../status/status.ts'
 import { shownStep } from '../util/format.ts'
 import { attendanceText } from './attendance-text.ts'
@@ -11,6 +11,7 @@ import { headline, outdatedHeadline } from './headline.ts'
 import { uncheckedLabelLines } from './label-check-text.ts'
 import { listMembers, maxListedMembers } from './large-swarm.ts'
 import { listNames, type MemberView, shortPeer, viewFormerMembers, viewMember } from './member-view.ts'
+import type { SiteOutcome } from './outcome-view.ts'
 import { privacyText } from './privacy-text.ts'
 
 export interface SwarmView {
@@ -43,7 +44,8 @@ export interface SwarmView {
   readonly attendance: string | undefined
   /** Says of the peers on this machine whose labels the check could not judge, and why. */
   readonly unchecked: readonly string[]
-  readonly verdicts: readonly ShownVerdict[]
+  /** One for each peer on this machine. */
+  readonly outcomes: readonly SiteOutcome[]
   /** Whether all members run on this machine, in directories that may be gone afterwards. */
   readonly isRehearsal: boolean
   /** Whether the user has told this member to attack. It then has no operator to ask. */
@@ -120,7 +122,12 @@ export function viewSwarm(peers: readonly WatchedPeer[], isLive = true): SwarmVi
           .map((text) => nameOf(peer) + text.replace(/(?<= in \d+ of \d+) steps/, ' rounds'))
       )
     }),
-    verdicts: peers.flatMap(({ verdict }) => verdict ?? []),
+    outcomes: peers.map(({ name, status, verdict, choice, models }) => ({
+      name: status ? nameOf(status.peer) : name,
+      verdict,
+      choice,
+      models,
+    })),
     isRehearsal,
     isStaged,
     nameOf,

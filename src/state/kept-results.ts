@@ -23,6 +23,8 @@ async function resultsIn(data: string): Promise<string[]> {
   return [...new Set([...filesFor('rounds', data), ...ofScript])]
 }
 
+export const keptRunPath = (data: string, step: Step): string => join(data, `round-${step}`)
+
 /**
  * Copies the result of the finished run to `round-N`. The folder may exist: from an earlier attempt, or as a script's
  * own. No file in it is replaced.
@@ -30,7 +32,7 @@ async function resultsIn(data: string): Promise<string[]> {
  * @throws DAEMON_CANNOT_CONTINUE
  */
 export async function keepFinishedRun(data: string, step: Step): Promise<void> {
-  const folder = join(data, `round-${step}`)
+  const folder = keptRunPath(data, step)
   const runIn = async (path: string) => (await readMembership(path).catch(() => undefined))?.signed.roster.run
   const { kept = [], missing = [] } = Object.groupBy(await resultsIn(data), (name) =>
     isPresent(join(folder, name)) ? 'kept' : 'missing',

@@ -97,6 +97,12 @@ export function isInUse(data: string): boolean {
   return isLocked(inUsePath(data))
 }
 
+/** Lets `isInUse` tell other processes that this one still works in its own temporary directory. */
+export function holdDirectory(directory: string): Disposable {
+  const lock = lockFile(inUsePath(directory))
+  return { [Symbol.dispose]: () => lock?.release() }
+}
+
 /** The locks that `reserveDirectory` took in advance, by path. A starting peer claims its lock with `takeLock`. */
 const reserved = new Map<string, FileLock>()
 

@@ -13,12 +13,34 @@ export interface WatchedPeer {
   /** True until `medoid up` has saved and signed the model, and its script has ended. */
   readonly isUnfinished?: boolean
   readonly verdict?: ShownVerdict | undefined
+  /** Absent unless the peer has a personalised model, or needs one. */
+  readonly choice?: ModelChoice | undefined
+  /** Absent until the final model is saved, and if a rehearsal does not keep it. */
+  readonly models?: ModelFiles | undefined
+  /** In a rehearsal, the peer's temporary state directory. */
+  readonly data?: string
+}
+
+/** The model that a peer should use. */
+export interface ModelChoice {
+  readonly model: 'global' | 'personalised'
+  readonly reason: string
+}
+
+/** The absolute paths of a peer's final models, in the format safetensors. */
+export interface ModelFiles {
+  readonly global: string
+  readonly personalised?: string
+  /** Whether each has a copy in ONNX format beside it. */
+  readonly hasOnnx: boolean
 }
 
 /** Whether the swarm has helped a peer, as text. */
 export interface ShownVerdict {
-  /** The row of the verdict's table, by the titles of its columns. */
-  readonly cells: Readonly<Record<string, string>>
+  /** Only in a run of 0.13.0 or earlier: the row of the verdict's table, by the titles of its columns. */
+  readonly cells?: Readonly<Record<string, string>>
+  /** Absent without a comparison with training alone, and in such a run. */
+  readonly answer?: 'yes' | 'no' | 'unclear'
   readonly sentence: string
   /** The figures for the forest plot. Absent without a comparison with training alone, and in a run of 0.13.0 or earlier. */
   readonly gain?: SiteGain | undefined
@@ -60,6 +82,8 @@ export interface RunNotes {
   readonly isPublishing?: boolean
   /** How a rehearsal has ended early. Unlike a peer's run, it cannot be continued. */
   readonly earlyEnd?: 'failed' | 'cancelled'
+  /** The temporary directory of a rehearsal, which is locked as long as it runs. */
+  readonly lockedDirectory?: string
 }
 
 export interface SwarmState extends RunNotes {

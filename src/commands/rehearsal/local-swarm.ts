@@ -72,7 +72,8 @@ export class LocalSwarm implements AsyncDisposable {
     const attackers = members.filter(({ attack }) => attack !== undefined)
     this.splits = new Map(attackers.map((member) => [member, new SplitLog(member.peer)]))
     this.#gpuVariablesOf = shareGpus(members.length)
-    const read = () => members.map(({ name, number }) => ({ name, status: this.#latest.get(number) }))
+    const read = () =>
+      members.map(({ name, number, data }) => ({ name, data, status: this.#latest.get(number) }))
     this.source = new SwarmSource(read, swarmLine)
     // A status costs a member more the larger the swarm is. So the pause grows, and begins when all have answered.
     const pauseMs = tickMs * Math.ceil(members.length / 8)

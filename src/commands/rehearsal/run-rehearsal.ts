@@ -7,12 +7,14 @@ import { takesFirstVectors } from '../../attack/attackers-first.ts'
 import { parseAttack, requireOwnSamples } from '../../attack/parse-attack.ts'
 import { verdictError } from '../../baseline/errors.ts'
 import { asksForBaseline, idleOptions, trains } from '../../baseline/idle-options.ts'
+import { chooseModel } from '../../baseline/model-choice.ts'
 import { canTrainAlone, type Outcome, showOutcome } from '../../baseline/outcome.ts'
 import { ownPath } from '../../baseline/personalised-model.ts'
 import { requireGuarantee } from '../../daemon/start/check-settings.ts'
 import type { Poison } from '../../data/sampling/poison.ts'
 import type { BackendChoice } from '../../model/learner-options.ts'
 import { isScriptPath, readScriptFile } from '../../settings/script-file.ts'
+import { holdDirectory } from '../../state/state-directory.ts'
 import { scoresFile } from '../../state/stored-scores.ts'
 import type { DaemonStatus } from '../../status/status.ts'
 import { checkPrivateSwarm } from '../../swarm-file/private-swarm.ts'
@@ -21,6 +23,7 @@ import { medoidCommand } from '../../util/shell-command.ts'
 import { makeTemporaryDirectory } from '../../util/temporary-directory.ts'
 import { stateRoot } from '../shared/choices.ts'
 import { commandError } from '../shared/errors.ts'
+import { findModelFiles } from '../shared/model-files.ts'
 import { readMetricOption } from '../shared/options.ts'
 import { checkOutputFile, writeOutputFile } from '../shared/output-file.ts'
 import { watchRun } from '../shared/page.ts'
@@ -147,18 +150,18 @@ export async function runRehearsal(
     for (const line of listedSizeLines(swarm.settings)) screen.print(line)
     const swarmFile = join(root, 'swarm.yaml')
     await writeFile(swarmFile, formatSwarmFile(withMembers(swarm, members), true))
-    const kept: (string | null)[] = []
+    let keeping: Promise<(string | null)[]> | undefined
+    const keep = () => (keeping ??= keepModels(members, out, screen))
+    // Members also save their models when they are stopped.
     const ended = await runMembers(rehearsal, {
       ...context,
+      root,
       members,
       swarmFile,
       project,
-    }).finally(async () => {
-      // Members also save their models when they are stopped.
-      if (out !== undefined) for (const member of members) kept.push(await keepModel(member, out))
-      const first = kept.find((path) => path !== null)
-      if (first !== undefined) screen.print(`models: ${out}, such as ${first}`)
-    })
+      keep,
+    }).finally(keep)
+    const kept = await keep()
     const { endings, scores } = ended
     if (scores !== undefined && out !== undefined) await scoresFile(out).write(scores.stored)
     const report = {
@@ -211,14 +214,18 @@ export async function poisonsOf({ attacks, trainer }: Rehearsal): Promise<Poison
 }
 
 interface Members extends RehearsalContext {
+  /** The temporary directory. */
+  readonly root: string
   readonly members: readonly RehearsalMember[]
   readonly swarmFile: string
   readonly project: RehearsedProject | undefined
+  /** Calls `keepModels`, but only once. */
+  readonly keep: () => Promise<(string | null)[]>
 }
 
 async function runMembers(
   rehearsal: Rehearsal,
-  { members, swarmFile, project, screen, signal }: Members,
+  { root, members, swarmFile, project, keep, screen, signal }: Members,
 ): Promise<Pick<EndedRun, 'endings' | 'seconds' | 'splits' | 'verdicts' | 'scores'>> {
   await using folders = await project?.copyFor(members)
   const startedAt = performance.now()
@@ -244,7 +251,8 @@ async function runMembers(
     onStatus,
   })
   const { seed, config } = rehearsal.swarm.settings
-  swarm.source.addNotes({ settings: { seed, config } })
+  using _running = holdDirectory(root)
+  swarm.source.addNotes({ settings: { seed, config }, lockedDirectory: root })
   const directory = join(stateRoot, rehearsal.kind)
   const warn = (message: string) => screen.print(message)
   await using page = await watchRun(swarm.source, { directory, page: rehearsal.page, warn })
@@ -268,22 +276,30 @@ async function runMembers(
   if (onlyFineTunes && !isAsked) warnOnce(verdictError({ code: 'COMMAND_NO_VALIDATION' }))
   else if (baseline === undefined && !isAsked && endings.some((ending) => canTrainAlone(ending, own)))
     warn('To compare with training alone, add --baseline. It runs each script a second time.')
-  if (!isAsked) return { endings, seconds, splits, scores, verdicts: undefined }
   const script = project && { project, timeoutMs: trainerTimeout && trainerTimeout * 1000 }
-  const verdicts = await findVerdicts(members, endings, {
-    own,
-    onlyFineTunes,
-    metric: outcomeFlags.metric,
-    script,
-    backend,
-    print: warn,
-    signal,
-  })
-  for (const [{ name }, outcome] of verdicts) {
-    const shown = showOutcome(name, outcome)
-    if (shown !== undefined) swarm.source.setVerdict(name, shown)
+  const options = { own, onlyFineTunes, metric: outcomeFlags.metric, script, backend, print: warn, signal }
+  const verdicts = isAsked ? await findVerdicts(members, endings, options) : undefined
+  for (const [{ name }, outcome] of verdicts ?? [])
+    swarm.source.addOutcome(name, { verdict: showOutcome(name, outcome), choice: chooseModel(outcome) })
+  for (const [i, path] of (await keep()).entries()) {
+    const [member, ending] = [members[i], endings[i]]
+    if (path !== null && member && ending)
+      swarm.source.addOutcome(member.name, { models: await findModelFiles(dirname(path), ending) })
   }
   return { endings, seconds, splits, scores, verdicts }
+}
+
+/** Returns the path of each member's model in `out`, or null if it has saved none. */
+async function keepModels(
+  members: readonly RehearsalMember[],
+  out: string | undefined,
+  screen: Screen,
+): Promise<(string | null)[]> {
+  const kept: (string | null)[] = []
+  if (out !== undefined) for (const member of members) kept.push(await keepModel(member, out))
+  const first = kept.find((path) => path !== null)
+  if (first !== undefined) screen.print(`models: ${out}, such as ${first}`)
+  return kept
 }
 
 /** Returns the options of `medoid up` that a member gets from the rehearsal's. */

@@ -2,8 +2,8 @@
 
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { existsSync, readdirSync, statSync } from 'node:fs'
-import { mkdir, readFile } from 'node:fs/promises'
+import { existsSync, readdirSync, type Stats, statSync, unwatchFile, watchFile } from 'node:fs'
+import { mkdir, readFile, utimes } from 'node:fs/promises'
 import { join } from 'node:path'
 import * as z from 'zod'
 import { verdictError } from '../../baseline/errors.ts'
@@ -18,6 +18,7 @@ import { isStudyDirectory, studyPaths } from '../../study/study-directory.ts'
 import { writeFileAtomic } from '../../util/write-file.ts'
 import { stateRoot } from './choices.ts'
 import { printEarlierRuns } from './earlier-runs.ts'
+import { withModelFiles } from './model-files.ts'
 
 export const recordPath = (directory: string) => join(directory, 'runs.sqlite')
 const addressPath = (directory: string) => join(directory, 'page.json')
@@ -70,7 +71,12 @@ export async function watchRun(
   try {
     if (page) {
       const { servePage } = await loadServer()
-      server = await servePage({ watcher, before: await readAddress(addressPath(directory)) })
+      server = await servePage({
+        watcher,
+        before: await readAddress(addressPath(directory)),
+        askForPort: () => utimes(addressPath(directory), new Date(), new Date()).catch(() => {}),
+        renew: (state) => withModelFiles(state, directory),
+      })
       const { port, token } = server
       keepForeignJson(addressPath(directory), addressSchema)
       ignoreSecret(addressPath(directory))
@@ -110,7 +116,7 @@ export interface OpenFlags {
 
 /**
  * Prints the address of a peer's page, and opens the page in a browser. If the peer is not running, serves its recorded
- * runs until `signal` aborts. The directory of a study gets the study's dashboard.
+ * runs until `signal` aborts or the peer starts again. The directory of a study gets the study's dashboard.
  */
 export async function open(
   { data, browser }: OpenFlags,
@@ -125,7 +131,7 @@ export async function open(
   for (const directory of directories) {
     const address = await readAddress(addressPath(directory))
     const url = address && `http://127.0.0.1:${address.port}/${address.token}/`
-    if (url !== undefined && (await isServed(url))) return show(url)
+    if (url !== undefined && (await isLive(url))) return show(url)
   }
   const directory = directories.find((directory) => isPresent(activityPath(directory)))
   if (directory === undefined) {
@@ -144,11 +150,24 @@ export async function open(
   using record = RunRecord.forReading(recordPath(directory))
   using watcher = new RunWatcher({ record })
   const { servePage } = await loadServer()
-  // The address is a new one, so that the peer finds its own port free when it starts again.
-  await using page = await servePage({ watcher })
+  using restart = watchForRestart(directory)
+  const before = await readAddress(addressPath(directory))
+  await using page = await servePage({ watcher, before, renew: (state) => withModelFiles(state, directory) })
   show(page.url)
   print(`This dashboard shows the runs that are recorded in ${directory}. Ctrl-C ends it.`)
-  if (!signal.aborted) await once(signal, 'abort')
+  const end = page.port === before?.port ? AbortSignal.any([signal, restart.signal]) : signal
+  if (!end.aborted) await once(end, 'abort')
+  if (!signal.aborted) print(`A run has started in ${directory}, and serves its dashboard at this address.`)
+}
+
+/** `open` uses the peer's own address, so that bookmarks work. A peer that starts asks for it back by touching its file. */
+function watchForRestart(directory: string): Disposable & { readonly signal: AbortSignal } {
+  const restart = new AbortController()
+  const onChange = ({ mtimeMs }: Stats, before: Stats) => {
+    if (mtimeMs > before.mtimeMs) restart.abort()
+  }
+  watchFile(addressPath(directory), { interval: 100 }, onChange)
+  return { signal: restart.signal, [Symbol.dispose]: () => unwatchFile(addressPath(directory), onChange) }
 }
 
 /** Returns the file whose time tells when a peer or a study last worked in `directory`. */
@@ -167,9 +186,12 @@ export function recentDirectories(fileIn = recordPath): string[] {
     .sort((a, b) => changedMs(b) - changedMs(a))
 }
 
-async function isServed(url: string): Promise<boolean> {
+/** Whether a running peer answers at `url`, and not another `medoid open`, whose run may be an older one. */
+async function isLive(url: string): Promise<boolean> {
+  const { recordHeader } = await loadServer()
   try {
-    return (await fetch(url, { signal: AbortSignal.timeout(10_000) })).ok
+    const { ok, headers } = await fetch(url, { signal: AbortSignal.timeout(10_000) })
+    return ok && !headers.has(recordHeader)
   } catch {
     return false
   }

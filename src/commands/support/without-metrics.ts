@@ -2,7 +2,7 @@
 import type { ShownStatus } from '../swarm/status.ts'
 
 export function statusWithoutMetrics(status: ShownStatus): ShownStatus {
-  const { evaluation, verdictText, labelCheck, labelCounts, pooledScores, ...rest } = status
+  const { evaluation, verdictText, choice, labelCheck, labelCounts, pooledScores, ...rest } = status
   return rest
 }
 

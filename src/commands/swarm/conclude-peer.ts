@@ -64,7 +64,7 @@ export async function addOwnResults(
     calibration: hasUncalibratedModel(data) ? false : options.calibration,
     script: command === undefined ? undefined : { command, timeoutMs, onOutput, onWarning: record.warn },
   })
-  record.outcome = outcome
+  await record.noteOutcome(outcome)
 
   const late = record.warnings.slice(reportedWarnings)
   return {

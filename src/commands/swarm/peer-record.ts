@@ -1,16 +1,18 @@
 /** Records a peer for `medoid status`, its dashboard and its next start. `medoid up` and `runDaemon` share it. */
 
 import { idleOptions, type OutcomeFlags } from '../../baseline/idle-options.ts'
+import { chooseModel } from '../../baseline/model-choice.ts'
 import { type Outcome, showOutcome } from '../../baseline/outcome.ts'
 import type { StepEvaluation } from '../../dashboard/figures.ts'
 import { ownCurve, SwarmSource } from '../../dashboard/swarm-source.ts'
 import type { StoredRunState } from '../../state/run-state.ts'
-import type { ReportedFigures, WatchedPeer } from '../../status/run-content.ts'
+import type { ModelFiles, ReportedFigures, WatchedPeer } from '../../status/run-content.ts'
 import type { DaemonStatus } from '../../status/status.ts'
 import type { SwarmSettings } from '../../swarm-file/swarm-schema.ts'
 import { isCodedError } from '../../util/coded-error.ts'
 import { withoutCredentials } from '../../util/credentials.ts'
 import type { Log } from '../../util/log.ts'
+import { findModelFiles } from '../shared/model-files.ts'
 import { type WatchedRun, watchRun } from '../shared/page.ts'
 import { swarmLine } from '../shared/progress-line.ts'
 
@@ -36,6 +38,8 @@ export class PeerRecord implements AsyncDisposable {
   #page: Promise<WatchedRun> | undefined
   #failure: Problem | undefined
   #outcome: Outcome | undefined
+  #directory: string | undefined
+  #models: ModelFiles | undefined
   #settings: SwarmSettings | undefined
   #asked: OutcomeFlags = {}
   #isUnfinished = true
@@ -69,6 +73,7 @@ export class PeerRecord implements AsyncDisposable {
     { page, asked }: StartOptions,
   ): Promise<string | undefined> {
     this.#read = read
+    this.#directory = directory
     this.#asked = asked
     const isReturn = kind !== 'admitted' && run?.swarmId === read().swarm.id
     if (isReturn && !(lastStart instanceof Error)) this.#earlier = lastStart?.peer
@@ -116,8 +121,9 @@ export class PeerRecord implements AsyncDisposable {
     return this.#outcome
   }
 
-  set outcome(outcome: Outcome) {
+  async noteOutcome(outcome: Outcome): Promise<void> {
     if (outcome.verdict ?? outcome.ownModel) this.#outcome = outcome
+    await this.#findModels()
   }
 
   /** Logs a new warning, and keeps it for the report and for `medoid status`. */
@@ -158,11 +164,17 @@ export class PeerRecord implements AsyncDisposable {
   async finish(failure: Problem | undefined): Promise<void> {
     this.#failure = failure && problemOf(failure)
     this.#isUnfinished = false
+    await this.#findModels()
     await this.#page?.then(({ save }) => save())
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     await (await this.#page)?.[Symbol.asyncDispose]()
+  }
+
+  async #findModels(): Promise<void> {
+    const status = this.#read?.()
+    if (status && this.#directory !== undefined) this.#models = await findModelFiles(this.#directory, status)
   }
 
   #warnOfIdleOptions(): void {
@@ -173,7 +185,15 @@ export class PeerRecord implements AsyncDisposable {
   #peer(): RecordedPeer {
     const outcome = this.#outcome
     const verdict = (outcome && showOutcome(this.name, outcome)) ?? this.#earlier?.verdict
-    return { name: ownCurve, status: this.status(), isUnfinished: this.#isUnfinished, verdict, outcome }
+    return {
+      name: ownCurve,
+      status: this.status(),
+      isUnfinished: this.#isUnfinished,
+      verdict,
+      choice: outcome && chooseModel(outcome),
+      models: this.#models,
+      outcome,
+    }
   }
 }
 

@@ -22,6 +22,7 @@ import { privacyText } from '../../dashboard/privacy-text.ts'
 import { formatInvitation } from '../../peer/network/invitation.ts'
 import { readRunState } from '../../state/run-state.ts'
 import { isInUse, readLockHolder } from '../../state/state-directory.ts'
+import type { WatchedPeer } from '../../status/run-content.ts'
 import type { DaemonStatus } from '../../status/status.ts'
 import { type CodedError, isCodedError, printable } from '../../util/coded-error.ts'
 import { describeMisses, describeModel, formatBytes, formatDuration, shownStep } from '../../util/format.ts'
@@ -29,6 +30,7 @@ import { stateRoot } from '../shared/choices.ts'
 import { printEarlierRuns } from '../shared/earlier-runs.ts'
 import { unreadableRuns } from '../shared/last-run.ts'
 import { concernLines, countMembers, foldWarnings } from '../shared/member-summary.ts'
+import { findModelFiles } from '../shared/model-files.ts'
 import { recentDirectories } from '../shared/page.ts'
 import { attendanceLines, endingLines, siteResultLines } from '../shared/peer-lines.ts'
 import {
@@ -40,6 +42,7 @@ import {
 } from '../shared/progress-line.ts'
 import { scoreLines } from '../shared/score-lines.ts'
 import { underLabel } from '../shared/terminal.ts'
+import { rehearsedStatuses } from './status-rehearsal.ts'
 import { asksForScores, type ScoreFlags, showScores } from './status-scores.ts'
 
 export interface StatusFlags extends ScoreFlags {
@@ -53,9 +56,14 @@ export interface StatusFlags extends ScoreFlags {
 export async function status(flags: StatusFlags, print: (line: string) => void): Promise<void> {
   if (asksForScores(flags)) return showScores(flags, print)
   const { data, json, all } = flags
-  const found = data === undefined ? await answersUnder(stateRoot) : await statusIn(data)
-  const ended = found.length > 0 ? [] : data === undefined ? recentDirectories() : [data]
-  const shown: (readonly [data: string, status: ShownStatus])[] = [...found]
+  const answers = data === undefined ? await answersUnder(stateRoot) : await statusIn(data)
+  const shown: Shown[] = []
+  for (const [directory, status] of answers)
+    shown.push([directory, { ...status, models: await findModelFiles(directory, status) }])
+  if (shown.length === 0) shown.push(...(await rehearsedIn(data)))
+  const isRunning =
+    shown.some(([, { ended }]) => ended === undefined) || (data === undefined && shown.length > 0)
+  const ended = shown.length > 0 ? [] : data === undefined ? recentDirectories() : [data]
   for (const directory of ended) {
     const status = await recordedStatus(directory)
     // Only the latest swarm counts, so that an earlier success hides no failure.
@@ -63,17 +71,32 @@ export async function status(flags: StatusFlags, print: (line: string) => void):
   }
   for (const [directory, status] of shown) {
     if (!json) for (const line of formatStatus(directory, status, all)) print(line)
-    else if (found.length > 0 || status.ended === 'finished' || status.ended === 'failed')
+    else if (isRunning || status.ended === 'finished' || status.ended === 'failed')
       print(JSON.stringify(status))
   }
   // A peer that has failed, or has stopped before the end of its run, needs its operator.
   const ends = shown.map(([, status]) => status.ended)
-  if (found.length > 0 || (ends.includes('finished') && !ends.includes('failed'))) return
+  if (isRunning || (ends.includes('finished') && !ends.includes('failed'))) return
   if (!json) await printEarlierRuns(data, print)
   throw (await findSilent(ended)) ?? daemonError({ code: 'DAEMON_NOT_RUNNING', data: data ?? stateRoot })
 }
 
-export interface ShownStatus extends DaemonStatus, Pick<LatestSpending, 'isSpendingUnconfirmed'> {
+export type Shown = readonly [data: string, status: ShownStatus]
+
+/** A rehearsal that has ended must be named by `--data`, so that it never passes for a real run. */
+async function rehearsedIn(data: string | undefined): Promise<Shown[]> {
+  if (data !== undefined) return rehearsedStatuses(data, true)
+  // A damaged record of a rehearsal must not hide the status of a real run.
+  const found = recentDirectories().map((directory) => rehearsedStatuses(directory, false).catch(() => []))
+  return (await Promise.all(found)).flat()
+}
+
+export interface ShownStatus
+  extends DaemonStatus,
+    Pick<LatestSpending, 'isSpendingUnconfirmed'>,
+    Pick<WatchedPeer, 'choice' | 'models'> {
+  /** Present for a member of a rehearsal or a demo. */
+  readonly isRehearsed?: true
   /** Present if the peer does not answer. `failed` has taken all steps. An `unknown` peer may run out of reach. */
   readonly ended?: 'finished' | 'failed' | 'stopped' | 'unknown'
   readonly verdictText?: string | undefined
@@ -97,10 +120,16 @@ async function recordedStatus(data: string): Promise<ShownStatus | undefined> {
   const { lastStart } = await readRunState(data)
   if (lastStart instanceof Error) throw unreadableRuns(data, lastStart)
   if (lastStart?.peer.status === undefined) return undefined
-  const { status, verdict } = lastStart.peer
+  const { status, verdict, choice } = lastStart.peer
   const { ended } = lastStart
   const mayRun = (await findSilent([data])) !== undefined && (ended === 'stopped' || isInUse(data))
-  const shown: ShownStatus = { ...status, ended: mayRun ? 'unknown' : ended, verdictText: verdict?.sentence }
+  const shown: ShownStatus = {
+    ...status,
+    ended: mayRun ? 'unknown' : ended,
+    verdictText: verdict?.sentence,
+    choice,
+    models: await findModelFiles(data, status),
+  }
   return ended === 'stopped' ? withLatestSpending(shown) : shown
 }
 
@@ -160,6 +189,7 @@ export function formatStatus(directory: string, status: ShownStatus, all = false
   const messages = isBrief ? foldWarnings(status) : warnings.map(({ message }) => message)
   return [
     `peer       ${status.peer} (${life}, in ${directory})`,
+    ...(status.isRehearsed ? ['rehearsal  all members are on this machine'] : []),
     ...(failure ? [`failure    ${oneLine(failure.message)}`] : []),
     ...messages.map((message) => `warning    ${oneLine(message)}`),
     ...(status.names?.[status.peer] === undefined ? [] : [`name       ${nameOf(status.peer)}`]),
@@ -201,6 +231,7 @@ export function formatStatus(directory: string, status: ShownStatus, all = false
       ? []
       : [`record     ${status.record.path}: ${vouchText(status.record, nameOf, isBrief)}`]),
     ...(status.verdictText === undefined ? [] : [`verdict    ${status.verdictText}`]),
+    ...modelLines(status),
     `time       compute ${share(times.compute)}, network ${share(times.network)}, rule ${share(times.rule)}, waiting ${share(times.waiting)}`,
     `rounds     ${status.unprovenRounds} beyond the proof, ${status.fallbackRounds} by trimmed mean instead of the rule; ${status.refusedSteps} steps left the model unchanged`,
     // Programs may parse the line above, so its wording stays.
@@ -215,13 +246,23 @@ export function formatStatus(directory: string, status: ShownStatus, all = false
           `datagrams  ${datagrams.sent} sent, ${datagrams.taken} taken, ${Object.values(datagrams.dropped).reduce((sum, count) => sum + count, 0)} dropped`,
         ]),
     ...(isBrief ? [] : everyMemberLines(status)),
-    ...(status.ended ? [] : invitationText(status)),
+    ...(status.ended || status.isRehearsed ? [] : invitationText(status)),
     ...(isBrief ? foldFaults(status) : faults.map((fault) => ({ ...fault, who: nameOf(fault.peer) }))).map(
       ({ who, code, count, message, evidence }) =>
         `fault      ${code} by ${who}, ${countTimes(count)}: ${message}${evidence === undefined ? '' : `; ${evidence}`}`,
     ),
     ...(isBrief ? ['more       --all lists every member, result, warning and fault'] : []),
     '',
+  ]
+}
+
+function modelLines({ models, choice }: ShownStatus): string[] {
+  if (models === undefined) return []
+  const { global, personalised } = models
+  return [
+    `model      ${global}`,
+    ...(personalised === undefined ? [] : [`           personalised: ${personalised}`]),
+    ...(choice && models[choice.model] ? [`use        The ${choice.model} model. ${choice.reason}`] : []),
   ]
 }
 

@@ -5,7 +5,7 @@ import { useState } from 'preact/hooks'
 interface CardProps {
   readonly title: string
   /** How much of the page's width the card takes on a wide screen. @default the full width */
-  readonly width?: 'wide' | 'narrow' | undefined
+  readonly width?: 'wide' | 'half' | 'narrow' | undefined
   /** Content that is shown beside the title. */
   readonly aside?: ComponentChildren
   readonly children: ComponentChildren

@@ -1,9 +1,8 @@
 /** Shows a swarm's activity, the quality of its model, and the influence of each member on the rule's result. */
 
 import type { ComponentChildren } from 'preact'
-import type { ShownVerdict } from '../../status/run-content.ts'
 import { describeModel, formatBytes } from '../../util/format.ts'
-import { listMembers, maxListedMembers } from '../large-swarm.ts'
+import { listMembers } from '../large-swarm.ts'
 import { hasLeft, vouchText } from '../member-view.ts'
 import { missingNotes, missingSentences } from '../missing-text.ts'
 import { scoreNotes } from '../scores/page-notes.ts'
@@ -14,7 +13,8 @@ import { Curves, type CurvesProps } from './curves.tsx'
 import { formatFigure, labelOf, percent } from './format.ts'
 import { KeyFigures } from './key-figures.tsx'
 import { Faults, Members } from './members.tsx'
-import { Card, Disclosure, Header, Table } from './parts.tsx'
+import { Outcome } from './outcome.tsx'
+import { Card, Disclosure, Header } from './parts.tsx'
 import { Scores } from './scores.tsx'
 import { Target } from './target.tsx'
 import { TextTable } from './text-table.tsx'
@@ -38,6 +38,7 @@ export function Swarm({ swarm, curves, badge, pausesMs }: SwarmProps) {
       <Header name={name} summary={summary} badge={badge} />
       <PauseAdvice swarm={swarm} />
       <Findings swarm={swarm} />
+      <Outcome swarm={swarm} />
       <KeyFigures swarm={swarm} points={own} pausesMs={pausesMs} />
       {isLarge ? <Attention swarm={swarm} /> : <Attendance swarm={swarm} />}
       {members.length === 0 && awaited.length > 2 && (
@@ -45,7 +46,6 @@ export function Swarm({ swarm, curves, badge, pausesMs }: SwarmProps) {
       )}
       <Curves {...curves} steps={steps} lead={status.leadMetric} own={nameOf(status.peer)} width="wide" />
       <Target members={members.filter(({ evaluatesOnly }) => !evaluatesOnly)} />
-      <Verdicts swarm={swarm} />
       {members.length > 0 && <Members swarm={swarm} />}
       <Faults swarm={swarm} />
       <Results swarm={swarm} />
@@ -86,36 +86,6 @@ function ResultTable({ table: [header = [], ...rows] }: { readonly table: readon
 /** Writes sample counts like the other tables of the page. */
 function resultCell(text: string, column: number): string {
   return column === samplesColumn && text !== '-' ? Number(text).toLocaleString('en') : text
-}
-
-function Verdicts({ swarm: { verdicts } }: Pick<SwarmProps, 'swarm'>) {
-  const titles = [...new Set(verdicts.flatMap(({ cells }) => Object.keys(cells)))]
-  if (titles.length === 0) return null
-  const content = (
-    <>
-      <Table<ShownVerdict>
-        rows={verdicts}
-        keyOf={({ sentence }) => sentence}
-        columns={titles.map((title) => ({ title, cell: ({ cells }) => cells[title] || undefined }))}
-      />
-      {verdicts.map(({ sentence }) => (
-        <p key={sentence}>{sentence}</p>
-      ))}
-    </>
-  )
-  return (
-    <Card title="Has the swarm helped?">
-      {verdicts.length > maxListedMembers ? (
-        <Disclosure title={`The verdicts of ${verdicts.length} peers`}>{content}</Disclosure>
-      ) : (
-        content
-      )}
-      <p class="note">
-        On each peer's own test samples. Brackets hold 95 % confidence intervals, or under “gain own” those of
-        99.5 %.
-      </p>
-    </Card>
-  )
 }
 
 function SignedRecord({ swarm: { status, isRehearsal, isLarge, nameOf } }: Pick<SwarmProps, 'swarm'>) {

@@ -16,7 +16,7 @@ export function TextTable({ table: [header = [], ...rows] }: TextTableProps) {
   const longest = texts.reduce((most, { length }) => Math.max(most, length), 0)
   return (
     <div class="text-table" style={{ '--cell': `${Math.min(longest, maxCellLength)}ch` }}>
-      <Table
+      <Table<readonly string[]>
         rows={rows}
         keyOf={(row) => rows.indexOf(row)}
         columns={header.map((title, i) => ({

@@ -1,37 +1,19 @@
 /** The page in a real browser: of live daemons, of a sweep, and of recorded runs. */
 import assert from 'node:assert/strict'
-import { readFile, writeFile } from 'node:fs/promises'
+import { readFile, rename, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { after, type TestContext, test } from 'node:test'
-import type { BrowserContextOptions, Page } from 'playwright-core'
+import { test } from 'node:test'
+import type { Page } from 'playwright-core'
 import sharp from 'sharp'
 import { watchRun } from '../../../src/commands/shared/page.ts'
 import { shortPeer } from '../../../src/dashboard/member-view.ts'
 import { SwarmSource } from '../../../src/dashboard/swarm-source.ts'
-import { startBrowser } from '../../unit/dashboard/browser.ts'
 import { consortiumAt, siteNames, troubled } from '../../unit/dashboard/consortium.ts'
 import { sampleSwarm, statusOf } from '../../unit/dashboard/sample-swarm.ts'
 import { MedoidProcess, startSwarm, temporaryDirectory, waitForStatus } from './daemons.ts'
+import { address, useBrowser, waitForBadge } from './tabs.ts'
 
-const browser = await startBrowser()
-after(() => browser.close())
-
-const address = /http:\/\/127\.0\.0\.1:\d+\/[0-9a-f]{32}\//
-
-/** Opens a tab. The test fails if a script in it throws. */
-async function openTab(t: TestContext, options: BrowserContextOptions = {}): Promise<Page> {
-  const tab = await browser.newPage(options)
-  const errors: Error[] = []
-  tab.on('pageerror', (error) => errors.push(error))
-  tab.setDefaultTimeout(240_000)
-  t.after(async () => {
-    await tab.close()
-    assert.deepEqual(errors, [])
-  })
-  return tab
-}
-
-const waitForBadge = (tab: Page, text: string) => tab.getByRole('status').filter({ hasText: text }).waitFor()
+const openTab = await useBrowser()
 
 /** Presses a button with the keyboard, and returns the file that the page saves. */
 async function save(tab: Page, name: string): Promise<Buffer> {
@@ -190,7 +172,7 @@ test('the first screen of a swarm with 71 members says who needs attention, and 
   await tab.waitForFunction(() => Reflect.get(globalThis, 'document').documentElement.scrollWidth === 360)
 })
 
-test('after its run, a member with cheap data of its own gets a verdict in its output, its report and its page', async (t) => {
+test('after its run, a member with cheap data of its own gets a verdict and its models in its output, its status and its page', async (t) => {
   const table = join(await temporaryDirectory(), 'patients.csv')
   const rows = Array.from({ length: 200 }, (_, i) => `${i},${i < 60 ? 'ill' : 'well'}`)
   await writeFile(table, ['x,y', ...rows].join('\n'))
@@ -209,9 +191,49 @@ test('after its run, a member with cheap data of its own gets a verdict in its o
   assert.equal(reports[0].verdict.together.accuracy, reports[0].evaluation.accuracy)
   assert.equal(reports[1].verdict, undefined)
 
+  // The paths are those of today, and not those of the run.
+  const moved = join(directory, 'moved')
+  await rename(`${data[0]}`, moved)
+  const paths = ['model.safetensors', 'own.safetensors'].map((name) => join(moved, name))
+  const status = await new MedoidProcess(directory, 'status', '--data', moved).succeeds()
+  assert.deepEqual(status.match(/\S+\.safetensors$/gm), paths)
+  const [, choice = ''] = /^use +(The \w+ model\.)/m.exec(status) ?? assert.fail(status)
+
   const tab = await openTab(t)
-  await tab.goto(
-    await new MedoidProcess(directory, 'open', '--no-browser', '--data', data[0] ?? '').says(address),
+  const open = async (data: string) =>
+    tab.goto(await new MedoidProcess(directory, 'open', '--no-browser', '--data', data).says(address))
+  const helped = tab.getByRole('region', { name: 'Has the swarm helped?' })
+  const models = tab.getByRole('region', { name: 'Which model should this site use?' })
+  await open(moved)
+  await helped.getByText(sentence).waitFor()
+  await models.getByText(choice, { exact: true }).waitFor()
+  assert.deepEqual((await models.locator('code').allInnerTexts()).sort(), paths)
+
+  await open(`${data[1]}`)
+  await helped.getByText('no comparison with training alone').waitFor()
+  assert.deepEqual(await models.locator('code').allInnerTexts(), [join(`${data[1]}`, 'model.safetensors')])
+})
+
+test('a run that a vote has ended shows the planned rounds, and a verdict of 0.13.0 keeps its figures', async (t) => {
+  const tab = await openTab(t)
+  const ending = { voters: [], needed: 5, planned: 1500, step: 180 }
+  const verdict = {
+    sentence: 'The swarm helped this peer.',
+    cells: { peer: 'this peer', 'auc own': '0.8495' },
+  }
+  const source = new SwarmSource(
+    () => [{ name: 'this peer', status: { ...statusOf(0, 180), ending }, verdict }],
+    () => 'learn',
   )
-  await tab.getByRole('region', { name: 'Has the swarm helped?' }).getByText(sentence).waitFor()
+  await using page = await watchRun(source, {
+    directory: await temporaryDirectory(),
+    page: true,
+    warn: assert.fail,
+  })
+  await tab.goto(`${page.url}`)
+  await tab.getByText('180 of 1500', { exact: true }).waitFor()
+  assert.equal(await tab.getByRole('progressbar').getAttribute('value'), '0.12')
+  await tab.getByText(verdict.sentence).waitFor()
+  await tab.getByText('The stored figures').click()
+  await tab.getByRole('cell', { name: '0.8495' }).waitFor()
 })

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { type Baseline, compareWithBaseline } from '../../../src/baseline/compare-with-swarm.ts'
 import { idleOptions, type OutcomeFlags } from '../../../src/baseline/idle-options.ts'
+import { chooseModel } from '../../../src/baseline/model-choice.ts'
 import type { Tested } from '../../../src/baseline/scores.ts'
 import { showVerdict, verdictLines } from '../../../src/baseline/verdict-text.ts'
 import { parseBestMetric } from '../../../src/state/best-round.ts'
@@ -206,4 +207,37 @@ test('an option that can have no effect is known from the status at the start', 
   assert.match(warnings({ baseline: true }, { scriptFunctions: [] }), /--baseline has no effect.*no evaluate/)
   const swarm = { ...status.swarm, evaluators: [status.peer] }
   assert.match(warnings({ personalise: true }, { swarm }), /--personalise has no effect.*does not train/)
+})
+
+test('the short answer is yes or no only if the difference is clear, or if there is none', () => {
+  const answerOf = (together: number, alone: number) =>
+    showVerdict('A', verdictOf(classifier(100, 50, together), classifier(100, 50, alone))).answer
+  assert.deepEqual(
+    [answerOf(5, 40), answerOf(40, 5), answerOf(10, 10), answerOf(10, 11), answerOf(11, 10)],
+    ['yes', 'no', 'no', 'unclear', 'unclear'],
+  )
+})
+
+test('the held-out samples choose the model, unless the test samples clearly contradict them', () => {
+  const choiceOf = (together: number, own: number, rounds = 4) => {
+    const ownModel = { from: 'swarm', rounds, path: 'own.safetensors', heldOut: 20 } as const
+    const more = { own: classifier(100, 50, own), ownModel }
+    return chooseModel({
+      verdict: verdictOf(classifier(100, 50, together), classifier(100, 50, 20), more),
+      ownModel,
+    })
+  }
+  assert.deepEqual(
+    [choiceOf(40, 5), choiceOf(10, 11), choiceOf(5, 40), choiceOf(10, 10, 0)].map((one) => one?.model),
+    ['personalised', 'personalised', 'global', 'global'],
+  )
+  assert.match(
+    `${choiceOf(10, 11)?.reason}`,
+    /no clear difference.* 0\.8900 for the personalised .* 0\.9000 /,
+  )
+
+  const withoutOwn = (together: number) =>
+    chooseModel({ verdict: verdictOf(classifier(100, 50, together), classifier(100, 50, 5)) })
+  assert.match(`${withoutOwn(40)?.reason}`, /training alone did better/)
+  assert.equal(withoutOwn(5), undefined)
 })
