@@ -1,4 +1,4 @@
-/** What the command line offers, as `medoid --help` prints it: for docs/reference/SETTINGS.md and the test that holds the docs to it. */
+/** What the command line offers, as `medoid --help --all` prints it: for docs/reference/SETTINGS.md and the test that holds the docs to it. */
 import { execFile } from 'node:child_process'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
@@ -32,7 +32,7 @@ export async function readUsage(cli = testedCli): Promise<readonly Command[]> {
 async function commandsFrom(cli: string, words: readonly string[]): Promise<Command[]> {
   // The examples follow the language of the working directory's project.
   const cwd = join(import.meta.dirname, '..')
-  const { stdout: help } = await run(process.execPath, [cli, ...words, '--help'], { cwd })
+  const { stdout: help } = await run(process.execPath, [cli, ...words, '--help', '--all'], { cwd })
   const rows = /^Usage: .*\[command\]/.test(help) ? termsIn(help, 'Commands') : []
   const names = rows.map(({ term }) => term.split(' ', 1).join()).filter((name) => name !== 'help')
   const inner = await Promise.all(names.map((name) => commandsFrom(cli, [...words, name])))

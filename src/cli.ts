@@ -7,6 +7,7 @@ import * as models from './commands/models/declare.ts'
 import * as research from './commands/research/declare.ts'
 import { type CommandContext, watchRepeatedOptions } from './commands/shared/declaration.ts'
 import { type ExitCode, exitCodeOf, exitCodes } from './commands/shared/exit-codes.ts'
+import { endOfProgramHelp, formatProgramHelp, programDescription } from './commands/shared/program-help.ts'
 import { onStopRequest } from './commands/shared/stop-requests.ts'
 import { flushOutput, onOutputFailure, Screen } from './commands/shared/terminal.ts'
 import { declareStudy } from './commands/study/declare.ts'
@@ -23,7 +24,7 @@ import { noDebugger } from './util/module-file.ts'
 
 restartForAddressSpace([noDebugger])
 
-/** The commands, under the headings of `medoid --help`. */
+/** The commands, under the headings of `medoid --help --all`. */
 const declarations = {
   'First commands:': [
     swarm.declareDemo,
@@ -97,50 +98,20 @@ const context: CommandContext = {
 }
 
 const program = new Command('medoid')
-  .description(
-    `Peer-to-peer federated learning with Byzantine-robust aggregation, over libp2p. Sites train one model without a server, and each keeps its data.
-
-Run a daemon under LEARN, with MDA or the median, and join it by multiaddr:
-  medoid init swarm.yaml --learn mda
-  medoid up --swarm swarm.yaml
-  medoid up --join MULTIADDR
-
-Script an adversary, for a real peer or a simulation:
-  medoid up --join MULTIADDR --attack ./reverse.ts
-  medoid simulate scenario.yaml
-
-Train your own model, with TensorFlow.js or in Python:
-  medoid init own.yaml --learn mda --script
-  medoid rehearse --swarm own.yaml --trainer 'node train.ts'`,
-  )
+  .description(programDescription)
   .version(version)
   .showHelpAfterError('(try: medoid --help)')
-  .configureHelp({ optionDescription, subcommandTerm: (command) => command.name() })
+  .configureHelp({
+    formatHelp: formatProgramHelp,
+    optionDescription,
+    subcommandTerm: (command) => command.name(),
+  })
   .configureOutput({ outputError: (text, write) => write(withoutCredentials(text)) })
   .exitOverride()
   .hook('preAction', (_, command) => {
     if (trainingCommands.has(command.name())) requireAddressSpace(leastAddressSpace)
   })
-  .addHelpText(
-    'after',
-    `
-Terms:
-  peer             one running medoid (a site, or client); the peers that train together are the members of a swarm
-  swarm file       the settings of a swarm; its founder creates it with medoid init
-  state directory  a peer's key, membership and model (--data); training data go to --dataset
-  rule             the aggregation rule: it combines the members' updates, and limits the effect of attackers
-  n, f             the number of members, and how many of them may fail or attack
-  round            members train locally, then aggregate their updates; settings and status lines call it a step
-  proven           n is large enough for f, by a mathematical proof for these settings
-
-Exit codes:
-  0    done
-  1    an error occurred during the run
-  2    an option, a file or a setting is wrong
-  3    the swarm was refused: nothing is proven for its settings (see --outside-proof)
-  130  stopped by Ctrl-C
-  141  the program that read the output ended`,
-  )
+  .addHelpText('after', endOfProgramHelp)
 for (const [heading, group] of Object.entries(declarations))
   for (const declare of group) declare(program.commandsGroup(heading), context)
 program.commandsGroup('Other commands:').helpCommand(true)

@@ -256,7 +256,9 @@ function problemOfMedoid(words: readonly string[]): string | undefined {
   // In a heading of CLI.md, and in prose: `medoid [options] [command]`, `medoid --help`.
   const command = usage.find((one) => one.name === (name.startsWith('[') ? '' : name))
   if (command === undefined) return `there is no command ${name}`
-  const options = words.filter((word) => word.startsWith('--'))
+  const options = words.filter(
+    (word, i) => word.startsWith('--') && `${words[i - 1]} ${word}` !== '--help --all',
+  )
   const unknown = options.find((option) => !command.options.some((one) => one.name === option))
   if (unknown !== undefined) return `${name} has no option ${unknown}`
   for (const [i, word] of words.entries()) {

@@ -1,4 +1,4 @@
-/** The exit codes of all commands. `medoid --help` and docs/reference/ERRORS.md list them. */
+/** The exit codes of all commands. `medoid --help --all` and docs/reference/ERRORS.md list them. */
 import { isCodedError } from '../../util/coded-error.ts'
 
 export const exitCodes = {

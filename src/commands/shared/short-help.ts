@@ -1,24 +1,41 @@
-/** For a command with many options: `-h` fits on one screen, and `--help` shows everything. */
+/** Where a full help would be long, `--help` shows what most users need, and `--help --all` shows everything. */
 import { type AddHelpTextContext, type Command, Help, type HelpConfiguration } from 'commander'
 
 /** The heading of the options that `-h` shows. */
 export const mainOptions = 'Main options:'
 
-const wantsShortHelp = ({ args }: Command): boolean => args.includes('-h') && !args.includes('--help')
+/** The words of the whole command line, because `medoid help up` passes none to `up`. */
+const wordsOf = (command: Command): readonly string[] =>
+  command.parent ? wordsOf(command.parent) : command.args
 
-/** Extends the help configuration of `program`, for one of its commands. */
-export function withShortHelp(program: Command): HelpConfiguration {
+export const wantsAll = (command: Command): boolean => wordsOf(command).includes('--all')
+
+const wantsOneScreen = (command: Command): boolean => wordsOf(command).includes('-h') && !wantsAll(command)
+
+/**
+ * Extends the help configuration of `program`, for a command with many options.
+ *
+ * @param common the options that `--help` shows beside the main ones
+ */
+export function withShortHelp(program: Command, common: readonly string[]): HelpConfiguration {
   return {
     ...program.configureHelp(),
     visibleOptions(command) {
       const all = new Help().visibleOptions(command)
-      return wantsShortHelp(command) ? all.filter((option) => option.helpGroupHeading === mainOptions) : all
+      if (wantsAll(command)) return all
+      const further = wantsOneScreen(command) ? [] : common
+      return all.filter(
+        ({ helpGroupHeading, long = '' }) => helpGroupHeading === mainOptions || further.includes(long),
+      )
     },
   }
 }
 
-/** Returns the end of the help: `text`, or under `-h` the way to it. */
-export function inLongHelp(text: string): (context: AddHelpTextContext) => string {
-  return ({ command }) =>
-    wantsShortHelp(command) ? `\nAll options, and examples: medoid ${command.name()} --help` : text
+/** Returns the end of such a command's help: `examples` if there is room, and the way to the other options. */
+export function endOfShortHelp(examples: string): (context: AddHelpTextContext) => string {
+  return ({ command }) => {
+    if (wantsAll(command)) return examples
+    const way = `\nAll options: medoid ${command.name()} --help --all`
+    return wantsOneScreen(command) ? way : `${examples}\n${way}`
+  }
 }

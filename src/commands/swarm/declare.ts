@@ -20,7 +20,7 @@ import {
 } from '../shared/declaration.ts'
 import type { DeviceFlags } from '../shared/devices.ts'
 import type { OpenFlags } from '../shared/page.ts'
-import { inLongHelp, mainOptions, withShortHelp } from '../shared/short-help.ts'
+import { endOfShortHelp, mainOptions, withShortHelp } from '../shared/short-help.ts'
 import type { CheckFlags } from './check.ts'
 import type { DemoFlags } from './demo.ts'
 import type { InitStudyFlags } from './init-study.ts'
@@ -195,6 +195,19 @@ export function declareKey(program: Command, { print }: CommandContext): void {
     })
 }
 
+const commonUpOptions = [
+  '--announce',
+  '--swarm-id',
+  '--publish-metrics',
+  '--publish-scores',
+  '--baseline',
+  '--rounds',
+  '--epsilon',
+  '--gpu',
+  '--report',
+  '--name',
+]
+
 export function declareUp(program: Command, { signal, setGraceMs, outliveOutput }: CommandContext): void {
   program
     .command('up')
@@ -202,7 +215,7 @@ export function declareUp(program: Command, { signal, setGraceMs, outliveOutput 
     .description(
       'run a peer until the model is trained, under LEARN or the default protocol; after a stop or a crash, resume with --data, and repeat --trainer',
     )
-    .configureHelp(withShortHelp(program))
+    .configureHelp(withShortHelp(program, commonUpOptions))
     .optionsGroup(mainOptions)
     .option('--swarm <file>', 'found a swarm from this file of medoid init')
     .option(
@@ -370,7 +383,7 @@ export function declareUp(program: Command, { signal, setGraceMs, outliveOutput 
     .helpOption(true)
     .addHelpText(
       'after',
-      inLongHelp(
+      endOfShortHelp(
         examples(
           'medoid up --swarm swarm.yaml',
           'medoid up --join /ip4/192.0.2.1/tcp/4001/p2p/12D3KooW...',

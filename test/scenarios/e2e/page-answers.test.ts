@@ -28,9 +28,7 @@ test('a pause shows in the middle of a long round, and a bookmark outlives a kil
     new MedoidProcess(directory, 'up', '--data', dataOf(site), '--trainer', trainer, ...onLoopback, ...flags)
   const founder = up('a', '--swarm', 'swarm.yaml')
   const invitation = await founder.invitation()
-  const [, ...victims] = ['b', 'c', 'd'].map((name, i) =>
-    up(`site-${i}`, ...invitation, '--name', name),
-  )
+  const [, ...victims] = ['b', 'c', 'd'].map((name, i) => up(`site-${i}`, ...invitation, '--name', name))
   const url = await founder.says(address)
   await tab.goto(url)
   await waitForStatus(dataOf('a'), ({ step, doing }) => step === 1 && doing === 'computing')
