@@ -59,12 +59,12 @@ for (const round of [4, 5])
       await setTimeout(5 * 60_000)
       const { status = assert.fail(), life } = stays
       const command = `medoid init next.yaml --from DIR --set n=1 --set training.steps=${steps - round + 1}`
-      for (const text of [
-        life.log,
-        formatStatus('', status).join(),
+      for (const text of [life.log, formatStatus('', status).join()])
+        assert.ok(text.includes(command) && text.includes(away.id.slice(-6)), text)
+      assert.equal(
         viewSwarm([{ name: 'me', status }])?.summary,
-      ])
-        assert.ok(text?.includes(command) && text.includes(away.id.slice(-6)), text)
+        `Training is paused until enough members answer. The swarm waits for …${away.id.slice(-6)}.`,
+      )
       assert.match(progressLine(status), /stalled, waiting for …\w{6} \| medoid status says how to go on/)
       away.start()
       await swarm.finish()

@@ -237,3 +237,20 @@ test('a run that a vote has ended shows the planned rounds, and a verdict of 0.1
   await tab.getByText('The stored figures').click()
   await tab.getByRole('cell', { name: '0.8495' }).waitFor()
 })
+
+test('the advice in a pause is one click away', async (t) => {
+  const tab = await openTab(t)
+  const stall = { stalled: true, waitingFor: [statusOf(1, 0).peer], stallAdvice: 'Ask its operator first.' }
+  const source = new SwarmSource(
+    () => sampleSwarm(40, stall),
+    () => 'learn',
+  )
+  await using page = await watchRun(source, {
+    directory: await temporaryDirectory(),
+    page: true,
+    warn: assert.fail,
+  })
+  await tab.goto(`${page.url}`)
+  await tab.getByText('What to do if the missing members stay away').click()
+  await tab.getByText(stall.stallAdvice).waitFor()
+})
