@@ -12,7 +12,7 @@ import { describeCandidate } from './personalised-model.ts'
  * The held-out samples have already chosen the personalised model, with the global one among the candidates. So the
  * test samples overrule that choice only if they contradict it clearly, or by far.
  */
-export function chooseModel({ verdict, fineTuning, ownModel }: Outcome): ModelChoice | undefined {
+export function recommendModel({ verdict, fineTuning, ownModel }: Outcome): ModelChoice | undefined {
   const judgement = verdict && judgementOf(verdict)
   if (ownModel === undefined) return judgement && withoutPersonalisedModel(judgement)
   if (ownModel.rounds === 0)

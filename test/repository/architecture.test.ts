@@ -251,7 +251,7 @@ const guarded: readonly { readonly what: RegExp; readonly only: RegExp; readonly
   { what: /^vega/, only: /^src\/research\/report\/charts\.ts$/, why: 'only charts know Vega' },
   {
     what: /^commander$/,
-    only: /^src\/(?:cli|commands\/\w+\/declare|commands\/shared\/(?:declaration|short-help))\.ts$/,
+    only: /^src\/(?:cli|commands\/\w+\/declare|commands\/shared\/(?:declaration|program-help|short-help))\.ts$/,
     why: 'argv lives in cli.ts and the declarations',
   },
   {

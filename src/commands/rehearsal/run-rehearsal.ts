@@ -7,7 +7,7 @@ import { takesFirstVectors } from '../../attack/attackers-first.ts'
 import { parseAttack, requireOwnSamples } from '../../attack/parse-attack.ts'
 import { verdictError } from '../../baseline/errors.ts'
 import { asksForBaseline, idleOptions, trains } from '../../baseline/idle-options.ts'
-import { chooseModel } from '../../baseline/model-choice.ts'
+import { recommendModel } from '../../baseline/model-choice.ts'
 import { canTrainAlone, type Outcome, showOutcome } from '../../baseline/outcome.ts'
 import { ownPath } from '../../baseline/personalised-model.ts'
 import { requireGuarantee } from '../../daemon/start/check-settings.ts'
@@ -280,7 +280,7 @@ async function runMembers(
   const options = { own, onlyFineTunes, metric: outcomeFlags.metric, script, backend, print: warn, signal }
   const verdicts = isAsked ? await findVerdicts(members, endings, options) : undefined
   for (const [{ name }, outcome] of verdicts ?? [])
-    swarm.source.addOutcome(name, { verdict: showOutcome(name, outcome), choice: chooseModel(outcome) })
+    swarm.source.addOutcome(name, { verdict: showOutcome(name, outcome), choice: recommendModel(outcome) })
   for (const [i, path] of (await keep()).entries()) {
     const [member, ending] = [members[i], endings[i]]
     if (path !== null && member && ending)

@@ -1,5 +1,5 @@
 /** Keeps a private member's results out of its pack. They are measured on its records, and have no noise. */
-import type { ShownStatus } from '../swarm/status.ts'
+import type { ShownStatus } from '../swarm/shown-status.ts'
 
 export function statusWithoutMetrics(status: ShownStatus): ShownStatus {
   const { evaluation, verdictText, choice, labelCheck, labelCounts, pooledScores, ...rest } = status

@@ -1,7 +1,7 @@
 /** Records a peer for `medoid status`, its dashboard and its next start. `medoid up` and `runDaemon` share it. */
 
 import { idleOptions, type OutcomeFlags } from '../../baseline/idle-options.ts'
-import { chooseModel } from '../../baseline/model-choice.ts'
+import { recommendModel } from '../../baseline/model-choice.ts'
 import { type Outcome, showOutcome } from '../../baseline/outcome.ts'
 import type { StepEvaluation } from '../../dashboard/figures.ts'
 import { ownCurve, SwarmSource } from '../../dashboard/swarm-source.ts'
@@ -190,7 +190,7 @@ export class PeerRecord implements AsyncDisposable {
       status: this.status(),
       isUnfinished: this.#isUnfinished,
       verdict,
-      choice: outcome && chooseModel(outcome),
+      choice: outcome && recommendModel(outcome),
       models: this.#models,
       outcome,
     }

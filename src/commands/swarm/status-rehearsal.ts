@@ -10,7 +10,7 @@ import { RunRecord } from '../../status/run-record.ts'
 import { unreadableRuns } from '../shared/last-run.ts'
 import { withModelFiles } from '../shared/model-files.ts'
 import { recordPath } from '../shared/page.ts'
-import type { Shown, ShownStatus } from './status.ts'
+import type { Shown, ShownStatus } from './shown-status.ts'
 
 /**
  * Returns the members of each running rehearsal that is recorded in `directory`.

@@ -9,7 +9,7 @@ import { askStatus, explainSilence } from '../../daemon/status/control-socket.ts
 import { foldFaults, viewMembers } from '../../dashboard/attention.ts'
 import { labelCheckText } from '../../dashboard/label-check-text.ts'
 import { isSummarised, listMembers, maxListedMembers } from '../../dashboard/large-swarm.ts'
-import { type LatestSpending, withLatestSpending } from '../../dashboard/latest-spending.ts'
+import { withLatestSpending } from '../../dashboard/latest-spending.ts'
 import {
   countTimes,
   type MemberView,
@@ -22,7 +22,6 @@ import { privacyText } from '../../dashboard/privacy-text.ts'
 import { formatInvitation } from '../../peer/network/invitation.ts'
 import { readRunState } from '../../state/run-state.ts'
 import { isInUse, readLockHolder } from '../../state/state-directory.ts'
-import type { WatchedPeer } from '../../status/run-content.ts'
 import type { DaemonStatus } from '../../status/status.ts'
 import { type CodedError, isCodedError, printable } from '../../util/coded-error.ts'
 import { describeMisses, describeModel, formatBytes, formatDuration, shownStep } from '../../util/format.ts'
@@ -42,6 +41,7 @@ import {
 } from '../shared/progress-line.ts'
 import { scoreLines } from '../shared/score-lines.ts'
 import { underLabel } from '../shared/terminal.ts'
+import type { Shown, ShownStatus } from './shown-status.ts'
 import { rehearsedStatuses } from './status-rehearsal.ts'
 import { asksForScores, type ScoreFlags, showScores } from './status-scores.ts'
 
@@ -81,25 +81,12 @@ export async function status(flags: StatusFlags, print: (line: string) => void):
   throw (await findSilent(ended)) ?? daemonError({ code: 'DAEMON_NOT_RUNNING', data: data ?? stateRoot })
 }
 
-export type Shown = readonly [data: string, status: ShownStatus]
-
 /** A rehearsal that has ended must be named by `--data`, so that it never passes for a real run. */
 async function rehearsedIn(data: string | undefined): Promise<Shown[]> {
   if (data !== undefined) return rehearsedStatuses(data, true)
   // A damaged record of a rehearsal must not hide the status of a real run.
   const found = recentDirectories().map((directory) => rehearsedStatuses(directory, false).catch(() => []))
   return (await Promise.all(found)).flat()
-}
-
-export interface ShownStatus
-  extends DaemonStatus,
-    Pick<LatestSpending, 'isSpendingUnconfirmed'>,
-    Pick<WatchedPeer, 'choice' | 'models'> {
-  /** Present for a member of a rehearsal or a demo. */
-  readonly isRehearsed?: true
-  /** Present if the peer does not answer. `failed` has taken all steps. An `unknown` peer may run out of reach. */
-  readonly ended?: 'finished' | 'failed' | 'stopped' | 'unknown'
-  readonly verdictText?: string | undefined
 }
 
 /** Returns the status of the peer in `data`, whether it runs or not, without the messages that may quote its data. */

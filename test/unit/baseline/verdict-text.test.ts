@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { type Baseline, compareWithBaseline } from '../../../src/baseline/compare-with-swarm.ts'
 import { idleOptions, type OutcomeFlags } from '../../../src/baseline/idle-options.ts'
-import { chooseModel } from '../../../src/baseline/model-choice.ts'
+import { recommendModel } from '../../../src/baseline/model-choice.ts'
 import type { Tested } from '../../../src/baseline/scores.ts'
 import { showVerdict, verdictLines } from '../../../src/baseline/verdict-text.ts'
 import { parseBestMetric } from '../../../src/state/best-round.ts'
@@ -222,7 +222,7 @@ test('the held-out samples choose the model, unless the test samples clearly con
   const choiceOf = (together: number, own: number, rounds = 4) => {
     const ownModel = { from: 'swarm', rounds, path: 'own.safetensors', heldOut: 20 } as const
     const more = { own: classifier(100, 50, own), ownModel }
-    return chooseModel({
+    return recommendModel({
       verdict: verdictOf(classifier(100, 50, together), classifier(100, 50, 20), more),
       ownModel,
     })
@@ -237,7 +237,7 @@ test('the held-out samples choose the model, unless the test samples clearly con
   )
 
   const withoutOwn = (together: number) =>
-    chooseModel({ verdict: verdictOf(classifier(100, 50, together), classifier(100, 50, 5)) })
+    recommendModel({ verdict: verdictOf(classifier(100, 50, together), classifier(100, 50, 5)) })
   assert.match(`${withoutOwn(40)?.reason}`, /training alone did better/)
   assert.equal(withoutOwn(5), undefined)
 })
