@@ -24,8 +24,8 @@ payloads.push(bytesOf(gradient))
 const ofSigns = { ...format, bits: 1 } as const
 const shapes = [[32, 33], [45], [40, 110], [50, 90]]
 const layout = layoutOf(shapes.map((shape, i) => ({ name: `${i}`, shape })))
-/** Its tensors get signs with zeros, bfloat16, signs, and levels. */
-const uneven = gradient.map((value, k) => (k > 5500 ? value ** 15 : value))
+/** Its tensors get signs with zeros, bfloat16, signs with exceptions, and levels. */
+const uneven = gradient.map((value, k) => (k > 5500 ? value ** 15 : value)).fill(1e-4, 1200, 1220)
 const cases = [
   ...payloads.map((valid) => ({ format, valid })),
   ...[false, true].map((isPrecise) => ({
