@@ -42,7 +42,14 @@ const sameOptions: Readonly<Record<string, Readonly<Record<string, readonly stri
 }
 
 /** Options of `up` that only undo the remembered option of the opposite name. */
-const undoing = ['--no-publish-metrics', '--no-publish-scores', '--calibration', '--own', '--page']
+const undoing = [
+  '--no-publish-metrics',
+  '--no-publish-scores',
+  '--no-publish-own',
+  '--calibration',
+  '--own',
+  '--page',
+]
 
 export function commandsText(usage: readonly Command[]): string {
   const commands = usage.map((command) => ({

@@ -4,6 +4,7 @@ import { createErrorFactory, type Sentences } from '../util/coded-error.ts'
 
 export type VerdictProblem =
   | { readonly code: 'COMMAND_NO_OWN_MODEL' }
+  | { readonly code: 'COMMAND_OWN_MODEL_FAILED'; readonly reason: string }
   | { readonly code: 'COMMAND_NO_LOCAL_TENSORS' }
   | { readonly code: 'COMMAND_NO_VALIDATION' }
   | {
@@ -15,13 +16,12 @@ export type VerdictProblem =
   | { readonly code: 'COMMAND_NO_RUNS'; readonly data: string }
 
 export const verdictSentences: Sentences<VerdictProblem> = {
-  /**
-   * The script's `validate` never returned a finite `loss`, nor another metric that medoid knows or that `--metric` names.
-   *
-   * The member gets neither a personalised model nor a comparison with training alone.
-   */
+  /** The script's `validate` never returned a finite `loss`, nor another metric that medoid knows or that `--metric` names. */
   COMMAND_NO_OWN_MODEL: () =>
     'The function validate of the script returned no finite loss, so no personalised model can be chosen. Return one, or name another of its metrics, as in --metric max:reward.',
+  /** Warning: the script failed while it made the personalised model, as in `validate`. The verdict stays. */
+  COMMAND_OWN_MODEL_FAILED: ({ reason }) =>
+    `There is no personalised model. Correct this failure, and repeat the command. ${reason}`,
   /** The script has local tensors, but the state directory lacks their values from the swarm's run. */
   COMMAND_NO_LOCAL_TENSORS: () =>
     'The state directory has no local.safetensors of this run, so the global model is incomplete, and cannot be personalised. Restore that file from a backup, and repeat the command.',

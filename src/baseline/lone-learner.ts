@@ -2,6 +2,7 @@
 import type { Evaluation, Learner } from '../model/learner.ts'
 import type { BackendChoice, LearnerOptions, LocalLearner } from '../model/learner-options.ts'
 import { startLearner } from '../model/thread/worker-learner.ts'
+import { takeRounds } from '../model/training/train-rounds.ts'
 import type { BestMetric } from '../state/best-round.ts'
 import { modelPath } from '../state/state-directory.ts'
 import type { ResolvedSwarm } from '../swarm-file/resolve-swarm.ts'
@@ -32,6 +33,8 @@ export interface LoneMember {
   readonly options: LearnerOptions
   /** The rounds of a training, by the model from which it starts. */
   readonly rounds: Readonly<Record<Candidate['from'], number>>
+  /** For how many members' gradients the learner stands. @default 1 */
+  readonly sites?: number
   readonly metric: BestMetric | undefined
   readonly signal: AbortSignal
 }
@@ -73,23 +76,15 @@ export async function withLearner<T>(
 }
 
 /** Takes the steps of a swarm of one under `local-steps`. Other protocols take one gradient in a round. */
-export async function trainRounds(
-  { swarm: { settings, protocol } }: LoneMember,
+export function trainRounds(
+  { swarm: { settings, protocol }, sites = 1 }: LoneMember,
   learner: Learner,
   rounds: number,
   afterRound?: (round: number) => Promise<void>,
 ): Promise<void> {
-  const { localSteps = 1 } = protocol
-  for (let round = 1; round <= rounds; round++) {
-    const batches = Array.from({ length: localSteps }, (_, i) => ({
-      step: (round - 1) * localSteps + i + 1,
-      round,
-      ...(settings.agreement.growingBatch && { batch: Math.min(round, settings.training.batch) }),
-    }))
-    if (learner.takeSteps) await learner.takeSteps({ batches, step: round })
-    else for (const batch of batches) await learner.apply(await learner.gradient(batch), round)
-    await afterRound?.(round)
-  }
+  const growingBatch = settings.agreement.growingBatch ? settings.training.batch : undefined
+  const stepsPerRound = sites * (protocol.localSteps ?? 1)
+  return takeRounds(learner, { rounds, stepsPerRound, growingBatch, afterRound })
 }
 
 /** Trains a learner that has started at `from`. Returns undefined if it diverges. */
@@ -112,7 +107,7 @@ export async function testLearner(learner: Learner, samples?: number): Promise<T
   return testedOf(await learner.evaluate({ keepsCases: true, ...(samples !== undefined && { samples }) }))
 }
 
-function testedOf({ samples, accuracy, loss, figures, cases }: Evaluation): Tested {
+export function testedOf({ samples, accuracy, loss, figures, cases }: Evaluation): Tested {
   return {
     samples,
     accuracy: Number.isNaN(accuracy) ? null : accuracy,

@@ -114,6 +114,11 @@ export class LoneRun {
     return this.withLocal((await readModel(modelPath(this.#data), shape)).parameters)
   }
 
+  /** The file of a personalised model has the local tensors too. @throws MODEL_FILE_FAILED */
+  async readOwnModel(path: string): Promise<Float32Array> {
+    return (await readModel(path, { name: 'model of the script', ...this.tensors })).parameters
+  }
+
   /** @throws MODEL_TRAINER_* */
   async evaluate(model: Float32Array, kind: 'evaluate' | 'validate' = 'evaluate'): Promise<Tested> {
     const [exchanged, local] = this.#partsOf(model)

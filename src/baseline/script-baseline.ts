@@ -10,6 +10,7 @@ import type { TrainerScript } from '../model/trainer/trainer-script.ts'
 import { isCodedError } from '../util/coded-error.ts'
 import { bytesOf } from '../util/typed-array.ts'
 import { CheckpointCollector } from './blends.ts'
+import { verdictError } from './errors.ts'
 import type { BaselineOptions } from './lone-learner.ts'
 import type { LoneRun } from './lone-run.ts'
 import { type LoneScript, type LoneScriptOptions, openLoneScript, unlessDiverged } from './lone-script.ts'
@@ -84,9 +85,10 @@ export async function measureScript(
     const checkpoints = alone ? collector.checkpoints : undefined
     return { ...baseline, ...(await personaliseScript(lone, { rounds, metric, baseline: checkpoints })) }
   } catch (error) {
-    if (!isCodedError(error, 'COMMAND_NO_OWN_MODEL')) throw error
-    // The verdict needs only evaluate.
-    lone.warn(error)
+    if (signal.aborted || !isCodedError(error)) throw error
+    // The verdict needs only evaluate, so a validate that is unusable or crashes costs only the personalised model.
+    const failure = verdictError({ code: 'COMMAND_OWN_MODEL_FAILED', reason: error.message })
+    lone.warn(error.code === 'COMMAND_NO_OWN_MODEL' ? error : failure)
     if (alone?.cases === undefined) return baseline
     const test = async (run: LoneRun) => run.evaluate(await run.readGlobalModel())
     return { ...baseline, together: await lone.withScript('own', rounds, test) }

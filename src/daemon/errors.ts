@@ -9,7 +9,7 @@ export type DaemonProblem =
   | { readonly code: 'SWARM_FILE_EXISTS'; readonly path: string }
   | { readonly code: 'DAEMON_EMPTY_SWARM_FILE' }
   | { readonly code: 'DAEMON_CANNOT_END'; readonly reason: string }
-  | { readonly code: 'DAEMON_NO_SCORES'; readonly reason: string }
+  | { readonly code: 'DAEMON_NO_SCORES'; readonly option: string; readonly reason: string }
   | { readonly code: 'DAEMON_NO_ROUND_LIMIT' }
   | { readonly code: 'DAEMON_MEMBERS_MISSING'; readonly phase: 'ready' | 'done' }
   | { readonly code: 'DAEMON_NOTHING_TO_RUN'; readonly data: string }
@@ -251,8 +251,8 @@ export const daemonSentences: Sentences<DaemonProblem> = {
    */
   DAEMON_MODEL_OVERWRITTEN: ({ path }) =>
     `The script has saved its own file over ${path}, so that may not be the swarm's model. Let the script use another name or a subfolder, and run medoid up again to restore the file.`,
-  /** Warning: `--publish-scores` has nothing to publish. The member still gets the results of the others. */
-  DAEMON_NO_SCORES: ({ reason }) => `--publish-scores publishes nothing, because ${reason}.`,
+  /** Warning: `--publish-scores` or `--publish-own` has nothing to publish. The member still gets the results of the others. */
+  DAEMON_NO_SCORES: ({ option, reason }) => `${option} publishes nothing, because ${reason}.`,
   /** Warning: The member was stopped early. Its script's `AbortedError` is expected. */
   DAEMON_INTERRUPTED: ({ step, steps }) =>
     `This member was stopped after round ${step} of ${steps}${step < steps ? '' : ', before the members had agreed on the final model'}, so its script gets no final model. Start the member again to finish the run.`,

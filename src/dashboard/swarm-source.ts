@@ -1,6 +1,6 @@
 /** Collects the data that the page shows: the peers' current status, and new points for the charts. */
 
-import type { PooledScores } from '../scores/pooled-scores.ts'
+import type { PooledStatus } from '../scores/comparisons.ts'
 import type { PlottedPoint, ReportedFigures, RunNotes, WatchedPeer } from '../status/run-content.ts'
 import type { DaemonStatus } from '../status/status.ts'
 import { describeModel } from '../util/format.ts'
@@ -32,7 +32,7 @@ export class SwarmSource implements RunSource {
   readonly #waiting = new Map<string, StepEvaluation[]>()
   /** The highest step of each member's published results so far. */
   readonly #highestSteps = new Map<string, number>()
-  #pooledScores: PooledScores[] | undefined
+  #pooled: PooledStatus | undefined
   readonly #outcomes = new Map<string, Partial<SiteOutcome>>()
   /** The trainings of this peer's script, by round, until that round's update is sent. A run may end before. */
   readonly #trainings = new Map<number, PlottedPoint>()
@@ -95,14 +95,14 @@ export class SwarmSource implements RunSource {
   }
 
   /** Shows a rehearsal's exact results in place of those that its members have estimated. */
-  setPooledScores(results: PooledScores[]): void {
-    this.#pooledScores = results
+  setPooled(results: PooledStatus): void {
+    this.#pooled = results
   }
 
   sample(): RunSample | undefined {
-    const pooledScores = this.#pooledScores
+    const pooled = this.#pooled
     const peers = this.#read().map((read) => {
-      const peer = pooledScores && read.status ? { ...read, status: { ...read.status, pooledScores } } : read
+      const peer = pooled && read.status ? { ...read, status: { ...read.status, ...pooled } } : read
       return { ...peer, ...this.#outcomes.get(peer.name) }
     })
     const swarm = peers.find(({ status }) => status !== undefined)?.status?.swarm

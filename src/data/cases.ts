@@ -16,6 +16,8 @@ export interface ScoredCases {
   readonly logOdds: Float64Array
   /** For each class, the site's calibration, if `predict` adds it to the logits and `logOdds` lack it. */
   readonly offsets?: readonly number[] | undefined
+  /** With `offsets`: the number of training samples of each class, from which they follow. */
+  readonly trainedSizes?: readonly number[] | undefined
   /** What medoid has taken a script's scores for, if neither the script nor the scores make that certain. */
   readonly guessedScale?: GuessedScale | undefined
 }

@@ -40,8 +40,7 @@ export interface SummaryOptions extends SpellingSettings {
   readonly hasSparseColumns?: boolean | undefined
   /** The number of members whose summary is missing. They count towards f. */
   readonly absent?: number | undefined
-  /** For a table, an input that has one and the same value at all members gets `constantDeviation`. */
-  readonly kind?: DataSettings['kind'] | undefined
+  /** Any other column or channel that has one and the same value at all members gets `constantDeviation`. */
   readonly target?: string | undefined
 }
 
@@ -63,7 +62,7 @@ export interface SummaryOptions extends SpellingSettings {
 export function combineSummaries(
   summaries: readonly DataSummary[],
   f: number,
-  { hasSpread = false, hasSparseColumns = false, absent = 0, kind, target, ...reading }: SummaryOptions = {
+  { hasSpread = false, hasSparseColumns = false, absent = 0, target, ...reading }: SummaryOptions = {
     reading: 1,
   },
 ): DataSummary {
@@ -83,7 +82,7 @@ export function combineSummaries(
   for (const [name, moments] of grouped(summaries.map((summary) => summary.numbers)))
     if (isMajority(moments.length) && !terms.has(name)) {
       const common = combineMoments(moments)
-      const isIgnored = kind === 'table' && name !== target && !isUnreported(common) && isConstant(moments)
+      const isIgnored = name !== target && !isUnreported(common) && isConstant(moments)
       numbers.set(name, isIgnored ? { mean: common.mean, deviation: constantDeviation } : common)
     }
   const words = new Map<string, number>()
@@ -95,8 +94,8 @@ export function combineSummaries(
 }
 
 /** Returns the facts of a member that trains without others. */
-export function factsOfOne(summary: DataSummary, { kind, target }: SummaryOptions): DataSummary {
-  return combineSummaries([summary], 0, { reading: 1, kind, target })
+export function factsOfOne(summary: DataSummary, { target }: SummaryOptions): DataSummary {
+  return combineSummaries([summary], 0, { reading: 1, target })
 }
 
 /** Groups the values of all maps by key. The keys are sorted by code units. */

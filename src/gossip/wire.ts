@@ -37,6 +37,8 @@ export type ProtocolName =
   | 'results'
   | 'roster'
   | 'score-copies'
+  | 'own-scores'
+  | 'own-score-copies'
   | 'scores'
   | 'start'
   | 'statement'
@@ -79,6 +81,7 @@ export const prefixes = {
   payload: `medoid/chunks/${signedVersion}\n`,
   roster: `medoid/${signedVersion}/roster\0`,
   scores: `medoid/${signedVersion}/scores\0`,
+  'own-scores': `medoid/${signedVersion}/own-scores\0`,
   study: `medoid/${signedVersion}/study\0`,
   swarm: `medoid/${signedVersion}/swarm\0`,
 } as const

@@ -30,6 +30,11 @@ export function calibrationOf(classes: readonly string[], counts: readonly numbe
   return { classes, offsets: counts.map((count) => Math.log((count + 1) / total)) }
 }
 
+/** The inverse of `calibrationOf`. @param samples the sum of the counts */
+export function countsBehind({ offsets }: Calibration, samples: number): number[] {
+  return offsets.map((offset) => Math.round(Math.exp(offset) * (samples + offsets.length)) - 1)
+}
+
 /** Returns the calibrated logits of `samples` samples. A single output is the logit of the second of two classes. */
 export function calibrated(logits: Float32Array, samples: number, { offsets }: Calibration): Float32Array {
   const width = logits.length / samples

@@ -98,7 +98,7 @@ export function isPeerId(text: string): text is PeerId {
 }
 
 /** The kinds of signed documents: those of a founder, the polls of a study's sites, a site's throwaway keys, and its scores. */
-export type DocumentKind = 'roster' | 'swarm' | 'study' | 'caller' | 'scores'
+export type DocumentKind = 'roster' | 'swarm' | 'study' | 'caller' | 'scores' | 'own-scores'
 
 /** Returns the signature of a document. The signature is valid only for documents of the kind `kind`. */
 export async function signDocumentBytes(

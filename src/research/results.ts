@@ -118,6 +118,11 @@ export interface SiteMeasurement extends Pick<Measurement, 'loss' | 'accuracy' |
   readonly samples?: number
 }
 
+export type ReferenceMeasurement = Pick<
+  FinalMeasurement,
+  'loss' | 'accuracy' | 'leastAccuracy' | 'pooledScores'
+>
+
 export interface FinalMeasurement extends Measurement {
   /** What results of medoid up to 0.11.0 have in place of `bySite`. */
   readonly byMember?: readonly Pick<Measurement, 'loss' | 'accuracy' | 'metrics'>[]
@@ -128,6 +133,8 @@ export interface FinalMeasurement extends Measurement {
   readonly bySite?: readonly SiteMeasurement[]
   /** The results of all cases of the sites in the means. Absent unless they have class scores on test data of their own. */
   readonly pooledScores?: PooledScores
+  /** With `evaluation.reference`: the result of one model that was trained on all honest members' data together. */
+  readonly reference?: ReferenceMeasurement
   /** With a `trainer`: the digest of the first measured member's weights, as a daemon signs it. */
   readonly model?: string
   /**
@@ -192,6 +199,10 @@ const fields = z.strictObject({
         )
         .exactOptional(),
       pooledScores: pooledScoresSchema.exactOptional(),
+      reference: measurement
+        .pick({ loss: true, accuracy: true, leastAccuracy: true })
+        .extend({ pooledScores: pooledScoresSchema.exactOptional() })
+        .exactOptional(),
       model: z.string().exactOptional(),
       backdoorSuccess: z.array(number).exactOptional(),
     })

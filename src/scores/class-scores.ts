@@ -1,10 +1,17 @@
 /** Computes one class's figures against all other classes, from reports that have the same classes. */
 import { wilsonInterval } from '../util/wilson-interval.ts'
 import { aucWithInterval, countOrderedPairs } from './auc.ts'
-import { calibrationCurve, rocCurve } from './curves.ts'
-import { aucBounds, type BoundedCount, calibrationBounds, countFrom } from './grouping-error.ts'
-import { rangeOfAuc, rangeOfMean } from './leave-out.ts'
-import type { ClassScores, Estimate, PooledCalibration } from './pooled-scores.ts'
+import { averagePrecisionOf } from './average-precision.ts'
+import { calibrationCurve, precisionRecallCurve, rocCurve } from './curves.ts'
+import {
+  aucBounds,
+  averagePrecisionBounds,
+  type BoundedCount,
+  calibrationBounds,
+  countFrom,
+} from './grouping-error.ts'
+import { rangeOfAuc, rangeOfAveragePrecision, rangeOfMean } from './leave-out.ts'
+import type { ClassScores, Estimate, Interval, PooledCalibration } from './pooled-scores.ts'
 import { type CaseCounts, countCases, type ScoreLevel, scoreLevels } from './score-points.ts'
 import { scoreOf } from './score-report.ts'
 import { type ScoreSlice, scoreSlicesOf } from './score-slices.ts'
@@ -52,11 +59,13 @@ export function classScoresOf(
   const pooled = isEnough(sites.length, offering) ? sites : []
   const levels = scoreLevels(pooled.map(({ slices }) => slices))
   const auc = aucOf(pooled, levels)
+  const precision = precisionOf(pooled, levels)
 
   return {
     name: reports[0]?.report.classes[label] ?? '',
     ...countCases(sites),
     auc: auc && { ...auc, range: rangeOfAuc(countOrderedPairs(levels, pooled.length), pooled, f) },
+    averagePrecision: precision && { ...precision, range: rangeOfAveragePrecision(levels, pooled, f) },
     sensitivity: pooledShare(
       pooled.map(({ found }) => found),
       f,
@@ -66,6 +75,7 @@ export function classScoresOf(
       f,
     ),
     roc: auc ? rocCurve(levels) : [],
+    precisionRecall: precision ? precisionRecallCurve(levels) : [],
     calibration: calibrationOf(reports, label, offering),
     sites: sites.map(figuresOfSite),
   }
@@ -88,14 +98,21 @@ function siteOf(name: string, slices: readonly ScoreSlice[], limit: number): Sit
 
 function figuresOfSite(site: Site): ClassScores['sites'][number] {
   const { name, positives, negatives } = site
-  const auc = aucOf([site], scoreLevels([site.slices]))
+  const levels = scoreLevels([site.slices])
+  const [auc, precision] = [aucOf([site], levels), precisionOf([site], levels)]
   const [sensitivity, specificity] = [shareOf([site.found]), shareOf([site.cleared])]
   return {
     ...{ name, positives, negatives },
     auc: auc?.value ?? null,
+    averagePrecision: precision?.value ?? null,
     sensitivity: sensitivity?.value ?? null,
     specificity: specificity?.value ?? null,
-    grouping: { auc: auc?.grouping, sensitivity: sensitivity?.grouping, specificity: specificity?.grouping },
+    grouping: {
+      auc: auc?.grouping,
+      averagePrecision: precision?.grouping,
+      sensitivity: sensitivity?.grouping,
+      specificity: specificity?.grouping,
+    },
   }
 }
 
@@ -116,17 +133,30 @@ function aucOf(sites: readonly Site[], levels: readonly ScoreLevel[]): Figure | 
   }
 }
 
+/** The interval is that of a share among the positive cases, after Boyd, Eng and Page (ECML PKDD, 2013). */
+function precisionOf(sites: readonly Site[], levels: readonly ScoreLevel[]): Figure | null {
+  const { positives, negatives } = countCases(sites)
+  if (positives === 0 || negatives === 0) return null
+
+  const value = averagePrecisionOf(levels)
+  const slices = sites.flatMap((site) => site.slices)
+  return asShareOf(positives, value, averagePrecisionBounds(value, slices, levels))
+}
+
+function asShareOf(cases: number, value: number, [low, high]: Interval): Figure {
+  return {
+    value,
+    interval: [wilsonInterval(low, cases)[0], wilsonInterval(high, cases)[1]],
+    grouping: [low, high],
+  }
+}
+
 function shareOf(sites: readonly Hits[]): Figure | null {
   const sumOf = (key: keyof Hits) => sites.reduce((sum, site) => sum + site[key], 0)
   const cases = sumOf('cases')
   if (cases === 0) return null
 
-  const [low, high] = [sumOf('least') / cases, sumOf('most') / cases]
-  return {
-    value: sumOf('likely') / cases,
-    interval: [wilsonInterval(low, cases)[0], wilsonInterval(high, cases)[1]],
-    grouping: [low, high],
-  }
+  return asShareOf(cases, sumOf('likely') / cases, [sumOf('least') / cases, sumOf('most') / cases])
 }
 
 function pooledShare(sites: readonly Hits[], f: number): Estimate | null {

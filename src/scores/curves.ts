@@ -1,4 +1,4 @@
-/** The ROC curve and the calibration curve of one class. */
+/** The ROC curve, the precision-recall curve and the calibration curve of one class. */
 import type { ClassScores, PooledCalibration } from './pooled-scores.ts'
 import { countCases, type ScoreLevel } from './score-points.ts'
 import { probabilityOf } from './score-report.ts'
@@ -22,13 +22,37 @@ export function rocCurve(levels: readonly ScoreLevel[]): ClassScores['roc'] {
     if (next !== undefined && stepOf(above) - drawn < rocStep && stepOf(next) < rocStep) continue
     drawn = stepOf(above)
     curve.push({
-      threshold: next === undefined ? 0 : probabilityOf((level.score + next.score) / 2),
+      threshold: thresholdBetween(level, next),
       sensitivity: above.positives / total.positives,
       specificity: 1 - above.negatives / total.negatives,
     })
   }
   return curve
 }
+
+/** A point follows once the recall has risen this far. That gives up to about 100 points. */
+const recallStep = 0.01
+
+/** Returns points from the highest threshold to the lowest. Each is the first with its recall. */
+export function precisionRecallCurve(levels: readonly ScoreLevel[]): ClassScores['precisionRecall'] {
+  const { positives: all } = countCases(levels)
+  const lowestPositive = levels.findIndex(({ positives }) => positives > 0)
+  const curve: ClassScores['precisionRecall'] = []
+  let [found, taken, drawn] = [0, 0, 0]
+  for (let i = levels.length - 1; i >= lowestPositive; i--) {
+    const [level, next] = [levels[i] as ScoreLevel, levels[i - 1]]
+    found += level.positives
+    taken += level.positives + level.negatives
+    // A group's points stand for parts of cases.
+    if (i > lowestPositive && found - drawn < Math.max(1, recallStep * all)) continue
+    drawn = found
+    curve.push({ threshold: thresholdBetween(level, next), recall: found / all, precision: found / taken })
+  }
+  return curve
+}
+
+const thresholdBetween = (level: ScoreLevel, below: ScoreLevel | undefined): number =>
+  below === undefined ? 0 : probabilityOf((level.score + below.score) / 2)
 
 const maxBins = 10
 /** The observed share of fewer cases is mostly noise. */

@@ -7,14 +7,15 @@ import {
   maxGroupsOfClass,
   maxScore,
   maxScoredClasses,
-  type ScoreGroup,
+  type ScoreMoments,
   type ScoreReport,
   Side,
   scoreColumns,
   scoreDecimals,
 } from './score-report.ts'
+import { calibratedCases, type SingleCases } from './single-cases.ts'
 
-/** The options of the evaluation. A calibration would reveal the site's class frequencies, and raise the pooled AUC by them. */
+/** The options of the evaluation. A calibration would raise the pooled AUC by the sites' class frequencies. */
 export const casesForGroups = { keepsCases: true, calibratesCases: false } as const
 
 export function canGroup(cases: ScoredCases | undefined): cases is ScoredCases {
@@ -22,55 +23,68 @@ export function canGroup(cases: ScoredCases | undefined): cases is ScoredCases {
 }
 
 /** Divides each class's cases into groups of at least `minCount` cases with similar scores. */
-export function groupScores(cases: ScoredCases, minCount: number): ScoreReport {
+export function groupScores(cases: SingleCases, minCount: number): ScoreReport {
   const { classes, labels, offsets, guessedScale } = cases
   const least = Math.max(1, minCount)
-  const scores = classes.map((_, label) => logOddsOfClass(cases, label))
+  const scores = logOddsByClass(cases)
 
   const byClass = Map.groupBy(labels.keys(), (index) => labels[index])
   const sizes = sizesToPublish(
     classes.map((_, label) => byClass.get(label)?.length ?? 0),
     least,
   )
+  const isComplete = sumOf(sizes) === labels.length
+  // These describe the very same groups, so no difference between the two kinds of scores describes fewer cases.
+  const calibrated = isComplete && mayRevealOffsets(cases, least) && logOddsByClass(calibratedCases(cases))
   const groups = sizes.map((size, label) => {
     const own = scores[label] as LogOddsOf
     const sorted = (byClass.get(label) ?? []).sort((a, b) => own(a) - own(b))
     const others = classes.length === 2 ? [] : scores.toSpliced(label, 1)
     const axes = [own, ...others].map((logOddsOf) => (index: number) => clipped(logOddsOf(index)))
     const parts = divideCases(thinned(sorted, size), maxGroupsOfClass(classes.length), { least, axes })
-    return parts.map((indices) => describeGroup(scores.map((logOddsOf) => indices.map(logOddsOf))))
+    return parts.map((indices) => ({
+      count: indices.length,
+      ...momentsOf(scores, indices),
+      sides: scores.map((logOddsOf) => sideOf(indices.map(logOddsOf))).join(''),
+      ...(calibrated && { calibrated: momentsOf(calibrated, indices) }),
+    }))
   })
   return {
     classes: classes.map((name) => name.slice(0, maxClassNameLength)),
     groups,
-    isComplete: sumOf(sizes) === labels.length,
+    isComplete,
     needsCalibration: offsets !== undefined,
     ...(guessedScale && { guessedScale }),
   }
 }
 
+/** Scores with and without the calibration give away the number of training samples of each class. */
+function mayRevealOffsets({ trainedSizes }: SingleCases, least: number): boolean {
+  return trainedSizes?.every((size) => size === 0 || size >= least) ?? false
+}
+
 type LogOddsOf = (index: number) => number
 
-function logOddsOfClass({ classes, logOdds }: ScoredCases, label: number): LogOddsOf {
+const logOddsByClass = (cases: SingleCases): LogOddsOf[] =>
+  cases.classes.map((_, label) => logOddsOfClass(cases, label))
+
+function logOddsOfClass({ classes, logOdds }: SingleCases, label: number): LogOddsOf {
   if (classes.length === 2 && label === 0) return (index) => -Number(logOdds[2 * index + 1])
   return (index) => Number(logOdds[index * classes.length + label])
 }
 
 const clipped = (logOdds: number): number => Math.max(-maxScore, Math.min(maxScore, compress(logOdds)))
 
-/** @param logOdds for each class, its log-odds at the group's cases */
-function describeGroup(logOdds: readonly (readonly number[])[]): ScoreGroup {
-  const moments = scoreColumns(logOdds.length).map((column) => {
-    const values = logOdds[column] ?? []
+function momentsOf(scores: readonly LogOddsOf[], indices: readonly number[]): ScoreMoments {
+  const moments = scoreColumns(scores.length).map((column) => {
+    const values = indices.map(scores[column] as LogOddsOf)
     const { mean, deviation } = meanAndDeviationOf(values.map(clipped))
     const isTied = values.every((value) => value === values[0])
     return { mean, deviation: isTied ? 0 : Math.max(deviation, 10 ** -scoreDecimals) }
   })
   return {
-    count: logOdds[0]?.length ?? 0,
     means: moments.map(({ mean }) => rounded(mean)),
     deviations: moments.map(({ deviation }) => rounded(deviation)),
-    sides: logOdds.map(sideOf).join(''),
   }
 }
 

@@ -1,4 +1,5 @@
 /** How far a figure can be from its estimate, because a group gives only the mean and the deviation of its scores. */
+import { precisionInfluences } from './average-precision.ts'
 import type { Interval, PooledCalibration } from './pooled-scores.ts'
 import type { ScoreLevel } from './score-points.ts'
 import { probabilityOf, Side } from './score-report.ts'
@@ -101,6 +102,22 @@ export function aucBounds(
   return around(auc, [ofPositives[0] + ofNegatives[0], ofPositives[1] + ofNegatives[1]])
 }
 
+/** The change is linearised: each case moves among the likely scores of all others. */
+export function averagePrecisionBounds(
+  value: number,
+  slices: readonly ScoreSlice[],
+  levels: readonly ScoreLevel[],
+): Interval {
+  const { positives, negatives } = precisionInfluences(levels)
+  const cases = slices.reduce((sum, { count }) => sum + count, 0)
+  const influenceAt = (score: number, isPositive: boolean) => {
+    const first = firstLevelFrom(levels, score)
+    const level = levels[first]?.score === score ? first : Math.max(0, first - 1)
+    return cases * Number((isPositive ? positives : negatives)[level])
+  }
+  return around(value, errorOfMean(slices, influenceAt))
+}
+
 export function calibrationBounds(
   { predicted, brier }: Pick<PooledCalibration, 'predicted' | 'brier'>,
   slices: readonly ScoreSlice[],
@@ -123,6 +140,17 @@ function meanOverPeaks(slice: ScoreSlice, lowerShare: number, valueAt: (score: n
   return share * valueAt(lower) + (1 - share) * valueAt(upper)
 }
 
+/** Returns the index of the first level with at least this score. */
+function firstLevelFrom(levels: readonly ScoreLevel[], score: number): number {
+  let [first, end] = [0, levels.length]
+  while (first < end) {
+    const middle = (first + end) >>> 1
+    if ((levels[middle] as ScoreLevel).score < score) first = middle + 1
+    else end = middle
+  }
+  return first
+}
+
 /** Returns a function that gives the share of one kind's cases below a score. A tie counts half. */
 function shareBelow(
   levels: readonly ScoreLevel[],
@@ -132,12 +160,7 @@ function shareBelow(
   for (const [i, level] of levels.entries()) below[i + 1] = Number(below[i]) + level[kind]
 
   return (score) => {
-    let [first, end] = [0, levels.length]
-    while (first < end) {
-      const middle = (first + end) >>> 1
-      if ((levels[middle] as ScoreLevel).score < score) first = middle + 1
-      else end = middle
-    }
+    const first = firstLevelFrom(levels, score)
     const level = levels[first]
     const tied = level?.score === score ? level[kind] : 0
     return (Number(below[first]) + tied / 2) / Number(below.at(-1))

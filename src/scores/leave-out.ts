@@ -2,8 +2,9 @@
  * How far a pooled figure moves when up to f sites are left out. If at most f sites lie, one of those choices leaves
  * exactly the honest sites, so the range contains their figure, whatever the others report.
  */
+import { averagePrecisionOf } from './average-precision.ts'
 import type { Interval } from './pooled-scores.ts'
-import type { CaseCounts } from './score-points.ts'
+import type { CaseCounts, ScoreLevel } from './score-points.ts'
 
 /** A site's value, and its number of cases. */
 export interface Weighted {
@@ -45,13 +46,40 @@ function meanOf(sites: readonly Weighted[]): number {
 
 /** Whether `rangeOfAuc` tries every choice. Otherwise it returns a wider range that contains the exact one. */
 export function isRangeExact(siteCount: number, f: number): boolean {
+  return countChoices(siteCount, f) * siteCount ** 2 <= maxAdditions
+}
+
+function countChoices(siteCount: number, f: number): number {
   let choices = 1
   let ofSize = 1
   for (let size = 1; size <= Math.min(f, siteCount); size++) {
     ofSize *= (siteCount - size + 1) / size
     choices += ofSize
   }
-  return choices * siteCount ** 2 <= maxAdditions
+  return choices
+}
+
+/** Each choice takes a pass over all scores. This is enough for f = 3 among 12 sites. */
+const maxVisitedPoints = 4_000_000
+
+/** Returns the range from 0 to 1 if there are too many choices to try. */
+export function rangeOfAveragePrecision(
+  levels: readonly ScoreLevel[],
+  sites: readonly CaseCounts[],
+  f: number,
+): Interval {
+  const points = levels.reduce((sum, level) => sum + level.points.length, 0)
+  const isTooLong = f > 0 && countChoices(sites.length, f) * points > maxVisitedPoints
+  if (isTooLong || sites.filter(({ positives }) => positives > 0).length <= f) return unbounded
+
+  let [low, high] = [1, 0]
+  for (const kept of choicesOf([...sites.keys()], f)) {
+    const isKept = sites.map((_, site) => kept.includes(site))
+    const value = averagePrecisionOf(levels, (site) => isKept[site] === true)
+    low = Math.min(low, value)
+    high = Math.max(high, value)
+  }
+  return [low, high]
 }
 
 /** @param pairs see `countOrderedPairs` */

@@ -20,14 +20,22 @@ export function migratePooledScores(stored: PooledScores): PooledScores {
   const migrateClass = ({ auc, roc, calibration, sites, ...counts }: ClassScores): ClassScores => ({
     ...counts,
     auc: isSound && auc ? { ...auc, grouping: unknown() } : null,
+    averagePrecision: null,
     sensitivity: null,
     specificity: null,
     roc: isSound ? roc : [],
+    precisionRecall: [],
     calibration:
       isSound && calibration
         ? { ...calibration, sites: stored.sites, cases, grouping: { predicted: unknown(), brier: unknown() } }
         : null,
-    sites: sites.map((site) => ({ ...site, sensitivity: null, specificity: null, grouping: {} })),
+    sites: sites.map((site) => ({
+      ...site,
+      averagePrecision: null,
+      sensitivity: null,
+      specificity: null,
+      grouping: {},
+    })),
   })
   return {
     ...stored,

@@ -14,13 +14,16 @@ export interface ScoredSite {
   readonly report: SiteScores | Omission
 }
 
+export const bySiteName = (a: Pick<ScoredSite, 'name'>, b: Pick<ScoredSite, 'name'>): number =>
+  a.name.localeCompare(b.name, 'en', { numeric: true })
+
 /** Returns the results of the training sites, and then of those that only evaluate. A kind without reports has none. */
 export function poolScores(
   sites: readonly ScoredSite[],
   f: number,
   threshold = defaultThreshold,
 ): PooledScores[] {
-  const sorted = sites.toSorted((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true }))
+  const sorted = sites.toSorted(bySiteName)
   return [false, true].flatMap((evaluatesOnly) => {
     const cohort = sorted.filter((site) => (site.evaluatesOnly ?? false) === evaluatesOnly)
     if (cohort.every(({ report }) => report === 'no-report')) return []

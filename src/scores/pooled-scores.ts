@@ -17,7 +17,7 @@ export type Estimate = z.infer<typeof estimate>
 
 /** The mean predicted probability and the observed share of a class, overall and in bins, and the Brier score. */
 const calibration = z.object({
-  /** The sites that have withheld nothing. A selection by class would falsify the observed share. */
+  /** The sites that have withheld neither cases nor their calibration. A selection by class would falsify the observed share. */
   sites: z.array(z.string()),
   cases: z.number(),
   predicted: z.number(),
@@ -35,10 +35,14 @@ const classScores = z.object({
   positives: z.number(),
   negatives: z.number(),
   auc: estimate.nullable(),
+  /** Its range is that from 0 to 1 if there are too many choices of f sites to try. */
+  averagePrecision: estimate.nullable(),
   sensitivity: estimate.nullable(),
   specificity: estimate.nullable(),
   /** From the highest threshold to the lowest. Empty without an AUC. */
   roc: z.array(z.object({ threshold: z.number(), sensitivity: z.number(), specificity: z.number() })),
+  /** From the highest threshold to that of the last positive case. Empty without an average precision. */
+  precisionRecall: z.array(z.object({ threshold: z.number(), recall: z.number(), precision: z.number() })),
   calibration: calibration.nullable(),
   /** The sites that the figures cover, each with its own. */
   sites: z.array(
@@ -47,9 +51,12 @@ const classScores = z.object({
       positives: z.number(),
       negatives: z.number(),
       auc: z.number().nullable(),
+      averagePrecision: z.number().nullable(),
       sensitivity: z.number().nullable(),
       specificity: z.number().nullable(),
-      grouping: z.object({ auc: interval, sensitivity: interval, specificity: interval }).partial(),
+      grouping: z
+        .object({ auc: interval, averagePrecision: interval, sensitivity: interval, specificity: interval })
+        .partial(),
     }),
   ),
 })

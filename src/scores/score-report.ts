@@ -16,14 +16,19 @@ export const maxScore = 32
 /** A report's means and deviations have this many decimals. */
 export const scoreDecimals = 5
 
-export interface ScoreGroup {
-  readonly count: number
+export interface ScoreMoments {
   /** For each of `scoreColumns`, the mean of the cases' compressed scores. */
   readonly means: readonly number[]
   /** 0 only if all cases have the same score. */
   readonly deviations: readonly number[]
+}
+
+export interface ScoreGroup extends ScoreMoments {
+  readonly count: number
   /** A `Side` for each class. Reports up to 0.13.0 lack it. */
   readonly sides?: string | undefined
+  /** The same cases' scores as `predict` gives them, if the site calibrates, and may reveal its class frequencies. */
+  readonly calibrated?: ScoreMoments | undefined
 }
 
 /** Whether a class's probability is at least 0.5 for all cases of a group, for none, or for some. */
@@ -36,7 +41,7 @@ export interface ScoreReport {
   readonly groups: readonly (readonly ScoreGroup[])[]
   /** Whether the site has withheld no case. Reports up to 0.13.0 lack it. */
   readonly isComplete?: boolean | undefined
-  /** Whether `predict` corrects these scores by the site's private class frequencies. Reports up to 0.13.0 lack it. */
+  /** Whether `predict` corrects these scores by the site's class frequencies. Reports up to 0.13.0 lack it. */
   readonly needsCalibration?: boolean | undefined
   /** See `ScoredCases`. */
   readonly guessedScale?: GuessedScale | undefined
@@ -47,7 +52,7 @@ export function scoreColumns(classCount: number): number[] {
   return classCount === 2 ? [1] : Array.from({ length: classCount }, (_, index) => index)
 }
 
-/** Keeps a report within 8,192 means. */
+/** Keeps a report within 8,192 means of one kind. */
 export function maxGroupsOfClass(classCount: number): number {
   return Math.min(32, Math.floor(8192 / classCount ** 2))
 }
@@ -67,20 +72,27 @@ export const scoreOf = (probability: number): number => compress(logit(probabili
 const boundedList = <Entry>(entry: z.ZodType<Entry>, most: number) =>
   z.custom<unknown[]>((list) => Array.isArray(list) && list.length <= most).pipe(z.array(entry))
 
-const groupSchema = z.object({
-  count: z.int().min(1).max(maxGroupCount),
+const momentsSchema = z.object({
   means: boundedList(z.number().min(-maxScore).max(maxScore), maxScoredClasses),
   deviations: boundedList(z.number().min(0).max(maxScore), maxScoredClasses),
+})
+
+const groupSchema = z.object({
+  count: z.int().min(1).max(maxGroupCount),
+  ...momentsSchema.shape,
   sides: z
     .string()
     .regex(/^[+~-]*$/)
     .optional(),
+  calibrated: momentsSchema.optional(),
 })
 
 function hasItsShape({ classes, groups }: ScoreReport): boolean {
   const width = scoreColumns(classes.length).length
-  const fits = ({ means, deviations, sides }: ScoreGroup) =>
-    means.length === width && deviations.length === width && (sides ?? classes).length === classes.length
+  const hasWidth = (moments: ScoreMoments | undefined) =>
+    moments === undefined || (moments.means.length === width && moments.deviations.length === width)
+  const fits = (group: ScoreGroup) =>
+    [group, group.calibrated].every(hasWidth) && (group.sides ?? classes).length === classes.length
   return (
     groups.length === classes.length &&
     groups.every((ofClass) => ofClass.length <= maxGroupsOfClass(classes.length) && ofClass.every(fits))

@@ -1,6 +1,8 @@
 /** Describes a site's groups, or its single cases, by the score of one class. */
+
 import { compress, type ScoreGroup, type ScoreReport, scoreDecimals } from './score-report.ts'
-import { areCases, type SingleCases, type SiteScores } from './site-scores.ts'
+import type { SingleCases } from './single-cases.ts'
+import { areCases, type SiteScores } from './site-scores.ts'
 
 /** Cases of one site and one true class. */
 export interface ScoreSlice {

@@ -1,13 +1,16 @@
 /** What one site has gained over training alone, on its own test cases. */
 import * as z from 'zod'
 
+/** A member may send any figures, and a plot subtracts them. */
+const figure = z.number().min(-1e100).max(1e100)
+
 const modelGainSchema = z.object({
   /** The metric of the model, and of its rival. */
-  values: z.tuple([z.number(), z.number()]).readonly(),
+  values: z.tuple([figure, figure]).readonly(),
   /** By how much the model is better. It is positive for a lower loss too. */
-  gain: z.number(),
+  gain: figure,
   /** The confidence interval of `gain`, from the same cases; null if it is unknown. */
-  interval: z.tuple([z.number(), z.number()]).readonly().nullable(),
+  interval: z.tuple([figure, figure]).readonly().nullable(),
   confidence: z.number().gt(0).lt(1),
   standardError: z.number().min(0).nullable(),
 })

@@ -1,10 +1,9 @@
 /** What is known of one site's scores: its published report, or in a rehearsal or simulation its single cases. */
 import type { ScoredCases } from '../data/cases.ts'
-import { crossEntropyOf, writeLogOdds } from '../data/log-odds.ts'
 import { groupScores } from './group-scores.ts'
-import { publishedSizesOf, type ScoreReport } from './score-report.ts'
+import { publishedSizesOf, type ScoreMoments, type ScoreReport } from './score-report.ts'
+import { calibratedCases, type SingleCases } from './single-cases.ts'
 
-export type SingleCases = Omit<ScoredCases, 'predicted'>
 export type SiteScores = ScoreReport | SingleCases
 
 /** Pooling this many scores of each of twenty sites takes a few seconds, and a few hundred MB. */
@@ -40,16 +39,11 @@ export function lacksCalibration(scores: SiteScores): boolean | undefined {
 
 /** Returns the scores that `predict` gives at the site, or undefined if the site keeps its calibration private. */
 export function predictedScoresOf(scores: SiteScores): SiteScores | undefined {
-  if (!areCases(scores)) return scores.needsCalibration ? undefined : scores
-  const { classes, labels, offsets } = scores
-  if (offsets === undefined) return scores
-
-  const logOdds = new Float64Array(scores.logOdds.length)
-  for (let start = 0; start < logOdds.length; start += classes.length) {
-    const logits = offsets.map(
-      (offset, label) => offset - crossEntropyOf(Number(scores.logOdds[start + label])),
-    )
-    writeLogOdds(logits, logOdds.subarray(start, start + classes.length))
-  }
-  return { classes, labels, logOdds }
+  if (areCases(scores)) return calibratedCases(scores)
+  if (!scores.needsCalibration) return scores
+  if (scores.groups.flat().some(({ calibrated }) => calibrated === undefined)) return undefined
+  const groups = scores.groups.map((ofClass) =>
+    ofClass.map(({ count, calibrated }) => ({ count, ...(calibrated as ScoreMoments) })),
+  )
+  return { ...scores, groups }
 }

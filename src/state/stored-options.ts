@@ -33,6 +33,7 @@ const optionsSchema = z.object({
     commonTest: path.exactOptional(),
     publishMetrics: flag,
     publishScores: flag,
+    publishOwn: flag,
     minCount: z.int().min(0).exactOptional(),
     evaluateOnly: flag,
     best: z.string().exactOptional(),

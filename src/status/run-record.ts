@@ -351,7 +351,7 @@ function withLaterResult(ended: RunState | undefined, later: RunState): RunState
   const { failure, warnings, record = counts.record, evaluation = counts.evaluation } = peer.status
   const { members: latest, labelCheck = counts.labelCheck } = peer.status
   // A slow member's result and scores can arrive after the run has ended here.
-  const { pooledScores } = peer.status
+  const { pooledScores, comparisons } = peer.status
   const members = counts.members.map((member) => {
     const now = latest.find((one) => one.peer === member.peer)
     return now
@@ -365,6 +365,7 @@ function withLaterResult(ended: RunState | undefined, later: RunState): RunState
     evaluation,
     labelCheck,
     ...(pooledScores && { pooledScores }),
+    ...(comparisons && { comparisons }),
     ...(failure && { failure }),
     ...(warnings && { warnings }),
   }

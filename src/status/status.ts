@@ -5,6 +5,7 @@
 
 import * as z from 'zod'
 import type { ScriptUsage } from '../model/trainer/script-usage.ts'
+import { comparisonsSchema } from '../scores/comparisons.ts'
 import { pooledScoresSchema } from '../scores/pooled-scores.ts'
 import { missCauses } from '../util/format.ts'
 
@@ -397,6 +398,8 @@ export const statusSchema = currentStatus.extend({
    * is of the training sites. Sites that only evaluate have an entry of their own.
    */
   pooledScores: z.array(pooledScoresSchema).optional(),
+  /** The gains over training alone and the personalised models' results, of the members that pass `--publish-own`. */
+  comparisons: comparisonsSchema.optional(),
   /** What this peer had counted about the members that have left since it started. */
   formerMembers: z
     .array(currentStatus.shape.members.element.omit({ self: true, connected: true }))

@@ -7,6 +7,7 @@ import type { DaemonOptions } from '../../src/daemon/start/options.ts'
 import type { ScoredCases } from '../../src/data/cases.ts'
 import { type EvaluateOptions, type Evaluation, wrapLearner } from '../../src/model/learner.ts'
 import type { PooledScores } from '../../src/scores/pooled-scores.ts'
+import type { SiteGain } from '../../src/scores/site-gain.ts'
 import type { ScorePublication } from '../../src/state/stored-scores.ts'
 import type { SwarmInput } from '../../src/swarm-file/swarm-schema.ts'
 import { exactAuc, sampleCases, splitScores } from '../unit/scores/sample-cases.ts'
@@ -51,10 +52,14 @@ const resultsAt = ({ life }: Machine): PooledScores | undefined => life.readStat
 function watchOffers(t: TestContext, change = (one: ScorePublication): unknown => one): ScorePublication[] {
   const offers: ScorePublication[] = []
   const { offer } = ScoreExchange.prototype
-  t.mock.method(ScoreExchange.prototype, 'offer', function (this: ScoreExchange, one: ScorePublication) {
-    offers.push(one)
-    offer.call(this, change(one) as ScorePublication)
-  })
+  t.mock.method(
+    ScoreExchange.prototype,
+    'offer',
+    function (this: ScoreExchange<ScorePublication>, one: ScorePublication) {
+      offers.push(one)
+      offer.call(this, change(one) as ScorePublication)
+    },
+  )
   return offers
 }
 
@@ -153,7 +158,7 @@ test('a report that is changed on its way is not taken', (t) =>
   simulateDaemons(1, async (swarm) => {
     await missTheEnd(swarm)
     const { serve } = ScoreExchange.prototype
-    t.mock.method(ScoreExchange.prototype, 'serve', function (this: ScoreExchange) {
+    t.mock.method(ScoreExchange.prototype, 'serve', function (this: ScoreExchange<ScorePublication>) {
       for (const [peer, one] of this.publications)
         if (one !== 'invalid')
           this.publications.set(peer, { ...one, report: { ...one.report, isComplete: false } })
@@ -200,6 +205,52 @@ test('after an early end, the scores are those of that round', (t) =>
     for (const machine of swarm.machines) assert.equal(resultsAt(machine)?.sites.length, 4)
   }))
 
+const gain: SiteGain = {
+  ...{ metric: 'auc', cases: 81, rival: 'alone', personalised: null },
+  global: { values: [0.8, 0.7], gain: 0.1, interval: [0.05, 0.15], confidence: 0.95, standardError: 0.025 },
+}
+const ownSites = [5, 6, 7, 8].map((seed, i) => sampleCases(seed, [30, 51 + i], { separation: 3 }))
+
+/** Each member trains alone for longer than the previous one. The last one does not consent. */
+function prepareOwn(machine: Machine, i: number): void {
+  giveCases(machine, sites[i], {
+    ...publishing,
+    publishOwn: i < 3,
+    async onFinished(_, publishOwn) {
+      await setTimeout(i * 14_000)
+      await publishOwn(async () => ({ gain, cases: ownSites[i], model: 'personalised' }))
+    },
+  })
+}
+
+const comparisonsAt = ({ life }: Machine) => life.readStatus?.().comparisons
+
+test('members that publish their own results wait for each other, and the others send none', () =>
+  simulateDaemons(1, async (swarm) => {
+    await startAll(swarm, prepareOwn)
+    await swarm.finish()
+    const comparisons = comparisonsAt(swarm.at(0)) ?? assert.fail()
+    assert.equal(comparisons.gains.length, 3)
+    assert.equal(comparisons.personalised?.sites.length, 3)
+    const exact = exactAuc(splitScores(ownSites.slice(0, 3), 0))
+    assert.ok(Math.abs(Number(comparisons.personalised.classes[0]?.auc?.value) - exact) < 0.015)
+    for (const machine of swarm.machines) assert.deepEqual(comparisonsAt(machine), comparisons)
+  }))
+
+test('a member that is stopped while it trains alone holds nobody up, and its report is passed on later', () =>
+  simulateDaemons(1, async (swarm) => {
+    await startAll(swarm, prepareOwn)
+    await swarm.until(() => /still train alone/.test(swarm.at(1).life.log))
+    swarm.at(2).kill()
+    await swarm.finish([0, 1, 3].map((i) => swarm.at(i)))
+    assert.equal(comparisonsAt(swarm.at(1))?.gains.length, 2)
+
+    await meetFirst(swarm, swarm.at(2))
+    assert.equal(comparisonsAt(swarm.at(2))?.gains.length, 3)
+    await meetFirst(swarm, swarm.at(1))
+    assert.deepEqual(comparisonsAt(swarm.at(1)), comparisonsAt(swarm.at(2)))
+  }))
+
 test('a member without class scores is warned before the first round, and still gets the results', () =>
   simulateDaemons(1, async (swarm) => {
     await startAll(swarm, (machine, i) => giveCases(machine, i === 0 ? undefined : sites[i], publishing))
@@ -242,7 +293,7 @@ test("a liar that tells each member something else leaves the honest sites' figu
 for (const [reason, forge] of [
   ['invalid', ({ step }) => ({ step, report: { classes: ['a', 'b'], groups: [[{ count: -1 }], []] } })],
   ['other-round', (one) => ({ ...one, step: 2 })],
-  ['no-report', (one) => ({ ...one, padding: 'x'.repeat(300_000) })],
+  ['no-report', (one) => ({ ...one, padding: 'x'.repeat(600_000) })],
 ] satisfies [string, (one: ScorePublication) => unknown][])
   test(`a bad report is left out as ${reason}`, (t) =>
     simulateDaemons(1, async (swarm) => {

@@ -140,7 +140,7 @@ const titles: Readonly<Partial<Record<keyof Figures, string>>> = {
   dice: 'Dice',
   accuracy: 'accuracy',
   balancedAccuracy: 'balanced accuracy',
-  f1: 'F1',
+  f1: 'macro F1',
   auc: 'AUC',
   perplexity: 'perplexity',
   meanAbsoluteError: 'mean absolute error',

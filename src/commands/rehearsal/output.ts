@@ -4,13 +4,14 @@ import { hasRareClass } from '../../baseline/deciding-metric.ts'
 import { outcomeLines } from '../../baseline/outcome.ts'
 import { uncheckedLabelLines } from '../../dashboard/label-check-text.ts'
 import { maxListedMembers } from '../../dashboard/large-swarm.ts'
+import { modelDescriptions } from '../../dashboard/scores/score-sentences.ts'
 import { classLabel, estimateText, figureText } from '../../dashboard/scores/score-text.ts'
 import { asStaged } from '../../status/finding-advice.ts'
 import { printable } from '../../util/coded-error.ts'
 import { fitColumns } from '../../util/fit-columns.ts'
 import { formatEpsilon } from '../../util/format.ts'
 import { withComputedMetrics } from '../shared/computed-metrics.ts'
-import { scoreLines } from '../shared/score-lines.ts'
+import { comparedModelLines, scoreLines } from '../shared/score-lines.ts'
 import type { MemberReport, RehearsalReport } from './report.ts'
 import { clearHonest, hasAttacked, reportAttacks } from './staged-attack.ts'
 
@@ -33,6 +34,7 @@ const listAttacks = (attacks: readonly string[], members: number) =>
  * @param out the directory with the members' models and scores
  */
 export function resultLines(report: RehearsalReport, samples = 'their test samples', out?: string): string[] {
+  const { pooledScores, comparisons } = report
   const attacks = reportAttacks(report.peers)
   // All members name the same absent ones, each with counts of its own. The first count stands for all.
   const warnings = new Map<string, string>()
@@ -60,8 +62,13 @@ export function resultLines(report: RehearsalReport, samples = 'their test sampl
   const outcomes = outcomeLines(new Map(report.peers.map((peer, i) => [`peer ${i + 1}`, peer])), isPrivate)
   return [
     ...['', ...resultTable(report), ''],
-    ...asParagraph(scoreLines(report.pooledScores, { isBrief: true, data: out })),
+    ...asParagraph(scoreLines(pooledScores, { isBrief: true, data: comparisons ? undefined : out })),
     ...asParagraph(outcomes),
+    // The verdicts have the gains already.
+    ...asParagraph([
+      ...referenceLines(report),
+      ...comparedModelLines(pooledScores, comparisons && { ...comparisons, gains: [] }, { data: out }),
+    ]),
     ...asParagraph([...unchecked, ...attacks.lines, ...warnings.values(), ...clearHonest(report.peers)]),
     ...rareClassLines(report),
     ...conclusion(report, samples),
@@ -76,8 +83,25 @@ export function demoResultLines(report: RehearsalReport): string[] {
 
 const asParagraph = (lines: readonly string[]) => (lines.length === 0 ? [] : [...lines, ''])
 
-/** Fills in what medoid has computed from a script's labels and scores. */
+/** For a task without class scores, which has no table of models. */
+function referenceLines({ peers, comparisons }: RehearsalReport): string[] {
+  const measured = peers.filter(({ reference }) => reference !== undefined)
+  if (measured.length === 0 || comparisons?.reference !== undefined) return []
+  const samples = measured.reduce((sum, member) => sum + member.samples, 0)
+  const meanOf = (lossOf: (member: MemberReport) => number | null | undefined) =>
+    fourDigits(
+      measured.reduce((sum, member) => sum + member.samples * (lossOf(member) ?? Number.NaN), 0) / samples,
+    )
+  return [
+    `On all ${samples} test samples, the global model has a loss of ${meanOf(({ loss }) => loss)}, and the reference of ${meanOf(({ reference }) => reference?.loss)}.`,
+    modelDescriptions.reference,
+  ]
+}
+
+/** Fills in what medoid has computed from a script's labels and scores. Without a script, it has computed all metrics. */
 function withComputed(member: MemberReport): MemberReport {
+  if (member.fromScript === null && member.computed === undefined)
+    return { ...member, ...withComputedMetrics({ ...member, metrics: {} }, member.metrics) }
   return { ...member, ...withComputedMetrics(member, member.computed) }
 }
 

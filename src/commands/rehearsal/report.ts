@@ -6,6 +6,8 @@ import type { SplitLog } from '../../attack/split-log.ts'
 import type { MemberVerdict } from '../../baseline/compare-with-swarm.ts'
 import type { FineTuning } from '../../baseline/fine-tuning.ts'
 import type { OwnModel } from '../../baseline/personalised-model.ts'
+import type { Measured } from '../../baseline/scores.ts'
+import type { Comparisons } from '../../scores/comparisons.ts'
 import type { PooledScores } from '../../scores/pooled-scores.ts'
 import { isScriptPath } from '../../settings/script-file.ts'
 import type { DaemonReport, DaemonStatus, TestResult } from '../../status/status.ts'
@@ -26,7 +28,9 @@ export interface RehearsalReport {
   /** True if attackers could move the statistics of BatchNorm in the final model. Otherwise absent. */
   readonly suggestsFrozenBatchNorm?: boolean
   /** The results of all honest members' cases together. Absent without class scores, and in a private swarm. */
-  readonly pooledScores?: readonly PooledScores[]
+  readonly pooledScores?: readonly PooledScores[] | undefined
+  /** Each site's gain, and the pooled results of the personalised models and the reference. Absent without a baseline. */
+  readonly comparisons?: Comparisons | undefined
   /** The members, in the order of the roster. */
   readonly peers: readonly MemberReport[]
 }
@@ -84,6 +88,8 @@ export interface MemberReport {
   readonly ownModel: OwnModel | null
   /** How that model compares with the global one. Present only under `--personalise`. */
   readonly fineTuning?: FineTuning
+  /** The result of one model that was trained on the honest members' data together. Absent for a script, and without a baseline. */
+  readonly reference?: Measured
   readonly steps: number
   readonly bytesIn: number
   readonly bytesOut: number
@@ -104,7 +110,10 @@ export type FinalStatus = DaemonStatus &
 export function reportMember(
   { attack, role, dataset }: RehearsalMember,
   ending: FinalStatus,
-  measured: Pick<MemberReport, 'backdoorSuccess' | 'verdict' | 'modelPath' | 'ownModel' | 'fineTuning'>,
+  measured: Pick<
+    MemberReport,
+    'backdoorSuccess' | 'verdict' | 'modelPath' | 'ownModel' | 'fineTuning' | 'reference'
+  >,
 ): MemberReport {
   const { peer, pid, evaluation, step, bytesIn, bytesOut, rssBytes, stepMs = [] } = ending
   const faults = ending.faults.map(({ peer, code, count }) => ({ peer, code, count }))

@@ -7,15 +7,20 @@ import { takesFirstVectors } from '../../attack/attackers-first.ts'
 import { parseAttack, requireOwnSamples } from '../../attack/parse-attack.ts'
 import { verdictError } from '../../baseline/errors.ts'
 import { asksForBaseline, idleOptions, trains } from '../../baseline/idle-options.ts'
+import { testedOf } from '../../baseline/lone-learner.ts'
 import { recommendModel } from '../../baseline/model-choice.ts'
 import { canTrainAlone, type Outcome, showOutcome } from '../../baseline/outcome.ts'
 import { ownPath } from '../../baseline/personalised-model.ts'
+import { measuredOf } from '../../baseline/scores.ts'
 import { requireGuarantee } from '../../daemon/start/check-settings.ts'
 import type { Poison } from '../../data/sampling/poison.ts'
+import type { Evaluation } from '../../model/learner.ts'
 import type { BackendChoice } from '../../model/learner-options.ts'
+import type { PooledStatus } from '../../scores/comparisons.ts'
+import type { OwnResults } from '../../scores/own-results.ts'
 import { isScriptPath, readScriptFile } from '../../settings/script-file.ts'
 import { holdDirectory } from '../../state/state-directory.ts'
-import { scoresFile } from '../../state/stored-scores.ts'
+import { pooledStatusOf, type StoredScores, scoresFile } from '../../state/stored-scores.ts'
 import type { DaemonStatus } from '../../status/status.ts'
 import { checkPrivateSwarm } from '../../swarm-file/private-swarm.ts'
 import { formatSwarmFile } from '../../swarm-file/swarm-file.ts'
@@ -31,6 +36,7 @@ import { copiesNotice } from '../shared/script-folders.ts'
 import type { Screen } from '../shared/terminal.ts'
 import { readMeasuredRun, roundLimitAdvice } from '../waiting/suggest-limit.ts'
 import { batchNormAdvice, needsFrozenBatchNorm } from './batch-norm.ts'
+import { findReference, withComparedModels } from './compared-models.ts'
 import { dominantSiteAdvice } from './dominant-site.ts'
 import { glossaryLines, learnGlossary } from './glossary.ts'
 import { describeRules } from './idle-values.ts'
@@ -45,7 +51,7 @@ import {
   withMembers,
 } from './members.ts'
 import { demoResultLines, introduction, resultLines } from './output.ts'
-import { poolRehearsedScores, poolsScores, type RehearsedScores } from './rehearsed-scores.ts'
+import { poolsScores, readRehearsedScores } from './rehearsed-scores.ts'
 import {
   type FinalStatus,
   type RehearsalReport,
@@ -163,10 +169,11 @@ export async function runRehearsal(
     }).finally(keep)
     const kept = await keep()
     const { endings, scores } = ended
-    if (scores !== undefined && out !== undefined) await scoresFile(out).write(scores.stored)
+    const hasScores = (scores.pooled.pooledScores ?? scores.pooled.comparisons) !== undefined
+    if (hasScores && out !== undefined) await scoresFile(out).write(scores.stored)
     const report = {
       ...(await reportOf(rehearsal, { ...ended, members, kept, hasBackdoor })),
-      ...(scores && { pooledScores: scores.pooled }),
+      ...scores.pooled,
     }
     const claims = endings.find(({ attack }) => attack === undefined)?.members ?? []
     const advice = trainer === undefined ? [] : dominantSiteAdvice(report.swarm.f, report.peers, claims)
@@ -226,7 +233,7 @@ interface Members extends RehearsalContext {
 async function runMembers(
   rehearsal: Rehearsal,
   { root, members, swarmFile, project, keep, screen, signal }: Members,
-): Promise<Pick<EndedRun, 'endings' | 'seconds' | 'splits' | 'verdicts' | 'scores'>> {
+): Promise<Pick<EndedRun, 'endings' | 'seconds' | 'splits' | 'verdicts' | 'scores' | 'reference'>> {
   await using folders = await project?.copyFor(members)
   const startedAt = performance.now()
   const { threads = Math.max(1, Math.floor(availableParallelism() / members.length)) } = rehearsal
@@ -263,8 +270,12 @@ async function runMembers(
   })
   const seconds = (performance.now() - startedAt) / 1000
   const { splits } = swarm
-  const scores = await poolRehearsedScores(members)
-  if (scores !== undefined) swarm.source.setPooledScores(scores.pooled)
+  const show = (stored: StoredScores) => {
+    const pooled = pooledStatusOf(stored)
+    swarm.source.setPooled(pooled)
+    return { stored, pooled }
+  }
+  const scores = show(await readRehearsedScores(members, rehearsal.swarm.settings))
   // The baselines need the room.
   await folders?.[Symbol.asyncDispose]()
   const baseline = asksForBaseline(outcomeFlags)
@@ -278,7 +289,9 @@ async function runMembers(
     warn('To compare with training alone, add --baseline. It runs each script a second time.')
   const script = project && { project, timeoutMs: trainerTimeout && trainerTimeout * 1000 }
   const options = { own, onlyFineTunes, metric: outcomeFlags.metric, script, backend, print: warn, signal }
-  const verdicts = isAsked ? await findVerdicts(members, endings, options) : undefined
+  const ownResults = new Map<RehearsalMember, OwnResults>()
+  const onOwnResults = publishesScores(rehearsal) ? ownResults.set.bind(ownResults) : undefined
+  const verdicts = isAsked ? await findVerdicts(members, endings, { ...options, onOwnResults }) : undefined
   for (const [{ name }, outcome] of verdicts ?? [])
     swarm.source.addOutcome(name, { verdict: showOutcome(name, outcome), choice: recommendModel(outcome) })
   for (const [i, path] of (await keep()).entries()) {
@@ -286,7 +299,12 @@ async function runMembers(
     if (path !== null && member && ending)
       swarm.source.addOutcome(member.name, { models: await findModelFiles(dirname(path), ending) })
   }
-  return { endings, seconds, splits, scores, verdicts }
+  if (ownResults.size === 0) return { endings, seconds, splits, scores, verdicts }
+
+  const withData = members.filter((member) => ownResults.has(member) && !script && !onlyFineTunes)
+  const reference = await findReference(withData, { backend, signal }, warn)
+  const compared = show(withComparedModels(scores.stored, ownResults, reference))
+  return { endings, seconds, splits, scores: compared, verdicts, reference }
 }
 
 /** Returns the path of each member's model in `out`, or null if it has saved none. */
@@ -302,11 +320,12 @@ async function keepModels(
   return kept
 }
 
+const publishesScores = ({ swarm, trainer, testOut }: Rehearsal): boolean =>
+  testOut === undefined && poolsScores(swarm, trainer)
+
 /** Returns the options of `medoid up` that a member gets from the rehearsal's. */
-function upOptions(
-  { swarm, backend, trainerTimeout, minCount, ruleFile, outsideProof, testOut }: Rehearsal,
-  trainer: string | undefined,
-): string[] {
+function upOptions(rehearsal: Rehearsal, trainer: string | undefined): string[] {
+  const { backend, trainerTimeout, minCount, ruleFile, outsideProof } = rehearsal
   return [
     // The rehearsal finds the verdicts itself, so that they do not count as the swarm's time.
     ...['--backend', backend, '--no-baseline'],
@@ -314,7 +333,7 @@ function upOptions(
     ...(trainer === undefined ? [] : ['--trainer', trainer, '--log-level', 'debug']),
     ...(trainerTimeout === undefined ? [] : ['--trainer-timeout', `${trainerTimeout}`]),
     ...(minCount === undefined ? [] : ['--min-count', `${minCount}`]),
-    ...(testOut === undefined && poolsScores(swarm, trainer) ? ['--publish-scores'] : []),
+    ...(publishesScores(rehearsal) ? ['--publish-scores'] : []),
     ...(ruleFile === undefined ? [] : ['--rule', ruleFile]),
     ...(outsideProof ? ['--outside-proof'] : []),
   ]
@@ -328,13 +347,14 @@ interface EndedRun {
   readonly kept: readonly (string | null)[]
   readonly hasBackdoor: boolean
   readonly splits: LocalSwarm['splits']
-  readonly scores: RehearsedScores | undefined
+  readonly scores: { readonly stored: StoredScores; readonly pooled: PooledStatus }
+  readonly reference?: ReadonlyMap<RehearsalMember, Evaluation>
   readonly verdicts: ReadonlyMap<RehearsalMember, Outcome> | undefined
 }
 
 async function reportOf(
   { swarm, ruleFile }: Rehearsal,
-  { members, endings, seconds, kept, hasBackdoor, splits, verdicts }: EndedRun,
+  { members, endings, seconds, kept, hasBackdoor, splits, verdicts, reference }: EndedRun,
 ): Promise<RehearsalReport> {
   const honest = endings.filter(({ attack }) => attack === undefined)
   const peers = []
@@ -345,7 +365,9 @@ async function reportOf(
     const { verdict = null, ownModel: own, fineTuning } = verdicts?.get(member) ?? {}
     const modelPath = kept[i] ?? null
     const ownModel = own && modelPath !== null ? { ...own, path: ownPath(dirname(modelPath)) } : null
+    const central = reference?.get(member)
     const report = reportMember(member, ending, {
+      ...(central && { reference: measuredOf(testedOf(central)) }),
       backdoorSuccess,
       verdict,
       modelPath,

@@ -10,6 +10,8 @@ import {
   type Outcome,
   type OutcomeOptions,
 } from '../../baseline/outcome.ts'
+import { measureOwnResults } from '../../baseline/own-scores.ts'
+import type { OwnResults } from '../../scores/own-results.ts'
 import { reasonOf } from '../../util/coded-error.ts'
 import { shareGpus } from './gpu-sharing.ts'
 import type { RehearsedProject } from './member-folders.ts'
@@ -21,6 +23,8 @@ export interface VerdictsOptions extends Omit<OutcomeOptions, 'script'> {
   readonly script: (Pick<LoneScriptOptions, 'timeoutMs'> & { readonly project: RehearsedProject }) | undefined
   /** Whether members only make personalised models, as under `--personalise`. */
   readonly onlyFineTunes: boolean
+  /** Gets what each member would publish under `--publish-own`. Without it, that is not measured. */
+  readonly onOwnResults: ((member: RehearsalMember, results: OwnResults) => void) | undefined
   readonly print: (line: string) => void
 }
 
@@ -31,7 +35,7 @@ export interface VerdictsOptions extends Omit<OutcomeOptions, 'script'> {
 export async function findVerdicts(
   members: readonly RehearsalMember[],
   endings: readonly FinalStatus[],
-  { print, script, onlyFineTunes, ...options }: VerdictsOptions,
+  { print, script, onlyFineTunes, onOwnResults, ...options }: VerdictsOptions,
 ): Promise<Map<RehearsalMember, Outcome>> {
   const waiting = members.flatMap((member, i) => {
     const ending = endings[i]
@@ -72,9 +76,13 @@ export async function findVerdicts(
           onWarning: ({ message }: Error) => onWarning(message),
           environment: { ...(await sharedEnvironment(threads)), ...gpuVariablesOf(member.number) },
         }
-        outcomes.set(member, await find(member, ending, { ...options, threads, script: own }))
+        const lone = { ...options, threads, script: own }
+        const outcome = await find(member, ending, lone)
+        outcomes.set(member, outcome)
+        onOwnResults?.(member, await measureOwnResults(member, ending, outcome, lone))
       } catch (error) {
-        onWarning(`${failure}: ${reasonOf(error)}`)
+        const lack = outcomes.has(member) ? 'its personalised model and its gain are not pooled' : failure
+        onWarning(`${lack}: ${reasonOf(error)}`)
       }
     }
   }

@@ -35,7 +35,7 @@ import { missingModelLines, renumberRunFolders } from './scripts/run-folder.ts'
 import { openScriptSweep } from './scripts/script-sweep.ts'
 import { siteNoteLines } from './sites/site-notes.ts'
 import { siteTableLines } from './sites/site-tables.ts'
-import { scoreTableLines } from './sites/sweep-scores.ts'
+import { referenceTableLines, scoreTableLines } from './sites/sweep-scores.ts'
 import { sitesByArm } from './sites/sweep-sites.ts'
 import {
   fileReaderLines,
@@ -118,6 +118,7 @@ const asSweep: Presentation = {
       ...columnNotes([...table, ...bySite].filter((line) => line.startsWith('arm '))),
       ...tableNotes(scenario, results),
       ...siteNoteLines(sites),
+      ...referenceTableLines(results),
       ...scoreTableLines(results),
     ]
   },

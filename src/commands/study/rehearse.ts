@@ -8,6 +8,7 @@ import { maxThreads } from '../../gar/threads/aggregator.ts'
 import { newIdentity } from '../../peer/identity.ts'
 import { storeKey } from '../../state/key.ts'
 import { makeStateDirectory, publicLedgerPath } from '../../state/state-directory.ts'
+import { mergeOwnScores, scoresFile } from '../../state/stored-scores.ts'
 import { statusSchema } from '../../status/status.ts'
 import { checkVariations, idleStudyWarnings } from '../../study/feasibility.ts'
 import { listCode } from '../../study/frozen-code.ts'
@@ -77,11 +78,24 @@ export async function rehearseStudy(
     await local.until(followQueue(data, print))
     await local.until(() => haveAllEnded(data, sites))
   }
+  await shareSingleCases(data, sites)
   const results = await withLocalCauses(await readStudyResults(data), sites)
   const note = `To see the curves: ${medoidCommand('open', '--data', data)}`
   const advice = roundLimitAdvice(await readMeasuredRuns(data, sites))
   for (const line of [...advice, '', ...studyLines({ ...results, note })]) print(line)
   requireFinished(results, out)
+}
+
+/** Gives each site's runs all sites' single cases, from which their tables and exports are exact. */
+async function shareSingleCases(founderData: string, sites: readonly LocalSite[]): Promise<void> {
+  for (const { number } of await readStudyRuns(founderData)) {
+    const directories = sites.map(({ data }) => runPaths(data, number).state)
+    const merged = await mergeOwnScores(directories)
+    for (const file of directories.map(scoresFile)) {
+      const own = await file.read()
+      if (own && merged) await file.write({ ...own, sites: merged.sites })
+    }
+  }
 }
 
 async function readMeasuredRuns(founderData: string, sites: readonly LocalSite[]): Promise<MeasuredRun[]> {

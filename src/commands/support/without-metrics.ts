@@ -2,7 +2,8 @@
 import type { ShownStatus } from '../swarm/shown-status.ts'
 
 export function statusWithoutMetrics(status: ShownStatus): ShownStatus {
-  const { evaluation, verdictText, choice, labelCheck, labelCounts, pooledScores, ...rest } = status
+  const { evaluation, verdictText, choice, labelCheck, labelCounts, pooledScores, comparisons, ...rest } =
+    status
   return rest
 }
 

@@ -2,9 +2,11 @@
 
 import { findOwnVerdict, type OwnVerdictOptions } from '../../baseline/after-up.ts'
 import type { Outcome } from '../../baseline/outcome.ts'
+import { measureOwnResults } from '../../baseline/own-scores.ts'
 import { noteSamples } from '../../baseline/script-notes.ts'
 import { pool, sitesIn } from '../../dashboard/site-results.ts'
 import type { Trainer } from '../../model/trainer/trainer.ts'
+import type { PublishOwn } from '../../scores/own-results.ts'
 import { hasUncalibratedModel } from '../../state/stored-model.ts'
 import type { DaemonReport } from '../../status/status.ts'
 import { reasonOf } from '../../util/coded-error.ts'
@@ -43,12 +45,15 @@ interface OwnResultOptions extends Omit<OwnVerdictOptions, 'earlier' | 'script'>
   readonly trainer: Trainer | undefined
   readonly command: string | undefined
   readonly timeoutMs: number | undefined
+  readonly publishOwn: PublishOwn
+  /** Gets the outcome before this member waits for the others' second reports. */
+  readonly onOutcome?: (outcome: Outcome) => void
 }
 
-/** Trains alone, for the verdict and the personalised model. A restart makes only what is missing. */
+/** Trains alone, for the verdict and the personalised model, and publishes them if the member consents. A restart makes only what is missing. */
 export async function addOwnResults(
   report: DaemonReport,
-  { record, trainer, command, timeoutMs, ...options }: OwnResultOptions,
+  { record, trainer, command, timeoutMs, publishOwn, onOutcome, ...options }: OwnResultOptions,
 ): Promise<PeerReport> {
   const { data, log } = options
   if (trainer?.steadySamples !== undefined)
@@ -58,18 +63,23 @@ export async function addOwnResults(
   if (overwritten !== undefined) record.warn(overwritten)
 
   const onOutput = (line: string) => log.info(`trainer: ${line}`)
-  const outcome = await findOwnVerdict(report, {
+  const lone = {
     ...options,
-    earlier: record.outcome,
     calibration: hasUncalibratedModel(data) ? false : options.calibration,
     script: command === undefined ? undefined : { command, timeoutMs, onOutput, onWarning: record.warn },
-  })
+  }
+  const outcome = await findOwnVerdict(report, { ...lone, earlier: record.outcome })
   await record.noteOutcome(outcome)
+  onOutcome?.(outcome)
+
+  const member = { peer: report.peer, data, dataset: options.dataset }
+  const pooledStatus = await publishOwn(() => measureOwnResults(member, report, outcome, lone))
 
   const late = record.warnings.slice(reportedWarnings)
   return {
     ...report,
     ...outcome,
+    ...pooledStatus,
     ...(late.length > 0 && { warnings: [...(report.warnings ?? []), ...late] }),
     pooled: pool(sitesIn(report), report.step),
   }

@@ -279,6 +279,11 @@ export function declareUp(program: Command, { signal, setGraceMs, outliveOutput 
       "share grouped scores of the final model on this peer's test data, once, for the AUC and ROC curve of all sites",
     )
     .option('--no-publish-scores', 'share no scores, after a start with --publish-scores')
+    .option(
+      '--publish-own',
+      "share this peer's gain over training alone, and grouped scores of its personalised model, once; it then waits for the others that do so",
+    )
+    .option('--no-publish-own', 'share neither, after a start with --publish-own')
     .addOption(minCountOption())
     .option('--evaluate-only', 'never train: refuse a swarm whose membership.evaluators lacks this peer')
     .option('--common-test <path>', 'test data that all members have; the model is measured on them too')

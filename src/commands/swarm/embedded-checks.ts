@@ -161,6 +161,7 @@ const knownOptions: Readonly<Record<keyof EmbeddedPeerOptions, true>> = {
   ownRule: true,
   personalise: true,
   publishMetrics: true,
+  publishOwn: true,
   publishScores: true,
   roundStop: true,
   rules: true,

@@ -2,6 +2,7 @@
 import { notPrivate } from '../../baseline/outcome.ts'
 import { runDaemon } from '../../daemon/daemon.ts'
 import { bringsLearner } from '../../daemon/start/options.ts'
+import type { PublishOwn } from '../../scores/own-results.ts'
 import { readRunState } from '../../state/run-state.ts'
 import { makeStateDirectory } from '../../state/state-directory.ts'
 import type { DaemonReport } from '../../status/status.ts'
@@ -49,13 +50,13 @@ export async function runEmbeddedPeer(given: EmbeddedPeerOptions): Promise<PeerR
         })
 
   let whole: PeerReport | undefined
-  const conclude = async (ofDaemon: DaemonReport) => {
+  const conclude = async (ofDaemon: DaemonReport, publishOwn: PublishOwn) => {
     const { backend = 'auto', calibration } = given
     const trainer = script?.trainer
     const report = await finishScript(ofDaemon, record, trainer)
     whole = await addOwnResults(report, {
       ...{ ...asked, data, dataset, backend, calibration, log, signal },
-      ...{ record, trainer, command, timeoutMs },
+      ...{ record, trainer, command, timeoutMs, publishOwn },
     })
     if (whole.ownModel && whole.privacy) log.warn(notPrivate, { path: whole.ownModel.path })
     warnOfKeptFiles(data, log)

@@ -185,8 +185,8 @@ export async function init({ file, set, ...flags }: InitFlags, print: (line: str
   for (const { message } of idle) print(`warning      ${message}`)
   for (const line of learnRuleLines(flags.learn, swarm, assignments)) print(line)
   for (const note of [...fedAdamNote(swarm), ...equalWeightsNote(swarm)]) print(`note         ${note}`)
-  const modelNotes = [...optimiserNote(settings.training), ...missingRampsNote(settings)]
-  if (!hasOwnLearner) for (const note of modelNotes) print(`note         ${note}`)
+  const modelSentences = [...optimiserNote(settings.training), ...missingRampsNote(settings)]
+  if (!hasOwnLearner) for (const note of modelSentences) print(`note         ${note}`)
   if (earlier?.tables !== undefined && settings.lookupTables === 'auto')
     print(
       `note         lookupTables is auto. The earlier run had the tables ${listSome(earlier.tables)}; if you had named any of them, list them again`,

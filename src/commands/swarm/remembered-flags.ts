@@ -29,7 +29,7 @@ export function rememberFlags(
   }
 }
 
-/** Stores `--no-publish-metrics` and `--no-publish-scores` at once, so that they hold even if this start never reaches the swarm. */
+/** Stores a flag such as `--no-publish-scores` at once, so that it holds even if this start never reaches the swarm. */
 export function rememberWithdrawal(
   typed: RememberedFlags,
   { directory, options }: StoredRunState,
@@ -37,7 +37,7 @@ export function rememberWithdrawal(
 ): void {
   if (options === undefined || options instanceof Error) return
   const { swarmId, network, other, sinceEdition2 } = options
-  const consents = ['publishMetrics', 'publishScores'] as const
+  const consents = ['publishMetrics', 'publishScores', 'publishOwn'] as const
   const withdrawn = consents.filter((name) => typed[name] === false && other[name])
   if (withdrawn.length === 0) return
   const changes = Object.fromEntries(withdrawn.map((name) => [name, false]))

@@ -1,19 +1,17 @@
 /** `medoid status --threshold` and `--export`: pools the stored scores of a finished run, and writes files for a paper. */
 import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
-import { joinCsv } from '../../dashboard/csv.ts'
-import { calibrationRows, rocRows, scoreRows } from '../../dashboard/scores/score-csv.ts'
-import { drawCalibration, drawRoc } from '../../dashboard/scores/score-plots.ts'
+import { paperFiles } from '../../dashboard/scores/paper-files.ts'
 import { classLabel, leadClasses } from '../../dashboard/scores/score-text.ts'
 import type { ClassScores, PooledScores } from '../../scores/pooled-scores.ts'
 import { requireUndamaged } from '../../state/damage/damaged-files.ts'
-import { poolStoredScores, scoresFile, scoresName } from '../../state/stored-scores.ts'
+import { pooledStatusOf, scoresFile, scoresName } from '../../state/stored-scores.ts'
 import { reasonOf } from '../../util/coded-error.ts'
 import { stateRoot } from '../shared/choices.ts'
 import { commandError } from '../shared/errors.ts'
 import { writeOutputFile } from '../shared/output-file.ts'
 import { recentDirectories } from '../shared/page.ts'
-import { scoreLines } from '../shared/score-lines.ts'
+import { comparedModelLines, scoreLines } from '../shared/score-lines.ts'
 import { parseThreshold } from '../shared/threshold-option.ts'
 
 export interface ScoreFlags {
@@ -40,14 +38,19 @@ export async function showScores(flags: ScoreFlags, print: (line: string) => voi
   const [data = stateRoot] = flags.data === undefined ? recentDirectories() : [flags.data]
   await requireUndamaged(data, [scoresName])
   const stored = await scoresFile(data).read()
-  const pooledScores = stored === undefined ? [] : poolStoredScores(stored, threshold)
-  if (pooledScores.length === 0) throw commandError({ code: 'COMMAND_NO_SCORES', data })
+  const { pooledScores = [], comparisons } = stored === undefined ? {} : pooledStatusOf(stored, threshold)
+  if (pooledScores.length === 0 && comparisons === undefined)
+    throw commandError({ code: 'COMMAND_NO_SCORES', data })
 
-  const written =
-    flags.export === undefined ? [] : await exportScores(flags.export, pooledScores, flags.class)
-  if (flags.json) return print(JSON.stringify({ pooledScores }))
+  const plotted = (results: PooledScores) => plottedClasses(results, flags.class)
+  const files = new Map(flags.export === undefined ? [] : paperFiles(pooledScores, comparisons, plotted))
+  if (flags.export !== undefined) await writeFiles(flags.export, files)
+  if (flags.json) return print(JSON.stringify({ pooledScores, comparisons }))
+
+  const compared = comparedModelLines(pooledScores, comparisons)
   for (const line of [`The run in ${data}`, ...scoreLines(pooledScores)]) print(line)
-  if (written.length > 0) print(`written to ${flags.export}: ${written.join(', ')}`)
+  if (compared.length > 0) for (const line of ['', ...compared]) print(line)
+  if (files.size > 0) print(`written to ${flags.export}: ${[...files.keys()].join(', ')}`)
 }
 
 const badOption = (option: string, value: string, allowed: string): Error =>
@@ -61,27 +64,9 @@ function plottedClasses(results: PooledScores, name: string | undefined): ClassS
   throw badOption('--class', name, `one of the model's classes: ${names.join(', ')}`)
 }
 
-/** Returns the names of the written files. */
-async function exportScores(
-  directory: string,
-  cohorts: readonly PooledScores[],
-  className: string | undefined,
-): Promise<string[]> {
-  const files = new Map([
-    ['scores.csv', joinCsv(scoreRows(cohorts))],
-    ['roc.csv', joinCsv(rocRows(cohorts))],
-    ['calibration.csv', joinCsv(calibrationRows(cohorts))],
-  ])
-  for (const results of cohorts.filter(({ classes }) => classes.length > 0)) {
-    const suffix = results.evaluatesOnly ? '-evaluating' : ''
-    const classes = plottedClasses(results, className)
-    files.set(`roc${suffix}.svg`, drawRoc(results, classes))
-    files.set(`calibration${suffix}.svg`, drawCalibration(results, classes))
-  }
-
+async function writeFiles(directory: string, files: ReadonlyMap<string, string>): Promise<void> {
   await mkdir(directory, { recursive: true }).catch((cause: unknown) => {
     throw commandError({ code: 'COMMAND_NOT_WRITTEN', file: directory, reason: reasonOf(cause) }, { cause })
   })
   for (const [name, content] of files) await writeOutputFile(join(directory, name), content)
-  return [...files.keys()]
 }

@@ -39,7 +39,7 @@ import {
   roundLimitText,
   swarmLine,
 } from '../shared/progress-line.ts'
-import { scoreLines } from '../shared/score-lines.ts'
+import { comparedModelLines, scoreLines } from '../shared/score-lines.ts'
 import { underLabel } from '../shared/terminal.ts'
 import type { Shown, ShownStatus } from './shown-status.ts'
 import { rehearsedStatuses } from './status-rehearsal.ts'
@@ -214,6 +214,7 @@ export function formatStatus(directory: string, status: ShownStatus, all = false
     ...(status.labelCheck ? [`labels     ${labelCheckText(status.labelCheck)}`] : []),
     ...siteResultLines(status, 'results    ', isBrief),
     ...scoreLines(status.pooledScores, { label: 'scores     ', isBrief }),
+    ...comparedModelLines(status.pooledScores, status.comparisons, { label: 'compare    ', isBrief }),
     ...(status.record === undefined
       ? []
       : [`record     ${status.record.path}: ${vouchText(status.record, nameOf, isBrief)}`]),

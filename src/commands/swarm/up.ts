@@ -14,6 +14,7 @@ import type { Kernels } from '../../gar/kernels/kernels.ts'
 import type { BackendChoice } from '../../model/learner-options.ts'
 import type { Trainer } from '../../model/trainer/trainer.ts'
 import { digestOfFile } from '../../record/weights.ts'
+import type { PublishOwn } from '../../scores/own-results.ts'
 import { isScriptPath, readScriptFile } from '../../settings/script-file.ts'
 import { readRunState, type StoredRunState } from '../../state/run-state.ts'
 import { makeStateDirectory } from '../../state/state-directory.ts'
@@ -27,6 +28,7 @@ import { checkOutputFile, writeOutputFile } from '../shared/output-file.ts'
 import { readOwnRule } from '../shared/own-rule-file.ts'
 import { conclusionLines } from '../shared/peer-lines.ts'
 import { openPeerOutput, type PeerOutput } from '../shared/peer-output.ts'
+import { comparedModelLines } from '../shared/score-lines.ts'
 import { LossyOutput, type LossyStream, Screen } from '../shared/terminal.ts'
 import { chooseStateDirectory, rejectDatasetAsStateDirectory } from './choose-state-directory.ts'
 import { addOwnResults, finishScript } from './conclude-peer.ts'
@@ -104,6 +106,7 @@ export interface UpFlags extends ContinueFlags, NetworkFlags, PrivacyFlags {
   /** Whether to tell the other members how good the model is on this peer's test data. */
   readonly publishMetrics?: boolean
   readonly publishScores?: boolean
+  readonly publishOwn?: boolean
   readonly minCount?: number
   readonly evaluateOnly?: boolean
   /** The file whose digest this member signs in the record. */
@@ -194,7 +197,7 @@ export async function up(words: UpFlags, context: UpContext): Promise<DaemonRepo
           if (url !== undefined && !flags.json) screen.print(`page    ${url}`)
         })
       },
-      onFinished: (ofDaemon) =>
+      onFinished: (ofDaemon, publishOwn) =>
         conclude(ofDaemon, {
           flags,
           output,
@@ -204,6 +207,7 @@ export async function up(words: UpFlags, context: UpContext): Promise<DaemonRepo
           record,
           watch,
           screen,
+          publishOwn,
         }),
     })
   } catch (error) {
@@ -297,6 +301,7 @@ async function readDaemonOptions(flags: UpFlags) {
     outsideProof: flags.outsideProof,
     publishMetrics: flags.publishMetrics,
     publishScores: flags.publishScores,
+    publishOwn: flags.publishOwn,
     minCount: flags.minCount,
     evaluateOnly: flags.evaluateOnly,
     scriptDigest,
@@ -331,12 +336,13 @@ interface FinishedPeer extends Start {
   readonly record: PeerRecord
   readonly watch: PeerWatch
   readonly screen: Screen
+  readonly publishOwn: PublishOwn
 }
 
 /** Continues the stages of `finishRun` with those that concern only this member. @throws the run's failure */
 async function conclude(
   ofDaemon: DaemonReport,
-  { flags, output, signal, data, trainer, record, watch, screen }: FinishedPeer,
+  { flags, output, signal, data, trainer, record, watch, screen, publishOwn }: FinishedPeer,
 ): Promise<void> {
   const { log, say } = output
   const { trainer: command, dataset, backend, calibration, baseline, own = true, personalise } = flags
@@ -348,17 +354,23 @@ async function conclude(
   if (report.isRepeated && record.settings)
     for (const line of repeatedRunLines(data, report.peer, record.settings)) say(line)
 
-  // 9. Train alone.
+  // 9. Train alone, and exchange the second reports.
+  const isPrivate = report.privacy !== undefined
   const whole = await addOwnResults(report, {
     ...{ data, dataset, backend, calibration, baseline, own, personalise, log, signal },
-    ...{ record, trainer, command, timeoutMs: timeoutOf(flags), metric: readMetricOption(flags) },
+    ...{ record, trainer, command, timeoutMs: timeoutOf(flags), metric: readMetricOption(flags), publishOwn },
+    onOutcome(outcome) {
+      if (!flags.json)
+        for (const line of outcomeLines(new Map([[record.name, outcome]]), isPrivate)) say(line)
+    },
   })
 
   // 10. Report. A restart repeats this, with the times and counts of its own process.
-  const isPrivate = report.privacy !== undefined
   if (flags.json && whole.ownModel && isPrivate) log.warn(notPrivate, { path: whole.ownModel.path })
   if (flags.json) screen.print(JSON.stringify(whole))
-  else for (const line of outcomeLines(new Map([[record.name, whole]]), isPrivate)) say(line)
+  else
+    for (const line of comparedModelLines(whole.pooledScores, whole.comparisons, { label: 'compare ', data }))
+      say(line)
   warnOfKeptFiles(data, log)
   for (const { message } of whole.warnings?.slice(report.warnings?.length) ?? []) say(`warning ${message}`)
   if (flags.report !== undefined) await writeOutputFile(flags.report, JSON.stringify(whole, undefined, 2))

@@ -128,7 +128,7 @@ export interface StatisticsOptions extends FactsOptions {
 
 export interface FactsOptions {
   readonly swarm: ResolvedSwarm
-  readonly samples: SpellingSettings & Pick<SummaryOptions, 'kind' | 'target'>
+  readonly samples: SpellingSettings & Pick<SummaryOptions, 'target'>
   /**
    * Returns statistics of this member's data, such as means. Called only if the members must agree on them.
    *
@@ -297,7 +297,7 @@ async function agree(
   const repeating = await repeatPublished(mesh, sentPath(path, mesh))
   return agreeOnData(repeating, trainers.includes(mesh.self) ? own : undefined, {
     ...{ trainers, f, isAbsent, onWaiting, signal, reading: samples.reading },
-    ...{ exact: samples.exact, kind: samples.kind, target: samples.target },
+    ...{ exact: samples.exact, target: samples.target },
     ...deviationOptions(settings),
     deadlineMs: fixedDeadlineMs(settings.synchrony.deadlineMs),
   })

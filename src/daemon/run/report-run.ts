@@ -41,6 +41,9 @@ export async function reportRun(
   tracker.enterPhase('done', `completing its own results${afterScript}`)
   // Members may ask for the next run already. They retry if nobody answers, but not if they hear of this run.
   await server.close()
-  await options.onFinished(report)
+  await options.onFinished(report, async (measure) => {
+    await scores.publishOwn(measure, report)
+    return tracker.pooled()
+  })
   return report
 }

@@ -5,49 +5,48 @@
  *     {"run":"...","publication":{"step":20,"report":{"classes":["ill","well"],"groups":[[],[...]]}}}
  */
 
-import * as z from 'zod'
 import type { Milliseconds, PeerId } from '../../messaging/mesh.ts'
 import { timeoutSignal } from '../../peer/base/own-time.ts'
 import { systemClock } from '../../peer/base/system.ts'
 import type { Host } from '../../peer/host/host.ts'
-import { maxScoresBytes, metricsTimeoutMs, scoresGraceMs } from '../../peer/limits/notes.ts'
+import { metricsTimeoutMs, scoresGraceMs } from '../../peer/limits/notes.ts'
 import { type Sharing, shareWithMembers } from '../../peer/services/share-with-members.ts'
-import { publicationSchema, type ScorePublication } from '../../state/stored-scores.ts'
 import { abortable } from '../../util/signal.ts'
+import type { ScoreChannel, SignedPublication } from './score-channels.ts'
 import { ScoreCopies } from './score-copies.ts'
-
-/** The publication is checked apart, so that the results can name the sender of an invalid one. */
-const message = z.object({ run: z.string().max(128), publication: z.unknown().optional() })
-export const scoresProtocol = {
-  name: 'scores',
-  request: message,
-  answer: message,
-  maxBytes: maxScoresBytes,
-} as const
 
 const checkEveryMs: Milliseconds = 100
 
-export class ScoreExchange {
+export class ScoreExchange<Publication extends SignedPublication> {
   /** The first publication of each member. A member therefore causes work only once. */
-  readonly publications = new Map<PeerId, ScorePublication | 'invalid'>()
+  readonly publications = new Map<PeerId, Publication | 'invalid'>()
   readonly #sharing: Sharing
-  readonly #copies: ScoreCopies
+  readonly #copies: ScoreCopies<Publication>
   /** The members that have called or answered, with or without a report. */
   readonly #heard = new Set<PeerId>()
-  #offered: ScorePublication | undefined
+  /** The members that are still working on their publications. */
+  readonly #coming = new Set<PeerId>()
+  #offered: Publication | undefined
+  #isComing = false
   /** The members whose reports are fetched from each member that is heard for the first time. */
   #sought: readonly PeerId[] = []
 
-  constructor(host: Host, run: string, onReceived: () => void) {
-    this.#copies = new ScoreCopies(host, run, this.publications, onReceived)
-    this.#sharing = shareWithMembers(host, scoresProtocol, {
-      valueFor: () => ({ run, publication: this.#offered }),
-      onValue: (peer, { run: theirRun, publication }) => {
+  constructor(channel: ScoreChannel<Publication>, host: Host, run: string, onReceived: () => void) {
+    this.#copies = new ScoreCopies(channel, host, run, this.publications, onReceived)
+    this.#sharing = shareWithMembers(host, channel.exchange, {
+      valueFor: () => ({
+        run,
+        publication: this.#offered,
+        ...(this.#isComing && { isComing: true as const }),
+      }),
+      onValue: (peer, { run: theirRun, publication, isComing }) => {
         const connection = this.#heard.has(peer) ? undefined : this.#sharing.connected().get(peer)
         this.#heard.add(peer)
+        if (isComing && theirRun === run) this.#coming.add(peer)
+        else this.#coming.delete(peer)
         if (connection) void this.#copies.fetch(this.#unheard(this.#sought), [connection])
         if (theirRun !== run || publication === undefined || this.publications.has(peer)) return
-        this.publications.set(peer, publicationSchema.safeParse(publication).data ?? 'invalid')
+        this.publications.set(peer, channel.schema.safeParse(publication).data ?? 'invalid')
         onReceived()
       },
     })
@@ -59,9 +58,32 @@ export class ScoreExchange {
   }
 
   /** Sends this member's publication to all members, also to those that connect later. */
-  offer(publication: ScorePublication): void {
+  offer(publication: Publication): void {
     this.#offered = publication
+    this.announce(false)
+  }
+
+  /** Tells all members whether this member's publication is still to come. */
+  announce(isComing: boolean): void {
+    this.#isComing = isComing
     this.#sharing.changed()
+  }
+
+  /** The connected members that have announced a publication, and not yet sent it. */
+  get awaited(): PeerId[] {
+    const connected = this.#sharing.connected()
+    return [...this.#coming].filter((peer) => connected.has(peer) && !this.publications.has(peer))
+  }
+
+  /** Waits until no member is awaited, for at most `limitMs`. A short loss of a connection does not end the wait. */
+  async awaitAnnounced(limitMs: Milliseconds, awayMs: Milliseconds, signal: AbortSignal): Promise<void> {
+    const limit = AbortSignal.any([signal, timeoutSignal(limitMs)])
+    let seenAt = systemClock.now()
+    while (!limit.aborted && [...this.#coming].some((peer) => !this.publications.has(peer))) {
+      if (this.awaited.length > 0) seenAt = systemClock.now()
+      else if (systemClock.now() - seenAt >= awayMs) return
+      await systemClock.sleep(checkEveryMs, { signal: limit })
+    }
   }
 
   askForMissing(): void {

@@ -11,16 +11,17 @@ import type { Host } from '../../peer/host/host.ts'
 import { metricsTimeoutMs, scoresGraceMs } from '../../peer/limits/notes.ts'
 import { maxAttackersByRole } from '../../protocols/roles.ts'
 import { runIdOf } from '../../record/statement.ts'
+import type { PooledStatus } from '../../scores/comparisons.ts'
 import { casesForGroups, groupScores } from '../../scores/group-scores.ts'
-import type { PooledScores } from '../../scores/pooled-scores.ts'
-import { publishedSizesOf } from '../../scores/score-report.ts'
+import type { OwnResults } from '../../scores/own-results.ts'
+import { publishedSizesOf, type ScoreReport } from '../../scores/score-report.ts'
 import { allScoresOf } from '../../scores/site-scores.ts'
 import { findSetAside } from '../../state/damage/damaged-files.ts'
 import { isPresent } from '../../state/damage/unreadable-file.ts'
 import { statePath } from '../../state/state-files.ts'
 import type { JsonFile } from '../../state/stored-file.ts'
 import {
-  poolStoredScores,
+  pooledStatusOf,
   type ScorePublication,
   type StoredScores,
   type StoredSiteScores,
@@ -28,10 +29,13 @@ import {
   scoresName,
   toStored,
 } from '../../state/stored-scores.ts'
+import type { DaemonReport } from '../../status/status.ts'
 import { reasonOf } from '../../util/coded-error.ts'
 import { logLineOf } from '../../util/log.ts'
 import { daemonError } from '../errors.ts'
 import type { AdmittedPeer } from './become-member.ts'
+import { ownContentOf, reachesMinimum } from './own-publication.ts'
+import { OwnReports } from './own-report.ts'
 import {
   describeWithheld,
   lostRecord,
@@ -40,20 +44,24 @@ import {
   whyTooSimilar,
   whyUnscored,
 } from './own-scores.ts'
+import { globalChannel, ownChannel } from './score-channels.ts'
 import { signPublication } from './score-copies.ts'
 import { ScoreExchange } from './score-exchange.ts'
 
 /** Reports that arrive within this time are stored and pooled together. */
 const storePauseMs = 1_000
 
-/** Whether `medoid rehearse` runs this member. Its user holds all sites' data, and gets exact figures. */
-const isRehearsedAlone = (): boolean =>
-  process.env.MEDOID_REHEARSAL !== undefined && process.env.MEDOID_STUDY === undefined
+/** The user of a rehearsal holds all sites' data, and gets exact figures. */
+const isRehearsed = (): boolean => process.env.MEDOID_REHEARSAL !== undefined
+
+const notSaved = (error: unknown): string =>
+  `${scoresName} could not be saved (${reasonOf(error)}). Make room, and start again`
 
 export class ScoreKeeper {
   readonly #member: AdmittedPeer
   readonly #file: JsonFile<StoredScores>
-  readonly #exchange: ScoreExchange
+  readonly #exchange: ScoreExchange<ScorePublication>
+  readonly #second: OwnReports
   readonly #minCount: number
   readonly #isPublishing: boolean
   #earlierSizes: StoredScores['earlierSizes'] = []
@@ -65,7 +73,7 @@ export class ScoreKeeper {
   #unsaved: { readonly publication: ScorePublication; readonly withheld: string | undefined } | undefined
   /** Whether the file lacks a report, also after a write that has failed. */
   #isFileBehind = false
-  #pooled: PooledScores[] | undefined
+  #pooled: PooledStatus | undefined
   #timer: NodeJS.Timeout | undefined
   #isClosed = false
 
@@ -74,9 +82,10 @@ export class ScoreKeeper {
     const { publishScores, attack, minCount } = peer.options
     this.#member = member
     this.#file = scoresFile(peer.data)
-    this.#exchange = new ScoreExchange(host, this.#run, () => this.#storeSoon())
+    this.#exchange = new ScoreExchange(globalChannel, host, this.#run, () => this.#storeSoon())
     this.#minCount = minimumOf(swarm.settings, minCount, peer.log.warn).count
     this.#isPublishing = publishScores === true && attack === undefined
+    this.#second = new OwnReports(member, host, this.#run, this.#minCount, () => this.#storeSoon())
   }
 
   /** Reads what earlier processes have stored, and begins to receive reports. */
@@ -93,8 +102,10 @@ export class ScoreKeeper {
       this.#isClosed = true
       await this.#flush()
     })
-    if (this.#member.membership.hasBegun) this.#exchange.seekCopiesOf(this.#others)
-    await this.#exchange.serve()
+    for (const exchange of this.#exchanges) {
+      if (this.#member.membership.hasBegun) exchange.seekCopiesOf(this.#others)
+      await exchange.serve()
+    }
     const { learner } = peer.options
     if (this.#owesReport && learner instanceof Trainer && !learner.evaluates) this.#warn(noEvaluation)
   }
@@ -119,19 +130,44 @@ export class ScoreKeeper {
 
     const own = this.#own
     // A restart may have raised the minimum count.
-    const isAllowed = own?.report.groups.flat().every(({ count }) => count >= this.#minCount)
-    if (this.#isPublishing && isAllowed === false) this.#warn(raisedMinimum)
+    const isAllowed = reachesMinimum(own?.report, this.#minCount)
+    if (this.#isPublishing && !isAllowed) this.#warn(raisedMinimum)
     if (this.#isPublishing && own !== undefined && isAllowed) this.#exchange.offer(own)
     // A member that was starting when the others called has missed their reports.
     else if (membership.hasBegun || this.#exchange.publications.size > 0) this.#exchange.askForMissing()
+
+    this.#second.offer({ mayFollow: true })
+    if (membership.hasBegun) this.#second.exchange.askForMissing()
+  }
+
+  /**
+   * Publishes the second report under `--publish-own`, and waits for those of the others.
+   *
+   * @param measure is called only if the report is due
+   */
+  async publishOwn(
+    measure: () => Promise<OwnResults>,
+    { seconds, isRepeated }: Pick<DaemonReport, 'seconds' | 'isRepeated'>,
+  ): Promise<void> {
+    const second = this.#second
+    if (!second.isPublishing) return
+    const isDue = second.own === undefined
+    const obstacle = isDue
+      ? await this.#makeSecondReport(measure).catch(reasonOf)
+      : second.isBelowMinimum && raisedMinimum
+    if (obstacle) this.#warn(obstacle, '--publish-own')
+    second.offer({ mayFollow: false })
+    const isLate = isRepeated === true && isDue && !obstacle
+    await second.meet({ others: this.#others, maxLiars: this.#maxLiars, runMs: 1000 * seconds, isLate })
+    await this.#flush()
   }
 
   /** Call this before the others hear that this member has finished, because they may then leave. */
   async settle(signal: AbortSignal): Promise<void> {
     await this.#retryReport()
-    await this.#exchange.settle(this.#maxLiars, signal)
+    await Promise.all(this.#exchanges.map((exchange) => exchange.settle(this.#maxLiars, signal)))
     const limitMs = this.#member.membership.hasBegun ? metricsTimeoutMs : scoresGraceMs
-    await this.#exchange.fetchCopies(this.#others, limitMs, signal)
+    await Promise.all(this.#exchanges.map((exchange) => exchange.fetchCopies(this.#others, limitMs, signal)))
   }
 
   /**
@@ -140,23 +176,19 @@ export class ScoreKeeper {
    */
   async meetAfterRestart(isRepeated: boolean, signal: AbortSignal): Promise<void> {
     const { peer: own, swarm, membership } = this.#member
-    const { publications } = this.#exchange
-    if (!membership.hasBegun || publications.size === 0) return
+    if (!membership.hasBegun || this.#exchanges.every(({ publications }) => publications.size === 0)) return
 
     const isLate = isRepeated && this.#hasNewReport
     if (isLate) own.log.info('offering the scores to the members that start again')
-    await this.#exchange.meet(
-      this.#others,
-      isLate ? swarm.settings.limits.lingerMs : metricsTimeoutMs,
-      signal,
-    )
+    const limitMs = isLate ? swarm.settings.limits.lingerMs : metricsTimeoutMs
+    await Promise.all(this.#exchanges.map((exchange) => exchange.meet(this.#others, limitMs, signal)))
   }
 
   /** Puts the results into the status. Pooling many sites takes seconds, so call this when no member waits any more. */
   async conclude(): Promise<void> {
     await this.#retryReport()
     await this.#flush()
-    this.#member.tracker.pooledScores = () => this.#results()
+    this.#member.tracker.pooled = () => this.#results()
   }
 
   /** Stores the reports that are still only in memory. Never rejects. */
@@ -170,6 +202,10 @@ export class ScoreKeeper {
   get #run(): string {
     const { document, signed } = this.#member.membership
     return runIdOf({ swarm: document, roster: signed }).roster
+  }
+
+  get #exchanges() {
+    return [this.#exchange, this.#second.exchange]
   }
 
   get #others(): string[] {
@@ -202,14 +238,20 @@ export class ScoreKeeper {
   async #restore({ roster, self, sites, earlierSizes }: StoredScores): Promise<void> {
     this.#earlierSizes = earlierSizes
     if (roster === this.#run) {
-      for (const { peer, publication } of sites)
+      for (const { peer, publication, ownPublication, allScores } of sites) {
         if (publication !== undefined) this.#exchange.publications.set(peer, publication)
+        if (ownPublication !== undefined) this.#second.exchange.publications.set(peer, ownPublication)
+        if (peer === self) this.#allScores = allScores
+      }
       return
     }
 
     // `--rounds` has copied the finished run's file. Its results must not pass for this run's.
-    const own = sites.find(({ peer }) => peer === self)?.publication
-    if (typeof own === 'object') this.#earlierSizes = [...earlierSizes, publishedSizesOf(own.report)]
+    const { publication, ownPublication } = sites.find(({ peer }) => peer === self) ?? {}
+    const reports = [publication, ownPublication].flatMap(
+      (one) => (typeof one === 'object' && one.report) || [],
+    )
+    this.#earlierSizes = [...earlierSizes, ...reports.map(publishedSizesOf)]
     this.#storeSoon()
     await this.#flush()
   }
@@ -221,13 +263,48 @@ export class ScoreKeeper {
     if (obstacle !== undefined || cases === undefined) return this.#warn(obstacle ?? noEvaluation)
 
     const report = groupScores(cases, this.#minCount)
-    const similarity = whyTooSimilar(report, this.#earlierSizes, this.#minCount)
+    const similarity = whyTooSimilar(report, this.#sizesWith(this.#second.own?.report), this.#minCount)
     if (similarity !== undefined) return this.#warn(similarity)
 
-    if (isRehearsedAlone()) this.#allScores = toStored(allScoresOf(cases))
-    const publication = await signPublication(peer.identity, this.#run, { step: this.#lastStep, report })
+    if (isRehearsed()) this.#allScores = toStored(allScoresOf(cases))
+    const publication = await signPublication(globalChannel, peer.identity, this.#run, {
+      step: this.#lastStep,
+      report,
+    })
     this.#unsaved = { publication, withheld: describeWithheld(cases, report, this.#minCount) }
     await this.#saveReport()
+  }
+
+  /** Returns the class sizes of all reports that this member has published so far. */
+  #sizesWith(other: ScoreReport | undefined): StoredScores['earlierSizes'] {
+    return other ? [...this.#earlierSizes, publishedSizesOf(other)] : this.#earlierSizes
+  }
+
+  /** Returns the reason if there is no report. */
+  async #makeSecondReport(measure: () => Promise<OwnResults>): Promise<string | undefined> {
+    if (this.#hasLostFile) return lostRecord
+    const first = this.#own?.report
+    const content = ownContentOf(await measure(), {
+      minCount: this.#minCount,
+      first,
+      published: this.#sizesWith(first),
+    })
+    if (typeof content === 'string') return content
+
+    const { identity } = this.#member.peer
+    const { publications } = this.#second.exchange
+    publications.set(
+      identity.peer,
+      await signPublication(ownChannel, identity, this.#run, { step: this.#lastStep, ...content }),
+    )
+    try {
+      await this.#store()
+      return undefined
+    } catch (error) {
+      publications.delete(identity.peer)
+      this.#pooled = undefined
+      return notSaved(error)
+    }
   }
 
   /** A report counts only once it is on disk. After a failure, a later call tries again. */
@@ -241,7 +318,7 @@ export class ScoreKeeper {
     } catch (error) {
       this.#exchange.publications.delete(peer.identity.peer)
       this.#pooled = undefined
-      return this.#warn(`${scoresName} could not be saved (${reasonOf(error)}). Make room, and start again`)
+      return this.#warn(notSaved(error))
     }
 
     this.#unsaved = undefined
@@ -259,12 +336,17 @@ export class ScoreKeeper {
     if (publication !== undefined && this.#unsaved === undefined) this.#exchange.offer(publication)
   }
 
-  #warn(reason: string): void {
+  #warn(reason: string, option = '--publish-scores'): void {
     const { peer, warnings } = this.#member
     // A rehearsal passes the flag by itself, whatever the task.
-    if (process.env.MEDOID_REHEARSAL !== undefined) return
-    if (warnings.some(({ code }) => code === 'DAEMON_NO_SCORES')) return
-    const warning = daemonError({ code: 'DAEMON_NO_SCORES', reason })
+    if (isRehearsed()) return
+    if (
+      warnings.some(
+        ({ code, message }) => code === 'DAEMON_NO_SCORES' && message.includes(`${option} publishes`),
+      )
+    )
+      return
+    const warning = daemonError({ code: 'DAEMON_NO_SCORES', option, reason })
     warnings.push(warning)
     peer.log.warn(...logLineOf(warning))
   }
@@ -288,9 +370,9 @@ export class ScoreKeeper {
     }
   }
 
-  #results(): PooledScores[] {
-    if (this.#exchange.publications.size === 0) return []
-    this.#pooled ??= poolStoredScores(this.#snapshot())
+  #results(): PooledStatus {
+    if (this.#exchanges.every(({ publications }) => publications.size === 0)) return {}
+    this.#pooled ??= pooledStatusOf(this.#snapshot())
     return this.#pooled
   }
 
@@ -307,6 +389,7 @@ export class ScoreKeeper {
         name: own.names.get(peer) ?? shortPeer(peer),
         evaluatesOnly: swarm.plan.evaluators?.has(peer) ?? false,
         publication: this.#exchange.publications.get(peer),
+        ownPublication: this.#second.exchange.publications.get(peer),
         allScores: peer === own.identity.peer ? this.#allScores : undefined,
       })),
       earlierSizes: this.#earlierSizes,

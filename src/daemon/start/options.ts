@@ -7,6 +7,7 @@ import { peerError } from '../../peer/errors.ts'
 import type { Certificate } from '../../peer/network/certificate.ts'
 import { withUsableAddresses } from '../../peer/network/given-addresses.ts'
 import { parseInvitation } from '../../peer/network/invitation.ts'
+import type { PublishOwn } from '../../scores/own-results.ts'
 import type { DaemonReport, DaemonStatus } from '../../status/status.ts'
 import type { OwnRuleCopy } from '../../swarm-file/own-rule-setting.ts'
 import type { SwarmSettings } from '../../swarm-file/swarm-schema.ts'
@@ -159,6 +160,12 @@ export interface DaemonOptions {
    */
   readonly publishScores?: boolean | undefined
   /**
+   * Whether to send the other members this peer's gain over training alone, and grouped scores of its personalised model,
+   * once in the run. The peer then waits for the others that do so.
+   * @default false
+   */
+  readonly publishOwn?: boolean | undefined
+  /**
    * The least number of values from which a statistic, a category or a metric that this peer sends may come.
    * @default 10
    */
@@ -189,7 +196,7 @@ export interface DaemonOptions {
    * holds its state directory, stays connected, and answers status requests. If it rejects, so does `runDaemon`.
    * @default none
    */
-  readonly onFinished?: ((report: DaemonReport) => Promise<void> | void) | undefined
+  readonly onFinished?: ((report: DaemonReport, publishOwn: PublishOwn) => Promise<void> | void) | undefined
   /**
    * For the founder of a study: answers the polls of its sites while this peer holds the port.
    * @default polls are not served

@@ -108,16 +108,20 @@ export async function requireNoPromise(
  */
 export function checkPrivateMember(
   swarm: ResolvedSwarm,
-  options: Pick<DaemonOptions, 'learner' | 'learnerFor' | 'ledger' | 'publishMetrics' | 'publishScores'>,
+  options: Pick<
+    DaemonOptions,
+    'learner' | 'learnerFor' | 'ledger' | 'publishMetrics' | 'publishScores' | 'publishOwn'
+  >,
   { dataset, unit, remembered }: Pick<PrivacyChoices, 'dataset' | 'unit'> & Partial<LedgerSearch>,
 ): void {
   checkPrivateSwarm(swarm)
   const { settings } = swarm
-  const { learner, ledger, publishMetrics, publishScores } = options
+  const { learner, ledger, publishMetrics, publishScores, publishOwn } = options
   const refuse = (subject: string, remedy: string) =>
     privacyError({ code: 'PRIVACY_UNSUPPORTED', subject, remedy })
   if (publishMetrics) throw refuse('--publish-metrics, whose figures have no noise', 'Leave it out')
   if (publishScores) throw refuse('--publish-scores, whose groups have no noise', 'Leave it out')
+  if (publishOwn) throw refuse('--publish-own, whose figures have no noise', 'Leave it out')
   if (ledger === false) throw refuse('--no-ledger', 'Leave it out')
   checkPrivateLearner(swarm, learner)
   if (!bringsLearner(options) && dataset !== undefined && settings.task.data === 'mnist')

@@ -10,7 +10,7 @@ import type { Evaluation } from '../../model/learner.ts'
 import type { Trainer } from '../../model/trainer/trainer.ts'
 import type { MemberRoute } from '../../peer/network/links.ts'
 import type { PublishedMetrics } from '../../peer/services/published-metrics.ts'
-import type { PooledScores } from '../../scores/pooled-scores.ts'
+import type { PooledStatus } from '../../scores/comparisons.ts'
 import { type DaemonStatus, maxListedClasses, type TestResult } from '../../status/status.ts'
 import type { MissCause } from '../../util/format.ts'
 import { Findings } from './findings.ts'
@@ -78,7 +78,7 @@ export class StatusTracker {
   onStep: (step: Step, influences: ReadonlyMap<PeerId, Influence>, marks: ReadonlyMap<PeerId, Mark>) => void =
     () => {}
   attendance: () => DaemonStatus['attendance'] = () => undefined
-  pooledScores: () => PooledScores[] = () => []
+  pooled: () => PooledStatus = () => ({})
   /** The attack that this peer runs, once it trains. */
   attack: { readonly kind: Attack; readonly log: AttackLog } | undefined
   missedEndAdvice: () => string | undefined = () => undefined
@@ -356,7 +356,6 @@ export class StatusTracker {
     const roster = this.#ofMember?.roster()
     const record = this.#record()
     const attendance = this.attendance()
-    const pooledScores = this.pooledScores()
     const former = Array.from(this.#former, ([peer, one]) => ({ peer, ...one, ...this.histories.of(peer) }))
     const warnings = [...(this.#ofMember?.warnings() ?? []), ...this.#attackWarnings()]
     const { asked = 0, failed = 0 } = this.attack?.log.probes ?? {}
@@ -429,7 +428,7 @@ export class StatusTracker {
       unshrunkAgreements: this.#unshrunkAgreements,
       faults: [...this.#sources.faults()],
       ...(this.#evaluation === undefined ? {} : { evaluation: this.#evaluation }),
-      ...(pooledScores.length > 0 && { pooledScores }),
+      ...this.pooled(),
       ...(datagrams === undefined ? {} : { datagrams }),
       ...this.#sources.bytes(),
       rssBytes: process.memoryUsage.rss(),

@@ -2,6 +2,7 @@
 import { Fragment } from 'preact'
 import type { ShownVerdict } from '../../status/run-content.ts'
 import { maxListedMembers } from '../large-swarm.ts'
+import { shortPeer } from '../member-view.ts'
 import { answerText, type SiteOutcome } from '../outcome-view.ts'
 import { drawGains } from '../scores/forest-plot.ts'
 import type { SwarmView } from '../swarm-view.ts'
@@ -34,9 +35,15 @@ export function Outcome({ swarm }: Props) {
   )
 }
 
-function Verdicts({ swarm: { outcomes, isRehearsal } }: Props) {
+function Verdicts({ swarm: { outcomes, isRehearsal, status } }: Props) {
   const verdicts = outcomes.flatMap(({ verdict }) => verdict ?? [])
-  const gains = outcomes.flatMap(({ name, verdict }) => (verdict?.gain ? { ...verdict.gain, name } : []))
+  const own = outcomes.flatMap(({ name, verdict }) => (verdict?.gain ? { ...verdict.gain, name } : []))
+  // A real site's page adds the gains that the other sites have published.
+  const ownName = status.names?.[status.peer] ?? shortPeer(status.peer)
+  const published = isRehearsal
+    ? []
+    : (status.comparisons?.gains ?? []).filter(({ name }) => name !== ownName)
+  const gains = [...own, ...published]
   const answer = answerText(outcomes, isRehearsal)
   const sentences = verdicts.map(({ sentence }) => (
     <p key={sentence} class="fault">
@@ -61,7 +68,7 @@ function Verdicts({ swarm: { outcomes, isRehearsal } }: Props) {
         />
       )}
       {verdicts.length > 1 && <Disclosure title="The verdict of each site">{sentences}</Disclosure>}
-      {gains.length === 0 && <StoredTable verdicts={verdicts} />}
+      {own.length === 0 && <StoredTable verdicts={verdicts} />}
     </>
   )
 }

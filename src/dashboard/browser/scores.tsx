@@ -1,12 +1,13 @@
-/** Shows the results of all sites' cases together: the tables, the ROC curve and the calibration. */
+/** Shows the results of all sites' cases together: the tables, the curves and the calibration. */
 import { useState } from 'preact/hooks'
+import type { ScoredModel } from '../../scores/comparisons.ts'
 import type { ClassScores, PooledScores } from '../../scores/pooled-scores.ts'
 import { joinCsv } from '../csv.ts'
 import { maxListedMembers } from '../large-swarm.ts'
 import { scoreRows } from '../scores/score-csv.ts'
-import { drawCalibration, drawRoc } from '../scores/score-plots.ts'
+import { drawCalibration, drawPrecisionRecall, drawRoc } from '../scores/score-plots.ts'
 import { scoreTables } from '../scores/score-tables.ts'
-import { classLabel, leadClasses, threeDigits, thresholdText } from '../scores/score-text.ts'
+import { classLabel, fileSuffixOf, leadClasses, threeDigits, thresholdText } from '../scores/score-text.ts'
 import { dataUrl, Figure } from './figure.tsx'
 import { Card, Disclosure } from './parts.tsx'
 import { TextTable } from './text-table.tsx'
@@ -15,9 +16,18 @@ interface ScoresProps {
   readonly results: PooledScores
   /** Sentences that relate these figures to the rest of the page. */
   readonly notes: readonly string[]
+  /** @default global */
+  readonly model?: ScoredModel
 }
 
-export function Scores({ results, notes }: ScoresProps) {
+const questions: Readonly<Record<ScoredModel, string>> = {
+  global: 'How good is the model',
+  personalised: 'How good are the personalised models',
+  reference: 'How good is the reference',
+}
+
+export function Scores({ results, notes, model = 'global' }: ScoresProps) {
+  const suffix = fileSuffixOf(model)
   const [chosen, setChosen] = useState<number>()
   const { subject, ranking, decisions, sites, sentences } = scoreTables(results)
   const single = chosen === undefined ? undefined : results.classes[chosen]
@@ -38,16 +48,25 @@ export function Scores({ results, notes }: ScoresProps) {
     </select>
   )
   return (
-    <Card title={`How good is the model on all ${subject}?`} aside={shown.length > 0 && choice}>
+    <Card title={`${questions[model]} on all ${subject}?`} aside={shown.length > 0 && choice}>
       {shown.length > 0 && (
         <div class="scores">
           <ScoreTable table={ranking} />
           <div class="score-plots">
-            <Figure name="roc" title="ROC curve" draw={(width) => drawRoc(results, shown, width)} />
             <Figure
-              name="calibration"
+              name={`roc${suffix}`}
+              title="ROC curve"
+              draw={(width) => drawRoc(results, shown, { model, width })}
+            />
+            <Figure
+              name={`precision-recall${suffix}`}
+              title="Precision and recall"
+              draw={(width) => drawPrecisionRecall(results, shown, { model, width })}
+            />
+            <Figure
+              name={`calibration${suffix}`}
               title="Calibration"
-              draw={(width) => drawCalibration(results, shown, width)}
+              draw={(width) => drawCalibration(results, shown, { model, width })}
             />
           </div>
           <ScoreTable table={decisions} />
@@ -63,7 +82,7 @@ export function Scores({ results, notes }: ScoresProps) {
       )}
       <p class="note finding">
         {[...notes, ...sentences].join(' ')}{' '}
-        <a href={dataUrl('text/csv', joinCsv(scoreRows([results])))} download="scores.csv">
+        <a href={dataUrl('text/csv', joinCsv(scoreRows([results])))} download={`scores${suffix}.csv`}>
           These tables as CSV
         </a>
       </p>
@@ -93,7 +112,7 @@ function OtherThreshold({ scores: { name, roc } }: { readonly scores: ClassScore
   )
 }
 
-function ScoreTable({ table: [header = [], ...rows] }: { readonly table: readonly string[][] }) {
+export function ScoreTable({ table: [header = [], ...rows] }: { readonly table: readonly string[][] }) {
   const titles = header.map((text) => text.charAt(0).toUpperCase() + text.slice(1))
   return <TextTable table={[titles, ...rows]} />
 }

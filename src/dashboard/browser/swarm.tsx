@@ -9,6 +9,7 @@ import { scoreNotes } from '../scores/page-notes.ts'
 import { resultsTable } from '../site-results.ts'
 import type { SwarmView } from '../swarm-view.ts'
 import { Attendance, Attention, Findings, PauseAdvice } from './attention.tsx'
+import { ComparedModels } from './compared-models.tsx'
 import { Curves, type CurvesProps } from './curves.tsx'
 import { formatFigure, labelOf, percent } from './format.ts'
 import { KeyFigures } from './key-figures.tsx'
@@ -52,6 +53,7 @@ export function Swarm({ swarm, curves, badge, pausesMs }: SwarmProps) {
       {status.pooledScores?.map((results) => (
         <Scores key={results.evaluatesOnly} results={results} notes={scoreNotes(results, swarm)} />
       ))}
+      <ComparedModels status={status} />
       <SignedRecord swarm={swarm} />
       <Resources swarm={swarm} />
       <Proof swarm={swarm} />

@@ -131,7 +131,7 @@ function axisOf(
   mostSteps: number,
 ): { low: number; high: number; ticks: number[] } {
   const [least, most] = [Math.min(0, ...values), Math.max(0, ...values)]
-  const [low, high] = least === most ? [-0.01, 0.01] : [least, most]
+  const [low, high] = most - least < 1e-12 ? [-0.01, 0.01] : [least, most]
   const smallest = (high - low) / Math.max(2, mostSteps)
   const power = 10 ** Math.floor(Math.log10(smallest))
   const step = power * ([1, 2, 5].find((factor) => factor * power >= smallest) ?? 10)

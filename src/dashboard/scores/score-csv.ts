@@ -1,5 +1,6 @@
 /** The pooled scores as CSV. Each function returns rows, of which the first has the titles. */
 import type { ClassScores, Estimate, PooledScores } from '../../scores/pooled-scores.ts'
+import { gainModels, type NamedGain } from '../../scores/site-gain.ts'
 import { spreadsheetText } from '../csv.ts'
 import { sitesWithout } from './score-text.ts'
 
@@ -53,6 +54,9 @@ export function scoreRows(cohorts: readonly PooledScores[]): string[][] {
     ],
     ...titlesWith(['_grouping_low', '_grouping_high']),
     ...['brier_grouping_low', 'brier_grouping_high'],
+    ...['', '_ci_low', '_ci_high', '_range_low', '_range_high', '_grouping_low', '_grouping_high'].map(
+      (suffix) => `average_precision${suffix}`,
+    ),
     'note',
   ]
   const rows = cohorts.flatMap((results) => {
@@ -76,6 +80,7 @@ function pooledRow(results: PooledScores, scores: ClassScores): Row {
   return {
     ...{ scope: 'pooled', threshold: results.threshold, f: results.f, ...coverageOf(scores) },
     ...Object.assign({}, ...shares.map((share) => estimateCells(share, scores[share]))),
+    ...estimateCells('average_precision', scores.averagePrecision),
     ...{ mean_predicted: calibration?.predicted, observed: calibration?.observed },
     ...estimateCells(
       'brier',
@@ -91,9 +96,15 @@ function siteRow(results: PooledScores, { name, sites }: ClassScores, siteName: 
   const site = sites.find((one) => one.name === siteName)
   if (site === undefined) return { ...row, note: 'absent or withheld' }
 
-  const figures = shares.map((share) =>
-    site[share] === null ? {} : estimateCells(share, { value: site[share], grouping: site.grouping[share] }),
-  )
+  const cellsOf = (title: string, figure: keyof typeof site.grouping) =>
+    estimateCells(
+      title,
+      site[figure] === null ? null : { value: site[figure], grouping: site.grouping[figure] },
+    )
+  const figures = [
+    ...shares.map((share) => cellsOf(share, share)),
+    cellsOf('average_precision', 'averagePrecision'),
+  ]
   const twins = results.leftOut.filter(({ sameAs }) => sameAs === siteName).map((twin) => twin.name)
   const notes = [
     ...(results.incomplete.includes(siteName) ? ['without its withheld cases'] : []),
@@ -118,6 +129,18 @@ export function rocRows(cohorts: readonly PooledScores[]): string[][] {
   )
 }
 
+export function precisionRecallRows(cohorts: readonly PooledScores[]): string[][] {
+  const rows = cohorts.flatMap((results) =>
+    results.classes.flatMap((one) =>
+      one.precisionRecall.map((point) => ({ cohort: cohortOf(results), ...coverageOf(one), ...point })),
+    ),
+  )
+  return toRows(
+    ['cohort', 'class', 'threshold', 'recall', 'precision', 'positives', 'negatives', 'sites'],
+    rows,
+  )
+}
+
 export function calibrationRows(cohorts: readonly PooledScores[]): string[][] {
   const rows = cohorts.flatMap((results) =>
     results.classes.flatMap(({ name, calibration }) =>
@@ -128,4 +151,33 @@ export function calibrationRows(cohorts: readonly PooledScores[]): string[][] {
     ),
   )
   return toRows(['cohort', 'class', 'cases', 'mean_predicted', 'observed', 'sites'], rows)
+}
+
+/** Has a row for each site and model. A gain is positive if the swarm has helped, also for a loss. */
+export function gainRows(sites: readonly NamedGain[]): string[][] {
+  const rows = sites.flatMap(({ name, metric, cases, rival, ...gains }) =>
+    gainModels.flatMap((model): Row[] => {
+      const found = gains[model]
+      const row = {
+        site: name,
+        model,
+        cases: cases || '',
+        metric,
+        rival: rival === 'alone' ? rival : 'constant',
+      }
+      if (found === null) return model === 'global' ? [{ ...row, note: 'a model has no finite result' }] : []
+      const { values, gain, interval, confidence, standardError } = found
+      return [
+        {
+          ...{ ...row, value: values[0], rival_value: values[1], confidence, standard_error: standardError },
+          ...estimateCells('gain', { value: gain, interval: interval ? [...interval] : undefined }),
+        },
+      ]
+    }),
+  )
+  const figures = ['gain', 'gain_ci_low', 'gain_ci_high', 'confidence', 'standard_error']
+  return toRows(
+    ['site', 'model', 'cases', 'metric', 'value', 'rival', 'rival_value', ...figures, 'note'],
+    rows,
+  )
 }

@@ -67,8 +67,14 @@ function withholdingSentences({ sites, classes, leftOut, incomplete }: PooledSco
   ]
 }
 
+export const modelDescriptions = {
+  personalised: 'For the personalised figures, each site scores its cases with its own model.',
+  reference:
+    "The reference is one model, trained on the sites' data together with the swarm's settings and as many gradients.",
+} as const
+
 export const withoutCalibration =
-  'The AUC, sensitivity and specificity are those of predict --no-calibration, which is equal at all sites.'
+  'The AUC, AP, sensitivity and specificity are those of predict --no-calibration.'
 
 /** Says which probabilities and cases the calibration describes, or why there is none. */
 export function calibrationSentences({ classes, sites, source, needsCalibration }: PooledScores): string[] {
@@ -77,7 +83,7 @@ export function calibrationSentences({ classes, sites, source, needsCalibration 
     if (source === 'outdated') return []
     return [
       needsCalibration
-        ? "There is no pooled calibration, because predict uses each site's private class frequencies. A rehearsal has one."
+        ? 'There is no pooled calibration, because it needs two sites that withhold no case, and whose training data reach the minimum count in each class.'
         : 'There is no pooled calibration, because it needs two sites that withhold no case.',
     ]
   }
@@ -99,6 +105,9 @@ export function explanations(results: PooledScores): string[] {
   return [
     ...(classes[0]?.calibration
       ? ['"Predicted" is the mean probability of a class, and "observed" is its share of the cases.']
+      : []),
+    ...(classes.some(({ averagePrecision }) => averagePrecision)
+      ? ['AP is the average precision. For a model that guesses, it equals the share of the class.']
       : []),
     ...calibrationSentences(results),
     ...(needsCalibration ? [withoutCalibration] : []),

@@ -22,7 +22,7 @@ type Table = string[][]
 export interface ScoreTables {
   /** Such as `1,200 cases of 5 sites`. */
   readonly subject: string
-  /** Each class's AUC and calibration. All tables are empty if no site is pooled. */
+  /** Each class's AUC, average precision and calibration. All tables are empty if no site is pooled. */
   readonly ranking: Table
   /** Each class's sensitivity and specificity. */
   readonly decisions: Table
@@ -54,6 +54,8 @@ function rankingTable(results: PooledScores): Table {
     ...ifUneven('among'),
     'AUC (95 %)',
     ...ifRanged(f, rangeTitle(f)),
+    'AP (95 %)',
+    ...ifRanged(f, rangeTitle(f)),
     'predicted',
     'observed',
     'Brier',
@@ -64,13 +66,16 @@ function rankingTable(results: PooledScores): Table {
     ...ifUneven(casesOfClass(one)),
     estimateText(one.auc),
     ...ifRanged(f, rangeText(one.auc?.range)),
+    estimateText(one.averagePrecision),
+    ...ifRanged(f, rangeText(one.averagePrecision?.range)),
     calibrationText(one.calibration, 'predicted'),
     threeDigits(one.calibration?.observed),
     calibrationText(one.calibration, 'brier'),
   ])
   if (macroAuc === null) return [head, ...rows]
   const range = ifRanged(f, rangeText(macroAuc.range))
-  return [head, ...rows, ['mean of classes', '', ...ifUneven(''), figureText(macroAuc), ...range, '', '', '']]
+  const mean = ['mean of classes', '', ...ifUneven(''), figureText(macroAuc), ...range]
+  return [head, ...rows, head.map((_, column) => mean[column] ?? '')]
 }
 
 function decisionTable({ classes, threshold, f }: PooledScores): Table {

@@ -1,4 +1,5 @@
 /** Formats the figures of the pooled scores, and names the cases that they cover. */
+import type { ScoredModel } from '../../scores/comparisons.ts'
 import type {
   ClassScores,
   Estimate,
@@ -12,6 +13,8 @@ import { printableName } from '../../util/coded-error.ts'
 export function classLabel(name: string): string {
   return printableName(name.length <= 43 ? name : `${name.slice(0, 24)}...${name.slice(-16)}`)
 }
+
+export const fileSuffixOf = (model: ScoredModel): string => (model === 'global' ? '' : `-${model}`)
 
 export const threeDigits = (value: number | null | undefined): string => value?.toFixed(3) ?? '-'
 

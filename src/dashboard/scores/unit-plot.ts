@@ -15,6 +15,8 @@ export interface UnitPlot {
   readonly xTitle: string
   readonly yTitle: string
   readonly series: readonly UnitSeries[]
+  /** A dashed line for comparison. @default the diagonal */
+  readonly guide?: readonly UnitPoint[]
   /** Lines below the legend. */
   readonly notes: readonly string[]
 }
@@ -32,15 +34,20 @@ const ticks = [0, 0.2, 0.4, 0.6, 0.8, 1]
 
 function squareIn(width: number) {
   const side = width - left - right
-  return {
-    side,
-    xOf: (x: number): string => (left + side * x).toFixed(1),
-    yOf: (y: number): string => (top + side * (1 - y)).toFixed(1),
-  }
+  const xOf = (x: number): string => (left + side * x).toFixed(1)
+  const yOf = (y: number): string => (top + side * (1 - y)).toFixed(1)
+  const pointsOf = (line: readonly UnitPoint[]): string =>
+    line.map(([x, y]) => `${xOf(x)},${yOf(y)}`).join(' ')
+  return { side, xOf, yOf, pointsOf }
 }
 
-function axes({ title, xTitle, yTitle }: UnitPlot, width: number): string[] {
-  const { side, xOf, yOf } = squareIn(width)
+const diagonal: readonly UnitPoint[] = [
+  [0, 0],
+  [1, 1],
+]
+
+function axes({ title, xTitle, yTitle, guide = diagonal }: UnitPlot, width: number): string[] {
+  const { side, xOf, yOf, pointsOf } = squareIn(width)
   const grid = ticks.flatMap((tick) => [
     `<path d="M${xOf(tick)} ${yOf(0)}V${yOf(1)}M${xOf(0)} ${yOf(tick)}H${xOf(1)}" stroke="#e6e6e6"/>`,
     `<text x="${xOf(tick)}" y="${top + side + 18}" text-anchor="middle">${tick.toFixed(1)}</text>`,
@@ -49,7 +56,7 @@ function axes({ title, xTitle, yTitle }: UnitPlot, width: number): string[] {
   const centred = 'text-anchor="middle" font-size="14"'
   return [
     ...grid,
-    `<path d="M${xOf(0)} ${yOf(0)}L${xOf(1)} ${yOf(1)}" stroke="#999" stroke-dasharray="4 4"/>`,
+    ...(guide.length > 0 ? [`<path d="M${pointsOf(guide)}" stroke="#999" stroke-dasharray="4 4"/>`] : []),
     `<rect x="${left}" y="${top}" width="${side}" height="${side}" fill="none" stroke="#333"/>`,
     `<text x="${xOf(0.5)}" y="${top - 16}" ${centred} font-weight="bold">${escaped(title)}</text>`,
     `<text x="${xOf(0.5)}" y="${top + side + 40}" ${centred}>${escaped(xTitle)}</text>`,
@@ -60,7 +67,7 @@ function axes({ title, xTitle, yTitle }: UnitPlot, width: number): string[] {
 /** @param room the available width in pixels, at least 320. The text has 12 pixels at any width */
 export function drawUnitPlot(plot: UnitPlot, room = fullWidth): string {
   const width = Math.min(room, fullWidth)
-  const { side, xOf, yOf } = squareIn(width)
+  const { side, xOf, yOf, pointsOf } = squareIn(width)
   const lineLength = Math.floor((width - left) / characterWidth)
   const elements = axes(plot, width)
   let y = top + side + 66
@@ -75,9 +82,8 @@ export function drawUnitPlot(plot: UnitPlot, room = fullWidth): string {
     const colour = colours[i % colours.length]
     const dash = dashes[Math.floor(i / colours.length) % dashes.length]
     const stroke = `fill="none" stroke="${colour}" stroke-width="2" stroke-dasharray="${dash}"`
-    const points = line.map(([x, y]) => `${xOf(x)},${yOf(y)}`).join(' ')
     elements.push(
-      `<polyline points="${points}" ${stroke} stroke-linejoin="round"/>`,
+      `<polyline points="${pointsOf(line)}" ${stroke} stroke-linejoin="round"/>`,
       ...marks.map(([x, y]) => `<circle cx="${xOf(x)}" cy="${yOf(y)}" r="3.5" fill="${colour}"/>`),
       `<path d="M${left - 30} ${y - 4}h24" ${stroke}/>`,
     )

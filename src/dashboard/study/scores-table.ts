@@ -25,7 +25,7 @@ export function scoresTable(study: StudyResults): StudyTable | undefined {
     ([sentence, all]) => `Run ${[...new Set(all.map(({ run }) => run))].join(', ')}: ${sentence}`,
   )
   return tabulate(study, {
-    title: "All sites' cases together, from grouped scores",
+    title: `All sites' cases together${cohorts.every(({ results }) => results.source === 'cases') ? '' : ', from grouped scores'}`,
     columns: [
       ['run', ({ run }) => run.number],
       ['pooled', ({ results, scores }) => casesOfClass(scores, results.evaluatesOnly)],

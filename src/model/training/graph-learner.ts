@@ -26,7 +26,7 @@ import {
 import type { TrainingSamples } from '../../data/sampling/poison.ts'
 import { copyVector } from '../../util/block-pass.ts'
 import { freeArray } from '../../util/typed-array.ts'
-import { type Calibration, calibrated } from '../calibration.ts'
+import { type Calibration, calibrated, countsBehind } from '../calibration.ts'
 import type { NamedTensors } from '../engines/engine.ts'
 import { requireLength } from '../flatten.ts'
 import type { Graph, Tensor } from '../graph/graph.ts'
@@ -227,7 +227,7 @@ export class GraphLearner implements LearnerWithMean {
     statistics: NamedTensors,
     { calibration, checker, keepsCases, calibratesCases }: MeasureOptions,
   ): Promise<Evaluation> {
-    const { network, batch } = this.#options
+    const { network, batch, train } = this.#options
     const end = test.size
     if (end === 0) return { loss: Number.NaN, accuracy: Number.NaN, samples: 0 }
     const newMetrics = () =>
@@ -263,8 +263,15 @@ export class GraphLearner implements LearnerWithMean {
     const figures = metrics?.figures
     const recorded = recorder?.cases
     const cases =
-      uncalibrated && recorded?.scored
-        ? { ...recorded, scored: { ...recorded.scored, offsets: calibration?.offsets } }
+      calibration && uncalibrated && recorded?.scored
+        ? {
+            ...recorded,
+            scored: {
+              ...recorded.scored,
+              offsets: calibration.offsets,
+              trainedSizes: countsBehind(calibration, train.size),
+            },
+          }
         : recorded
     return {
       loss: figures?.loss ?? total / end,

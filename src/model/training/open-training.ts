@@ -1,6 +1,7 @@
 /** Prepares training: opens the data sets, and loads the model into an engine such as ONNX Runtime. */
 import type { DataSettings } from '../../data/data-settings.ts'
 import { declaredFacts } from '../../data/declared-facts.ts'
+import { joinDatasets } from '../../data/join-datasets.ts'
 import type { LogitLayout } from '../../data/logit-layout.ts'
 import { openLocalData } from '../../data/open-data.ts'
 import { holdOutRecords } from '../../data/parts/held-out-records.ts'
@@ -44,7 +45,12 @@ export interface OpenedSamples {
 export async function openSamples(data: LearnerData, parsed?: DataSettings): Promise<OpenedSamples> {
   const cleanup = new Cleanup()
   try {
-    return { ...(await readSamples(data, parsed, cleanup)), close: () => cleanup.run() }
+    const own = await readSamples(data, parsed, cleanup)
+    const others: Dataset[] = []
+    for (const source of data.pooledWith ?? [])
+      others.push((await readSamples({ ...data, source }, parsed, cleanup)).train)
+    const train = others.length > 0 ? joinDatasets(own.train, others) : own.train
+    return { ...own, train, close: () => cleanup.run() }
   } catch (error) {
     await cleanup.run()
     throw error

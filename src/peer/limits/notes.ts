@@ -16,8 +16,8 @@ export const maxMetricsBytes = 32 * 1024
 /** How long the end of a run waits for members to take the last message of `--publish-metrics`. */
 export const metricsTimeoutMs = 3_000
 
-/** Maximum size in bytes of a message sent by `--publish-scores`: 16,384 numbers, and the names of 32 classes. */
-export const maxScoresBytes = 256 * 1024
+/** Maximum size in bytes of a message sent by `--publish-scores`: 32,768 numbers, and the names of 32 classes. */
+export const maxScoresBytes = 512 * 1024
 
 /** How long the end of a run waits for the last f members to take the message of `--publish-scores`. */
 export const scoresGraceMs = 1_000

@@ -78,7 +78,11 @@ export async function createArmLearners(arm: ResolvedArm): Promise<ArmLearners> 
   const { makers, layout, tables, warnings, jointProbe } = await learnerMakers({
     ...options,
     privacy: privacy?.members,
-    data: { ...sourceOf(settings), split: data === 'shared' ? { kind: 'whole' } : splitOf(task), members: n },
+    data: {
+      ...wholeDataOf(settings),
+      split: data === 'shared' ? { kind: 'whole' } : splitOf(task),
+      members: n,
+    },
     servers: servers.length,
     poison: (position) => attacks.get(position + servers.length)?.poison,
     poisonOptions: (position) => attacks.get(position + servers.length)?.poisonOptions,
@@ -92,10 +96,10 @@ export async function createArmLearners(arm: ResolvedArm): Promise<ArmLearners> 
     privacy,
     warnings,
     ...creationIn(learners, makers),
-    measure: (position, samples) => scoreOf(learners[position], samples),
+    measure: (position, samples) => testScoreOf(learners[position], samples),
     ...(hasBackdoor(arm) && {
       measureBackdoor: async (position) =>
-        measureBackdoor({ ...options, data: sourceOf(settings) }, await learners[position]?.parameters()),
+        measureBackdoor({ ...options, data: wholeDataOf(settings) }, await learners[position]?.parameters()),
     }),
   }
 }
@@ -158,12 +162,12 @@ async function datasetLearners(arm: ResolvedArm): Promise<ArmLearners> {
       })),
     ),
     async measure(position, samples, options) {
-      if (position >= first) return scoreOf(learners[position], samples, options)
+      if (position >= first) return testScoreOf(learners[position], samples, options)
       const parameters = (await learners[position]?.parameters()) ?? new Float32Array()
       const atSites = new Map<number, ModelScore>()
       for (const [i, tester] of (testers[position] ?? []).entries()) {
         await tester.load(parameters)
-        atSites.set(sites[i] as number, await scoreOf(tester, samples, options))
+        atSites.set(sites[i] as number, await testScoreOf(tester, samples, options))
       }
       const scores = trainers.flatMap((site) => atSites.get(site) ?? [])
       return {
@@ -203,7 +207,7 @@ function meanOf(values: readonly (number | null)[]): number | null {
   return present.length === 0 ? null : present.reduce((sum, value) => sum + value, 0) / present.length
 }
 
-async function scoreOf(
+export async function testScoreOf(
   learner: Learner | undefined,
   samples: number | undefined,
   options: EvaluateOptions = {},
@@ -223,7 +227,7 @@ function hasBackdoor({ attacks }: ResolvedArm): boolean {
   return [...attacks.values()].some(({ poison }) => poison === 'backdoor')
 }
 
-function modelOptions({
+export function modelOptions({
   model,
   backend,
   seed,
@@ -241,13 +245,14 @@ export async function readDimension(settings: ArmSettings): Promise<number> {
   const { model, seed, task, training } = settings
   if (task.data === 'quadratic') return task.dimension
   const [data] = await memberData(settings)
-  if (data === undefined) return countTrained({ model, seed, selection: training, data: sourceOf(settings) })
+  if (data === undefined)
+    return countTrained({ model, seed, selection: training, data: wholeDataOf(settings) })
   const learner = await createLearner({ ...modelOptions(settings), data })
   await learner.close()
   return learner.dimension
 }
 
-function sourceOf({ task, data }: ArmSettings) {
+export function wholeDataOf({ task, data }: ArmSettings) {
   return { source: task.data, samples: task.data === 'mnist' ? undefined : data }
 }
 

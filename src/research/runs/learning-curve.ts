@@ -182,7 +182,9 @@ function summary(scores: readonly ModelScore[], models: readonly Float32Array[])
   return { ...meanScore(scores), spread: diameter(models), ...meanMetrics(scores) }
 }
 
-function meanScore(scores: readonly ModelScore[]): Pick<Measurement, 'loss' | 'accuracy' | 'leastAccuracy'> {
+export function meanScore(
+  scores: readonly ModelScore[],
+): Pick<Measurement, 'loss' | 'accuracy' | 'leastAccuracy'> {
   const accuracies = scores.flatMap(({ accuracy }) => (accuracy === null ? [] : [accuracy]))
   const isScored = accuracies.length > 0
   const loss = mean(scores.map(({ loss }) => loss))

@@ -18,6 +18,7 @@ import { type ArmLearners, createArmLearners, readDimension } from './arm-learne
 import { linkOptions, workOptions } from './arm-network.ts'
 import { LearningCurve } from './learning-curve.ts'
 import { memoizeRule } from './memoized-rule.ts'
+import { simulateReference } from './reference-model.ts'
 import { type RunCounts, runSimulatedSwarm, type SimulatedSwarmOptions } from './simulated-swarm.ts'
 import { simulationOptions } from './simulation-options.ts'
 
@@ -70,9 +71,15 @@ export async function runArm(settings: ArmSettings, options: RunArmOptions = {})
   if (refusal !== undefined) return refusal
 
   const swarm = await createArmLearners(arm)
-  const result = await runWithLearners(arm, plan, swarm, options)
+  const result = await withReference(arm, await runWithLearners(arm, plan, swarm, options))
   const { warnings = [] } = swarm
   return warnings.length === 0 ? result : { ...result, warnings }
+}
+
+async function withReference(arm: ResolvedArm, result: ArmResult): Promise<ArmResult> {
+  const { evaluation, task } = arm.settings
+  if (!evaluation.reference || task.data === 'quadratic' || result.final === null) return result
+  return { ...result, final: { ...result.final, reference: await simulateReference(arm) } }
 }
 
 /** Returns the result of an arm that must not start. @param obstacle a reason that the caller has found */

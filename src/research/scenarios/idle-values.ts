@@ -76,6 +76,8 @@ const simulationEffects: readonly Effect<ArmSettings>[] = [
       evaluation.everySteps > 0 && evaluation.everySteps < training.steps,
   ),
 
+  onlyIf(['evaluation.reference'], 'a task with data', ({ settings }) => settings.task.data !== 'quadratic'),
+
   onlyIf(['byzantine', 'byzantineServers'], 'an attack', ({ settings }) => settings.attack !== 'none'),
   onlyIf(['byzantineServers'], 'a protocol with servers', ({ protocol }) => protocol.servers.length > 0),
 

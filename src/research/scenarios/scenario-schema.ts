@@ -201,6 +201,10 @@ const evaluation = evaluationSchema(defaultEverySteps)
       'The entries of task.datasets whose test data count in the means; for scripts without them, names such as peer 1. The default is the sites that neither attack nor crash in any arm.',
       describeAllowed('a list of paths', z.array(z.string()).min(1).max(maxMembers)).optional(),
     ),
+    reference: setting(
+      "Whether each run also trains one model on all honest members' data together, with as many gradients and without noise. That doubles the run's training.",
+      describeAllowed('true or false', z.boolean()).optional(),
+    ),
   })
   .prefault({})
 

@@ -60,6 +60,7 @@ export const scriptArmEffects: readonly Effect<ArmSettings>[] = [
         ? 'a script gets no built-in data, and the working directory has nothing of that name'
         : undefined,
   },
+  idleUnderScript(['evaluation.reference'], 'only the script reads its data, so medoid cannot pool them'),
   idleUnderScript(['evaluation.members'], 'all honest scripts evaluate, as in a real swarm'),
   {
     paths: ['training.momentum'],

@@ -21,6 +21,7 @@ import { requireUndamaged } from '../../state/damage/damaged-files.ts'
 import { findLocalTensors } from '../../state/local-tensors.ts'
 import { readRunState } from '../../state/run-state.ts'
 import { jsonFile } from '../../state/stored-file.ts'
+import { pooledStatusOf, scoresFile } from '../../state/stored-scores.ts'
 import type { PlottedPoint } from '../../status/run-content.ts'
 import { RunRecord } from '../../status/run-record.ts'
 import type { DaemonStatus } from '../../status/status.ts'
@@ -74,12 +75,23 @@ export async function readRunEvidence(directory: string): Promise<RunEvidence | 
   const attendance = attendanceOf(stated, status.swarm.f) ?? status.attendance
   return {
     // After a crash, the saved model may be newer than the recorded status.
-    status: { ...status, attendance, step: Math.max(status.step, state.run.modelStep ?? 0) },
+    status: {
+      ...status,
+      ...(await readExactScores(directory)),
+      attendance,
+      step: Math.max(status.step, state.run.modelStep ?? 0),
+    },
     journal: journal?.roster === run.roster ? journal : undefined,
     signed,
     columnUses: await readColumnUses(directory),
     hasLocalTensors: (await findLocalTensors(directory)) !== undefined || hasFlowerState(directory),
   }
+}
+
+/** A rehearsal adds the other sites' single cases after the run, so the recorded status has only estimates. */
+async function readExactScores(directory: string): Promise<Pick<DaemonStatus, 'pooledScores'>> {
+  const stored = await scoresFile(directory).read()
+  return stored?.sites.some(({ allScores }) => allScores) ? pooledStatusOf(stored) : {}
 }
 
 async function readSigned(directory: string, run: RunId): Promise<RunEvidence['signed']> {

@@ -30,6 +30,9 @@ const linesOfVerdicts = [
   /^The (?:accuracy|loss) decides for peer 1, peer 2, peer 3, peer 4, /,
   /^The swarm .* peer \d/,
   /^The personalised model of peer \d/,
+  /^One model now trains on the data of these 4 peers together/,
+  /^The reference is one model/,
+  /^For CSV and SVG files: /,
   /^4 peers also have a personalised model, such as \S+own\.safetensors$/,
 ]
 const linesOfPooledScores = [
@@ -38,10 +41,13 @@ const linesOfPooledScores = [
   /^All figures are exact\.$/,
   /^A pooled AUC also rewards/,
   /^The calibration is that of the probabilities that predict gives/,
-  /^The AUC, sensitivity and specificity are those of predict --no-calibration/,
+  /^The AUC, AP, sensitivity and specificity are those of predict --no-calibration/,
   /^If at most 1 site lies/,
   /^"Predicted" is the mean probability/,
-  /^For CSV and SVG files: /,
+  /^AP is the average precision/,
+  /^Each model on all sites' test cases:$/,
+  /^(?:model|global|personalised|reference) {2}/,
+  /^For the personalised figures, /,
 ]
 
 interface Kind {
@@ -109,7 +115,7 @@ const kinds: Record<string, Kind> = {
   },
   'a built-in regression': {
     ...builtIn((x) => `${3 * x}`, 'data.predict=number'),
-    furtherLines: linesOfVerdicts,
+    furtherLines: [...linesOfVerdicts, /^On all 240 test samples, the global model has a loss of [\d.e-]+, and the reference of [\d.e-]+\.$/],
     result: /had a loss of /,
   },
   'a classifier in JavaScript': { ...javascript('accuracy: 0.5 + w[0] / 4'), result: /got 0\.\d+ of / },

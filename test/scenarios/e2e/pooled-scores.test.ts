@@ -7,7 +7,7 @@ import type { PooledScores } from '../../../src/scores/pooled-scores.ts'
 import { seededRandom } from '../../../src/util/prng.ts'
 import { onLoopback, setFlags } from '../../harness/medoid-process.ts'
 import { startBrowser } from '../../unit/dashboard/browser.ts'
-import { exactAuc } from '../../unit/scores/sample-cases.ts'
+import { exactAuc, meanOf } from '../../unit/scores/sample-cases.ts'
 import { MedoidProcess, readReport, temporaryDirectory } from './daemons.ts'
 
 interface Predictions {
@@ -81,7 +81,7 @@ test('scripts get the pooled AUC in the summary, the status, the card, the dashb
     Number(lenient.classes[0]?.sensitivity?.value) >
       Number(pooledScores?.[0]?.classes[0]?.sensitivity?.value),
   )
-  assert.equal((await readdir(join(directory, 'paper'))).length, 5)
+  assert.equal((await readdir(join(directory, 'paper'))).length, 7)
   assert.match(await read('paper/scores.csv'), /^trainers,pooled,,'=1\+1,200,340,0\.1,/m)
   assert.match(await status('--threshold', '20'), /COMMAND_BAD_OPTION: --threshold is "20"/)
   assert.match(await status('--export', 'paper', '--class', 'sick'), /one of the model's classes: <b>ill/)
@@ -206,4 +206,111 @@ test("a rehearsal of a built-in model pools the global model's scores without a 
   await simulation.succeeds()
   assert.match(simulation.output, /All honest sites' cases together/)
   assert.match(await read('sweep/medoid-scores.csv'), /,trainers,pooled,,a,180,490,0\.5,0\.[6-9]/)
+})
+
+const ofFirstClass = (results: PooledScores | undefined) => results?.classes[0] ?? assert.fail()
+
+async function openThreeSites() {
+  const { directory, medoid, read } = await openFolder()
+  const tables = [1, 3, 4].map(tableOf)
+  for (const [i, { csv, test }] of tables.entries()) {
+    await writeFile(join(directory, `${i}.csv`), csv)
+    await writeFile(join(directory, `${i}-rows.csv`), test)
+  }
+  const settings = ['model=table', 'task.data=own', 'data.target=label', 'n=3', 'f=0', 'training.steps=4']
+  await medoid('init', 's.yaml', ...setFlags(settings)).succeeds()
+  return { directory, medoid, read, tables }
+}
+
+test("real members that consent get the gains and the personalised models' results", async () => {
+  const { medoid, read, tables } = await openThreeSites()
+  const flags = ['--publish-scores', '--publish-own', '--baseline', '--no-page', ...onLoopback]
+  const up = (i: number, ...words: string[]) =>
+    medoid(
+      'up',
+      '--data',
+      `site${i}`,
+      '--name',
+      `site${i}`,
+      '--dataset',
+      `${i}.csv`,
+      '--report',
+      `${i}.json`,
+      ...flags,
+      ...words,
+    )
+  const founder = up(0, '--swarm', 's.yaml')
+  const invitation = (await founder.invitation()).slice(0, 4)
+  await Promise.all([founder, up(1, ...invitation), up(2, ...invitation)].map((peer) => peer.succeeds()))
+
+  const reports = await Promise.all(tables.map(async (_, i) => JSON.parse(await read(`${i}.json`))))
+  const [{ comparisons, pooledScores }] = reports
+  for (const [i, report] of reports.entries()) {
+    assert.deepEqual(report.comparisons, comparisons)
+    assert.deepEqual(comparisons.gains[i].global.interval, report.verdict.judgement.together.interval)
+  }
+  assert.match(founder.output, /^ +personalised +a +540 cases of 3 sites/m)
+
+  const predict = async (...words: string[]) => {
+    const sites: Predictions[] = []
+    for (const [i, { labels }] of tables.entries()) {
+      const output = await medoid('predict', `site${i}`, `${i}-rows.csv`, '--json', ...words).succeeds()
+      const rows = output.split('\n').filter((row) => row.startsWith('{'))
+      sites.push({
+        labels,
+        scores: rows.map((row) => [...'abc'].map((name) => JSON.parse(row).probabilities[name])),
+      })
+    }
+    return sites
+  }
+  assertAucs(comparisons.personalised, await predict('--own', '--no-calibration'))
+  const predicted = meanOf((await predict()).flatMap(({ scores }) => scores.map(([first]) => Number(first))))
+  assert.ok(Math.abs(Number(ofFirstClass(pooledScores[0]).calibration?.predicted) - predicted) < 0.003)
+
+  await medoid('status', '--data', 'site1', '--export', 'paper').succeeds()
+  assert.match(
+    await read('paper/gains.csv'),
+    new RegExp(`^site2,global,180,.*,${comparisons.gains[2].global.gain},`, 'm'),
+  )
+  assert.match(await read('paper/gains.svg'), /site2: 180 cases/)
+  assert.match(await read('paper/precision-recall-personalised.svg'), /For the personalised figures/)
+
+  await using browser = await startBrowser()
+  const tab = await browser.newPage()
+  await tab.goto(await medoid('open', '--data', 'site1', '--no-browser').says(/http:\/\/127\S+/))
+  const forest = await tab.getByAltText("Each site's gain over training alone").getAttribute('src')
+  assert.equal(decodeURIComponent(`${forest}`).match(/: 180 cases/g)?.length, 3)
+  await tab.getByLabel('Model with curves').selectOption('personalised')
+  const card = tab.getByRole('region', { name: 'How good are the personalised models on all 540 cases' })
+  await card.getByAltText('Precision and recall').waitFor()
+  assert.ok((await card.innerText()).includes(comparisons.personalised.classes[0].auc.value.toFixed(3)))
+})
+
+test('a rehearsal and a simulation train the same reference on the pooled data', async () => {
+  const { directory, medoid, read, tables } = await openThreeSites()
+  const datasets = tables.flatMap((_, i) => ['--dataset', `${i}.csv`])
+  await medoid(
+    'rehearse',
+    '--swarm',
+    's.yaml',
+    ...datasets,
+    '--no-page',
+    '--out',
+    'out',
+    '--report',
+    'r.json',
+  ).succeeds()
+  const { gains, personalised, reference } = JSON.parse(await read('r.json')).comparisons
+  assert.deepEqual([gains.length, personalised.source, reference.cases], [3, 'cases', 540])
+  assert.ok(Number(ofFirstClass(reference).auc?.value) > 0.75)
+
+  const task = { datasets: tables.map((_, i) => `${i}.csv`) }
+  const scenario = { name: 'sites', swarm: 's.yaml', task, evaluation: { reference: true } }
+  await writeFile(join(directory, 'scenario.yaml'), JSON.stringify(scenario))
+  assert.match(
+    await medoid('simulate', 'scenario.yaml', '--no-page', '--out', 'sweep').succeeds(),
+    /^1, reference +a /m,
+  )
+  const simulated = ofFirstClass(JSON.parse(await read('sweep/runs.jsonl')).final.reference.pooledScores)
+  assert.ok(Math.abs(Number(simulated.auc?.value) - Number(ofFirstClass(reference).auc?.value)) < 0.005)
 })

@@ -125,22 +125,28 @@ test('a simulation has them too', async () => {
   assert.deepEqual(Object.keys(final.metrics).sort(), ['auc', 'balancedAccuracy', 'macroF1'])
 })
 
-test('a validate without a loss costs the personalised model, but not the verdict', async () => {
-  const directory = await temporaryDirectory()
-  await initScriptFile(join(directory, 'swarm.yaml'), 'n=2', 'f=0', 'training.steps=2')
-  const flags = await trainerFlags(
-    script.replace('{ evaluate }', '{ evaluate, validate: () => ({ val_loss: 1 }) }'),
-  )
-  const rehearsal = new MedoidProcess(
-    directory,
-    'rehearse',
-    '--swarm',
-    'swarm.yaml',
-    '--report',
-    'r.json',
-    ...flags,
-  )
-  assert.match(await rehearsal.succeeds(), /validate of the script returned no finite loss/)
-  const [{ verdict, ownModel }] = JSON.parse(await readFile(join(directory, 'r.json'), 'utf8')).peers
-  assert.deepEqual([verdict.judgement.hasScores, ownModel], [true, null])
-})
+for (const [fault, validate, warning] of [
+  ['has no loss', '() => ({ val_loss: 1 })', /validate of the script returned no finite loss/],
+  [
+    'crashes',
+    "() => { throw new Error('no such split') }",
+    /There is no personalised model\. Correct.*no such split/s,
+  ],
+] as const)
+  test(`a validate that ${fault} costs the personalised model, but not the verdict`, async () => {
+    const directory = await temporaryDirectory()
+    await initScriptFile(join(directory, 'swarm.yaml'), 'n=2', 'f=0', 'training.steps=2')
+    const flags = await trainerFlags(script.replace('{ evaluate }', `{ evaluate, validate: ${validate} }`))
+    const rehearsal = new MedoidProcess(
+      directory,
+      'rehearse',
+      '--swarm',
+      'swarm.yaml',
+      '--report',
+      'r.json',
+      ...flags,
+    )
+    assert.match(await rehearsal.succeeds(), warning)
+    const [{ verdict, ownModel }] = JSON.parse(await readFile(join(directory, 'r.json'), 'utf8')).peers
+    assert.deepEqual([verdict.judgement.hasScores, ownModel], [true, null])
+  })

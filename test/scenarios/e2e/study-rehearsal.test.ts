@@ -178,7 +178,10 @@ while swarm.receive():
 test("each run of a study has its sites' pooled scores", async () => {
   const { folder, medoid, rehearse } = await project()
   await writeFile(join(folder, 'train.py'), scoringScript)
-  assert.match(await rehearse().succeeds(), /^1 +80 cases of 2 sites +1 +0\.750 /m)
-  await medoid('status', '--data', 'out/site-2/runs/001/state', '--export', 'paper').succeeds()
+  const output = await rehearse().succeeds()
+  assert.match(output, /^1 +80 cases of 2 sites +1 +0\.750 /m)
+  assert.doesNotMatch(output, /from grouped scores/)
+  const exported = medoid('status', '--data', 'out/site-2/runs/001/state', '--export', 'paper')
+  assert.match(await exported.succeeds(), /All figures are exact/)
   assert.match(await readFile(join(folder, 'paper/roc.svg'), 'utf8'), /1: AUC 0\.750/)
 })

@@ -10,7 +10,7 @@ export const drawn: Record<string, string> = {
     --dataset --common-test --no-calibration --baseline --no-baseline --no-own --trainer --rule --threads --stream
     --no-stream --outside-proof --no-page --publish-metrics --no-publish-metrics --sign-script --best --report --json
     --log-level --log --epsilon --budget --unit --ledger --no-ledger --trainer-timeout --backend --evaluate-only
-    --page --own --personalise --calibration --metric --publish-scores --no-publish-scores`,
+    --page --own --personalise --calibration --metric --publish-scores --no-publish-scores --publish-own --no-publish-own`,
   status: '--data --json',
   members: '--data --outside-proof --json',
   open: '--data --no-browser',

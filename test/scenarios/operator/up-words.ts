@@ -28,6 +28,8 @@ export const manners: fc.Arbitrary<Manner> = fc.record({
       '--no-publish-metrics',
       '--publish-scores',
       '--no-publish-scores',
+      '--publish-own',
+      '--no-publish-own',
       '--common-test table.csv',
       '--no-calibration',
       '--calibration',
@@ -48,7 +50,7 @@ export const manners: fc.Arbitrary<Manner> = fc.record({
 const unfit: Record<Setup['kind'], RegExp> = {
   script: /--common-test/,
   table: /:score|--trainer/,
-  private: /:score|--trainer|--publish-metrics|--publish-scores|--no-ledger/,
+  private: /:score|--trainer|--publish-metrics|--publish-scores|--publish-own|--no-ledger/,
 }
 
 /** The options that say what a member trains on. `doctor` takes them too. */

@@ -7,7 +7,8 @@ import { type TestContext, test } from 'node:test'
 import { generateKeyPair } from '@libp2p/crypto/keys'
 import { ModelDownload } from '../../../src/daemon/recovery/model-download.ts'
 import { type ModelHoldersOptions, modelHolders } from '../../../src/daemon/recovery/model-holders.ts'
-import { ScoreExchange, scoresProtocol } from '../../../src/daemon/run/score-exchange.ts'
+import { globalChannel } from '../../../src/daemon/run/score-channels.ts'
+import { ScoreExchange } from '../../../src/daemon/run/score-exchange.ts'
 import { fetchStatistics } from '../../../src/daemon/run/vouch-for-one-model.ts'
 import { systemClock } from '../../../src/peer/base/system.ts'
 import { createHost, type Host } from '../../../src/peer/host/host.ts'
@@ -125,11 +126,11 @@ test('the exchange of scores settles while a member still withholds its answer',
   const [own, stalling] = await Promise.all([startHost(t), startHost(t)])
   const connection = await dial(own, stalling)
   const [called, released] = [Promise.withResolvers<void>(), Promise.withResolvers<never>()]
-  await serveCalls(stalling, scoresProtocol, () => {
+  await serveCalls(stalling, globalChannel.exchange, () => {
     called.resolve()
     return released.promise
   })
-  const exchange = new ScoreExchange(own, 'run', () => assert.fail('no report was sent'))
+  const exchange = new ScoreExchange(globalChannel, own, 'run', () => assert.fail('no report was sent'))
   exchange.offer({ step: 1, report: { classes: ['a', 'b'], groups: [[], []] } })
   await called.promise
   await exchange.settle(1, t.signal)

@@ -8,9 +8,19 @@ import type { ClassScores, PooledScores } from '../../../src/scores/pooled-score
 import { allScoresOf, type SiteScores } from '../../../src/scores/site-scores.ts'
 import { seededRandom } from '../../../src/util/prng.ts'
 import { drawSite, planSites, shapes } from './random-consortium.ts'
-import { exactAuc, meanOf, type SplitScores, sampleCases, splitScores } from './sample-cases.ts'
+import {
+  exactAuc,
+  exactAveragePrecision,
+  meanOf,
+  type SplitScores,
+  sampleCases,
+  splitScores,
+  sumOf,
+} from './sample-cases.ts'
 
-const figures = ['auc', 'sensitivity', 'specificity'] as const
+const figures = ['auc', 'averagePrecision', 'sensitivity', 'specificity'] as const
+/** The bounds of the figures that rank the cases come from tried shapes of the groups, and are not proven. */
+const slacks = { auc: 0.01, averagePrecision: 0.01, sensitivity: 1e-6, specificity: 1e-6 }
 const sigmoid = (logOdds: number): number => 1 / (1 + Math.exp(-logOdds))
 const grouped = (cases: ScoredCases): SiteScores => groupScores(cases, 10)
 
@@ -27,6 +37,7 @@ function exactFigures(split: SplitScores, threshold = 0.5): Record<(typeof figur
   const shareFrom = (scores: number[]) => meanOf(scores.map((score) => Number(sigmoid(score) >= threshold)))
   return {
     auc: exactAuc(split),
+    averagePrecision: exactAveragePrecision(split),
     sensitivity: shareFrom(split.positives),
     specificity: 1 - shareFrom(split.negatives),
   }
@@ -99,17 +110,12 @@ for (const [classCount, threshold, draws] of [
       for (const figure of figures) {
         const { interval, grouping } = scores[figure] ?? assert.fail()
         assertWithin(exact[figure], interval, 0, figure)
-        if (isWhole) assertWithin(exact[figure], grouping, figure === 'auc' ? 0.01 : 1e-6, figure)
+        if (isWhole) assertWithin(exact[figure], grouping, slacks[figure], figure)
       }
       for (const site of scores.sites.filter(({ name }) => !results.incomplete.includes(name))) {
         const own = exactFigures(splitScores(named(sites, [site.name]), label), threshold)
         for (const figure of figures)
-          assertWithin(
-            own[figure],
-            site.grouping[figure] ?? [],
-            figure === 'auc' ? 0.02 : 1e-6,
-            `a site's ${figure}`,
-          )
+          assertWithin(own[figure], site.grouping[figure] ?? [], 2 * slacks[figure], `a site's ${figure}`)
       }
       assertCalibration(scores, sites, label, 0.005)
     }
@@ -160,7 +166,7 @@ test('a case with exactly the threshold is positive', () => {
   }
 })
 
-test("the calibration is that of predict, or absent if it would need a site's private frequencies", () => {
+test('the calibration is that of predict, or absent if it would reveal a small class of the training data', () => {
   const offsets = [0.7, 0.2, 0.1].map(Math.log)
   const sites = [1, 2].map((seed) => ({ ...sampleCases(seed, [70, 20, 10]), offsets }))
   const columns = [0, 1, 2].map((label) => {
@@ -173,6 +179,63 @@ test("the calibration is that of predict, or absent if it would need a site's pr
   const exact = pool(sites, allScoresOf).classes[2]
   assertNear(exact?.calibration?.predicted, predicted, 1e-6)
   assertNear(exact?.auc?.value, exactAuc(splitScores(sites, 2)), 1e-6)
-  assert.equal(pool(sites).classes[2]?.calibration, null)
-  assert.doesNotMatch(JSON.stringify(sites.map(grouped)), /offsets/)
+  const trainedOn = (trainedSizes: number[]) => sites.map((site) => ({ ...site, trainedSizes }))
+  assertWithin(
+    predicted,
+    pool(trainedOn([76, 21, 10])).classes[2]?.calibration?.grouping.predicted ?? [],
+    0,
+    '',
+  )
+  assert.equal(pool(trainedOn([69, 19, 9])).classes[2]?.calibration, null)
+  assert.doesNotMatch(JSON.stringify(trainedOn([69, 19, 9]).map(grouped)), /offsets|trained|calibrated/)
+})
+
+test('the calibration from groups is that of the single cases, at sites with unequal prevalence', () => {
+  let checked = 0
+  for (let seed = 0; seed < 40; seed++) {
+    const [random, label] = [seededRandom(seed, 'calibrated'), 1 + (seed % 2)]
+    const sites = planSites(seed, label + 1).map((plan) => ({
+      ...drawSite(random, plan, shapes[(seed >> 1) % shapes.length] ?? assert.fail()),
+      trainedSizes: plan.sizes.map((size) => 4 * size),
+      offsets: plan.sizes.map(Math.log),
+    }))
+    const scores = pool(sites).classes[label]
+    if (!scores?.calibration) continue
+
+    const predicted = sites.map(({ logOdds, offsets, ...site }) => {
+      const weights = logOdds.map(
+        (score, i) => sigmoid(score) * Math.exp(Number(offsets[i % offsets.length])),
+      )
+      const othersOf = (i: number) => {
+        const start = i - (i % offsets.length)
+        return sumOf([...weights.subarray(start, start + offsets.length)].toSpliced(i - start, 1))
+      }
+      return { ...site, logOdds: weights.map((weight, i) => Math.log(weight / othersOf(i))) }
+    })
+    assertCalibration(scores, predicted, label, 0.002)
+    checked++
+  }
+  assert.ok(checked >= 30, `${checked}`)
+})
+
+test('the precision-recall curve has the counts at each of its thresholds, and the range leaves out each site', () => {
+  for (const [seed, shape] of shapes.entries()) {
+    const random = seededRandom(seed, 'curve')
+    const sites = planSites(seed, 2).map((plan) => drawSite(random, plan, shape))
+    const reports = sites.map((cases, i) => ({ name: `${i}`, report: allScoresOf(cases) }))
+    const { precisionRecall, averagePrecision } = poolScores(reports, 1)[0]?.classes[1] ?? assert.fail()
+    const { positives, negatives } = splitScores(sites, 1)
+    assert.equal(precisionRecall.at(-1)?.recall, 1)
+    for (const { threshold, recall, precision } of precisionRecall) {
+      const countFrom = (scores: number[]) => scores.filter((score) => sigmoid(score) >= threshold).length
+      assertNear(recall, countFrom(positives) / positives.length, 1e-6)
+      assertNear(precision, countFrom(positives) / countFrom([...positives, ...negatives]), 1e-6)
+    }
+
+    const values = [sites, ...sites.map((_, i) => sites.toSpliced(i, 1))].map((kept) =>
+      exactAveragePrecision(splitScores(kept, 1)),
+    )
+    assertNear(averagePrecision?.range[0], Math.min(...values), 1e-6)
+    assertNear(averagePrecision?.range[1], Math.max(...values), 1e-6)
+  }
 })

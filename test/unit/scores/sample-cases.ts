@@ -61,3 +61,11 @@ export function exactAuc({ positives, negatives }: SplitScores): number {
   const ranks = positives.map((score) => (Number(firstRanks.get(score)) + Number(lastRanks.get(score))) / 2)
   return (meanOf(ranks) - (positives.length + 1) / 2) / negatives.length
 }
+
+/** The mean over the positive cases of the precision at their own score. */
+export function exactAveragePrecision({ positives, negatives }: SplitScores): number {
+  const countsFrom = (scores: readonly number[]) =>
+    new Map(Array.from(Float64Array.from(scores).sort().reverse(), (score, i) => [score, i + 1]))
+  const [found, taken] = [countsFrom(positives), countsFrom([...positives, ...negatives])]
+  return meanOf(positives.map((score) => Number(found.get(score)) / Number(taken.get(score))))
+}

@@ -123,7 +123,7 @@ test("a sweep's table has the first seed, and its files have all", () => {
   const runs = [1, 2].map(
     (seed) => ({ arm: 1, label: 'median', seed, final: { pooledScores: results } }) as RunResult,
   )
-  assert.equal(scoreTableLines(runs).filter((line) => line.startsWith('1 ')).length, 3)
+  assert.equal(scoreTableLines(runs).filter((line) => /^1 .*\(0\./.test(line)).length, 3)
   const [table] = scoreFiles('sweep', runs)
   assert.equal(table?.content.match(/^1,median,[12],trainers,pooled,/gm)?.length, 6)
   assert.deepEqual(scoreFiles('sweep', [{ ...runs[0], final: null } as RunResult]), [])

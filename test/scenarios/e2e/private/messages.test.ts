@@ -47,6 +47,8 @@ const protocols: Readonly<Record<ProtocolName, string | null>> = {
   results: null,
   scores: null,
   'score-copies': null,
+  'own-scores': null,
+  'own-score-copies': null,
   statistics: null,
 }
 const files: Readonly<Record<FileName, string | null>> = {

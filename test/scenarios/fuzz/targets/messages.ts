@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict'
 import type { z } from 'zod'
 import { startNoteSchema } from '../../../../src/daemon/attendance/start-notes.ts'
-import { scoreCopiesProtocol } from '../../../../src/daemon/run/score-copies.ts'
-import { scoresProtocol } from '../../../../src/daemon/run/score-exchange.ts'
+import { globalChannel, ownChannel } from '../../../../src/daemon/run/score-channels.ts'
+import { drawGains } from '../../../../src/dashboard/scores/forest-plot.ts'
 import { figuresOfCases } from '../../../../src/data/class-figures.ts'
 import { decodeSummary } from '../../../../src/data/decode-facts.ts'
 import { combineSummaries } from '../../../../src/data/shared-facts.ts'
@@ -126,7 +126,11 @@ export const fuzz = oneOf(
   frame(inventoryProtocol.answer),
   frame(firstModelNoteSchema),
   scriptCases,
-  frame(scoresProtocol.request, publishedScores),
-  frame(scoreCopiesProtocol.request),
-  frame(scoreCopiesProtocol.answer),
+  frame(globalChannel.exchange.request, publishedScores),
+  frame(globalChannel.copies.request),
+  frame(globalChannel.copies.answer),
+  frame(ownChannel.copies.answer, ({ copy }) => {
+    const gain = copy?.publication.gain
+    if (gain) assert.doesNotMatch(drawGains([{ ...gain, metric: 'auc', name: 'site' }]), /NaN|Infinity/)
+  }),
 )

@@ -91,4 +91,8 @@ export const exceptions: readonly Exception[] = [
     trials: /^evaluation\.members=/,
     reason: 'the mean over more members is the same if their models are equal',
   },
+  {
+    trials: /^evaluation\.reference=false/,
+    reason: 'that is the default, which stays unwritten so that stored results keep their digests',
+  },
 ]

@@ -26,9 +26,19 @@ test('neither an attacker nor a site without values moves a column out of the ho
   }
 })
 
+test("a script's column that was constant at all members has no influence", () => {
+  const summaries = Array.from({ length: 4 }, () => site(100, 0))
+  const { mean, std } = statisticsOfSummary(combineSummaries(summaries, 1), own.columns)
+  assert.ok(Math.abs((150 - Number(mean[0])) / (Number(std[0]) || 1)) < 1e-20)
+})
+
 test('the widest table fits into a summary, and keeps the order of its columns', () => {
   const mean = Array.from({ length: 10_000 }, (_, i) => Math.fround(i / 7))
-  const wide = { columns: mean.map(() => 'x'.repeat(256)), mean, std: mean }
+  const wide = {
+    columns: mean.map(() => 'x'.repeat(256)),
+    mean,
+    std: mean.map((value) => Math.fround(value + 1)),
+  }
   assert.ok(summaryBytes(summaryOfStatistics(wide)) < maxSummaryBytes)
   assert.deepEqual(statisticsOfSummary(combineSummaries([summaryOfStatistics(wide)], 0), wide.columns), wide)
 })
