@@ -40,6 +40,14 @@ class Sheet {
       `<path class="${model}" d="M${x} ${y}${shape}" fill="${colour}"/>`,
     )
   }
+
+  /** Shows on the next line that an interval goes on beyond the axis. */
+  arrow(model: Model, x: number, direction: 1 | -1): void {
+    const colour = colours[gainModels.indexOf(model)]
+    this.elements.push(
+      `<path class="arrow" d="M${x} ${this.y - 8}l${7 * direction} 4l${-7 * direction} 4z" fill="${colour}"/>`,
+    )
+  }
 }
 
 /**
@@ -68,8 +76,7 @@ const gainsOf = (sites: readonly NamedGain[]): ModelGain[] =>
 
 function drawPanel(sheet: Sheet, metric: string, sites: readonly NamedGain[]): void {
   const [left, right] = [margin + 16, sheet.width - margin - figuresWidth - 8]
-  const ends = gainsOf(sites).flatMap(({ gain, interval }) => [gain, ...(interval ?? [])])
-  const { low, high, ticks } = axisOf(ends, Math.floor((right - left) / 50))
+  const { low, high, ticks } = axisOf(shownValues(gainsOf(sites)), Math.floor((right - left) / 50))
   const xOf = (gain: number) => Number((left + ((right - left) * (gain - low)) / (high - low)).toFixed(1))
 
   sheet.y += 6
@@ -80,7 +87,9 @@ function drawPanel(sheet: Sheet, metric: string, sites: readonly NamedGain[]): v
       if (found === null) continue
       const [from, to] = found.interval ?? [found.gain, found.gain]
       sheet.elements.push(`<path d="M${xOf(0)} ${sheet.y - 13}v${lineHeight}" stroke="#333"/>`)
-      sheet.mark(model, xOf(found.gain), [xOf(from), xOf(to)])
+      sheet.mark(model, xOf(found.gain), [xOf(Math.max(low, from)), xOf(Math.min(high, to))])
+      if (from < low) sheet.arrow(model, left, -1)
+      if (to > high) sheet.arrow(model, right, 1)
       sheet.elements.push(
         `<text x="${sheet.width - margin}" y="${sheet.y}" text-anchor="end">${escaped(formatGain(found))}</text>`,
       )
@@ -100,6 +109,20 @@ function drawPanel(sheet: Sheet, metric: string, sites: readonly NamedGain[]): v
   sheet.y = axis + 2 * lineHeight
   sheet.write(`Gain in ${classLabel(metric)}. Right of 0, the swarm has helped.`, 'font-weight="bold"')
   sheet.y += 6
+}
+
+/** An interval is cut at this many times the usual length. That of a site with two cases of a class would hide all others. */
+const maxRelativeReach = 4
+
+function shownValues(gains: readonly ModelGain[]): number[] {
+  const reaches = gains
+    .flatMap(({ gain, interval }) => (interval ? interval[1] - gain : []))
+    .filter((reach) => reach > 0)
+  const limit = maxRelativeReach * (reaches.sort((a, b) => a - b)[Math.floor((reaches.length - 1) / 2)] ?? 0)
+  return gains.flatMap(({ gain, interval }) => [
+    gain,
+    ...(interval ? [Math.max(interval[0], gain - limit), Math.min(interval[1], gain + limit)] : []),
+  ])
 }
 
 function headingOf(site: NamedGain): string {

@@ -115,7 +115,10 @@ const kinds: Record<string, Kind> = {
   },
   'a built-in regression': {
     ...builtIn((x) => `${3 * x}`, 'data.predict=number'),
-    furtherLines: [...linesOfVerdicts, /^On all 240 test samples, the global model has a loss of [\d.e-]+, and the reference of [\d.e-]+\.$/],
+    furtherLines: [
+      ...linesOfVerdicts,
+      /^On all 240 test samples, the global model has a loss of [\d.e-]+, and the reference of [\d.e-]+\.$/,
+    ],
     result: /had a loss of /,
   },
   'a classifier in JavaScript': { ...javascript('accuracy: 0.5 + w[0] / 4'), result: /got 0\.\d+ of / },

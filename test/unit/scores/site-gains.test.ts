@@ -49,3 +49,10 @@ test('each metric has its own axis, also if all gains are 0', () => {
   assert.match(svg, /without an interval/)
   assert.doesNotMatch(svg, /NaN|Infinity/)
 })
+
+test('a very long interval is cut with arrows, and keeps its figures', () => {
+  const svg = drawGains([...sites, { ...site, name: 'tiny', global: gainOf(0, 3) }])
+  assert.equal(svg.match(/class="arrow"/g)?.length, 2)
+  assert.match(svg, /\(-3\.000 to \+3\.000\).*>0\.1</s)
+  assert.doesNotMatch(drawGains(sites), /arrow/)
+})
