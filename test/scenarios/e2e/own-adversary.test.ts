@@ -65,6 +65,8 @@ test('under learn, the same file moves a daemon, and honest daemons are left wit
       ...['agreement.protocol=learn', `training.steps=${steps}`, 'agreement.rule=trmean'],
       // LEARN has no waitForSlow, and the test counts the missed exchanges. Nobody waits this long if all answer.
       'synchrony.deadlineMs=60000',
+      // Otherwise nobody waits for a proven equivocator, and a race decides what it misses.
+      'agreement.boundedTraffic=false',
     ],
     [[], [], [], ['--attack', file]],
   )
