@@ -11,9 +11,21 @@ export interface Page {
   readonly text: string
 }
 
+/** Builds copy pages into these folders, which git ignores. */
+const generated = [
+  'node_modules',
+  'engines',
+  'dist',
+  'site',
+  'release',
+  'coverage',
+  'results',
+  'python/build',
+]
+
 export const pages: readonly Page[] = globSync('**/*.md', {
   cwd: root,
-  exclude: ['node_modules/**', 'engines/**', 'dist/**', '.git/**'],
+  exclude: [...generated, '.git'].map((folder) => `${folder}/**`),
 }).map((path) => ({ path, text: readFileSync(join(root, path), 'utf8') }))
 
 export function pageOf(path: string): Page {
