@@ -20,7 +20,7 @@ import { planOfArm, resolveArm } from './resolve-arm.ts'
 import { measureAtSameSites } from './same-sites.ts'
 import { type ArmInput, type ArmSettings, armSchema } from './scenario-schema.ts'
 import { withScriptData } from './script-arm.ts'
-import { expandCombinations, isSection, mergeSections, type Section } from './sweep.ts'
+import { countCombinations, expandCombinations, isSection, mergeSections, type Section } from './sweep.ts'
 
 type Leaf = string | number | boolean | AgreementRule | Attack
 
@@ -100,6 +100,10 @@ export function checkScenario(value: unknown, defaults: Section = {}): Scenario 
   const claim = stated === undefined ? undefined : checkClaim(stated)
   const { name, about = claim ? `Claim: ${claim.text}.` : '', arms = [{}], ...common } = described
   const listedArms = listOfArms(arms)
+  requireFewRuns(
+    listedArms.map((arm) => mergeSections(common, arm)),
+    defaults,
+  )
   const combinations = listedArms.flatMap((arm, position) =>
     expandCombinations(mergeSections(common, arm)).map((combination) => ({ position, arm, combination })),
   )
@@ -116,8 +120,6 @@ export function checkScenario(value: unknown, defaults: Section = {}): Scenario 
   if (combinations.some(({ combination }) => namesEarlierEdition(combination)))
     process.emitWarning(earlierEditionNotice)
   checkBackends(parsed.map(({ settings }) => settings))
-  const runs = parsed.reduce((sum, { seeds }) => sum + seeds.length, 0)
-  if (runs > maxRuns) throw scenarioError({ code: 'SCENARIO_TOO_MANY_RUNS', runs, most: maxRuns })
   const distinct = numberNamesakes(parsed.map(({ settings }) => settings))
   const labels = labelArms(distinct, pathsOfDefaults(parsed.map(({ written }) => written)))
   const fair = measureAtSameSites(distinct)
@@ -203,4 +205,13 @@ function parse(combination: unknown, position: number, arm: Section): ArmSetting
 function hasPath(value: unknown, [first, ...rest]: readonly string[]): boolean {
   if (first === undefined || !isSection(value)) return true
   return first in value && hasPath(value[first], rest)
+}
+
+/** A few lists can describe more runs than fit into memory. @throws SCENARIO_TOO_MANY_RUNS */
+function requireFewRuns(arms: readonly Section[], defaults: Section): void {
+  const runs = arms.reduce((sum, arm) => {
+    const { seed } = mergeSections(defaults, arm)
+    return sum + countCombinations(arm) * (Array.isArray(seed) ? seed.length : 1)
+  }, 0)
+  if (runs > maxRuns) throw scenarioError({ code: 'SCENARIO_TOO_MANY_RUNS', runs, most: maxRuns })
 }

@@ -63,6 +63,14 @@ export function expandCombinations(settings: Section, prefix = ''): Section[] {
   )
 }
 
+/** Counts what `expandCombinations` would return, without building it. */
+export function countCombinations(settings: Section, prefix = ''): number {
+  return Object.entries(settings).reduce((count, [name, value]) => {
+    const path = prefix + name
+    return count * (isSection(value) ? countCombinations(value, `${path}.`) : valuesOf(path, value).length)
+  }, 1)
+}
+
 function valuesOf(path: string, value: unknown): readonly unknown[] {
   if (isSection(value)) return expandCombinations(value, `${path}.`)
   if (!Array.isArray(value)) return [value]

@@ -118,6 +118,8 @@ const parted = (partition: object) => ({
   network: { partitions: [{ fromMs: 0, untilMs: 5000, ...partition }] },
 })
 
+const thousand = Array.from({ length: 1000 }, (_, i) => i + 1)
+
 const broken: readonly [value: unknown, message: RegExp][] = [
   [
     { name: 'x', training: { batch: 0 } },
@@ -201,6 +203,13 @@ const broken: readonly [value: unknown, message: RegExp][] = [
   [
     { name: 'x', n: [4, 5, 6, 7, 8], f: 1, seed: Array.from({ length: 2001 }, (_, i) => i) },
     /^SCENARIO_TOO_MANY_RUNS: .* 10005 runs/,
+  ],
+  [
+    {
+      ...{ name: 'x', n: thousand, f: thousand, seed: [1, 2] },
+      training: { steps: thousand, batch: thousand },
+    },
+    /^SCENARIO_TOO_MANY_RUNS: .* 2000000000000 runs/,
   ],
 ]
 
