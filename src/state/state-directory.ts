@@ -2,7 +2,7 @@
 
 import { once } from 'node:events'
 import { constants } from 'node:fs'
-import { access, readdir, rm, rmdir } from 'node:fs/promises'
+import { access, readdir, rm, rmdir, unlink } from 'node:fs/promises'
 import { createServer } from 'node:net'
 import { hostname } from 'node:os'
 import { join, resolve } from 'node:path'
@@ -19,7 +19,7 @@ import {
   makeTemporaryDirectory,
   type TemporaryDirectory,
 } from '../util/temporary-directory.ts'
-import { existingParent, makeDirectory, writeFileAtomic } from '../util/write-file.ts'
+import { existingParent, makeDirectory, unlessAbsent, writeFileAtomic } from '../util/write-file.ts'
 import { stateError } from './errors.ts'
 import { checkStateFormat } from './format.ts'
 import { ignoreStateSecrets } from './ignore-files.ts'
@@ -129,20 +129,41 @@ export async function takeLock(data: string): Promise<Lock> {
   if (lock === undefined)
     throw stateError({ code: 'DAEMON_DATA_IN_USE', data, ...(await readLockHolder(data)) })
   reserved.delete(resolve(data))
-  await removeUnfinishedFiles(data)
-  const socket = await chooseSocket(data)
-  const holder = { pid: process.pid, host: hostname(), socket: socket.path }
-  await jsonFile(data, 'lock', holderSchema).write(holder)
+  const socket = await writeHolder(data).catch((error: unknown) => {
+    lock.release()
+    throw error
+  })
   return {
-    socket: holder.socket,
+    socket: socket.path,
     async release() {
-      await removeSpare(checkpointPath(data))
-      await removeSpare(statePath(data, 'medoid-round-positions.safetensors'))
-      await rm(holderPath(data), { force: true })
-      await socket.remove()
-      lock.release()
+      try {
+        await writingDirectory(data, async () => {
+          await removeSpare(checkpointPath(data))
+          await removeSpare(statePath(data, 'medoid-round-positions.safetensors'))
+          await unlink(holderPath(data)).catch(unlessAbsent)
+          await socket.remove()
+        })
+      } finally {
+        lock.release()
+      }
     },
   }
+}
+
+/** Says in the directory that this process holds it, and returns the control socket. @throws DAEMON_NO_STATE_DIRECTORY */
+function writeHolder(data: string): ReturnType<typeof chooseSocket> {
+  return writingDirectory(data, async () => {
+    await removeUnfinishedFiles(data)
+    const socket = await chooseSocket(data)
+    try {
+      const holder = { pid: process.pid, host: hostname(), socket: socket.path }
+      await jsonFile(data, 'lock', holderSchema).write(holder)
+      return socket
+    } catch (error) {
+      await socket.remove()
+      throw error
+    }
+  })
 }
 
 const unfinishedPrefix = (pid: number) => `.unfinished-${pid}-`

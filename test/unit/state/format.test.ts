@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { mkdtemp, readdir, rm, writeFile } from 'node:fs/promises'
+import { mkdir, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
@@ -8,6 +8,7 @@ import { open } from '../../../src/commands/shared/page.ts'
 import { status } from '../../../src/commands/swarm/status.ts'
 import { runDaemon } from '../../../src/daemon/daemon.ts'
 import { checkStateFormat, recordStateFormat, stateFormat } from '../../../src/state/format.ts'
+import { isInUse, takeLock } from '../../../src/state/state-directory.ts'
 import { restoreDirectory } from '../../releases/releases.ts'
 
 const root = await mkdtemp(join(tmpdir(), 'medoid-format-'))
@@ -44,4 +45,12 @@ test('a state directory that cannot be created gives a coded error with the caus
     message: /ENOTDIR/,
   })
   await assert.rejects(resume(join(root, 'file')), { code: 'DAEMON_NO_STATE_DIRECTORY', message: /EEXIST/ })
+})
+
+test('a directory that can be locked but not written gives that error too, and stays free', async () => {
+  const data = join(root, 'unwritable')
+  // A folder in the place of the temporary file stops even root.
+  await mkdir(join(data, `lock.${process.pid}.tmp`), { recursive: true })
+  await assert.rejects(takeLock(data), { code: 'DAEMON_NO_STATE_DIRECTORY', message: /EISDIR/ })
+  assert.equal(isInUse(data), false)
 })
