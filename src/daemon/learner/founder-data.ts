@@ -116,7 +116,7 @@ const spareBytes = 1024
 const summaryShare = 0.9
 
 /**
- * Checks that the names of the columns fit into the signed settings, and their means into a member's summary.
+ * Checks that the names of the columns and classes fit into the signed settings, and their means into a member's summary.
  *
  * @param summary undefined if members send none
  * @throws SWARM_BAD_VALUE
@@ -131,6 +131,14 @@ export function requireRoomForColumns(settings: SwarmSettings, summary: DataSumm
     })
   // The description travels as a string within JSON.
   const signed = Buffer.byteLength(JSON.stringify(formatSwarmDescription(settings))) + spareBytes
+  const { target, classes, inputs } = settings.data
+  if (signed > maxDescriptionLength && JSON.stringify(classes).length > JSON.stringify(inputs).length)
+    throw swarmError({
+      code: 'SWARM_BAD_VALUE',
+      field: 'data.classes',
+      value: `${classes.length} classes of ${inQuotes(target)}, with which the signed settings have ${signed} bytes,`,
+      allowed: `at most ${maxDescriptionLength} bytes. Shorten their names, or join them in the table. For a quantity, set data.predict to number`,
+    })
   if (signed > maxDescriptionLength) throw refuse('the signed settings have', signed, maxDescriptionLength)
   const sent =
     summary && settings.n > 1 ? summaryBytes({ ...summary, terms: new Map(), words: new Map() }) : 0

@@ -135,6 +135,19 @@ test('20,000 gene columns fit into the signed settings and into a summary, and 3
   assert.throws(() => requireRoomForColumns(settings, genes(25_000)[1]), /SWARM_BAD_VALUE.*means/)
 })
 
+test('too many classes are not blamed on the columns', () => {
+  const { settings } = ownSwarm('model=table')
+  const classes = times(24_000, (i) => `the species number ${i}`)
+  assert.throws(
+    () =>
+      requireRoomForColumns(
+        { ...settings, data: { ...settings.data, inputs: ['a', 'b'], classes } },
+        undefined,
+      ),
+    /SWARM_BAD_VALUE: data\.classes is 24000 classes of "label".* Shorten their names/,
+  )
+})
+
 test('medoid data --swarm refuses a table whose names do not fit', async () => {
   const names = times(2200, (i) => `${i}`.padStart(250, 'g'))
   const path = await save({
