@@ -55,7 +55,7 @@ function add(name: string, archive: Buffer, entries: readonly Entry[]): void {
 for (const platform of platforms.filter((one) => wanted.includes(platformName(one)))) {
   using scratch = mkdtempDisposableSync(join(tmpdir(), 'medoid-release-'))
   const entries = wheelContents(platform, scratch.path)
-  add(wheelName(platform), await zip(entries, compressionLevel), entries)
+  add(wheelName(platform), zip(entries, compressionLevel), entries)
 }
 if (wanted.includes('npm')) {
   using scratch = mkdtempDisposableSync(join(tmpdir(), 'medoid-release-'))

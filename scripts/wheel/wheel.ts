@@ -27,7 +27,7 @@ mkdirSync(out, { recursive: true })
 for (const platform of chosen) {
   using scratch = mkdtempDisposableSync(join(tmpdir(), 'medoid-wheel-'))
   const entries = wheelContents(platform, scratch.path, (message) => console.error(`warning: ${message}`))
-  const wheel = await zip(entries, compression ? compressionLevel : 0)
+  const wheel = zip(entries, compression ? compressionLevel : 0)
   const path = join(out, wheelName(platform))
   writeFileSync(`${path}.partial`, wheel)
   renameSync(`${path}.partial`, path)

@@ -7,6 +7,7 @@
  * wire types: 0 varint | 1 eight bytes | 2 varint length, then `length` bytes | 5 four bytes
  * ```
  */
+import { type Reader, reader } from 'protons-runtime'
 import { graphError } from './errors.ts'
 
 /**
@@ -24,13 +25,13 @@ export class Message {
 
   /** @throws MODEL_ONNX_DAMAGED, MODEL_ONNX_TOO_LARGE */
   constructor(bytes: Uint8Array) {
-    const cursor = new Cursor(bytes)
-    for (let count = 0; !cursor.done; count++) {
+    const cursor = reader(bytes)
+    for (let count = 0; cursor.pos < cursor.len; count++) {
       if (count === maxFields)
         throw graphError({ code: 'MODEL_ONNX_TOO_LARGE', what: 'more parts', value: count, limit: maxFields })
-      const key = Number(cursor.varint())
+      const key = Number(readVarint(cursor, bytes))
       const values = this.#fields.get(key >>> 3) ?? []
-      values.push(cursor.value(key & 7))
+      values.push(readValue(cursor, bytes, key & 7))
       this.#fields.set(key >>> 3, values)
     }
   }
@@ -104,60 +105,34 @@ export class Message {
   }
 }
 
-class Cursor {
-  readonly #bytes: Uint8Array
-  #at = 0
-
-  constructor(bytes: Uint8Array) {
-    this.#bytes = bytes
+function readVarint(cursor: Reader, bytes: Uint8Array): bigint {
+  try {
+    const value = cursor.int64()
+    // The library accepts a number that is cut off after its third or fourth byte.
+    if ((bytes[cursor.pos - 1] ?? 128) < 128) return value
+  } catch {
+    if (cursor.pos < cursor.len) return throwDamaged('a number of more than ten bytes')
   }
+  return throwDamaged('it ends within a number')
+}
 
-  get done(): boolean {
-    return this.#at >= this.#bytes.length
-  }
+const fixedLengths: Readonly<Record<number, number>> = { 1: 8, 5: 4 }
 
-  /** Reads an integer: seven bits per byte, the lowest first. If the high bit is set, another byte follows. */
-  varint(): bigint {
-    let low = 0
-    for (let shift = 0; shift < 28; shift += 7) {
-      const byte = this.#byte()
-      low |= (byte & 127) << shift
-      if (byte < 128) return BigInt(low)
-    }
-    let value = BigInt(low)
-    for (let shift = 28n; shift < 70n; shift += 7n) {
-      const byte = this.#byte()
-      value |= BigInt(byte & 127) << shift
-      if (byte < 128) return BigInt.asIntN(64, value)
-    }
-    return throwDamaged('a number of more than ten bytes')
-  }
-
-  value(wireType: number): bigint | Uint8Array {
-    if (wireType === 0) return this.varint()
-    if (wireType === 1) return this.#take(8)
-    if (wireType === 2) return this.#take(Number(this.varint()))
-    if (wireType === 5) return this.#take(4)
-    return throwDamaged(`wire type ${wireType}`)
-  }
-
-  #byte(): number {
-    return this.#bytes[this.#at++] ?? throwDamaged('it ends within a number')
-  }
-
-  #take(length: number): Uint8Array {
-    if (length < 0 || length > this.#bytes.length - this.#at)
-      return throwDamaged(
-        `a field declares ${length} bytes, but only ${this.#bytes.length - this.#at} remain`,
-      )
-    this.#at += length
-    return this.#bytes.subarray(this.#at - length, this.#at)
-  }
+function readValue(cursor: Reader, bytes: Uint8Array, wireType: number): bigint | Uint8Array {
+  if (wireType === 0) return readVarint(cursor, bytes)
+  const length = wireType === 2 ? Number(readVarint(cursor, bytes)) : fixedLengths[wireType]
+  if (length === undefined) return throwDamaged(`wire type ${wireType}`)
+  // The library's `bytes` would cut a length to 32 bits.
+  const left = cursor.len - cursor.pos
+  if (length < 0 || length > left)
+    return throwDamaged(`a field declares ${length} bytes, but only ${left} remain`)
+  cursor.skip(length)
+  return bytes.subarray(cursor.pos - length, cursor.pos)
 }
 
 function unpack(bytes: Uint8Array): bigint[] {
   const values: bigint[] = []
-  for (const cursor = new Cursor(bytes); !cursor.done; ) values.push(cursor.varint())
+  for (const cursor = reader(bytes); cursor.pos < cursor.len; ) values.push(readVarint(cursor, bytes))
   return values
 }
 
