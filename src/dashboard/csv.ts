@@ -1,5 +1,8 @@
 /** Writes CSV that is safe to open in a spreadsheet, although scripts and other members choose some of its texts. */
 import { printableName } from '../util/coded-error.ts'
+import { joinCells } from '../util/csv.ts'
+
+export { joinCsv } from '../util/csv.ts'
 
 /**
  * Matches the place before a sign that starts a formula, also in its full-width form. Spreadsheets in many countries
@@ -28,13 +31,7 @@ export function metricTitles(names: readonly string[], reserved: readonly string
   })
 }
 
-const quoted = (cell: string): string => (/[",\r\n]/.test(cell) ? `"${cell.replaceAll('"', '""')}"` : cell)
-
-export function joinCsv(rows: readonly (readonly string[])[]): string {
-  return rows.map((row) => `${row.map(quoted).join(',')}\n`).join('')
-}
-
 /** Returns a line of the user's own texts, which keep their control characters. Formulas are disarmed. */
 export function csvLine(cells: readonly (string | number)[]): string {
-  return cells.map((cell) => (typeof cell === 'number' ? cell : quoted(disarmed(cell)))).join(',')
+  return joinCells(cells.map((cell) => (typeof cell === 'number' ? cell : disarmed(cell))))
 }

@@ -1,8 +1,8 @@
 /** Recognises data that were renamed, moved or copied, so that they do not get a second privacy budget. */
 import { createHash, createHmac } from 'node:crypto'
 import { createReadStream } from 'node:fs'
-import { readdir, stat } from 'node:fs/promises'
-import { join } from 'node:path'
+import { stat } from 'node:fs/promises'
+import { walkFolder } from '../util/walk-folder.ts'
 
 /** Every start reads this much of a data set at most, however large it is. */
 const [maxFiles, maxBytesOfFile] = [32, 4 * 2 ** 20]
@@ -21,16 +21,14 @@ export async function digestsOfContents(dataset: string): Promise<string[]> {
   return [...digests]
 }
 
-/** Links can form a loop. */
-const maxDepth = 8
-
 /** Yields the files that are neither empty nor hidden, sorted by name. */
-export async function* filesAt(path: string, depth = 0): AsyncGenerator<{ path: string; size: number }> {
-  const status = await stat(path).catch(() => undefined)
-  if (status?.isFile() && status.size > 0) yield { path, size: status.size }
-  if (!status?.isDirectory() || depth === maxDepth) return
-  for (const name of (await readdir(path).catch(() => [])).sort())
-    if (!name.startsWith('.')) yield* filesAt(join(path, name), depth + 1)
+export async function* filesAt(dataset: string): AsyncGenerator<{ path: string; size: number }> {
+  const below = walkFolder(dataset, { followsLinks: true, skipsHidden: true, skipsUnreadable: true })
+  const isFolder = (await stat(dataset).catch(() => undefined))?.isDirectory()
+  for await (const { path } of isFolder ? below : [{ path: dataset }]) {
+    const status = await stat(path).catch(() => undefined)
+    if (status?.isFile() && status.size > 0) yield { path, size: status.size }
+  }
 }
 
 async function digestOf(file: string, size: number): Promise<string> {

@@ -1,7 +1,8 @@
 /** Lists the entries of a project. */
 import { accessSync, constants, lstatSync, readdirSync, type Stats } from 'node:fs'
-import { basename, join } from 'node:path'
+import { basename } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
+import { isUnlistable, walkFolder } from '../util/walk-folder.ts'
 import { hasPackages, holdsState } from './paths.ts'
 
 export interface ProjectEntry {
@@ -30,18 +31,22 @@ export async function* listEntries(
   path: string,
   isShared: (path: string, stats: Stats) => boolean,
 ): AsyncGenerator<ProjectEntry> {
-  const breathe = makeBreather()
-  const waiting = [path]
+  const top = lstatSync(path, { throwIfNoEntry: false })
+  if (top === undefined) return
+  const kindOfTop = kindOf(path, top)
+  yield { path, kind: kindOfTop, stats: top }
+  if (kindOfTop !== 'folder') return
 
-  for (let next = waiting.pop(); next !== undefined; next = waiting.pop()) {
+  const breathe = makeBreather()
+  for await (const entry of walkFolder(path, { skipsUnreadable: true })) {
     await breathe()
     // Another program may remove an entry meanwhile.
-    const stats = lstatSync(next, { throwIfNoEntry: false })
+    const stats = lstatSync(entry.path, { throwIfNoEntry: false })
     if (stats === undefined) continue
 
-    const kind = next !== path && isShared(next, stats) ? 'shared' : kindOf(next, stats)
-    yield { path: next, kind, stats }
-    if (kind === 'folder') for (const name of entryNames(next).toReversed()) waiting.push(join(next, name))
+    const kind = isShared(entry.path, stats) ? 'shared' : kindOf(entry.path, stats)
+    if (kind !== 'folder') entry.skip()
+    yield { path: entry.path, kind, stats }
   }
 }
 
@@ -66,8 +71,7 @@ export function entryNames(folder: string): string[] {
   try {
     return readdirSync(folder).sort()
   } catch (error) {
-    if (['ENOENT', 'ENOTDIR', 'EACCES', 'EPERM'].includes(`${(error as NodeJS.ErrnoException).code}`))
-      return []
+    if (isUnlistable(error)) return []
     throw error
   }
 }

@@ -1,8 +1,8 @@
 /** The limit on what a study stores at a site. */
-import { lstat, readdir, statfs } from 'node:fs/promises'
-import { join } from 'node:path'
+import { lstat, statfs } from 'node:fs/promises'
 import { formatBytes } from '../util/format.ts'
 import { freeBytes } from '../util/machine/disk-space.ts'
+import { walkFolder } from '../util/walk-folder.ts'
 import { studyError } from './errors.ts'
 
 /** A run starts only if this much stays free, so that its failure can still be recorded. */
@@ -11,11 +11,8 @@ const reserveBytes = 64e6
 /** Follows no links. A file that a script removes meanwhile counts as empty. */
 export async function bytesBelow(folder: string): Promise<number> {
   let bytes = 0
-  for (const name of await readdir(folder).catch(() => [])) {
-    const path = join(folder, name)
-    const stats = await lstat(path).catch(() => undefined)
-    bytes += stats?.isDirectory() ? await bytesBelow(path) : (stats?.size ?? 0)
-  }
+  for await (const { path, kind } of walkFolder(folder, { skipsUnreadable: true }))
+    if (kind !== 'folder') bytes += (await lstat(path).catch(() => undefined))?.size ?? 0
   return bytes
 }
 

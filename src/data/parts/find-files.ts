@@ -1,6 +1,7 @@
 /** Finds the data files of a directory, and divides them into training and test data. */
-import { readdir, realpath, stat } from 'node:fs/promises'
-import { basename, join, relative, resolve, sep } from 'node:path'
+import { stat } from 'node:fs/promises'
+import { basename, relative, resolve, sep } from 'node:path'
+import { walkFolder } from '../../util/walk-folder.ts'
 import type { DataSettings } from '../data-settings.ts'
 import { dataError, notIsolated, printableReason } from '../errors.ts'
 import { type Finding, listSome, loggable, refusalFinding, warningFinding } from '../findings.ts'
@@ -44,25 +45,15 @@ const maxFiles = 20_000_000
 export async function listFiles(path: string, pattern: RegExp, reading: Reading = {}): Promise<string[]> {
   const files: string[] = []
   const isFirst = isFirstReading(reading)
-  let folders = 0
-  /** @param above the real paths of the folders that lead here. A link to one of them would be a loop */
-  const walk = async (directory: string, above: readonly string[]): Promise<void> => {
-    const real = join(await realpath(directory), sep)
-    if (above.some((folder) => folder.startsWith(real))) return
-    folders += 1
-    const entries = await readdir(directory, { withFileTypes: true })
-    for (const entry of entries.sort((a, b) => (a.name < b.name ? -1 : 1))) {
-      if (entry.name.startsWith('.') || (!isFirst && /^~\$|^__MACOSX$/.test(entry.name))) continue
-      const file = join(directory, entry.name)
-      const target = entry.isSymbolicLink() && !isFirst ? await stat(file).catch(() => entry) : entry
-      if (target.isDirectory()) await walk(file, [...above, real])
-      else if (pattern.test(entry.name)) files.push(file)
-      if (files.length + folders > maxFiles) throw new Error(`it has more than ${maxFiles} files`)
-    }
-  }
   try {
     if ((await stat(path)).isFile()) return pattern.test(path) ? [path] : []
-    await walk(path, [])
+    let folders = 0
+    for await (const entry of walkFolder(path, { followsLinks: !isFirst, skipsHidden: true })) {
+      if (!isFirst && /^~\$|^__MACOSX$/.test(entry.name)) entry.skip()
+      else if (entry.kind === 'folder') folders += 1
+      else if (pattern.test(entry.name)) files.push(entry.path)
+      if (files.length + folders > maxFiles) throw new Error(`it has more than ${maxFiles} files`)
+    }
     return files
   } catch (cause) {
     throw dataError({ code: 'DATA_UNREADABLE', file: path, reason: printableReason(cause) }, { cause })

@@ -1,13 +1,14 @@
 /** Digests the data and model files of an arm, so that a stored result is reused only for the same contents. */
 import { createHash } from 'node:crypto'
 import { createReadStream, existsSync } from 'node:fs'
-import { readdir, readFile, realpath, stat } from 'node:fs/promises'
-import { dirname, join } from 'node:path'
+import { readFile, realpath, stat } from 'node:fs/promises'
+import { dirname, join, relative, sep } from 'node:path'
 import { picturePattern } from '../../data/parts/find-files.ts'
 import { readGraph } from '../../model/graph/read.ts'
 import { isModelFile } from '../../model/training/open-model.ts'
 import { isCodedError } from '../../util/coded-error.ts'
 import { sha256, toHex } from '../../util/digest.ts'
+import { walkFolder } from '../../util/walk-folder.ts'
 import type { ArmSettings } from '../scenarios/scenario-schema.ts'
 import { scriptDatasets } from '../scenarios/script-arm.ts'
 
@@ -39,7 +40,7 @@ export async function digestInputFiles(
   for (const arm of arms)
     for (const path of inputPaths(arm)) {
       if (digests.has(path)) continue
-      const parts = [await describe(path, /./, [skipped], digestData)]
+      const parts = [await describe(path, /./, skipped, digestData)]
       if (isModelFile(path)) for (const file of await weightFiles(path)) parts.push(await digestFile(file))
       // A table of images names files beside it.
       else if (
@@ -47,7 +48,7 @@ export async function digestInputFiles(
         arm.data.kind === 'images' &&
         (await stat(path).catch(() => undefined))?.isFile()
       )
-        parts.push(await describe(dirname(path), picturePattern, [skipped], digestData))
+        parts.push(await describe(dirname(path), picturePattern, skipped, digestData))
       digests.set(path, toHex(sha256(JSON.stringify(parts))))
     }
   return digests
@@ -61,34 +62,45 @@ export async function listInputFiles(datasets: readonly string[], out: string): 
     files.push(file)
     return []
   }
-  for (const path of datasets) await describe(path, /./, [skipped], addFile)
+  for (const path of datasets) await describe(path, /./, skipped, addFile)
   return files
 }
 
 /** A file's digest, or a directory's entries with their names. */
-type Contents = string | [name: string, contents: Contents][]
+type Contents = string | Entries
+type Entries = [name: string, contents: Contents][]
 
-/** @param skipped real paths of directories. The parents of `path` are among them, since links can form a loop */
+/** @param skipped the real path of a directory that does not count */
 async function describe(
   path: string,
   pattern: RegExp,
-  skipped: readonly string[],
+  skipped: string,
   describeFile: (path: string) => Promise<Contents>,
 ): Promise<Contents> {
-  const names = await readdir(path).catch(() => undefined)
-  if (names === undefined) return describeFile(path)
-  const inner = [...skipped, await realpath(path)]
-  const entries: Exclude<Contents, string> = []
-  for (const name of names.filter((name) => !name.startsWith('.')).sort()) {
-    const entry = join(path, name)
-    const stats = await stat(entry).catch(() => undefined)
-    const isData = stats?.isDirectory()
-      ? !inner.includes(await realpath(entry)) && !existsSync(join(entry, '.in-use'))
-      : stats?.isFile() && pattern.test(name)
-    const contents = isData ? await describe(entry, pattern, inner, describeFile) : []
-    if (contents.length > 0) entries.push([name, contents])
-  }
+  if (!(await stat(path).catch(() => undefined))?.isDirectory()) return describeFile(path)
+  const entries: Entries = []
+  for await (const entry of walkFolder(path, {
+    followsLinks: true,
+    skipsHidden: true,
+    skipsUnreadable: true,
+  }))
+    if (entry.kind === 'folder') {
+      if (existsSync(join(entry.path, '.in-use')) || (await realpath(entry.path)) === skipped) entry.skip()
+    } else if (entry.kind === 'file' && pattern.test(entry.name)) {
+      const contents = await describeFile(entry.path)
+      const folders = relative(path, entry.path).split(sep).slice(0, -1)
+      if (contents.length > 0) folders.reduce(lastFolder, entries).push([entry.name, contents])
+    }
   return entries
+}
+
+/** Returns the entries of the folder `name`, which is the last of `entries` or is added to them. */
+function lastFolder(entries: Entries, name: string): Entries {
+  const [lastName, contents] = entries.at(-1) ?? []
+  if (lastName === name && Array.isArray(contents)) return contents
+  const added: Entries = []
+  entries.push([name, added])
+  return added
 }
 
 async function digestFile(path: string): Promise<string> {

@@ -1,6 +1,7 @@
 /** Summarises the results of each arm over its seeds, as data and as CSV. */
 
 import type { AttackCounts } from '../../attack/attack-log.ts'
+import { joinCsv } from '../../util/csv.ts'
 import { metricNames, metricOf } from '../metrics.ts'
 import type { CurvePoint, RunOutcome, RunResult } from '../results.ts'
 import type { MeasuredContraction, WorkCounts } from '../run-measurements.ts'
@@ -304,7 +305,7 @@ export function summaryCsv(summaries: readonly ArmSummary[]): string {
     ...bySite.flatMap((figure) => worstSiteCells(row.worstSite?.[figure])),
     ...(hasSplit ? [row.attackCounts?.split ?? null] : []),
   ])
-  return csv([head, ...rows])
+  return joinCsv([head, ...rows])
 }
 
 /** With this prefix, a script's name for a metric is neither another column nor a formula. */
@@ -341,7 +342,7 @@ export function curvesCsv({ arms }: Scenario, results: readonly RunResult[]): st
       ...metrics.map((name) => metricOf(further, name)),
     ]),
   )
-  return csv([head, ...rows])
+  return joinCsv([head, ...rows])
 }
 
 /** Ends with the final evaluation. As at the other points, the backdoor's success is that of the first member. */
@@ -350,13 +351,4 @@ function wholeCurve({ curve, final }: RunResult, { settings }: Arm): readonly Cu
 
   const backdoor = final.backdoorSuccess?.[0]
   return [...curve, { ...final, step: settings.training.steps, ...(backdoor !== undefined && { backdoor }) }]
-}
-
-/** Formats rows as CSV (RFC 4180), with line feeds as line ends. Missing values are empty. */
-function csv(rows: readonly (readonly (string | number | null)[])[]): string {
-  const cell = (value: string | number | null) => {
-    const text = value === null ? '' : String(value)
-    return /[",\n]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text
-  }
-  return rows.map((row) => `${row.map(cell).join(',')}\n`).join('')
 }
