@@ -4,11 +4,13 @@
  */
 import { readFile } from 'node:fs/promises'
 import { dirname, resolve } from 'node:path'
-import { parse, stringify } from 'yaml'
+import { stringify } from 'yaml'
 import { isModelFile } from '../model/training/open-model.ts'
 import { withoutTableKeyword } from '../settings/lookup-tables.ts'
+import { reasonOf } from '../util/coded-error.ts'
 import { canonicalJson, type Json } from '../util/digest.ts'
 import { valueAt } from '../util/settings-table.ts'
+import { parseYaml } from '../util/settings-yaml.ts'
 import { withoutDirectory } from './data-directory.ts'
 import { swarmError } from './errors.ts'
 import { scriptFileTitle, withoutFormat } from './file-format.ts'
@@ -76,12 +78,9 @@ export function parseSwarmFile(text: string, override?: Override): ResolvedSwarm
 /** @throws SWARM_NOT_YAML */
 export function parseSettingsYaml(text: string): unknown {
   try {
-    // Aliases are forbidden, because a short file with aliases could describe a huge value.
-    // The parser takes a lone carriage return for a part of the line, so a comment would swallow the whole file.
-    return parse(text.replaceAll(/\r\n?/g, '\n'), { schema: 'core', uniqueKeys: true, maxAliasCount: 0 })
+    return parseYaml(text)
   } catch (cause) {
-    const [reason = ''] = String(cause instanceof Error ? cause.message : cause).split(':\n')
-    throw swarmError({ code: 'SWARM_NOT_YAML', reason }, { cause })
+    throw swarmError({ code: 'SWARM_NOT_YAML', reason: reasonOf(cause) }, { cause })
   }
 }
 

@@ -1,11 +1,12 @@
 /** Reads scenario files: YAML, or a TypeScript or JavaScript module that exports a scenario. */
 import { readFile } from 'node:fs/promises'
-import { parse } from 'yaml'
 import { scenarioError } from '../../research/errors.ts'
 import { checkScenario, type Scenario } from '../../research/scenarios/scenario.ts'
 import { isSection } from '../../research/scenarios/sweep.ts'
 import { withScripts } from '../../research/scenarios/with-scripts.ts'
+import { reasonOf } from '../../util/coded-error.ts'
 import { importModule, isModulePath, isReadAsCommonJs } from '../../util/module-file.ts'
+import { parseYaml } from '../../util/settings-yaml.ts'
 
 export interface ScenarioFile {
   readonly path: string
@@ -31,7 +32,7 @@ export async function readScenarioFile(path: string): Promise<ScenarioFile> {
     throw scenarioError({ code: 'SCENARIO_UNREADABLE', path, reason: cause.message }, { cause })
   })
   const isModule = isModulePath(path)
-  const described = isModule ? await exported(path) : parseYaml(source)
+  const described = isModule ? await exported(path) : parseScenarioYaml(source)
   if (isModule && isDefined(described)) return { path, source, scenario: described }
   return resolveScenario(described, path, source)
 }
@@ -60,14 +61,11 @@ export async function resolveScenario(
   return { ...file, scenario: checkScenario(own, defaults), ...swarm }
 }
 
-function parseYaml(source: string): unknown {
+function parseScenarioYaml(source: string): unknown {
   try {
-    // Aliases are not allowed, because with them a short file can expand to a huge one.
-    // The parser takes a lone carriage return for a part of the line.
-    return parse(source.replaceAll(/\r\n?/g, '\n'), { schema: 'core', uniqueKeys: true, maxAliasCount: 0 })
+    return parseYaml(source)
   } catch (cause) {
-    const [reason = ''] = String(cause instanceof Error ? cause.message : cause).split(':\n')
-    throw scenarioError({ code: 'SCENARIO_NOT_YAML', reason }, { cause })
+    throw scenarioError({ code: 'SCENARIO_NOT_YAML', reason: reasonOf(cause) }, { cause })
   }
 }
 

@@ -1,8 +1,10 @@
 /** The file of `medoid init --facts`, which `medoid data --draft` drafts. */
 import { readFile } from 'node:fs/promises'
-import { parse, stringify } from 'yaml'
+import { stringify } from 'yaml'
 import * as z from 'zod'
 import { reasonOf } from '../../util/coded-error.ts'
+import { parseYaml } from '../../util/settings-yaml.ts'
+import { utf8Decoder } from '../../util/utf8.ts'
 import { commandError } from '../shared/errors.ts'
 
 const fileSchema = z.strictObject({ data: z.record(z.string(), z.unknown()) })
@@ -23,12 +25,9 @@ export async function readFactsFile(path: string): Promise<string[]> {
     })
   let contents: unknown
   try {
-    const bytes = await readFile(path)
-    // The > of Windows PowerShell writes UTF-16.
-    const text = new TextDecoder(bytes[0] === 0xff ? 'utf-16le' : 'utf-8', { fatal: true }).decode(bytes)
-    contents = parse(text.replaceAll(/\r\n?/g, '\n'), { schema: 'core', uniqueKeys: true, maxAliasCount: 0 })
+    contents = parseYaml(utf8Decoder()(await readFile(path)))
   } catch (error) {
-    throw refuse(`${reasonOf(error).split(':\n', 1).join()}.`)
+    throw refuse(`${reasonOf(error)}.`)
   }
   const file = fileSchema.safeParse(contents).data
   if (file === undefined) throw refuse('It has other contents.')
