@@ -23,7 +23,8 @@ export interface PredictFlags extends TrainedFlags {
 }
 
 export interface PredictContext {
-  readonly print: (line: string) => void
+  /** Prints one line or several. */
+  readonly print: (lines: string) => void
   /** Prints a warning. */
   readonly warn: (line: string) => void
   readonly signal: AbortSignal
@@ -41,14 +42,14 @@ export async function predict(flags: PredictFlags, { print, warn, signal }: Pred
     await checkOutputFile(flags.out)
     const parts =
       model.format.settings.kind === 'text' ? textLines(model, options) : sampleParts(model, options)
-    if (flags.out === undefined) for await (const line of parts) print(`${line}`)
+    if (flags.out === undefined) for await (const lines of parts) print(`${lines}`)
     else await write(flags.out, parts)
   } finally {
     await model.predictor.close()
   }
 }
 
-/** A line of text, or a piece of a `.npy` file. */
+/** Lines of text, or a piece of a `.npy` file. */
 type Part = string | Uint8Array
 
 async function write(file: string, parts: AsyncIterable<Part>): Promise<void> {
@@ -81,23 +82,29 @@ async function* textLines(
 }
 
 /**
- * Yields a line for each sample, as JSON or CSV. The first line of CSV contains the names of the columns. If the model
- * predicts masks and the output file ends in `.npy`, yields that file instead.
+ * Yields the lines of each batch, one for each sample, as JSON or CSV. The first line of CSV contains the names of the
+ * columns. If the model predicts masks and the output file ends in `.npy`, yields that file instead.
  */
 async function* sampleParts(model: TrainedModel, options: Options): AsyncGenerator<Part, void, undefined> {
   const { json, out, warn } = options
   let isFirst = true
-  for await (const { sample, outputs, reader } of sampleOutputs(model, options)) {
+  for await (const { predictions, reader } of batchOutputs(model, options)) {
     const { columns, mask } = reader
+    const jsonOf = ({ sample, outputs }: Prediction) => JSON.stringify({ sample, ...reader.fields(outputs) })
+    const csvOf = ({ sample, outputs }: Prediction) =>
+      csvLine([sample, ...(outputs ? reader.cells(outputs) : columns.map(() => ''))])
     if (mask && out?.endsWith('.npy')) {
       if (isFirst) yield encodeNpyHeader('<i4', [await countSamples(model, options), ...mask.shape])
-      yield new Uint8Array(mask.read(outputs).buffer)
-    } else if (json) yield JSON.stringify({ sample, ...reader.fields(outputs) })
-    else {
+      for (const { outputs } of predictions) yield new Uint8Array(mask.read(outputs).buffer)
+    } else if (json) {
+      // A batch of masks can exceed the length of a string.
+      if (mask) for (const prediction of predictions) yield jsonOf(prediction)
+      else yield predictions.map(jsonOf).join('\n')
+    } else {
       if (isFirst && mask)
         warn('The lines count the pixels of each class. For the masks, add --out masks.npy or --json.')
       if (isFirst) yield csvLine(['sample', ...columns])
-      yield csvLine([sample, ...(outputs ? reader.cells(outputs) : columns.map(() => ''))])
+      yield predictions.map(csvOf).join('\n')
     }
     isFirst = false
   }
@@ -112,10 +119,14 @@ async function countSamples({ format }: TrainedModel, { data }: Options): Promis
   return count
 }
 
-interface SampleOutputs {
+interface Prediction {
   readonly sample: string
   /** Undefined if the sample has NaN or infinity among its inputs or outputs. */
   readonly outputs: Float32Array | undefined
+}
+
+interface BatchOutputs {
+  readonly predictions: readonly Prediction[]
   readonly reader: OutputReader
 }
 
@@ -123,10 +134,10 @@ interface SampleOutputs {
 const maxNamed = 5
 
 /** Runs the model on each sample, and warns of the values and samples that it could not use. */
-async function* sampleOutputs(
+async function* batchOutputs(
   model: TrainedModel,
   options: Options,
-): AsyncGenerator<SampleOutputs, void, undefined> {
+): AsyncGenerator<BatchOutputs, void, undefined> {
   const { data, id, warn } = options
   const onUnreadable = (file: string, reason: string) => warn(`${file} is left out: ${reason}`)
   const named: string[] = []
@@ -140,12 +151,14 @@ async function* sampleOutputs(
         const reader = readerOf(model, batch)
         const unusable = unusableRows(batch)
         const width = batch.outputs.length / batch.samples.size
+        const predictions: Prediction[] = []
         for (let i = 0; i < batch.samples.size; i++) {
           const sample = nameOf(batch.start + i)
           const outputs = unusable.has(i) ? undefined : batch.outputs.subarray(i * width, (i + 1) * width)
           if (outputs === undefined && ++unused <= maxNamed) named.push(printable(sample, 80))
-          yield { sample, outputs, reader }
+          predictions.push({ sample, outputs })
         }
+        yield { predictions, reader }
       }
     } finally {
       await samples.close()

@@ -68,26 +68,33 @@ function quantityReader({ settings, facts }: SampleFormat, width: number): Outpu
 function classReader(classes: readonly string[]): OutputReader {
   const read = (outputs: Float32Array) => {
     const logits =
-      outputs.length === 1 ? [0, ...outputs] : [...outputs.subarray(0, classes.length || undefined)]
-    const largest = logits.reduce((a, b) => Math.max(a, b))
-    const exponentials = logits.map((logit) => Math.exp(logit - largest))
-    const sum = exponentials.reduce((a, b) => a + b, 0)
-    const names = classes.length === logits.length ? classes : logits.map((_, i) => `${i}`)
-    const shares = exponentials.map((value) => roundedShare(value / sum))
-    const best = logits.indexOf(largest)
+      outputs.length === 1 ? Float32Array.of(0, ...outputs) : outputs.subarray(0, classes.length || undefined)
+    let best = 0
+    for (let i = 1; i < logits.length; i++) if ((logits[i] as number) > (logits[best] as number)) best = i
+    const exponentialOf = (i: number) => Math.exp((logits[i] as number) - (logits[best] as number))
+    let sum = 0
+    for (let i = 0; i < logits.length; i++) sum += exponentialOf(i)
     return {
-      class: names[best] ?? '',
-      probability: shares[best] ?? 0,
-      probabilities: fieldsOf(names, shares),
+      best,
+      count: logits.length,
+      nameOf: (i: number) => (classes.length === logits.length ? `${classes[i]}` : `${i}`),
+      shareOf: (i: number) => roundedShare(exponentialOf(i) / sum),
     }
   }
   return {
     columns: ['class', 'probability'],
     cells(outputs) {
-      const prediction = read(outputs)
-      return [prediction.class, prediction.probability]
+      const { best, nameOf, shareOf } = read(outputs)
+      return [nameOf(best), shareOf(best)]
     },
-    fields: (outputs) => (outputs ? read(outputs) : { class: null, probability: null, probabilities: null }),
+    fields(outputs) {
+      if (outputs === undefined) return { class: null, probability: null, probabilities: null }
+      const { best, count, nameOf, shareOf } = read(outputs)
+      const probabilities = Object.fromEntries(
+        Array.from({ length: count }, (_, i) => [nameOf(i), shareOf(i)]),
+      )
+      return { class: nameOf(best), probability: shareOf(best), probabilities }
+    },
   }
 }
 

@@ -82,7 +82,10 @@ const defaults = { set: [], batch: 7, json: true, length: 10, seed: 1 }
 export async function predictions(model: string, data: string, flags: Partial<PredictFlags> = {}) {
   const lines: string[] = []
   const warnings: string[] = []
-  const context = { print: (line: string) => lines.push(line), warn: (line: string) => warnings.push(line) }
+  const context = {
+    print: (text: string) => lines.push(...text.split('\n')),
+    warn: (line: string) => warnings.push(line),
+  }
   await predict({ ...defaults, model, data, ...flags }, { ...context, signal })
   return { lines, warnings, rows: flags.json === false ? [] : lines.map((line) => JSON.parse(line)) }
 }

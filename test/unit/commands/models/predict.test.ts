@@ -40,7 +40,10 @@ const defaults = { set: [], batch: 7, json: false, length: 10, seed: 1 }
 
 async function predicted(flags: Pick<PredictFlags, 'model' | 'data'> & Partial<PredictFlags>) {
   const lines: string[] = []
-  await predict({ ...defaults, ...flags }, { print: (line) => lines.push(line), warn: assert.fail, signal })
+  await predict(
+    { ...defaults, ...flags },
+    { print: (text) => lines.push(...text.split('\n')), warn: assert.fail, signal },
+  )
   return lines
 }
 
