@@ -24,6 +24,7 @@ import {
   sortFiles,
 } from './parts/find-files.ts'
 import { redactFindings } from './redact.ts'
+import { findingsOfCodedClasses } from './tables/missing-codes.ts'
 import { expectedColumns } from './values/table-reader.ts'
 
 export interface PartReport {
@@ -195,6 +196,9 @@ function* findingsOfClasses(
   const { target, classes, holdout } = settings
   const ofNumbers = classes.length === 0 ? numericTargetAdvice(settings, train.classes) : undefined
   if (ofNumbers !== undefined) yield warning(ofNumbers)
+  const learnt = [...train.classes.keys()].filter((name) => classes.length === 0 || classes.includes(name))
+  // The classes of images are often the numbers of products or people.
+  if (settings.kind !== 'images') yield* findingsOfCodedClasses(target, learnt)
   if (train.classes.size === 1 && holdout < 1)
     yield warning(
       `All training samples are of the class ${inQuotes([...train.classes.keys()].join())}, so the model cannot learn from these data to tell classes apart. It learns that from the other members alone. A founder must list all classes under data.classes.`,

@@ -20,14 +20,6 @@ const name = describeAllowed(
 const names = describeAllowed('a list of names', z.array(name).max(100_000))
 const column = z.string().regex(/^\P{C}{1,256}$/u)
 
-function isCharset(label: string): boolean {
-  try {
-    return new TextDecoder(label).encoding !== ''
-  } catch {
-    return false
-  }
-}
-
 export const dataSettings = z
   .strictObject({
     kind: setting(
@@ -112,11 +104,8 @@ export const dataSettings = z
       choiceSetting('point', 'comma').optional(),
     ),
     charset: setting(
-      'For tables: the character encoding of files that are neither UTF-8 nor UTF-16. If absent: windows-1252.',
-      describeAllowed(
-        'an encoding, such as windows-1251 or shift_jis',
-        z.string().refine(isCharset),
-      ).optional(),
+      'It has no effect, because tables must be in UTF-8. A stored run keeps the value in its id.',
+      describeAllowed('a name', z.string().max(256)).optional(),
     ),
     reading: setting(
       'The version of the rules by which files become samples. A swarm and its models keep the version that they began with. If absent: the newest.',

@@ -1,5 +1,6 @@
 /** Errors with a user's data. */
 import { createErrorFactory, printable, type Sentences } from '../util/coded-error.ts'
+import { saveAsUtf8 } from '../util/utf8.ts'
 
 export type DataProblem =
   | { readonly code: 'DATA_MISSING'; readonly source: string; readonly remedy: string }
@@ -18,12 +19,19 @@ export type DataProblem =
       readonly column: string
       readonly known: readonly string[]
     }
-  | { readonly code: 'DATA_UNKNOWN_CHARSET'; readonly file: string }
+  | { readonly code: 'DATA_WRONG_ENCODING'; readonly file: string }
   | {
       readonly code: 'DATA_AMBIGUOUS_NUMBER'
       readonly file: string
       readonly column: string
       readonly value: string
+    }
+  | {
+      readonly code: 'DATA_MISSING_CODE'
+      readonly file: string
+      readonly column: string
+      readonly value: string
+      readonly nearby: string
     }
   /** `reason` has the cause and the remedy, and quotes no record. */
   | { readonly code: 'DATA_NOT_ISOLATED'; readonly file: string; readonly reason: string }
@@ -103,12 +111,15 @@ export const dataSentences: Sentences<DataProblem> = {
   /** A table lacks the named column. */
   DATA_COLUMN_MISSING: ({ file, column, known }) =>
     `${file} has no column "${printable(column, 80)}". Its columns are: ${printable(known.join(', '))}. Name the right column (--set data.target=NAME, or --swarm FILE). If the swarm requires this name, rename yours, or add an empty column if you have no such values.${known[0] === '1' ? ' Columns without a header are named by their position.' : ''}`,
-  /** A table needs the setting `data.charset`. */
-  DATA_UNKNOWN_CHARSET: ({ file }) =>
-    `The encoding of ${file} is not UTF-8, UTF-16 or Windows-1252. Save the file as UTF-8, or name its encoding in data.charset, such as windows-1251 or shift_jis.`,
+  /** A table has another encoding than UTF-8. */
+  DATA_WRONG_ENCODING: ({ file }) =>
+    `${file} is not text in UTF-8, or only a part of it is. ${saveAsUtf8}. Keep its name and the order of its rows.`,
   /** A table needs the setting `data.decimal`. */
   DATA_AMBIGUOUS_NUMBER: ({ file, column, value }) =>
     `${printable(value, 80)} in the column "${printable(column, 80)}" of ${file} can have a decimal mark or a thousands mark, and the file does not show which. Set data.decimal to point or comma, or save the file without thousands marks and with another number of decimals.`,
+  /** New data have a number such as -999, which seems to stand for a missing value. */
+  DATA_MISSING_CODE: ({ file, column, value, nearby }) =>
+    `The column "${printable(column, 80)}" of ${file} has ${value}, far from the model's training data. If that stands for a missing value, leave the cells empty. If it is a measurement, write it as ${nearby}.`,
   /** In a private swarm, one record could [change how others are read](docs/guides/data.md). */
   DATA_NOT_ISOLATED: ({ file, reason }) =>
     `A private swarm cannot use ${printable(file)}, because one record could change how others are read: ${reason}. ${keepLedger}.`,

@@ -88,6 +88,10 @@ export interface LocalData {
 export interface LocalDataOptions extends Reading, CacheOptions {
   /** Whether to read every sample to the end, and to look for duplicates, as `medoid data` does. @default false */
   readonly isThorough?: boolean
+  /** Whether the caller has the facts and only wants the samples. The survey may then omit the inputs. @default false */
+  readonly hasFacts?: boolean
+  /** Whether `open` refuses a table with a code such as -999 that lies far from the facts. @default false */
+  readonly refusesCodes?: boolean
   /** Whether rows without a value of `data.group` are left out. @default `isolated` */
   readonly needsGroup?: boolean
 }

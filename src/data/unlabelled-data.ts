@@ -116,7 +116,7 @@ async function* tables(
       const part = file === path ? '' : `${relative(path, file)}:`
       const ids = options.id === undefined ? undefined : await readIds(table, options.id)
       const nameOf = (i: number) => ids?.[i] ?? `${part}${i + 1}`
-      const { samples, warnings } = await tableDataset(table, layout, options)
+      const { samples, warnings } = await tableDataset(table, layout, { ...options, refusesCodes: true })
       yield { samples, nameOf, warnings }
     } finally {
       await table.close()

@@ -180,8 +180,6 @@ export interface LearnerSummary {
   readonly counts?: readonly number[]
   /** Number of test samples. */
   readonly testSamples: number
-  /** Present if the learner has the method `takeSteps`. */
-  readonly takesSteps?: true
   /** See `Learner.poisonsData`. */
   readonly poisonsData?: true
 }

@@ -37,7 +37,12 @@ class Sketcher {
   async addFile(path: string, size: number): Promise<void> {
     this.#fileSizes.add(size)
     if (this.#cells >= maxCells) return
-    if (tablePattern.test(path) || plainTablePattern.test(path)) await this.#addTable(path)
+    if (tablePattern.test(path) || plainTablePattern.test(path))
+      await this.#addTable(path).catch((error: unknown) => {
+        if (!isCodedError(error, 'DATA_WRONG_ENCODING')) throw error
+        // A script reads its data itself, in any encoding, and their ledger must still be found.
+        return this.#addTable(path, true)
+      })
     else if (arrayPattern.test(path) && this.#bytes + size <= maxBytes) {
       this.#bytes += size
       await this.#addArrays(path)
@@ -53,8 +58,8 @@ class Sketcher {
     }
   }
 
-  async #addTable(path: string): Promise<void> {
-    const table = await openTable(path)
+  async #addTable(path: string, isLatin1 = false): Promise<void> {
+    const table = await openTable(path, { isLatin1 })
     try {
       const columns = table.columns.filter((column) => !table.indexColumns?.includes(column)).sort()
       for await (const block of table.blocks(columns, columns)) {

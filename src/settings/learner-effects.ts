@@ -94,7 +94,7 @@ export const learnerEffects: readonly Effect<LearnerSettings>[] = [
   forKinds(['table'], ['categories', 'scales', 'levels', 'encoding', 'decimal']),
   forKinds(['table', 'arrays'], ['inputs', 'predict']),
   forKinds(['images', 'table', 'arrays'], ['target', 'normalise', 'exact', 'group']),
-  forKinds(['images', 'table'], ['charset']),
+  { paths: ['data.charset'], whyNone: () => 'tables must be in UTF-8' },
   forKinds(['images'], ['height', 'width', 'channels']),
   forKinds(['text'], ['tokens', 'vocabulary', 'window']),
   onlyIf(

@@ -198,7 +198,7 @@ const subfolders: Readonly<Record<string, readonly string[]>> = {
     'engines',
     'graph',
   ],
-  data: ['kinds', 'folders', 'parts', 'tables', 'values', 'sampling', 'formats', 'common'],
+  data: ['kinds', 'folders', 'parts', 'kept', 'tables', 'values', 'sampling', 'formats', 'common'],
   research: ['conformance', 'report', 'runs', 'scenarios'],
   commands: [
     'audit',

@@ -1,7 +1,9 @@
 /** `medoid data`: checks a member's own data before it joins a swarm. */
+
 import { daemonError } from '../../daemon/errors.ts'
 import { checkData, renderDataReport } from '../../data/check-data.ts'
 import { type DataSettings, dataSettings, mnistSettings } from '../../data/data-settings.ts'
+import { keepTables } from '../../data/kept/kept-tables.ts'
 import { guessKind } from '../../data/open-data.ts'
 import { isolatesRecords } from '../../swarm-file/private-swarm.ts'
 import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
@@ -32,6 +34,7 @@ export async function data(
   print: (line: string) => void,
 ): Promise<void> {
   if (draft && json) throw commandError({ code: 'COMMAND_CONFLICT', options: '--draft and --json' })
+  using _ = keepTables()
   const known = swarm === undefined ? undefined : await swarmFor(swarm, path)
   const settings = changeSettings(known ? dataOf(known) : await guessSettings(path, set), set)
   // A draft is made before the swarm file has the facts that isolated records need.

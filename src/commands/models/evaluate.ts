@@ -25,7 +25,7 @@ export async function evaluate(
   const model = await openTrained(flags, true)
   const { predictor, format } = model
   const { settings, facts } = format
-  const local = await openLocalData({ ...settings, holdout: 1 }, flags.data)
+  const local = await openLocalData({ ...settings, holdout: 1 }, flags.data, { refusesCodes: true })
   try {
     const { test, warnings = [] } = await local.open(facts)
     const { samples, findings = [] } = local.test ?? local.train

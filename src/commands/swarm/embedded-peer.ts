@@ -1,7 +1,9 @@
 /** `runDaemon`: a peer inside a program, with the scripts, checks and results of `medoid up`. */
+
 import { notPrivate } from '../../baseline/outcome.ts'
 import { runDaemon } from '../../daemon/daemon.ts'
 import { bringsLearner } from '../../daemon/start/options.ts'
+import { keepTables } from '../../data/kept/kept-tables.ts'
 import type { PublishOwn } from '../../scores/own-results.ts'
 import { readRunState } from '../../state/run-state.ts'
 import { makeStateDirectory } from '../../state/state-directory.ts'
@@ -38,6 +40,7 @@ export async function runEmbeddedPeer(given: EmbeddedPeerOptions): Promise<PeerR
   const dataset = given.dataset ?? (origin.kind === 'found' ? origin.swarm.dataset : undefined)
   if (command !== undefined) await makeStateDirectory(data)
   const state = await readRunState(data)
+  using _ = keepTables()
   await using record = new PeerRecord(log)
   const script =
     command === undefined

@@ -4,7 +4,7 @@ import { taskOf } from '../../daemon/learner/first-model.ts'
 import { roomText } from '../../dashboard/privacy-text.ts'
 import { type DataSettings, mnistSettings } from '../../data/data-settings.ts'
 import { declaredFacts } from '../../data/declared-facts.ts'
-import { tableDataset, tableLayout } from '../../data/kinds/table-dataset.ts'
+import { emptyTableDataset, tableLayout } from '../../data/kinds/table-dataset.ts'
 import type { ModelTask } from '../../model/built-in/define-model.ts'
 import { sizeOf } from '../../model/graph/graph.ts'
 import { parametersOf } from '../../model/graph/parameters.ts'
@@ -170,9 +170,5 @@ async function declaredTask(data: DataSettings): Promise<ModelTask | undefined> 
   if (kind === 'text') return taskOf(data, { inputs: [{ name: 'tokens', type: 'int32', shape: [window] }] })
   const facts = declaredFacts(data)
   if (facts === undefined) return undefined
-  const columns = [...facts.numbers.keys(), ...facts.terms.keys(), data.target]
-  const noRows = { file: '', columns, async *blocks() {}, close: async () => {} }
-  const { samples } = await tableDataset(noRows, tableLayout(completeDataSettings(data, facts), facts))
-  await samples.close()
-  return taskOf(data, samples)
+  return taskOf(data, emptyTableDataset(tableLayout(completeDataSettings(data, facts), facts)))
 }

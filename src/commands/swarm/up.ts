@@ -10,6 +10,7 @@ import type { AttackChoice } from '../../daemon/learner/attacker.ts'
 import type { SwarmOrigin } from '../../daemon/membership/find-swarm.ts'
 import { RoundStop } from '../../daemon/recovery/round-stop.ts'
 import type { DaemonOptions } from '../../daemon/start/options.ts'
+import { keepTables } from '../../data/kept/kept-tables.ts'
 import type { Kernels } from '../../gar/kernels/kernels.ts'
 import type { BackendChoice } from '../../model/learner-options.ts'
 import type { Trainer } from '../../model/trainer/trainer.ts'
@@ -153,6 +154,7 @@ export async function up(words: UpFlags, context: UpContext): Promise<DaemonRepo
   roundStop.onUnfinished = (step) =>
     log.warn(...logLineOf(daemonError({ code: 'DAEMON_ROUND_UNFINISHED', step })))
   const { signal } = roundStop
+  using _ = keepTables()
   await using record = new PeerRecord(log)
   using watch = new PeerWatch(output, screen)
   try {

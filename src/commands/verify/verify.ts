@@ -3,7 +3,6 @@
 import { readFile, stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { isSummarised } from '../../dashboard/large-swarm.ts'
-import { utf16Of } from '../../data/tables/decode-text.ts'
 import { isPeerId } from '../../peer/identity.ts'
 import { maxMembers } from '../../peer/limits/membership.ts'
 import { maxStatementBytes } from '../../peer/limits/statements.ts'
@@ -14,6 +13,7 @@ import { parseJson } from '../../state/stored-file.ts'
 import { poolStoredScores, scoresFile, scoresName } from '../../state/stored-scores.ts'
 import { reasonOf } from '../../util/coded-error.ts'
 import { sha256, toHex } from '../../util/digest.ts'
+import { utf8Decoder } from '../../util/utf8.ts'
 import { commandError } from '../shared/errors.ts'
 import { refuseInputs, writeOutputFile } from '../shared/output-file.ts'
 import { parseThreshold } from '../shared/threshold-option.ts'
@@ -141,7 +141,7 @@ function readJsonFile(file: string) {
   return reading(file, async (path, size) => {
     if (size > maxMembers * maxStatementBytes) throw new Error('it is larger than any record')
     const bytes = await readFile(path)
-    return { bytes, content: parseJson(new TextDecoder(utf16Of(bytes)).decode(bytes)) }
+    return { bytes, content: parseJson(utf8Decoder()(bytes)) }
   })
 }
 

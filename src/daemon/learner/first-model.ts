@@ -11,6 +11,7 @@ import { type Minimum, summaryToSend, valueCountsOf } from '../../data/common/mi
 import { differencesFromFacts, differencesOfScales } from '../../data/compare-facts.ts'
 import { type DataSettings, predictsClass } from '../../data/data-settings.ts'
 import { declaredFacts } from '../../data/declared-facts.ts'
+import { emptyTableDataset, tableLayout } from '../../data/kinds/table-dataset.ts'
 import type { LocalData } from '../../data/local-data.ts'
 import type { Dataset } from '../../data/samples.ts'
 import { combineSummaries, type DataSummary, encodeSampleFormat } from '../../data/shared-facts.ts'
@@ -143,7 +144,11 @@ export async function makeFirstModel(
     // `own` was opened before the classes were known, and the facts of weights do not list them.
     const terms = new Map([[samples.target, samples.classes], ...facts.terms])
     const withClasses = inherited && predictsClass(samples) ? { ...facts, terms } : facts
-    const task = isModelFile(model) ? undefined : taskOf(samples, (await own.open(withClasses)).train)
+    const openSamples = async () =>
+      samples.kind === 'table'
+        ? emptyTableDataset(tableLayout(given.samples, withClasses))
+        : (await own.open(withClasses)).train
+    const task = isModelFile(model) ? undefined : taskOf(samples, await openSamples())
     const signed = stored && valueAt(signedFile, ['sha256'])
     const { path, file } = await writeFirstModel(
       { ...settings, model, data: samples },
@@ -151,6 +156,9 @@ export async function makeFirstModel(
       // The model of another swarm must not replace that of the stored run. `findSwarm` refuses that swarm.
       (digest) => (stored === undefined || digest === signed ? firstModelPath(directory) : trialPath),
     )
+    // The completed settings make the reader look at a table again. In this thread, all later steps share the result.
+    if (samples.kind === 'table')
+      await (await openMemberData(reader, samples, given.source, { hasFacts: true })).close()
     const learner = await startLearner(
       {
         ...trainingOptions(swarm),

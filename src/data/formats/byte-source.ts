@@ -84,7 +84,9 @@ export async function readExactly(
 }
 
 /** Yields all bytes of `source`, in chunks. */
-export async function* chunksOf(source: ByteSource): AsyncGenerator<Uint8Array, void, undefined> {
+export async function* chunksOf(
+  source: Pick<ByteSource, 'size' | 'read'>,
+): AsyncGenerator<Uint8Array, void, undefined> {
   for (let position = 0; position < source.size; position += chunkBytes)
     yield await source.read(position, Math.min(chunkBytes, source.size - position))
 }
@@ -103,6 +105,11 @@ export async function readRows(
   if (areConsecutive(indices) && indices.length * rowBytes <= chunkBytes)
     return source.read((indices[0] ?? 0) * rowBytes, indices.length * rowBytes)
   const bytes = new Uint8Array(indices.length * rowBytes)
+  if (source instanceof ByteStore && source.isInMemory) {
+    for (let i = 0; i < indices.length; i++)
+      source.copyFromMemory(Number(indices[i]) * rowBytes, bytes.subarray(i * rowBytes, (i + 1) * rowBytes))
+    return bytes
+  }
   const rowAt = (place: number | undefined) => Number(indices[place ?? 0])
   const places = indicesBelow(indices.length)
   places.sort((a, b) => rowAt(a) - rowAt(b))
@@ -254,17 +261,26 @@ export class ByteStore implements ByteSource {
     this.#size += bytes.length - done
   }
 
+  get isInMemory(): boolean {
+    return this.#size <= this.#memoryBytes
+  }
+
+  /** Fills `into` with the bytes from `position` on, which must be in memory. */
+  copyFromMemory(position: number, into: Uint8Array): void {
+    for (let done = 0; done < into.length; ) {
+      const offset = (position + done) % blockBytes
+      const block = this.#blocks[Math.floor((position + done) / blockBytes)]
+      const part = block?.subarray(offset, offset + into.length - done)
+      if (part === undefined) throw new RangeError(`${position + done} is beyond the end of a store`)
+      into.set(part, done)
+      done += part.length
+    }
+  }
+
   async read(position: number, length: number): Promise<Uint8Array> {
     const bytes = new Uint8Array(length)
     const inMemory = Math.min(length, Math.max(0, this.#memoryBytes - position))
-    for (let done = 0; done < inMemory; ) {
-      const offset = (position + done) % blockBytes
-      const block = this.#blocks[Math.floor((position + done) / blockBytes)]
-      const part = block?.subarray(offset, offset + inMemory - done)
-      if (part === undefined) throw new RangeError(`${position + done} is beyond the end of a store`)
-      bytes.set(part, done)
-      done += part.length
-    }
+    this.copyFromMemory(position, bytes.subarray(0, inMemory))
     if (inMemory < length && this.#handle) {
       const from = position + inMemory - this.#memoryBytes
       bytes.set(await readExactly(this.#handle, from, length - inMemory, this.file), inMemory)

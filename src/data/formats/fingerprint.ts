@@ -14,11 +14,8 @@ export function fingerprintOf(content: string | Uint8Array): number {
  * Counts the samples that also occur in `others`. Without `others`, counts the samples that repeat an earlier sample.
  */
 export function countDuplicates(samples: Float64Array, others?: Float64Array): number {
+  if (others === undefined)
+    return samples.toSorted().filter((sample, i, sorted) => i > 0 && sample === sorted[i - 1]).length
   const known = new Set<number>(others)
-  let duplicates = 0
-  for (const sample of samples) {
-    if (known.has(sample)) duplicates += 1
-    else if (others === undefined) known.add(sample)
-  }
-  return duplicates
+  return samples.filter((sample) => known.has(sample)).length
 }

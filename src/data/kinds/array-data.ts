@@ -20,6 +20,7 @@ import {
 } from '../samples.ts'
 import { type DataSummary, emptySummary, type Moments } from '../shared-facts.ts'
 import { nameLabels, withClassesOf } from '../values/terms.ts'
+import { missingCodeFindings } from './array-codes.ts'
 import {
   arrayTargetScale,
   inputMoments,
@@ -140,6 +141,8 @@ async function surveyPart(
       ...scaleFindings(array, scanned.range, settings),
     )
   }
+  for (const array of usedArrays(arrays.inputs, settings))
+    if (!holdsTexts(array)) findings.push(...(await missingCodeFindings(array)))
   const labels = nameLabels(isClass ? await labelsOf(arrays) : [], settings)
   return {
     findings: [...findings, ...labels.findings],

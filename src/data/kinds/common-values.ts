@@ -6,9 +6,8 @@ import { openTableParts } from '../parts/table-parts.ts'
 import { readClasses } from '../samples.ts'
 import { numberReader } from '../values/numbers.ts'
 import { nameMatcher, spellingKey, spellingOf } from '../values/spelling.ts'
-import { type Cell, textOf } from '../values/table-reader.ts'
+import { type Cell, textColumns, textOf } from '../values/table-reader.ts'
 import { classMatcher } from '../values/terms.ts'
-import { textColumns } from './table-survey.ts'
 
 /** Whether enough records have `term` in `column`. Without `term`: whether enough have a number there. */
 export type IsCommon = (column: string, term?: string) => boolean

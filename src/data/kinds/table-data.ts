@@ -1,7 +1,6 @@
 /** Data of kind `table`: rows of files in one of the `tableFormats`. */
 import type { DataSettings } from '../data-settings.ts'
 import { type Finding, inQuotes, loggable, refusalFinding, warningFinding } from '../findings.ts'
-import { fingerprintOf } from '../formats/fingerprint.ts'
 import type { LocalData, LocalDataOptions, PartSurvey } from '../local-data.ts'
 import { requireTables } from '../parts/find-files.ts'
 import { holdOutSamples } from '../parts/held-out.ts'
@@ -10,7 +9,8 @@ import { isFirstReading } from '../reading.ts'
 import type { Dataset } from '../samples.ts'
 import { type DataSummary, emptySummary } from '../shared-facts.ts'
 import { identifiesPersons } from '../tables/id-columns.ts'
-import { type Cell, expectedColumns, numberOf, type TableReader } from '../values/table-reader.ts'
+import { fingerprintOfCells } from '../values/row-fingerprint.ts'
+import { expectedColumns, type TableReader } from '../values/table-reader.ts'
 import { withClassesOf } from '../values/terms.ts'
 import { tableDataset, tableLayout } from './table-dataset.ts'
 import { type SurveyOptions, surveyTable, type TableSurvey } from './table-survey.ts'
@@ -29,7 +29,12 @@ export async function openTableData(
   const { train, test, close } = parts
   try {
     const { columns, findings } = chooseColumns(train, settings)
-    const trained = await surveyPart(train, columns, { settings }, options)
+    const trained = await surveyPart(
+      train,
+      options.hasFacts ? [settings.target] : columns,
+      { settings },
+      options,
+    )
     const tested = test && (await surveyTest(test, trained, settings, options))
     const isTest = test === undefined && !isFirstReading(settings) ? await parts.heldOutRows() : undefined
     const used = new Set([...columns, settings.group])
@@ -140,10 +145,6 @@ function surveyTest(
   )
 }
 
-/** A workbook has numbers where its export has their spellings. */
-const fingerprintOfRow = (row: readonly Cell[]) =>
-  fingerprintOf(JSON.stringify(row.map((cell) => numberOf(cell) ?? cell)))
-
 async function surveyPart(
   table: TableReader,
   wanted: readonly string[],
@@ -155,7 +156,7 @@ async function surveyPart(
   const fingerprints: number[] = []
   const survey = await surveyTable(table, wanted, {
     ...given,
-    ...(isThorough && { onRow: (row) => fingerprints.push(fingerprintOfRow(row)) }),
+    ...(isThorough && { onRow: (row) => fingerprints.push(fingerprintOfCells(row)) }),
   })
   const leftOut = new Set(given.like?.columns.filter(({ kind }) => kind === 'prose').map(({ name }) => name))
   const columns = survey.columns.filter(({ name }) => !leftOut.has(name))

@@ -8,15 +8,16 @@ import type { DataSettings } from '../data-settings.ts'
 import { inputBound } from '../declared-facts.ts'
 import { dataError } from '../errors.ts'
 import { ByteStore, readRows, type StoreOptions } from '../formats/byte-source.ts'
+import type { LocalDataOptions } from '../local-data.ts'
 import { requireColumns } from '../parts/table-parts.ts'
 import { type BatchTensor, type Dataset, type Samples, type TensorSpec, takeRows } from '../samples.ts'
 import type { DataSummary, Moments } from '../shared-facts.ts'
-import { categoryEncoder, numberEncoder } from '../tables/cell-encoders.ts'
+import { type CellEncoder, categoryEncoder, numberEncoder } from '../tables/cell-encoders.ts'
+import { CodeSearch } from '../tables/code-search.ts'
 import { numberReader } from '../values/numbers.ts'
 import { spellingOf } from '../values/spelling.ts'
-import { type Cell, type TableReader, textOf } from '../values/table-reader.ts'
+import { type Cell, type TableReader, textColumns, textOf } from '../values/table-reader.ts'
 import { classMatcher } from '../values/terms.ts'
-import { textColumns } from './table-survey.ts'
 
 /** How each column is encoded. */
 export interface TableLayout {
@@ -25,6 +26,8 @@ export interface TableLayout {
   /** The column to predict. Absent for new data, whose targets are unknown. */
   readonly target?: Target
   readonly settings: DataSettings
+  /** The moments of the numeric columns in the training data, also if they are not scaled. */
+  readonly moments: DataSummary['numbers']
 }
 
 type Target = { readonly column: string } & (
@@ -59,11 +62,17 @@ export function tableLayout(settings: DataSettings, facts: DataSummary): TableLa
       throw refuse(
         `it has ${classes.length} classes that members share; list them under data.classes if their names are public`,
       )
-    return { numbers, categories, target: { column: target, classes }, settings }
+    return { numbers, categories, target: { column: target, classes }, settings, moments: facts.numbers }
   }
   const scale = facts.numbers.get(target)
   if (scale === undefined) throw refuse('it contains no numbers; set data.predict to class')
-  return { numbers, categories, target: { column: target, scale: scaleOf(scale) }, settings }
+  return {
+    numbers,
+    categories,
+    target: { column: target, scale: scaleOf(scale) },
+    settings,
+    moments: facts.numbers,
+  }
 }
 
 export interface EncodedTable {
@@ -80,12 +89,13 @@ export interface EncodedTable {
  * A missing number becomes the mean. A missing or unknown category becomes 0; known categories are numbered from 1.
  * Rows without a known target are left out.
  *
- * @throws DATA_COLUMN_MISSING, DATA_UNREADABLE, DATA_TABLE_BAD_ROW, DATA_AMBIGUOUS_NUMBER, DATA_NO_SPACE
+ * @throws DATA_COLUMN_MISSING, DATA_UNREADABLE, DATA_TABLE_BAD_ROW, DATA_AMBIGUOUS_NUMBER, DATA_MISSING_CODE,
+ *   DATA_NO_SPACE
  */
 export async function tableDataset(
   table: TableReader,
   layout: TableLayout,
-  options: StoreOptions = {},
+  options: StoreOptions & Pick<LocalDataOptions, 'refusesCodes'> = {},
 ): Promise<EncodedTable> {
   const { numbers, categories, target, settings } = layout
   const columns = [...numbers, ...categories, ...(target ? [target] : [])].map(({ column }) => column)
@@ -97,11 +107,13 @@ export async function tableDataset(
   ]
   const bound = inputBound(settings)
   const targetOf = target && targetReader(target, settings)
+  const codes = options.refusesCodes ? new CodeSearch(columns, layout.moments, settings) : undefined
   const store = new ByteStore(table.file, options)
   const targets: number[] = []
   const rows: number[] = []
   let position = -1
   for await (const block of table.blocks(columns, textColumns(settings))) {
+    codes?.add(block)
     const packed = new Float32Array(block.length * encoders.length)
     let length = 0
     for (const row of block) {
@@ -110,12 +122,17 @@ export async function tableDataset(
       if (value !== undefined) targets.push(value)
       else if (targetOf) continue
       rows.push(position)
-      for (const [i, { encode }] of encoders.entries()) {
-        const input = encode(row[i])
+      for (let i = 0; i < encoders.length; i++) {
+        const input = (encoders[i] as CellEncoder).encode(row[i])
         packed[length++] = i < numbers.length ? Math.max(-bound, Math.min(bound, input)) : input
       }
     }
     await store.append(new Uint8Array(packed.buffer, 0, 4 * length))
+  }
+  const refusal = codes?.errorFor(table.file)
+  if (refusal !== undefined) {
+    await store.close()
+    throw refusal
   }
   const warnings = [
     ...(position < 0 ? [`${table.file} has no rows.`] : []),
@@ -124,6 +141,10 @@ export async function tableDataset(
   ]
   return { samples: packedDataset(store, layout, { size: rows.length, targets }), rows, warnings }
 }
+
+/** Returns a data set without samples, which shows the inputs and the target that a table with `layout` has. */
+export const emptyTableDataset = (layout: TableLayout): Dataset =>
+  packedDataset(new ByteStore(''), layout, { size: 0, targets: [] })
 
 function targetReader(target: Target, settings: DataSettings): (cell: Cell) => number | undefined {
   if ('classes' in target) {

@@ -3,7 +3,7 @@ import type { DataSettings } from '../data-settings.ts'
 import { namesGroup } from '../parts/groups.ts'
 import { ColumnCounter, type ColumnRole, type ColumnSurvey } from '../tables/column-survey.ts'
 import { spellingKey } from '../values/spelling.ts'
-import { type Cell, type TableReader, textOf } from '../values/table-reader.ts'
+import { type Cell, type TableReader, textColumns, textOf } from '../values/table-reader.ts'
 
 export interface TableSurvey {
   readonly rows: number
@@ -16,17 +16,6 @@ export interface SurveyOptions {
   readonly like?: TableSurvey | undefined
   /** Called with every row, to look for duplicates. */
   readonly onRow?: (row: readonly Cell[]) => void
-}
-
-/** Returns the columns whose cells are names, even if they look like numbers. */
-export function textColumns({
-  categories,
-  exact = [],
-  levels = {},
-  target,
-  predict,
-}: DataSettings): string[] {
-  return [...categories, ...exact, ...Object.keys(levels), ...(predict === 'class' ? [target] : [])]
 }
 
 /** The rows without an id count as one patient, since they may be. */
@@ -55,11 +44,10 @@ export async function surveyTable(
   let rows = 0
   for await (const block of table.blocks([...columns, ...ids], [...textColumns(settings), ...ids])) {
     rows += block.length
-    for (const row of block) {
-      const group = ids.length === 0 ? undefined : groupOf(row.pop())
-      onRow?.(row)
-      for (const [i, counter] of counters.entries()) counter.add(row[i], group)
-    }
+    const groups = block.map((row) => (ids.length === 0 ? undefined : groupOf(row.pop())))
+    if (onRow) for (const row of block) onRow(row)
+    for (const [place, counter] of counters.entries())
+      for (let row = 0; row < block.length; row++) counter.add((block[row] as Cell[])[place], groups[row])
   }
   return { rows, columns: counters.map((counter) => counter.result) }
 }

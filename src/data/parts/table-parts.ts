@@ -4,6 +4,8 @@ import type { ReaderSettings } from '../data-settings.ts'
 import { dataError, notIsolated } from '../errors.ts'
 import { type Finding, inQuotes, listSome, warningFinding } from '../findings.ts'
 import type { StoreOptions } from '../formats/byte-source.ts'
+import { keepTables } from '../kept/kept-tables.ts'
+import { openKeptTable } from '../kept/open-kept-table.ts'
 import { type Portion, portionOf } from '../local-data.ts'
 import { isFirstReading } from '../reading.ts'
 import { joinTables, openEachTable } from '../tables/open-table.ts'
@@ -42,7 +44,9 @@ export async function openTableParts(
   found: FoundFiles,
   options: StoreOptions,
 ): Promise<TableParts> {
-  const files = await openEachTable([...found.train, ...found.test], { ...options, ...settings, root })
+  using _ = keepTables()
+  const paths = [...found.train, ...found.test]
+  const files = await openEachTable(paths, { ...options, ...settings, root }, openKeptTable)
   const close = () => joinTables(files).close()
   try {
     const chosen = chooseFiles(files, found, settings)

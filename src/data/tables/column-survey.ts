@@ -79,11 +79,13 @@ export class ColumnCounter {
       this.#missing += 1
       return
     }
-    const text = textOf(cell)
     const number = this.#numberIn(cell)
     if (number !== undefined) this.#addNumber(number, cell)
-    else if (!isFirstReading(this.#settings) && isPlaceholder(text)) this.#placeholders += 1
-    else this.#odd.add(text)
+    else if (!isFirstReading(this.#settings) && isPlaceholder(textOf(cell))) this.#placeholders += 1
+    else this.#odd.add(textOf(cell))
+    // Beyond the limit, the counts only show whether whole numbers repeat. Spelling a number takes long.
+    if (this.#counts.size > this.#maxTexts && !this.#areWhole && group === undefined) return
+    const text = textOf(cell)
     const count = this.#counts.get(text)
     if (count !== undefined || this.#counts.size <= this.#maxTexts) this.#counts.set(text, (count ?? 0) + 1)
     if (group === undefined) return

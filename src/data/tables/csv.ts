@@ -1,21 +1,15 @@
 /** Reads tables from text files whose values are separated by commas, semicolons, tabs, `|` or spaces. */
-import { finished } from 'node:stream/promises'
-import { type Options, parse } from 'csv-parse'
 import { parse as parseAll } from 'csv-parse/sync'
 import { isCodedError } from '../../util/coded-error.ts'
 import { dataError, notIsolated, printableReason } from '../errors.ts'
 import { type ByteSource, openUnpacked } from '../formats/byte-source.ts'
 import { nameMatcher } from '../values/spelling.ts'
-import { blockRows, expectedColumns, type TableFile, type TableOptions } from '../values/table-reader.ts'
-import { type DecodedText, decodeText, utf16Of } from './decode-text.ts'
+import { expectedColumns, type TableFile, type TableOptions } from '../values/table-reader.ts'
+import { csvRecordsOf, dialect } from './csv-records.ts'
+import { asLatin1, type DecodedText, decodeText } from './decode-text.ts'
 import { type GridRow, isNumberCell, isPositionName, maxTitleRows, usualLength } from './find-header.ts'
 import { openGrid } from './grid.ts'
 import { headerScorer, isHeaderless, noHeaderError } from './stated-header.ts'
-
-/**
- * Maximum size of a row in bytes. Without this limit, a missing closing quote would make the rest of the file one row.
- */
-const maxRowBytes = 2 ** 22
 
 /** The first wins a tie. Commas come last, because they also occur in numbers. */
 const separators = ['\t', ';', '|', ','] as const
@@ -23,11 +17,11 @@ const separators = ['\t', ';', '|', ','] as const
 /** The number of rows from which the separator is guessed. */
 const sampleRows = 100
 
-/** @throws DATA_UNREADABLE, DATA_UNKNOWN_CHARSET, DATA_TABLE_BAD_HEADER, DATA_TABLE_BAD_ROW, DATA_NOT_ISOLATED */
+/** @throws DATA_UNREADABLE, DATA_WRONG_ENCODING, DATA_TABLE_BAD_HEADER, DATA_TABLE_BAD_ROW, DATA_NOT_ISOLATED */
 export async function openCsv(source: ByteSource, options: TableOptions): Promise<TableFile> {
   const { file } = source
   const { isolated = false } = options
-  const text = await decodeText(source, options)
+  const text = decodeText(source, options)
   let head = ''
   for await (head of text.pieces()) if (head !== '') break
   // Excel reads a first line such as `sep=;`.
@@ -39,19 +33,11 @@ export async function openCsv(source: ByteSource, options: TableOptions): Promis
       ? await firstSeparatorIn(text, file)
       : (declared ?? separatorOfHeader(head, file, expected))
   const rows = () => rowsOf(text, { file, separator, isolated, firstLine: declared === undefined ? 1 : 2 })
-  const warnings = text.warning === undefined ? [] : [text.warning]
-  return { ...(await openGrid({ file, rows, warnings, close: () => source.close() }, options)), separator }
+  return {
+    ...(await openGrid({ file, rows, warnings: [], close: () => source.close() }, options)),
+    separator,
+  }
 }
-
-const dialect = (separator: string): Options => ({
-  delimiter: separator,
-  record_delimiter: ['\r\n', '\n', '\r'],
-  max_record_size: maxRowBytes,
-  relax_column_count: true,
-  relax_quotes: true,
-  // With `ltrim`, a quote may follow a space, and a run of spaces is one separator.
-  ltrim: separator !== '\t',
-})
 
 const mayHaveSpaces = (file: string) => !/\.(?:csv|tsv|tab)(?:\.gz)?$/i.test(file)
 
@@ -100,7 +86,7 @@ export async function looksLikeTable(file: string): Promise<boolean> {
   if (!/\.txt(?:\.gz)?$/i.test(file)) return true
   const source = await openUnpacked(file)
   const bytes = await source.read(0, Math.min(source.size, 2 ** 16)).finally(() => source.close())
-  const head = new TextDecoder(utf16Of(bytes)).decode(bytes)
+  const head = asLatin1(bytes)
   return [...separators, ' '].some((separator) => {
     const rows = sampleOf(head, separator)
     const length = usualLength(rows)
@@ -141,9 +127,9 @@ async function* rowsOf(
   { file, separator, firstLine, isolated }: Layout,
 ): AsyncGenerator<GridRow[], void, undefined> {
   let line = firstLine
-  const rowOf = (texts: readonly string[]): GridRow => {
+  const rowOf = (texts: readonly string[], isPlain: boolean): GridRow => {
     const row = { line, cells: texts.map((cell) => cell.trim() || undefined) }
-    const breaks = linesWithin(texts, line)
+    const breaks = isPlain ? 0 : linesWithin(texts, line)
     if (isolated && breaks > 0)
       throw notIsolated(
         file,
@@ -153,34 +139,11 @@ async function* rowsOf(
     return row
   }
   try {
-    for await (const records of recordsOf(text, { ...dialect(separator), from_line: firstLine }))
-      for (let start = 0; start < records.length; start += blockRows)
-        yield records.slice(start, start + blockRows).map(rowOf)
+    for await (const { records, arePlain } of csvRecordsOf(text.pieces(), separator, firstLine))
+      yield records.map((texts) => rowOf(texts, arePlain))
   } catch (cause) {
-    if (isCodedError(cause, 'DATA_NOT_ISOLATED')) throw cause
+    if (isCodedError(cause)) throw cause
     throw dataError({ code: 'DATA_TABLE_BAD_ROW', file, reason: printableReason(cause) }, { cause })
-  }
-}
-
-/** Yields the records of each piece of text. This saves the promise for each record that a pipe would need. */
-async function* recordsOf(text: DecodedText, options: Options): AsyncGenerator<string[][], void, undefined> {
-  const parser = parse(options)
-  const records: string[][] = []
-  parser.on('data', (record: string[]) => records.push(record))
-  const ended = finished(parser)
-  // The failure is thrown below, where the promise is awaited.
-  ended.catch(() => {})
-  try {
-    for await (const piece of text.pieces()) {
-      await Promise.race([ended, new Promise((resolve) => parser.write(piece, resolve))])
-      yield records.splice(0)
-      if (parser.destroyed) break
-    }
-    parser.end()
-    await ended
-    yield records
-  } finally {
-    parser.destroy()
   }
 }
 

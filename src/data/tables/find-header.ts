@@ -1,4 +1,5 @@
 /** Finds the header of a table among the first rows of a text file or a worksheet. */
+import { plainNumberOf } from '../values/column-blocks.ts'
 import { isDash, isPlaceholder, missingTexts } from '../values/missing.ts'
 import { parseWrittenNumber } from '../values/numbers.ts'
 import { cleanText, nameMatcher } from '../values/spelling.ts'
@@ -34,7 +35,8 @@ export const maxTitleRows = 50
 export const isPositionName = (name: string): boolean => /^\d+$/.test(name)
 
 export const isNumberCell = (cell: GridCell): boolean =>
-  typeof cell === 'number' || (cell !== undefined && parseWrittenNumber(cell) !== undefined)
+  typeof cell === 'number' ||
+  (cell !== undefined && (plainNumberOf(cell, true) ?? parseWrittenNumber(cell)) !== undefined)
 
 export const isWord = (cell: GridCell) =>
   typeof cell === 'string' && !missingTexts.has(cell) && !isPlaceholder(cell) && !isNumberCell(cell)

@@ -65,6 +65,7 @@ export async function openGrid(grid: Grid, options: TableOptions): Promise<Table
     file,
     columns,
     indexColumns: header !== undefined && names[firstPlace] === undefined ? columns.slice(0, 1) : [],
+    layout: JSON.stringify([start, grid.warnings]),
     async *blocks(wanted) {
       const wantedPlaces = wanted.map((column) => placeOf.get(column) ?? -1)
       skipped = new Examples()
@@ -162,7 +163,9 @@ async function* dataRows(
       }
       const { line, cells } = row
       if (secondHeader === 'other') throw secondHeaderError(file, line, isolated)
-      if (cells.length < length || cells.some((cell, place) => cell !== undefined && !isUsed.has(place))) {
+      const fitsExactly = cells.length === length && places.length === length
+      const isAstray = (cell: GridCell, place: number) => cell !== undefined && !isUsed.has(place)
+      if (!fitsExactly && (cells.length < length || cells.some(isAstray))) {
         const reason = `line ${line} has ${cells.length} cells, which do not fit the ${places.length} columns. A value that contains the separator needs quotes, and each column needs a name`
         throw dataError({ code: 'DATA_TABLE_BAD_ROW', file, reason })
       }

@@ -10,10 +10,10 @@ const maxLineLength = 2 ** 22
 /** Maximum number of different keys. Objects whose keys are ids would otherwise make each row as long as the file. */
 const maxKeys = 100_000
 
-/** @throws DATA_UNREADABLE, DATA_UNKNOWN_CHARSET, DATA_TABLE_BAD_HEADER, DATA_TABLE_BAD_ROW */
+/** @throws DATA_UNREADABLE, DATA_WRONG_ENCODING, DATA_TABLE_BAD_HEADER, DATA_TABLE_BAD_ROW */
 export async function openJsonLines(source: ByteSource, options: TableOptions): Promise<TableFile> {
   const { file } = source
-  const text = await decodeText(source, options)
+  const text = decodeText(source, options)
   const keys = new Set<string>()
   for await (const record of recordsOf(text, file)) {
     for (const key of record.keys()) keys.add(key)
@@ -34,7 +34,6 @@ export async function openJsonLines(source: ByteSource, options: TableOptions): 
       }
       if (block.length > 0) yield block
     },
-    warnings: () => (text.warning === undefined ? [] : [text.warning]),
     close: () => source.close(),
   }
 }

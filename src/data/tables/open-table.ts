@@ -27,7 +27,7 @@ export interface OpenTableOptions extends TableOptions {
 /**
  * Opens a table file. `chooseTableFormat` selects its reader. A column that the options name gets their spelling.
  *
- * @throws DATA_UNREADABLE, DATA_UNKNOWN_CHARSET, DATA_TOO_LARGE, DATA_TABLE_BAD_HEADER, DATA_TABLE_BAD_ROW
+ * @throws DATA_UNREADABLE, DATA_WRONG_ENCODING, DATA_TOO_LARGE, DATA_TABLE_BAD_HEADER, DATA_TABLE_BAD_ROW
  */
 export async function openTable(file: string, options: OpenTableOptions = {}): Promise<TableReader> {
   const source = await openUnpacked(file, options)
@@ -111,15 +111,16 @@ function withKnownNames(table: TableFile, options: OpenTableOptions): TableFile 
  *
  * @throws what `openTable` throws
  */
-export async function openEachTable(
+export async function openEachTable<Options extends OpenTableOptions>(
   files: readonly string[],
-  options: OpenTableOptions,
+  options: Options,
+  open: (file: string, options: Options) => Promise<TableReader> = openTable,
 ): Promise<TableReader[]> {
   const readers: TableReader[] = []
   const known = new Set<string>()
   try {
     for (const file of files) {
-      const reader = await openTable(file, { ...options, knownColumns: [...known] })
+      const reader = await open(file, { ...options, knownColumns: [...known] })
       readers.push(reader)
       for (const column of reader.columns) known.add(column)
     }

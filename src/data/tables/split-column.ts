@@ -130,14 +130,17 @@ const mayMarkRows = (column: string) =>
   /^k?fold$/i.test(column) ||
   (!/^valid$/i.test(column) && partNamed(column.replace(/^i[sn][-_ ]?/i, '')) !== undefined)
 
-/** Returns the columns whose name, or one of whose first values, speaks of training or testing. */
+/** Whether the name of a column, or one of its first values, speaks of training or testing. */
+export const mayDivideRows = (column: string, firstCells: readonly Cell[]): boolean =>
+  isSplitName(column) || flagOf(column) !== undefined || firstCells.some((cell) => partNamed(`${cell}`))
+
 async function candidates(table: TableReader, columns: readonly string[]): Promise<string[]> {
   for await (const block of table.blocks(columns, columns))
-    return columns.filter(
-      (column, place) =>
-        isSplitName(column) ||
-        flagOf(column) !== undefined ||
-        block.some((row) => partNamed(`${row[place]}`)),
+    return columns.filter((column, place) =>
+      mayDivideRows(
+        column,
+        block.map((row) => row[place]),
+      ),
     )
   return []
 }

@@ -1,11 +1,13 @@
 /**
  * Turns the texts of a table into cells, in the same way for every format and command. A missing value becomes
- * undefined, and a number gets a decimal point and loses its thousands marks.
+ * undefined, and a number gets a decimal point and loses its thousands marks. Where a block has only plain numbers in a
+ * column, they become numbers.
  */
 import { dataError } from '../errors.ts'
-import { isPlaceholder, missingTexts } from './missing.ts'
+import { type ColumnCells, columnsOfRows, plainNumbersOf, rowsOfColumns } from './column-blocks.ts'
+import { isMissingText, isPlaceholder, missingTexts } from './missing.ts'
 import { type DecimalMark, parseWrittenNumber } from './numbers.ts'
-import type { Cell, TableFile, TableOptions } from './table-reader.ts'
+import type { Cell, TableFile, TableOptions, TableReader } from './table-reader.ts'
 
 /** Numbers that need no rewriting, and that mean the same with either decimal mark. */
 const plainNumber = /^-?(?:\d+(?:\.(?:\d{1,2}|\d{4,}))?|0\.\d+)$/
@@ -93,17 +95,34 @@ function markDecider(table: TableFile, { decimal }: TableOptions) {
   }
 }
 
+export interface ColumnBlock {
+  readonly rows: number
+  /** @throws DATA_AMBIGUOUS_NUMBER */
+  cellsOf(column: string): Promise<ColumnCells>
+  /** Returns the cells with their spelling, even if they look like numbers. */
+  textsOf(column: string): readonly Cell[]
+}
+
+export interface ValueTable extends TableFile {
+  /** Readers of one file yield the same cells if this text is the same. */
+  readonly decisions: string
+  /** Like `blocks`, but converts each column on request. */
+  columnBlocks(columns: readonly string[]): AsyncGenerator<ColumnBlock, void, undefined>
+}
+
+export const isValueTable = (table: TableReader): table is ValueTable => 'columnBlocks' in table
+
 /**
  * Returns `table` with its texts turned into cells. Its `blocks` throws DATA_AMBIGUOUS_NUMBER.
  *
  * @param table yields trimmed texts, and undefined for an empty cell
  */
-export function withCellValues(table: TableFile, options: TableOptions): TableFile {
+export function withCellValues(table: TableFile, options: TableOptions): ValueTable {
   const decide = markDecider(table, options)
   const marks = new Map<string, DecimalMark>()
   const { target, classes = [], merge = {}, isolated, decimal } = options
   const overruled = new Set<string>()
-  const listed = new Set([...classes, ...Object.values(merge).flat()])
+  const missingClasses = [...classes, ...Object.values(merge).flat()].filter(isMissingText)
 
   /** With `isolated`, the setting decides. Without it, the number's own mark is a decimal mark, or it is refused. */
   const ownMark = (column: string, value: string): DecimalMark => {
@@ -116,30 +135,62 @@ export function withCellValues(table: TableFile, options: TableOptions): TableFi
     return mark
   }
 
-  const convert = async (block: Cell[][], place: number, column: string, isText: boolean) => {
-    const texts = block.map((row) => row[place])
-    for (const row of block) {
-      const text = row[place]
-      if (typeof text !== 'string') continue
-      if (missingTexts.has(text) && !(column === target && listed.has(text))) row[place] = undefined
-      if (isText || plainNumber.test(text)) continue
+  const withoutMissing = (cells: readonly Cell[], column: string) => {
+    const listed: readonly Cell[] = column === target ? missingClasses : []
+    const isMissing = (cell: Cell) => isMissingText(cell) && !listed.includes(cell)
+    return cells.some(isMissing) ? cells.map((cell) => (isMissing(cell) ? undefined : cell)) : cells
+  }
+
+  /** Returns `texts` itself if no cell changes. */
+  const rewrite = async (texts: readonly Cell[], column: string) => {
+    const words = new Set<string>()
+    let cells: Cell[] | undefined
+    for (let row = 0; row < texts.length; row++) {
+      const text = texts[row]
+      if (typeof text !== 'string' || words.has(text) || plainNumber.test(text)) continue
       if (!isolated && marks.get(column) === 'point' && withThreeDecimals.test(text)) continue
       const number = parseWrittenNumber(text)
-      if (number === undefined) continue
+      if (number === undefined) {
+        words.add(text)
+        continue
+      }
       if (number.mark === 'either' && !marks.has(column)) marks.set(column, await decide(column, text, texts))
       const mark = isolated && number.mark === 'either' ? ownMark(column, text) : marks.get(column)
-      row[place] = number.rewrite(mark ?? 'point')
+      cells ??= [...texts]
+      cells[row] = number.rewrite(mark ?? 'point')
+    }
+    return cells ?? texts
+  }
+
+  async function* columnBlocks(columns: readonly string[]): AsyncGenerator<ColumnBlock, void, undefined> {
+    const places = new Map(columns.map((column, place) => [column, place]))
+    const isOverruled = isolated && decimal === 'comma' && table.separator !== ','
+    for await (const block of table.blocks(columns)) {
+      const written = columnsOfRows(block, columns.length)
+      const writtenIn = (column: string) => written[places.get(column) ?? -1] ?? []
+      const textsOf = (column: string) => withoutMissing(writtenIn(column), column)
+      const cellsOf = async (column: string) => {
+        if (column === target && missingClasses.length > 0) return rewrite(textsOf(column), column)
+        const numbers = plainNumbersOf(writtenIn(column), marks.get(column) === 'point' && !isOverruled)
+        if (numbers !== undefined) return numbers
+        const cells = await rewrite(textsOf(column), column)
+        return plainNumbersOf(cells, true) ?? cells
+      }
+      yield { rows: block.length, cellsOf, textsOf }
     }
   }
 
+  const { columns, separator, layout } = table
   return {
     ...table,
-    async *blocks(columns, asText = []) {
-      const texts = new Set(asText)
-      for await (const block of table.blocks(columns)) {
-        for (const [place, column] of columns.entries())
-          await convert(block, place, column, texts.has(column))
-        yield block
+    decisions: JSON.stringify({ columns, separator, layout, target, missingClasses, isolated, decimal }),
+    columnBlocks,
+    async *blocks(wanted, asText = []) {
+      const named = new Set(asText)
+      for await (const { rows, cellsOf, textsOf } of columnBlocks(wanted)) {
+        const cells: ColumnCells[] = []
+        for (const column of wanted) cells.push(named.has(column) ? textsOf(column) : await cellsOf(column))
+        yield rowsOfColumns(cells, rows)
       }
     },
     overruledColumns: () => [...overruled],

@@ -27,6 +27,8 @@ export const missingTexts: ReadonlySet<string> = new Set([
   ...['.', '\\N', 'N/a', 'Null', 'NAN', '#NULL!', '#DIV/0!', '#VALUE!', '#REF!', '#NUM!', '#NAME?', '#NV'],
 ])
 
+export const isMissingText = (cell: unknown): boolean => typeof cell === 'string' && missingTexts.has(cell)
+
 export const isDash = (text: string): boolean => /^[-–—]{1,3}$/.test(text)
 
 /** Whether `text` is a missing value among numbers. Among texts it can be a value, as in None, Mild, Severe. */

@@ -1,6 +1,6 @@
 /** The interface of readers for tables. Each of the `tableFormats` has one. */
 
-import type { ReaderSettings } from '../data-settings.ts'
+import type { DataSettings, ReaderSettings } from '../data-settings.ts'
 import type { StoreOptions } from '../formats/byte-source.ts'
 import { firstMissingTexts } from './missing.ts'
 
@@ -29,10 +29,15 @@ export interface TableReader {
 export interface TableFile extends TableReader {
   /** For text files: the character between two cells. */
   readonly separator?: string
+  /** For text files and workbooks: where the header and the rows were found, which can depend on the options. */
+  readonly layout?: string
 }
 
 /** The data settings tell a reader which columns to expect, and decide what a file leaves open. */
-export type TableOptions = StoreOptions & Partial<ReaderSettings>
+export interface TableOptions extends StoreOptions, Partial<ReaderSettings> {
+  /** Whether each byte of a text file is a character. That reads any file, but misspells its words. @default false */
+  readonly isLatin1?: boolean
+}
 
 /** The number of rows that a reader yields at a time. */
 export const blockRows = 1024
@@ -51,6 +56,17 @@ export function expectedColumns({
   return [...new Set([target, ...inputs, ...categories, ...exact, ...declared, group])].filter(
     (name) => name !== undefined,
   )
+}
+
+/** Returns the columns whose cells are names, even if they look like numbers. */
+export function textColumns({
+  categories,
+  exact = [],
+  levels = {},
+  target,
+  predict,
+}: DataSettings): string[] {
+  return [...categories, ...exact, ...Object.keys(levels), ...(predict === 'class' ? [target] : [])]
 }
 
 /** Converts text to a cell as reading 1 does: trimmed, or undefined if it stands for a missing value. */

@@ -107,7 +107,7 @@ async function learnerOn(samples: OpenedSamples, options: LearnerOptions): Promi
   }
   const trained = withMomentumAt(momentumAt, learner, { momentum, isServer })
   const result = wrapLearner(trains ? trained : withoutData(trained), { close, size: () => summary.samples })
-  return { ...result, summary: { ...summary, ...(result.takeSteps && { takesSteps: true }) }, save }
+  return { ...result, summary, save }
 }
 
 /** If the members divide one data set, or all have the same, their test set is a common one, and is not calibrated. */

@@ -2,6 +2,7 @@
 
 import { MessageChannel, SHARE_ENV, type Transferable, Worker } from 'node:worker_threads'
 import { parseDataSettings } from '../../data/data-settings.ts'
+import { keptTables } from '../../data/kept/kept-tables.ts'
 import { siblingModule } from '../../util/module-file.ts'
 import { abortable } from '../../util/signal.ts'
 import { freeArray } from '../../util/typed-array.ts'
@@ -43,6 +44,7 @@ export async function startLearner(
   const workerData: LearnerWorkerData = {
     learner: [options, parseDataSettings(options.data.samples)],
     nativeCalls: newNativeCallState(),
+    tables: keptTables,
   }
   await turnTelemetryOff()
   if (options.privacy !== undefined) await turnTf32Off()
@@ -59,21 +61,15 @@ export async function startLearner(
   }
 }
 
-/** From this many parameters on, copying each gradient to the parent thread and back costs more than a millisecond. */
-const largeDimension = 2 ** 20
-
 class WorkerLearner implements LocalLearner {
   readonly summary: LearnerSummary
   readonly dimension: number
-  readonly takeSteps?: (options: StepsOptions) => Promise<void>
   readonly #line: WorkerConnection<LearnerSummary>
 
   constructor(line: WorkerConnection<LearnerSummary>, summary: LearnerSummary) {
     this.#line = line
     this.summary = summary
     this.dimension = summary.dimension
-    if (summary.takesSteps || summary.dimension >= largeDimension)
-      this.takeSteps = (options) => this.#takeSteps(options)
   }
 
   get poisonsData(): boolean {
@@ -84,7 +80,8 @@ class WorkerLearner implements LocalLearner {
     return this.summary.samples
   }
 
-  async #takeSteps({ signal, ...options }: StepsOptions): Promise<void> {
+  /** A gradient's way to this thread and back takes longer than a small model's step. */
+  readonly takeSteps = async ({ signal, ...options }: StepsOptions): Promise<void> => {
     if (signal?.aborted) return
     const { port1: own, port2: stop } = new MessageChannel()
     const close = () => own.close()

@@ -78,11 +78,16 @@ async function readSamples(
   const isPrivate = heldOutKey !== undefined
   const isIsolated = isolated && isPrivate && !isFirstReading(settings)
   const holdout = evaluatesOnly ? 1 : isPrivate && !isIsolated ? 0 : settings.holdout
+  const given = shared ?? declaredFacts(settings)
   const data = await redacting(isPrivate, source, () =>
-    openLocalData({ ...settings, holdout }, source, { ...options, isolated: isIsolated }),
+    openLocalData({ ...settings, holdout }, source, {
+      ...options,
+      isolated: isIsolated,
+      hasFacts: given !== undefined,
+    }),
   )
   cleanup.add(() => data.close())
-  const facts = shared ?? declaredFacts(settings) ?? factsOfOne(data.summary, settings)
+  const facts = given ?? factsOfOne(data.summary, settings)
   const { train, test } = await redacting(isPrivate, source, async () => {
     const opened = await data.open(facts)
     // The network needs inputs to choose its engine, and to estimate batch normalisation.

@@ -63,8 +63,7 @@ test('each form of a table is read rightly, unless only its other rows or files 
     if (values) assert.deepEqual(values, right, name)
   }
   assert.deepEqual(refused, [
-    "Excel's Unicode text",
-    'UTF-16 without a mark, high byte first',
+    'tabs in a .txt file',
     'a total and a note',
     'runs of spaces in a .dat file',
     'a code book beside it',

@@ -171,7 +171,6 @@ function tables(random: Random): Neighbours {
       ...{ scales: { [dose]: [1, 1] }, levels: { [ward]: ['east', 'Süd', 'юг'] } },
       ...(isGrouped && { group }),
       ...pick({}, { decimal: 'point' }, { decimal: 'comma' } as const),
-      ...pick({}, { charset: 'windows-1251' }),
     },
   }
 }

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { checkData, reportData } from '../../../src/data/check-data.ts'
+import { encodeNpyHeader } from '../../../src/data/formats/npy.ts'
 import { openLocalData } from '../../../src/data/open-data.ts'
 import { identifiesPersons } from '../../../src/data/tables/id-columns.ts'
 import { type Files, readSaved, type Settings, save, tableSettings } from './saved-files.ts'
@@ -243,6 +244,40 @@ test('-1 stays a number where a scale or a measurement can reach it', async () =
     logarithm: withMinusOne(60, (row) => Math.log2(1.5 + (row % 40))),
   }))
     assert.equal(await errorsOf(files), '', name)
+})
+
+test('a class that is a code for a missing value is refused', async () => {
+  const withClasses = (...classes: (string | number)[]) => ({
+    'a.csv': [
+      'x,outcome',
+      ...Array.from({ length: 60 }, (_, row) => `${row},${classes[row % classes.length]}`),
+    ].join('\n'),
+  })
+  assert.match(await errorsOf(withClasses(0, 1, -999)), /"outcome" has the class -999/)
+  assert.match(await errorsOf(withClasses(0, 1, -999), { classes: [-999, 0, 1] }), /has the class -999/)
+  assert.match(await errorsOf(withClasses('ill', 'well', 99)), /has the class 99/)
+  assert.equal(await errorsOf(withClasses(0, 1, -999), { classes: [0, 1] }), '')
+  for (const classes of [
+    [-1, 0, 1],
+    [-1, 1],
+    [1, 99],
+    [10, 50, 99],
+  ])
+    assert.equal(await errorsOf(withClasses(...classes)), '', classes.join())
+})
+
+test('-999 in a column of an array is refused, unless the column reaches that far', async () => {
+  const npy = (shape: number[], value: (i: number) => number) =>
+    Buffer.concat([
+      encodeNpyHeader('<f4', shape),
+      new Uint8Array(Float32Array.from({ length: shape.reduce((a, b) => a * b) }, (_, i) => value(i)).buffer),
+    ])
+  const withCodeAt = (place: number) => ({
+    'x.npy': npy([40, 2], (i) => (i === place ? -999 : i % 2 ? 20 + i : 100 * (i - 40))),
+    'outcome.npy': npy([40], (i) => i % 2),
+  })
+  assert.match(await errorsOf(withCodeAt(7), { kind: 'arrays' }), /"x" has -999 in its column 1/)
+  assert.equal(await errorsOf(withCodeAt(6), { kind: 'arrays' }), '')
 })
 
 test('a second header that renames every column is refused, but not a row of remarks', async () => {

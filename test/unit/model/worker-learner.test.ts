@@ -240,12 +240,11 @@ test('local steps on a device run in the thread, and an abort ends them early', 
   }
 })
 
-test('a model of 2^20 parameters takes its local steps in the thread, and an abort ends them early', async () => {
-  const large: LearnerOptions = { ...options, model: 'mlp:hidden=1319', batch: 2, data: { source: 'mnist' } }
-  const here = await openLearner(large)
-  const there = await startLearner(large)
+test('even a small model takes its local steps in the thread, and an abort ends them early', async () => {
+  const small: LearnerOptions = { ...options, model: 'mlp', batch: 2, data: { source: 'mnist' } }
+  const here = await openLearner(small)
+  const there = await startLearner(small)
   after(() => there.close())
-  assert.ok(there.dimension >= 2 ** 20 && !there.summary.takesSteps)
   const takeSteps = there.takeSteps ?? assert.fail('every gradient would be copied between the threads')
   const batches = Array.from({ length: 200_000 }, (_, i) => ({ step: i + 1 }))
   // The learning rate is that of the round, not that of the batch.
@@ -255,7 +254,7 @@ test('a model of 2^20 parameters takes its local steps in the thread, and an abo
   assert.equal(digestOf(await there.parameters()), expected)
   await takeSteps({ batches, step: 6, signal: AbortSignal.abort() })
   assert.equal(digestOf(await there.parameters()), expected)
-  // These steps would take an hour.
+  // These steps would take minutes.
   const stop = new AbortController()
   const steps = takeSteps({ batches, step: 6, signal: stop.signal })
   stop.abort()

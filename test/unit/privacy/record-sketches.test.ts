@@ -64,6 +64,8 @@ for (const [name, convert] of [
       'two thirds': { 'b.csv': csv(rows.slice(130)) },
       sorted: { 'b.csv': csv(rows.toSorted((a, b) => Number(a[3]) - Number(b[3]))) },
       'saved again': { 'b.csv': savedAgain(rows) },
+      'in Latin-1': { 'b.csv': Buffer.from(csv(rows, header.with(3, 'Körpergewicht')), 'latin1') },
+      'in UTF-16': { 'b.csv': Buffer.from(`\ufeff${csv(rows)}`, 'utf16le') },
       'with an index': {
         'b.csv': csv(
           rows.toReversed().map((row, i) => [i, ...row]),

@@ -79,7 +79,7 @@ export const exceptions: readonly Exception[] = [
   },
   {
     trials:
-      /^data\.(?:decimal|charset|reading|normalise|exact|encoding|inputs|categories)=|^data\.target=.* on images/,
+      /^data\.(?:decimal|reading|normalise|exact|encoding|inputs|categories)=|^data\.target=.* on images/,
     reason:
       'the setting describes files, and changes only those that have such columns, characters or numbers',
   },

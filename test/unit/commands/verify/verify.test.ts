@@ -196,10 +196,10 @@ test('every changed character of a record is refused', async () => {
   }
 })
 
-test('a record may be indented and in UTF-16; other files get one error', async () => {
+test('a record may be indented and have a byte order mark; other files get one error', async () => {
   const check = (record: string, weights?: string) =>
     verifyRecord(record, weights, { json: false, roster: run.id.roster }, () => {})
-  await writeFile(file, `\ufeff${JSON.stringify({ ...run.id, envelopes: honest }, undefined, 2)}`, 'utf16le')
+  await writeFile(file, `\ufeff${JSON.stringify({ ...run.id, envelopes: honest }, undefined, 2)}`)
   await check(file)
   await writeFile(card, '')
   for (const [record, weights] of [

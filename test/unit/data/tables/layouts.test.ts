@@ -96,17 +96,34 @@ test('a .txt file is a table if it has rows of cells, and a text if it has sente
   )
 })
 
-test('another encoding is asked for, and data.charset names it', async () => {
-  const encoded = (a: number[], b: number[]) =>
-    csv(Buffer.from([...Buffer.from('x,outcome\n1,'), ...a, ...Buffer.from('\n2,'), ...b]))
-  for (const [charset, files, classes] of [
-    ['windows-1251', encoded([0xe4, 0xe0], [0xed, 0xe5, 0xf2]), { да: 1, нет: 1 }],
-    ['shift_jis', encoded([0x97, 0x7a, 0x90, 0xab], [0x89, 0x41, 0x90, 0xab]), { 陽性: 1, 陰性: 1 }],
-  ] as const) {
-    await assert.rejects(readSaved(files), { code: 'DATA_UNKNOWN_CHARSET', message: /data\.charset/ })
-    assert.deepEqual((await readSaved(files, { charset })).classes, classes)
+test('a table in another encoding is refused with a remedy that needs no setting', async () => {
+  const long = lines(
+    header,
+    Array.from({ length: 70_000 }, () => '61,3.5,east,Grün'),
+  )
+  for (const files of [
+    csv(Buffer.from(clean, 'latin1')),
+    csv(Buffer.from(`\ufeff${clean}`, 'utf16le')),
+    csv(Buffer.from('x,outcome\n1,a\n2,b\n', 'utf16le').swap16()),
+    csv(Buffer.concat([Buffer.from(long), Buffer.from(lines(rows), 'latin1')])),
+    csv(Buffer.from('x,outcome\n1,ü').subarray(0, -1)),
+    { 'a.jsonl': Buffer.from('{"x": 1, "outcome": "Grün"}', 'latin1') },
+  ]) {
+    const refusal = {
+      code: 'DATA_WRONG_ENCODING',
+      message: /a\.\w+ is not text in UTF-8.* Save it as UTF-8.* iconv/,
+    }
+    await assert.rejects(readSaved(files), refusal)
   }
-  assert.deepEqual((await readSaved(encoded([0x80, 0x61], [0x62]))).classes, { '€a': 1, b: 1 })
+  await assert.rejects(readSaved(csv(Buffer.from(clean, 'latin1')), { charset: 'windows-1252' }), {
+    code: 'DATA_WRONG_ENCODING',
+  })
+})
+
+test('a character may lie across two pieces of a file', async () => {
+  const start = `x,note,outcome\n1,a,b\n2,`
+  const text = `${start}${'a'.repeat(2 ** 20 - start.length - 2)},€\n`
+  assert.deepEqual((await readSaved(csv(text))).classes, { b: 1, '€': 1 })
 })
 
 test('rows that do not fit the header are refused with their line', async () => {

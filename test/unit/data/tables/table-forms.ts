@@ -18,18 +18,7 @@ export const csv = (content: string | Uint8Array): Files => ({ 'a.csv': content 
 /** Each form, and what the check must say about it. */
 export const forms: Record<string, readonly [Files, RegExp?]> = {
   'a byte order mark': [csv(`\ufeff${clean}`)],
-  'Windows-1252': [csv(Buffer.from(clean, 'latin1')), /Windows-1252\. If "Grün".*data\.charset/],
-  'UTF-8 and Windows-1252 in one file': [
-    csv(
-      Buffer.concat([
-        Buffer.from(lines(header, rows.slice(0, 2))),
-        Buffer.from(lines(rows.slice(2)), 'latin1'),
-      ]),
-    ),
-    /Windows-1252/,
-  ],
-  "Excel's Unicode text": [{ 'a.txt': Buffer.from(`\ufeff${tabbed}`, 'utf16le') }],
-  'UTF-16 without a mark, high byte first': [csv(Buffer.from(clean, 'utf16le').swap16())],
+  'tabs in a .txt file': [{ 'a.txt': tabbed }],
   'mixed line ends': [csv(`${header}\r\n${rows[0]}\n${rows[1]}\r${rows[2]}\r\n${rows[3]}`)],
   'blank lines': [csv(lines('', header, rows.slice(0, 2), '   ', ',,,', rows.slice(2), ',,,', ''))],
   'a rule below the header': [csv(lines(header, '---,---,---,---', rows))],

@@ -215,5 +215,5 @@ test('a private learner takes no steps on a device, where they would have no cli
   const onDevice = { backend: 'tfjs', momentum: 0.9 } as const
   assert.ok((await open(t, data, { ...onDevice, privacy: undefined })).takeSteps)
   const learner = await open(t, data, onDevice)
-  assert.deepEqual([learner.takeSteps, learner.summary.takesSteps], [undefined, undefined])
+  assert.equal(learner.takeSteps, undefined)
 })
