@@ -84,7 +84,7 @@ test(
     assert.match(await founder.succeeds(), /never read config\.typo\./)
     assert.match(founder.errors, /withholds .* of "c"\..*does not learn from "c"/s)
     // The means 2 and 6 are 2 from their median, and the median of the deviations 1 and 3 is 2.
-    const inputs = "4.0 ['2.83', '1', '1e+30'] 1.0"
+    const inputs = "4.0 ['2.83', '1e+29', '1e+30'] 1.0"
     assert.deepEqual(await seen(1), [`swarm ${inputs}`, `alone ${inputs}`])
     assert.deepEqual(await seen(3), [`swarm ${inputs}`])
     assert.deepEqual(JSON.parse(await readFile(file('b/medoid-statistics.json'), 'utf8')), {
@@ -194,7 +194,7 @@ test(
     const lowered = up('a', '1 tiny', '--swarm', 's.yaml', '--min-count', '2', '--no-baseline')
     await up('b', '3 tiny', ...(await lowered.invitation()), '--no-baseline').succeeds()
     await lowered.succeeds()
-    assert.deepEqual(await seen(3), ["swarm 2.0 ['1', '1', '1e+30'] 0.25"])
+    assert.deepEqual(await seen(3), ["swarm 2.0 ['1', '1e+29', '1e+30'] 0.25"])
   },
 )
 
