@@ -90,7 +90,7 @@ test(
     assert.deepEqual(JSON.parse(await readFile(file('b/medoid-statistics.json'), 'utf8')), {
       columns: ['a', 'b', 'c'],
       mean: [4, Math.fround(0.1), 0],
-      std: [Math.fround(Math.sqrt(8)), 1, 1e30],
+      std: [Math.fround(Math.sqrt(8)), 1e29, 1e30],
     })
     await medoid('verify', 'b/record.json', '--card', 'card.md').succeeds()
     assert.match(await readFile(file('card.md'), 'utf8'), /typo/)
