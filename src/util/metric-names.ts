@@ -32,6 +32,12 @@ export function metricAmong<Metric extends { readonly name: string }>(
   return metric && name !== undefined ? { ...metric, name } : undefined
 }
 
+const overClasses = ['auc', 'balancedAccuracy', 'f1', 'recall', 'precision', 'specificity']
+
+/** Whether a metric gives a class the same weight however few cases it has, or is that of one class. */
+export const weighsClasses = (name: string): boolean =>
+  overClasses.includes(usualName(name)) || /^(?:average[_ -]?precision|auprc|pr[_ -]?auc)$/i.test(name)
+
 const higher = [
   'accuracy',
   'balancedAccuracy',

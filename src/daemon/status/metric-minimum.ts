@@ -3,9 +3,16 @@ import { type Minimum, warnOfFewValues } from '../../data/common/minimum-count.t
 import { listSome } from '../../data/findings.ts'
 import type { Evaluation } from '../../model/learner.ts'
 import type { PublishedEvaluation } from '../../peer/services/published-metrics.ts'
+import { weighsClasses } from '../../util/metric-names.ts'
 
 /** Returns `f1` for the entries `f1_0`, `f1_0_1` and `f1_ill`. */
 const listOfEntry = (name: string) => name.replace(/(?:_\d+)+$|_[^_]*$/, '')
+
+const classSizesOf = ({ fromScript, figures, labelChecks }: Evaluation): readonly number[] =>
+  fromScript?.classSizes ??
+  figures?.byClass?.map(({ samples }) => samples) ??
+  labelChecks?.[0]?.classSizes ??
+  []
 
 export class MetricMinimum {
   readonly #minimum: Minimum
@@ -28,20 +35,37 @@ export class MetricMinimum {
     return false
   }
 
-  /** Returns `measurement` with only those per-class metrics that the script's labels show to have enough samples. */
+  /** Returns `measurement` without the metrics that describe too few samples of a class. */
   withoutRareClasses(measurement: PublishedEvaluation, evaluation: Evaluation): PublishedEvaluation {
-    const names = this.#revealingEntries(evaluation)
+    const names = [...this.#revealingEntries(evaluation), ...this.#revealingMeans(measurement, evaluation)]
     if (names.length === 0) return measurement
     const others = Object.entries(measurement.metrics ?? {}).filter(([name]) => !names.includes(name))
     return { ...measurement, metrics: Object.fromEntries(others) }
   }
 
+  /**
+   * Whether the rare classes together have too few samples to hide among each other. With a single ill patient, the
+   * AUC is that patient's rank.
+   */
+  #hasFewRareCases(evaluation: Evaluation): boolean {
+    const { count } = this.#minimum
+    const rare = classSizesOf(evaluation).reduce((sum, size) => (size < count ? sum + size : sum), 0)
+    return rare > 0 && rare < count
+  }
+
+  #revealingMeans({ metrics = {} }: PublishedEvaluation, evaluation: Evaluation): readonly string[] {
+    const names = this.#hasFewRareCases(evaluation) ? Object.keys(metrics).filter(weighsClasses) : []
+    if (names.length > 0) this.#warnOfFew('means', `the metrics ${listSome(names)}`)
+    return names
+  }
+
   /** Returns the per-class metrics that may come from too few samples, and warns of them. */
-  #revealingEntries({ samples, fromScript, labelChecks }: Evaluation): readonly string[] {
+  #revealingEntries(evaluation: Evaluation): readonly string[] {
+    const { samples, fromScript } = evaluation
     const names = fromScript?.perClass ?? []
     const { count } = this.#minimum
     if (names.length === 0 || count <= 1) return []
-    const sizes = fromScript?.classSizes ?? labelChecks?.[0]?.classSizes ?? []
+    const sizes = classSizesOf(evaluation)
     if (!sizes.some((size) => size > 0)) {
       const remedy =
         'If these are per-class metrics, return labels and scores from evaluate, with one class or mask for each sample'

@@ -163,7 +163,7 @@ test('metrics on fewer than ten samples are withheld, with one warning', () => {
 })
 
 test("a script's per-class metrics are withheld if its labels show a rare class", () => {
-  const metrics = { auc: 0.9, f1_0: 0.8, f1_1: 0.5 }
+  const metrics = { brier: 0.1, roc_auc: 0.9, f1_0: 0.8, f1_1: 0.5 }
   const published = (ill: number, ofMasks = {}) => {
     const labels = Array.from({ length: 40 }, (_, i) => Number(i < ill))
     const check = labelledSchema.parse({
@@ -180,11 +180,23 @@ test("a script's per-class metrics are withheld if its labels show a rare class"
       labelChecks: [check],
     }).metrics
   }
-  assert.deepEqual([published(9), published(10)], [{ auc: 0.9 }, metrics])
+  assert.deepEqual([published(9), published(10)], [{ brier: 0.1 }, metrics])
   const ofPixels = [undefined, [9, 40], [10, 40]].map((maskCounts) =>
     published(20, { masks: true, maskCounts }),
   )
-  assert.deepEqual(ofPixels, [{ auc: 0.9 }, { auc: 0.9 }, metrics])
+  assert.deepEqual(ofPixels, [{ brier: 0.1, roc_auc: 0.9 }, { brier: 0.1 }, metrics])
+})
+
+test("a built-in model's means over classes are withheld if they describe a few rare cases", () => {
+  const metrics = { auc: 1, balancedAccuracy: 1, f1: 1 }
+  const published = (...sizes: number[]) => {
+    const result = { step: 1, loss: 1, accuracy: 0.5, samples: 200, metrics }
+    const figures = { byClass: sizes.map((samples) => ({ samples })) }
+    const evaluation = { ...result, figures } as unknown as Evaluation
+    return new MetricMinimum(member().minimum).withoutRareClasses(result, evaluation).metrics
+  }
+  assert.deepEqual([published(199, 1), published(191, 5, 4)], [{}, {}])
+  assert.deepEqual([published(190, 10, 0), published(190, 5, 5)], [metrics, metrics])
 })
 
 test('unreadable cells do not count towards the ten values', async () => {
