@@ -24,7 +24,8 @@ const minUnanimous = 6
 export function uncertaintyOf(a: Influences, b: Influences): Uncertainty {
   const differences = Array.from(a.terms, (term, i) => term - (b.terms[i] as number))
   let [variance, spread] = [0, 0]
-  for (const stratum of Map.groupBy(differences, (_, i) => a.strata?.[i]).values()) {
+  const strata = [...Map.groupBy(differences, (_, i) => a.strata?.[i]).values()]
+  for (const stratum of strata) {
     const size = stratum.length
     const mean = stratum.reduce((sum, one) => sum + one, 0) / size
     const squares = stratum.reduce((sum, one) => sum + (one - mean) ** 2, 0)
@@ -34,6 +35,11 @@ export function uncertaintyOf(a: Influences, b: Influences): Uncertainty {
     variance += part
     spread += part ** 2 / Math.max(1, size - 1)
   }
+  // Two models that agree on a class of a few cases may well differ on its next one.
+  const fewest = Math.min(...strata.map(({ length }) => length))
+  if (variance === 0 && fewest < minUnanimous)
+    return { standardError: 1 / (fewest * strata.length), degrees: 1 }
+
   const degrees = spread > 0 ? Math.floor(variance ** 2 / spread + 1e-6) : 1
   return { standardError: Math.sqrt(variance), degrees }
 }

@@ -177,7 +177,12 @@ function outcomeSentence(whom: string, rival: string, found: ModelComparison, sa
   const { gain, isClear, values } = found
   const metric = metricName(found)
   const doubt = `${samples || 'the'} test samples are too few to rule out chance`
-  if (gain === 0) return `The swarm did not help ${whom}: ${rival} has the same ${metric}.`
+  if (gain === 0) {
+    const ties = `${whom}: ${rival} has the same ${metric}`
+    return found.standardError
+      ? `The swarm may not have helped ${ties}, but ${doubt}.`
+      : `The swarm did not help ${ties}.`
+  }
   if (gain > 0) {
     if (isClear === null)
       return `The swarm ${values[0] > values[1] ? 'raised' : 'lowered'} the ${metric} of ${whom}. ${unknownUncertainty}`

@@ -139,3 +139,16 @@ test('between equally good models, at most 7 of 100 verdicts claim a clear diffe
   }
   assert.ok(clearShare([190, 40], [0.3, 1.5, 0.3], 20) > 0.5, 'a real gain is found')
 })
+
+test('two models that agree on a single positive case are not certainly equal', () => {
+  const labels = Array.from({ length: 200 }, (_, i) => Number(i === 0))
+  const ranker = (slope: number) =>
+    scoredResult(
+      labels,
+      labels.flatMap((label, i) => [0, label === 1 ? 5 : -1 - slope * i]),
+    )
+  const { gain, interval, isClear } = compare('auc', ranker(0.01), ranker(0.02))
+
+  assert.deepEqual([gain, isClear], [0, false])
+  assert.ok(Number(interval?.[1]) > 0.5, `${interval}`)
+})
