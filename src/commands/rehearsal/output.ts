@@ -201,8 +201,9 @@ function honestPeers(count: number, all = count): string {
 function rareClassLines({ pooledScores: [results] = [] }: RehearsalReport): string[] {
   const [rare] = results?.classes.toSorted((a, b) => a.positives - b.positives) ?? []
   if (!rare?.auc || !hasRareClass(results?.classes.map(({ positives }) => positives) ?? [])) return []
+  const outputs = results?.needsCalibration ? ' with predict --no-calibration' : ''
   return [
-    `The class "${classLabel(rare.name)}" is rare, so the accuracy says little. Its pooled AUC is ${estimateText(rare.auc)}, and its sensitivity ${figureText(rare.sensitivity)}.`,
+    `The class "${classLabel(rare.name)}" is rare, so the accuracy says little. Its pooled AUC is ${estimateText(rare.auc)}, and its sensitivity ${figureText(rare.sensitivity)}${outputs}.`,
   ]
 }
 

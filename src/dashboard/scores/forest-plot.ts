@@ -54,8 +54,9 @@ class Sheet {
  * Returns the SVG. Sites that are judged by different metrics get separate axes.
  *
  * @param width in pixels, at least 320. The text has 12 pixels at any width
+ * @param absent the sites that have published no gain
  */
-export function drawGains(sites: readonly NamedGain[], width = 560): string {
+export function drawGains(sites: readonly NamedGain[], width = 560, absent: readonly string[] = []): string {
   const sheet = new Sheet(width)
   sheet.write(title, 'font-size="14" font-weight="bold"')
   for (const [metric, ofMetric] of Map.groupBy(sites, (site) => site.metric))
@@ -67,7 +68,7 @@ export function drawGains(sites: readonly NamedGain[], width = 560): string {
     sheet.mark(model, margin + 12, [margin, margin + 24])
     sheet.write(`The ${model} model, with its ${100 * confidence} % interval`, '', margin + 32)
   }
-  for (const note of notesOf(sites)) sheet.write(note, 'fill="#555"')
+  for (const note of notesOf(sites, absent)) sheet.write(note, 'fill="#555"')
   return svgDocument(title, width, sheet.y, sheet.elements)
 }
 
@@ -136,8 +137,13 @@ function headingOf(site: NamedGain): string {
   return `${classLabel(name)}: ${facts.join(', ')}`
 }
 
-function notesOf(sites: readonly NamedGain[]): string[] {
+function notesOf(sites: readonly NamedGain[], absent: readonly string[]): string[] {
+  const personalised = sites.filter((site) => site.personalised !== null).length
   return [
+    ...(absent.length > 0 ? [`Not included: ${absent.map(classLabel).join(', ')}.`] : []),
+    ...(personalised > 0 && personalised < sites.length
+      ? ['Only a personalised model that is fine-tuned from the global one is shown.']
+      : []),
     "The intervals cover the choice of a site's test cases, but not the seed.",
     ...(gainsOf(sites).some(({ interval }) => interval === null)
       ? ['A gain without an interval may be chance.']

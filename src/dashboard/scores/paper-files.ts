@@ -17,9 +17,12 @@ export function paperFiles(
   plotted: ChooseClasses,
 ): PaperFile[] {
   const { gains = [] } = comparisons ?? {}
+  const absent = cohorts
+    .flatMap(({ sites, leftOut }) => [...sites, ...leftOut.map(({ name }) => name)])
+    .filter((name) => !gains.some((gain) => gain.name === name))
   const ofGains: PaperFile[] = [
     ['gains.csv', joinCsv(gainRows(gains))],
-    ['gains.svg', drawGains(gains)],
+    ['gains.svg', drawGains(gains, undefined, absent)],
   ]
   return [
     ...(cohorts.length > 0 ? filesOfModel('global', cohorts, plotted) : []),

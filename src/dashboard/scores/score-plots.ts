@@ -127,9 +127,12 @@ export function drawCalibration(
     const label = `Class ${classLabel(name)}: Brier score ${calibrationText(calibration, 'brier')},\non ${casesOfSites(cases, sites)}`
     return [{ label, line: points, marks: points }]
   })
+  // With a rare outcome, all dots would lie in a corner of the whole square.
+  const highest = Math.max(0, ...series.flatMap(({ line }) => line.flat()))
   return drawUnitPlot(
     {
       title: 'Calibration on the pooled test cases',
+      end: [0.05, 0.1, 0.25, 0.5].find((end) => highest > 0 && highest <= end) ?? 1,
       xTitle: 'Predicted probability',
       yTitle: 'Observed share',
       series,

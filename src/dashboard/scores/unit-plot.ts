@@ -15,7 +15,9 @@ export interface UnitPlot {
   readonly xTitle: string
   readonly yTitle: string
   readonly series: readonly UnitSeries[]
-  /** A dashed line for comparison. @default the diagonal */
+  /** Where both axes end. @default 1 */
+  readonly end?: number
+  /** A dashed line for comparison, in shares of the axes. @default the diagonal */
   readonly guide?: readonly UnitPoint[]
   /** Lines below the legend. */
   readonly notes: readonly string[]
@@ -46,12 +48,13 @@ const diagonal: readonly UnitPoint[] = [
   [1, 1],
 ]
 
-function axes({ title, xTitle, yTitle, guide = diagonal }: UnitPlot, width: number): string[] {
+function axes({ title, xTitle, yTitle, guide = diagonal, end = 1 }: UnitPlot, width: number): string[] {
   const { side, xOf, yOf, pointsOf } = squareIn(width)
+  const labelOf = (tick: number) => (tick * end).toFixed(end < 0.5 ? 2 : 1)
   const grid = ticks.flatMap((tick) => [
     `<path d="M${xOf(tick)} ${yOf(0)}V${yOf(1)}M${xOf(0)} ${yOf(tick)}H${xOf(1)}" stroke="#e6e6e6"/>`,
-    `<text x="${xOf(tick)}" y="${top + side + 18}" text-anchor="middle">${tick.toFixed(1)}</text>`,
-    `<text x="${left - 8}" y="${yOf(tick - 0.01)}" text-anchor="end">${tick.toFixed(1)}</text>`,
+    `<text x="${xOf(tick)}" y="${top + side + 18}" text-anchor="middle">${labelOf(tick)}</text>`,
+    `<text x="${left - 8}" y="${yOf(tick - 0.01)}" text-anchor="end">${labelOf(tick)}</text>`,
   ])
   const centred = 'text-anchor="middle" font-size="14"'
   return [
@@ -69,6 +72,8 @@ export function drawUnitPlot(plot: UnitPlot, room = fullWidth): string {
   const width = Math.min(room, fullWidth)
   const { side, xOf, yOf, pointsOf } = squareIn(width)
   const lineLength = Math.floor((width - left) / characterWidth)
+  const { end = 1 } = plot
+  const scaled = (points: readonly UnitPoint[]) => points.map(([x, y]): UnitPoint => [x / end, y / end])
   const elements = axes(plot, width)
   let y = top + side + 66
   const write = (text: string, x: number, colour: string) => {
@@ -83,8 +88,8 @@ export function drawUnitPlot(plot: UnitPlot, room = fullWidth): string {
     const dash = dashes[Math.floor(i / colours.length) % dashes.length]
     const stroke = `fill="none" stroke="${colour}" stroke-width="2" stroke-dasharray="${dash}"`
     elements.push(
-      `<polyline points="${pointsOf(line)}" ${stroke} stroke-linejoin="round"/>`,
-      ...marks.map(([x, y]) => `<circle cx="${xOf(x)}" cy="${yOf(y)}" r="3.5" fill="${colour}"/>`),
+      `<polyline points="${pointsOf(scaled(line))}" ${stroke} stroke-linejoin="round"/>`,
+      ...scaled(marks).map(([x, y]) => `<circle cx="${xOf(x)}" cy="${yOf(y)}" r="3.5" fill="${colour}"/>`),
       `<path d="M${left - 30} ${y - 4}h24" ${stroke}/>`,
     )
     write(label, left, '#000')

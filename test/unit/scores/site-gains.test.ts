@@ -56,3 +56,7 @@ test('a very long interval is cut with arrows, and keeps its figures', () => {
   assert.match(svg, /\(-3\.000 to \+3\.000\).*>0\.1</s)
   assert.doesNotMatch(drawGains(sites), /arrow/)
 })
+
+test('the plot names the sites that it lacks', () => {
+  assert.match(drawGains(sites, undefined, ['<far>']), /Not included: &[^;]+;far&[^;]+;\./)
+})
