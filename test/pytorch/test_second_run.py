@@ -93,6 +93,7 @@ def test_a_personalised_model_with_local_batch_norm_is_the_one_that_was_measured
     options = [f"--trainer='{preloaded.torch()}' train.py", "--no-page", "--report=report.json"]
     done = medoid(tmp_path, "rehearse", "--swarm=swarm.yaml", *options)
     assert done.returncode == 0, done
+    assert len(json.loads((tmp_path / "report.json").read_text())["comparisons"]["personalised"]["sites"]) == 2
     script = runpy.run_path(str(tmp_path / "train.py"))
     for site, peer in enumerate(json.loads((tmp_path / "report.json").read_text())["peers"], 1):
         model, verdict = script["build"](), peer["verdict"]
