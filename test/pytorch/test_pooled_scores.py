@@ -4,7 +4,7 @@ import json
 
 import numpy
 import pytest
-from sklearn.metrics import roc_auc_score
+from sklearn.metrics import average_precision_score, roc_auc_score
 from test_daemons import medoid
 
 SCRIPT = """
@@ -38,15 +38,18 @@ while swarm.receive():
 """
 
 
-def test_three_classes_of_which_one_site_lacks_one(tmp_path, preloaded):
+def test_three_classes_of_which_one_site_lacks_one(tmp_path, tmp_path_factory, preloaded):
+    saved = tmp_path_factory.mktemp("cases")
     (tmp_path / "train.py").write_text(SCRIPT)
     medoid(tmp_path, "init", "swarm.yaml", "--script", "--set=n=4", "--set=training.steps=3")
-    trainer = f"--trainer='{preloaded.torch()}' train.py '{tmp_path}'"
+    trainer = f"--trainer='{preloaded.torch()}' train.py '{saved}'"
     done = medoid(tmp_path, "rehearse", "--swarm=swarm.yaml", "--no-page", "--report=report.json", trainer)
     assert done.returncode == 0, done
 
-    cases = numpy.concatenate([numpy.fromfile(path, "float32") for path in tmp_path.glob("cases-*")]).reshape(-1, 4)
+    cases = numpy.concatenate([numpy.fromfile(path, "float32") for path in saved.glob("cases-*")]).reshape(-1, 4)
     (results,) = json.loads((tmp_path / "report.json").read_text())["pooledScores"]
     assert [one["positives"] for one in results["classes"]] == [140, 200, 200]
     expected = [roc_auc_score(cases[:, 0] == label, cases[:, 1 + label]) for label in range(3)]
     assert [one["auc"]["value"] for one in results["classes"]] == pytest.approx(expected, abs=1e-4)
+    expected = [average_precision_score(cases[:, 0] == label, cases[:, 1 + label]) for label in range(3)]
+    assert [one["averagePrecision"]["value"] for one in results["classes"]] == pytest.approx(expected, abs=1e-4)
