@@ -10,6 +10,7 @@ const reasons: Readonly<Record<string, string>> = {
   'large-learn.test.ts': 'it compares the bits of LEARN with the simulator, so no vector may be late',
   'learn-limit.test.ts': 'the limit on a round is its subject',
   'own-adversary.test.ts': 'it counts missed exchanges under LEARN without waitForSlow',
+  'page-answers.test.ts': 'a pause must show long before the limit of its round',
   'private/learn-messages.test.ts': 'it checks what LEARN sends under a round limit',
   'protocols.test.ts': 'it counts the bytes of protocols that have no waitForSlow',
   'script-model.test.ts': 'it compares exact values under LEARN and with f = 0, without waitForSlow',
