@@ -5,7 +5,7 @@ import { meanChange, spread } from './format.ts'
 import { leads, type Measurements } from './measurements.ts'
 import { bestResponse, smallModels, unquantised } from './plan.ts'
 
-const header = ['float32', 'mean change by 4 bits']
+const header = ['float32', 'mean change by rounding']
 
 const pairOf = (runs: Measurements, task: string, attack: string) =>
   [runs.of(task, unquantised, attack), runs.of(task, 'learn-mda', attack)] as const

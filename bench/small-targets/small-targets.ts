@@ -9,14 +9,13 @@
  * A linear model predicts 100 targets, of which the largest is 1,000 times the smallest. Each target's squared error is
  * divided by its squared size, so 1 means that the model has learned nothing, and the data's noise alone gives 0.01.
  *
- * | run                                                 | error of all targets | error of the worst target |
- * |-----------------------------------------------------|----------------------|---------------------------|
- * | LEARN, 4 bits                                       | 0.044                | 0.606                     |
- * | LEARN, 8 bits                                       | 0.011                | 0.017                     |
- * | LEARN, float32                                      | 0.011                | 0.014                     |
- * | LEARN, 4 bits, scaled targets                       | 0.011                | 0.014                     |
- * | LEARN, 4 bits, sizes that span only a factor of 100 | 0.012                | 0.020                     |
- * | the default protocol, 4 bits                        | 0.011                | 0.014                     |
+ * | run                          | error of all targets | error of the worst target |
+ * |------------------------------|----------------------|---------------------------|
+ * | LEARN, 1 bit                 | 0.011                | 0.014                     |
+ * | LEARN, 8 bits                | 0.011                | 0.017                     |
+ * | LEARN, float32               | 0.011                | 0.014                     |
+ * | LEARN, 1 bit, scaled targets | 0.011                | 0.014                     |
+ * | the default protocol, 4 bits | 0.011                | 0.014                     |
  */
 import { execFileSync } from 'node:child_process'
 import { mkdtemp, rm } from 'node:fs/promises'
@@ -35,11 +34,10 @@ interface Case {
 const learn = ['--learn=mda']
 
 const cases: Readonly<Record<string, Case>> = {
-  'LEARN, 4 bits': { flags: learn, config: { span: 1000 } },
+  'LEARN, 1 bit': { flags: learn, config: { span: 1000 } },
   'LEARN, 8 bits': { flags: [...learn, '--set=agreement.gradientBits=8'], config: { span: 1000 } },
   'LEARN, float32': { flags: [...learn, '--set=agreement.gradientBits=32'], config: { span: 1000 } },
-  'LEARN, 4 bits, scaled targets': { flags: learn, config: { span: 1000, isScaled: true } },
-  'LEARN, 4 bits, sizes that span only a factor of 100': { flags: learn, config: { span: 100 } },
+  'LEARN, 1 bit, scaled targets': { flags: learn, config: { span: 1000, isScaled: true } },
   'the default protocol, 4 bits': { flags: [], config: { span: 1000 } },
 }
 

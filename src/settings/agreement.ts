@@ -66,7 +66,7 @@ export const agreementSchema = z.strictObject({
     textSetting('a rule, such as trmean, mda or midpoint', /^.{1,256}$/).default('trmean'),
   ),
   gradientBits: setting(
-    `For LEARN: the bits of each value in a step's first exchange of gradients. The last planned step that trains has ${lastStepBits}. The default is 4. Gradients stay float32 with 32, in a run of at most ${fewRounds} rounds, for a model of at most ${maxExactParameters} parameters, in a swarm of one, and under the profile proven or the policy reliable.`,
+    `For LEARN: the bits of each value in a step's first exchange of gradients. The last planned step that trains has ${lastStepBits}. The default is 1, for rotated signs, of which some tensors take up to 4. The value 4 of earlier releases means the same. Gradients stay float32 with 32, in a run of at most ${fewRounds} rounds, for a model of at most ${maxExactParameters} parameters, in a swarm of one, and under the profile proven or the policy reliable.`,
     describeAllowed('1, 4, 8 or 32', z.literal([1, 4, 8, 32])).optional(),
   ),
   equalModels: setting(
@@ -236,7 +236,9 @@ function trafficBounds(
 function chosenGradientBits({ agreement, training }: PlanSettings): ProtocolPlan['gradientBits'] {
   const { protocol, gradientBits } = agreement
   const isShort = training !== undefined && training.steps <= fewRounds
-  return splitName(protocol).name !== 'learn' || isShort || gradientBits === 32 ? undefined : gradientBits
+  if (splitName(protocol).name !== 'learn' || isShort || gradientBits === 32) return undefined
+  // Stored runs have signed the value 4.
+  return gradientBits === 4 ? 1 : gradientBits
 }
 
 /**

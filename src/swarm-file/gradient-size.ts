@@ -17,7 +17,7 @@ export function describeGradientSize(swarm: ResolvedSwarm, isSizeKnown = true): 
   const ignored = (reason: string) => [
     `gradients stay float32 despite agreement.gradientBits, because ${reason}`,
   ]
-  const size = gradientBits === 1 ? 'about 1 bit' : `${gradientBits} bits`
+  const size = gradientBits === 8 ? '8 bits' : 'about 1 bit'
   const isTiny = `the model has at most ${maxExactParameters.toLocaleString('en')} parameters`
   if (swarm.plan.gradientBits === undefined) return ignored(`the run has at most ${fewRounds} rounds`)
   if (!isSizeKnown) return [`gradients have ${size} a value, unless ${isTiny}`]

@@ -93,7 +93,7 @@ for (const [name, run] of Object.entries(swarms))
 test('of an outvoted model with three chunks, a member downloads one chunk twice', () =>
   simulateDaemons(1, async (swarm) => {
     const dimension = (3 * chunkBytes) / 4
-    await startSites(swarm, { dimension, steps: 9, attack: reversing, set: ['agreement.gradientBits=4'] })
+    await startSites(swarm, { dimension, steps: 9, attack: reversing, set: ['agreement.gradientBits=1'] })
     const [observer, honest, attacker] = [swarm.at(0), swarm.at(1), swarm.at(-1)]
     let extraBytes = 0
     // Both members send the observer their gradients.

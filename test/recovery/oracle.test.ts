@@ -84,7 +84,7 @@ const cases: Record<string, Case> = {
 
 const learn = ['agreement.protocol=learn', 'agreement.rule=median', 'agreement.modelRule=trmean']
 const limited = [...learn, 'synchrony.roundLimitMs=1h']
-const quantised = [...learn, 'agreement.gradientBits=4', 'agreement.equalModels=true']
+const quantised = [...learn, 'agreement.gradientBits=1', 'agreement.equalModels=true']
 const all = [1, 0, 2, 3]
 const asInitWrites = { sites: 5, learn: 'mda' } as const
 

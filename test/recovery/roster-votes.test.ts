@@ -93,12 +93,12 @@ test('LEARN with quantised gradients goes on after a member is replaced, whose p
     const dimension = 10_240
     const center = Float32Array.from({ length: dimension }, (_, k) => 1 + Math.sin(k) / 2)
     swarm.createLearner = () => quadraticLearner({ center, schedule: { kind: 'constant', rate: 0.1 } })
-    const agreement = { protocol: 'learn', rule: 'median', gradientBits: 4, equalModels: true } as const
+    const agreement = { protocol: 'learn', rule: 'median', gradientBits: 1, equalModels: true } as const
     const [lost, ...voters] = await swarm.gather({ model: dimension, agreement })
     assert.ok(lost)
     for (const machine of swarm.machines) machine.gradientMs = 1_000
     await swarm.until(() => swarm.machines.every(({ step }) => step >= 4))
-    assert.match(lost.life.log, /4 bits/)
+    assert.match(lost.life.log, /about 1 bit/)
 
     lost.kill()
     const added = await startCandidate(swarm, swarm.at(1))

@@ -54,15 +54,17 @@ function openQuantised(payload: BytesOrFile, format: GradientFormat): Decoded<Ve
     return 'fault' in opened ? opened : { value: signsVector(payload, opened.form) }
   }
 
-  const bits = payload.byteLength < baseBytes({ ...format, bits: 8 }) ? 4 : 8
-  const form = formOf(payload, { ...format, bits })
+  const form = formOf(payload, { ...format, bits: format.bits })
   if (form === undefined) return { fault: 'CODEC_WRONG_LENGTH' }
 
   const fault = findQuantisedFault(payload, form)
   return fault === undefined ? { value: quantisedVector(payload, form) } : { fault }
 }
 
-function formOf(payload: BytesOrFile, format: Omit<QuantisedForm, 'exactGroups'>): QuantisedForm | undefined {
+function formOf(
+  payload: BytesOrFile,
+  format: GradientFormat & { readonly bits: 8 },
+): QuantisedForm | undefined {
   const count = (payload.byteLength - baseBytes(format)) / bytesPerExactGroup
   if (!Number.isInteger(count) || count < 0 || count > maxExactGroups(format)) return undefined
   return { ...format, exactGroups: readExactGroups(payload, count) }

@@ -10,7 +10,7 @@ import { type GradientFormat, maxExactGroups } from './format.ts'
 /** A longer tensor has most of its values in groups of its own. */
 const maxSmallLength = 8 * scaleGroupLength
 
-/** Below this share of the group's largest value, even a tensor's largest is less than half a level of 4 bits. */
+/** Below this share of the group's largest value, a tensor has at most nine levels of 8 bits. */
 const drownedShare = 1 / 14
 
 /** Returns the groups to send as float32, in ascending order. If there are too many, the smallest tensors go first. */

@@ -10,8 +10,8 @@ import { baseBytes, bytesPerExactGroup } from '../../gar/kernels/quantised-vecto
 import type { Step, Tag } from '../../messaging/mesh.ts'
 import type { QuantisedForm } from '../../util/stored-data.ts'
 
-/** One bit means rotated signs, and the others mean evenly spaced levels. */
-export type GradientBits = 1 | 4 | 8
+/** One bit means rotated signs, and eight mean evenly spaced levels. */
+export type GradientBits = 1 | 8
 
 export interface GradientFormat extends Pick<QuantisedForm, 'dimension' | 'parameters'> {
   readonly bits: GradientBits
@@ -36,7 +36,7 @@ export interface GradientPlan {
 export const lastStepBits = 8
 
 export const lastFormatOf = (format: GradientFormat): GradientFormat =>
-  format.bits === 1 ? { ...format, isPrecise: true } : { ...format, bits: lastStepBits }
+  format.bits === 1 ? { ...format, isPrecise: true } : format
 
 /**
  * LEARN's theorem needs noise that falls as the batch grows, and that of rounding does not. A reliable broadcast passes
@@ -65,7 +65,7 @@ export function isFirstGradient({ phase, kind, round, origin, part }: Tag): bool
   return phase === 'gradient' && kind === 'value' && round === 0 && origin === undefined && part === undefined
 }
 
-/** A sixteenth keeps a payload of 4 bits shorter than one of 8. The fixed limit bounds the work of each read. */
+/** A sixteenth adds at most two bits to each value. The fixed limit bounds the work of each read. */
 export function maxExactGroups({ parameters }: GradientFormat): number {
   return Math.min(256, Math.floor(parameters / scaleGroupLength / 16))
 }

@@ -81,7 +81,7 @@ function localStepsDefences({ f, privacy, synchrony }: CommonSettings): ChosenVa
 function learnDefences(draft: Draft): ChosenValues {
   const { settings, isForScript } = draft
   return {
-    ...(hasGradientBits(draft) && { 'agreement.gradientBits': 4 }),
+    ...(hasGradientBits(draft) && { 'agreement.gradientBits': 1 }),
     ...(isForScript && settings.n > 1 && { 'agreement.equalModels': true }),
     ...(canDefendLearn(settings) && { 'agreement.boundedTraffic': true }),
     ...(isForScript && canDefendLearn(settings) && { 'synchrony.timetable': true }),

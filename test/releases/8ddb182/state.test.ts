@@ -71,7 +71,7 @@ test('init --from takes over settings, key and model, and replaces nothing', asy
   const { settings } = await readSwarmFile('next.yaml')
   // The new swarm also gets the defaults that the run lacked.
   const training = { ...run.settings.training, steps: 9, scriptMomentum: 0, softMask: 4 }
-  const agreement = { ...run.settings.agreement, gradientBits: 4 }
+  const agreement = { ...run.settings.agreement, gradientBits: 1 }
   assert.deepEqual({ ...settings, weights: 'none' }, { ...run.settings, edition: 3, training, agreement })
   assert.deepEqual(await readFile(settings.weights), await readFile(join(founder, 'model.safetensors')))
   assert.equal((await openKey('next', silentLog)).peer, run.peer)

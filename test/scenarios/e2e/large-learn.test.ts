@@ -56,12 +56,12 @@ const variants: Readonly<Record<string, SwarmInput & { readonly n: number }>> = 
   'quantised gradients, with a table': {
     n: 5,
     seed: 7,
-    agreement: { rule: 'normalise>nnm>mda>clamp', modelRule: 'mda', tableLeeway: true, gradientBits: 4 },
+    agreement: { rule: 'normalise>nnm>mda>clamp', modelRule: 'mda', tableLeeway: true, gradientBits: 8 },
     lookupTables: [{ name: 'table', start: 7, end: 50_000 }],
   },
   'quantised gradients, with a second exchange and a round limit': {
     n: 4,
-    agreement: { rule: 'median', rounds: 2, gradientBits: 4 },
+    agreement: { rule: 'median', rounds: 2, gradientBits: 1 },
     synchrony: { ...common.synchrony, roundLimitMs: 120_000 },
   },
   'the format of rotated signs, with a table': {

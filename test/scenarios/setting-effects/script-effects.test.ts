@@ -87,7 +87,7 @@ const trials: readonly (readonly [change: string, observe: Observer, base?: read
   ['agreement.modelRule=median', training, [...learn, 'n=5', 'agreement.rounds=0']],
   // test/unit/agreement/quantised-gradients.test.ts trains a model that is large enough.
   [
-    'agreement.gradientBits=1',
+    'agreement.gradientBits=8',
     (set) => gradientFormatOf(swarmWith(set).plan),
     [...learn, 'model=20000', 'training.steps=4'],
   ],

@@ -16,6 +16,7 @@ import type { Mesh, Tag } from '../../../src/messaging/mesh.ts'
 import { wrapMesh } from '../../../src/messaging/wrap-mesh.ts'
 import { quadraticLearner } from '../../../src/model/quadratic-learner.ts'
 import { combineFor } from '../../../src/protocols/run-options.ts'
+import { distance } from '../../../src/protocols/vectors.ts'
 import { runSimulatedSwarm } from '../../../src/research/runs/simulated-swarm.ts'
 import { simulationOptions } from '../../../src/research/runs/simulation-options.ts'
 import { constant } from '../../../src/research/simulator/links.ts'
@@ -25,11 +26,12 @@ import { seededRandom } from '../../../src/util/prng.ts'
 import { bytesOf } from '../../../src/util/typed-array.ts'
 
 const [dimension, steps] = [20_480, 12]
+const eightBits = 'agreement.gradientBits=8'
 const unbounded = 'agreement.boundedTraffic=false'
-/** A scale for each 256 values, and their levels. */
-const [bytesOf4Bits, bytesOf8Bits] = [320 + dimension / 2, 320 + dimension]
-/** A sixteenth of the 80 groups may be float32, each with its number. */
-const exactBytes = 5 * 1028
+/** A flat vector travels in levels, with one head, and three bytes for each 256 values. */
+const [bytesOf4Bits, bytesOf8Bits] = [264 + dimension / 2, 264 + dimension]
+/** The limit has four bytes for each of the 80 groups, and room for a sixteenth of them as float32. */
+const spareBytes = 56 + 5 * 1028
 
 const swarmOf = (set: readonly string[] = []) =>
   newSwarm(
@@ -72,7 +74,7 @@ test('members accept no larger gradient than an honest one, and 8 bits only wher
     const { protocol, plan } = swarmOf(set)
     return [1, 10, 11, 12, 13].map((step) => protocol.describe(plan, [])(gradientTag(step))?.maxBytes)
   }
-  const [coarse, fine] = [bytesOf4Bits + exactBytes, bytesOf8Bits + exactBytes]
+  const [coarse, fine] = [bytesOf4Bits + spareBytes, bytesOf8Bits + spareBytes]
   assert.deepEqual(limitsOf([]), [coarse, coarse, coarse, fine, fine])
   assert.deepEqual(limitsOf([unbounded]), Array(5).fill(4 * dimension))
 
@@ -113,15 +115,13 @@ test('an attacking daemon rounds its forged gradient alike for all recipients, a
   assert.equal(sent[0]?.length, bytesOf4Bits)
 
   const [rounded, , notFinite] = sent.map((payload) => loadQuantised(payload, format))
-  // No value of this sample exceeds 4.9, so a level is at most 0.7.
-  assert.ok(
-    rounded && 'value' in rounded && rounded.value.every((x, k) => Math.abs(x - Number(forged[k])) < 0.7),
-  )
-  assert.deepEqual(notFinite, { fault: 'CODEC_NOT_FINITE' })
+  assert.ok(rounded && 'value' in rounded && distance(rounded.value, forged) < 0.7 * Math.sqrt(dimension))
+  assert.deepEqual(notFinite, { fault: 'CODEC_OUT_OF_RANGE' })
 })
 
-test('a simulated attacker stays exact, and the setting changes nothing unless it equivocates', async () => {
-  const [bounded, plain] = [await train(parseAttack('ipm')), await train(parseAttack('ipm'), [unbounded])]
+test('with 8 bits, a simulated attacker stays exact, and the setting changes nothing unless it equivocates', async () => {
+  const bounded = await train(parseAttack('ipm'), [eightBits])
+  const plain = await train(parseAttack('ipm'), [eightBits, unbounded])
   assert.equal(bounded.traceHash, plain.traceHash)
   assert.deepEqual(bounded.blames, [])
 })
@@ -273,7 +273,7 @@ test("the simulator counts a relayed gradient at the size to which its attacker'
   })
   const extra = (await train(throughOne)).work.bytes - (await train(undefined)).work.bytes
   // One of four members passes the gradient on to three. The attacker may download one model in each step.
-  const mostOfOneStep = (3 * (bytesOf8Bits + exactBytes) + 4 * dimension) / 4
+  const mostOfOneStep = (3 * (bytesOf8Bits + spareBytes) + 4 * dimension) / 4
   assert.ok(extra > 0 && extra <= steps * mostOfOneStep, `${extra}`)
 })
 

@@ -5,9 +5,9 @@ import { writeQuantised } from '../../../src/gar/kernels/quantised-vector.ts'
 import { withoutPauses } from '../../../src/util/block-pass.ts'
 import { readInto } from '../../../src/util/stored-data.ts'
 
-const format = { bits: 4, dimension: 10_250, parameters: 10_240 } as const
+const format = { bits: 8, dimension: 10_250, parameters: 10_240 } as const
 // 40 scales, the levels, 10 buffers, two exact groups, and their numbers.
-const [levels, buffers, groups, numbers, end] = [160, 5280, 5320, 7368, 7376]
+const [levels, buffers, groups, numbers, end] = [160, 10_400, 10_440, 12_488, 12_496]
 const gradient = new Float32Array(format.dimension).fill(1)
 const valid = withoutPauses(writeQuantised(gradient, { ...format, exactGroups: [2, 5] }, 1)) ?? assert.fail()
 
@@ -25,7 +25,7 @@ for (const [name, payload, fault] of [
   ['a scale that is NaN', edited((bytes) => bytes.writeFloatLE(Number.NaN, 8)), 'CODEC_NOT_FINITE'],
   ['a scale that overflows', edited((bytes) => bytes.writeFloatLE(3e38, 0)), 'CODEC_NOT_FINITE'],
   ['a negative scale', edited((bytes) => bytes.writeFloatLE(-1, 0)), 'CODEC_OUT_OF_RANGE'],
-  ['the level -8', edited((bytes) => bytes.writeUInt8(8, levels)), 'CODEC_OUT_OF_RANGE'],
+  ['the level -128', edited((bytes) => bytes.writeUInt8(128, levels)), 'CODEC_OUT_OF_RANGE'],
   ['an infinite buffer', edited((bytes) => bytes.writeFloatLE(1 / 0, buffers)), 'CODEC_NOT_FINITE'],
   [
     'NaN in an exact group',

@@ -25,6 +25,8 @@ import { bytesOf } from '../../../src/util/typed-array.ts'
 
 const dimension = 10_240
 const float32 = 'agreement.gradientBits=32'
+const oneBit = 'agreement.gradientBits=1'
+const matrix = layoutOf([{ name: 'kernel', shape: [128, 80] }])
 const averaging = ['f=0', 'agreement.rule=average', 'agreement.modelRule=average']
 
 const swarmOf = (set: readonly string[], learn: LearnRule = 'mda') =>
@@ -77,16 +79,16 @@ for (const learn of ['mda', 'median'] as const)
     })
 
 test('the noise of different members averages out, and the last step removes nearly all', async () => {
-  const same = { target: () => normalTarget(0, dimension) }
-  // One rounding to levels of about 0.45 has an error of 0.45 / sqrt(6) = 0.18, and the mean of four has half of it.
+  const same = { layout: matrix, target: () => normalTarget(0, dimension) }
+  // One rounding has an error of sqrt(pi / 2 - 1) = 0.76, and the mean of four has half of it.
   const first = rmsBetween(
     (await train(averaging, same)).aggregates[0],
     same.target().map((x) => -x),
   )
-  assert.ok(first > 0.08 && first < 0.11, `${first}`)
+  assert.ok(first > 0.35 && first < 0.41, `${first}`)
 
   const exact = await train([...averaging, float32])
-  assert.ok(rmsBetween((await train(averaging)).model, exact.model) < 0.006)
+  assert.ok(rmsBetween((await train(averaging)).model, exact.model) < 0.03)
 })
 
 test('buffers stay exact, and the step before a measuring round is the one with more bits', async () => {
@@ -100,7 +102,7 @@ test('buffers stay exact, and the step before a measuring round is the one with 
     await train([...averaging, float32], measuring),
   ]
   assert.deepEqual(rounded.model.slice(-10), exact.model.slice(-10))
-  assert.ok(rmsBetween(rounded.model, exact.model) < 0.006)
+  assert.ok(rmsBetween(rounded.model, exact.model) < 0.03)
 })
 
 test('a small tensor learns beside values that are a million times as large', async () => {
@@ -124,7 +126,7 @@ for (const [set, reason] of [
   [['synchrony.policy=reliable'], /gradientBits.*reliable/],
 ] as const)
   test(`with ${set}, gradients stay exact, and medoid says why`, async () => {
-    const asked = [...set, 'agreement.gradientBits=4']
+    const asked = [...set, oneBit]
     const trial = { learn: 'median' } as const
     assert.deepEqual((await train(asked, trial)).model, (await train([...set, float32], trial)).model)
 
@@ -141,7 +143,7 @@ test("an attack predicts the rule's result to the bit, because it sees and forge
     predicted.push(Float32Array.from(aggregate([...honest, forged])))
     return forged
   })
-  assert.deepEqual((await train([], { attack })).aggregates, predicted)
+  assert.deepEqual((await train(['agreement.boundedTraffic=false'], { attack })).aggregates, predicted)
 })
 
 test('a script reads float32, and one that follows the protocol changes nothing', async () => {
@@ -172,11 +174,16 @@ test('a malformed gradient is the fault of its sender, and the others finish', a
   )
 })
 
+test('the 4 bits that stored runs have signed mean rotated signs', async () => {
+  const trial = { layout: matrix }
+  assert.deepEqual((await train(['agreement.gradientBits=4'], trial)).model, (await train([], trial)).model)
+})
+
 test('predictions and deadlines count the quantised bytes, and no equal models', () => {
   const large = ['model=1024000', 'synchrony.roundLimitMs=60000']
   const [scales, others] = [4 * 4000, 4]
   const { round, run } = predictCost(swarmOf(large)).traffic
-  assert.equal(round, others * (scales + 512_000))
+  assert.equal(round, others * Math.ceil((1.15 * 1_024_000) / 8))
   assert.equal(run, 4 * round + others * (scales + 1_024_000))
   assert.equal(
     predictCost(swarmOf([...large, 'agreement.equalModels=false'])).traffic.round,
@@ -197,9 +204,6 @@ test('daemons watch for lost constraints wherever gradients are quantised', () =
   )
 })
 
-const oneBit = 'agreement.gradientBits=1'
-const matrix = layoutOf([{ name: 'kernel', shape: [128, 80] }])
-
 for (const learn of ['mda', 'median'] as const)
   test(`with one bit and ${learn}, members get equal models from noisy gradients`, async () => {
     const { model, models, blames, aggregates } = await train([oneBit], { learn, layout: matrix })
@@ -217,7 +221,6 @@ for (const [name, layout] of Object.entries({ matrix, 'flat vector': undefined }
 
     const exact = await finalModel(float32)
     assert.ok(rmsBetween(await finalModel(oneBit), exact) < 0.03)
-    assert.ok(rmsBetween(await finalModel('agreement.gradientBits=4'), exact) > 0.06)
   })
 
 test('with one bit, members get a forged gradient with the noise of the format', async () => {

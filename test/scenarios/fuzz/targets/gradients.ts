@@ -12,12 +12,10 @@ import { loadVector } from '../../../../src/util/stored-data.ts'
 import { allFinite, bytesOf } from '../../../../src/util/typed-array.ts'
 import type { Target } from '../target.ts'
 
-const format = { bits: 4, dimension: 10_011, parameters: 10_001 } as const
+const format = { bits: 8, dimension: 10_011, parameters: 10_001 } as const
 const gradient = Float32Array.from({ length: format.dimension }, (_, k) => Math.sin(k))
-const payloads = ([4, 8] as const).flatMap((bits) =>
-  [[], [3, 39]].map((exactGroups) =>
-    withoutPauses(writeQuantised(gradient, { ...format, bits, exactGroups }, 1)),
-  ),
+const payloads = [[], [0], [39], [3, 39]].map((exactGroups) =>
+  withoutPauses(writeQuantised(gradient, { ...format, exactGroups }, 1)),
 )
 payloads.push(bytesOf(gradient))
 
