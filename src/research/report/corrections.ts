@@ -10,6 +10,8 @@ import type { ArmSettings } from '../scenarios/scenario-schema.ts'
 /** Returns what earlier releases did wrong in an arm, if anything. */
 export function correctionOf(settings: ArmSettings): string | undefined {
   if (settings.trainer !== undefined) return "medoid up to 0.13.0 let the members' scripts share one folder"
+  if (settings.agreement.gradientBits === 4)
+    return 'medoid up to 0.13.0 sent 4 bits in place of rotated signs'
   const { attacks, protocol } = resolveArm(settings)
   const poisons = attacks.values().some(({ poison }) => poison !== undefined)
   if (poisons && settings.task.data === 'quadratic')

@@ -18,6 +18,7 @@ import { correctionOf } from '../../../../src/research/report/corrections.ts'
 import { selectRuns } from '../../../../src/research/report/runs.ts'
 import { readJournal } from '../../../../src/research/results.ts'
 import { runArm } from '../../../../src/research/runs/run-arm.ts'
+import { defineScenario } from '../../../../src/research/scenarios/scenario.ts'
 import { armSchema } from '../../../../src/research/scenarios/scenario-schema.ts'
 import { testedCli } from '../../../harness/medoid-process.ts'
 
@@ -117,6 +118,15 @@ test("the digest of a script's run covers its code and data, but no results, oth
   await cp('.', '../elsewhere', { recursive: true })
   process.chdir('../elsewhere')
   assert.equal(await digestOf('s.yaml'), digests.at(-1))
+})
+
+test('a stored run with 4 bits is repeated, because that value now means rotated signs', () => {
+  const correctionAt = (gradientBits: 4 | 8) =>
+    correctionOf(
+      defineScenario({ name: 'x', agreement: { gradientBits } }).arms[0]?.settings ?? assert.fail(),
+    )
+  assert.match(`${correctionAt(4)}`, /rotated signs/)
+  assert.equal(correctionAt(8), undefined)
 })
 
 test('plain runs keep the digests that 0.13.0 gave them in edition 3, unless their attack rushes', async () => {
