@@ -14,7 +14,8 @@ import { firstLogit, type LogitLayout, labelAt } from './logit-layout.ts'
  */
 export const maxCheckedClasses = 100
 const keptPerClass = 200
-const minPerClass = 5
+/** A smaller class is in no pair. */
+export const minPerCheckedClass = 5
 /** More records count as this many, because pixels of one picture and rows of one patient are not independent. */
 const maxTrusted = 60
 
@@ -99,7 +100,7 @@ export class LabelChecker {
     const margins = (key: number, a: number, b: number) =>
       rows(key).map((row) => Number(row[a % row.length]) - Number(row[b % row.length]))
     const records = [...this.#kept.keys()].reduce((sum, key) => sum + rows(key).length, 0)
-    const large = [...names.keys()].filter((key) => rows(key).length >= minPerClass)
+    const large = [...names.keys()].filter((key) => rows(key).length >= minPerCheckedClass)
     const pairs = large.flatMap((a) =>
       large
         .filter((b) => b > a && (isExclusive || b === (a | 1)))

@@ -58,7 +58,7 @@ export async function openStatus(
     },
   })
   tracker.script = scriptOf(options)
-  tracker.findings.mayPublish = mayPublish
+  tracker.findings.mayPublish = (evaluation) => mayPublish(evaluation) && minimum.allowsLabelCheck(evaluation)
 
   const control = await serveControl(peer.socket, () => tracker.status())
   cleanup.add(() => control.close())

@@ -1,6 +1,7 @@
 /** Applies the minimum count to the metrics that a member publishes. A metric that cannot be checked counts as too rare. */
 import { type Minimum, warnOfFewValues } from '../../data/common/minimum-count.ts'
 import { listSome } from '../../data/findings.ts'
+import { minPerCheckedClass } from '../../data/label-check.ts'
 import type { Evaluation } from '../../model/learner.ts'
 import type { PublishedEvaluation } from '../../peer/services/published-metrics.ts'
 import { weighsClasses } from '../../util/metric-names.ts'
@@ -32,6 +33,15 @@ export class MetricMinimum {
     else if (hasFigures || Number(labelChecks?.[0]?.records) > 0)
       this.#warnOfUnchecked('unknown', 'its metrics', 'Report samples with them')
     else return true
+    return false
+  }
+
+  /** Whether the label check of `evaluation`, which compares pairs of classes, describes enough samples of each. */
+  allowsLabelCheck(evaluation: Evaluation): boolean {
+    const { count } = this.#minimum
+    const isRareChecked = classSizesOf(evaluation).some((size) => size >= minPerCheckedClass && size < count)
+    if (!isRareChecked || !this.#hasFewRareCases(evaluation)) return true
+    this.#warnOfFew('check', 'the check of its labels')
     return false
   }
 

@@ -199,6 +199,14 @@ test("a built-in model's means over classes are withheld if they describe a few 
   assert.deepEqual([published(190, 10, 0), published(190, 5, 5)], [metrics, metrics])
 })
 
+test('a label check is withheld if it compares a class of a few cases', () => {
+  const allows = (rare: number) => {
+    const figures = { byClass: [{ samples: 190 }, { samples: rare }] }
+    return new MetricMinimum(member().minimum).allowsLabelCheck({ figures } as unknown as Evaluation)
+  }
+  assert.deepEqual([4, 5, 9, 10].map(allows), [true, false, false, true])
+})
+
 test('unreadable cells do not count towards the ten values', async () => {
   const { summary, train } = await openTable()
   const columns = train.columns.map((note) => (note.column === 'dose' ? { ...note, odd: 1 } : note))
