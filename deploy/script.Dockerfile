@@ -19,5 +19,5 @@ VOLUME /state
 ENV MEDOID_LEDGERS=/state/ledgers
 EXPOSE 4001
 ENTRYPOINT ["medoid"]
-# Goes on with the run in the volume. docs/guides/deploy.md has the first start.
+# Goes on with the run in the volume. docs/guides/networks-and-services.md has the first start.
 CMD ["up", "--data", "/state/peer", "--trainer", "python3 /app/train.py"]

@@ -8,7 +8,7 @@ export const sections: Readonly<Record<string, readonly string[]>> = {
   Guides: ['docs/guides/*.md'],
   Background: ['docs/{concepts,threat-model,results,upgrading}.md', '{bench,bench/results}/README.md'],
   Reference: ['docs/reference/*.md'],
-  Specifications: ['src/!(research)/**/*.md', 'python/README.md', 'docs/PROOFS.md'],
+  Specifications: ['src/!(research)/**/*.md', 'python/README.md'],
   'Research protocols': ['src/research/**/*.md'],
   Examples: ['examples/**/README.md'],
   Project: [

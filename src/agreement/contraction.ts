@@ -75,7 +75,7 @@ function contractionOfTrimmedMean(faults: FaultModel): Contraction {
   return {
     ...boundOfTrimming(faults),
     factor: trimmedMeanFactor(n, f, effectiveLate(faults)),
-    source: policy === 'reliable' ? 'docs/PROOFS.md 10' : 'docs/PROOFS.md 2',
+    source: policy === 'reliable' ? 'src/agreement/PROOFS.md 10' : 'src/agreement/PROOFS.md 2',
   }
 }
 
@@ -83,7 +83,7 @@ function contractionOfMidpoint(faults: FaultModel): Contraction {
   const bound = boundOfTrimming(faults)
   const isExact = faults.f + effectiveLate(faults) === 0
   const factor = faults.n < bound.needed ? 1 : isExact ? 0 : 1 / 2
-  return { ...bound, factor, source: 'docs/PROOFS.md 11' }
+  return { ...bound, factor, source: 'src/agreement/PROOFS.md 11' }
 }
 
 function boundOfTrimming(faults: FaultModel) {
@@ -96,7 +96,7 @@ function boundOfTrimming(faults: FaultModel) {
 
 function contractionOfMda(faults: FaultModel): Contraction {
   const { n, f, policy } = faults
-  const common = { measure: 'diameter', source: 'docs/PROOFS.md 3' } as const
+  const common = { measure: 'diameter', source: 'src/agreement/PROOFS.md 3' } as const
   if (policy === 'synchronous' && effectiveLate(faults) === 0)
     return { ...common, bound: 'n >= 4f+1', needed: 4 * f + 1, factor: ratioUpToOne(3 * f, n - f) }
   return { ...common, bound: 'n >= 6f+1', needed: 6 * f + 1, factor: ratioUpToOne(4 * f, n - 2 * f) }

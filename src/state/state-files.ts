@@ -36,7 +36,7 @@ export const stateFiles = {
   },
   'medoid-key.txt': {
     about:
-      'in place of `identity.key` if the directory lies under the working directory: the path of [the key](docs/guides/deploy.md#where-the-key-lies). It is no secret, and a copy gives another directory on this machine the same identity',
+      'in place of `identity.key` if the directory lies under the working directory: the path of [the key](docs/guides/networks-and-services.md#where-the-key-lies). It is no secret, and a copy gives another directory on this machine the same identity',
     copiedBy: ['doctor'],
   },
   '.gitignore': {

@@ -196,7 +196,7 @@ const currentStatus = z.object({
       evaluatesOnly: z.boolean().optional(),
       connected: z.boolean(),
       /**
-       * How this peer reaches the member, or last reached it. `punched` means by NAT hole punching (docs/guides/deploy.md).
+       * How this peer reaches the member, or last reached it. `punched` means by NAT hole punching (docs/guides/networks-and-services.md).
        */
       route: z.enum(['direct', 'punched', 'relayed']).optional(),
       /** The member that relays the connection. */

@@ -12,7 +12,7 @@ const sitePages = Object.values(sections).flatMap((patterns) => globSync(pattern
 test('the site lists the guides in the order of docs/README.md, and not by name', () => {
   const guides = globSync(join(root, 'docs/guides/*.md'))
   const names = inReadingOrder(guides, index).map((page) => basename(page))
-  assert.ok(names.indexOf('swarms.md') < names.indexOf('deploy.md'))
+  assert.ok(names.indexOf('swarms.md') < names.indexOf('networks-and-services.md'))
   assert.ok(names.indexOf('scripts.md') < names.indexOf('attacks.md'))
   assert.equal(names.length, guides.length)
 })

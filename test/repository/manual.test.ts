@@ -11,13 +11,13 @@ import { releases, versionOf } from '../releases/releases.ts'
 const guides = [
   'attacks',
   'data',
-  'deploy',
   'differing-sites',
   'frameworks',
   'large-models',
   'library',
   'models',
   'monitoring',
+  'networks-and-services',
   'outages',
   'privacy',
   'protocols',
@@ -30,10 +30,9 @@ const guides = [
 /** A new fact belongs on one of these pages, in the README beside its code, or in a comment. */
 const writtenPages = [
   'README',
-  'PROOFS',
   'install',
   'start/typescript',
-  'start/deployment',
+  'start/five-machines',
   'start/python',
   ...guides.map((name) => `guides/${name}`),
   'concepts',

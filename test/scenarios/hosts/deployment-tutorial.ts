@@ -1,5 +1,5 @@
 /**
- * Types the commands of docs/start/deployment.md on six hosts, and does what its text tells the operators to do.
+ * Types the commands of docs/start/five-machines.md on six hosts, and does what its text tells the operators to do.
  * ../package/typescript-tutorial.ts tests the project's installation. Here the project links to this clone, and only
  * TensorFlow.js comes from the registry.
  */
@@ -18,7 +18,7 @@ import { temporaryDirectory } from '../e2e/daemons.ts'
 import { blocksOf, figuresIn, makeReaderFolder } from '../tutorials/follow-page.ts'
 import { type Host, TestNetwork } from './namespaces.ts'
 
-const page = 'docs/start/deployment.md'
+const page = 'docs/start/five-machines.md'
 
 /** The page's blocks, in their order. */
 const steps = [

@@ -157,7 +157,8 @@ test('each phase reports bound, factor, rounds, standing and proof', () => {
   )
   // k(0) = 2/3; one halving of the diameter at h = 5: ceil((ln 2 + 0.5 ln 4) / ln 1.5) = 4.
   for (const { contraction } of phases) assert.equal(contraction?.factor, 2 / 3)
-  for (const { contraction } of phases) assert.match(contraction?.source ?? '', /^docs\/PROOFS\.md \d+$/)
+  for (const { contraction } of phases)
+    assert.match(contraction?.source ?? '', /^src\/agreement\/PROOFS\.md \d+$/)
   assert.deepEqual(
     phases.map(({ rounds }) => rounds(2)),
     [4, 4],

@@ -68,7 +68,10 @@ test('--json prints the same content as one line of JSON', async () => {
   const [gradient, model] = report.phases
   // Averaging tolerates no attacker, whatever the number of members.
   assert.deepEqual([gradient?.needed, gradient?.factor, gradient?.standing], [null, null, 'refused'])
-  assert.deepEqual([model?.factor, model?.of, model?.source], [0.5, 'coordinate range', 'docs/PROOFS.md 2'])
+  assert.deepEqual(
+    [model?.factor, model?.of, model?.source],
+    [0.5, 'coordinate range', 'src/agreement/PROOFS.md 2'],
+  )
   // Gradients need ceil(log2 9) = 4 halvings at the last step. Models need (ln 2 + 0.5 ln 2) / ln 2 = 1.5, so 2
   // exchanges.
   assert.deepEqual(
