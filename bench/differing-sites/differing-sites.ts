@@ -1,5 +1,5 @@
 /**
- * Measures each site's models when the sites' data differ, and prints the tables of docs/results.md. It runs `dist/`, so
+ * Measures each site's models when the sites' data differ, and prints the tables of README.md. It runs `dist/`, so
  * build first. `DATA` is as in bench/results/README.md, and `PYTHON` names an interpreter with PyTorch.
  *
  *     npx node bench/differing-sites/differing-sites.ts DATA runs.jsonl [--tasks TASK,...] [--methods METHOD,...] [--seeds 11,12,...]

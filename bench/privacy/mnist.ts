@@ -1,5 +1,5 @@
 /**
- * Prints the accuracy of private swarms on MNIST under attack. docs/results.md has the table.
+ * Prints the accuracy of private swarms on MNIST under attack. README.md has the table.
  *
  *     npx node bench/privacy/mnist.ts [--records N]... [--epsilon E|none]... [--column NAME]... [--seed N]...
  *       [--keep FILE]

@@ -1,6 +1,6 @@
 /**
  * Predicts death in hospital from the table SUPPORT2, by a logistic model: together, alone, and without privacy. Prints
- * the AUC on 2,000 other patients. docs/results.md has the table.
+ * the AUC on 2,000 other patients. README.md has the table.
  *
  *     npx node bench/privacy/support2.ts FILE [--records N]... [--seed N]... [--keep FILE] [--plot FILE.svg]
  *

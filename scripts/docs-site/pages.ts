@@ -6,7 +6,7 @@ import { basename, join } from 'node:path'
 export const sections: Readonly<Record<string, readonly string[]>> = {
   Start: ['docs/{README,install,start/*}.md'],
   Guides: ['docs/guides/*.md'],
-  Background: ['docs/{concepts,threat-model,results,upgrading}.md', '{bench,bench/results}/README.md'],
+  Background: ['docs/{concepts,threat-model,results,upgrading}.md', 'bench/**/README.md'],
   Reference: ['docs/reference/*.md'],
   Specifications: ['src/!(research)/**/*.md', 'python/README.md'],
   'Research protocols': ['src/research/**/*.md'],

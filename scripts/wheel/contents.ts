@@ -71,7 +71,8 @@ export function wheelContents(
 /** The pages that stand beside their code. They keep their paths, because messages name them. */
 const specifications = [
   'src/**/*.md',
-  '{bench,bench/results,python}/README.md',
+  'bench/**/README.md',
+  'python/README.md',
   'test/fixtures/vectors/**/README.md',
 ]
 

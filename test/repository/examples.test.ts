@@ -134,7 +134,7 @@ for (const [name, { settings, writeData }, parameters] of ownData)
 
 test('every script behind a figure of the defaults gets its settings from medoid init', async () => {
   const root = fileURLToPath(new URL('../..', import.meta.url))
-  const pages = ['docs/results.md', 'bench/results/README.md']
+  const pages = globSync('bench/*/README.md', { cwd: root })
   const ofDefaults = (await Promise.all(pages.map((page) => readFile(join(root, page), 'utf8')))).join('\n')
   const scripts = new Set(
     ofDefaults.match(/(?<=^(?:npx|python) .*)(?:bench|scripts|examples)\/\S+\.(?:ts|py)/gm),

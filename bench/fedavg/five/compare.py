@@ -3,7 +3,7 @@
     python bench/fedavg/five/compare.py movielens DATA --results runs.jsonl [--attacks none rare-rows] [--seeds 1]
 
 Prints the mean score of the honest sites. The fifth site is the attacker. With --no-daemons, the attack `left-out`
-trains without it. docs/results.md has the figures.
+trains without it. bench/fedavg/README.md has the figures.
 """
 
 from __future__ import annotations

@@ -3,7 +3,7 @@
     python bench/fedavg/five/dominant.py FOLDER [--seeds 1 2 3] [--alpha 0.5]
 
 FOLDER has the four files of Fashion-MNIST. Like a script, each site trains one epoch a round. The protocol runs in the
-simulator. docs/results.md has the figures.
+simulator. bench/fedavg/README.md has the figures.
 """
 
 from __future__ import annotations

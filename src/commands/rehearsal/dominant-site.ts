@@ -1,6 +1,6 @@
 /**
  * Advice for a swarm in which one site has most of the data. A script takes more steps a round at that site. FedAvg
- * follows its long update, whereas a robust rule must cap it. docs/results.md has the measurement.
+ * follows its long update, whereas a robust rule must cap it. bench/fedavg/README.md has the measurement.
  */
 import type { DaemonStatus } from '../../status/status.ts'
 import type { MemberReport } from './report.ts'

@@ -7,7 +7,7 @@
  *   A sum that is shorter than the (f+1)-th longest is lengthened to it, in a direction of its own: being quiet earns
  *   nothing. The weights of `caf` on these sums are applied to the y_j.
  * - Cost: O(n^2 d), and one more vector for each member.
- * - Bound: n >= 2f+1. Nothing is proven; docs/results.md has the measurements.
+ * - Bound: n >= 2f+1. Nothing is proven; bench/privacy/README.md has the measurements.
  */
 import {
   blockReader,

@@ -1,4 +1,4 @@
-/** Chooses how the members' own data are read and learned. docs/results.md has the measurements. */
+/** Chooses how the members' own data are read and learned. bench/trees/README.md has the measurements. */
 import { hasRamps } from '../../model/built-in/table-text.ts'
 import { splitName } from '../../util/parameter.ts'
 import { hasMeasuringProtocol } from '../defences.ts'

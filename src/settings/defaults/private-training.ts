@@ -7,7 +7,7 @@ export const defaultEpsilon = 3
 
 /**
  * It has no clamp. Noise makes the honest range wide, and attackers that the rule ignores would still decide where the
- * clamp cuts. docs/results.md has the measurements.
+ * clamp cuts. bench/privacy/README.md has the measurements.
  */
 export const privateRule = 'history'
 
