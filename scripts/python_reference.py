@@ -5,6 +5,7 @@ from __future__ import annotations
 import ast
 import re
 import textwrap
+from itertools import takewhile
 from pathlib import Path
 from typing import Iterator
 
@@ -35,7 +36,8 @@ class Source:
         for node in body:
             if isinstance(node, ast.AnnAssign) and isinstance(node.target, ast.Name):
                 name, kind = node.target.id, ast.get_source_segment(self.text, node.annotation)
-                about = self.lines[node.lineno - 2].partition("#: ")[2]
+                above = takewhile(lambda line: "#: " in line, reversed(self.lines[: node.lineno - 1]))
+                about = " ".join(reversed([line.partition("#: ")[2] for line in above]))
                 if about and (only is None or name in only):
                     items.append(f"- `{owner}.{name}` (`{kind}`): {about}")
         return "\n".join(items)

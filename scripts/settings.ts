@@ -16,7 +16,7 @@ import { errorLists } from './reference/errors.ts'
 import { stateFileList, studyFileList } from './reference/files.ts'
 import { limitTables } from './reference/limits.ts'
 import { ruleTables } from './reference/rules.ts'
-import { scenarioList, setByMedoidList, swarmList } from './reference/setting-tables.ts'
+import { scenarioList, setByMedoidSentence, swarmList } from './reference/setting-tables.ts'
 import { bareRanges, code, definitions, table } from './reference/table.ts'
 import { variableList } from './reference/variables.ts'
 import { type Command, readUsage } from './usage.ts'
@@ -26,7 +26,7 @@ export function renewedPages(usage: readonly Command[]): [path: string, text: st
   const tablesByPage = {
     'docs/reference/SETTINGS.md': {
       swarm: swarmList(),
-      'set by medoid': setByMedoidList(),
+      'set by medoid': setByMedoidSentence(),
       scenario: scenarioList(),
       protocols: protocolList(),
       attacks: attackList(),
@@ -80,22 +80,27 @@ function protocolList(): string {
   )
 }
 
-/** A row refers to an earlier one that has the same long list. */
+/** A row refers to an earlier one whose long list it repeats or extends. */
 function parametersCell(rows: Readonly<Record<string, { parameters: ParameterSet }>>, name: string): string {
-  const textOf = (row: string) => parametersText(rows[row]?.parameters ?? {})
-  const text = textOf(name)
-  const first = Object.keys(rows).find((other) => textOf(other) === text) ?? name
-  return first === name || text.length < 80 ? text : `as for ${code(first)}`
+  const entriesOf = (row: string) => parameterEntries(rows[row]?.parameters ?? {})
+  const own = entriesOf(name)
+  const names = Object.keys(rows)
+  const earlier = names.slice(0, names.indexOf(name)).find((other) => {
+    const entries = entriesOf(other)
+    return entries.length >= 4 && entries.every((entry) => own.includes(entry))
+  })
+  if (earlier === undefined) return own.join(', ')
+
+  const further = own.filter((entry) => !entriesOf(earlier).includes(entry))
+  return [`those of ${code(earlier)}`, ...further].join(', ')
 }
 
 /** The page says once that a parameter without a remark takes any number. */
-function parametersText(parameters: ParameterSet): string {
-  return Object.entries(parameters)
-    .map(([name, { default: byDefault, allowed }]) => {
-      const remark = allowed === 'a number' ? '' : ` (${bareRanges(allowed)})`
-      return code(`${name}=${byDefault}`) + remark
-    })
-    .join(', ')
+function parameterEntries(parameters: ParameterSet): string[] {
+  return Object.entries(parameters).map(([name, { default: byDefault, allowed }]) => {
+    const remark = allowed === 'a number' ? '' : ` (${bareRanges(allowed)})`
+    return code(`${name}=${byDefault}`) + remark
+  })
 }
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) {

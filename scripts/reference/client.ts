@@ -68,15 +68,24 @@ function memberList(declaration: string): string {
   const members = declaration.matchAll(new RegExp(`(?<=\\n)(?:  ${docComment})?  (\\S[^\\n]*)`, 'gs'))
   return Array.from(members, ([, comment, member = '']) => {
     const signature = code(member.replace(/^readonly | \| undefined$/g, ''))
-    return comment === undefined ? `- ${signature}` : `- ${signature}: ${oneLine(markdownOf(comment))}`
+    return comment === undefined ? `- ${signature}` : `- ${signature}: ${asNestedText(markdownOf(comment))}`
   }).join('\n')
 }
 
 const oneLine = (text: string) => text.trim().replace(/\s+/g, ' ')
 
+/** Puts the text on one line, and each item of a list on its own. */
+const withListItems = (text: string) =>
+  text
+    .split(/\n(?=- )/)
+    .map(oneLine)
+    .join('\n')
+
+const asNestedText = (text: string) => withListItems(text).replaceAll('\n', '\n  ')
+
 function markdownOf(comment: string): string {
   const [text = '', ...tags] = comment.replace(/^ *\* ?/gm, '').split(/(?<=\s)@(?=\w)/)
-  const paragraphs = text.trim().split('\n\n').map(oneLine)
+  const paragraphs = text.trim().split('\n\n').map(withListItems)
   const items = tags.map((tag) =>
     oneLine(tag)
       .replace(/^param (\w+)/, '- `$1`:')

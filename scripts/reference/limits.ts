@@ -1,7 +1,6 @@
 /** The tables of LIMITS.md. Each row has a constant's value, and the first sentence of its doc comment. */
 import type { Allowance } from '../../src/peer/limits/allowance.ts'
 import { defaultHostLimits } from '../../src/peer/limits/connections.ts'
-import { defaultWireLimits } from '../../src/peer/limits/pulls.ts'
 import { constantComment, firstSentence, inClone, memberComments } from './doc-comments.ts'
 import { code, table } from './table.ts'
 
@@ -24,10 +23,6 @@ const sections: Readonly<Record<string, Readonly<Record<string, readonly string[
     'src/data/roc.ts': ['maxExactScores'],
     'src/data/shared-facts.ts': ['maxSummaryBytes'],
     'src/data/label-check.ts': ['maxCheckedClasses'],
-  },
-  'The record': {
-    'src/peer/limits/statements.ts': ['maxRecordedRanges', 'statementGraceMs'],
-    'src/record/lineage.ts': ['maxEarlierMembers'],
   },
   Studies: {
     'src/study/terms.ts': ['maxStudyRuns'],
@@ -58,19 +53,6 @@ const sections: Readonly<Record<string, Readonly<Record<string, readonly string[
     'src/peer/limits/connections.ts': ['workPerSecondMs'],
     'src/peer/limits/cpu-time.ts': ['maxWorkCreditMs', 'quietAddressAllowance'],
   },
-  Pulls: {
-    'src/peer/limits/pulls.ts': [
-      'headStartMs',
-      'stallTimeoutMs',
-      'chunkTimeoutMs',
-      'maxPullTimeouts',
-      'maxServedRequests',
-    ],
-  },
-  Datagrams: {
-    'src/gossip/datagram.ts': ['maxDatagramBytes'],
-    'src/peer/limits/datagrams.ts': ['datagramBytesPerSecond', 'datagramBufferBytes'],
-  },
 }
 
 type Exports = Readonly<Record<string, unknown>>
@@ -83,7 +65,6 @@ const exportsByPath = new Map<string, Exports>(
 /** The limits that are fields of an object with defaults, by the interface that documents them. */
 const defaultsByInterface: Readonly<Record<string, Exports>> = {
   HostLimits: { ...defaultHostLimits },
-  WireLimits: { ...defaultWireLimits },
 }
 
 export function limitTables(): string {

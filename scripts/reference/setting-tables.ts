@@ -45,18 +45,8 @@ export function swarmList(): string {
   return definitions(rows.map((row) => entryOf(withLink(row), valueAt(written, row.path.split('.')))))
 }
 
-export function setByMedoidList(): string {
-  const all = settingRows()
-  return definitions(
-    all
-      .filter(({ path }) => setByMedoid.includes(path))
-      .map((row) => {
-        const fields = all
-          .filter((field) => field.path.startsWith(`${row.path}.`) && field.allowed !== undefined)
-          .map(({ path }) => code(path.slice(row.path.length + 1)))
-        return [code(row.path), meaningOf(row) + (fields.length > 0 ? ` Fields: ${fields.join(', ')}.` : '')]
-      }),
-  )
+export function setByMedoidSentence(): string {
+  return `medoid adds these settings itself, so never write them: ${setByMedoid.map(code).join(', ')}.`
 }
 
 /** Leaves out the settings that swarm files have just so, and the sections that are then empty. */
@@ -70,7 +60,13 @@ export function scenarioList(): string {
     .filter((row) => !ofSwarms.some((other) => isDeepStrictEqual(row, other)))
     .filter((row) => row.allowed !== undefined || !hasSameMeaning(row))
     .map((row) => (hasSameMeaning(row) ? { ...row, about: 'As above.' } : row))
-  return definitions(rows.map((row) => entryOf(row)))
+  return definitions(rows.map((row) => entryOf(withoutRepeatedValues(row, ofSwarms))))
+}
+
+/** A long description of the allowed values stands only under the swarm file. */
+function withoutRepeatedValues(row: SettingRow, ofSwarms: readonly SettingRow[]): SettingRow {
+  const isRepeated = ofSwarms.some(({ path, allowed }) => path === row.path && allowed === row.allowed)
+  return isRepeated && (row.allowed?.length ?? 0) > 80 ? { ...row, allowed: 'as above' } : row
 }
 
 function withLink(row: SettingRow): SettingRow {

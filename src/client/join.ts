@@ -52,9 +52,6 @@ export function joinSwarm<Parts = never, Evaluated = never, Validated = never>(
 /**
  * Connects the script to medoid and registers its initial model. Without medoid, the script trains alone.
  *
- * Unlike the Python client, this one does not check schedulers, optimisers or NaN outputs. A run outside the
- * swarm, such as that of `medoid doctor` or of the baseline, uses the real working directory, and ends within the loop.
- *
  * @param model is changed in place
  * @throws CLIENT_BAD_MODEL, CLIENT_BAD_VALUE, CLIENT_UNSUPPORTED, CLIENT_NOT_PRIVATE, CLIENT_GPU_FAILED, CLIENT_NO_DAEMON
  */

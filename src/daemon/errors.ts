@@ -408,11 +408,13 @@ export const daemonSentences: Sentences<DaemonProblem> = {
   DAEMON_TENSOR_HELD: ({ tensors, areTables, requirement }) =>
     `The rule removed most of this member's change to ${tensors.slice(0, 8).join(', ')}${tensors.length > 8 ? ' and more' : ''} in three rounds in a row, because too few other members move the same values. ${areTables ? 'The others change this table far less, so the clamp allows only small changes, and these rows learn slowly or not at all' : `To share such rows, found a new swarm with ${requirement ? `${requirement}, and ` : ''}lookupTables: ${JSON.stringify(tensors.slice(0, 8))} in its file`}. Scripts can instead keep a tensor at each site, with the argument local of medoid.join.`,
   /**
-   * Warning: The rule mostly ignores or shortens this peer's updates. That can happen to the most unusual or the largest
-   * honest member, which then [needs a model of its own](docs/guides/differing-sites.md). The updates got little or no
-   * weight in over two thirds of at least 10 rounds, not counting LEARN's routine drops, or in nearly all of at least 15.
-   * Under LEARN, drops [that another member may have caused](docs/guides/monitoring.md#find-a-sites-mistake) do not count.
-   * Or the rule shortened at least five updates with over twice the median norm, in most of the last 30 rounds.
+   * Warning: The rule mostly ignores or shortens this peer's updates. That can happen to the most unusual or the
+   * largest honest member, which then [needs a personalised model](docs/guides/differing-sites.md).
+   *
+   * The updates got little or no weight in over two thirds of at least 10 rounds, not counting LEARN's routine drops,
+   * or in nearly all of at least 15. Under LEARN, drops [that another member may have
+   * caused](docs/guides/monitoring.md#find-a-sites-mistake) do not count. Or the rule shortened at least five updates
+   * with over twice the median norm, in most of the last 30 rounds.
    *
    * A robust rule must drop up to f members. A site with one class can get this warning too.
    */

@@ -60,7 +60,7 @@ const configSchema = z
   .overwrite((config) => ({ ...config }))
 
 export const configSetting = setting(
-  'Values for the training script, such as {lr: 0.1, widths: [64, 32]}. The script reads them from medoid.config. They are not secret: anyone who reaches the founder can read the settings.',
+  'Values for the training script, such as {lr: 0.1, widths: [64, 32]}. The script reads them from medoid.config. They are not secret.',
   describeAllowed(
     `a number within ±9e15, true, false, a line of up to ${maxTextLength} characters, or a flat list of these with up to ${maxListLength} characters as JSON, for each of at most ${maxKeys} keys; a key starts with a letter, and has up to 64 letters, digits, _ and -`,
     configSchema,

@@ -47,21 +47,25 @@ const named = (name: string) => `"${printable(name, 64)}"`
 
 export const findingSentences: Sentences<SiteFinding> = {
   /**
-   * The labels of two classes look swapped. Their AUC is 3 standard errors below 0.5. With more than ten pairs of
-   * classes, the margin must be larger. With over three classes and a weak model (mean AUC 0.5 to 0.9), their AUC must be
-   * below 0.05.
+   * The labels of two classes look swapped.
+   *
+   * Their AUC is 3 standard errors below 0.5. With more than ten pairs of classes, the margin must be larger. With over
+   * three classes and a weak model (mean AUC 0.5 to 0.9), their AUC must be below 0.05.
    */
   FINDING_EXCHANGED: ({ classes: [a, b], records, auc, remedy }) =>
     `The classes ${named(a)} and ${named(b)} look swapped here, on ${records} samples: the swarm's model ranks them with an AUC of ${auc.toFixed(2)}, and guessing gives 0.5. Compare how the labels are coded with another member. ${otherCauses(remedy)}`,
   /**
-   * The labels do not seem to match the inputs. The mean AUC over pairs of classes is below 0.65, and 3 standard errors
-   * below the other members' AUC, which is above 0.75.
+   * The labels do not seem to match the inputs.
+   *
+   * The mean AUC over pairs of classes is below 0.65, and 3 standard errors below the other members' AUC, which is
+   * above 0.75.
    */
   FINDING_UNFIT: ({ records, auc, others, remedy }) =>
     `The labels do not seem to fit the inputs here: on ${records} samples, the swarm's model has an AUC of ${auc.toFixed(2)}, and the others report ${others.toFixed(2)}. Check that each label belongs to its sample, and compare coding and preprocessing with another member. ${otherCauses(remedy)}`,
   /**
-   * The global model is no better than chance at this site. The mean AUC over pairs of classes is below 0.55, and 3
-   * standard errors below 0.75.
+   * The global model is no better than chance at this site.
+   *
+   * The mean AUC over pairs of classes is below 0.55, and 3 standard errors below 0.75.
    */
   FINDING_CHANCE: ({ records, auc, remedy }) =>
     `The swarm's model is no better than chance here: its AUC is ${auc.toFixed(2)} on ${records} samples. Ask whether it works for the others. If so, compare how the labels are coded, and check that each belongs to its sample. ${otherCauses(remedy)}`,
@@ -69,25 +73,30 @@ export const findingSentences: Sentences<SiteFinding> = {
   FINDING_EMPTY_MASKS: () =>
     'The masks look empty here: all checked pixels or tokens have one class. If that is not intended, check how they are read, such as a threshold of 128 on values of 0 and 1.',
   /**
-   * A column may have a different unit. Its mean is more than 3 standard deviations from the swarm's, and one of three
-   * conditions holds: mean and standard deviation differ by a similar factor of at least 2, the means differ by 10
-   * standard deviations, or the standard deviations differ tenfold.
+   * A column may have a different unit.
+   *
+   * Its mean is more than 3 standard deviations from the swarm's, and one of three conditions holds: mean and standard
+   * deviation differ by a similar factor of at least 2, the means differ by 10 standard deviations, or the standard
+   * deviations differ tenfold.
    */
   FINDING_UNITS: ({ sentence }) => sentence,
   /** The model's scores are over ten times larger or smaller than at other sites. */
   FINDING_SCALE: ({ ratio, remedy }) =>
     `The scores of the swarm's model are ${rounded(ratio)} times as large here as the others report. Compare the units and the scaling of the inputs with another member.${remedy ? ` ${remedy}` : ''}`,
   /**
-   * The global model seems worse than an untrained one. This applies if no label check is available. Either the
-   * script's AUC is below 1/3, or the loss never fell by a fifth and is now 1.5 times its first value. An accuracy
-   * above 0.5 excuses that. With an accuracy below 1/3, 1.1 times is enough.
+   * The global model seems worse than an untrained one.
+   *
+   * This applies if no label check is available. Either the script's AUC is below 1/3, or the loss never fell by a
+   * fifth and is now 1.5 times its first value. An accuracy above 0.5 excuses that. With an accuracy below 1/3, 1.1
+   * times is enough.
    */
   FINDING_WORSE: ({ metric, value, expected, remedy }) =>
     `The swarm's model has the ${metric} ${Number(value.toPrecision(3))} here, which is worse than the ${Number(expected.toPrecision(3))} without this training. Compare labels and units with another member. If all members see this, lower the learning rate. ${otherCauses(remedy)}`,
   /**
-   * A script's updates are far smaller or larger than the others'. One norm was 20 times smaller or larger than a
-   * typical one, five updates in a row were unusual, and the size of the data set does not explain this. After five
-   * normal rounds, a larger norm is reported only from a factor of 200.
+   * A script's updates are far smaller or larger than the others'.
+   *
+   * One norm was 20 times smaller or larger than a typical one, five updates in a row were unusual, and the size of the
+   * data set does not explain this. After five normal rounds, a larger norm is reported only from a factor of 200.
    */
   FINDING_UPDATES: ({ member, ratio, rounds }) =>
     `${member === undefined ? 'This peer' : `The member ${member}`} has sent updates of about ${rounded(ratio)} times the median norm or ${ratio < 1 ? 'less' : 'more'}, in ${rounds} rounds in a row. ${findingAdvice.FINDING_UPDATES}`,
@@ -95,8 +104,9 @@ export const findingSentences: Sentences<SiteFinding> = {
   FINDING_OVERSIZED: ({ member, oversized, steps, isReversed }) =>
     `${member === undefined ? 'This peer' : `The member ${member}`} has sent updates over ${oversizedFactor} times as large as ${isReversed ? "the others', and in the opposite direction" : 'its number of samples explains'}, in ${oversized} of the first ${steps} rounds. ${findingAdvice.FINDING_OVERSIZED}`,
   /**
-   * The rule mostly ignores another member, which may be a victim of attackers. The thresholds are those of
-   * `DAEMON_MOSTLY_IGNORED`.
+   * The rule mostly ignores another member, which may be a victim of attackers.
+   *
+   * The thresholds are those of `DAEMON_MOSTLY_IGNORED`.
    */
   FINDING_LEFT_OUT: ({ member, ignored, steps }) =>
     `The member ${member} got little or no weight from the rule in ${ignored} of ${steps} rounds. ${findingAdvice.FINDING_LEFT_OUT}`,
