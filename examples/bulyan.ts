@@ -10,7 +10,9 @@
  *
  *     npx node examples/bulyan.ts
  *
- * examples/README.md compares the result with the paper.
+ * Result: Two of eleven workers poison one coordinate. Bulyan keeps 0.89 (0.89), and Krum falls from 0.85 to 0.77
+ * (0.74). With four attackers, so that n = 2f+3, it falls to 0.15 (0.10). The result depends on our learning rate and
+ * batch size. With batches of 16, the attack is weak at the rate 0.3, and all rules are unstable at 1.
  */
 import { aggregate } from 'medoid'
 import { defineScenario, runScenario, type ScenarioClaim } from 'medoid/lab'

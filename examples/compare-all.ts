@@ -3,6 +3,10 @@
  * equivocation. The number of steps is such that averaging without an attack reaches 0.93 in the same run.
  *
  *     npx node examples/compare-all.ts [directory for results]
+ *
+ * Result: Most robust protocols end near plain averaging without an attack. The default protocol trails because it gets
+ * too few rounds, Kardam because of stale gradients, and LiuBei under IPM without its warm start. The run is too short
+ * for ALIE to do harm.
  */
 import { defineScenario, runComparison } from 'medoid/lab'
 

@@ -9,7 +9,8 @@
  *
  *     npx node examples/fall-of-empires-small.ts
  *
- * examples/README.md compares the result with the paper.
+ * Result: Attackers send -tau times the honest mean. As in the paper, tau = 10 lowers the median from 0.87 to 0.57
+ * (0.47) but spares Krum, while tau = 0.5 lowers Krum from 0.83 to 0.14 (0.09).
  */
 import { defineScenario, runScenario, type ScenarioClaim } from 'medoid/lab'
 

@@ -1,12 +1,14 @@
 /**
  * Fall of Empires (Xie, Koyejo, Gupta, "Fall of Empires: Breaking Byzantine-tolerant SGD by Inner Product Manipulation", UAI
- * 2019): first its two toy examples on single numbers (toy-examples.ts), then its case study on CIFAR-10. examples/README.md says
- * what to expect.
+ * 2019): first its two toy examples on single numbers (toy-examples.ts), then its case study on CIFAR-10.
  *
  *     CIFAR=FOLDER npx node examples/fall-of-empires.ts
  *
  * FOLDER has the pictures as train/CLASS/*.jpg and test/CLASS/*.jpg, or the arrays that fall-of-empires.py packs from them.
  * That script also runs the warm-up, which all arms share. fall-of-empires-small.ts needs no download.
+ *
+ * It uses the paper's n, f, tau and batch size, but its own model size and warm-up. At n = 2f+1, the default rule fails
+ * like the median, because its clamp leaves only the median.
  */
 import { existsSync } from 'node:fs'
 import { relative } from 'node:path'

@@ -8,7 +8,9 @@
  *
  *     npx node examples/kardam.ts
  *
- * examples/README.md compares the result with the paper.
+ * Result: Three of ten workers send -10 times their gradient. Kardam reaches 0.85 (0.84) with the paper's filter or the
+ * default one, and 0.09 if it trusts all workers. Its filters do not always hold: three attackers among ten have ruined
+ * a longer run.
  */
 import { defineScenario, runScenario, type ScenarioClaim } from 'medoid/lab'
 import { ownAdversary } from 'medoid/protocol'

@@ -1,13 +1,15 @@
 /**
  * The experiment of the Krum paper (Blanchard, El Mhamdi, Guerraoui, Stainer, "Machine Learning with Adversaries: Byzantine
  * Tolerant Gradient Descent", NIPS 2017): with no attackers, and with a third of the members attacking.
- * examples/README.md says what to expect.
  *
  * From the paper: 20 workers, both attacks, m = n - f, and the batch size from which Krum should match the average.
  * Scaled down: 120 rounds for 500, and one hidden layer for two. The paper runs the Gaussian attack on spambase, with
  * batches of 3. Our guess: the learning rate.
  *
  *     npx node examples/krum-paper.ts
+ *
+ * Result: Seven of twenty workers send noise. Averaging falls from 0.89 to 0.13, while Krum keeps 0.84 (0.81), and
+ * Multi-Krum 0.89 (0.87).
  */
 import { defineScenario, runScenario, type ScenarioClaim } from 'medoid/lab'
 

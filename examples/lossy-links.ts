@@ -1,6 +1,6 @@
 /**
  * AggregaThor over lossy links: 8 of 19 workers lose one chunk in ten on the way to the server, and nobody attacks.
- * f = 8 covers the lossy workers. examples/README.md describes the results.
+ * f = 8 covers the lossy workers.
  *
  * The model, the batch size and the learning rate are our guesses, found by trial: with a rate of 1 and momentum,
  * Multi-Krum is unstable. Time is virtual, so the paper's gain in speed over TCP is not tested.
@@ -8,6 +8,9 @@
  *     npx node examples/lossy-links.ts
  *
  * Source: Damaskinos et al., "AggregaThor", SysML 2019.
+ *
+ * Result: Eight of 19 workers lose a tenth of each gradient. Multi-Krum keeps 0.84 (0.84). The median falls from 0.81
+ * to 0.80 (0.75).
  */
 import { defineScenario, runScenario, type ScenarioClaim } from 'medoid/lab'
 

@@ -1,7 +1,6 @@
 /**
  * A server that sends its model with the opposite sign. This ruins training if it is the only server, but does no
  * harm if it is one of several.
- * examples/README.md describes the results.
  *
  * From the papers of GuanYu and LiuBei: the rules, the numbers of servers, and LiuBei's reversed model. Scaled down: 9
  * workers for 18 and 20, and MNIST for CIFAR-10. Our choices: the batch size, the learning rate, and a deadline for all
@@ -11,6 +10,10 @@
  *     npx medoid compare examples/lying-server.ts --out results/lying-server   # also shows each protocol's traffic
  *
  * Source: El-Mhamdi et al., "Genuinely distributed Byzantine machine learning", PODC 2020.
+ *
+ * Result: One server reverses its model's sign. GuanYu, ByzSGD and LiuBei keep 0.85 (0.82), while a single server ruins
+ * training. That run warns with `ATTACK_BLIND`, because the attacker has no honest server's messages to read. LiuBei
+ * claims almost no overhead, but a member sends 14 MB, against 5.6 MB with one server and 27 MB under GuanYu.
  */
 import { defineScenario, runScenario, type ScenarioClaim } from 'medoid/lab'
 

@@ -1,8 +1,10 @@
 /**
  * LEARN on data that differ (El-Mhamdi et al., "Collaborative learning in the jungle", NeurIPS 2021), with and without
- * agreement on gradients. examples/README.md says what to expect.
+ * agreement on gradients.
  *
  *     npx node examples/non-iid.ts
+ *
+ * Result: The agreement keeps honest models together, but can lower the accuracy.
  */
 import { defineScenario, runScenario, type ScenarioClaim } from 'medoid/lab'
 

@@ -10,7 +10,9 @@
  *
  *     npx node examples/trimmed-mean.ts
  *
- * examples/README.md compares the result with the paper.
+ * Result: One of ten workers flips its labels. Logistic regression falls from 0.86 to 0.75 (0.72) under averaging,
+ * while both rules reach 0.82 (0.81). Their lead in the worst seed is only 0.04. The effect needs large initial
+ * weights, which are our guess.
  */
 import { relative } from 'node:path'
 import { fileURLToPath } from 'node:url'

@@ -2,6 +2,8 @@
  * Classic rules under LEARN: twenty members, six of which attack, each with data of its own; every rule under every attack.
  *
  *     npx node examples/worst-case-table.ts [directory for results]
+ *
+ * Result: The worst attack ruins MDA, and badly harms the median and the trimmed mean. `nnm>trmean` does best.
  */
 import { defineScenario, runScenario } from 'medoid/lab'
 

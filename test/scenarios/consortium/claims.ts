@@ -6,6 +6,10 @@
  * 3. With L >= 2c + X + 4 delta, both hold again from the second round that begins after the links have healed.
  *
  * In such rounds, an agreement on models halves their distance. Without a faulty site, nobody waits for a deadline.
+ *
+ * Scripts have a constant training time, and the bridge to a real script does not run. Attackers change only the
+ * messages of rounds. If queuing on a link delays an honest commitment beyond delta, no claim is checked for that
+ * round.
  */
 import assert from 'node:assert/strict'
 import type { Step } from '../../../src/messaging/mesh.ts'

@@ -1,4 +1,12 @@
-/** The checks of `npm run test:cuda`. The provider is real, and NVIDIA's libraries are empty: every result of the card is 0. */
+/**
+ * The checks of `npm run test:cuda`. The provider is real, and NVIDIA's libraries are empty: every result of the card
+ * is 0.
+ *
+ * They show that no node of the tested graphs falls back to the CPU, and that medoid notices a missing cuDNN. No kernel
+ * runs, so they show no result, speed or memory use, nor whether NVIDIA's libraries accept each convolution and obey
+ * `NVIDIA_TF32_OVERRIDE`. The provider comes from PyPI, whereas `medoid install cuda` takes the same version from
+ * NuGet.
+ */
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'

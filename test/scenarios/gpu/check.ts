@@ -6,6 +6,9 @@
  * Only the parts whose names contain one of PARTS run. `--minutes` limits each part.
  * With `--imitate`, the CPU may stand in for the GPU, which checks only the check.
  * Exits with 1 if a part fails or falls back to the CPU, or if none could run.
+ *
+ * It runs the gradient cases, `doctor`, the Python client's tests, and swarms of five daemons, of which one attacks and
+ * one is killed and restarted. Each swarm runs again on the CPU, and the accuracies must agree.
  */
 import { spawnSync } from 'node:child_process'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'

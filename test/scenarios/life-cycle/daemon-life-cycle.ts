@@ -14,6 +14,12 @@
  * The failures are those of life-cycle.ts, and lost files. Attackers are `silent`, `sign-flip` or `garbage`. No
  * honest member may equivocate or be blamed, no training may be lost, and all must train together again, near the
  * optimum. Any change of traffic changes a seed's run, and so can uncover an unrelated defect.
+ *
+ * A member that restarts in the last rounds need not finish if the others leave before it has connected, which may take
+ * 2.5 s. The others may wait that long for a member that restarts every few seconds. Under LEARN with a fixed deadline,
+ * a member that has slept for a minute may cost them one deadline when it returns. Under `last-rounds`, a late vector
+ * is simulated by hiding it from some members, and the only attacker is silent. A site that restarts slowly after it
+ * has signed may lack the others' signatures there, if it warns.
  */
 import { fork } from 'node:child_process'
 import { availableParallelism } from 'node:os'

@@ -1,4 +1,8 @@
-/** The invariant that no honest member trains from a model older than the newest one that f + 1 reachable ones hold. */
+/**
+ * The invariant that no honest member trains from a model older than the newest one that f + 1 reachable ones hold.
+ *
+ * A model may lack about 1.5 rounds, which covers quantisation and a member that skips its training to catch up.
+ */
 import type { Counts } from './counters.ts'
 import { plainRounds, type RoundLength } from './round-length.ts'
 

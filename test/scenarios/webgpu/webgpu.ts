@@ -2,6 +2,9 @@
  * Runs the backend `webgpu` on a driver that computes on the CPU. That shows nothing about a real GPU's driver or speed.
  *
  *     test/harness/lavapipe npx node test/scenarios/webgpu/webgpu.ts
+ *
+ * Rounding can change the winner of a max-pooling window. On WebGPU, one such window changed a gradient of `cnn` by 1.2
+ * %.
  */
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
